@@ -1,4 +1,4 @@
-/** `keelson-agent inventory`: prints the report of this host, or of a recorded tree. */
+/** `keelson-agent inventory`: prints the hardware report of this node or of a recording. */
 import { hostname } from 'node:os'
 import { parseArgs } from 'node:util'
 import { hardwareInventoryToJson } from '@keelson/shared/codec'

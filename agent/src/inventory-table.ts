@@ -1,4 +1,7 @@
-/** A hardware report for a person at a terminal: the summary of each section and every gap. */
+/**
+ * Formats a hardware report for the terminal: a summary of each section, and the values that could
+ * not be read.
+ */
 import {
   describeHealth,
   formatSize,

@@ -1,8 +1,8 @@
-/** keelson-agent: the composition root. */
+/** Entry point of keelson-agent. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { type Invocation, parseInvocation } from './config/index.ts'
 
-// No top-level await: the executable for hosts is one CommonJS script.
+// No top-level await, because the packaged agent is a single CommonJS script.
 void start()
 
 async function start(): Promise<void> {

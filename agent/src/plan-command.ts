@@ -1,4 +1,7 @@
-/** `keelson-agent plan`: what the agent would do now and why, from its ledger and its disks. */
+/**
+ * `keelson-agent plan`: a dry run that prints the agent's next steps and their reasons, from the
+ * stored desired state and the disks.
+ */
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { createLocalRunner } from '@keelson/shared/exec'

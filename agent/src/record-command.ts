@@ -1,4 +1,6 @@
-/** `keelson-agent record-fixture`: writes down what this host is made of, for somebody else. */
+/**
+ * `keelson-agent record-fixture`: records this node's hardware as a directory that can be shared.
+ */
 import { parseArgs } from 'node:util'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'

@@ -1,4 +1,4 @@
-/** `keelson-agent run`: serves this host until it is told to stop. */
+/** `keelson-agent run`: runs the agent until it is stopped. */
 import { adoptTransportLog } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock, systemRng } from '@keelson/shared/runtime'

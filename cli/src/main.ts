@@ -1,4 +1,4 @@
-/** The process: its signals and its exit code. */
+/** Entry point of the `keelson` CLI: handles signals and the exit code. */
 import { runCli } from './app/index.ts'
 import { processTerminal } from './terminal/index.ts'
 

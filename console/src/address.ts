@@ -1,4 +1,4 @@
-/** The address has page, filter and choice: every view can be sent to a colleague. */
+/** Hash routing. The URL holds the page, filter and selection, so every view can be shared. */
 import { useLayoutEffect } from 'preact/hooks'
 import { useRedraw } from './redraw.ts'
 
@@ -8,13 +8,13 @@ export interface Address {
   readonly query: URLSearchParams
 }
 
-/** The present one. */
+/** The current route. */
 export function currentAddress(): Address {
   const [path = '', query] = location.hash.replace(/^#\/?/, '').split('?')
   return { path: path.split('/').map(decoded), query: new URLSearchParams(query) }
 }
 
-/** Whatever somebody types there is no reason to show nothing. */
+/** A malformed URL must not result in a blank page. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part)
@@ -23,12 +23,12 @@ function decoded(part: string): string {
   }
 }
 
-/** A link to a page: `to('volumes', 'db')`. */
+/** A link to a page: `routeHref('volumes', 'db')`. */
 export function to(...path: readonly string[]): string {
   return `#/${path.map(encodeURIComponent).join('/')}`
 }
 
-/** The present address; the component is drawn anew when it changes. */
+/** The current route; re-renders when it changes. */
 export function useAddress(): Address {
   const redraw = useRedraw()
   useLayoutEffect(() => {

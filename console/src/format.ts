@@ -1,4 +1,4 @@
-/** Numbers as people read them; the exact value belongs in a title. */
+/** Formats sizes, times and counts for display. Exact values belong in a tooltip. */
 import { serverNow } from '@keelson/shared/web'
 
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']

@@ -1,4 +1,4 @@
-/** The console in a page of its own. */
+/** Entry point of the web console. */
 import { render } from 'preact'
 import { followChanges } from './data/index.ts'
 import { Console } from './frame/index.ts'

@@ -1,4 +1,4 @@
-/** Words of the contract as an operator says them, with their tones. */
+/** Display labels and colours for API states, and links to the subjects of events. */
 import type {
   Finding,
   GuaranteeCheck,
@@ -12,7 +12,7 @@ import { to } from './address.ts'
 /** What is well, works on something, should be looked at, is bad, is off, or waits. */
 export type Tone = 'ok' | 'work' | 'warn' | 'bad' | 'off' | 'hold'
 
-/** What a state looks like and is called. */
+/** A state's label and tone. */
 export type Said = readonly [tone: Tone, word: string]
 
 /** By the reason of the finding. */
@@ -37,7 +37,7 @@ const PHASES: Readonly<Record<NodePhase, Said>> = {
   Pending: ['hold', 'Not seen yet'],
 }
 
-/** The worst thing about a host. */
+/** A node's most severe condition. */
 export function hostState({ phase, schedulable, trouble }: NodeSummary): Said {
   const found = TROUBLES[trouble]
   if (found) return found
@@ -62,7 +62,7 @@ export const OPERATION_PHASES: Readonly<Record<OperationPhase, Said>> = {
   Cancelled: ['off', 'Cancelled'],
 }
 
-/** How soon somebody is needed. */
+/** How urgently a finding needs attention. */
 export const urgencyTone = ({ urgency }: Pick<Finding, 'urgency'>): Tone =>
   urgency === 'Now' ? 'bad' : 'warn'
 

@@ -1,6 +1,6 @@
 /**
- * A certificate that browsers trust, for the web console. Hosts and the command line trust only the
- * cluster's own authority, so it is shown only to who asks for one of its names.
+ * Serves a browser-trusted TLS certificate for the web console. Agents and the CLI trust only the
+ * cluster CA, so it is presented only to clients that request one of its names (SNI).
  */
 import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
@@ -11,7 +11,7 @@ import type { KeyPairPem } from '@keelson/shared/pki'
 import type { Clock } from '@keelson/shared/runtime'
 import type { RunOptions } from './config/index.ts'
 
-/** The certificate to show to who asks for a name; undefined for the cluster's own. */
+/** The certificate for a server name; undefined selects the cluster's own. */
 export type CertificateFor = (serverName: string) => KeyPairPem | undefined
 
 interface Pair {
@@ -19,7 +19,7 @@ interface Pair {
   readonly pem: KeyPairPem
 }
 
-/** Programs that renew certificates write them anew; this is how soon the new one is shown. */
+/** Renewal tools rewrite the certificate; the new one is served within this time. */
 const FRESH_MS = 60_000
 
 /**

@@ -38,7 +38,7 @@ export function createSite(): Site {
         clock: systemClock,
         rng: systemRng,
         version: '',
-        // A busy machine must not change the leader. One that stops resigns at once.
+        // High test load must not change the leader. A stopping coordinator resigns immediately.
         leaseMs: 60_000,
         startedAt: Date.now(),
         options: invocation.options,

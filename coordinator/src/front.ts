@@ -1,4 +1,4 @@
-/** What of a coordinator can be reached: its API, and the metrics if somebody wants them. */
+/** Opens the coordinator's network endpoints: the API and the optional metrics server. */
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -54,7 +54,7 @@ export interface Front {
   close(): Promise<void>
 }
 
-/** Opens the ports of the cluster whose state is `state`; who calls is answered by `termFor`. */
+/** Opens the ports for the cluster in `state`. `termFor` selects the term that serves each call. */
 export async function openFront(
   parts: CoordinatorParts,
   state: StateView,
@@ -179,7 +179,7 @@ export async function openFront(
   }
 }
 
-/** The endpoint for Prometheus, if somebody wants one. */
+/** Serves the Prometheus endpoint, if configured. */
 async function offerMetrics(
   { log, options, version }: CoordinatorParts,
   source: Omit<MetricsSource, 'version'> &

@@ -1,4 +1,4 @@
-/** The collector of garbage, set for a process that keeps a large state and many connections. */
+/** Tunes V8's garbage collector for a large heap and many connections. */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
 /** How much the heap may grow between two walks over it, within these parts of its size. */
@@ -7,8 +7,8 @@ const [LEAST_PERCENT, MOST_PERCENT] = [10, 100]
 const LOOK_MS = 10_000
 
 /**
- * V8 13 walks the whole state after every 64 MiB of buffers: while hosts dial, every two seconds.
- * Told to count them with the heap, it would let that grow fourfold.
+ * V8 13 traverses the whole state after every 64 MiB of buffers, or every two seconds while nodes
+ * connect. If set to count buffers with the heap, it would let the heap grow fourfold.
  */
 export function tuneCollector(): { readonly loaded: () => void } {
   if (!process.versions.v8.startsWith('13.')) return { loaded: () => undefined }

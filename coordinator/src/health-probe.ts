@@ -1,7 +1,7 @@
 /**
- * health-probe.ts PORT: exits with 0 if a coordinator on this host answers gRPC's health check. One
- * that stands by is as well as the one that leads. For probes that cannot speak TLS, as those of
- * Kubernetes; it loads nothing else of the project, because it runs every few seconds.
+ * health-probe.ts PORT: exits with 0 if the local coordinator, leader or standby, answers the gRPC
+ * health check. It is for probes without TLS support, such as those of Kubernetes, and imports
+ * nothing else from the project because it runs every few seconds.
  */
 import { connect, constants } from 'node:http2'
 
@@ -15,7 +15,7 @@ const end = (problem?: unknown) => {
 }
 setTimeout(() => end(`nothing within ${TIMEOUT_MS} ms`), TIMEOUT_MS)
 
-// Whoever has this port of the loopback is the process that is asked for: there is nobody to prove.
+// The process on this loopback port is the one to probe, so there is no identity to verify.
 const session = connect(`https://127.0.0.1:${process.argv[2]}`, { rejectUnauthorized: false })
 session.on('error', end)
 const call = session.request({

@@ -1,4 +1,4 @@
-/** The one port of a coordinator: who calls, and from which term they are answered. */
+/** The coordinator's API listener: authenticates callers and selects the term that serves them. */
 import { X509Certificate } from 'node:crypto'
 import { PlacementReport } from '@keelson/shared/api'
 import { placementReportCodec } from '@keelson/shared/codec'
@@ -53,10 +53,10 @@ function shortReport(
   }
 }
 
-/** Finds the term to answer from, by the headers of who asks. */
+/** Selects the term from a request's headers. */
 export type TermFor = (header?: CallContext['header']) => Term
 
-/** The term to answer from: what was last known only for those who take that, too. */
+/** Serves the last known state only to callers that accept it. */
 export function answerFrom(terms: () => Terms | undefined, recall: Recall): TermFor {
   return (header) => {
     try {
@@ -72,7 +72,7 @@ export function answerFrom(terms: () => Terms | undefined, recall: Recall): Term
   }
 }
 
-/** For those who take what was last known. */
+/** For callers that accept the last known state. */
 export const takesRecalled = () => ''
 
 interface ListenerTrust {
@@ -93,7 +93,7 @@ interface AuditedServer extends Server {
   auditRefusal(call: Pick<CallContext, 'header' | 'method' | 'peer'>, error: unknown): void
 }
 
-/** The server for users and agents, and who they are. */
+/** Creates the server that authenticates users and agents. */
 export function listenerOf(
   { clock, log, options, port, rng }: CoordinatorParts,
   { certificates, clientTrust, keyring }: ListenerTrust,

@@ -1,4 +1,4 @@
-/** What is done to a cluster's store while no coordinator runs: it is restored, or moved. */
+/** Restores or migrates the cluster store while no coordinator runs. */
 
 import { mkdtempDisposable, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -26,7 +26,7 @@ import {
   writeBackup,
 } from './store/index.ts'
 
-/** Says which form the others have, and comes in every backup of a cluster. */
+/** Holds the schema version of the other records, and is in every cluster backup. */
 const CLUSTER_INFO = recordKey('cluster', 'info')
 
 /** What has been done, in sentences for a person. */
@@ -125,7 +125,7 @@ async function intoDirectory(
   edit?: RestoreOptions['edit'],
 ): Promise<void> {
   const aside = await data.setStoreAside(Date.now())
-  // Told first: whoever sees the rest fail has to know where it is.
+  // Printed first: if the rest fails, the user must know where the previous store is.
   if (aside) tell(`the previous store is kept at ${aside}`)
   const store = await openLmdbStore({ directory: data.storePath })
   try {

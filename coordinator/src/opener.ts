@@ -1,4 +1,7 @@
-/** How a coordinator comes to its store, and what it remembers of one that others lead. */
+/**
+ * Opens the cluster store: the embedded one at startup, or etcd after winning the leader election.
+ * A standby keeps a copy of the leader's state.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import { createSteadyClock } from '@keelson/shared/runtime'
 import { checkForms, stateCopier } from './commit/index.ts'
@@ -19,9 +22,9 @@ import type { TermsOptions } from './terms.ts'
 /** Opens the store, once or many times. */
 export interface Opener {
   readonly open: TermsOptions['openStore']
-  /** When it was this one's turn to lead; undefined where nobody else could. */
+  /** When this coordinator was elected; undefined if no other could lead. */
   turnAt(): number | undefined
-  /** Address of the coordinator that leads; undefined if it is this one, or nobody is known to. */
+  /** The leader's address; undefined if this coordinator is the leader or none is known. */
   leader(): string | undefined
   readonly recall: Recall
   /** Records this coordinator and returns all of them. Absent with the embedded store. */
@@ -30,12 +33,12 @@ export interface Opener {
     | undefined
 }
 
-/** Opens the embedded store at once, and one that several share when it is this one's turn. */
+/** Opens the embedded store at once, and etcd when this coordinator becomes the leader. */
 export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
   const { clock, data, log, options, rng } = parts
   const isNew = () => data.clusterId === undefined
   if (!options.etcd) {
-    // Watches of clients follow the pipeline's feed; nobody asks this store what has changed.
+    // Client watches follow the pipeline's feed, so this store needs no change history.
     const history = { maxChanges: 0 }
     const open = async () => ({
       store: await openLmdbStore({ directory: data.storePath, create: isNew(), history }),
@@ -45,7 +48,7 @@ export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
   const client = await createEtcdClient(options.etcd)
   const name = addressOf(options, Number(/\d+$/.exec(options.listen)?.[0]))
   const shared = shareStore(client, {
-    // Who leads must not believe in its lease for longer because somebody set the clock back.
+    // Setting the clock back must not make the leader trust its lease for longer.
     clock: createSteadyClock(clock),
     rng,
     name,

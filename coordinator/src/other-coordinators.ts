@@ -1,4 +1,4 @@
-/** What a coordinator does with the other coordinators, once it knows its own address. */
+/** Starts the tasks between coordinators, once this one knows its own address. */
 import type { Server } from '@keelson/shared/grpc'
 import type { Keyring } from './authority/index.ts'
 import { type Forwarding, startForwarding } from './forwarding/index.ts'
@@ -11,7 +11,7 @@ import type { ReadingHistory } from './readings/index.ts'
 import { clientIdentity } from './server-identity.ts'
 import type { UploadStore } from './uploads/index.ts'
 
-/** One coordinator, as the others concern it. */
+/** This coordinator, as the peer tasks need it. */
 export interface Member extends Pick<Opener, 'leader' | 'recall'>, Pick<Server, 'behindMs'> {
   readonly address: string
   readonly keyring: Keyring
@@ -22,13 +22,13 @@ export interface Member extends Pick<Opener, 'leader' | 'recall'>, Pick<Server, 
   isLeading(): boolean
 }
 
-/** What runs; nothing is forwarded where no store is shared. */
+/** The running tasks. There is no forwarding without a shared store. */
 export interface Among {
   readonly forwarding: Forwarding | undefined
   stop(): Promise<void>
 }
 
-/** Copies their readings and image files, and takes hosts for the one that leads. */
+/** Copies the peers' metrics and image files, and forwards agent sessions to the leader. */
 export function startAmongOthers(
   { clock, log, options, rng }: CoordinatorParts,
   member: Member,

@@ -1,7 +1,7 @@
 /**
- * Every coordinator copies the readings that others have and it lacks, be they leading or not: so
- * they are still there when the one that wrote them is gone for good, and whoever was away catches
- * up. Nothing of this concerns the store.
+ * Every coordinator, leader or standby, copies the metrics history that it lacks from its peers.
+ * The history thus survives the loss of its writer, and a returning coordinator catches up. The
+ * store is not involved.
  */
 import { CoordinatorServiceService } from '@keelson/shared/api'
 import { int64 } from '@keelson/shared/codec'
@@ -30,10 +30,10 @@ export interface ReadingCopiesParts {
 
 const PERIOD_MS = 60_000
 
-/** Copies again and again. */
+/** Copies periodically. */
 export function startReadingCopies(parts: ReadingCopiesParts): ReconcileLoop {
   const { clock, log, others, readings, rng } = parts
-  /** What was last wrong, by address: it is told once. */
+  /** The last problem by address, so that each is reported once. */
   const problems = new Map<string, string>()
   return startReconcileLoop({
     name: 'reading-copies',
@@ -50,7 +50,7 @@ export function startReadingCopies(parts: ReadingCopiesParts): ReconcileLoop {
           await readings.copy(sourceAt(channel, signal), clock.now())
           problems.delete(address)
         } catch (error) {
-          // One that is away, or of an older version, is no problem of readings.
+          // An unreachable or older coordinator is not a metrics problem.
           if (isCode(error, 'UNAVAILABLE') || isCode(error, 'UNIMPLEMENTED')) continue
           const problem = errorChain(error)
           if (signal.aborted || problems.get(address) === problem) continue

@@ -1,7 +1,4 @@
-/**
- * What a coordinator that does not lead can still answer: the state as it last heard of it, for
- * reading only, and only to those who ask for it.
- */
+/** Lets a standby coordinator serve its last known state, read-only, to callers that request it. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { Term } from './api/index.ts'
@@ -10,10 +7,10 @@ import { createReadingLog } from './readings/index.ts'
 import { RECORD_FORMS, type StateView } from './state/index.ts'
 import type { SharedStore } from './store/index.ts'
 
-/** The term that a coordinator remembers; undefined if it leads, or knows nothing. */
+/** Returns the last known state as a term; undefined on the leader, or if nothing is known. */
 export type Recall = () => Term | undefined
 
-/** Remembers for a coordinator that shares a store. */
+/** For a coordinator with a shared store. */
 export function createRecall(
   shared: Pick<SharedStore<StateView>, 'recall' | 'status'>,
   parts: { readonly clock: Clock; readonly rng: Rng },

@@ -1,4 +1,6 @@
-/** As whom a coordinator speaks: its address, and a certificate made anew at each start. */
+/**
+ * The coordinator's advertised address and its TLS certificates, which are issued at each start.
+ */
 import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { type CertificateSource, createCertificateSource } from '@keelson/shared/grpc'
@@ -14,7 +16,7 @@ const CLIENT_CERTIFICATE_VALID_FOR_MS = 3_600_000
 /** Longest delay of a timer; certificates live longer. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1
 
-/** A certificate for this process, made anew at each start and renewed while it runs. */
+/** A certificate for this process, made again at each start and renewed while it runs. */
 export async function serverIdentity(
   keyring: Keyring,
   options: RunOptions,

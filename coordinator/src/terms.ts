@@ -1,7 +1,7 @@
 /**
- * Runs one term after another: opens the store, loads the state, serves; when the store refuses a
- * transaction, what is in memory may be ahead of it, so the term ends, everything is loaded anew,
- * and the next one begins. No network here: the simulation runs this same code.
+ * Runs the coordinator's leadership terms. Each opens the store, loads the state and serves. When
+ * the store refuses a transaction, memory may be ahead of it, so the term ends and the next one
+ * reloads. There is no networking here, so the simulation runs the same code.
  */
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
@@ -40,18 +40,18 @@ import type { OwnedStore, Store } from './store/index.ts'
 /** How long things may take. */
 export interface TermLimits {
   readonly heartbeatIntervalMs: number
-  /** A host silent for longer is offline. */
+  /** A node that is unreachable for longer is marked offline. */
   readonly livenessTimeoutMs: number
-  /** Hosts get this long to come back after a start before any is judged. */
+  /** Time for nodes to reconnect after a start, before any is marked offline. */
   readonly startGraceMs: number
   readonly keepEvents: number
   readonly keepOperations: number
-  /** All coordinators have known a new form of records for so long before it is written. */
+  /** How long all coordinators must have supported a new schema version before it is written. */
   readonly formSettleMs: number
 }
 
 /**
- * A host that stops shows within 10 s: two lost heartbeats, and the check that runs each second.
+ * A node that stops shows within 10 s: two lost heartbeats, and the check that runs each second.
  */
 export const DEFAULT_LIMITS: TermLimits = {
   heartbeatIntervalMs: 2_500,
@@ -74,11 +74,11 @@ export interface TermsOptions {
   readonly checked: boolean
   /** Overrides of `DEFAULT_RETENTION`. */
   readonly auditRetention?: Partial<AuditRetention>
-  /** Where readings are kept for weeks; nowhere unless told. */
+  /** Stores weeks of metrics history; none by default. */
   readonly readings?: ReadingHistory
-  /** Answers what takes long; this thread unless told. */
+  /** Runs slow queries; on this thread by default. */
   readonly ask?: Ask
-  /** How records are stored; as this version does it unless told. */
+  /** The schema versions for stored records; this release's by default. */
   readonly forms?: RecordForms
   /**
    * Opens the store, as soon as it is this coordinator's. `lost` aborts, with a KeelsonError, when
@@ -104,13 +104,13 @@ export interface Terms {
   stop(): Promise<void>
 }
 
-/** How often somebody who waits for the next term looks for it. */
+/** The polling interval while waiting for the next term. */
 const WAITING_MS = 100
 
 /**
- * Does something in the present term, or once more in the next one when a term ends before that is
- * done: on a busy machine the first may be over before it was of use. Raises what `act` raises
- * besides UNAVAILABLE, and FAILED_PRECONDITION when no term can follow.
+ * Runs `act` in the current term, and again in the next if the term ends first, as it can on a busy
+ * server. Raises the errors of `act` except UNAVAILABLE, and FAILED_PRECONDITION if no term can
+ * follow.
  */
 export async function inTerm<T>(
   { current }: Pick<Terms, 'current'>,
@@ -127,7 +127,7 @@ export async function inTerm<T>(
   }
 }
 
-/** The view of so many volumes and machines is built at once, when it is first asked for. */
+/** Up to this many volumes and VMs, the view is built in one step on first use. */
 const FEW = 1_000
 
 /** A term that lived this long was a good one. */
@@ -182,7 +182,7 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
   try {
     term = await startTerm(options, onFailure, abort.signal)
   } catch (error) {
-    // Nobody would stop what goes on trying behind a start that failed.
+    // Otherwise, background retries would continue after a failed start.
     abort.abort(error)
     throw error
   }
@@ -301,13 +301,16 @@ async function startTerm(
     }
   } catch (error) {
     await store.close()
-    // Whoever was too slow to begin waits for its turn again, also at the first start.
+    // A leader that started too slowly waits to be elected again, even on the first start.
     if (lost?.aborted) return startTerm(options, onFailure, signal)
     throw error
   }
 }
 
-/** Gives an empty store its cluster, in the newest form that all who may lead can read. */
+/**
+ * Creates the cluster in an empty store, in the newest schema version that all possible leaders can
+ * read.
+ */
 async function initialize(
   { createAuthority, rng }: TermsOptions,
   { forms, submit }: Pipeline,

@@ -1,4 +1,4 @@
-/** Users by their tokens. */
+/** Authenticates users by their tokens. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { parseUserToken, secretMatches, type UserIdentity } from '@keelson/shared/pki'
 import type { Clock } from '@keelson/shared/runtime'
@@ -37,7 +37,7 @@ function isOfPresentTenant(state: StateView, tenant: string, createdAt: number):
   return record !== undefined && record.meta.createdAt <= createdAt
 }
 
-/** The same for what tells of the whole cluster: PERMISSION_DENIED for the token of a tenant. */
+/** The same for cluster-wide data: PERMISSION_DENIED for a tenant's token. */
 export function authenticateForAll(term: Term, clock: Clock, text: string): void {
   const { name, tenant } = authenticate(term, clock, text)
   if (tenant !== undefined)

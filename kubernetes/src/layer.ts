@@ -1,4 +1,4 @@
-/** What the layer does in Kubernetes beside serving volumes, put together. */
+/** Assembles the Kubernetes layer, apart from the CSI controller. */
 import { isCode } from '@keelson/shared/errors'
 import type { Channel } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
@@ -44,7 +44,7 @@ export interface LayerOptions {
 
 /** Part of the program. */
 const APPS = new URL('../../bundles/apps/', import.meta.url)
-/** After so many failures in a row one is told as an error. */
+/** After this many consecutive failures, a failure is logged as an error. */
 const PATIENCE = 5
 
 /** Works until the signal ends it. Raises FAILED_PRECONDITION if a port is taken. */

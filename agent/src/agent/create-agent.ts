@@ -1,7 +1,7 @@
 /**
- * An agent from its parts: a ledger, a storage driver, a way to the coordinator, a look at the
- * hardware. A real host, a simulated one and a test differ only in the parts they bring. Whatever
- * waits or rolls dice does so through the clock and the chance it is given.
+ * Assembles an agent from a ledger, a storage driver, a coordinator transport and a hardware
+ * inventory. Real nodes, simulated nodes and tests differ only in these dependencies. All waiting
+ * and randomness go through the injected clock and random number generator.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
@@ -29,7 +29,7 @@ import {
 import { deferInventory } from './deferred-inventory.ts'
 import type { InventorySource } from './inventory-source.ts'
 
-/** What a host says of itself in Hello, but for what the ledger knows. */
+/** The node's fields of the Hello message, except those that come from the ledger. */
 export type HostFacts = Omit<Hello, 'node' | 'ledgerGeneration' | 'clusterId'>
 
 /** What an agent is made of. */
@@ -49,9 +49,9 @@ export interface AgentParts extends StepTools {
   readonly findHolders?: (kernelDevice: string) => Promise<readonly string[]>
   /** Absent where pools cannot be encrypted. */
   readonly poolKeys?: PoolKeys
-  /** Consoles of machines; absent where there are none. */
+  /** VM consoles; absent if the node has none. */
   readonly consoles?: SessionContent['consoles']
-  /** Starts to watch the hardware; `onChange` tells that `current` has changed. */
+  /** Starts watching the hardware; `onChange` is called when `current` changes. */
   readonly inventory: (onChange: () => void) => InventorySource
   readonly clock: Clock
   readonly rng: Rng
@@ -72,27 +72,27 @@ export interface AgentStatus {
 /** A running agent. */
 export interface Agent {
   status(): AgentStatus
-  /** A volume on this host by its name, as last seen; undefined if there is none. */
+  /** The last observed state of a local volume, by name; undefined if there is none. */
   volume(name: string): ObservedReplica | undefined
-  /** Replication tells that something has changed by itself. */
+  /** Called when the replication state changes on its own. */
   replan(): void
-  /** Settles when the agent has nothing left to do: with an error if nobody asked for that. */
+  /** Settles when the agent stops, with an error if the stop was not requested. */
   readonly ended: Promise<KeelsonError | undefined>
   /** Ends the session and aborts steps under way. Volumes stay attached and in use. */
   stop(): Promise<void>
 }
 
-/** How often readings go with a heartbeat. */
+/** How often a heartbeat includes metrics. */
 const READINGS_MS = 15_000
 
-/** Starts an agent; it serves its host at once and connects as soon as it can. */
+/** Starts an agent, which manages its node immediately and connects as soon as it can. */
 export function createAgent(parts: AgentParts): Agent {
   const { clock, driver, facts, findHolders, ledger, log, makeFilesystem, node, replication, rng } =
     parts
   const steady = createSteadyClock(clock)
   let readAt: number | undefined
   let session: Session | undefined
-  /** The session that has brought the document, by its number. */
+  /** Number of the session that delivered the desired state. */
   let toldBy: number | undefined
 
   const reconciler = startReconciler({

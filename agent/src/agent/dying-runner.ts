@@ -1,10 +1,11 @@
-/** A fault point for tests: the agent dies between two commands, as a power cut would have it. */
+/**
+ * Fault injection for tests: kills the agent between two external commands, as a power cut would.
+ */
 import type { CommandRunner } from '@keelson/shared/exec'
 
 /**
- * Kills this process, without any chance to tidy up, instead of starting the `count`th command.
- * Every change of the host is made by a command, so a test that counts up meets every state that a
- * crash can leave behind.
+ * Kills this process without cleanup instead of starting the `count`th command. Every change to the
+ * node is made by a command, so a test that counts up reaches every state that a crash can leave.
  */
 export function createDyingRunner(
   runner: CommandRunner,

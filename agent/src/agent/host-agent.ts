@@ -51,7 +51,7 @@ import { openHostStorage } from './host-storage.ts'
 import { createLoggedRunner } from './logged-runner.ts'
 import { prepareRuntimeDirectory } from './runtime-directory.ts'
 
-/** What the process gives to its agent. */
+/** Dependencies that the process provides to its agent. */
 export interface HostParts {
   readonly clock: Clock
   readonly rng: Rng
@@ -66,8 +66,8 @@ const LOCK_WAIT_MS = 3_000
 const PODS_WAIT_MS = 5_000
 
 /**
- * Starts the agent of this host. Raises FAILED_PRECONDITION when another agent has the data
- * directory, when it belongs to another host, and on the first start without a join token.
+ * Starts this node's agent. Throws FAILED_PRECONDITION if the data directory is in use by another
+ * agent or belongs to another node, and on the first start without a join token.
  */
 export async function startHostAgent(options: RunOptions, parts: HostParts): Promise<Agent> {
   const { dataDirectory } = options
@@ -100,7 +100,7 @@ async function assemble(options: RunOptions, parts: HostParts): Promise<Agent> {
   const { libvirtUri, machinesDirectory, networksDirectory } = options
   const store = createIdentityStore(dataDirectory, rng)
   const identity = await store.load().catch((error) => {
-    // The host's volumes do not depend on it: they are served, and joining is what fails.
+    // Volumes do not depend on the identity: they are still served, and only enrollment fails.
     log.error({ err: error }, 'the identity of this host cannot be read')
     return undefined
   })
@@ -236,7 +236,7 @@ async function prepareNode(options: RunOptions, runner: CommandRunner, log: Logg
   )
 }
 
-/** Only hosts with Kubernetes load it. Without it volumes are served all the same. */
+/** Loaded only on Kubernetes nodes. Volumes are still served without it. */
 async function serveKubelet(options: NodePluginOptions) {
   try {
     return await (await import('../storage/csi/index.ts')).serveNodePlugin(options)
@@ -252,7 +252,7 @@ function createHostRunner({ dieAtCommand }: RunOptions, wall: Clock, log: Logger
   return dieAtCommand === undefined ? local : createDyingRunner(local, dieAtCommand)
 }
 
-/** A host keeps the name it joined with, also when somebody changes its host name. */
+/** A node keeps the name it enrolled with, even if its hostname changes. */
 async function nodeName(
   { node, dataDirectory }: RunOptions,
   identity: Identity | undefined,

@@ -1,4 +1,4 @@
-/** Replication of a real host, where there is a DRBD that can be used. */
+/** Sets up the replication driver of a real node, if DRBD is usable. */
 import { createSocket } from 'node:dgram'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
@@ -9,7 +9,7 @@ import type { NodeReplication } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import { createDrbdDriver, type ReplicationDriver } from '../storage/drbd/index.ts'
 
-/** What replication is opened with. */
+/** Options of `openNodeReplication`. */
 export interface HostReplicationOptions {
   readonly runner: CommandRunner
   readonly clock: Clock
@@ -25,16 +25,16 @@ export interface HostReplicationOptions {
   readonly onChange: () => void
 }
 
-/** Replication of a host, and what the host says of it. */
+/** A node's replication driver, and what the node reports about it. */
 export interface HostReplication {
   readonly driver: ReplicationDriver
   readonly facts: NodeReplication
 }
 
-/** Tells the host's own DRBD tools, and hence udev and operators, where the configurations are. */
+/** Points the host's DRBD tools, and so udev and administrators, to the configuration files. */
 const HOST_INCLUDE = '/etc/drbd.d/keelson.res'
 
-/** Undefined on a host without a usable DRBD; the log says what is missing. */
+/** Returns undefined, and logs the reason, if DRBD is not usable. */
 export async function openHostReplication(
   options: HostReplicationOptions,
 ): Promise<HostReplication | undefined> {
@@ -59,7 +59,7 @@ export async function openHostReplication(
   }
 }
 
-/** Own address on the way to the first server that has one; no packet is sent. */
+/** The local address on the route to the first server that has one. Sends no packet. */
 export async function addressTowards(servers: readonly string[]): Promise<string> {
   for (const server of servers) {
     const host = server.slice(0, server.lastIndexOf(':')).replaceAll(/^\[|\]$/g, '')

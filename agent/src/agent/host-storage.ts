@@ -1,4 +1,7 @@
-/** The storage of a real host: a driver for each kind of pool it has the tools and modules for. */
+/**
+ * Sets up the storage drivers of a real node: one for each pool kind whose tools and kernel modules
+ * are installed.
+ */
 import { join } from 'node:path'
 import { type CommandRunner, exists, findTool, missingTool } from '@keelson/shared/exec'
 import type { StoragePoolKind } from '@keelson/shared/model'
@@ -14,7 +17,7 @@ import {
   withEncryption,
 } from '../storage/pools/index.ts'
 
-/** What a host's storage is opened with. */
+/** Options for opening a node's storage. */
 export interface HostStorageOptions {
   readonly runner: CommandRunner
   readonly clock: Clock
@@ -22,7 +25,7 @@ export interface HostStorageOptions {
   readonly deviceDirectory: string
 }
 
-/** Drivers of a host, and what they can keep. */
+/** A node's storage drivers and the pool kinds that they support. */
 export interface HostStorage {
   readonly driver: StorageDriver
   readonly poolKeys: PoolKeys
@@ -31,13 +34,13 @@ export interface HostStorage {
   readonly missing: ReadonlyMap<StoragePoolKind, string>
 }
 
-/** Finds out what the host can keep. A tool that is installed later is found at the next start. */
+/** Detects the supported pool kinds. A tool that is installed later is found at the next start. */
 export async function openHostStorage(options: HostStorageOptions): Promise<HostStorage> {
   const { clock, dataDirectory, deviceDirectory, runner } = options
   const stateDirectory = join(dataDirectory, 'storage')
   const parts = { runner, clock, deviceDirectory, stateDirectory }
   const drivers = new Map<StoragePoolKind, StorageDriver>()
-  // Nothing but an agent makes loop devices on some hosts, so nobody else has loaded their module.
+  // On some nodes only the agent creates loop devices, so the module may not be loaded yet.
   await loadModule(runner, 'loop')
   const file = createFileDriver(parts)
   drivers.set('FILE', file).set('FILE_THIN', file)
@@ -69,7 +72,7 @@ async function lackOfTool(file: string): Promise<string | undefined> {
   return (await findTool(file)) === undefined ? missingTool(file).message : undefined
 }
 
-/** The module is loaded if it can be: nobody else does it on a host whose first pool is ours. */
+/** Tries to load the module, which nothing else does on a node whose first pool is Keelson's. */
 async function lackOfModule(
   runner: CommandRunner,
   { module, path }: KernelPart,

@@ -1,4 +1,4 @@
-/** The agent put together: from any parts, and from those of a real host. */
+/** Assembles an agent, from injected dependencies or for a real node. */
 export * from './create-agent.ts'
 export * from './facts.ts'
 export * from './host-agent.ts'

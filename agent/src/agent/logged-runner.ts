@@ -1,9 +1,11 @@
-/** What a host spends its time on, for whoever asks with `--log-level debug`. */
+/** Logs the duration of each external command, for `--log-level debug`. */
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Logger } from '@keelson/shared/logging'
 import type { Clock } from '@keelson/shared/runtime'
 
-/** Logs each tool when it has ended, well or not. Arguments may be what users wrote: not those. */
+/**
+ * Logs each command when it succeeds or fails. Omits the arguments, which may contain user input.
+ */
 export function createLoggedRunner(
   runner: CommandRunner,
   clock: Clock,

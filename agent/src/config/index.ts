@@ -1,2 +1,2 @@
-/** What the process was asked to do: flags and environment, checked. */
+/** Parses and validates the agent's flags and environment variables. */
 export * from './options.ts'

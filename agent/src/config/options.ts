@@ -1,6 +1,6 @@
 /**
- * Flags and environment of keelson-agent, read in one place. Secrets come from files or from the
- * environment, never from the command line, which every user of the host can read.
+ * Parses the flags and environment variables of keelson-agent. Secrets come from files or the
+ * environment, never from the command line, which every local user can read.
  */
 import { createHash } from 'node:crypto'
 import { isIP } from 'node:net'
@@ -33,13 +33,13 @@ export interface PlanOptions {
 export interface RunOptions extends PlanOptions {
   /** Sockets and pid files of the daemons that carry its networks. */
   readonly networksDirectory: string
-  /** Sockets of its machines' consoles. */
+  /** Directory of the VM console sockets. */
   readonly machinesDirectory: string
-  /** Where virsh finds libvirt, which runs its machines. */
+  /** The URI at which virsh connects to libvirt. */
   readonly libvirtUri: string
   /** "host:port" of the coordinators, in the order to try them. */
   readonly servers: readonly string[]
-  /** Name of the host; undefined takes the one it has, or its host name. */
+  /** Node name; defaults to the enrolled name, or else the hostname. */
   readonly node: string | undefined
   /** File with the join token; undefined for none. */
   readonly joinTokenFile: string | undefined
@@ -47,7 +47,7 @@ export interface RunOptions extends PlanOptions {
   readonly joinToken: string | undefined
   /** Labels of the node, if it is new to the cluster. */
   readonly labels: Readonly<Record<string, string>>
-  /** Root of what the host is read from; "/" but for tests. */
+  /** Root of the host's file system; "/" except in tests. */
   readonly sysroot: string
   /** IP address for replication; undefined takes the one that leads to the coordinator. */
   readonly replicationAddress: string | undefined
@@ -167,7 +167,7 @@ function parse(args: readonly string[]) {
   }
 }
 
-/** Two agents on one host must not share what is in /run, where names are those of volumes. */
+/** Two agents on one computer must not share paths in /run, which are named after volumes. */
 function runtimePath(what: string, dataDirectory: string): string {
   if (dataDirectory === DEFAULT_DATA) return `/run/keelson/${what}`
   const suffix = createHash('sha256').update(dataDirectory).digest('hex').slice(0, 8)
@@ -209,7 +209,7 @@ export function checkLevel(text: string): LogLevel {
   throw usage(`--log-level "${text}" is not one of ${LEVELS.join(', ')}`)
 }
 
-/** The name a host has without one of its own; raises INVALID_ARGUMENT if it makes none. */
+/** Derives a node name from the hostname; throws INVALID_ARGUMENT if no valid name results. */
 export function defaultNodeName(name: string = hostname()): string {
   const label = nodeNameOf(name)
   if (label === '') throw usage(`hostname "${name}" is not a valid node name; set one with --node`)

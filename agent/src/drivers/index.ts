@@ -1,4 +1,7 @@
-/** The drivers of all node items. */
+/**
+ * Lists the drivers for all kinds of node item (the resources in a node's desired state), for real
+ * and simulated nodes.
+ */
 import { bridges } from '../networks/bridges/index.ts'
 import { networks } from '../networks/ovn/index.ts'
 import { simulateWireguard } from '../networks/wireguard/index.ts'

@@ -1,12 +1,8 @@
 /**
- * All section collectors of one host behind one interface, with what they remember between passes:
- * what was seen on a disk that has not been written to since, Open vSwitch's ports, the index of
- * installed modules, what tools said, how counters grew.
- *
- * The collectors run in the agent's own thread. A worker thread was measured to cost 30 to 45 MiB
- * of memory, half of what the whole agent may use; instead every pass yields after a few
- * milliseconds, and reads that can hang (disk content, questions to network drivers) go through
- * the thread pool.
+ * Combines the collectors of all hardware inventory sections, with their caches: disk probes, Open
+ * vSwitch ports, the kernel module index, tool output and counter history. They run on the main
+ * thread, because a worker costs 30 to 45 MiB, half of the agent's budget. Each pass yields every
+ * few milliseconds, and reads that can hang (disk content, NIC drivers) use the thread pool.
  */
 
 import type { CommandRunner } from '@keelson/shared/exec'
@@ -43,7 +39,7 @@ import {
   createModuleIndex,
 } from './system/index.ts'
 
-/** Reads sections of one host. */
+/** Reads the inventory sections of one node. */
 export interface Collector {
   /**
    * Reads the named sections in this order. One that rests on tools is left out until they have
@@ -57,10 +53,10 @@ export interface Collector {
 
 /** What a collector needs. */
 export interface CollectorOptions {
-  /** "/" for the machine itself, else the root of a recorded tree. */
+  /** "/" for the live system, or the root of a recorded tree. */
   readonly sysroot: string
   readonly clock: Clock
-  /** Runs the tools; without it what only they tell is a gap. */
+  /** Runs external tools; without it, facts that need a tool are reported as gaps. */
   readonly runner?: CommandRunner
   /** Sources of VM and port counters. */
   readonly guestUsage?: GuestUsage
@@ -70,7 +66,7 @@ export interface CollectorOptions {
   readonly sources?: Sources
 }
 
-/** A collector of one host. */
+/** Creates a collector for one node. */
 export function createCollector(options: CollectorOptions): Collector {
   const { clock, guestUsage = {} } = options
   const { askGpus, probe, reader, runner } = options.sources ?? openSources(options)

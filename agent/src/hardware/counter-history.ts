@@ -1,17 +1,17 @@
 /**
- * The agent's memory of how counters grew, kept in a file: a restart must not turn a disk that had
- * errors this morning into a good one.
+ * Persists the recent growth of hardware error counters, so that an agent restart does not make a
+ * failing disk look healthy.
  */
 import { readFileSync } from 'node:fs'
 import { writeFileDurably } from '@keelson/shared/exec'
 import { type Growth, grow, grownWithin } from '@keelson/shared/hardware'
 import type { Clock } from '@keelson/shared/runtime'
 
-/** Counters by name, with what they grew by in the last day. */
+/** Counters by name, with their growth in the last day. */
 export interface GrowthBook {
   /** Notes the value of a counter. */
   note(name: string, value: number | undefined): void
-  /** Notes that something was so just now; `seenWithin` tells for a week. */
+  /** Records that a condition holds now; `seenWithin` can report it for a week. */
   mark(name: string): void
   /** How much a counter grew within that time; 0 if it is not known. */
   grownWithin(name: string, windowMs: number): number
@@ -33,7 +33,7 @@ interface Entry {
   readonly seenAt: number
 }
 
-/** A book; without a path it lasts as long as the process. */
+/** Without a path, the history is kept only in memory. */
 export function createGrowthBook(clock: Clock, path?: string): GrowthBook {
   const entries = new Map(path === undefined ? [] : readBook(path))
   let isChanged = false

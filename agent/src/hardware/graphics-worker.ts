@@ -1,4 +1,7 @@
-/** The thread of graphics.ts: one call of systeminformation, one message, the end. */
+/**
+ * Worker thread that queries GPUs once through `systeminformation`, posts the result to graphics.ts
+ * and exits.
+ */
 import { parentPort } from 'node:worker_threads'
 import { graphics } from 'systeminformation'
 import type { GraphicsController } from './graphics.ts'

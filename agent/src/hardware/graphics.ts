@@ -1,7 +1,7 @@
 /**
- * Details of GPUs through systeminformation, which knows the vendors' tools. It starts processes
- * and blocks while they run, so it works in a thread of its own for at most ten seconds, only on
- * hosts with a GPU, and a report without its answer is still a report.
+ * Reads GPU details through `systeminformation`, which calls the vendors' tools. It blocks, so it
+ * runs in a worker thread for at most ten seconds, and only on nodes with a GPU. The inventory does
+ * not depend on its result.
  */
 import { getAsset, isSea } from 'node:sea'
 import { Worker } from 'node:worker_threads'
@@ -27,7 +27,7 @@ export interface GraphicsOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The executable for hosts carries the module's code, as it has no files beside it. */
+/** The packaged agent is a single file, so it embeds the module's code. */
 function startWorker(): Worker {
   if (isSea()) return new Worker(getAsset('graphics-worker.cjs', 'utf8'), { eval: true })
   return new Worker(new URL('./graphics-worker.ts', import.meta.url))

@@ -1,9 +1,9 @@
-/** Usage counters that the VM and network modules contribute to a node's readings. */
+/** Usage counters that the VM and network modules contribute to a node's metrics. */
 import type { Gap, HardwareReadings, MachineReadings, PortReadings } from '@keelson/shared/model'
 import type { Probe } from './health/index.ts'
 import { compact } from './sysfs/index.ts'
 
-/** What the machines of a host use. */
+/** Provides the resource usage of the node's VMs. */
 export interface MachineUse {
   readonly probe: Probe
   /** What was read last; undefined where there is no libvirt. */
@@ -21,7 +21,7 @@ export interface PortCounters {
   problem(): string | undefined
 }
 
-/** A source that is absent contributes neither readings nor a gap. */
+/** An absent source contributes neither metrics nor a gap. */
 export interface GuestUsage {
   readonly ports?: PortCounters
   readonly machines?: MachineUse

@@ -1,4 +1,7 @@
-/** What the host is made of: collectors that read /proc and /sys, and the watch over them. */
+/**
+ * Hardware inventory: collectors that read /proc and /sys, and the loop that keeps their report
+ * current.
+ */
 export * from './collector.ts'
 export type { MachineUse, PortCounters } from './guest-usage.ts'
 export { askNeighbours, type Neighbours } from './health/index.ts'

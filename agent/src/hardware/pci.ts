@@ -14,7 +14,7 @@ const DEVICES = '/sys/bus/pci/devices'
 const DISPLAY_CLASS = /^0x03/
 const DAY_MS = 24 * 3_600_000
 
-/** What a GPU's own tool told, by PCI address. */
+/** Details from the GPU vendor's tool, by PCI address. */
 export type GpuDetails = ReadonlyMap<string, Omit<Gpu, 'pciAddress'>>
 
 /** Reads the section; `detailsOf` is asked only if there is a GPU it may know. */
@@ -58,7 +58,7 @@ function isComputeGpu({ vendorId }: PciDevice): boolean {
   return vendorId !== undefined && GPU_MAKERS.has(vendorId)
 }
 
-/** What AMD's driver tells by itself. */
+/** Details that AMD's driver exposes without a tool. */
 function driverDetails(reader: SysReader, address: string): Pick<Gpu, 'memoryBytes'> {
   return compact({ memoryBytes: uint(reader.text(`${DEVICES}/${address}/mem_info_vram_total`)) })
 }
@@ -144,7 +144,7 @@ function gigatransfers(text: string | undefined): number | undefined {
   return match ? Number(match[1]) : undefined
 }
 
-/** 0 means there is no link, 255 that the device does not tell. */
+/** 0 means no link, and 255 that the device does not report it. */
 function lanes(text: string | undefined): number | undefined {
   const width = uint(text)
   return width === undefined || width === 0 || width === 255 ? undefined : width

@@ -1,4 +1,4 @@
-/** Readings: what moves by itself. Cheap enough to go with a heartbeat. */
+/** Samples the node's metrics from the kernel, cheaply enough to send with a heartbeat. */
 import type {
   Gap,
   HardwareReadings,
@@ -12,7 +12,7 @@ import { linkNames } from './nics/index.ts'
 import { colonLines, compact, type SysReader, sizeBytes, uint } from './sysfs/index.ts'
 import { clockService, numaMemory, numaNodeIds, readHugePages } from './system/index.ts'
 
-/** Takes the readings that the kernel tells in a moment. */
+/** Reads the metrics that the kernel provides without delay. */
 export function readReadings(
   reader: SysReader,
   clock: Clock,

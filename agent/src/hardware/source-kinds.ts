@@ -1,3 +1,4 @@
+/** The interface through which inventory collectors read files, disk content and tool output. */
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { DeviceProbe } from './disks/index.ts'
 import type { GpuDetails } from './pci.ts'
@@ -8,9 +9,9 @@ export interface Sources {
   readonly reader: SysReader
   /** Looks at disks that nothing is known to use. */
   readonly probe: DeviceProbe
-  /** Runs tools; without it what only they tell is a gap. */
+  /** Runs external tools; without it, facts that need a tool are reported as gaps. */
   readonly runner?: CommandRunner | undefined
-  /** Asks for details of GPUs by PCI address; absent where nobody can be asked. */
+  /** Queries GPU details by PCI address; absent if no source is available. */
   readonly askGpus?:
     | ((addresses: readonly string[], signal?: AbortSignal) => Promise<GpuDetails | string>)
     | undefined

@@ -1,6 +1,6 @@
 /**
- * Everything that a report is made from: files, the content of disks, and what tools say. A
- * recorded tree has the files as they were, and what the others answered in one file beside them.
+ * Opens the inputs of the hardware inventory (files, disk content and tool output), from the live
+ * node or a recording.
  */
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock } from '@keelson/shared/runtime'
@@ -10,7 +10,7 @@ import { readAnswers, replayAnswers } from './recording/answers.ts'
 import type { Sources } from './source-kinds.ts'
 import { createSysReader } from './sysfs/index.ts'
 
-/** The sources of the machine itself ("/"), or of a recorded tree. */
+/** The sources of the live system ("/") or of a recorded tree. */
 export function openSources(options: {
   readonly sysroot: string
   readonly clock: Clock

@@ -1,4 +1,7 @@
-/** For the tests of this room: recorded trees, copies of them with sparse disks, and readers. */
+/**
+ * Test helpers for the inventory: recorded sysroots, temporary copies with sparse disks, and
+ * section readers.
+ */
 import {
   closeSync,
   cpSync,

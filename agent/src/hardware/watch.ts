@@ -1,7 +1,7 @@
 /**
- * Keeps a host's report up to date and tells what changed. Disks, links and the system are read
- * anew every few seconds, what cannot change without a reboot or an operator now and then; a
- * section is passed on only when its facts or what is known to be missing in them changed.
+ * Keeps the hardware inventory current. Disks, links and the system are read every few seconds, and
+ * sections that change only with a reboot or by an administrator less often. A section is published
+ * only when its facts or gaps change.
  */
 
 import { join } from 'node:path'
@@ -29,7 +29,7 @@ import { watchDiskNodes } from './disks/index.ts'
 import type { GuestUsage } from './guest-usage.ts'
 import type { Sources } from './source-kinds.ts'
 
-/** Sections whose facts change while a host runs. */
+/** Sections that change while the node runs. */
 const LIVELY: readonly SectionName[] = ['disks', 'nics', 'os', 'health']
 
 /** After its device node a disk's other traces go, or come, within this time. */
@@ -50,10 +50,10 @@ export interface InventoryOptions {
   readonly sysroot: string
   readonly clock: Clock
   readonly rng: Rng
-  /** Name of the host. */
+  /** The node's name. */
   readonly node: string
   readonly cadence?: InventoryCadence
-  /** Runs tools, each at its own pace; without it what only they tell is a gap. */
+  /** Runs external tools, each at its own interval; without it, facts that need a tool are gaps. */
   readonly runner?: CommandRunner
   /** Sources of VM and port counters. */
   readonly guestUsage?: GuestUsage
@@ -70,7 +70,7 @@ export interface InventoryOptions {
 export interface InventoryWatch {
   /** The report as last read; undefined before the first pass ended. */
   current(): HardwareInventory | undefined
-  /** Takes the volatile readings now. */
+  /** Samples the current metrics. */
   readings(): HardwareReadings
   /** Asks for a pass over everything soon. */
   trigger(): void
@@ -98,7 +98,7 @@ export function startInventory(options: InventoryOptions): InventoryWatch {
   /** Tools answer in their own time. They are asked once it is known what is there to ask about. */
   function startProbes(): readonly ReconcileLoop[] {
     return collector.probes.map(({ ask, name, periodMs, tells }) => {
-      // After the first answer lively sections are read anew soon enough.
+      // After the first result, the periodic refresh of volatile sections is soon enough.
       let due = tells
       return startReconcileLoop({
         name,

@@ -1,8 +1,7 @@
 /**
- * The ledger of a real host: one JSON file with a checksum, replaced as a whole. A file that does
- * not match its checksum is never acted upon and never thrown away: it is put aside for a person,
- * and the host runs on without a desired document, touching nothing, until the coordinator sends
- * the next one.
+ * Stores the node's desired state (the ledger) as one checksummed JSON file, replaced atomically. A
+ * corrupt file is never applied or deleted: it is set aside for inspection, and the agent changes
+ * nothing until the coordinator sends a new desired state.
  */
 import { createHash } from 'node:crypto'
 import { readFile, rename, stat } from 'node:fs/promises'
@@ -22,7 +21,7 @@ interface LedgerRecord {
   readonly version: number
   readonly clusterId: string
   readonly generation: number
-  /** SHA-256 of the document's JSON, lower-case hex. */
+  /** SHA-256 of the desired state's JSON, in lowercase hex. */
   readonly sha256: string
   readonly desired: DesiredState
 }
@@ -36,16 +35,16 @@ export type LedgerReading =
 /** Settings of a file ledger. */
 export interface FileLedgerOptions {
   readonly path: string
-  /** Name of this host; documents for another are refused. */
+  /** This node's name; a desired state for another node is rejected. */
   readonly node: string
   /** How the file is replaced; tests make it fail. */
   readonly write?: (path: string, text: string) => Promise<void>
 }
 
 /**
- * Opens the ledger at `path`. A damaged file is renamed to `<path>.damaged-<n>` and reported in
- * `damage` (DATA_LOSS). Raises FAILED_PRECONDITION for a file that a newer agent wrote, and for
- * one of another host; UNAVAILABLE when the disk cannot be read.
+ * Opens the stored desired state at `path`. A corrupt file is renamed to `<path>.damaged-<n>` and
+ * reported in `damage` (DATA_LOSS). Throws FAILED_PRECONDITION for a file from a newer agent or
+ * another node, and UNAVAILABLE if the disk is unreadable.
  */
 export async function openFileLedger(options: FileLedgerOptions): Promise<Ledger> {
   const { path, node } = options

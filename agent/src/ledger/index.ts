@@ -1,4 +1,4 @@
-/** The last desired document, on the disk before it is acted upon. */
+/** The ledger: the agent's durable copy of its desired state, written before it is applied. */
 export * from './encryption.ts'
 export * from './file-ledger.ts'
 export * from './ledger.ts'

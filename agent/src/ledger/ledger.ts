@@ -1,10 +1,8 @@
 /**
- * The agent's memory of what its host should be: the last desired document, on the disk before
- * anything is done about it. It lets a host bring its volumes back after a reboot with no
- * coordinator in sight, and it is why an old document can never undo a new one.
- *
- * It also knows what the host has made, on the disk before anybody is told: data that was there
- * once is missed when it is gone, whatever the coordinator had heard of it by then.
+ * The ledger is the agent's durable copy of its desired state, written before it is applied. It
+ * restores volumes after a reboot without a coordinator, and keeps an older state from replacing a
+ * newer one. It also marks items as provisioned before they are reported, so missing data is
+ * detected as lost whatever the coordinator knows.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DesiredReplica, DesiredSnapshot, DesiredState } from '@keelson/shared/model'
@@ -18,31 +16,31 @@ export interface MadeItem {
   readonly poolUid: string
 }
 
-/** Where the desired document is kept. */
+/** Stores the desired state. */
 export interface Ledger {
-  /** The document as last stored; undefined if there is none, or none that can be trusted. */
+  /** The last stored desired state; undefined if there is none or it cannot be trusted. */
   current(): DesiredState | undefined
-  /** What was wrong with the stored document at start; undefined if nothing was. */
+  /** The error found in the stored desired state at startup, if any. */
   readonly damage: KeelsonError | undefined
   /**
-   * Replaces the document; it is on the disk when the promise resolves. What the stored one marks
-   * `provisioned` stays marked for as long as it should be present in the same pool. Raises
-   * FAILED_PRECONDITION for a document of another cluster or host, or older than the stored one,
-   * and UNAVAILABLE when the disk fails; both leave the stored one as it is.
+   * Replaces the desired state, and resolves once it is durable. An item stays `provisioned` as
+   * long as it should be present in the same pool. Throws FAILED_PRECONDITION for an older state or
+   * one for another cluster or node, and UNAVAILABLE on disk failure; both leave the stored state
+   * unchanged.
    */
   store(desired: DesiredState): Promise<void>
   /**
-   * Marks what was made `provisioned` in the stored document; the marks are on the disk when the
-   * promise resolves. Items that should not be present any more stay unmarked, and nothing is
-   * written when nothing changes. Raises UNAVAILABLE when the disk fails.
+   * Marks created items `provisioned` in the stored desired state, and resolves once that is
+   * durable. Skips items that should no longer be present, and writes nothing if nothing changes.
+   * Throws UNAVAILABLE on disk failure.
    */
   recordMade(items: readonly MadeItem[]): Promise<void>
 }
 
 /**
- * Raises FAILED_PRECONDITION unless `next` may take the place of `stored`. A document of the same
- * generation may: every session begins with one, and a coordinator that was restored from a backup
- * can have given the number to another.
+ * Throws FAILED_PRECONDITION unless `next` may replace `stored`. The same generation is allowed:
+ * every session starts with it, and a coordinator restored from a backup may have reused the
+ * number.
  */
 export function checkSuccessor(
   stored: DesiredState | undefined,
@@ -71,7 +69,7 @@ export function successorOf(
   return stored === undefined ? next : withMade(keepEncryption(stored, next), madeIn(stored, next))
 }
 
-/** The document with these items marked `provisioned`; the very same one if they all are. */
+/** The desired state with these items marked `provisioned`; the same object if they all are. */
 export function withMade(document: DesiredState, made: readonly MadeItem[]): DesiredState {
   const keys = new Set(made.map(keyOf))
   let changed = false

@@ -1,4 +1,7 @@
-/** What a module provides to be listed in `drivers/index.ts`. */
+/**
+ * The interface of a driver module, which provides the real and the simulated driver of a node item
+ * kind. `drivers/index.ts` lists the modules.
+ */
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { CreateDriver } from './driver.ts'
 

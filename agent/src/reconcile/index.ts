@@ -1,4 +1,7 @@
-/** One runner for all node items, and the interface of the drivers that it calls. */
+/**
+ * Reconciles node items (the VMs, networks, images and other resources in a node's desired state):
+ * the runner and its driver interface.
+ */
 export * from './driver.ts'
 export * from './driver-module.ts'
 export * from './failures.ts'

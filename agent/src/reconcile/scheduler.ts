@@ -1,4 +1,4 @@
-/** What the runner's two modes have in common. */
+/** Types and retry settings shared by the per-item and batch reconcile schedulers. */
 import { isCode } from '@keelson/shared/errors'
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import type { ItemReport } from '@keelson/shared/node-items'

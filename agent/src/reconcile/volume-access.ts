@@ -1,12 +1,12 @@
-/** What drivers that use volumes need to know about them. */
+/** Types that tell drivers whether a volume can be used on this node. */
 
 /**
- * What the other hosts of a volume say to its use here. "Given" also where there are none;
- * "Refused" where a majority is needed and this host has none.
+ * Whether a volume's peer nodes allow its use here. "Given" also if it has no peers; "Refused" if
+ * quorum is required and this node lacks it.
  */
 export type Consent = 'Given' | 'Unknown' | 'Refused'
 
-/** How a volume stands on this host. */
+/** Whether and how a volume can be used on this node. */
 export interface Standing {
   readonly consent: Consent
   /** Whether it may be written here now. */

@@ -1,4 +1,4 @@
-/** Consoles of machines that do not exist: they say so, and know three words. */
+/** Serial consoles of simulated VMs, which print a notice and accept three commands. */
 
 import type { ConsoleInput, DesiredItem } from '@keelson/shared/model'
 import { specField } from '@keelson/shared/node-items'
@@ -14,11 +14,11 @@ interface Open {
   say(text: string, ended?: string): void
 }
 
-/** How often an open console looks whether its machine still runs. */
+/** How often an open console checks that its VM is still running. */
 const LOOK_MS = 1_000
 const HELP = 'commands: help, uptime; other input is echoed'
 
-/** Consoles of the machines among `items` that should run. */
+/** Consoles for the VMs in `items` that should run. */
 export function inventConsoles(
   items: () => readonly DesiredItem[],
   { clock, node }: { readonly clock: Clock; readonly node: string },
@@ -74,7 +74,7 @@ export function inventConsoles(
     }
     const console = { id, uid, line: '', say }
     open.set(uid, console)
-    // Whoever comes along with it from another host has a line begun.
+    // A client that follows the VM from another node is in the middle of a line.
     say(`\r\nVM ${name} is simulated, as its node ${node}: nothing runs here.\r\n${name}$ `)
     timer ??= clock.after(LOOK_MS, look)
     return console

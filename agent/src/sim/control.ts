@@ -1,6 +1,6 @@
 /**
- * How a running simulation is told what to do: a unix socket in its directory, one line of JSON
- * each way. Whoever can reach the directory can cut the power.
+ * The control socket of a running simulation: a Unix socket in its directory, with one JSON line
+ * each way. Anyone with access to the directory can power nodes off.
  */
 import { once } from 'node:events'
 import { chmod, rm } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** Invented devices: disks, network links, PCI. */
+/** Generates the disks, NICs and PCI devices of a simulated node. */
 import type {
   DiskFacts,
   NetworkLink,

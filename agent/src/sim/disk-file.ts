@@ -1,6 +1,6 @@
 /**
- * The disk of a simulated host as a file, so that the volumes of a simulation are there again when
- * it is started again. A call of the driver is answered only when its effect is in the file.
+ * Persists a simulated node's fake disk in a file, so volumes survive a restart. A driver call
+ * returns only after its effect is saved.
  */
 import { readFile } from 'node:fs/promises'
 import { deserialize, serialize } from 'node:v8'
@@ -16,7 +16,7 @@ interface KeptState {
   readonly disk: FakeDisk
 }
 
-/** A disk and how to keep it. */
+/** A fake disk and the means to save it. */
 export interface KeptDisk {
   readonly disk: FakeDisk
   /** Resolves when everything up to now is in the file. */
@@ -32,7 +32,7 @@ export async function openKeptDisk(path: string, totalBytes: number): Promise<Ke
   let writing: Promise<void> | undefined
   let next: Promise<void> | undefined
 
-  /** One write at a time; whoever comes while one is under way shares the next. */
+  /** One write at a time; callers that arrive during a write share the next one. */
   function save(): Promise<void> {
     if (next !== undefined) return next
     const mine = (writing ?? Promise.resolve())

@@ -1,10 +1,10 @@
-/** Disks that do not exist: every bay has an LED, and wiping one that is free changes nothing. */
+/** Simulated disk tasks: every bay has an LED, and wiping a free disk does nothing. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { HardwareInventory } from '@keelson/shared/model'
 import { checkErasable } from '../hardware/disk-tools/index.ts'
 import type { DiskTools, TaskNotes } from '../storage/volumes/index.ts'
 
-/** The tools for the disks of an invented machine. */
+/** The disk tools of a simulated node. */
 export function inventDiskTools({ sections }: HardwareInventory, notes: TaskNotes): DiskTools {
   function find(uid: string) {
     for (const section of sections) {

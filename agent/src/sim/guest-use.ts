@@ -1,7 +1,4 @@
-/**
- * What machines on a host that does not exist use, and what passes through their ports: each has
- * habits of its own, and is busier and quieter in turns.
- */
+/** Generates usage and port traffic metrics for simulated VMs, each with its own varying load. */
 
 import { createHash } from 'node:crypto'
 import type {
@@ -12,7 +9,7 @@ import type {
 } from '@keelson/shared/model'
 import { type ItemSpec, presentSpecs } from '@keelson/shared/node-items'
 
-/** Readings of the machines among these items that should run. */
+/** Metrics of the VMs in these items that should run. */
 export type GuestUse = (
   items: readonly DesiredItem[],
   now: number,
@@ -26,7 +23,7 @@ const PACKET_BYTES = 900
 const BLOCK_BYTES = 16_384
 const WAVE_MS = 17 * 60_000
 
-/** The use of a host's machines since they were first seen. */
+/** Counts the usage of each VM from when it is first seen. */
 export function inventGuestUse(): GuestUse {
   const startedAt = new Map<string, number>()
   let toldPortsAt = Number.NEGATIVE_INFINITY
@@ -60,7 +57,7 @@ export function inventGuestUse(): GuestUse {
 function inventMachine(uid: string, guest: Guest, since: number, now: number): MachineReading {
   const { memoryBytes, vcpus } = guest
   const own = createHash('sha256').update(uid).digest()
-  /** From 0 to 1, the same for the same machine. */
+  /** From 0 to 1, deterministic for each VM. */
   const part = (index: number) => own.readUInt8(index) / 255
   const phase = 2 * Math.PI * part(0)
   /** What has come together at that many a second, half of it more and less in turns. */
@@ -87,7 +84,7 @@ function inventMachine(uid: string, guest: Guest, since: number, now: number): M
   }
 }
 
-/** What the machine sent and received, shared out over its ports. */
+/** Divides the VM's traffic among its ports. */
 function portsOf({ interfaces }: Guest, reading: MachineReading): readonly PortReading[] {
   const share = (bytes: number) => Math.floor(bytes / interfaces.length)
   const [receivedBytes, sentBytes] = [share(reading.receivedBytes), share(reading.sentBytes)]

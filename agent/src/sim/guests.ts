@@ -1,6 +1,5 @@
 /**
- * What the users of simulated volumes have written: nobody uses them, and a cluster whose pools are
- * all empty shows nothing. Only the space that volumes take is told, there are no such data.
+ * Reports simulated volumes as partly filled, so that demo pools are not empty. No data is stored.
  */
 import { isThin } from '@keelson/shared/model'
 import type { PoolInventory, StorageDriver } from '../storage/pools/index.ts'
@@ -8,15 +7,15 @@ import type { PoolInventory, StorageDriver } from '../storage/pools/index.ts'
 /** Left in a pool that runs out of space. */
 const LEFT_PART = 0.04
 
-/** How full the volumes and the pools of a host are. */
+/** How full a node's volumes and pools are. */
 export interface Writes {
   /** Usual part of a volume that is written, in percent. */
   readonly percent: number
-  /** Whether somebody fills the pools. */
+  /** Whether the pools are being filled. */
   readonly isFilled: () => boolean
 }
 
-/** The driver with that; thick volumes take their whole size anyway. */
+/** Wraps a driver to report this usage. Thick volumes always take their full size. */
 export function withWrites(driver: StorageDriver, writes: Writes): StorageDriver {
   return {
     ...driver,

@@ -1,6 +1,6 @@
 /**
- * An invented hardware report: plausible, complete enough for every screen that shows one, and the
- * same for the same name. Nothing is read from the machine the simulation runs on.
+ * Generates a simulated node's hardware report: plausible, complete enough for every view, and
+ * deterministic for its name. Nothing is read from the real hardware.
  */
 import { createHash } from 'node:crypto'
 import type {
@@ -23,16 +23,16 @@ import { inventSensors } from './sensors.ts'
 import { RACK_SHAPES, type Shape } from './shapes.ts'
 import { correctedErrors, gapsOf, type Trouble, withTroubles, withWear } from './troubles.ts'
 
-/** An invented machine. */
+/** A simulated server. */
 export interface SimulatedHardware {
   readonly inventory: HardwareInventory
   readonly cpuCount: number
   readonly memoryBytes: number
-  /** Readings at `now` of a machine that was started at `bootedAt`. */
+  /** Metrics at `now` for a server that booted at `bootedAt`. */
   readings(now: number, bootedAt: number): HardwareReadings
-  /** The report of the same machine with these troubles. */
+  /** The same server's inventory with these faults. */
   inventoryWith(troubles: ReadonlySet<Trouble>, now: number): HardwareInventory
-  /** The readings with what the management controller and those of the memory tell, too. */
+  /** The metrics, including those of the BMC and the memory controllers. */
   allReadings(now: number, bootedAt: number, troubles: ReadonlySet<Trouble>): HardwareReadings
 }
 
@@ -44,7 +44,7 @@ const USABLE_PART = 0.985
 /** What the operating system calls itself. */
 export const SIMULATED_OS = `${OS}, Linux ${KERNEL}`
 
-/** The machine of that name; of that shape, or of one of a usual rack. */
+/** The hardware for a node name, of the given server model or a default one. */
 export function inventHardware(node: string, createdAt: number, wanted?: Shape): SimulatedHardware {
   const rng = seededRng(createHash('sha256').update(node).digest().readUInt32BE(0))
   const usual = RACK_SHAPES[Math.floor(rng.next() * RACK_SHAPES.length)]!
@@ -245,7 +245,7 @@ function inventReadings(
   now: number,
   bootedAt: number,
 ): HardwareReadings {
-  // A slow wave with a phase of its own for every host.
+  // A slow wave with a different phase on each node.
   const phase = createHash('sha256').update(node).digest().readUInt8(1)
   const load = threadsOf(shape) * (0.2 + 0.1 * Math.sin(now / 600_000 + phase))
   const rounded = Math.round(load * 100) / 100

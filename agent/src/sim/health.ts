@@ -1,4 +1,4 @@
-/** Invented health: machines without a fault, whose disks wear slowly. */
+/** Generates health data for simulated nodes: no faults, and slowly wearing disks. */
 import { createHash } from 'node:crypto'
 import type {
   BmcFacts,
@@ -11,13 +11,13 @@ import type {
 import type { Rng } from '@keelson/shared/runtime'
 import type { Shape } from './shapes.ts'
 
-/** The management controller of the machine. */
+/** The node's BMC. */
 export function inventBmc({ vendor }: Shape, rng: Rng): BmcFacts {
   const mac = `02:${rng.hex(5).match(/../g)!.join(':')}`
   return { present: true, vendor, mac, addressSource: 'dhcp', ipmiVersion: '2.0' }
 }
 
-/** Everything that can be judged is well. */
+/** Reports every component as healthy. */
 export function inventHealth(
   { disks }: DiskFacts,
   { links }: NicFacts,
@@ -35,7 +35,7 @@ export function inventHealth(
 /** As often as real disks are asked. */
 const DISKS_ASKED_MS = 600_000
 
-/** What the disks tell at `now`: each has an age and a wear of its own. */
+/** Disk metrics at `now`; each disk has its own age and wear. */
 export function inventDiskReadings({ disks }: DiskFacts, now: number): readonly DiskReading[] {
   return disks.map(({ uid }) => {
     const own = createHash('sha256').update(uid).digest()

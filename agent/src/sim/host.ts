@@ -1,6 +1,6 @@
 /**
- * One simulated host: the real session, ledger and reconciler with an identity of their own, over a
- * disk and a machine that do not exist. Its power can be cut.
+ * One simulated node: the real session, ledger and reconciler with their own identity, on fake
+ * storage and hardware. It can be powered off.
  */
 
 import { chmod, mkdir } from 'node:fs/promises'
@@ -34,9 +34,9 @@ import { inventHardware, SIMULATED_OS } from './hardware.ts'
 import type { HostName } from './options.ts'
 import type { Trouble } from './troubles.ts'
 
-/** What a simulated host needs. */
+/** Options of a simulated node. */
 export interface SimulatedHostOptions extends HostName {
-  /** The host's own directory. */
+  /** The node's own directory. */
   readonly directory: string
   readonly servers: readonly string[]
   readonly joinToken: () => Promise<string | undefined>
@@ -48,21 +48,21 @@ export interface SimulatedHostOptions extends HostName {
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Logger
-  /** What connects the volumes of all simulated hosts. */
+  /** The replication network shared by all simulated nodes. */
   readonly replication: FakeReplicationNetwork
   /** Carries snapshots and offline moves; absent for a node that does not support them. */
   readonly transfers?: FakeTransferNetwork
   /** IP address for replication. */
   readonly address: string
-  /** Lets only so many hosts connect at once. */
+  /** Limits how many nodes connect concurrently. */
   readonly doors: KeyedQueue
-  /** What makes machines and networks; by default they are simulated, too. */
+  /** Drivers for VMs and networks; simulated by default. */
   readonly itemDrivers?: readonly CreateDriver[]
   /** Consoles of real guests; by default they are simulated. */
   readonly consoles?: Consoles
 }
 
-/** How a simulated host is. */
+/** The state of a simulated node. */
 export interface SimulatedHostState extends HostName {
   readonly power: 'on' | 'off'
   /** State of its session; empty without power. */
@@ -72,7 +72,7 @@ export interface SimulatedHostState extends HostName {
   readonly troubles: readonly Trouble[]
 }
 
-/** A simulated host. */
+/** A simulated node. */
 export interface SimulatedHost extends HostName {
   state(): SimulatedHostState
   /** Switches it on; nothing if it is. */
@@ -87,12 +87,12 @@ export interface SimulatedHost extends HostName {
 interface Running {
   readonly agent: Agent
   readonly disk: FakeDisk
-  /** Tells of troubles that came or went. */
+  /** Reports faults that have appeared or cleared. */
   look(): void
   off(): Promise<void>
 }
 
-/** A host without power. */
+/** Creates a node that is powered off. */
 export function createSimulatedHost(options: SimulatedHostOptions): SimulatedHost {
   const { name, rack } = options
   let running: Running | undefined

@@ -1,4 +1,4 @@
-/** Simulated hosts: the real agent over disks and machines that do not exist. */
+/** Simulated nodes: the real agent on fake storage and hardware. */
 export * from './control.ts'
 export * from './disk-file.ts'
 export * from './hardware.ts'

@@ -1,4 +1,4 @@
-/** keelson-sim-agent: the composition root. */
+/** Entry point of keelson-sim-agent. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { SimulatedHostState } from './host.ts'
 import { parseSimInvocation, SIM_HELP, type SimInvocation, type SimOptions } from './options.ts'

@@ -7,7 +7,7 @@ import { checkName, parseSize } from '@keelson/shared/model'
 import { checkLevel, checkServers, type Environment } from '../config/index.ts'
 import { TROUBLES, type Trouble } from './troubles.ts'
 
-/** What can be done to one running host. */
+/** Commands for a single running node. */
 const HOST_COMMANDS = ['stop', 'start', 'mend', ...(Object.keys(TROUBLES) as Trouble[])] as const
 /** One of them. */
 export type HostCommand = (typeof HOST_COMMANDS)[number]
@@ -19,17 +19,17 @@ export type SimInvocation =
   | { readonly command: HostCommand; readonly dataDirectory: string; readonly host: string }
   | { readonly command: 'help' | 'version' }
 
-/** How hosts are simulated. */
+/** Options of the node simulation. */
 export interface SimOptions {
   readonly dataDirectory: string
   readonly servers: readonly string[]
   readonly joinTokenFile: string | undefined
   readonly joinToken: string | undefined
-  /** Hosts in all. */
+  /** Total number of nodes. */
   readonly count: number
   readonly racks: number
   readonly namePrefix: string
-  /** Size of each host's disk. */
+  /** Size of each node's disk. */
   readonly poolBytes: number
   /** Keep disks and ledgers in memory only. */
   readonly ephemeral: boolean
@@ -150,13 +150,13 @@ function count(flag: string, text: string, maximum: number, minimum = 1): number
   throw usage(`${flag} "${text}" is not a whole number from ${minimum} to ${maximum}`)
 }
 
-/** A host to simulate. */
+/** A node to simulate. */
 export interface HostName {
   readonly name: string
   readonly rack: string
 }
 
-/** Names of the hosts, rack by rack in turn: sim-a-01, sim-b-01, sim-c-01, sim-a-02, … */
+/** Node names, alternating between racks: sim-a-01, sim-b-01, sim-c-01, sim-a-02, … */
 export function hostNames({ count, racks, namePrefix }: SimOptions): HostName[] {
   return Array.from({ length: count }, (_, index) => {
     const letter = String.fromCharCode('a'.charCodeAt(0) + (index % racks))

@@ -1,10 +1,10 @@
-/** What the management controller of an invented machine measures. */
+/** Generates the BMC sensor readings of a simulated node. */
 import { createHash } from 'node:crypto'
 import type { BmcReading } from '@keelson/shared/model'
 
 const HOUR_MS = 3_600_000
 
-/** The sensors at `now`: around values of the host's own, slowly up and down as the work is. */
+/** The sensors at `now`, varying slowly with load around per-node values. */
 export function inventSensors(node: string, cpuCount: number, now: number): BmcReading {
   const own = createHash('sha256').update(node).digest()
   const wave = (part: number) => Math.sin((2 * Math.PI * now) / (part * HOUR_MS) + own.readUInt8(2))

@@ -1,6 +1,6 @@
 /**
- * Machines as makers and providers sell them, by the name of the hardware profile that is made for
- * them. Tests compare each with every profile.
+ * Vendors' and hosting providers' server models for simulation, keyed by their hardware profile.
+ * Tests match each against every profile.
  */
 import {
   AMD_FLAGS,

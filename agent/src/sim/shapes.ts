@@ -1,6 +1,6 @@
 /**
- * The kinds of machine that simulated hosts are made of: data, sizes as makers give them. What
- * makers and providers do not tell, such as serial numbers and some boards, is invented.
+ * Server models of simulated nodes, with sizes as vendors state them. Unpublished details, such as
+ * serial numbers and some boards, are made up.
  */
 import type { DiskTransport } from '@keelson/shared/model'
 
@@ -31,7 +31,7 @@ export interface ShapePorts {
   readonly speedMbps: number
 }
 
-/** One kind of machine. */
+/** One server configuration. */
 export interface Shape {
   readonly vendor: string
   readonly product: string
@@ -63,7 +63,7 @@ export interface Shape {
   readonly ports: readonly ShapePorts[]
 }
 
-/** Words of the processor that guests and encryption need. */
+/** CPU flags needed for virtualization and encryption. */
 export const INTEL_FLAGS = [
   'aes',
   'avx',
@@ -116,7 +116,7 @@ function withPools(kind: Omit<ShapeDisks, 'count'>, count: number): readonly Sha
   ]
 }
 
-/** What a simulated rack is made of; a host's name decides which one it has. */
+/** The models in a simulated rack; a node's name selects one. */
 export const RACK_SHAPES: readonly Shape[] = [
   {
     vendor: 'Dell Inc.',

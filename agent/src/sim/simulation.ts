@@ -1,4 +1,4 @@
-/** Many simulated hosts in one process, in one directory. */
+/** Runs many simulated nodes in one process and one directory. */
 import { chmod, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { acquireFileLock } from '@keelson/shared/exec'
@@ -28,7 +28,7 @@ export interface Simulation {
 const LOCK_WAIT_MS = 3_000
 const HANDSHAKES_AT_ONCE = 16
 
-/** Switches all hosts on. Raises FAILED_PRECONDITION when another process has the directory. */
+/** Powers on all nodes. Throws FAILED_PRECONDITION if another process is using the directory. */
 export async function startSimulation(
   options: SimOptions,
   { clock, rng, log }: SimulationParts,

@@ -1,4 +1,4 @@
-/** What a machine shows that does not exist: bars, as television had them, and a word on them. */
+/** Draws the screenshot of a simulated VM: colour bars with a caption. */
 import { encodePng } from '../vms/consoles/index.ts'
 
 const BARS = [0xd0d0d0, 0xd0d000, 0x00d0d0, 0x00d000, 0xd000d0, 0xd00000, 0x0000d0, 0x303030]

@@ -1,4 +1,4 @@
-/** What can go wrong with a simulated host while its agent works: each has its command. */
+/** Hardware faults that can be injected into a running simulated node, each by its own command. */
 import { judgeLink, judgeMemoryModule } from '@keelson/shared/hardware'
 import type {
   DiskFacts,
@@ -11,7 +11,7 @@ import type {
   NicFacts,
 } from '@keelson/shared/model'
 
-/** By their commands, with what `--help` says of them. */
+/** Help texts by command. */
 export const TROUBLES = {
   wear: 'its disk is about to fail',
   ecc: 'a memory module corrects errors',
@@ -22,10 +22,10 @@ export const TROUBLES = {
   fill: 'its pools run out of space',
 } as const satisfies Readonly<Record<string, string>>
 
-/** One of them. */
+/** The name of a fault. */
 export type Trouble = keyof typeof TROUBLES
 
-/** Whether a command is one that makes trouble. */
+/** Whether a command injects a fault. */
 export function isTrouble(command: string): command is Trouble {
   return Object.hasOwn(TROUBLES, command)
 }
@@ -33,7 +33,7 @@ export function isTrouble(command: string): command is Trouble {
 /** What the kernel has counted on the module that errs; more than chance explains. */
 const CORRECTED_ERRORS = 37
 
-/** The facts of a host that has these troubles. */
+/** The hardware facts of a node with these faults. */
 export function withTroubles(
   facts: FactsBySection,
   troubles: ReadonlySet<Trouble>,
@@ -56,7 +56,7 @@ function wornDisk({ disks }: DiskFacts): string | undefined {
   return below('/pool') ?? below('/')
 }
 
-/** What the disks tell: the worn one that hardly anything is left of it. */
+/** Disk health data, in which the worn disk has almost no endurance left. */
 export function withWear(
   readings: readonly DiskReading[],
   disks: DiskFacts,

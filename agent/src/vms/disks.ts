@@ -12,7 +12,7 @@ import {
 } from './libvirt/index.ts'
 import type { DiskSpec } from './spec.ts'
 
-/** Something to be done to a disk while its machine runs. */
+/** An operation on a disk of a running VM. */
 export type DiskStep =
   | { readonly type: 'Plug' | 'Unplug'; readonly device: string; readonly xml: string }
   | { readonly type: 'Resize'; readonly target: string; readonly sizeBytes: number }
@@ -75,7 +75,7 @@ function planAttached(
   return sameData(limits, seen.limits) ? undefined : { type: 'Throttle', target, limits }
 }
 
-/** What a machine waits for that is paused because a disk could not be written. */
+/** What a VM that is paused by a disk write error waits for. */
 export function faultOf(
   { disks, faults }: SeenMachine,
   wanted: readonly DiskSpec[],

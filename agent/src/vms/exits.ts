@@ -1,10 +1,10 @@
-/** Machines that have ended by themselves: why, and whether they start again. Pure. */
+/** Classifies VM exits, and decides whether and when to restart. Pure. */
 
 import type { End } from './libvirt/index.ts'
 import type { Notes } from './records.ts'
 import type { MachineSpec } from './spec.ts'
 
-/** How a machine has ended, in words. */
+/** Describes how a VM exited. */
 export interface EndNote {
   readonly type: 'NoteEnd'
   readonly why: string
@@ -22,20 +22,20 @@ const WORDS: Readonly<Record<End, string>> = {
 }
 const FIRST_PAUSE_MS = 1_000
 const LONGEST_PAUSE_MS = 300_000
-/** Who has run this long begins anew with short pauses. */
+/** A run of this length resets the restart backoff. */
 export const LONG_RUN_MS = 600_000
 
-/** What is written down of an end. */
+/** The record of an exit. */
 export function endOf(end: End): EndNote {
   return { type: 'NoteEnd', why: WORDS[end], isFailure: end !== 'ShutDown' }
 }
 
-/** How long a machine waits that has ended this often in a row. */
+/** The delay after this many consecutive exits. */
 export function restartPauseMs(ends: number): number {
   return Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** Math.min(ends - 1, 20))
 }
 
-/** How a machine fares that does not start again; undefined if it does. */
+/** The status of a VM that will not restart; undefined if it will. */
 export function staysOff(
   restarts: MachineSpec['restarts'],
   { isFailure, why }: NonNullable<Notes['ended']>,

@@ -1,7 +1,7 @@
 /**
- * What the TPM and the UEFI of a machine remember. libvirt has it in files of the host, and takes
- * it along with a guest that moves; for a start elsewhere it is kept on a volume. That has two
- * places which are written by turns, so that a loss of power leaves one of them whole.
+ * Persists a VM's TPM and UEFI state on a volume, so it can start on another node; libvirt keeps it
+ * in local files and copies it only in a live migration. The volume has two slots, written
+ * alternately, so a power loss leaves one intact.
  */
 import { createHash } from 'node:crypto'
 import { type FileHandle, open, readFile, rm, stat, utimes } from 'node:fs/promises'
@@ -10,11 +10,11 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
 import { makePublicDirectory } from '../storage/pools/index.ts'
 
-/** The memories of the machines of a host. */
+/** The TPM and UEFI state of a node's VMs. */
 export interface Firmware {
-  /** Differs when one of a machine's files was written. */
+  /** Changes when any of a VM's firmware files is written. */
   stampOf(uid: string): Promise<string>
-  /** Writes the files of a machine to its volume. */
+  /** Saves a VM's firmware files to its volume. */
   save(uid: string, volume: string): Promise<void>
   /**
    * Makes them what the volume has, unless they are as new. DATA_LOSS if that is damaged. Another
@@ -27,7 +27,7 @@ export interface Firmware {
   remove(uid: string): Promise<void>
 }
 
-/** Where things are on a host. */
+/** Where the node keeps the state. */
 export interface FirmwareHost {
   readonly node: string
   /** libvirt's own: /var/lib/libvirt. */
@@ -38,7 +38,7 @@ export interface FirmwareHost {
 interface Saved {
   /** One more with each writing. */
   readonly sequence: number
-  /** The host that wrote it. */
+  /** The node that wrote it. */
   readonly node: string
   /** The firmware that the UEFI variables are for; absent if unknown. */
   readonly mode?: string | undefined
@@ -52,7 +52,7 @@ const PLACE_BYTES = 2 ** 21
 const MARK = 'keelson-firmware-1'
 const HEAD = new RegExp(`^${MARK} (\\d+) ([\\da-f]{64})\n`)
 
-/** The memories on a host. */
+/** Opens the store of a node. */
 export function openFirmware({ deviceDirectory, libvirtDirectory, node }: FirmwareHost): Firmware {
   const variablesOf = (uid: string) => join(libvirtDirectory, 'qemu/nvram', `${uid}_VARS.fd`)
   const pathsOf = (uid: string) =>
@@ -86,7 +86,7 @@ export function openFirmware({ deviceDirectory, libvirtDirectory, node }: Firmwa
       const saved = await readNewest(device, volume)
       for (const [kind, path] of pathsOf(uid)) {
         const content = saved?.files[kind]
-        // What this host has written last may have changed here since, and nowhere else.
+        // If this node saved the file last, only the local copy can have changed since.
         if (!content || (saved.node === node && (await isCurrent(path)))) continue
         await makePublicDirectory(dirname(path))
         await writeFileDurably(path, Buffer.from(content, 'base64'))

@@ -1,6 +1,6 @@
 /**
- * File systems of guests, held still by their guest agents while a snapshot is taken. That they are
- * is written down first: whoever finds the note and holds nothing lets them go on.
+ * Freezes guest file systems through the QEMU guest agent during a snapshot. The freeze is recorded
+ * first, so that a restarted agent thaws them.
  */
 
 import { type Clock, sleep } from '@keelson/shared/runtime'
@@ -16,13 +16,13 @@ export interface FreezerOptions extends Pick<Environment, 'log'> {
   readonly firmware: Firmware
   readonly clock: Clock
   readonly signal: AbortSignal
-  /** Does something to a machine while nobody else does. */
+  /** Runs a task with exclusive access to a VM. */
   readonly run: <T>(uid: string, task: () => Promise<T>) => Promise<T>
-  /** A machine is to be looked at: its plan lets it go on. */
+  /** Triggers a reconcile of the VM, whose plan thaws it. */
   readonly onNews: (uid: string) => void
 }
 
-/** Holds guests still. */
+/** Freezes and thaws guests. */
 export interface Freezer {
   /** Holds them until the function that it returns is called; never raises. */
   hold(uids: readonly string[]): Promise<() => void>
@@ -34,7 +34,7 @@ const ANSWER_MS = 10_000
 /** Longest time that a guest stands still once it does. */
 const STILL_MS = 15_000
 
-/** A freezer that holds nobody. */
+/** Starts with no guest frozen. */
 export function createFreezer(options: FreezerOptions): Freezer {
   const { clock, libvirt, log, notebook, onNews, run, signal } = options
   const holders = new Set<ReadonlySet<string>>()
@@ -42,7 +42,7 @@ export function createFreezer(options: FreezerOptions): Freezer {
 
   async function freeze(uid: string): Promise<void> {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal), notebook.read(uid)])
-    // The host that it leaves for would not know that it stands still.
+    // The migration target would not know that the guest is frozen.
     if (seen?.power.is !== 'Running' || notes.leaving || !holds(uid)) return
     if (seen.hasAgent && !notes.isFrozen) {
       await notebook.write(uid, { ...notes, isFrozen: true })

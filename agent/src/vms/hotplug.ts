@@ -1,4 +1,4 @@
-/** Processors, memory and network cards of a machine that runs. Pure. */
+/** Plans CPU, memory and NIC hotplug for a running VM. Pure. */
 
 import type { InterfaceSpec, VmLayout } from '@keelson/shared/node-items'
 import {
@@ -12,7 +12,7 @@ import {
 } from './libvirt/index.ts'
 import type { MachineSpec } from './spec.ts'
 
-/** Something that a guest gets or loses while it runs. */
+/** One change to a running VM's hardware. */
 export type HardwareStep =
   | { readonly type: 'AddProcessors'; readonly vcpus: number }
   | { readonly type: 'AddMemory'; readonly xml: string }
@@ -22,7 +22,9 @@ export type HardwareStep =
 /** Linux takes memory in blocks of this size, and leaves what is less. */
 const BLOCK_BYTES = 2 ** 27
 
-/** The next step, if there is one. Nothing but cards is taken from a guest: it need not let go. */
+/**
+ * The next step, if any. Only NICs are unplugged, because a guest need not release CPUs or memory.
+ */
 export function planHardware(
   wanted: MachineSpec,
   { cards, size }: SeenMachine,
@@ -50,7 +52,7 @@ export function planHardware(
   )
 }
 
-/** Whether a guest has the processors and the memory that it is to have. */
+/** Whether a VM has its desired CPUs and memory. */
 export function hasItsSize({ memoryBytes, vcpus }: MachineSpec, { size }: SeenMachine): boolean {
   return size.vcpus === vcpus && size.memoryBytes === memoryBytes
 }

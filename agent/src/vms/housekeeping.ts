@@ -8,7 +8,7 @@ import { scoresOf, setScore } from './oom.ts'
 import type { Notebook } from './records.ts'
 import { specOf } from './spec.ts'
 
-/** What tending needs. */
+/** Options of `createHousekeeping`. */
 export interface TendingOptions {
   readonly notebook: Notebook
   readonly firmware: Firmware
@@ -18,22 +18,22 @@ export interface TendingOptions {
   readonly onNews: (uid: string) => void
 }
 
-/** Tends the guests of a host. */
+/** Maintains the running VMs of a node. */
 export interface Tending {
   /** Guests may have come or gone. */
   follow(): Promise<void>
   stop(): void
 }
 
-/** What a TPM was told so shortly before its host is lost is not known elsewhere. */
+/** TPM changes made within this time before a node failure do not reach other nodes. */
 const FIRMWARE_MS = 1_000
 
-/** Tends `machines`, which are by uid. */
+/** Takes the driver's VMs by UID. */
 export function createTending(
   machines: ReadonlyMap<string, Machine>,
   { clock, firmware, notebook, onNews, runner, sysroot }: TendingOptions,
 ): Tending {
-  /** What the kernel was told, by process. */
+  /** The scores last written to the kernel, by PID. */
   let scores = new Map<number, number>()
   let timer: Timer | undefined
   let isStopped = false

@@ -1,6 +1,6 @@
 /**
- * Machines on this host, run by libvirt and QEMU. What the document says of them needs no
- * coordinator: after a boot they start, and they outlive the agent and libvirtd.
+ * Runs this node's VMs with libvirt and QEMU. They start after a boot from the stored desired
+ * state, without a coordinator, and outlive the agent and libvirtd.
  */
 import { join } from 'node:path'
 import type { DriverModule } from '../reconcile/index.ts'
@@ -9,7 +9,7 @@ import { simulateMachines } from './simulated.ts'
 
 export { createMachineUse } from './usage.ts'
 
-/** The kind "machine". */
+/** The driver module for the item kind "machine". */
 export const machines: DriverModule = {
   real({ dataDirectory, machinesDirectory, ...host }) {
     const notesDirectory = join(dataDirectory, 'machines')

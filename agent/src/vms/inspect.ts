@@ -1,3 +1,4 @@
+/** Gathers a VM's current state and passes it to the planner. */
 import type { Logger } from '@keelson/shared/logging'
 import type { ItemReport, VmBinding } from '@keelson/shared/node-items'
 import type { ItemPlan } from '../reconcile/index.ts'
@@ -21,7 +22,7 @@ export interface Machine extends Claimant {
   desired: DesiredVm
   /** As of the last scan; undefined if libvirt has no such domain. */
   power?: Power | undefined
-  /** When it last came from another host, in epoch milliseconds. */
+  /** When the VM last migrated to this node, in epoch milliseconds. */
   arrivedAt?: number | undefined
   /** libvirt has a domain with this uid that the agent did not define. */
   isForeign?: boolean
@@ -31,7 +32,7 @@ export interface Machine extends Claimant {
   cpu?: { readonly startedAt: number; readonly features: readonly string[] }
 }
 
-/** What is the same for all machines of a host. */
+/** The domain settings that are the same for all VMs of a node. */
 export type Places = Omit<DomainHost, 'kernelBridges'>
 
 /** What an inspection needs. */
@@ -49,9 +50,9 @@ export interface VmStep {
   readonly situation: Situation
 }
 
-/** Longest time between two looks; libvirt tells of what happens in between. */
+/** Maximum interval between inspections; libvirt events report changes in between. */
 const LOOK_MS = 600_000
-/** The same for a guest with an agent, which tells of no new address, and for one that waits. */
+/** The same for a waiting VM, or one with a guest agent, which does not announce new addresses. */
 const ASK_MS = 120_000
 /** A guest agent that has just come up knows no addresses yet. */
 const ADDRESSES_MS = 5_000

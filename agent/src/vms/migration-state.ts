@@ -1,16 +1,16 @@
 /** What the two ends of a live migration know about its progress. */
 
-/** How far a guest is that leaves. */
+/** The state of a migration on its source node. */
 export interface Journey {
-  /** "Lost" if neither host has its guest. */
+  /** "Lost" if neither node has the VM. */
   readonly is: 'UnderWay' | 'Arrived' | 'GivenUp' | 'Lost'
   readonly message: string
   /** Why the agents relay the guest's memory; absent if QEMU sends it directly. */
   readonly relayReason?: string | undefined
 }
 
-/** What a host says that is ready for a guest. */
+/** The reply of a target node that is ready for the VM. */
 export interface Readiness {
-  /** Sizes of the machine's volumes there, by name; absent from agents that do not tell. */
+  /** Sizes of the VM's volumes on that node, by name; absent if its agent does not report them. */
   readonly sizesBytes?: Readonly<Record<string, number>>
 }

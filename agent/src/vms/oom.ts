@@ -1,4 +1,4 @@
-/** Whom the kernel kills when memory is short, and whether it has, which libvirt cannot tell. */
+/** Sets the OOM scores of VMs and detects OOM kills, which libvirt does not report. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CommandRunner } from '@keelson/shared/exec'
@@ -7,17 +7,14 @@ import type { CommandRunner } from '@keelson/shared/exec'
 const LEAST_SCORE = 100
 const MOST_SCORE = 1_000
 
-/**
- * Scores for the kernel by priority, evenly apart and all above those of the host's own programs:
- * a guest can be started again by them, and not the other way round.
- */
+/** Evenly spaced scores, all above those of the node's daemons, which can restart a VM. */
 export function scoresOf(priorities: readonly number[]): ReadonlyMap<number, number> {
   const levels = [...new Set(priorities)].sort((a, b) => b - a)
   const step = (MOST_SCORE - LEAST_SCORE) / Math.max(1, levels.length - 1)
   return new Map(levels.map((level, rank) => [level, Math.round(LEAST_SCORE + rank * step)]))
 }
 
-/** Tells the kernel the score of a process; one that has ended needs none. */
+/** Sets a process's score, unless it has exited. */
 export async function setScore(pid: number, score: number, sysroot: string): Promise<void> {
   const file = join(sysroot, 'proc', String(pid), 'oom_score_adj')
   await writeFile(file, String(score), { flag: 'r+' }).catch(() => undefined)
@@ -30,7 +27,7 @@ export async function wasKilledForMemory(pid: number, runner: CommandRunner): Pr
   return log !== undefined && tellsOfKill(log.stdout, pid)
 }
 
-/** Whether a log of the kernel has the end of this process in it. */
+/** Whether a kernel log records the kill of this process. */
 export function tellsOfKill(log: string, pid: number): boolean {
   return new RegExp(`out of memory: Killed process ${pid} \\(qemu`, 'i').test(log)
 }

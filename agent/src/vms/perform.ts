@@ -1,4 +1,4 @@
-/** Carries out the steps of a machine. It makes no choices, and may be repeated. */
+/** Performs a VM's planned steps. It makes no decisions, and is safe to repeat. */
 import { mkdir, rm } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -27,7 +27,7 @@ export interface PerformOptions {
   readonly departures: Departures
   readonly firmware: Firmware
   readonly runner: CommandRunner
-  /** Root of the host's files; "/" but for tests. */
+  /** Root of the host's file system; "/" except in tests. */
   readonly sysroot: string
 }
 
@@ -116,7 +116,7 @@ export async function performStep(
       return note({ ...notes, isPaused: false })
     case 'Thaw':
       await libvirt.call(signal, 'domfsthaw', uid).catch((error) => {
-        // A guest that has started anew has no agent at first, and holds nothing.
+        // A restarted guest has no guest agent at first, and nothing frozen.
         if (seen?.hasAgent && !NO_THAW.test(error.message)) throw error
       })
       return note({ ...notes, isFrozen: false })

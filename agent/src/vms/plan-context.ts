@@ -1,4 +1,4 @@
-/** What the plans for a machine are made of, and what they say. */
+/** The input and output types of the VM planners. */
 
 import type { ItemPhase } from '@keelson/shared/model'
 import type { MachineState, MoveOrder } from '@keelson/shared/node-items'
@@ -11,18 +11,18 @@ import type { Journey } from './migration-state.ts'
 import type { Notes } from './records.ts'
 import type { MachineSpec } from './spec.ts'
 
-/** What speaks for and against a machine running here. */
+/** The facts that decide whether a VM may run on this node. */
 export interface Right {
   /** A coordinator is there, and what is wanted is what it says. */
   readonly isHeard: boolean
-  /** The worst that the hosts of its volumes say, and of which volume. */
+  /** The worst verdict from the nodes of the VM's volumes, and the volume that it concerns. */
   readonly consent: Consent
   readonly volume: string
   /** Since when they refuse, in epoch milliseconds; undefined while they do not. */
   readonly refusedSince?: number | undefined
   /** One of its volumes that is Secondary on this node. */
   readonly secondary?: string | undefined
-  /** A machine that is to start before it, by name. */
+  /** The name of a VM that must start first. */
   readonly after?: string | undefined
 }
 
@@ -31,18 +31,18 @@ export interface Situation {
   readonly uid: string
   /** Undefined if it is to go. */
   readonly wanted: MachineSpec | undefined
-  /** It is to go from all hosts. */
+  /** The VM is being removed from all nodes. */
   readonly isDeleted?: boolean | undefined
   /** Undefined if it stays where it is. */
   readonly order?: MoveOrder | undefined
-  /** Undefined unless it is on its way to another host, or was since it was told to be. */
+  /** Undefined unless an outgoing migration is running, or has run since it was requested. */
   readonly journey?: Journey | undefined
-  /** Another host copies its guest to this one, or has just done so. */
+  /** Another node is migrating the VM here, or has just done so. */
   readonly isComing?: boolean
-  /** Undefined if libvirt has no such machine. */
+  /** Undefined if libvirt has no such VM. */
   readonly seen: SeenMachine | undefined
   readonly notes: Notes
-  /** The current boot of the host. */
+  /** The node's current boot ID. */
   readonly bootId: string
   /** Epoch milliseconds. */
   readonly now: number
@@ -57,16 +57,16 @@ export interface Situation {
   readonly firmwareStamp?: string | undefined
 }
 
-/** Something to be done. Each may be repeated. */
+/** One idempotent change to a VM. */
 export type MachineStep =
   | { readonly type: 'Define'; readonly xml: string }
   | { readonly type: 'Start' | 'AskToStop' | 'SwitchOff' | 'Undefine' | 'Resume' | 'Forget' }
   | { readonly type: 'Thaw' | 'Unpause' | 'SaveFirmware' }
-  /** It is switched off, because this host has lost the right to it. */
+  /** Powers the VM off, because this node may no longer run it. */
   | { readonly type: 'Abandon'; readonly why: string }
   | DiskStep
   | HardwareStep
-  /** It goes to another host, which takes its time. */
+  /** Migrates the VM to another node, which takes a while. */
   | { readonly type: 'Depart'; readonly peer: Neighbour; readonly id: string }
   /** It has come from one, and goes on here. */
   | { readonly type: 'TakeOver' }
@@ -79,7 +79,7 @@ export interface MachinePlan {
   readonly phase: ItemPhase
   readonly state: MachineState
   readonly message: string
-  /** The host that has taken its guest over. */
+  /** The node that has taken over the VM. */
   readonly movedTo?: string
   /** The move that has failed, by its id. */
   readonly gaveUp?: string

@@ -1,10 +1,11 @@
 /**
- * Whether this host may run a machine by what it knows alone. Pure. A document says what held when
- * it came: while no coordinator is heard, the other hosts of its volumes are asked in its place.
+ * Plans self-fencing: decides from local knowledge whether this node may run a VM. The desired
+ * state may be stale while the coordinator is unreachable, so the DRBD peers of the VM's volumes
+ * decide instead. Pure.
  */
 import type { MachinePlan, Right, Situation } from './plan-context.ts'
 
-/** So long a guest outlives the loss of its majority. Coordinators wait twice as long. */
+/** How long a VM keeps running without quorum. The coordinator waits twice as long. */
 export const WATCHDOG_MS = 30_000
 const LOOK_AGAIN_MS = 1_000
 
@@ -27,7 +28,7 @@ export function planWatchdog({ now, right, seen }: Situation): MachinePlan | und
   return { ...plan, step: { type: 'Abandon', why: FENCED } }
 }
 
-/** How a machine waits that is off and may not start yet; undefined if it may. */
+/** The plan for a stopped VM that may not start yet; undefined if it may. */
 export function planWait({ bootId, notes, now, right }: Situation): MachinePlan | undefined {
   const message = right && whyNotYet(right, notes.bootId !== bootId)
   if (message === undefined) return undefined
@@ -36,7 +37,7 @@ export function planWait({ bootId, notes, now, right }: Situation): MachinePlan 
 
 function whyNotYet({ after, consent, isHeard, secondary, volume }: Right, isFirst: boolean) {
   if (consent === 'Refused') return `waiting for volume ${volume} to have quorum on the VM's node`
-  // While this host was off, somebody may have said so and had it started elsewhere.
+  // While this node was off, it may have been fenced and the VM started elsewhere.
   if (isFirst && consent === 'Unknown' && !isHeard)
     return `may have failed over: waiting for a coordinator or the peers of volume ${volume}`
   // A node that rejoins after a failover has quorum, but the VM's new node is Primary.

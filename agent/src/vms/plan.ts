@@ -1,4 +1,4 @@
-/** The next step of a machine towards what is wanted, and how it fares. Pure. */
+/** Plans a VM's next step toward its desired state, and its status. Pure. */
 
 import type { MachineState, VmLayout } from '@keelson/shared/node-items'
 import { faultOf, planDisks } from './disks.ts'
@@ -13,7 +13,7 @@ import { type MachineSpec, volumesOf } from './spec.ts'
 const ASK_AGAIN_MS = 10_000
 const GONE: MachinePlan = { phase: 'Absent', state: 'Stopped', message: '' }
 
-/** Plans the next step of a machine. */
+/** Plans the next step for a VM. */
 export function planMachine(situation: Situation): MachinePlan {
   const { host, seen, uid, wanted } = situation
   const isForeign = seen !== undefined && seen.mark === undefined
@@ -55,7 +55,10 @@ export function layoutOf(wanted: MachineSpec, { host, seen }: Situation): VmLayo
   return assignLayout(wanted, seen?.power.is === 'Off' ? known : known.reverse(), host.machineTypes)
 }
 
-/** Lets a guest go on that nobody holds any more; before all else, for it hears nothing else. */
+/**
+ * Thaws a guest whose freeze has no owner. This comes first, because a frozen guest accepts nothing
+ * else.
+ */
 export function planThaw(situation: Situation): MachinePlan | undefined {
   const { isHeld, notes, seen } = situation
   const isFrozen = notes.isFrozen && !isHeld && seen?.power.is === 'Running'
@@ -76,7 +79,7 @@ function isStopDue(situation: Situation): boolean {
   return !notes.asked || planMachine(situation).step?.type === 'SwitchOff'
 }
 
-/** Whether somebody has asked for a start since the one that is noted. */
+/** Whether a start has been requested since the recorded one. */
 function isOfEarlierStart({ bootId, notes, wanted }: Situation): boolean {
   const isNoted = notes.startedAt !== undefined && notes.bootId === bootId
   return isNoted && (wanted?.starts ?? 0) > (notes.starts ?? 0)
@@ -109,7 +112,7 @@ function planRest({ notes }: Situation): MachinePlan {
 function planStart(situation: Situation, wanted: MachineSpec, seen: SeenMachine): MachinePlan {
   const { bootId, notes, now, volumes } = situation
   const starting = pending('Starting', '')
-  // What ended with its host, or because it was asked to, has not ended by itself.
+  // A VM that stopped with its node or on request did not stop on its own.
   const isOwnEnd = notes.bootId === bootId && !notes.asked && !isOfEarlierStart(situation)
   if (isOwnEnd && notes.startedAt !== undefined && seen.power.is === 'Off') {
     const { ended } = notes

@@ -1,6 +1,6 @@
 /**
- * Plugs the links of machines into bridges of Open vSwitch. A link is announced there before
- * libvirt makes it, and taken in as soon as it appears: also again, when the switch starts anew.
+ * Attaches VM tap devices to Open vSwitch bridges. The port is added before libvirt creates the
+ * device, so the switch picks it up when it appears, and again after a restart.
  */
 import { access } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,7 +9,7 @@ import { type CommandRunner, findTool } from '@keelson/shared/exec'
 import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { linkOf } from './libvirt/index.ts'
 
-/** The switch of a host. */
+/** The VM ports of a node's switch. */
 export interface Plugs {
   /** Plugs in what libvirt does not; raises UNAVAILABLE while there is no such bridge. */
   plug(interfaces: readonly InterfaceSpec[], signal: AbortSignal): Promise<void>

@@ -1,4 +1,4 @@
-/** The process of the host that is a machine. */
+/** Finds a VM's QEMU process. */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
@@ -9,7 +9,9 @@ export async function findProcess(uid: string, sysroot: string): Promise<number 
   return undefined
 }
 
-/** Whether it has this id; not any more once it has begun to exit. Raises if nobody can tell. */
+/**
+ * Whether the VM's process has this PID; false once it starts exiting. Throws if that is unknown.
+ */
 export async function isProcessOf(uid: string, pid: number, sysroot: string): Promise<boolean> {
   const file = join(sysroot, 'proc', String(pid), 'cmdline')
   const line = await readFile(file, 'utf8').catch((error) => {

@@ -1,15 +1,15 @@
 /**
- * What libvirt forgets and the agent must know after any crash: when a machine started, why it
- * ended, how often it did so lately, and since when it has been asked to shut down.
+ * Persists the VM history that libvirt forgets and the agent needs after a crash: start time, exit
+ * reason, recent exits and the time of a shutdown request.
  */
 import { mkdir, readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
 import type { Neighbour } from '../connection/peers/index.ts'
 
-/** Notes about a machine. All times are epoch milliseconds. */
+/** The record of one VM. Times are epoch milliseconds. */
 export interface Notes {
-  /** The boot of the host in which it ran last. */
+  /** The node's boot ID when the VM last ran. */
   readonly bootId?: string
   /** Absent while it is not meant to run. */
   readonly startedAt?: number
@@ -29,28 +29,28 @@ export interface Notes {
   readonly ends?: number
   /** When it was first asked to shut down, and when last. */
   readonly asked?: { readonly firstAt: number; readonly lastAt: number }
-  /** The host that its guest was on its way to when it was last seen here. */
+  /** The node to which the VM was migrating when last seen here. */
   readonly leaving?: Neighbour
-  /** That host has all of the guest, and its process here has ended, whatever libvirt knows. */
+  /** The target has the complete VM and the local process has exited, whatever libvirt reports. */
   readonly hasLeft?: boolean
   /**
-   * A guest that came from another host: `takenAt` is when that one said that nothing is left of it
-   * there. What has come before may run on over there, and is no more than a copy.
+   * An incoming migration: `takenAt` is when the source node confirmed that the VM is gone there.
+   * Until then the VM may continue on the source, and the local one is only a copy.
    */
   readonly arrival?: { readonly from: string; readonly takenAt?: number }
-  /** What the switch was told of for a guest that comes or goes. */
+  /** Links added to the switch for an incoming or outgoing migration. */
   readonly links?: readonly string[]
 }
 
-/** The notes about all machines of a host. */
+/** The records of a node's VMs. */
 export interface Notebook {
-  /** Nothing is noted of a machine that is new, nor if its file is damaged. */
+  /** The record is empty for a new VM or a corrupt file. */
   read(uid: string): Promise<Notes>
   write(uid: string, notes: Notes): Promise<void>
   remove(uid: string): Promise<void>
 }
 
-/** Notes as files in a directory, which is made when there is something to note. */
+/** Stores records as files in a directory, which is created on demand. */
 export function openNotebook(directory: string): Notebook {
   const known = new Map<string, Notes>()
   const fileOf = (uid: string) => join(directory, `${uid}.json`)
@@ -82,7 +82,7 @@ async function readNotes(file: string): Promise<Notes> {
   }
 }
 
-/** The current boot of the host. */
+/** The node's current boot ID. */
 export async function readBootId(sysroot: string): Promise<string> {
   return (await readFile(join(sysroot, 'proc/sys/kernel/random/boot_id'), 'utf8')).trim()
 }

@@ -1,18 +1,21 @@
-/** What the cluster around a host says to each of its machines, and in which order they start. */
+/**
+ * Tracks whether the coordinator and the DRBD peers allow each VM to run on this node, and the
+ * order in which VMs start.
+ */
 import type { Clock } from '@keelson/shared/runtime'
 import type { ClusterView, Consent, Standing, TrackedItem } from '../reconcile/index.ts'
 import type { Right } from './plan-context.ts'
 import { type DesiredVm, type MachineSpec, specOf, volumesOf } from './spec.ts'
 
-/** A machine as far as it matters here. */
+/** The fields of a VM that its permission depends on. */
 export interface Claimant {
   readonly desired: DesiredVm
   readonly item: TrackedItem<'machine'>
 }
 
-/** The rights of the machines of a host. */
+/** The permissions of a node's VMs. */
 export interface Rights {
-  /** Reads anew how volumes stand; returns the machines for which that differs, by uid. */
+  /** Rereads the volume states, and returns the UIDs of the VMs for which they changed. */
   refresh(): readonly string[]
   of(uid: string): Right | undefined
 }
@@ -23,11 +26,11 @@ interface Known extends Pick<Right, 'consent' | 'refusedSince' | 'secondary' | '
   readonly sight: string
 }
 
-/** So long after the start of the agent, machines wait for those of a higher priority. */
+/** For this long after the agent starts, VMs wait for those with a higher priority. */
 const ORDER_MS = 120_000
 const WORST_FIRST: readonly Consent[] = ['Refused', 'Unknown']
 
-/** Rights of `machines`, which are by uid. */
+/** Takes the driver's VMs by UID. */
 export function createRights(
   machines: ReadonlyMap<string, Claimant>,
   cluster: ClusterView | undefined,

@@ -15,16 +15,16 @@ import { createRights } from './run-permission.ts'
 import { specOf, volumesOf } from './spec.ts'
 import { createWatchdog, type Watchdog } from './watchdog.ts'
 
-/** What machines are made with. */
+/** Dependencies of the VM driver. */
 export interface MachinesHost {
   /** Its name. */
   readonly node: string
   readonly runner: CommandRunner
-  /** Root of the host's files; "/" but for tests. */
+  /** Root of the host's file system; "/" except in tests. */
   readonly sysroot: string
   /** Where virsh finds its daemon. */
   readonly libvirtUri: string
-  /** What libvirt keeps of machines: /var/lib/libvirt. */
+  /** libvirt's VM state directory: /var/lib/libvirt. */
   readonly libvirtDirectory: string
   /** Root of libvirt's file system, for tests with a mount namespace. Default: `sysroot`. */
   readonly libvirtRoot?: string
@@ -32,11 +32,11 @@ export interface MachinesHost {
   readonly switchSocket: string
   /** Where the devices of volumes are. */
   readonly deviceDirectory: string
-  /** What must not be forgotten about machines. */
+  /** Directory of the agent's persistent VM records. */
   readonly notesDirectory: string
   /** Sockets of serial consoles. */
   readonly runDirectory: string
-  /** Where its certificate is, which other hosts know it by; without it nothing comes or leaves. */
+  /** Directory of the certificate that identifies the node to peers; required for migration. */
   readonly identityDirectory?: string
   /** Emulated guests may run while they are copied; for tests, which see to that. */
   readonly isEmulatorSound?: boolean

@@ -1,16 +1,16 @@
-/** What a node reports about its VMs. Pure. */
+/** Builds the node's VM status reports, and names its VM capabilities. Pure. */
 import type { ItemPhase } from '@keelson/shared/model'
 import type { ItemReport, MachineState } from '@keelson/shared/node-items'
 import type { MachinePlan } from './plan-context.ts'
 import type { MachineSpec } from './spec.ts'
 
-/** What agents say that can move machines while they run, whether there is a libvirt or not. */
+/** The agent supports live migration, whether or not libvirt is installed. */
 export const MOVES = 'machine-move'
-/** What agents say that end machines whose volumes have lost their majority. */
+/** The agent kills VMs whose volumes have lost quorum. */
 export const WATCHDOG = 'machine-watchdog'
 /** The capability to pause a guest for a snapshot of its unreplicated disks. */
 export const PAUSES = 'machine-pause'
-/** What hosts say that can give machines a TPM. */
+/** The node can give VMs a TPM. */
 export const TPM = 'tpm'
 
 /** A report with only a state. */
@@ -31,7 +31,7 @@ export function reportOf(
 ): ItemReport<'machine'> {
   const own = (spec?.interfaces ?? []).flatMap(({ macAddress, name }) => {
     const all = addresses.get(macAddress.toLowerCase()) ?? []
-    // Every card has one of these, and nobody else can use it.
+    // Every NIC has a link-local address, which is of no use to others.
     const ipAddresses = all.filter((address) => !address.toLowerCase().startsWith('fe80:'))
     return ipAddresses.length > 0 ? [{ interface: name, ipAddresses }] : []
   })

@@ -1,4 +1,4 @@
-/** What machines use, as libvirt counts it: one call for all of them. */
+/** Reads the resource usage of all VMs with one libvirt call. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { findTool } from '@keelson/shared/exec'
 import type { MachineReading, MachineReadings } from '@keelson/shared/model'
@@ -9,18 +9,18 @@ import { openVirsh, readStats } from './libvirt/index.ts'
 const PERIOD_MS = 15_000
 const TIMEOUT_MS = 10_000
 const GROUPS = ['--state', '--cpu-total', '--balloon', '--block', '--interface']
-/** With --nowait one machine that is busy does not hold up the numbers of all others. */
+/** With --nowait, one busy VM does not delay the metrics of the others. */
 const COMMAND = ['domstats', '--raw', '--nowait', ...GROUPS]
 /** Ours are called by their uids. */
 const UID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 /** The number of libvirt's state "running". */
 const RUNNING = '1'
-/** Machines of others that are named. */
+/** Maximum number of unmanaged VMs listed by name. */
 const MOST_FOREIGN = 20
 const LONGEST_NAME = 63
 const KIB = 1_024
 
-/** The use of machines that the libvirt at `uri` runs. */
+/** Reads usage from the libvirt at `uri`. */
 export function createMachineUse(uri: string, clock: Clock): MachineUse {
   const virsh = openVirsh(uri, clock)
   let latest: MachineReadings | undefined
@@ -49,7 +49,7 @@ export function createMachineUse(uri: string, clock: Clock): MachineUse {
   }
 }
 
-/** The machines that run, from what `domstats --raw` prints. */
+/** The usage of running VMs, from the output of `domstats --raw`. */
 export function readMachines(text: string): Omit<MachineReadings, 'collectedAt'> {
   const running = [...readStats(text)].filter(([, stats]) => stats.get('state.state') === RUNNING)
   const foreign = running.flatMap(([name]) => (UID.test(name) ? [] : name.slice(0, LONGEST_NAME)))

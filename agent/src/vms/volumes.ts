@@ -1,4 +1,4 @@
-/** Whether the devices of volumes can be used, and how large they are. */
+/** Checks that a VM's volume devices are usable, and reads their sizes. */
 import { constants } from 'node:fs'
 import { open, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -21,9 +21,8 @@ export async function readSizes(
 }
 
 /**
- * Why a disk cannot be used now as the machine will; undefined if it can. Somebody may run a
- * machine of his own on the volume: two that write would destroy what is on it. The seed that goes
- * with it is made anew.
+ * Why a disk cannot be opened as the VM needs it; undefined if it can. An unmanaged VM may be using
+ * the volume, and two writers would corrupt it. Also rebuilds the disk's cloud-init seed.
  */
 export async function whyClosed(
   { isReadOnly, seed, volume }: Pick<DiskSpec, 'isReadOnly' | 'seed' | 'volume'>,

@@ -1,2 +1,2 @@
-/** The whole command line as one function: words in, text and an exit code out. */
+/** The whole CLI as one function, from arguments to output and an exit code. */
 export * from './run-cli.ts'

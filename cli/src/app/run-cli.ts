@@ -1,4 +1,4 @@
-/** Puts nouns, parser, session and errors together. */
+/** Runs one CLI invocation: connects the commands, parser, session and error reporting. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Client } from '../client/index.ts'
 import { nouns } from '../commands/index.ts'

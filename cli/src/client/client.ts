@@ -1,4 +1,4 @@
-/** A connection to the cluster with the user's patience built in. */
+/** The CLI's API client, which applies the user's timeout and cancellation to calls. */
 import { PlacementReport } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
@@ -34,8 +34,8 @@ export interface ClientOptions {
   readonly timeoutMs: number
   readonly signal: AbortSignal
   /**
-   * Given by those who rather read what a coordinator last knew than nothing, when none leads. Told
-   * then, once, how old it is.
+   * Set to accept a coordinator's last known state when there is no leader. Called once in that
+   * case, with the age of the state.
    */
   readonly onRecall?: (warning: string) => void
 }

@@ -1,4 +1,6 @@
-/** Calls to the coordinator, streams that outlive its restart, waiting for what was asked. */
+/**
+ * The CLI's coordinator client: calls, streams that survive a restart, and waiting for resources.
+ */
 
 export { type Follow, follow, listPages, type Page } from '@keelson/shared/client'
 export * from './client.ts'

@@ -1,7 +1,7 @@
 /**
- * Waiting until the hosts have done what was asked. The coordinator answers as soon as a change is
- * durable; only a watch tells when the block device is there, or gone. Trouble on a host is shown
- * and waiting goes on, because agents try again by themselves; what ends it is the user's timeout.
+ * Watches a resource until the nodes have applied a change; the API responds as soon as the change
+ * is durable. Node errors are shown but do not end the wait, because agents retry. The user's
+ * timeout ends it.
  */
 
 import { type ObjectMeta, WatchType } from '@keelson/shared/api'
@@ -18,11 +18,11 @@ export interface WatchStep<T> {
   readonly resourceVersion: bigint
 }
 
-/** A resource as it stands, for the person who waits. */
+/** A resource's status during a wait. */
 export interface Standing {
   /** In a few words, such as "Pending: n1 Ready, n2 Pending". */
   readonly summary: string
-  /** What hosts complain about, such as "n2: no space left". */
+  /** Errors reported by nodes, such as "n2: no space left". */
   readonly troubles: readonly string[]
 }
 
@@ -37,7 +37,7 @@ export interface Wait<T extends Resource> {
   readonly subject: string
   /** What it is to be, for the message when patience ends; absent: "ready", or "gone". */
   readonly goal?: string
-  /** State as the last answer told it. */
+  /** The state from the last response. */
   readonly initial: T
   /** Opens the watch; 0 lists what exists first. */
   watch(from: bigint, signal: AbortSignal): AsyncIterable<WatchStep<T>>

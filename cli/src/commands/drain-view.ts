@@ -1,4 +1,4 @@
-/** What emptying a host or a disk does, and waiting for it. */
+/** Shows the moves of a node or disk drain, and waits for it to finish. */
 import type { DrainBlocker, DrainStep } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Column, describe, duration, size, timestamp, type View } from '../output/index.ts'

@@ -1,4 +1,4 @@
-/** Every noun, by name; its verbs are loaded when it is used. */
+/** The CLI's top-level commands (nouns). Their subcommands (verbs) are loaded on first use. */
 import type { Noun } from '../verb/index.ts'
 
 /** The nouns in the order of the help. */

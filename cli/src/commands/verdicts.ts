@@ -1,4 +1,4 @@
-/** Verdicts of hosts and pools as people read them: what was decided first, what is out last. */
+/** Sorts the placement verdicts of nodes and pools for display: chosen first, rejected last. */
 import type { NodeVerdict } from '@keelson/shared/api'
 
 /** Verdicts of candidates that could have been taken too, unless all are asked for. */

@@ -1,4 +1,7 @@
-/** Where the cursor stands: what has been typed so far, read by the same tables as the parser's. */
+/**
+ * Parses a partial command line to find what can be completed at the cursor, using the parser's own
+ * command tables.
+ */
 import { flagName, GLOBAL_FLAGS } from '../program/index.ts'
 import type { Completion, Flag, Flags, Noun, Verb, VerbGroup } from '../verb/index.ts'
 import { isGroup } from '../verb/index.ts'

@@ -1,7 +1,7 @@
 /**
- * The answer to a shell: one candidate per line, a tab, and what it is. A line ":files" hands over
- * to the shell's own completion of paths. Whatever goes wrong is silent: nobody who presses Tab
- * wants to read an error.
+ * Produces shell completions: one candidate per line, with a tab and its description. The line
+ * ":files" delegates to the shell's path completion. Errors are silent, so they never disturb the
+ * prompt.
  */
 import { printable } from '../output/index.ts'
 import type { Terminal } from '../terminal/index.ts'
@@ -9,7 +9,7 @@ import { DEFAULT_TIMEOUT_MS, type Noun } from '../verb/index.ts'
 import { readPlace } from './command-line.ts'
 import type { NameWish } from './names.ts'
 
-/** How long the cluster may take to tell names. */
+/** Timeout for fetching names from the cluster. */
 const PATIENCE_MS = 1_000
 
 /** Lines for a command line, without the program's name, whose last word is at the cursor. */

@@ -1,3 +1,3 @@
-/** Tab: scripts for the shells, and the program's answer to them. */
+/** Tab completion: the shell scripts, and the command that they call. */
 export * from './complete.ts'
 export * from './scripts.ts'

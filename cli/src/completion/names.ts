@@ -1,4 +1,4 @@
-/** Names of what is there, from one page of a listing: nobody reads more than that. */
+/** Fetches resource names for completion, from the first page of a listing only. */
 import { ClusterServiceService, DiskServiceService, type ObjectMeta } from '@keelson/shared/api'
 import { contractOf, requestFor } from '@keelson/shared/contract'
 import { qualifiedName } from '@keelson/shared/model'
@@ -56,7 +56,7 @@ export async function namesOf(
   const page = { nameFilter: current, pageSize: 1_000 }
   const answer: object = await client.call(list, requestFor(list, page))
   const { [items]: listed = [], library = [] } = answer as Readonly<Record<string, Listed[]>>
-  // Pools of one name on many hosts are one choice.
+  // Pools with the same name on several nodes are one completion.
   const names = new Map(
     [...listed, ...library].map(({ meta, subject }) => [
       current.includes('/') ? qualifiedName(meta?.tenant, meta?.name ?? '') : meta?.name,

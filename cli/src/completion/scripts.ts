@@ -1,6 +1,6 @@
 /**
- * What the shells load. Each script does nothing but hand the words before the cursor to
- * `keelson __complete` and show the answer, so that it never has to be made anew.
+ * The shell completion scripts. They only pass the words before the cursor to `keelson __complete`,
+ * so they never need regenerating.
  */
 
 /** Shells with completion. */

@@ -1,4 +1,4 @@
-/** Which cluster to talk to, and as whom. */
+/** CLI contexts: the cluster to connect to, and the credentials for it. */
 export * from './context-file.ts'
 export * from './resolve.ts'
 export * from './sessions.ts'

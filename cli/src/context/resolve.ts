@@ -1,4 +1,7 @@
-/** Flags before environment before file: what a call needs to know of its cluster. */
+/**
+ * Resolves the servers, CA and token to use. Flags override the environment, which overrides the
+ * context file.
+ */
 import { hash } from 'node:crypto'
 import { resolve } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -28,7 +31,7 @@ export interface Target {
   readonly authorityPem: string
   /** The context that `authorityPem` came from; absent if it was given directly. */
   readonly authoritySource?: { readonly path: string; readonly context: string }
-  /** Absent: the caller is nobody. */
+  /** Absent for an anonymous caller. */
   readonly token?: string
   /** What the user should know before the call. */
   readonly warnings: readonly string[]

@@ -1,4 +1,4 @@
-/** The API names fields of its requests; who typed flags, steps or a file knows none of them. */
+/** Rewrites API field names in errors as the flags, steps or file that the user gave. */
 import { KeelsonError } from '@keelson/shared/errors'
 
 /** The flag behind a field, by a part of its path; the first that fits. */
@@ -36,7 +36,7 @@ const FLAGS: readonly (readonly [part: RegExp, flag: string])[] = [
 ]
 const FIELD = /^(spec|demand|steps\[(\d+)\]|flavors\[(\d+)\])((?:\.[a-z_]+|\[\d+\])*): (.*)$/s
 
-/** The error as `words`, a command line, has to be told: by its flags, its steps, or its file. */
+/** Rewords an error for the command line `words`. */
 export function inWordsOf(words: readonly string[], error: KeelsonError): KeelsonError {
   const [, begin = '', step, flavor, rest = '', problem = ''] = FIELD.exec(error.message) ?? []
   if (begin === '') return error

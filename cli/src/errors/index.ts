@@ -1,4 +1,4 @@
-/** What the shell and the person are told of an error. */
+/** The CLI's error messages and exit codes. */
 export * from './exit-code.ts'
 export * from './fields.ts'
 export * from './render.ts'

@@ -1,4 +1,4 @@
-/** Mistakes in the command line itself. */
+/** Errors for invalid command lines and unreadable input files. */
 import { KeelsonError } from '@keelson/shared/errors'
 
 /** INVALID_ARGUMENT, which ends with exit code 2; `hints` are shown below the message. */

@@ -1,3 +1,4 @@
+/** Parses YAML and JSON input, and reports syntax errors by line. */
 import type { Document } from 'yaml'
 import { usageError } from '../errors/index.ts'
 import { readText } from './text.ts'
@@ -16,7 +17,7 @@ export async function parseText(text: string, shown: string): Promise<unknown> {
   return contentOf(yaml.parseDocument(text, OPTIONS), yaml, text, shown)
 }
 
-/** The values of a YAML text with several documents; those with nothing in them are left out. */
+/** Parses multi-document YAML, omitting empty documents. */
 export async function parseTexts(text: string, shown: string): Promise<unknown[]> {
   const yaml = await import('yaml')
   const documents = yaml.parseAllDocuments(text, OPTIONS) as Document.Parsed[]
@@ -42,7 +43,7 @@ function contentOf(
   }
 }
 
-/** What nobody sees in the line of an error, and YAML takes for a letter. */
+/** Characters that are invisible in the error's line, but that YAML treats as text. */
 function invisible(text: string, offset: number): string[] {
   const line = text.slice(text.lastIndexOf('\n', offset - 1) + 1).split('\n', 1)[0] ?? ''
   return /[\u00a0\u2000-\u200f\u202f\u3000]/.test(line)

@@ -1,3 +1,3 @@
-/** Files that people write, in whatever form they were saved. */
+/** Reads the user's text, YAML and JSON files in any common encoding. */
 export * from './document.ts'
 export * from './text.ts'

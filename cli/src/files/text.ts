@@ -1,3 +1,4 @@
+/** Reads an input file with a size limit, normalizing its encoding and line endings. */
 import { open } from 'node:fs/promises'
 import { formatSize } from '@keelson/shared/model'
 import { decodeText } from '@keelson/shared/text'

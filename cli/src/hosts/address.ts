@@ -1,3 +1,4 @@
+/** Parses and formats SSH and coordinator addresses. */
 import type { SshAddress } from '@keelson/shared/exec'
 import { usageError } from '../errors/index.ts'
 

@@ -1,34 +1,37 @@
-/** What the agent has on a host besides its data: executable, service, settings, token. */
+/**
+ * The paths and contents of an installed agent's files: executable, systemd unit, settings and join
+ * token.
+ */
 import { readFile } from 'node:fs/promises'
 
 /** Directory of the executable; the former one lies beside it after an upgrade. */
 export const AGENT_DIRECTORY = '/opt/keelson-agent'
 /** The unit of systemd. */
 export const UNIT_FILE = '/etc/systemd/system/keelson-agent.service'
-/** What is added to the unit. */
+/** The directory of systemd drop-ins for the unit. */
 export const UNIT_ADDITIONS = `${UNIT_FILE}.d`
-/** What the unit tells the agent. */
+/** The settings that the systemd unit passes to the agent. */
 export const SETTINGS_FILE = '/etc/keelson/agent.env'
-/** The join token, until the host has joined. */
+/** Holds the join token until the node has enrolled. */
 export const TOKEN_FILE = '/etc/keelson/join-token'
 /** What the agent keeps. */
 export const AGENT_DATA = '/var/lib/keelson-agent'
 
 const SYSTEMD = new URL('../../../deploy/systemd/', import.meta.url)
 
-/** The unit that every host gets. */
+/** The systemd unit installed on every node. */
 export function readUnit(): Promise<string> {
   return readFile(new URL('keelson-agent.service', SYSTEMD), 'utf8')
 }
 
-/** What goes to `UNIT_ADDITIONS`, so that a host takes its former agent back by itself. */
+/** The systemd drop-in with which a node rolls back to its previous agent by itself. */
 export function readFormerRule(): Promise<string> {
   return readFile(new URL('keelson-agent-former.conf', SYSTEMD), 'utf8')
 }
 
-/** What an agent is told. */
+/** An agent's settings. */
 export interface AgentSettings {
-  /** "host:port" of the coordinators, as the host reaches them. */
+  /** "host:port" of the coordinators, as reached from the node. */
   readonly servers: readonly string[]
   readonly node: string
   readonly labels: Readonly<Record<string, string>>

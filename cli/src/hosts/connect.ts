@@ -1,4 +1,4 @@
-/** Connects to a host with the operator's keys, and only to the host that is meant. */
+/** Opens an SSH connection with the administrator's keys, and verifies the host key. */
 import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -8,7 +8,7 @@ import { type Session, text } from '../verb/index.ts'
 import { sshUrl } from './address.ts'
 import { readKnownHosts, rememberHost } from './known-hosts.ts'
 
-/** Flags of every verb that logs in to hosts. */
+/** Flags of every command that logs in to nodes over SSH. */
 export const login = {
   identityFile: text('file', 'SSH private key to use in addition to those in ssh-agent', {
     complete: 'file',
@@ -30,9 +30,9 @@ const USUAL_KEYS = ['id_ed25519', 'id_ecdsa', 'id_rsa']
 const CONNECT_TIMEOUT_MS = 20_000
 
 /**
- * Connects. The key of a host seen for the first time must be given, or confirmed by a person, and
- * is remembered. Raises FAILED_PRECONDITION for a host that shows another key or when nobody can be
- * asked, and what `connectSsh` raises.
+ * Connects. A new host's key must be given or confirmed by the user, and is then saved. Throws
+ * FAILED_PRECONDITION if the host key differs or the user cannot be prompted, and the errors of
+ * `connectSsh`.
  */
 export async function connectHost(
   session: Session,

@@ -1,4 +1,6 @@
-/** Hosts as an operator reaches them: over ssh, before and beside the agent that runs on them. */
+/**
+ * Manages servers over SSH: inspects and reboots them, and installs, upgrades or removes the agent.
+ */
 export * from './address.ts'
 export * from './agent-files.ts'
 export * from './connect.ts'

@@ -1,6 +1,6 @@
 /**
- * The operator's own record of hosts: where each is, the key it showed when it was first seen, and
- * which node it became. It lies beside the context file, as `hosts.yaml`.
+ * The CLI's known SSH hosts, in `hosts.yaml` beside the context file: each address, its first-seen
+ * host key and its node name.
  */
 import { mkdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -9,7 +9,7 @@ import { writeFileDurably } from '@keelson/shared/exec'
 import { contextPaths, readContextFile } from '../context/index.ts'
 import type { Terminal } from '../terminal/index.ts'
 
-/** One host. */
+/** One SSH host. */
 export interface KnownHost {
   /** "ssh://root@10.0.0.5". */
   readonly ssh: string
@@ -37,7 +37,7 @@ export async function readKnownHosts(terminal: Terminal): Promise<readonly Known
   throw new KeelsonError('INVALID_ARGUMENT', `${path} is not a list of known hosts`)
 }
 
-/** Puts a host in, in place of what was known of its address. */
+/** Saves an SSH host, replacing any entry for its address. */
 export async function rememberHost(terminal: Terminal, host: KnownHost): Promise<void> {
   const others = (await readKnownHosts(terminal)).filter(({ ssh }) => ssh !== host.ssh)
   await write(terminal, [...others, host])

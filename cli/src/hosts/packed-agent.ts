@@ -1,4 +1,4 @@
-/** The agent's executable, and its way to a host. */
+/** Finds or builds the agent executable, uploads it over SSH and rolls it back. */
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
@@ -19,7 +19,7 @@ export interface PackedAgent {
   readonly sizeBytes: number
 }
 
-/** Flag of every verb that brings the agent to hosts. */
+/** The flag of every command that installs the agent on nodes. */
 export const agentFlag = text(
   'file',
   'agent executable to install (default: built from this source tree)',
@@ -57,9 +57,9 @@ async function packAgent(session: Session): Promise<string> {
 }
 
 /**
- * Puts the executable in place of the one that is there, which stays beside it as the former one.
- * It is checked, and has run once, before that. A running agent goes on until it is started anew.
- * One that keeps ending is replaced by the former one, by the host alone.
+ * Verifies and test-runs the new executable, then installs it and keeps the previous one beside it.
+ * A running agent is unaffected until it restarts. If the new agent keeps exiting, the node rolls
+ * back on its own.
  */
 export async function deliverAgent(
   session: Session,
@@ -72,7 +72,7 @@ export async function deliverAgent(
     sentBytes += chunk.length
     session.progress.show(`sending the agent: ${Math.floor((100 * sentBytes) / agent.sizeBytes)} %`)
   })
-  // An error of one stream ends all; the script on the host then misses the rest and says so.
+  // An error in one stream ends them all; the remote script then reports the truncated input.
   pipeline(source, createGzip({ level: 1 }), counted, () => undefined)
   await host.run(
     `set -e
@@ -94,13 +94,13 @@ END
   session.progress.clear()
 }
 
-/** Puts the former executable back, unless the host has done so; what was in its place is gone. */
+/** Restores the previous executable, unless the node already has; the new one is discarded. */
 export async function restoreAgent(host: RemoteHost): Promise<void> {
   await host.run(`cd ${AGENT_DIRECTORY}
     [ ! -e keelson-agent.former ] || mv keelson-agent.former keelson-agent`)
 }
 
-/** Whether a host still has the agent that it was given. */
+/** Whether a node still has the agent that was delivered to it. */
 export async function hasAgent(host: RemoteHost, { digest }: PackedAgent): Promise<boolean> {
   return (await host.run(`sha256sum ${AGENT_DIRECTORY}/keelson-agent`)).startsWith(digest)
 }

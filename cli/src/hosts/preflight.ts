@@ -1,9 +1,12 @@
-/** What a survey means for a host that is to join: pure, so that every case is a row of a table. */
+/**
+ * Evaluates the enrollment preflight checks from a server's survey. Pure, so that it is tested by
+ * table.
+ */
 import { duration, size } from '../output/index.ts'
 import type { PackedAgent } from './packed-agent.ts'
 import type { Survey } from './survey.ts'
 
-/** How a check came out; one that `fails` keeps the host from joining. */
+/** The result of a check; one that `fails` blocks enrollment. */
 export interface Check {
   readonly name: string
   readonly result: 'ok' | 'warning' | 'fails'
@@ -11,10 +14,12 @@ export interface Check {
   readonly text: string
 }
 
-/** How the cluster sees the node whose name a host has or is to get; it may be another host. */
+/**
+ * The status of the node with the SSH host's current or intended name; it may be another server.
+ */
 export type Presence = 'unknown' | 'away' | 'online'
 
-/** What the host is to become. */
+/** The node's intended cluster membership. */
 export interface Membership {
   readonly clusterId: string
   readonly presence: Presence
@@ -25,7 +30,9 @@ export interface Membership {
   readonly machine: string
 }
 
-/** TLS and the cluster's records bear this much; more is a clock that nobody sets. */
+/**
+ * TLS and the cluster's records tolerate this much skew; more indicates an unsynchronized clock.
+ */
 const CLOCK_WARNING_MS = 500
 const CLOCK_LIMIT_MS = 60_000
 
@@ -103,7 +110,7 @@ export function preflight(survey: Survey, membership: Membership): Check[] {
 }
 
 const OWN_NAME = ['ok', 'its own'] as const
-/** What is to be said of the name of a host that is no member yet. */
+/** Results of the name check for a node that is not enrolled yet. */
 const NAMES: Readonly<Record<Presence, readonly [result: Check['result'], text: string]>> = {
   unknown: ['ok', 'free'],
   away: [

@@ -1,17 +1,17 @@
-/** Restarting the machine behind a host, and no other. */
+/** Reboots a server over SSH, after checking its boot ID. */
 import { isCode } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id'
 
-/** Id of the boot that a host runs; the coordinator knows the same from its agent. */
+/** A node's current boot ID, which its agent also reports to the coordinator. */
 export async function readBootId(host: RemoteHost): Promise<string> {
   return (await host.run(`cat ${BOOT_ID}`)).trim()
 }
 
 /**
- * Restarts a host that runs the boot `bootId`. One that runs another is left alone: it has done so
- * already, or the address leads to another machine by now.
+ * Reboots a node only if its boot ID is `bootId`. Otherwise it has already rebooted, or the address
+ * now belongs to another server.
  */
 export async function restartHost(host: RemoteHost, bootId: string): Promise<void> {
   // What shuts down ends the shell, and the tool, too; that is no failure.

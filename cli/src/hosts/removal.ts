@@ -1,4 +1,4 @@
-/** Taking the agent off a host, and making sure that no data is forgotten there. */
+/** Uninstalls the agent over SSH, and finds Keelson data that would be left behind. */
 import type { RemoteHost } from '@keelson/shared/exec'
 import {
   AGENT_DATA,
@@ -9,7 +9,7 @@ import {
   UNIT_FILE,
 } from './agent-files.ts'
 
-/** What carries the marks of the storage drivers, a line each; the cluster may not know of it. */
+/** One line per storage object with Keelson's tags, whether or not the cluster knows it. */
 export async function taggedThings(host: RemoteHost): Promise<string[]> {
   const found = await host.run(`
     export PATH="$PATH:/usr/sbin:/sbin" LC_ALL=C

@@ -1,4 +1,4 @@
-/** What it takes to make a host a member, from what is there: planned purely, then carried out. */
+/** Plans and performs the steps that enroll a server over SSH. The planning is pure. */
 import type { RemoteHost } from '@keelson/shared/exec'
 import type { Session } from '../verb/index.ts'
 import { SETTINGS_FILE, TOKEN_FILE, UNIT_FILE } from './agent-files.ts'
@@ -18,7 +18,7 @@ export const STEP_TEXTS: Readonly<Record<Step, string>> = {
   start: 'start the agent and wait until the node is online',
 }
 
-/** What a host is to have. */
+/** The agent installation that a server should have. */
 export interface Wish extends Membership {
   readonly unit: string
   readonly settings: string
@@ -68,19 +68,19 @@ export function writeToken(host: RemoteHost, token: string): Promise<void> {
   return writeFile(host, TOKEN_FILE, token)
 }
 
-/** Starts the agent, or starts it anew, and with every boot from now on. */
+/** Starts or restarts the agent, and enables it at boot. */
 export async function startAgent(host: RemoteHost): Promise<void> {
   await host.run('systemctl enable -q keelson-agent && systemctl restart keelson-agent')
 }
 
-/** Tells what the agent logs, until `signal` is aborted. */
+/** Streams the agent's log until `signal` is aborted. */
 export async function followAgent(
   host: RemoteHost,
   tell: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const onLine = (line: string) => tell(logText(line))
-  // Whoever follows wants the host to come up; that its log cannot be read is no reason to stop.
+  // The caller is waiting for the node to come up, so an unreadable log is not fatal.
   await host
     .run('exec journalctl -q -u keelson-agent -o cat -n 0 -f', { onLine, signal })
     .catch(() => undefined)

@@ -1,6 +1,6 @@
 /**
- * What a host is before anything is done to it. One script of the plain shell asks everything, so
- * that a host needs nothing installed, and its answers are lines "name<TAB>value".
+ * Inspects a server before changing it, with one plain shell script that needs nothing installed
+ * and prints "name<TAB>value" lines.
  */
 import type { RemoteHost } from '@keelson/shared/exec'
 import { AGENT_DATA, AGENT_DIRECTORY, SETTINGS_FILE, UNIT_FILE } from './agent-files.ts'
@@ -40,14 +40,14 @@ export interface Survey {
   readonly hasSystemd: boolean
   /** How far its clock is ahead, in milliseconds; negative if it is behind. */
   readonly clockAheadMs: number
-  /** Room for the executable. */
+  /** Free space for the executable. */
   readonly freeBytes: number
   /** Debian packages whose tools are missing. */
   readonly missingPackages: readonly string[]
   readonly missingModules: readonly string[]
   /** Ports of replicated volumes that something else listens on. */
   readonly takenPorts: readonly number[]
-  /** Coordinators that the host does not reach. */
+  /** Coordinators that the node cannot reach. */
   readonly unreachable: readonly string[]
   readonly disks: readonly SurveyedDisk[]
   readonly agent: SurveyedAgent
@@ -62,12 +62,12 @@ export interface SurveyedAgent {
   readonly isRunning: boolean
   /** Whether what runs is the executable that is there; not so after an upgrade was broken off. */
   readonly isCurrent: boolean
-  /** Cluster whose member the host is, and its name there. */
+  /** The cluster in which the node is enrolled, and its name there. */
   readonly clusterId: string
   readonly node: string
 }
 
-/** Looks at a host; `servers` are the coordinators it will have to reach. */
+/** Inspects a node; `servers` are the coordinators that it must reach. */
 export async function surveyHost(
   host: RemoteHost,
   servers: readonly string[],

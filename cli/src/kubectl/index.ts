@@ -1,2 +1,2 @@
-/** Clusters of Kubernetes, by the programs that their operators have: kubectl, and helm. */
+/** Access to Kubernetes through the administrator's kubectl and helm. */
 export * from './kubectl.ts'

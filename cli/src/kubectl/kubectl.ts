@@ -1,3 +1,4 @@
+/** Runs kubectl and helm against the cluster of a kubeconfig. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

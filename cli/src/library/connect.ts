@@ -1,4 +1,7 @@
-/** A connection to a cluster: found as the command line finds it, or told. */
+/**
+ * The client library's `connect`, which takes explicit options or finds the cluster as the CLI
+ * does.
+ */
 
 import { type Services, servicesOf } from '@keelson/shared/client'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -17,11 +20,11 @@ export interface ConnectOptions {
   readonly token?: string
   /** Path of the context file; without it the one that the command line takes. */
   readonly configFile?: string
-  /** Name of a context in the file; its current one unless told. */
+  /** The name of a context in the file. Default: the current context. */
   readonly context?: string
-  /** For each call but streams; 30 s unless told. */
+  /** Applies to each call except streams. Default: 30 s. */
   readonly timeoutMs?: number
-  /** Told when a watch has lost its coordinator. It goes on with the next one, or waits. */
+  /** Called when a watch loses its coordinator. The watch continues on the next one, or waits. */
   readonly onInterruption?: (error: KeelsonError) => void
 }
 

@@ -13,7 +13,7 @@ import { awaitsData, type Step, stepsFor } from './steps.ts'
 /** How plans are carried out. */
 export interface CarryOutOptions {
   readonly dryRun: boolean
-  /** Whether hosts are waited for. */
+  /** Whether to wait for the nodes. */
   readonly wait: boolean
   /** Cluster settings to change first, because new resources may depend on them. */
   readonly settings?: SettingTexts | undefined

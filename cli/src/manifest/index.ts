@@ -1,4 +1,4 @@
-/** Files that say what there should be: read, compared with what there is, made true. */
+/** Declarative manifests: reads them, compares them with the cluster and applies them. */
 export * from './carry-out.ts'
 export * from './compare.ts'
 export * from './merge.ts'

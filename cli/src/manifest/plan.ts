@@ -1,4 +1,4 @@
-/** What has to be done for a resource to be as a file wants it, and whether that is possible. */
+/** Plans the changes that make a resource match its manifest, and detects impossible ones. */
 import { type ObjectMeta, ResourceServiceService } from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'
 import { type Code, KeelsonError } from '@keelson/shared/errors'
@@ -20,7 +20,7 @@ export interface Plan {
   readonly differences: readonly Difference[]
   /** Why it cannot be done, with the commands that can; nothing is done then. */
   readonly problems: readonly KeelsonError[]
-  /** Subject of what makes it, so that nobody else has to. */
+  /** The subject of the resource that creates this one, so it needs no separate creation. */
   readonly madeWith?: string
   /** The whole spec as it shall be, in proto3 JSON. */
   readonly spec: Values

@@ -1,4 +1,4 @@
-/** What files say there should be, of whatever kind: as `show` and `list` print it. */
+/** Reads manifests of any resource kind, in the format that `show` and `list` print. */
 import { readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { contractOf } from '@keelson/shared/contract'

@@ -1,4 +1,4 @@
-/** A resource as a file that can be edited and applied: only what people decide. */
+/** Renders a resource as an editable manifest, with only the fields that users set. */
 import { contractOf } from '@keelson/shared/contract'
 import { toYaml } from '../output/index.ts'
 import type { AnyResource, Values } from '../resource/index.ts'

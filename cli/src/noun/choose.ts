@@ -1,4 +1,4 @@
-/** Which resources a verb is about: those that are named, or those that a selector chooses. */
+/** Selects the resources that a command acts on, by name or label selector. */
 import { answerJson, contractOf, type ResourceName, requestFor } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
 import { listPages } from '../client/index.ts'
@@ -73,8 +73,8 @@ export async function getOne<T>(
 }
 
 /**
- * Does something to each, and shows what became of all. One that fails keeps no other from its
- * turn. `begin` may return what is still to be waited for, so that hosts work for all at once.
+ * Runs an action on each resource and prints all outcomes. One failure does not stop the others.
+ * `begin` may return a wait, so that nodes work on all of them at once.
  */
 export async function forEach(
   session: Session,

@@ -1,3 +1,6 @@
+/**
+ * Builds a resource's command (a noun, such as `volume`) from the generic subcommands and its own.
+ */
 import { contractOf, type ResourceName } from '@keelson/shared/contract'
 import type { AnyResource, Resource } from '../resource/index.ts'
 import type { Verb, VerbGroup } from '../verb/index.ts'

@@ -1,3 +1,4 @@
+/** The generic `delete` subcommand: by name, or by selector after confirmation. */
 import {
   answerJson,
   contractOf,
@@ -19,7 +20,7 @@ import {
 import { withArticle } from './article.ts'
 import { choosing, chosenNames, forEach } from './choose.ts'
 
-/** `delete`: by name, or by selector with somebody's consent. */
+/** `delete`: by name, or by selector with confirmation. */
 export function deleteVerb<R extends ResourceName>(definition: Resource<R>): Verb {
   const { address, example, kind, remove = {}, wait } = definition
   const { singular: noun } = kind

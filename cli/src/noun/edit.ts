@@ -1,3 +1,4 @@
+/** The generic `edit` subcommand, which opens a resource's manifest in an editor. */
 import type { ObjectMeta } from '@keelson/shared/api'
 import type { MessageOf, ResourceName } from '@keelson/shared/contract'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** What all `watch` verbs do: what exists, then every change, until the user has seen enough. */
+/** Shared by the `watch` subcommands: prints existing resources, then each change until stopped. */
 import { type ObjectMeta, WatchType } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { StreamMethod } from '@keelson/shared/grpc'
@@ -33,7 +33,9 @@ interface Change<Item> {
   readonly item: Item
 }
 
-/** What exists, then every change until `end`; whoever watches is told of interruptions. */
+/**
+ * The existing resources, then every change until `end`; interruptions are reported to the user.
+ */
 export function watchSteps<Response extends WatchResponse>(
   { progress, terminal }: Session,
   end: AbortSignal,
@@ -72,7 +74,7 @@ export async function watchResources<Item, Request, Response extends WatchRespon
   try {
     for await (const step of steps) {
       const item = watching.item(step)
-      // Not every watch knows names. "local" is that of any host.
+      // Not every watch can filter by name. "local" matches that name on any node.
       if (item && watching.name && !hasName(watching.kind, item, watching.name)) continue
       const change = item && { type: step.type, item }
       if (listed && change) listed.push(change)

@@ -1,3 +1,4 @@
+/** The generic `label` subcommand, which sets and removes labels. */
 import { ResourceServiceService } from '@keelson/shared/api'
 import { answerJson, type ResourceName, requestFor } from '@keelson/shared/contract'
 import { checkLabels } from '@keelson/shared/model'

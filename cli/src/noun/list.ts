@@ -1,3 +1,4 @@
+/** The generic `list` subcommand, with paging and an optional watch. */
 import { answerJson, contractOf, type MessageOf, type ResourceName } from '@keelson/shared/contract'
 import { usageError } from '../errors/index.ts'
 import { listJson, listView, type Resource, type Values } from '../resource/index.ts'

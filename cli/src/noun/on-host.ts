@@ -1,8 +1,8 @@
-/** Names of what hosts have: "n1/local", or "local" where one host alone has such a thing. */
+/** Parses the names of per-node resources: "n1/local", or "local" if only one node has it. */
 import type { Address } from '../resource/index.ts'
 import { text } from '../verb/index.ts'
 
-/** Name and host of something given as "local" or as "n1/local". */
+/** The name and node of "local" or "n1/local". */
 export function parseOnHost(
   name: string,
   node: string | undefined,
@@ -12,7 +12,7 @@ export function parseOnHost(
   return { name: name.slice(at + 1), node: name.slice(0, at) }
 }
 
-/** How something on a host is named in requests; `noun` is "pool". */
+/** How requests name a per-node resource; `noun` is its kind, such as "pool". */
 export function onHost(noun: string): Address {
   const summary = `node of the ${noun}, if the name exists on several nodes`
   return {

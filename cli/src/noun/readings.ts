@@ -1,4 +1,6 @@
-/** What was measured over time, each reading as a line of its own. */
+/**
+ * The generic `readings` subcommand: prints a resource's metrics history, one sparkline per metric.
+ */
 import {
   GetReadingsResponse,
   type ReadingSeries,
@@ -12,7 +14,7 @@ const HOUR_MS = 3_600_000
 /** Longest line: a day by the quarter of an hour. */
 const MOST_BARS = 96
 
-/** `readings`: for kinds of which something is measured. */
+/** `readings`: for kinds that have metrics. */
 export function readingsVerb({
   example,
   kind: { singular: noun },
@@ -44,7 +46,7 @@ export function readingsVerb({
 /** A period as requests have it. */
 export const secondsOf = (periodMs: number): number => Math.ceil(periodMs / 1_000)
 
-/** Prints readings of the time from `periodMs` ago until now. */
+/** Prints the metrics of the last `periodMs`. */
 export async function printReadings(
   session: Session,
   response: GetReadingsResponse,

@@ -1,3 +1,4 @@
+/** The generic `show` subcommand, which prints the details of resources. */
 import { answerJson, contractOf, type MessageOf, type ResourceName } from '@keelson/shared/contract'
 import { type Description, describe, type View } from '../output/index.ts'
 import { listJson, type Resource, subjectOf } from '../resource/index.ts'

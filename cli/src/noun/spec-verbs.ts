@@ -1,4 +1,4 @@
-/** `create` and `update` of what is nothing but a spec, as flags say it. */
+/** Generic `create` and `update` subcommands for resources whose spec comes entirely from flags. */
 import { contractOf, type ResourceName } from '@keelson/shared/contract'
 import { type Kind, outcomeView, present, rowView } from '../resource/index.ts'
 import {

@@ -1,10 +1,11 @@
+/** Builds the function that waits until a resource of some kind is ready or deleted. */
 import { contractOf, type MessageOf, type ResourceName, requestFor } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Resource as Listed, type Standing, type Wait, waitFor } from '../client/index.ts'
 import { type Resource, subjectOf } from '../resource/index.ts'
 import type { Session } from '../verb/index.ts'
 
-/** What is waited for, and how that is told. */
+/** The condition to wait for, and how progress is shown. */
 export interface Waiting<R extends ResourceName, T = MessageOf<R>>
   extends Pick<Resource<R>, 'kind' | 'resource'> {
   isReady(item: T): boolean

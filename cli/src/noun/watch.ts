@@ -1,3 +1,4 @@
+/** The generic `watch` subcommand: prints existing resources, then each change. */
 import type { ResourceName } from '@keelson/shared/contract'
 import type { Resource } from '../resource/index.ts'
 import { defineVerb, optionalArgument, text, type Verb } from '../verb/index.ts'

@@ -1,4 +1,4 @@
-/** One thing in detail: names and values under each other, with tables and lists in between. */
+/** Builds detail views: aligned names and values, with tables and lists between them. */
 import { type Paint, printable, type Tone } from './style.ts'
 import { type Column, renderTable } from './table.ts'
 

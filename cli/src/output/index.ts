@@ -1,4 +1,4 @@
-/** Results as people and programs want them: tables, fields, JSON, YAML, names. */
+/** CLI output formats: tables, detail views, JSON, YAML and names. */
 export * from './csv.ts'
 export * from './fields.ts'
 export * from './format.ts'

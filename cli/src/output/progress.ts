@@ -1,12 +1,12 @@
-/** One line that changes in place while somebody waits, and lines that stay. */
+/** Progress output on stderr: a status line that updates in place, and permanent notes. */
 import type { TextStream } from '../terminal/index.ts'
 import { type Paint, printable } from './style.ts'
 
-/** What is told while waiting. All of it goes to stderr. */
+/** Progress output during a wait, all on stderr. */
 export interface Progress {
   /** Replaces the line; only where a person looks. */
   show(text: string): void
-  /** A line that stays; each text is told once. */
+  /** Prints a permanent line, once for each distinct text. */
   note(text: string): void
   /** The same for what asks for attention. */
   warn(text: string): void

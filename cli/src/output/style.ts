@@ -1,4 +1,4 @@
-/** Colour on a terminal that wants it, and text that cannot play tricks on one. */
+/** Terminal colours, and escaping of control characters in untrusted text. */
 import type { Terminal, TextStream } from '../terminal/index.ts'
 
 /** How a text should strike the eye. */

@@ -30,7 +30,7 @@ export interface View {
   human(style: ViewStyle & { readonly wide: boolean }): string
 }
 
-/** A result as text. One document of a stream of them is compact, so that it takes one line. */
+/** Renders a result as text. In a stream, each document is compacted to one line. */
 export async function renderView(
   view: View,
   style: ViewStyle,

@@ -1,4 +1,4 @@
-/** Enum values of the API as words for people, and the tone that fits them. */
+/** Maps status words, such as phases, to terminal colours. */
 import type { Tone } from './style.ts'
 
 export { capitals, word } from '@keelson/shared/api'

@@ -54,7 +54,7 @@ export function globalsOf(values: Values): Globals {
   }
 }
 
-/** The format somebody asks for in a command line that may be wrong otherwise. */
+/** Detects the requested output format, even in an otherwise invalid command line. */
 export function wantsJson(words: readonly string[]): boolean {
   const text = words.join('\0')
   return /(^|\0)(-o\0?|--output[=\0])json(\0|$)/.test(text)

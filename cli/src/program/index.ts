@@ -1,3 +1,3 @@
-/** Verbs turned into a parser with help and suggestions. */
+/** Builds the argument parser, help and suggestions from the command definitions. */
 export * from './global-flags.ts'
 export * from './program.ts'

@@ -49,12 +49,12 @@ export async function runProgram(words: readonly string[], options: ProgramOptio
   }
 }
 
-/** The noun of somebody who writes "get volumes", as with kubectl. */
+/** The noun in a kubectl-style command such as "get volumes". */
 function nounAfterVerb([, second]: readonly string[], nouns: readonly Noun[]): string | undefined {
   return nouns.find(({ name }) => [name, `${name}s`, `${name}es`].includes(second ?? ''))?.name
 }
 
-/** The commands that begin with the first word that is none: whoever types "vol" means volume. */
+/** The commands that start with the first unrecognized word: "vol" suggests volume. */
 function beginningWith(program: Command, words: readonly string[]): string[] {
   let commands = program.commands
   for (const word of words.filter((one) => !one.startsWith('-'))) {
@@ -175,7 +175,7 @@ function optionsOf(name: string, flag: Flag<any>): Option[] {
   if (flag.placeholder === '') return [new Option(names, flag.summary)]
   const summary = flag.required ? `${flag.summary} (required)` : flag.summary
   const option = new Option(`${names} <${flag.placeholder}>`, summary)
-  // That it is there is checked when the verb runs: the parser would not tell of a misspelt one.
+  // Required flags are checked when the command runs, or the parser would not report a misspelling.
   option.argParser((value, before) => {
     try {
       return flag.parse(value, before ?? flag.absent)

@@ -1,3 +1,4 @@
+/** Tests whether a CIDR contains an address or another CIDR. */
 import { BlockList, isIPv6 } from 'node:net'
 
 /** Whether a CIDR contains an address or a whole other CIDR; false if either is invalid. */

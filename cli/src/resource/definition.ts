@@ -1,4 +1,7 @@
-/** What a noun is made of: how its resources are shown, and where its verbs differ from others. */
+/**
+ * The types that define a resource's CLI command: its display, and its overrides of the generic
+ * subcommands.
+ */
 import type { MessageOf, ResourceName } from '@keelson/shared/contract'
 import type { UnaryMethod } from '@keelson/shared/grpc'
 import type { Client } from '../client/index.ts'
@@ -24,7 +27,7 @@ export interface Resource<R extends ResourceName, T = MessageOf<R>> {
   readonly list?: ListWishes<T>
   readonly show?: ShowWishes<T>
   readonly remove?: RemoveWishes
-  /** Waits until the hosts have made it, or it is gone; returns its last state. */
+  /** Waits until the nodes have created the resource, or it is deleted; returns its last state. */
   readonly wait?: (session: Session, item: T, goal: 'ready' | 'gone') => Promise<T>
   /** Absent: it is made and changed by its verbs alone. */
   readonly manifest?: ManifestWishes
@@ -45,18 +48,18 @@ export interface Address {
   request(name: string, values: Values): { readonly name: string }
 }
 
-/** What a listing has besides. */
+/** Additions to the generic `list`. */
 export interface ListWishes<T> {
   /** Flags that are fields of the request; all take text. */
   readonly filters?: Flags
   /** Request fields by flag, where their names differ. */
   readonly fields?: Readonly<Record<string, string>>
   readonly examples?: readonly string[]
-  /** What people are told of one after the list. */
+  /** Warnings about an item, printed after the list. */
   warningsOf?(item: T): readonly string[]
 }
 
-/** What the description of one has besides. */
+/** Additions to the generic `show`. */
 export interface ShowWishes<T> {
   readonly summary?: string
   readonly examples?: readonly string[]
@@ -64,7 +67,7 @@ export interface ShowWishes<T> {
   describe?(session: Session, item: T): Promise<(to: Description, nowMs: number) => void>
 }
 
-/** What deleting has besides. */
+/** Additions to the generic `delete`. */
 export interface RemoveWishes {
   readonly summary?: string
   readonly description?: string
@@ -75,14 +78,14 @@ export interface RemoveWishes {
   readonly examples?: readonly string[]
   /** Raises INVALID_ARGUMENT for flags that do not go together. */
   check?(values: Values): void
-  /** Whether the answer is the end of it, though hosts are waited for otherwise. */
+  /** Whether the deletion is complete with the response, without the usual wait for nodes. */
   isGone?(values: Values): boolean
   /** The outcome with what else went. */
   // biome-ignore lint/suspicious/noExplicitAny: each resource has an answer of its own.
   view?(outcome: View, answer: any): View
 }
 
-/** How a file becomes one, and changes one. */
+/** How a manifest creates and updates the resource. */
 export interface ManifestWishes {
   /** Command that makes one; a file cannot. */
   readonly madeBy?: string

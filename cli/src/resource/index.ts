@@ -1,4 +1,4 @@
-/** What all resources have in common, and how a kind of them is shown. */
+/** Definition types and views shared by all resource kinds in the CLI. */
 
 export * from './cidr.ts'
 export * from './definition.ts'

@@ -1,4 +1,4 @@
-/** Identity and conditions, the same for every resource. */
+/** Formats the metadata and conditions that every resource has. */
 import {
   type Condition,
   conditionStatusToJSON,
@@ -73,7 +73,7 @@ export function describeConditions(
   to.section('Conditions:', (inner) => inner.table(columns, conditions))
 }
 
-/** What a watch step tells, as a word. */
+/** A watch event's type as text. */
 export function changeWord(type: WatchType): string {
   return word(watchTypeToJSON(type), 'WATCH_TYPE_')
 }

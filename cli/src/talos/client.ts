@@ -1,4 +1,4 @@
-/** Asks a Talos host all that a hardware report needs; os:reader may. */
+/** Queries the Talos API for a hardware report's data. The role os:reader is sufficient. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
   type CallOptions,
@@ -40,7 +40,7 @@ const RESOURCES = {
 /** A kind of resource. */
 export type ResourceName = keyof typeof RESOURCES
 
-/** What a host answered. */
+/** The responses of a Talos node. */
 export interface TalosAnswers {
   /** Resources in order of their names, or why this version of Talos has none. */
   readonly resources: Readonly<Record<ResourceName, readonly TalosResource[] | string>>
@@ -56,12 +56,12 @@ export interface TalosAskOptions {
   readonly signal: AbortSignal
 }
 
-/** Pings are refused by servers that were not told to expect them. */
+/** Servers reject pings unless they are configured to allow them. */
 const KEEPALIVE = { idleMs: 300_000, timeoutMs: 10_000 }
 
 /**
- * Asks one host. Raises UNAVAILABLE, UNAUTHENTICATED or PERMISSION_DENIED with the host's own
- * words, and INVALID_ARGUMENT for certificates that cannot be used.
+ * Queries one node. Throws UNAVAILABLE, UNAUTHENTICATED or PERMISSION_DENIED with the node's
+ * message, and INVALID_ARGUMENT for unusable certificates.
  */
 export async function askTalos(
   target: TalosTarget,

@@ -1,4 +1,4 @@
-/** A talosconfig: whom to call, whom to believe, and as whom to speak. */
+/** Reads the endpoint, CA and client credentials from a talosconfig. */
 import type { KeyPairPem } from '@keelson/shared/pki'
 import { parse } from 'yaml'
 import { usageError } from '../errors/index.ts'
@@ -7,11 +7,11 @@ import { asRecord, asTexts, textOf } from './spec.ts'
 /** Port of Talos's machine API. */
 const PORT = 50_000
 
-/** One host, and the way to it. */
+/** A Talos node and how to reach it. */
 export interface TalosTarget {
-  /** "host:port" of machines that take calls and hand them on. */
+  /** "host:port" of the Talos endpoints that proxy calls. */
   readonly endpoints: readonly string[]
-  /** The host that is meant; undefined for the endpoint itself. */
+  /** The target node; undefined for the endpoint itself. */
   readonly node: string | undefined
   readonly authorityPem: string
   readonly identity: KeyPairPem
@@ -23,7 +23,7 @@ export interface TalosChoice {
   readonly node?: string | undefined
 }
 
-/** Takes one host from the text of a talosconfig. Raises INVALID_ARGUMENT with what is wrong. */
+/** Selects one node from the text of a talosconfig. Throws INVALID_ARGUMENT with the cause. */
 export function readTalosConfig(text: string, { context, node }: TalosChoice = {}): TalosTarget {
   const config = asRecord(parsed(text))
   const contexts = asRecord(config.contexts)
@@ -55,7 +55,7 @@ export function readTalosConfig(text: string, { context, node }: TalosChoice = {
     )
   return {
     endpoints: (endpoints.length > 0 ? endpoints : [wanted!]).map(withPort),
-    // A host that is called itself needs nobody to hand the call on.
+    // A node that is called directly needs no proxy.
     node: endpoints.length > 0 ? wanted : undefined,
     authorityPem: pem('ca'),
     identity: {

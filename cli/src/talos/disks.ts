@@ -1,4 +1,4 @@
-/** Disks, and what is on them. Pure. */
+/** Builds the inventory section "disks" from Talos resources. Pure. */
 import {
   compact,
   type DiskMarks,

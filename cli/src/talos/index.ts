@@ -1,4 +1,7 @@
-/** A Talos host as it describes itself: its API, and what that says in our words. */
+/**
+ * Talos support: an API client, hardware reports from its data, and the agent's configuration
+ * patch.
+ */
 export * from './client.ts'
 export * from './config.ts'
 export * from './inventory.ts'

@@ -1,6 +1,6 @@
 /**
- * The hardware report of a Talos host from its own answers: the same document that an agent would
- * send. Each section has one gap with the names of all that Talos does not tell. Pure.
+ * Builds a hardware report, in the agent's format, from Talos API responses. Each section has one
+ * gap that lists what Talos does not provide. Pure.
  */
 import { sectionOf } from '@keelson/shared/hardware'
 import type { Gap, HardwareInventory, SectionName } from '@keelson/shared/model'
@@ -11,13 +11,13 @@ import { cpuFacts, memoryFacts, osFacts, pciFacts, systemFacts } from './machine
 import { textOf } from './spec.ts'
 import type { TalosView } from './view.ts'
 
-/** When the host was asked, and when it had answered; epoch milliseconds. */
+/** When the query started and finished, in epoch milliseconds. */
 export interface TalosPeriod {
   readonly startedAt: number
   readonly collectedAt: number
 }
 
-/** Facts that an agent reads and Talos does not tell, by section. */
+/** Facts that an agent collects but Talos does not report, by section. */
 const NOT_TOLD: Readonly<Partial<Record<SectionName, string>>> = {
   system: 'bios board bootMode chassis family hypervisor lockdown tpmVersion',
   cpu: 'baseKhz caches cpus maxKhz smt vulnerabilities',

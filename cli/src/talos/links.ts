@@ -1,4 +1,4 @@
-/** Network links and what they are part of. Pure. */
+/** Builds the inventory section "nics" from Talos resources. Pure. */
 import { compact } from '@keelson/shared/hardware'
 import type { LinkDuplex, LinkKind, NetworkLink, NicFacts } from '@keelson/shared/model'
 import { byName } from '@keelson/shared/model'

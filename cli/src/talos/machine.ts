@@ -1,4 +1,4 @@
-/** What the whole machine is: maker, processors, memory, PCI devices, system. Pure. */
+/** Builds the system, CPU, memory, PCI and OS inventory sections from Talos resources. Pure. */
 import { compact, HOST_MODULES, isPlaceholder } from '@keelson/shared/hardware'
 import {
   type CpuFacts,
@@ -38,8 +38,8 @@ export function systemFacts({ list }: TalosView): SystemFacts {
 }
 
 /**
- * Section "cpu", from the kernel's own list. Where that does not name sockets (ARM), the firmware's
- * list of processors takes its place.
+ * The "cpu" section, from the kernel's CPU list. If that has no sockets (ARM), the firmware's CPU
+ * list is used instead.
  */
 export function cpuFacts({ answers, list }: TalosView): CpuFacts | undefined {
   const { cpus } = answers
@@ -88,7 +88,7 @@ function packagesOf(cpus: readonly CPUInfo[]): readonly CpuPackage[] {
     })
 }
 
-/** Sockets without a processor have no cores. */
+/** Empty sockets have no cores. */
 function processorOf({ spec }: { readonly spec: Spec }, id: number): readonly CpuPackage[] {
   const cores = numberOf(spec, 'coreEnabled') ?? numberOf(spec, 'coreCount')
   if (cores === undefined || cores === 0) return []
@@ -98,8 +98,8 @@ function processorOf({ spec }: { readonly spec: Spec }, id: number): readonly Cp
 }
 
 /**
- * The kernel uses at least this part of installed memory. Where it uses less, persistent memory is
- * among the modules, whose kind Talos does not tell.
+ * The kernel uses at least this fraction of installed memory. Less means that some modules are
+ * persistent memory; Talos does not report module types.
  */
 const USABLE_PART = 0.75
 

@@ -1,11 +1,11 @@
-/** What a Talos host needs for an agent, as a patch of its configuration. */
+/** Builds the Talos machine configuration patch that the agent needs. */
 import type { StoragePoolKind } from '@keelson/shared/model'
 
-/** What a host is for. */
+/** A node's role. */
 export interface TalosRole {
   /** Kinds of the pools it will have. */
   readonly kinds: readonly StoragePoolKind[]
-  /** Its volumes have copies on other hosts. */
+  /** The node's volumes have replicas on other nodes. */
   readonly replicated: boolean
   /** It runs a coordinator. */
   readonly coordinator: boolean
@@ -22,11 +22,11 @@ interface Module {
 export interface TalosPatch {
   readonly machine: Readonly<Record<string, unknown>>
   readonly cluster?: Readonly<Record<string, unknown>>
-  /** System extensions that the host's image has to have. */
+  /** System extensions that the node's image must include. */
   readonly extensions: readonly string[]
 }
 
-/** Other hosts' volumes are no business of the host's own LVM. */
+/** The host's LVM must not scan volumes, whose content belongs to other systems. */
 const LVM_CONFIGURATION = `backup {
 	backup = 0
 	archive = 0
@@ -62,7 +62,7 @@ export function talosPatch({
   const has = (...some: readonly StoragePoolKind[]) => some.some((kind) => kinds.includes(kind))
   const isZfs = has('ZFS', 'ZFS_THIN')
   const modules: Module[] = []
-  // The module would call a program of the host that Talos does not have.
+  // The module would call a usermode helper that Talos does not have.
   if (replicated) modules.push({ name: 'drbd', parameters: ['usermode_helper=disabled'] })
   if (replicated) modules.push({ name: 'drbd_transport_tcp' })
   if (has('LVM_THIN')) modules.push({ name: 'dm_thin_pool' })

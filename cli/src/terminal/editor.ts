@@ -1,10 +1,10 @@
-/** The user's own editor. */
+/** Opens text in the user's editor. */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { runInForeground } from '@keelson/shared/exec'
 
-/** The text as it is saved when the editor has ended; nobody else can read the file meanwhile. */
+/** Returns the saved text when the editor exits; other users cannot read the temporary file. */
 export async function editText(editor: string, text: string): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'keelson-edit-'))
   const path = join(directory, 'resource.yaml')

@@ -1,2 +1,2 @@
-/** What the command line has around it: streams, environment, time, the wish to stop. */
+/** The CLI's process environment: streams, variables, clock and cancellation. */
 export * from './terminal.ts'

@@ -29,7 +29,7 @@ export interface Terminal {
   readonly clock: Clock
   /** Aborts when the user wants to stop (Ctrl-C). */
   readonly signal: AbortSignal
-  /** Asks the person and returns the answer's line; absent where nobody could answer. */
+  /** Prompts the user and returns the line entered; absent if not interactive. */
   readonly ask?: (question: string) => Promise<string>
   /** Shows a text in the user's editor, and returns it as it was saved. */
   readonly edit: (text: string) => Promise<string>
@@ -71,7 +71,7 @@ export function processTerminal(signal: AbortSignal): Terminal {
   async function askOnTerminal(question: string): Promise<string> {
     const { createInterface } = await import('node:readline/promises')
     const lines = createInterface({ input: process.stdin, output: process.stderr })
-    // In raw mode Ctrl-C is a key like others, and reaches nobody but the reader of lines.
+    // In raw mode Ctrl-C is an ordinary key, which only the line reader receives.
     lines.once('SIGINT', () => process.kill(process.pid, 'SIGINT'))
     // Ctrl-D ends the input without a line: no answer.
     const ended = new Promise<string>((resolve) => lines.once('close', () => resolve('')))

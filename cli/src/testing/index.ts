@@ -1,4 +1,4 @@
-/** For tests of the command line: a terminal that remembers, a cluster that plays a part. */
+/** CLI test helpers: a terminal that captures output, and a fake cluster. */
 export * from './fake-cluster.ts'
 export * from './samples.ts'
 export * from './test-terminal.ts'

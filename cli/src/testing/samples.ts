@@ -1,4 +1,4 @@
-/** Resources for tests, with whatever a test cares about put over them. */
+/** Sample API resources for tests, with overridable fields. */
 import {
   type DeepPartial,
   Event,
@@ -70,14 +70,14 @@ export function sampleReplica(node: string, over: { phase?: ReplicaPhase; messag
   }
 }
 
-/** What one replica of a `replicatedVolume` tells; peers by name, "Connected" unless said. */
+/** The status of one replica of a `replicatedVolume`; peers are by name, "Connected" by default. */
 export interface ReplicaView {
   readonly role?: 'Primary' | 'Secondary'
   readonly disk?: string
   readonly peers?: Readonly<Record<string, Partial<PeerState>>>
 }
 
-/** A volume of 20 GiB on n1 and n2, in use on n1, with a tie-breaker on n3. */
+/** A 20 GiB volume on n1 and n2, in use on n1, with a tiebreaker on n3. */
 export function replicatedVolume(
   views: Readonly<Record<string, ReplicaView>> = {},
   status: DeepPartial<Volume>['status'] = {},
@@ -129,7 +129,7 @@ export function replicatedVolume(
   })
 }
 
-/** A volume nobody has made yet. */
+/** A volume that is not provisioned yet. */
 export function pendingVolume(name = 'data', replica: { message?: string } = {}): Volume {
   const { message = '' } = replica
   const { REPLICA_PHASE_FAILED, REPLICA_PHASE_PENDING } = ReplicaPhase
@@ -156,7 +156,7 @@ export function deletingVolume(name = 'data'): Volume {
   return { ...volume, meta: { ...volume.meta!, deletionRequestedAt: CREATED, resourceVersion: 9n } }
 }
 
-/** A machine on n1 with one disk. */
+/** A VM on n1 with one disk. */
 export function sampleMachine(
   name = 'web',
   over: DeepPartial<VirtualMachine> = {},
@@ -210,7 +210,7 @@ export function sampleSnapshot(name = 'monday'): Snapshot {
   })
 }
 
-/** A host that is online. */
+/** An online node. */
 export function sampleNode(name = 'n1'): Node {
   return Node.fromPartial({
     meta: { ...meta(name), labels: { 'topology.kubernetes.io/rack': 'a' } },

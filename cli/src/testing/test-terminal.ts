@@ -18,9 +18,9 @@ export interface TestTerminalOptions {
   readonly clock?: Clock
   /** Whether people look at it. */
   readonly isTTY?: boolean
-  /** What a person answers to every question; without it nobody can be asked. */
+  /** The answer to every prompt; without it, the terminal is not interactive. */
   readonly answer?: string
-  /** What a person does to a text in the editor; nothing unless told. */
+  /** Simulates the user's edit in the editor. Default: no change. */
   readonly edit?: (text: string) => string
   /** Called after every write, so that a test can act when it sees something, not after a time. */
   onOutput?(output: Readonly<TestTerminal['output']>, interrupt: () => void): void

@@ -1,7 +1,7 @@
 /** Watches for the fake services. */
 import type { Volume, WatchType } from '@keelson/shared/api'
 
-/** A volume watch that tells these steps and then stays silent; requests are noted in `asked`. */
+/** A volume watch that sends these events and then idles; requests are recorded in `asked`. */
 export function tellVolumes(
   asked: object[],
   steps: readonly (readonly [type: WatchType, volume?: Volume])[],

@@ -1,4 +1,4 @@
-/** The words after a verb. */
+/** Declares the positional arguments of commands. */
 
 /**
  * What the shell offers in a place: "file", these words, or the names of a kind. That is a noun

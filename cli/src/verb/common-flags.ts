@@ -1,4 +1,4 @@
-/** Flags that many verbs share, and share the meaning of. */
+/** Flags that many commands share. */
 import { usageError } from '../errors/index.ts'
 import { negatable, repeated, text, toggle, wholeNumber } from './flags.ts'
 
@@ -7,7 +7,7 @@ export const mutating = {
   dryRun: toggle('validate and show what would happen, without changing anything'),
 } as const
 
-/** For verbs whose work the hosts do after the answer. */
+/** For commands whose work the nodes finish after the response. */
 export const waiting = {
   wait: negatable('return immediately instead of waiting for completion'),
 } as const
@@ -34,7 +34,7 @@ export const listing = {
   watch: toggle('keep watching for changes', { short: 'w' }),
 } as const
 
-/** For verbs that forget what is gone for good. */
+/** For commands that delete a permanently lost resource. */
 export function losing(what: string) {
   return {
     lost: toggle(
@@ -44,7 +44,10 @@ export function losing(what: string) {
   } as const
 }
 
-/** The values of `losing`; INVALID_ARGUMENT if data may be lost but nothing is. */
+/**
+ * The values of `lostResourceFlags`. Throws INVALID_ARGUMENT if data loss is accepted but nothing
+ * is declared lost.
+ */
 export function checkLosing<T extends { readonly lost: boolean; readonly acceptDataLoss: boolean }>(
   flags: T,
 ): T {

@@ -158,7 +158,7 @@ export function texts(
   }
 }
 
-/** Values with a form of their own, one per use: commas are part of them. */
+/** A repeatable flag with one structured value per use; commas are part of the value. */
 export function repeated<T>(
   placeholder: string,
   summary: string,

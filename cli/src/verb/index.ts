@@ -1,4 +1,7 @@
-/** The words a command is written in: verbs, arguments, flags, and the session they run in. */
+/**
+ * The building blocks of CLI commands: subcommands (verbs), arguments, flags and the session that
+ * they run in.
+ */
 export * from './arguments.ts'
 export * from './common-flags.ts'
 export * from './flags.ts'

@@ -1,4 +1,4 @@
-/** Times in the past as people write them. */
+/** Parses past times such as "yesterday", "7d" and "2026-12-01". */
 
 import { parseDuration } from '@keelson/shared/model'
 import { usageError } from '../errors/index.ts'

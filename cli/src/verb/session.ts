@@ -1,4 +1,4 @@
-/** One invocation: what the user asked for besides the verb, and the way back to the user. */
+/** The context of one CLI invocation: global options and output. */
 import { LONGEST_TIMER_MS } from '@keelson/shared/runtime'
 import type { Client } from '../client/index.ts'
 import type { ContextFlags, Target } from '../context/index.ts'
@@ -14,7 +14,7 @@ import {
 } from '../output/index.ts'
 import type { Terminal } from '../terminal/index.ts'
 
-/** Patience when the user does not tell. */
+/** The timeout if the user sets none. */
 export const DEFAULT_TIMEOUT_MS = 30_000
 
 /** What a verb runs in. */
@@ -43,7 +43,7 @@ export interface Session {
   target(): Promise<Target>
   /** Shows a result. */
   print(view: View): Promise<void>
-  /** Exit code of a run that went well and has more to tell than that. */
+  /** Sets the exit code of a successful run that has more than success to report. */
   endWith(exitCode: ExitCode): void
 }
 
@@ -53,7 +53,9 @@ export interface LiveOutput<T> {
   write(rows: readonly T[], json: unknown, names: readonly string[]): Promise<void>
 }
 
-/** Output of a verb that never ends by itself: rows for people, one document per step else. */
+/**
+ * Output of a command that runs until interrupted: rows for users, or else one document per event.
+ */
 export function liveOutput<T>(session: Session, columns: readonly Column<T>[]): LiveOutput<T> {
   const { format, headers, paint, terminal } = session
   const table = createTable(columns, { wide: format === 'wide', headers, paint })

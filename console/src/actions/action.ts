@@ -1,4 +1,7 @@
-/** An action as data: what has to be said for it, and the call, tried before it is made. */
+/**
+ * The declarative definition of a user action: its form fields, and an API call that is first tried
+ * as a dry run.
+ */
 import type { KubernetesObject } from '@keelson/shared/model'
 import type { ComponentType } from 'preact'
 import type { Named } from '../data/index.ts'

@@ -1,7 +1,7 @@
-/** The schema of an app's kind as fields of a form, and what is written there as a spec. */
+/** Converts an app's schema to form fields, and form values back to its spec. */
 import type { Field, Values } from './action.ts'
 
-/** What a form needs of OpenAPI. */
+/** The subset of an OpenAPI schema that a form needs. */
 export interface Schema {
   readonly type?: string
   readonly description?: string
@@ -76,7 +76,7 @@ export function fieldsOfSchema(schema: Schema, spec: Spec = {}): readonly Field[
   )
 }
 
-/** The spec with what somebody has changed in the form; all else stays as it is written. */
+/** The spec with the user's form changes applied; everything else is unchanged. */
 export function specWith(schema: Schema, spec: Spec, values: Values): Spec {
   const result = structuredClone(spec) as Record<string, unknown>
   for (const leaf of leavesOf(schema)) {

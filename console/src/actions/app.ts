@@ -1,4 +1,4 @@
-/** What can be done to managed apps. Each is tried on the API server of Kubernetes first. */
+/** Actions on managed apps. Each is first tried as a dry run on the Kubernetes API server. */
 
 import { type App, type AppKind, namespaceOfTenant } from '@keelson/shared/model'
 import { applyApp, ask, deleteApp } from '@keelson/shared/web'
@@ -26,7 +26,7 @@ const taken = (what: string, warnings: readonly string[]) =>
     ? `Kubernetes accepts ${what}`
     : `Kubernetes accepts ${what} with warnings: ${warnings.join('; ')}`
 
-/** Orders an app of a kind; the thing it is done to is the kind. */
+/** The action that creates an app; its subject is the app kind. */
 export function orderOf(
   kind: AppKind,
   tenant: string,

@@ -1,4 +1,4 @@
-/** What can be done with the things at hand; what cannot says why. */
+/** Action buttons for the selected resources. A disabled button gives the reason. */
 
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'

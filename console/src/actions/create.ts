@@ -1,4 +1,7 @@
-/** What can be made. While one types, placement says where it would go, or what it lacks. */
+/**
+ * The forms that create volumes and tenants. A dry run shows the placement, or why there is none,
+ * as the user types.
+ */
 import { type PlacementReport, qualifiedName, type TenantResources } from '@keelson/shared/model'
 import { ask, createTenant, createVolume } from '@keelson/shared/web'
 import { cli, nameField, TENANT_FIELD, useImageOptions } from '../forms/index.ts'
@@ -7,11 +10,11 @@ import { quotaFields, quotaWith } from './quota.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
 import { STORAGE_FIELDS, volumeSpecOf } from './vm-fields.ts'
 
-/** Tenants are not told where, and what is there already is not placed again. */
+/** Tenants get no placement report, and existing resources are not placed again. */
 const placed = (name: string, report: PlacementReport | undefined) =>
   `${name}: ${report?.summary ?? 'can be placed'}`
 
-/** Stands for what does not exist yet. */
+/** The placeholder subject of a create action. */
 export const NOTHING: Managed = { meta: { name: '' } }
 
 /** A new volume. */

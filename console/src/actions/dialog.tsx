@@ -1,4 +1,4 @@
-/** An action on one thing or many: first what the coordinator says to it, then the deed. */
+/** The dialog of an action on one or more resources: shows the dry run, then runs the action. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { askAgain, type Named } from '../data/index.ts'
 import { many, percent } from '../format.ts'
@@ -9,7 +9,7 @@ import type { Action, Managed, Outcome } from './action.ts'
 import { useFormState } from './form-state.ts'
 import { runAll } from './outcomes.ts'
 
-/** Nobody reads more. */
+/** More lines would not be read. */
 const MOST_LINES = 40
 
 export interface ActionDialogProps<Row extends Named> {
@@ -17,7 +17,7 @@ export interface ActionDialogProps<Row extends Named> {
   readonly rows: readonly Row[]
   /** "volume". */
   readonly noun: string
-  /** Told whether it was done. */
+  /** Called with whether the action was performed. */
   readonly onClose: (isDone: boolean) => void
 }
 

@@ -1,4 +1,4 @@
-/** What can be done to hosts, by what they are. */
+/** Actions on nodes, depending on their state. */
 import type { Node } from '@keelson/shared/model'
 import { ask, confirmNodeOff, drainNode, restoreNode, updateNode } from '@keelson/shared/web'
 import { many, moment } from '../format.ts'
@@ -94,7 +94,7 @@ export const NODE_ACTIONS: readonly Action<Node>[] = [
   END_MAINTENANCE,
 ]
 
-/** What makes sense for a host now. */
+/** The actions that currently apply to a node. */
 export function hostActions({ status }: Node): readonly Action<Node>[] {
   const isSilent = status.phase === 'Offline' && status.confirmedOff === undefined
   return [...(isSilent ? [CONFIRM_OFF] : []), ...NODE_ACTIONS]

@@ -1,4 +1,4 @@
-/** What users do to things, with what the coordinator says of it before and after. */
+/** User actions on resources, with their forms, dry runs and results. */
 export * from './action.ts'
 export * from './app.ts'
 export * from './buttons.tsx'

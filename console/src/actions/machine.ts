@@ -1,4 +1,4 @@
-/** What can be done to machines. */
+/** Actions on VMs. */
 import type { RunPolicy, VirtualMachine } from '@keelson/shared/model'
 import {
   ask,

@@ -1,4 +1,6 @@
-/** Forms whose fields the kind of an app has: they come when somebody asks for them. */
+/**
+ * Controls that create and edit apps. Their forms come from the app's schema and load on demand.
+ */
 import type { App } from '@keelson/shared/model'
 import { ask, getApp, getAppKind, listAppKinds, type Refusal } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
@@ -21,10 +23,10 @@ function openForm<Row extends Named>(form: Promise<Form<Row>>): void {
   )
 }
 
-/** New kinds come seldom; a layer that went away is told of soon. */
+/** New kinds are rare, but a disconnected Kubernetes layer should be reported promptly. */
 const LOOK_MS = 10_000
 
-/** A list of what can be ordered. */
+/** Lists the app kinds that can be created. */
 export function OrderApp() {
   const who = useIdentity().value
   const { error, value } = useAnswer(listAppKinds, {}, { everyMs: LOOK_MS })
@@ -69,7 +71,7 @@ export function OrderApp() {
   )
 }
 
-/** Changes an app: what it was ordered as may have passwords in it, and is asked for only now. */
+/** Edits an app. Its spec may contain passwords, so it is fetched only on demand. */
 export function ChangeApp({ of }: { readonly of: App }) {
   const hindrance = whyNot(useIdentity().value, 'ApplyApp')
   const load = async (): Promise<Form<App>> => {

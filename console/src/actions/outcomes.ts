@@ -1,4 +1,4 @@
-/** Asks for many things at once, and keeps what became of each. */
+/** Runs an action on many resources and collects each outcome. */
 import { Refusal } from '@keelson/shared/web'
 import type { Named } from '../data/index.ts'
 import type { Action, Outcome, RunContext, Values } from './action.ts'

@@ -1,4 +1,4 @@
-/** What a tenant may use, as somebody types it. */
+/** Form fields for a tenant's quota. */
 import { parseSize, type TenantResources } from '@keelson/shared/model'
 import type { Field, Values } from './action.ts'
 

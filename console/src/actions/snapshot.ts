@@ -1,4 +1,4 @@
-/** What can be done with snapshots. */
+/** Actions on volume snapshots. */
 import { localName, type Snapshot } from '@keelson/shared/model'
 import { ask, deleteSnapshot, restoreSnapshot, rollbackSnapshot } from '@keelson/shared/web'
 import { bytes } from '../format.ts'

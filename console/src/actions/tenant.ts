@@ -1,4 +1,4 @@
-/** What can be done to tenants. */
+/** Actions on tenants. */
 import type { Tenant } from '@keelson/shared/model'
 import { ask, deleteTenant, updateTenant } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'

@@ -1,4 +1,4 @@
-/** What can be done to volumes. */
+/** Actions on volumes. */
 
 import {
   isDiskful,
@@ -29,7 +29,7 @@ import { protectionActions } from './protection.ts'
 
 const hostsOf = ({ status }: Volume) => status.replicas.map(({ node }) => node)
 
-/** A host that all of the volumes have a replica on. */
+/** A node on which all of the volumes have a replica. */
 const sharedHost =
   (name: string, label: string) =>
   (volumes: readonly Volume[]): Field => {

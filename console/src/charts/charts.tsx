@@ -1,4 +1,4 @@
-/** Readings over time, as small charts with one axis of time, on which events stand. */
+/** Small metric charts on a shared time axis, with event markers. */
 import type { Event, ReadingSeries } from '@keelson/shared/model'
 import { getResourceReadings } from '@keelson/shared/web'
 import { useEffect, useRef, useState } from 'preact/hooks'
@@ -24,7 +24,10 @@ const PERIODS: readonly Period[] = [
 ]
 const MOST_EVENTS = 100
 
-/** Charts of what was measured, over the period that the address names, and events of the same things. */
+/**
+ * Charts of what was measured, over the period that the address names, and events of the same
+ * things.
+ */
 export function Charts({ of: subjects }: { readonly of: readonly Subject[] }) {
   const word = currentAddress().query.get('period')
   const period = PERIODS.find((one) => one.word === word) ?? HOUR
@@ -134,7 +137,7 @@ function Chart({ events, from, intervalMs, of, to }: ChartProps) {
   newest.current = data
   useEffect(() => {
     let isOver = false
-    // Whoever looks at no chart needs no code for it.
+    // The plotting code loads only when a chart is shown.
     import('./plot.ts').then(
       ({ createPlot }) => {
         if (isOver || !place.current) return

@@ -1,2 +1,2 @@
-/** What was measured of anything, over time. */
+/** Time series charts of resource metrics. */
 export * from './charts.tsx'

@@ -1,4 +1,4 @@
-/** What of all readings is worth a chart, in an operator's words and units. */
+/** Selects the metrics to chart, with their titles and units. */
 import type { ReadingPoint, ReadingSeries } from '@keelson/shared/model'
 import { bytes, percent, rough, watts } from '../format.ts'
 
@@ -11,17 +11,17 @@ export interface Measured {
   readonly fromZero: boolean
 }
 
-/** Something with readings. */
+/** A resource that has metrics. */
 export interface Subject {
   readonly kind: 'node' | 'pool' | 'volume' | 'vm'
-  /** Its name; of a pool "host/name". */
+  /** The resource's name; "node/name" for a pool. */
   readonly name: string
 }
 
 const rate = (value: number) => `${bytes(value)}/s`
 const celsius = (value: number) => `${Math.round(value)} °C`
 
-/** What was measured, the most asked first; what is not told has no chart. */
+/** The charts, most used first. A metric without data has none. */
 export function measuredOf(
   { kind, name: subject }: Subject,
   series: readonly ReadingSeries[],

@@ -119,7 +119,7 @@ function withGaps({ from, intervalMs, points, to }: PlotData): uPlot.AlignedData
   ]
 }
 
-/** A little room around the values; a line that does not move stands in the middle. */
+/** Pads the value range; a flat line is centered. */
 function rangeOf(data: PlotData | undefined, least: number, most: number): [number, number] {
   if (least === null || most === null) return [0, 1]
   if (data?.fromZero) return [0, most > 0 ? most * 1.15 : 1]

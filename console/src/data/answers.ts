@@ -1,14 +1,13 @@
 /**
- * Answers that stay true. What a page asks is asked again when the coordinator says that something
- * it depends on has changed: lists never go wrong after a lost connection or a night's sleep, and
- * the browser keeps no more than what is in sight.
+ * Live API queries. A query is refetched when the coordinator reports a change that it depends on,
+ * so views stay correct after a disconnect or sleep. Only the data in view is kept.
  */
 import { askWithCost, CODE, type Method, Refusal } from '@keelson/shared/web'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { useRedraw } from '../redraw.ts'
 import { connection } from './connection.ts'
 
-/** What is known of a question. */
+/** The current state of a query. */
 export interface Answer<Value> {
   /** The last answer; stays while it is asked again. */
   readonly value?: Value
@@ -20,7 +19,7 @@ export interface Answer<Value> {
   readonly again: () => void
 }
 
-/** The same answer with another value made of it. */
+/** The same result with a derived value. */
 export function answerWith<Value, Other>(
   answer: Answer<Value>,
   make: (value: Value) => Other,
@@ -29,7 +28,7 @@ export function answerWith<Value, Other>(
   return value === undefined ? rest : { ...rest, value: make(value) }
 }
 
-/** When an answer may have changed: kinds of resources, and a time for what is no record. */
+/** When to refetch: the resource kinds, and an interval for data that is not a record. */
 export interface Dependence {
   readonly on?: readonly string[]
   readonly everyMs?: number
@@ -55,13 +54,13 @@ interface Entry {
 /** Between two looks whether what comes first is there, and until that is drawn. */
 const LATER_MS = 50
 const DRAWING_MS = 100
-/** Nobody reads what moves faster. */
+/** Faster updates would be unreadable. */
 const SOONEST_MS = 250
 /** A question may keep the coordinator busy for a hundredth of the time, its helpers for more. */
 const REST = 100
 const REST_OF_HELPERS = 5
 const LONGEST_REST_MS = 60_000
-/** An answer that nobody shows is kept for who comes back. */
+/** How long an unused response stays cached, in case the user returns. */
 const KEPT_MS = 60_000
 
 const entries = new Map<string, Entry>()
@@ -93,7 +92,7 @@ function tell(entry: Entry, answer: Partial<Answer<unknown>>): void {
   for (const listener of entry.listeners) listener()
 }
 
-/** Asks when it is due and somebody looks. */
+/** Refetches an entry if it is due and being displayed. */
 function refresh(entry: Entry, isNow = false): void {
   if (entry.isAsking || document.hidden || entry.listeners.size === 0) return
   clearTimeout(entry.timer)
@@ -150,8 +149,7 @@ async function fetchAnswer(entry: Entry): Promise<void> {
 const UNASKED: Answer<never> = { at: 0, again: () => undefined }
 
 /**
- * The answer to a question for as long as the component is there. One that is undefined is not
- * known yet.
+ * Keeps a query's result current while the component is mounted. An undefined request is not sent.
  */
 export function useAnswer<Question extends object, Value>(
   method: Method<Question, Value>,
@@ -183,7 +181,7 @@ function forget(entry: Entry): void {
   for (const [key, one] of entries) if (one === entry) entries.delete(key)
 }
 
-/** Marks what depends on one of the kinds; undefined stands for everything. */
+/** Invalidates the queries that depend on these kinds; undefined means all. */
 export function changed(kinds?: readonly string[]): void {
   for (const entry of entries.values()) {
     if (kinds && !entry.dependence.on?.some((kind) => kinds.includes(kind))) continue
@@ -192,7 +190,7 @@ export function changed(kinds?: readonly string[]): void {
   }
 }
 
-/** After an action: what it changed is shown at once, however long the question rests. */
+/** Refetches at once after an action, regardless of throttling. */
 export function askAgain(): void {
   for (const entry of entries.values()) entry.nextAt = 0
   changed()

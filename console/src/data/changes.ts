@@ -1,4 +1,4 @@
-/** Follows what the coordinator says has changed, through failovers, sleep and expired sign-ins. */
+/** Follows the coordinator's change stream across failovers, sleep and expired sessions. */
 import { CODE, follow, Refusal, watchChanges } from '@keelson/shared/web'
 import { changed } from './answers.ts'
 import { connection } from './connection.ts'
@@ -7,7 +7,7 @@ import { connection } from './connection.ts'
 const RETRY_MS = { first: 500, longest: 5_000, longestSignedOut: 3_600_000 }
 /** The coordinator says something every 20 s. */
 const SILENT_MS = 45_000
-/** Told by who has just signed in. */
+/** Dispatched after a sign-in. */
 export const SIGNED_IN = 'keelson-signed-in'
 
 /** Goes on for as long as the page is open. */
@@ -29,7 +29,7 @@ export async function followChanges(): Promise<never> {
       for await (const { kinds } of follow(watchChanges, {}, over.signal, onSign)) {
         connection.isWell()
         retryMs = RETRY_MS.first
-        // Nobody knows what happened before the first answer.
+        // Changes before the first response are unknown.
         changed(kinds.length > 0 ? kinds : undefined)
       }
     } catch (error) {

@@ -1,4 +1,4 @@
-/** What several pages ask, with the same words, so that it is asked once. */
+/** Cluster-wide queries that several pages share, so each is fetched once. */
 import type { FailureTolerance } from '@keelson/shared/model'
 import { RACK_LABEL } from '@keelson/shared/model'
 import {
@@ -18,7 +18,7 @@ const FLAVORS = [
   { cpus: 16, memoryGib: 128, diskGib: 500 },
 ]
 
-/** Beyond that hosts are shown rack by rack. */
+/** Above this count, nodes are shown rack by rack. */
 const MOST_HOSTS = 600
 /** What changes without a record that does. */
 const READINGS_MS = 15_000
@@ -30,7 +30,7 @@ export function useStatus() {
   return answerWith(answer, ({ status }) => status!)
 }
 
-/** All racks, with their hosts where these can be seen at once. */
+/** All racks, with their nodes if there are few enough to show at once. */
 export function useRacks() {
   const { error, value } = useStatus()
   // Who may not know the number may see many.
@@ -44,7 +44,7 @@ export function useResyncs() {
   return useAnswer(listResyncs, {}, { on: ['volume'], everyMs: 3_000, isLater: true })
 }
 
-/** What the loss of any one rack, and of any one host, would break now. */
+/** The impact of losing any one rack or node now. */
 export function useLosses() {
   const guarantees = [{ failureDomain: RACK_LABEL }, { failureDomain: '' }]
   const dependence = { on: ['node', 'volume', 'vm'], isLater: true } as const
@@ -63,7 +63,7 @@ export function useTolerance(): FailureTolerance | undefined {
     ?.failureTolerance
 }
 
-/** Sizes of machines that people ask for, with how many more fit. */
+/** How many more VMs of each common flavor fit. */
 export function useRoom() {
   const flavors = FLAVORS.map(({ cpus, diskGib, memoryGib }) => ({
     name: `${cpus} CPU, ${memoryGib} GiB, 2 × ${diskGib} GiB`,

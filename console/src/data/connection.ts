@@ -1,4 +1,4 @@
-/** Whether the coordinator is heard, and knows who is there. */
+/** Tracks whether the coordinator is reachable and the user is signed in. */
 import { serverNow } from '@keelson/shared/web'
 import { useLayoutEffect } from 'preact/hooks'
 import { useRedraw } from '../redraw.ts'
@@ -19,7 +19,7 @@ function set(next: Connection): void {
   for (const listener of listeners) listener()
 }
 
-/** Told by those who call the coordinator. */
+/** Updated by the code that calls the coordinator. */
 export const connection = {
   isWell: () => set({}),
   isLost: () => set({ ...state, lostAt: state.lostAt ?? serverNow() }),

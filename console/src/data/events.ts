@@ -1,3 +1,4 @@
+/** A hook that loads events and groups consecutive repeats. */
 import type { Event } from '@keelson/shared/model'
 import { listEvents } from '@keelson/shared/web'
 import { useAnswer } from './answers.ts'

@@ -1,7 +1,6 @@
 /**
- * What is typed above a list, as conditions for the coordinator: parts of a name, words such as
- * "is:short" or "host:sim-b-08", and conditions as the command line takes them
- * ("spec.sizeBytes>=1TiB"). A "-" in front turns a word round.
+ * Translates a list's search text into API filters: name fragments, terms such as "is:short" or
+ * "host:sim-b-08", and CLI conditions such as "spec.sizeBytes>=1TiB". A leading "-" negates a term.
  */
 
 /** A word after "is:". */
@@ -22,7 +21,7 @@ export interface Grammar {
 export interface Filter {
   readonly nameFilter: string
   readonly where: readonly string[]
-  /** What is not understood; nothing is listed then, for somebody may act on all that is listed. */
+  /** The parse error. If set, nothing is listed, because the user may act on all listed rows. */
   readonly problem?: string
 }
 

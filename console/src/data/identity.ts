@@ -1,4 +1,4 @@
-/** Who is signed in, and what they may do: pages ask before they offer it. */
+/** The signed-in user and their permissions, which pages check before offering an action. */
 import { type GetIdentityResponse, getIdentity } from '@keelson/shared/web'
 import { type Answer, useAnswer } from './answers.ts'
 

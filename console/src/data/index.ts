@@ -1,4 +1,4 @@
-/** What the console knows: answers of the API that stay true, and who asks. */
+/** The console's data layer: live API queries, paged lists and the user's identity. */
 export * from './answers.ts'
 export * from './changes.ts'
 export * from './cluster.ts'

@@ -1,4 +1,4 @@
-/** Rows of a list of any length, fetched in pieces around those in sight. */
+/** Fetches the rows of a long list in pages, around the visible range. */
 import type { Method } from '@keelson/shared/web'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { type Answer, type Dependence, useAnswer } from './answers.ts'
@@ -111,7 +111,7 @@ export function useRows<Row extends Named, Listed extends ListAnswer>(
       known: [...pieces.values()].flat(),
     }
   }, [key, before, behind, one, other, rowsOf])
-  // While somebody types, the list of before stays until there is the next.
+  // While the user types, the previous list stays until the next one arrives.
   const shown = useRef(rows)
   if (one !== undefined || shown.current.key === key) shown.current = rows
   return shown.current
@@ -135,7 +135,7 @@ const pieceOf = (question: ListQuestion, piece: number): ListQuestion => ({
   countTotal: true,
 })
 
-/** The pieces, as soon as whoever scrolls through them has arrived. */
+/** The chunks of the list, updated once scrolling has settled. */
 function useRested({ before, behind }: Pieces, first: number): Pieces {
   const [rested, setRested] = useState({ before, behind })
   const last = useRef(first)

@@ -1,4 +1,4 @@
-/** One page, which the address chooses, with what is around it. */
+/** The root component: the layout, with the page that the URL selects. */
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
 import { type Address, useAddress } from '../address.ts'
 import { useConnection, useIdentity, useStatus } from '../data/index.ts'

@@ -1,4 +1,4 @@
-/** Tasks and events below every page: what runs now stays in sight, the rest opens. */
+/** The expandable panel of tasks and events below every page. Running tasks stay visible. */
 
 import type { Operation, OperationWait } from '@keelson/shared/model'
 import { listOperations } from '@keelson/shared/web'

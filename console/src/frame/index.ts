@@ -1,2 +1,2 @@
-/** What is around every page. */
+/** The layout around every page: navigation, top bar, task panel and sign-in. */
 export * from './console.tsx'

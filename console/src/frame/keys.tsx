@@ -1,4 +1,7 @@
-/** Keys of the whole page; those of a list go to whoever has said that it takes them. */
+/**
+ * Global keyboard shortcuts and their help. List shortcuts go to the component that registered for
+ * them.
+ */
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { PAGES } from '../pages/index.ts'
 import { Dialog } from '../parts/index.ts'
@@ -31,7 +34,7 @@ export function KeysHelp({ onClose }: { readonly onClose: () => void }) {
   )
 }
 
-/** What the frame does for a key. */
+/** The layout's handlers for shortcuts. */
 export interface FrameKeys {
   readonly find: () => void
   readonly help: () => void
@@ -39,7 +42,7 @@ export interface FrameKeys {
 }
 
 export function useFrameKeys({ dock, find, help }: FrameKeys): void {
-  /** Kept while the frame is drawn anew between two keys. */
+  /** Survives a rerender between two key presses. */
   const isGoing = useRef(false)
   useLayoutEffect(() => {
     const press = (event: KeyboardEvent) => {

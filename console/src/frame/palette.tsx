@@ -1,4 +1,4 @@
-/** Finds hosts, volumes, machines, networks and pages by parts of their names. */
+/** The search palette: finds nodes, volumes, VMs, networks and pages by partial name. */
 import { listNetworks, listNodes, listVirtualMachines, listVolumes } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
 import { to } from '../address.ts'

@@ -1,4 +1,4 @@
-/** The pages, with how much is in trouble on each. */
+/** The navigation sidebar, with a problem count for each page. */
 import type { ClusterStatus } from '@keelson/shared/model'
 import type { GetIdentityResponse } from '@keelson/shared/web'
 import { to } from '../address.ts'

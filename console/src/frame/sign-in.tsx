@@ -1,4 +1,4 @@
-/** Nobody is signed in: single sign-on, the link that the command line opens, or a token. */
+/** The sign-in page: single sign-on, a link from the CLI, or a token. */
 import { ask, Refusal, signIn } from '@keelson/shared/web'
 import { useEffect, useState } from 'preact/hooks'
 import { currentAddress, to } from '../address.ts'

@@ -3,7 +3,7 @@ import { ask, beginBrowserSignIn, finishBrowserSignIn, getSignInOptions } from '
 import type { JSX } from 'preact'
 import { useAnswer } from '../data/index.ts'
 
-/** Session storage ties the flow to this tab, so a link with somebody else's code is useless. */
+/** Session storage ties the flow to this tab, so a link with another user's code is useless. */
 const FLOW = 'keelson.sign-in.flow'
 const PAGE = 'keelson.sign-in.page'
 

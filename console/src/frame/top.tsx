@@ -1,4 +1,4 @@
-/** The way to everything by its name, how old the page is, and who looks at it. */
+/** The top bar: search, data freshness and the signed-in user. */
 import { ask, type GetIdentityResponse, serverNow, signOut } from '@keelson/shared/web'
 import { useEffect } from 'preact/hooks'
 import { connection, useConnection } from '../data/index.ts'

@@ -1,4 +1,7 @@
-/** Where is room, and what happens if something is lost: counted and proven on a copy. */
+/**
+ * The capacity page: remaining capacity and the impact of failures, computed on a copy of the
+ * cluster state.
+ */
 
 import type { NodeSummary } from '@keelson/shared/model'
 import { to } from '../address.ts'
@@ -8,7 +11,7 @@ import { Answered, Bar, CopyCommand, Section, State } from '../parts/index.ts'
 import { hostState, lossState, stopCount } from '../words.ts'
 import { WhatIf } from './what-if.tsx'
 
-/** More hosts are told by those that may not go. */
+/** Above this count, only nodes whose failure would cause an outage are shown. */
 const MOST_CELLS = 600
 
 export function Capacity() {
@@ -72,7 +75,7 @@ function Flavors() {
   )
 }
 
-/** Every host as a cell: what its loss would stop at this moment. */
+/** One cell per node, showing the current impact of its failure. */
 function OneHost() {
   const losses = useLosses()
   const racks = useRacks().value?.domains ?? []

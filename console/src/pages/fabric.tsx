@@ -1,4 +1,4 @@
-/** Hosts, their bonds, and the switches at the other ends of their cables. */
+/** The fabric page: nodes, their bonds and the switches that they are cabled to. */
 import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
 import { summarizeNodes } from '@keelson/shared/web'
 import type { ComponentChildren } from 'preact'
@@ -11,7 +11,7 @@ import { type Attachment, fabricOf, GroupCard, useWiring } from './fabric/index.
 export function FabricPage({ query }: Address) {
   const answer = useRacks()
   const racks = answer.value?.domains ?? []
-  // Of more hosts than can be seen at once there is one rack at a time.
+  // If there are too many nodes to show at once, one rack is shown at a time.
   const isWhole = racks.every(({ nodeCount, nodes }) => nodes.length === nodeCount)
   const rack = query.get('rack') ?? racks[0]?.domain ?? ''
   return (
@@ -138,7 +138,7 @@ function Troubles({
   )
 }
 
-/** Switches tell their names by LLDP, and hosts hear them if lldpd runs there. */
+/** Switches advertise their names by LLDP, which nodes receive if they run lldpd. */
 function Unknown({ of }: { readonly of: readonly Attachment[] }) {
   return (
     <Section title="No LLDP neighbor" note={many(of.length, 'bond or link', 'bonds and links')}>

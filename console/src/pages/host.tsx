@@ -1,4 +1,4 @@
-/** One host: what it is made of, as it looks from outside and inside, and what depends on it. */
+/** The page of one node: its hardware and the workloads that depend on it. */
 
 import { CONFORMANT, type Node, type NodeSummary, RACK_LABEL } from '@keelson/shared/model'
 import { CODE, getNode, serverNow, summarizeNodes } from '@keelson/shared/web'
@@ -39,7 +39,7 @@ function NodeDetail({ path: [, name = ''], query }: Address) {
   const node = answer.value?.node
   if (answer.error?.code === CODE.notFound) return <Unknown name={name} />
   return (
-    // Another host has a choice and a period of its own.
+    // Resets the selection and time range for each node.
     <div class={`page ${node && node.status.phase !== 'Online' ? 'stale' : ''}`} key={name}>
       <Title name={name} node={node} hardware={hardware.value} />
       <Answered of={answer}>{({ node }) => node && <Deviations of={node} />}</Answered>
@@ -68,7 +68,7 @@ function NodeDetail({ path: [, name = ''], query }: Address) {
   )
 }
 
-/** Readings of the host and of its pools. */
+/** Metrics of the node and its pools. */
 function Measured({ host }: { readonly host: string }) {
   const pools = usePools(host).value?.storagePools ?? []
   const ofPools = pools.map(({ meta }) => ({ kind: 'pool', name: `${host}/${meta.name}` }) as const)
@@ -92,7 +92,7 @@ function Unknown({ name }: { readonly name: string }) {
   )
 }
 
-/** The host as its rack shows it: with the same word for its state. */
+/** The node's summary from its rack, so that both views show the same status. */
 function useSummary(name: string, rack: string): NodeSummary | undefined {
   const question = { domains: [rack], withNodes: true }
   const { value } = useAnswer(summarizeNodes, question, { on: ['node', 'pool', 'vm'] })
@@ -163,7 +163,7 @@ function DrainLink({ host }: { readonly host: string }) {
   )
 }
 
-/** Where the host is not as its profile says, or nothing else may be placed on it. */
+/** The node's deviations from its profile, and its scheduling restrictions. */
 function Deviations({ of: { meta, spec, status } }: { readonly of: Node }) {
   const deviates = status.conditions.find(
     ({ status, type }) => type === CONFORMANT && status === 'False',

@@ -1,4 +1,6 @@
-/** Does the platform on Kubernetes work, and do both sides know of the same volumes? */
+/**
+ * The Kubernetes page: platform health, and whether Kubernetes and Keelson agree on the volumes.
+ */
 import type { BundleComponent, ComponentState, Violation } from '@keelson/shared/model'
 import { listBundleComponents, verifyCluster } from '@keelson/shared/web'
 import { answerWith, useAnswer } from '../data/index.ts'

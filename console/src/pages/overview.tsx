@@ -1,4 +1,4 @@
-/** Is anything at risk, what needs me, what is under way, how much room is there, what may I lose? */
+/** The overview page: risks, findings, running work, remaining capacity and failure tolerance. */
 
 import { useEvents, useStatus } from '../data/index.ts'
 import { Events, lazy, Section } from '../parts/index.ts'

@@ -1,4 +1,7 @@
-/** Why is it there, why not elsewhere, why nowhere: who fell out at which rule, with the numbers. */
+/**
+ * The placement page: explains where a workload is or why it cannot be placed, with the rule that
+ * rejected each node.
+ */
 import type { PlacementReport, WhyNot } from '@keelson/shared/model'
 import {
   type ExplainVolumeResponse,
@@ -13,7 +16,7 @@ import { type Candidate, Ranking, Sieve, Verdict } from './explain/index.ts'
 
 const GIB = 2 ** 30
 
-/** A machine that does not exist, as numbers that somebody typed. */
+/** A hypothetical VM, as entered by the user. */
 interface Supposed {
   readonly cpus: number
   readonly memoryGib: number
@@ -34,7 +37,7 @@ function supposedIn(query: URLSearchParams): Supposed {
   }
 }
 
-/** What is explained: "vm/web", "volume/data", or a supposed machine. */
+/** The subject to explain: "vm/web", "volume/data", or a hypothetical VM. */
 function useReport(kind: string, name: string, wanted: Supposed, whyNotNode: string) {
   const demand = {
     compute: { vcpus: wanted.cpus, memoryBytes: wanted.memoryGib * GIB },

@@ -1,4 +1,4 @@
-/** A plan before it is approved: what moves, in which order, what it costs, how it ends. */
+/** The page for reviewing and approving drain and rebalance plans. */
 import { type Address, setQuery, to } from '../address.ts'
 import { CopyCommand } from '../parts/index.ts'
 import { Drain, Rebalance } from './plan/index.ts'

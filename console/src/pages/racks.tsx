@@ -1,4 +1,6 @@
-/** The racks as they stand, coloured by what is asked, with the chosen host beside them. */
+/**
+ * The racks page: rack elevations coloured by a chosen metric, with the selected node beside them.
+ */
 
 import { byName, type DomainSummary, type GuaranteeCheck } from '@keelson/shared/model'
 import { useEffect, useMemo, useState } from 'preact/hooks'
@@ -70,7 +72,7 @@ export function Racks({ query }: Address) {
   )
 }
 
-/** "r2" before "r10"; hosts without a rack come last. */
+/** "r2" before "r10"; nodes without a rack come last. */
 function inRow({ domain: a }: DomainSummary, { domain: b }: DomainSummary): number {
   if (a === '' || b === '') return Number(a === '') - Number(b === '')
   return byName(a, b)
@@ -130,7 +132,9 @@ function Standing({
   )
 }
 
-/** Nothing to see: the coordinator computes what each loss stops, which takes long for many hosts. */
+/**
+ * Renders nothing: the coordinator computes each failure's impact, which is slow for many nodes.
+ */
 function AskLosses({ onAnswer }: { readonly onAnswer: (losses: LossCounts) => void }) {
   const { at, value } = useLosses()
   useEffect(() => {

@@ -1,4 +1,4 @@
-/** Tenants as a tree, with what they may use and do use. */
+/** The tenants page: the tenant tree with quotas and usage. */
 import type { Address } from '../address.ts'
 import { ListedPage } from './listed/index.ts'
 import { TENANTS } from './tenant/index.ts'

@@ -1,4 +1,4 @@
-/** Volumes, and what the chosen one consists of. */
+/** The volumes page: the list, and the details of the selected volume. */
 import type { Address } from '../address.ts'
 import { ListedPage } from './listed/index.ts'
 import { VOLUMES } from './volume/index.ts'

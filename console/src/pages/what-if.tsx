@@ -1,4 +1,4 @@
-/** Plays the loss of a rack or a host on a copy of the cluster. */
+/** Simulates the loss of a rack or node on a copy of the cluster state. */
 import { type Impact, type ImpactKind, RACK_LABEL, type WhatIfResult } from '@keelson/shared/model'
 import { whatIf } from '@keelson/shared/web'
 import { setQuery, to, useAddress } from '../address.ts'

@@ -1,4 +1,4 @@
-/** A button that does something to the cluster, with why it cannot and what became of it beside it. */
+/** A button that changes the cluster, and shows its outcome or why it is disabled. */
 import { Refusal } from '@keelson/shared/web'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
@@ -13,7 +13,7 @@ export function Action({
 }: {
   readonly children: ComponentChildren
   readonly isMain?: boolean
-  /** Resolves with what to tell; while it runs nobody can ask for it again. */
+  /** Resolves with the message to show; cannot be triggered again while running. */
   readonly run: () => Promise<ComponentChildren>
   /** Why it cannot be done now. */
   readonly why?: string | undefined

@@ -1,8 +1,8 @@
-/** What is shown until an answer is there, and when there is none. */
+/** Renders a query's loading state, error or value. */
 import type { ComponentChildren } from 'preact'
 import type { Answer } from '../data/index.ts'
 
-/** Draws the value. What was there stays when it cannot be asked anew. */
+/** Renders the value, and keeps the last one if a refetch fails. */
 export function Answered<Value>({
   children,
   computes = false,

@@ -1,3 +1,5 @@
+/** A stacked bar of coloured fractions, with a text label. */
+
 /** A bar of parts, each a share of 1 with its colour; the label says in words what it shows. */
 export function Bar({
   label,

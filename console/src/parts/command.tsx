@@ -1,4 +1,4 @@
-/** Every page and finding has its command: a button copies what tells or does the same. */
+/** A button that copies the CLI command equivalent to a page or finding. */
 import { toast } from './toast.tsx'
 
 export function CopyCommand({

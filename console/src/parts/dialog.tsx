@@ -1,4 +1,4 @@
-/** Something above the page, which Esc and a click beside it close. */
+/** A modal dialog that closes on Esc or an outside click. */
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 

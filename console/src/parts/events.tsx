@@ -1,4 +1,4 @@
-/** What happened, the newest first. */
+/** A list of events, newest first. */
 import type { Event } from '@keelson/shared/model'
 import { clock, many, words } from '../format.ts'
 import { State } from './state.tsx'

@@ -1,4 +1,4 @@
-/** What pages are made of. */
+/** Reusable UI components. */
 export * from './action.tsx'
 export * from './answered.tsx'
 export * from './bar.tsx'

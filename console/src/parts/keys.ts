@@ -1,4 +1,4 @@
-/** Keys that mean something on the page alone. */
+/** A hook for the keyboard shortcuts of the current page. */
 import { useLayoutEffect, useRef } from 'preact/hooks'
 
 /** Called with "j", "k", "x", "Enter" and "Escape" while the component is there. */

@@ -1,6 +1,6 @@
 /**
- * A list of any length: only the rows in sight exist. Their heights are all the same, so libraries
- * for such lists, which measure rows, would bring more than they save.
+ * A virtualized list that renders only the visible rows. Rows have a fixed height, so it needs no
+ * library to measure them.
  */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'

@@ -1,3 +1,4 @@
+/** The type that declares a console page and its navigation entry. */
 import type { ComponentType } from 'preact'
 import type { Address } from '../address.ts'
 

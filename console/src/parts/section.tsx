@@ -1,4 +1,4 @@
-/** A part of a page: a title, what belongs beside it, and the content. */
+/** A titled page section, and a list of labelled values. */
 import type { ComponentChildren } from 'preact'
 
 export function Section({

@@ -1,4 +1,4 @@
-/** A state is a shape, a colour and a word: never told by colour alone. */
+/** Status indicators. Each has a shape, a colour and a label, never colour alone. */
 import type { ComponentChildren, JSX } from 'preact'
 import type { Tone } from '../words.ts'
 

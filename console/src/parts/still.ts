@@ -1,3 +1,4 @@
+/** Keeps list rows from moving while the pointer is over them. */
 import { useRef } from 'preact/hooks'
 import type { Named, Rows } from '../data/index.ts'
 import { useRedraw } from '../redraw.ts'
@@ -14,8 +15,8 @@ export interface StillRows<Row> {
 }
 
 /**
- * Nobody clicks on a row that has just come under the pointer: while it is on the list, rows keep
- * their places. What they say is of now.
+ * Freezes the row order while the pointer is on the list, to prevent misclicks. Row content still
+ * updates.
  */
 export function useStillRows<Row extends Named>(rows: Rows<Row>): StillRows<Row> {
   const redraw = useRedraw()

@@ -1,4 +1,4 @@
-/** What an event, a finding or a task is about, with a link to where it is shown. */
+/** A link to the resource that an event, finding or task is about. */
 import type { ComponentChildren } from 'preact'
 import { hrefOf } from '../words.ts'
 

@@ -1,4 +1,4 @@
-/** A word that goes by itself. */
+/** Toast notifications. */
 import { type ComponentChildren, render } from 'preact'
 
 const SHOWN_MS = 4_000

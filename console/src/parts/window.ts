@@ -1,4 +1,4 @@
-/** Which rows of a long list are in sight. */
+/** Computes the visible rows and scroll offsets of a virtualized list. */
 
 /** Height of a row. */
 export const ROW_PX = 31

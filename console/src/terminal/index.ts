@@ -1,3 +1,3 @@
-/** Sitting down at a machine: what its serial console prints and is typed, and what it shows. */
+/** VM access in the browser: serial console, VNC display and screenshots. */
 export * from './screen.tsx'
 export * from './terminal.tsx'

@@ -1,4 +1,4 @@
-/** What a machine shows, and the way to its console. */
+/** A VM's screenshot, with the controls that open its consoles. */
 import type { VirtualMachine } from '@keelson/shared/model'
 import { captureScreen } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
@@ -12,7 +12,7 @@ type View = 'serial' | 'display'
 const RUNNING: ReadonlySet<string> = new Set(['Starting', 'Running', 'Migrating', 'Stopping'])
 const REFRESHED_MS = 5_000
 
-/** For those who may sit down at the machine, while its host runs it. */
+/** Shown to users with console access while the VM runs. */
 export function Screen({ of: { meta, status } }: { readonly of: VirtualMachine }) {
   const { name } = meta
   const [view, setView] = useState<View>()

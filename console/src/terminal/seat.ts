@@ -1,8 +1,8 @@
-/** A serial console on its way to a page: the two calls that the command line makes, too. */
+/** Connects the browser to a VM's serial console, with the same two calls as the CLI. */
 import { follow, openConsole } from '@keelson/shared/web'
 import { createInput, describeFailure, fromBase64 } from './relay.ts'
 
-/** What takes the place of the machine's own terminal. */
+/** The terminal that displays a VM's console. */
 export interface Tty {
   write(output: Uint8Array): void
 }
@@ -11,12 +11,12 @@ export interface Tty {
 export interface Seat {
   /** Types; what comes while the last is on its way goes together, and in order. */
   type(text: string): void
-  /** Resolves to why it is over, in a sentence; empty if somebody here left. */
+  /** Resolves to a sentence that explains why the console closed; empty if the user left. */
   readonly over: Promise<string>
   leave(): void
 }
 
-/** Sits down at a machine; `onOpen` tells that its keys arrive. */
+/** Attaches to a VM's console. Calls `onOpen` once input is accepted. */
 export function sitDown(virtualMachine: string, tty: Tty, onOpen: () => void): Seat {
   const abort = new AbortController()
   const { signal } = abort

@@ -1,4 +1,4 @@
-/** The serial console of a machine above the page. */
+/** A VM's serial console, in a dialog. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { CopyCommand, Dialog } from '../parts/index.ts'
 import { type Seat, sitDown } from './seat.ts'

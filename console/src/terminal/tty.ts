@@ -1,4 +1,4 @@
-/** The terminal itself, which is loaded when somebody opens one. */
+/** The xterm.js terminal, loaded when a serial console is opened. */
 import { Terminal } from '@xterm/xterm'
 
 /** A terminal on a page. */
@@ -8,10 +8,10 @@ export interface PageTerminal {
   close(): void
 }
 
-/** What a serial console takes for granted: there is no way to tell it another size. */
+/** The size that a serial console assumes; it cannot be notified of another. */
 const SIZE = { cols: 80, rows: 24 }
 
-/** Draws a terminal into an element; `onLeave` is told of Ctrl-], which no machine gets. */
+/** Renders a terminal in an element; Ctrl-] calls `onLeave` and is never sent to the VM. */
 export function openTerminal(
   place: HTMLElement,
   { onKeys, onLeave }: { readonly onKeys: (text: string) => void; readonly onLeave: () => void },
@@ -47,9 +47,9 @@ export function openTerminal(
 const STYLE = 'data'
 
 /**
- * The library writes styles into the page, which ours does not allow: what is written there could
- * be somebody else's. The same text as a sheet that a script makes is allowed. All such elements
- * are made while `open` runs; returns how to take the styles away.
+ * The library adds inline styles, which the page's CSP forbids because they could be injected. The
+ * same CSS is allowed as a constructed stylesheet. All such elements are created during `open`;
+ * returns a function that removes the styles.
  */
 function openWithSheets(place: HTMLElement, open: () => void): () => void {
   let own: readonly CSSStyleSheet[] = []

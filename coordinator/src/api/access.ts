@@ -1,11 +1,11 @@
-/** Who may call what. Every handler passes through one of these. */
+/** Authorization checks by caller type. Every API handler calls one of them. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext } from '@keelson/shared/grpc'
 import { mayCall, rolesFor } from './roles.ts'
 
 /**
- * Name of the caller for events: "user/ada". Raises PERMISSION_DENIED for everybody but admins and
- * the roles that may call this method besides (`roles.ts`).
+ * Returns the actor for events, such as "user/ada". Raises PERMISSION_DENIED unless the caller is
+ * an admin or has a role that may call this method (`roles.ts`).
  */
 export function admin({ identity, method }: CallContext): string {
   const name = nameOf(method)
@@ -18,13 +18,13 @@ export function reader({ identity, method }: CallContext): void {
   if (identity.kind !== 'user') refuse(identity, method, 'a user token')
 }
 
-/** Name of the host whose agent calls. */
+/** Returns the node name of the calling agent. */
 export function agent({ identity, method }: CallContext): string {
   if (identity.kind === 'node') return identity.node
   return refuse(identity, method, 'a valid node certificate issued by this cluster')
 }
 
-/** Lets other coordinators of the cluster in. */
+/** Admits only coordinators of this cluster. */
 export function coordinator({ identity, method }: CallContext): void {
   if (identity.kind !== 'coordinator') refuse(identity, method, "a coordinator's certificate")
 }

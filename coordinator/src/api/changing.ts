@@ -1,20 +1,24 @@
+/** Authorizes a mutating API call and lets it submit commands as the caller. */
 import type { CallContext } from '@keelson/shared/grpc'
 import type { Committed } from '../commit/index.ts'
 import type { Admission, Command, Fields } from '../kinds/index.ts'
 import { admin } from './access.ts'
 import type { CurrentTerm, Term } from './term.ts'
 
-/** A call that changes something. */
+/** The context of a mutating call. */
 export interface Changing {
   /** Who asks, for events. */
   readonly actor: string
-  /** Its admission stamps commands with the role of whoever asks. */
+  /** The term's admission stamps commands with the caller's role. */
   readonly term: Term
   /** Decides and commits; resolves when it is durable. */
   submit<T extends Command['type']>(type: T, fields: Fields<T>): Promise<Committed>
 }
 
-/** Lets admins change something in the present term; raises PERMISSION_DENIED for others. */
+/**
+ * Returns the context for the current term. Raises PERMISSION_DENIED if the caller's role may not
+ * call the method.
+ */
 export function changing(current: CurrentTerm, context: CallContext): Changing {
   const actor = admin(context)
   const present = current()

@@ -1,4 +1,7 @@
-/** The state shows deletions before they are durable, and may have to take them back. */
+/**
+ * Delays NOT_FOUND responses until the state is durable, because an in-memory deletion may still
+ * fail to commit.
+ */
 import { isCode } from '@keelson/shared/errors'
 import type { CallContext } from '@keelson/shared/grpc'
 import type { CurrentTerm } from './term.ts'

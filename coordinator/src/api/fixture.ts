@@ -26,7 +26,7 @@ export function servedMethods(
   return services
 }
 
-/** Who gets as far as needing a coordinator, where there is none, may call a method. */
+/** Whether a call passes authorization, which shows as a failure for lack of a coordinator. */
 export async function mayCallMethod(
   [method, call]: readonly [Method, Call],
   identity: CallContext['identity'],

@@ -8,7 +8,7 @@ export interface Health {
   set(serving: boolean): void
 }
 
-/** Adds the health service; not serving until told. */
+/** Adds the health service, which initially reports not serving. */
 export function serveHealth(server: Pick<Server, 'serve'>): Health {
   let serving = false
   const waiting = new Set<() => void>()

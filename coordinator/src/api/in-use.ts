@@ -1,7 +1,7 @@
 /**
- * What replaces or removes the data of a volume is refused while somebody uses it: at once, saying
- * where, and in a dry run too. Hosts refuse it as well when they get to it, as somebody may begin
- * to use it after this question; but then a person has been waiting for long.
+ * Asks nodes whether a volume is open before its data is replaced or removed, so that the request
+ * or dry run fails at once and names the node. Agents check again when they act, because the volume
+ * may be opened in between.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -11,8 +11,8 @@ import type { StateView } from '../state/index.ts'
 import type { Term } from './term.ts'
 
 /**
- * Raises FAILED_PRECONDITION, reason `in-use`, if a host says that somebody uses the volume, and
- * NOT_FOUND if it has gone meanwhile: its name may be another's by now.
+ * Throws FAILED_PRECONDITION, reason `in-use`, if a node reports the volume in use, and NOT_FOUND
+ * if it was deleted in the meantime, because its name may have been reused.
  */
 export async function refuseInUse({ dispatcher, pipeline }: Term, volume: Volume): Promise<void> {
   const { name } = volume.meta

@@ -1,4 +1,7 @@
-/** The public API and the agents' services on one server: who, decode, submit, encode. */
+/**
+ * The public API and the agent services. Handlers authorize, decode, submit a command and encode
+ * the response.
+ */
 
 export { certificateOwner } from './agents/index.ts'
 export { createRateLimit, createRecorder, forwardingHeaders, intercepted } from './audit/index.ts'

@@ -1,3 +1,6 @@
+/**
+ * The gRPC handlers of ResourceService, for changes that work alike for every kind, such as labels.
+ */
 import type { ResourceServiceService } from '@keelson/shared/api'
 import { int64 } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,3 +1,4 @@
+/** The gRPC handlers of NetworkService. */
 import type { NetworkPort, NetworkServiceService } from '@keelson/shared/api'
 import {
   int64,
@@ -55,7 +56,7 @@ export function networkHandlers(
       const { name } = request
       const before = found(term.pipeline.state.table('network').get(name), 'network', name)
       const { record } = await submit('DeleteNetwork', request)
-      // One that no host has is gone at once.
+      // A network that is on no node is deleted immediately.
       const status = { ...before.status, phase: 'Deleting' as const }
       return { network: shown(term, networks, record('network', name) ?? { ...before, status }) }
     },
@@ -99,7 +100,7 @@ export function networkHandlers(
   }
 }
 
-/** Its place in the order of machines and interfaces. */
+/** A port's sort key: VM, then interface. */
 const placeOf = (port: Port) => `${port.machine}/${port.interface}`
 
 function shownPort({

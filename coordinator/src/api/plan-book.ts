@@ -1,4 +1,4 @@
-/** Plans that were shown and can be approved, in memory. */
+/** Keeps previewed plans in memory, so that a later call can approve them. */
 
 const PLAN_LIFE_MS = 15 * 60_000
 /** Most plans that are kept; the oldest goes. */
@@ -14,7 +14,7 @@ export interface PlanBook<Plan> {
   forget(id: string): void
 }
 
-/** A book without plans. */
+/** Creates an empty cache. */
 export function createPlanBook<Plan extends { readonly id: string }>(): PlanBook<Plan> {
   const plans = new Map<string, Kept<Plan>>()
   const prune = (now: number) => {

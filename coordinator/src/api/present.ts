@@ -1,4 +1,4 @@
-/** Records as callers see them: with the sums and the presence that are derived, never stored. */
+/** Converts watch steps and drain plans to API responses. */
 import { int64, watchTypeCodec } from '@keelson/shared/codec'
 import type { Outcome } from '../kinds/index.ts'
 import type { WatchStep } from './listing/index.ts'
@@ -11,7 +11,7 @@ export function presentStep(step: WatchStep<unknown>) {
   }
 }
 
-/** What a drain does, in the words of the contract. */
+/** Converts the result of a drain request to its API form. */
 export function drainAnswer({ drain, operation = '' }: Outcome, dryRun: boolean) {
   const { blockers = [], copiedBytes = 0, moves = [] } = drain ?? {}
   return {

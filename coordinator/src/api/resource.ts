@@ -1,4 +1,7 @@
-/** Listing, showing and watching, the same for every kind; creating and deleting plain ones. */
+/**
+ * Generic list, get and watch handlers for all kinds, and create and delete handlers for simple
+ * ones.
+ */
 import { int64, required } from '@keelson/shared/codec'
 import {
   contractOf,
@@ -141,7 +144,7 @@ function writtenHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
   const removeOne: Handler<Pick<Named, 'name' | 'dryRun'>> = async (request, context) => {
     const { submit, term } = changing(current, context)
     const committed = await submit(written.deletes, request as never)
-    // What its host has to let go of first is told; an answer without such a field leaves it out.
+    // Returns a resource that its node must still release, if the response has a field for it.
     return { [item]: left(term, resource, committed.outcome.name, committed) }
   }
   const updateOne: Handler<UpdateRequest> = async ({ spec, ...request }, context) => {
@@ -187,7 +190,7 @@ function seen<R extends ResourceName, K extends RecordKind>(
   return (record) => present?.(record, sight) ?? record
 }
 
-/** The record as a call left it; for a dry run, as it would. One that existed, as it is. */
+/** Presents the record that a call wrote, or would write in a dry run, or else the existing one. */
 export function left<R extends ResourceName, K extends RecordKind>(
   term: Term,
   resource: Resource<R, K>,

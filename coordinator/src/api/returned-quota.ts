@@ -1,6 +1,6 @@
 /**
- * What a namespace of Kubernetes was granted and does not use is asked back when a call lacks it:
- * the caller waits a moment instead of being refused.
+ * When a call exceeds a quota, reclaims unused quota from Kubernetes namespaces and retries, so
+ * that the caller waits briefly instead of failing.
  */
 import type { CallContext } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'

@@ -1,6 +1,6 @@
 /**
- * What each role may call besides reading, which every user may. Who calls which method is in
- * `testdata/roles.txt`, for every method there is.
+ * RBAC: the methods that each role may call. Every user may read. `testdata/roles.txt` lists the
+ * roles of every method.
  */
 import type { Role } from '@keelson/shared/model'
 
@@ -84,7 +84,7 @@ export function isFor(role: Role, method: string): boolean {
   return isRead(method) || OWN.has(method) || mayCall(role, method)
 }
 
-/** How the keys begin of labels that the role may change; others may change any. */
+/** Prefixes of the label keys that a role may change. Unlisted roles may change any. */
 export const OWN_LABELS: Readonly<Partial<Record<Role, string>>> = { kubernetes: 'csi.keelson.io/' }
 
 /** Whether the role may call a method that changes something, or shows secrets. */
@@ -92,7 +92,7 @@ export function mayCall(role: Role, method: string): boolean {
   return CHANGES[role]?.has(method) ?? true
 }
 
-/** Roles that may. */
+/** The roles that may call a method. */
 export function rolesFor(method: string): readonly Role[] {
   const roles: readonly Role[] = ['admin', 'operator', 'kubernetes', 'fencer', 'viewer']
   return roles.filter((role) => mayCall(role, method))

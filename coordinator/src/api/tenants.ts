@@ -1,3 +1,4 @@
+/** The gRPC handlers of TenantService. */
 import type { TenantServiceService } from '@keelson/shared/api'
 import { int64, required, tenantResourcesCodec, tenantSpecCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** Whether guarantees hold: those that are asked about, or those of all policies. */
+/** Checks failure-domain guarantees: the requested ones, or those of all policies. */
 import type { Guarantee, GuaranteeCheck, PlacementPolicy } from '@keelson/shared/model'
 import {
   checkGuarantee,
@@ -10,7 +10,7 @@ import {
 } from '../placement/index.ts'
 import type { StateView } from '../state/index.ts'
 
-/** What is to be proven. */
+/** The guarantees to check. */
 export interface GuaranteesAsked {
   /** None asks about those of the policies. */
   readonly guarantees: readonly Guarantee[]
@@ -63,7 +63,7 @@ function verifyPolicies(state: StateView, tenant: string): GuaranteeCheck[] {
   })
 }
 
-/** Guarantees of one tenant: room is promised to its machines alone. */
+/** One tenant's guarantees: capacity is guaranteed only for its VMs. */
 function verifyOwned(
   state: StateView,
   fleet: FleetView['fleet'],

@@ -1,3 +1,3 @@
-/** Questions that take long, answered by a thread of their own. */
+/** Runs slow placement queries on a worker thread. */
 export { type Ask, askHere } from './questions.ts'
 export { type Aside, createAside } from './thread.ts'

@@ -1,4 +1,7 @@
-/** What can be asked aside: functions of a state and of plain data, with plain data as answers. */
+/**
+ * The queries that the placement worker can run. Each is a function of the state, with plain data
+ * as input and result.
+ */
 import type {
   Flavor,
   FlavorCapacity,
@@ -40,7 +43,7 @@ export const QUESTIONS = {
   standbys: (state: StateView, _: null) => planStandbys(state),
 }
 
-/** The kinds of records that the questions look at, in the order they refer to each other. */
+/** The record kinds that queries read, in dependency order. */
 export const KINDS = [
   'node',
   'inventory',
@@ -56,22 +59,22 @@ export const KINDS = [
   'ovsBridge',
 ] satisfies readonly RecordKind[]
 
-/** Name of a question. */
+/** The name of a query. */
 export type Question = keyof typeof QUESTIONS
-/** What a question is about. */
+/** The input of a query. */
 export type Asked<Q extends Question> = Parameters<(typeof QUESTIONS)[Q]>[1]
-/** Its answer. */
+/** The result of a query. */
 export type Answer<Q extends Question> = ReturnType<(typeof QUESTIONS)[Q]>
 
-/** An answer, and the revision of the state that it is about. */
+/** A result, with the revision of the state that it was computed on. */
 export interface Answered<Q extends Question> {
   readonly answer: Answer<Q>
   readonly revision: number
 }
 
 /**
- * Answers a question about a state as it is now, or raises what the question raises. One that
- * nobody waits for any more, as `signal` says, raises at once, and is left if its turn is to come.
+ * Runs a query on the current state, and raises what it raises. If `signal` aborts, it raises at
+ * once, and a queued query is dropped.
  */
 export type Ask = <Q extends Question>(
   state: StateView,
@@ -80,7 +83,7 @@ export type Ask = <Q extends Question>(
   signal?: AbortSignal,
 ) => Promise<Answered<Q>>
 
-/** Answers on this thread: where nobody else has to wait, and for what compares. */
+/** Runs a query on this thread: where that blocks no other work, and for comparisons. */
 export const askHere: Ask = async (state, question, asked) => ({
   // The compiler does not see that both belong to the same question.
   answer: QUESTIONS[question](state, asked as never) as never,

@@ -1,7 +1,7 @@
 /**
- * A thread with a copy of the records that questions look at. While it thinks, the coordinator
- * serves everybody else. Tables tell what was written since the last question, and only that is
- * copied, a few at a time.
+ * The main thread's side of the placement worker. The worker has a copy of the records, so queries
+ * do not block the coordinator. Only records written since the last query are sent, in small
+ * batches.
  */
 import { addAbortListener, once } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
@@ -11,7 +11,7 @@ import type { RecordKind, StateView, Write } from '../state/index.ts'
 import type { Reply, Request } from './messages.ts'
 import { type Ask, KINDS } from './questions.ts'
 
-/** The thread, started when it is first asked. */
+/** The worker thread, which starts with the first query. */
 export interface Aside {
   /** Takes one question after the other. Raises what the question raises. */
   readonly ask: Ask
@@ -26,7 +26,7 @@ const MOST_KEPT = 16
 /** The copy takes memory: without a question for this long the thread ends. */
 const IDLE_MS = 5 * 60_000
 
-/** Makes it; nothing runs yet. */
+/** Does not start the thread yet. */
 export function createAside({ idleMs = IDLE_MS } = {}): Aside {
   let copy: Copy | undefined
   // Tables never forget who follows them, so this outlives copies.

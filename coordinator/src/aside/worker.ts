@@ -1,4 +1,6 @@
-/** The thread itself: keeps its copy of the records, and answers. */
+/**
+ * Entry point of the placement worker thread: maintains its copy of the records and runs queries.
+ */
 import { parentPort } from 'node:worker_threads'
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { createClusterState } from '../state/index.ts'

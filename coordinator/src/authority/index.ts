@@ -1,4 +1,7 @@
-/** The cluster CA in a running coordinator: its keys, and who has followed its rotation. */
+/**
+ * The cluster CA in a running coordinator: its keys, and which nodes and clients have followed its
+ * rotation.
+ */
 export * from './client-trust.ts'
 export * from './derived-secrets.ts'
 export * from './keyring.ts'

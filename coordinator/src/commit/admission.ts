@@ -1,10 +1,8 @@
+/** Stamps commands with the real time and random IDs, so that decisions stay deterministic. */
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { Admission, CommandOf } from '../kinds/index.ts'
 
-/**
- * Admission with the process's clock and randomness: nobody else in the coordinator asks the clock
- * or rolls dice for a decision.
- */
+/** The only source of time and randomness for decisions. */
 export function createAdmission({
   clock,
   rng,

@@ -1,9 +1,12 @@
-/** Empty lists and maps are a fifth of the memory of stored records: there is one of each. */
+/**
+ * Shares one empty list and one empty map between all records. Separate ones would take a fifth of
+ * the records' memory.
+ */
 
 const NO_ITEMS = Object.freeze([])
 const NO_FIELDS = Object.freeze({})
 
-/** Makes what was just parsed share its empty parts with all others; returns an equal value. */
+/** Returns an equal value that uses the shared empty collections. For freshly parsed data. */
 export function shareEmptyParts<T extends object>(parsed: T): T {
   if (Array.isArray(parsed)) {
     for (let at = 0; at < parsed.length; at++)

@@ -1,6 +1,6 @@
 /**
- * What was committed, in order, for those who follow: dispatch, controllers and API watches. Keeps
- * a bounded history, so that a watch can resume; one that fell too far behind is told to list anew.
+ * The ordered feed of committed transactions, for dispatch, controllers and API watches. A bounded
+ * history lets watches resume; one that falls too far behind must list again.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RecordKind, RecordTypes, Write } from '../state/index.ts'

@@ -1,4 +1,4 @@
-/** The one writer: decide, apply, make durable, tell. */
+/** The single writer: decides a command, applies it, commits it and publishes the result. */
 export * from './admission.ts'
 export * from './feed.ts'
 export * from './loading.ts'

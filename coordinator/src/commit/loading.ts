@@ -1,4 +1,4 @@
-/** A state made of what a store has, and kept up with what another coordinator writes there. */
+/** Loads the in-memory state from the store, and keeps a standby's copy up to date. */
 import {
   type ClusterState,
   createClusterState,
@@ -40,7 +40,7 @@ export function stateCopier(forms = RECORD_FORMS): Copier<ClusterState> {
   }
 }
 
-/** A large state takes seconds, and others must get their turns meanwhile. */
+/** Yields to the event loop between steps, because a large state takes seconds. */
 export async function inTurns(steps: Iterable<unknown>): Promise<void> {
   for (const _ of steps) await new Promise<void>((resolve) => setImmediate(resolve))
 }

@@ -1,12 +1,10 @@
 /**
- * The one writer. A command is decided on the newest state, applied to it at once, and handed to
- * the store; many transactions are under way together, and the store flushes them together. Nobody
- * outside learns of a write before it is durable: replies wait for it, readers wait for everything
- * they can see (`settled`), followers get it after.
- *
- * The state is therefore ahead of the store by what is under way. If the store refuses a
- * transaction, what was decided after it stood on sand: the pipeline fails as a whole, answers
- * everybody, and takes nothing more. Whoever runs it loads the state anew and starts another.
+ * The commit pipeline, the only writer of the state. A command is decided on the newest state,
+ * applied in memory at once and sent to the store, which flushes concurrent transactions together.
+ * No write is visible before it is durable: replies, reads (`settled`) and the feed all wait.
+ * Memory is therefore ahead of the store, and a refused transaction invalidates all later ones. The
+ * pipeline then fails every pending call and stops; its owner reloads the state and starts a new
+ * one.
  */
 import { AssertionError, assert, type ErrorOptions, KeelsonError } from '@keelson/shared/errors'
 import {
@@ -52,7 +50,7 @@ export interface PipelineOptions {
   readonly state: ClusterState
   /** Check every invariant after every transaction; for tests and simulation. */
   readonly checked: boolean
-  /** How records are written; those of this version unless told. */
+  /** The schema versions for writing records. Default: those of this release. */
   readonly forms?: RecordForms
   /** The audit entry to commit with a decision that is about to be applied, if any. */
   readonly auditWrite?: (command: Command, decision: Decision) => Write | undefined
@@ -167,7 +165,8 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
       assert(reached === revision, `store is at ${reached}, state at ${revision}`)
     } catch (error) {
       fail(error)
-      // The store may have it although its answer was lost: nobody may repeat the call unseen.
+      // The store may have committed despite a lost response, so callers must check before
+      // retrying.
       return refuse({
         reason: 'outcome-unknown',
         details: ['the change may still have been applied; check before retrying'],
@@ -224,7 +223,7 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
   }
 }
 
-/** The form a transaction is written in: that of the cluster, from the one on that changes it. */
+/** A transaction's schema version: the cluster's, or the new one if the transaction changes it. */
 function formOf(writes: readonly Write[], state: StateView): number {
   const change = writes.find((write) => write.kind === 'cluster')
   return storedForms(change ? change.value : state.cluster.get('info')).written

@@ -11,7 +11,7 @@ import { join, resolve } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { acquireFileLock, type FileLock, writeFileDurably } from '@keelson/shared/exec'
 
-/** An opened data directory; nobody else has it. */
+/** A data directory that is open exclusively. */
 export interface DataDirectory {
   readonly path: string
   readonly storePath: string

@@ -39,13 +39,13 @@ export interface RunOptions {
   readonly listen: string
   /** host:port of the metrics; empty for none. */
   readonly metricsListen: string
-  /** Names and addresses clients call it by, besides loopback and the host's own name. */
+  /** Names and addresses that clients connect to, besides loopback and the hostname. */
   readonly advertise: readonly string[]
-  /** "host:port" of every coordinator, for those who read the context; empty for this one alone. */
+  /** "host:port" of every coordinator, for the CLI context; empty for only this one. */
   readonly servers: readonly string[]
   /** The node that this coordinator runs on; empty to detect it. */
   readonly node: string
-  /** In a cluster with so many hosts or more a standby takes sessions, too. */
+  /** From this number of nodes, standby coordinators also accept agent sessions. */
   readonly spreadFromHosts: number
   /** Where to write a CLI context with an admin token, if there is none yet; empty for nowhere. */
   readonly cliContext: string

@@ -1,3 +1,4 @@
+/** Loads the built-in hardware profiles. */
 import { readdir, readFile } from 'node:fs/promises'
 import type { HardwareProfileSpec } from '@keelson/shared/model'
 import type { profileDocument } from '@keelson/shared/profiles'

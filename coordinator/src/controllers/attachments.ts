@@ -1,3 +1,4 @@
+/** Controller that ends expired dual-primary attachments and finishes deferred detaches. */
 import { isDetaching, type Volume } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
@@ -12,7 +13,7 @@ export interface AttachmentParts extends IsolationParts {
   readonly clock: Clock
 }
 
-/** Volumes per transaction; each writes itself, an event, and the documents of its hosts. */
+/** Volumes per transaction; each writes its record, an event and its nodes' generations. */
 const VOLUMES_PER_COMMAND = 8
 
 const shared = createSelection(({ status: { attachments = [] } }: Volume) =>

@@ -1,3 +1,4 @@
+/** Controller that keeps the assignments of VMs, networks and routers to nodes up to date. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
@@ -20,9 +21,9 @@ import { type IsolationParts, inspect, isolate, submitInBatches } from './isolat
 import { findInTurns, takeTurns } from './turns.ts'
 
 const ACTOR = 'controller/carriers'
-/** Hosts in one transaction: each is a record, and the number of its document. */
+/** Nodes per transaction; each writes a record and its desired state's generation. */
 const HOSTS_PER_COMMAND = 50
-/** Times that one pass tells hosts of what it has found. */
+/** Maximum rounds of assignment updates in one pass. */
 const MOST_ROUNDS = 3
 /** Unchanged resources of a numerous kind that one pass checks. */
 const UNCHANGED_PER_PASS = 200
@@ -59,8 +60,8 @@ function createSelector(
 }
 
 /**
- * Has hosts told what has changed in the networks, routers and machines that they carry, finds
- * other hosts for lost ways out, and gives volumes to the hosts that are to run their machines.
+ * Sends changed networks, routers and VMs to their nodes, fails over NAT gateways, and attaches
+ * volumes on the nodes that are to run their VMs.
  */
 export function carrierKeeper(
   parts: IsolationParts & {
@@ -95,7 +96,7 @@ export function carrierKeeper(
   }
 
   async function tellAll(resources: readonly Carried[], signal: AbortSignal): Promise<void> {
-    // What hosts have been told may change what there is to tell.
+    // Updating assignments may make further updates necessary.
     for (let round = 0; round < MOST_ROUNDS; round++) {
       const untold = await findInTurns(clock, resources, (some) =>
         some.flatMap((one) => inspect(parts, subjectOf(one), () => untoldOf(state, [one])) ?? []),
@@ -111,7 +112,7 @@ export function carrierKeeper(
     }
   }
 
-  /** What cannot be given now is tried again later; the machine says what it waits for. */
+  /** Attachments that fail now are retried later; the VM's status gives the reason for the wait. */
   async function attachVolumes(signal: AbortSignal): Promise<void> {
     const now = clock.now()
     for (const item of state.table('hostItem').values()) {

@@ -82,10 +82,10 @@ export interface Controllers {
   stop(): Promise<void>
 }
 
-/** Writes may be waiting for a host that is gone. */
+/** Writes may be blocked on a failed node. */
 const OPERATIONS_PERIOD_MS = 1_000
 
-/** Hosts begin to copy by themselves, and should soon be told who waits. */
+/** Nodes start resyncs on their own, and should learn promptly which ones must wait. */
 const RESYNCS_PERIOD_MS = 2_000
 
 /** Agents end a second attachment by themselves; this is for the records. */
@@ -100,25 +100,25 @@ const TENANT_USAGE_PERIOD_MS = 300_000
 /** Between looks at which versions there are. */
 const RECORD_FORMS_PERIOD_MS = 5_000
 
-/** Between looks at whether readings are due, so that no minute is left out. */
+/** Interval between checks for due metrics, short enough that no minute is skipped. */
 const READINGS_PERIOD_MS = 10_000
 
 /**
- * Loops that look at the whole cluster rest so many times as long as they looked: thousands of
- * hosts that come back would have them look again for each.
+ * Cluster-wide loops pause for this multiple of their run time. Otherwise they would run once for
+ * each of thousands of reconnecting nodes.
  */
 const REST = 9
 
-/** Hosts that come and go are looked after at once, and then no more often than this. */
+/** Nodes going online or offline are handled immediately, then at most once per this interval. */
 const HOSTS_MS = 200
 
-/** Kinds of records whose change can change a verdict on hardware; hosts have their own line. */
+/** Record kinds that can affect a hardware verdict; nodes have a separate trigger. */
 const JUDGED_KINDS: ReadonlySet<string> = new Set(['inventory', 'hardwareProfile', 'pool'])
 
 /** Kinds of records that say how far the moves of a rebalance are. */
 const MOVED_KINDS: ReadonlySet<string> = new Set(['rebalance', 'virtualMachine', 'volume'])
 
-/** Kinds of records that say what hosts carry. */
+/** Record kinds that determine node assignments. */
 const CARRIED_KINDS: ReadonlySet<string> = new Set(
   TRACKED_KINDS.flatMap(({ dependsOn = [], table }) => [table, ...dependsOn]),
 )
@@ -246,7 +246,7 @@ export function startControllers(options: ControllerOptions): Controllers {
   }
 }
 
-/** A host has let go of something: another one may wait for that. */
+/** A node has released an item, for which another node may be waiting. */
 function isLetGo(kind: string, value: unknown): boolean {
   return kind === 'hostItem' && value === undefined
 }

@@ -1,3 +1,4 @@
+/** Controller that drains pools on failing disks and removes old disk tasks. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, forgettableTasks, poolsToLeave } from '../kinds/index.ts'
@@ -15,7 +16,7 @@ const ACTOR = 'controller/disks'
 /** Tasks forgotten per transaction; each removes a record, and may touch a node and end a wipe. */
 const TASKS_PER_COMMAND = 25
 
-/** Empties pools before their disks fail, and forgets what hosts were asked to do long ago. */
+/** One pass. */
 export async function careForDisks(parts: DiskParts): Promise<void> {
   const { admission, clock, pipeline } = parts
   const { state } = pipeline

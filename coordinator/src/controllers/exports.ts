@@ -1,3 +1,4 @@
+/** Controller that advances volume exports. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import type { Admission } from '../kinds/index.ts'

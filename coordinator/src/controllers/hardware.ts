@@ -1,3 +1,4 @@
+/** Controller that checks nodes against their hardware profiles, and the disk health of pools. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, changedHosts, isMisjudged, isPoolMisjudged } from '../kinds/index.ts'
@@ -13,13 +14,10 @@ export interface HardwareParts extends IsolationParts {
 
 const ACTOR = 'controller/hardware'
 
-/** Hosts or pools judged per transaction; each writes at most a record and two events. */
+/** Nodes or pools evaluated per transaction; each writes at most a record and two events. */
 const JUDGED_PER_COMMAND = 40
 
-/**
- * Compares hosts with their profiles, and looks at the disks below their pools. The first pass
- * looks at all of them, later ones at those that changed since, or whose profile did.
- */
+/** The first pass checks all nodes, and later ones only those that changed or whose profile did. */
 export function hardwareJudge(parts: HardwareParts): () => Promise<void> {
   const { admission, clock, pipeline } = parts
   const { state } = pipeline

@@ -1,3 +1,4 @@
+/** Controller that replaces the replicas of long-offline nodes and removes lost nodes. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import {
@@ -22,13 +23,10 @@ const ACTOR = 'controller/healing'
 
 /** Volumes that one pass tries to heal: each may look for a place in vain. */
 const TRIED_PER_PASS = 50
-/** Replicas of one lost host on their way at once: should it return, the others were not moved. */
+/** Concurrent replica moves per lost node, so that the rest need not move if it returns. */
 const MOVING_PER_HOST = 32
 
-/**
- * Replaces what was on hosts that are gone, and forgets hosts that are lost. Volumes
- * take turns, so that those that cannot be helped hold nobody up.
- */
+/** Visits volumes round-robin, so that those that cannot be healed block no others. */
 export function healer(parts: HealingParts): (signal: AbortSignal) => Promise<void> {
   const { admission, clock, pipeline } = parts
   const { state } = pipeline

@@ -1,3 +1,4 @@
+/** Controller that marks nodes Offline when their heartbeats stop. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, type Presence, SETTINGS } from '../kinds/index.ts'
@@ -8,15 +9,15 @@ export interface LivenessParts {
   readonly admission: Admission
   readonly clock: Clock
   readonly presence: (node: string) => Presence | undefined
-  /** Ends the session of a host that was judged offline. */
+  /** Closes the session of a node that was marked offline. */
   readonly expel: (node: string) => void
   /** A node silent for longer is offline, unless the setting node.offline-after was changed. */
   readonly livenessTimeoutMs: number
-  /** Hosts get this long to come back after a start, or after their standby was lost. */
+  /** Time for nodes to reconnect after startup, or after losing their standby coordinator. */
   readonly startGraceMs: number
 }
 
-/** Between two looks. */
+/** The interval between checks. */
 export const LIVENESS_PERIOD_MS = 1_000
 /** A look that comes this much after the one before was held up by the coordinator itself. */
 const STALL_MS = 3 * LIVENESS_PERIOD_MS
@@ -24,8 +25,8 @@ const STALL_MS = 3 * LIVENESS_PERIOD_MS
 const CROWD = 20
 
 /**
- * Judges hosts by their silence. While the coordinator itself stood still, heartbeats waited to be
- * read: that silence was its own, so after a stall every host is listened to anew.
+ * After the coordinator itself has stalled, heartbeats may be unread, so every node's timeout
+ * starts again.
  */
 export function nodeJudge(options: LivenessParts): () => Promise<void> {
   const { pipeline, admission, clock, presence } = options
@@ -36,7 +37,7 @@ export function nodeJudge(options: LivenessParts): () => Promise<void> {
   let crowdedAt = Number.NEGATIVE_INFINITY
   return async () => {
     const now = clock.now()
-    // It stood still, or somebody set the clock: the time between did not pass for the hosts.
+    // The process stalled or the clock was changed, so the gap does not count against the nodes.
     if (now < lookedAt || now - lookedAt > STALL_MS) {
       startedAt += now - lookedAt
       listeningSince = now
@@ -68,7 +69,7 @@ export function nodeJudge(options: LivenessParts): () => Promise<void> {
           reason: `no heartbeat for ${(silentMs / 1000).toFixed(1)} s`,
         }),
       )
-      // Only a hello makes a host online again; a session that was merely slow must say a new one.
+      // Only a Hello brings a node back online, so even a merely slow session must send a new one.
       options.expel(name)
     }
     lookedAt = clock.now()
@@ -81,7 +82,7 @@ function timeoutMsOf({ livenessTimeoutMs, pipeline }: LivenessParts): number {
   return valueMs === setting.default ? livenessTimeoutMs : valueMs
 }
 
-/** A host that counts as online and is silent. */
+/** A node that is marked online but has stopped sending heartbeats. */
 interface Suspect {
   readonly name: string
   readonly heardAt: number | undefined
@@ -93,7 +94,7 @@ function suspectsOf({ clock, livenessTimeoutMs, pipeline, presence }: LivenessPa
   const suspects: Suspect[] = []
   for (const name of nodes.sortedIds()) {
     const seen = presence(name)
-    // The time is read anew: who is held back counts as heard at the very moment of asking.
+    // Rereads the clock, because a throttled node counts as seen at the time of the query.
     const agoMs = clock.now() - (seen?.lastSeenAt ?? Number.NEGATIVE_INFINITY)
     if (agoMs >= 0 && agoMs <= livenessTimeoutMs) continue
     if (nodes.get(name)!.status.phase === 'Online')

@@ -1,3 +1,4 @@
+/** Controller that removes the records of data in lost pools. */
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, lostPools } from '../kinds/index.ts'
 import { type IsolationParts, isolate } from './isolation.ts'
@@ -8,7 +9,7 @@ export interface LostPoolParts extends IsolationParts {
   readonly admission: Admission
 }
 
-/** Takes away what was in lost pools, until a step finds nothing more that can go now. */
+/** Repeats until nothing more can be removed now. */
 export async function forgetPools(parts: LostPoolParts, signal: AbortSignal): Promise<void> {
   const { admission, pipeline } = parts
   const { state } = pipeline

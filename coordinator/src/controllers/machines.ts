@@ -1,3 +1,4 @@
+/** Controller that refreshes the phases and conditions of VMs and starts their failover. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine } from '@keelson/shared/model'
 import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
@@ -22,16 +23,16 @@ export interface MachineParts extends IsolationParts {
 
 const ACTOR = 'controller/machine-state'
 
-/** Machines put right per transaction; each writes at most one record. */
+/** VMs reconciled per transaction; each writes at most one record. */
 const MACHINES_PER_COMMAND = 50
-/** Machines whose rules one pass judges. */
+/** VMs whose rules are evaluated per pass. */
 const MACHINES_PER_PASS = 200
-/** Machines without a host for which one pass looks for one. */
+/** Unplaced VMs that one pass tries to place. */
 const SEARCHES_PER_PASS = 500
 
 /**
- * Phases follow hosts at once. Judging rules takes longer, so machines take turns. Those that an
- * engine ran on a host that is off, or outvoted for long, get another one to start on.
+ * Updates phases at once, and checks the slower placement rules round-robin. Reschedules VMs whose
+ * node is confirmed off or has long lacked quorum.
  */
 export function machineKeeper(parts: MachineParts): () => Promise<void> {
   const { admission, clock, pipeline } = parts
@@ -39,7 +40,7 @@ export function machineKeeper(parts: MachineParts): () => Promise<void> {
   const inTurn = takeTurns<string>(MACHINES_PER_PASS)
   const searching = takeTurns<string>(SEARCHES_PER_PASS)
   const steady = createSteadyClock(clock)
-  /** Since when machines are outvoted; a coordinator that starts counts anew. */
+  /** When each VM lost quorum; the timers restart with the coordinator. */
   let since = new Map<string, number>()
   let lookedUpTo: number | undefined
   return async () => {
@@ -76,7 +77,7 @@ export function machineKeeper(parts: MachineParts): () => Promise<void> {
   }
 }
 
-/** Machines whose phase may have changed since a position of the journal; undefined for all. */
+/** VMs whose phase may have changed since a journal position; undefined means all. */
 function touchedSince(
   state: StateView,
   position: number | undefined,

@@ -1,9 +1,10 @@
+/** Controller that advances long-running operations. */
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, steppedOperations } from '../kinds/index.ts'
 import { type IsolationParts, isolate } from './isolation.ts'
 import { takeTurns } from './turns.ts'
 
-/** Operations looked at in one pass: after the loss of a host there may be thousands. */
+/** Operations checked per pass; a node failure may cause thousands. */
 const AT_ONCE = 500
 
 /** What the controller needs. */
@@ -13,8 +14,8 @@ export interface OperationParts extends IsolationParts {
 }
 
 /**
- * Takes the next steps of operations. Reports do the same as they come; this is for what no report
- * says: hosts that are gone, time that is up, and a coordinator that starts anew.
+ * Node reports advance operations too. This covers what no report triggers: lost nodes, timeouts
+ * and coordinator restarts.
  */
 export function operationKeeper(parts: OperationParts): () => Promise<void> {
   const { admission, pipeline } = parts

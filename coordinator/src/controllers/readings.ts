@@ -1,3 +1,4 @@
+/** Controller that writes current metrics to the history files. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import type { Presence } from '../kinds/index.ts'
@@ -8,11 +9,11 @@ export interface ReadingKeeperParts {
   readonly clock: Clock
   readonly pipeline: Pipeline
   readonly presence: (node: string) => Presence | undefined
-  /** Absent where nobody wants to keep any. */
+  /** Absent if no metrics history is kept. */
   readonly readings?: ReadingHistory | undefined
 }
 
-/** Writes down what is measured now. A host that is away has no readings. */
+/** Records one sample. Offline nodes have no metrics. */
 export async function keepReadings({
   clock,
   pipeline,

@@ -1,3 +1,4 @@
+/** Controller that executes rebalance and drain plans. */
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, isActive } from '../kinds/index.ts'
 import { type IsolationParts, isolate } from './isolation.ts'

@@ -1,3 +1,7 @@
+/**
+ * Controller that upgrades stored records to the newest schema version that all coordinators
+ * support.
+ */
 import type { CoordinatorMember } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
@@ -12,7 +16,7 @@ export interface RecordFormParts {
   readonly clock: Clock
   /** All that may lead; none for a coordinator that is the only one. */
   readonly coordinators: () => Promise<readonly Pick<CoordinatorMember, 'recordForm'>[]>
-  /** How long all of them must have known a new form before it is written. */
+  /** How long all coordinators must have supported a new schema version before it is written. */
   readonly formSettleMs: number
 }
 
@@ -20,10 +24,7 @@ const ACTOR = 'controller/record-forms'
 /** Records rewritten in one transaction; the next waits until it is durable. */
 const RECORDS_PER_COMMAND = 50
 
-/**
- * Changes what is stored to the newest form that every coordinator knows. One that is only being
- * restarted has to be waited for: it could not lead any more.
- */
+/** Waits for a coordinator that is only restarting, because it could not lead after the upgrade. */
 export function createFormKeeper(parts: RecordFormParts): (signal: AbortSignal) => Promise<void> {
   const { admission, clock, coordinators, formSettleMs, pipeline } = parts
   const { forms, state } = pipeline
@@ -37,7 +38,7 @@ export function createFormKeeper(parts: RecordFormParts): (signal: AbortSignal) 
     const { oldest, written } = storedForms(state.cluster.get('info'))
     if (oldest < written) {
       for (const kind of forms.changedKinds(oldest, written)) {
-        // No record may be skipped: the form is declared complete afterwards.
+        // No record may be skipped, because the schema migration is declared complete afterward.
         await submitInBatches({ pipeline }, state.table(kind).sortedIds(), {
           size: RECORDS_PER_COMMAND,
           signal,

@@ -1,3 +1,4 @@
+/** Controller that lets VMs start again after a cluster restore. */
 import type { Pipeline } from '../commit/index.ts'
 import type { Admission } from '../kinds/index.ts'
 import { awaitedNodes, heldVms } from '../state/index.ts'

@@ -1,4 +1,4 @@
-/** Copies take turns. How fast each one goes is remembered here only: it is news, not state. */
+/** Controller for the DRBD resync queue. Resync speeds are kept only in memory. */
 import type { Resync } from '@keelson/shared/model'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, type QueuedCopy, resyncQueue, staleTurns } from '../kinds/index.ts'
@@ -9,7 +9,7 @@ export interface ResyncParts {
   readonly admission: Admission
 }
 
-/** The controller, and what it knows. */
+/** The controller, with its measured speeds. */
 export interface ResyncKeeper {
   /** Notes how far copies are, and lets the next ones go on. */
   pass(signal: AbortSignal): Promise<void>
@@ -17,13 +17,13 @@ export interface ResyncKeeper {
   list(): readonly Resync[]
 }
 
-/** What a host said of a copy. */
+/** A node's progress report for a resync. */
 type Sample = Pick<QueuedCopy, 'remainingBytes' | 'reportedAt'>
 
 /** The pace is that of the last minute, or between the last two reports if they are rarer. */
 const WINDOW_MS = 60_000
 
-/** A keeper that knows nothing yet. */
+/** Starts without measurements. */
 export function createResyncKeeper({ admission, pipeline }: ResyncParts): ResyncKeeper {
   const { state } = pipeline
   let samples: ReadonlyMap<string, readonly Sample[]> = new Map()

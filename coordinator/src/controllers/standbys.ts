@@ -1,3 +1,4 @@
+/** Controller that assigns failover nodes (standbys) to VMs under an N+1 guarantee. */
 import { type Ask, askHere } from '../aside/index.ts'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, hasStandbys, pendingStandbys } from '../kinds/index.ts'
@@ -7,19 +8,18 @@ import { type IsolationParts, submitInBatches } from './isolation.ts'
 export interface StandbyParts extends IsolationParts {
   readonly pipeline: Pipeline
   readonly admission: Admission
-  /** Plans for large clusters; this thread unless told. */
+  /** Runs the planning for large clusters. Default: on this thread. */
   readonly ask?: Ask | undefined
 }
 
 /** Standbys put right per transaction; each writes one record. */
 const STANDBYS_PER_COMMAND = 100
-/** A plan for so many machines takes up to 50 ms; for more, a thread is worth its memory. */
+/** A plan for so many VMs takes up to 50 ms; for more, a thread is worth its memory. */
 export const MOST_PLANNED_HERE = 2_000
 
 /**
- * Brings standbys in order: a guarantee that was turned on gets them, hosts that have become
- * useless are exchanged. A pass plans once, so one that helps nobody is no endless work, and looks
- * at nothing while the state stays as the last pass left it.
+ * Assigns missing failover nodes and replaces unusable ones. A pass plans only once, so it always
+ * ends, and is skipped while the state is unchanged.
  */
 export function standbyKeeper(parts: StandbyParts): (signal: AbortSignal) => Promise<void> {
   const { admission, ask = askHere, pipeline } = parts

@@ -1,3 +1,4 @@
+/** Controllers that create missing tenant records and record tenant usage. */
 import type { ObjectMeta } from '@keelson/shared/model'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, countedTenants, missingTenants } from '../kinds/index.ts'
@@ -19,13 +20,13 @@ function isStorable({ forms, state }: Pipeline, kind: RecordKind): boolean {
   return forms.has(kind, storedForms(state.cluster.get('info')).written)
 }
 
-/** Whether a record is owned by a tenant that has none. */
+/** Whether the record's owner has no tenant record. */
 export function isNobodys(state: StateView, record: unknown): boolean {
   const { tenant } = (record as { readonly meta?: ObjectMeta } | undefined)?.meta ?? {}
   return tenant !== undefined && !state.table('tenant').has(tenant)
 }
 
-/** Makes records for tenants that only have a name: the root, and whoever owns something. */
+/** Creates the missing records of the root tenant and of resource owners. */
 export async function makeTenants(parts: TenantParts): Promise<void> {
   const { admission, pipeline } = parts
   // A coordinator of an older version may still have to read what is stored.

@@ -1,6 +1,7 @@
+/** Coalesces frequent triggers of an action. */
 import type { Clock, Timer } from '@keelson/shared/runtime'
 
-/** Acts at once when asked, and then once for all who ask within `restMs`. */
+/** Runs on the first call, and then once for all calls within `restMs`. */
 export function createThrottle(clock: Clock, restMs: number, act: () => void) {
   let rest: Timer | undefined
   let isAsked = false

@@ -1,3 +1,4 @@
+/** Controller that rolls out WireGuard encryption between nodes. */
 import type { Pipeline } from '../commit/index.ts'
 import type { Admission } from '../kinds/index.ts'
 

@@ -1,9 +1,7 @@
+/** Splits a controller's work into batches, so that large tables do not block the event loop. */
 import { type Clock, sleep } from '@keelson/shared/runtime'
 
-/**
- * Gives some of what there is at each call, and at the next one those behind them, so that what
- * takes long holds nobody up. Where it begins does not matter.
- */
+/** Each call returns the next batch of items. The starting point is arbitrary. */
 export function takeTurns<T>(most: number): (all: readonly T[]) => readonly T[] {
   let next = 0
   return (all) => {
@@ -17,7 +15,7 @@ export function takeTurns<T>(most: number): (all: readonly T[]) => readonly T[] 
 /** Things looked at before others get their turn: some milliseconds. */
 const AT_ONCE = 2_000
 
-/** What `look` finds in all the things, of which there may be too many for one turn. */
+/** Collects the results of `look` for all items, yielding between batches. */
 export async function findInTurns<T, U>(
   clock: Clock,
   all: readonly T[],

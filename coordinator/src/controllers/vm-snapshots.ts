@@ -1,3 +1,4 @@
+/** Controller that refreshes the phases of VM snapshots. */
 import { isVmSnapshotStale } from '../kinds/index.ts'
 import { isolate } from './isolation.ts'
 import type { OperationParts } from './operations.ts'

@@ -1,3 +1,4 @@
+/** Controller that refreshes the phases and placement compliance of volumes. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, needsRefresh, voteToMove } from '../kinds/index.ts'
@@ -18,9 +19,8 @@ const VOLUMES_PER_COMMAND = 50
 const VOLUMES_PER_PASS = 200
 
 /**
- * Phases follow hosts at once. Judging rules takes longer, so volumes take turns. A tie-breaker
- * holds no data, so one that stands badly goes to a better place at once; copies wait for a
- * rebalance.
+ * Updates phases at once, and checks the slower placement rules round-robin. A misplaced tiebreaker
+ * moves at once, because it has no data; data replicas wait for a rebalance.
  */
 export function volumeKeeper(parts: VolumeStateParts): () => Promise<void> {
   const { admission, pipeline } = parts

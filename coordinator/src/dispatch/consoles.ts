@@ -13,27 +13,27 @@ export type ConsoleKind = 'serial' | 'display'
 export interface Console {
   /** Types into it. */
   write(data: Uint8Array): void
-  /** What the machine prints, until it stops; raises what has ended it before. */
+  /** The VM's console output until the VM stops; throws the cause if the console ends earlier. */
   output(signal: AbortSignal): AsyncIterable<Uint8Array>
   /** Releases it; `output` does this when it ends. */
   close(): void
 }
 
-/** One session of a host; the next one knows nothing of its consoles. */
+/** One session of a node; consoles do not carry over to the next. */
 type Link = Pick<AgentLink, 'node'>
 
 /** Consoles under way. */
 export interface Consoles {
-  /** Opens the console of a machine on the host of that session. */
+  /** Opens a VM's console on that session's node. */
   open(
     link: Link,
     machineUid: string,
     send: (message: CoordinatorMessage) => void,
     kind?: ConsoleKind,
   ): Console
-  /** A host says something. */
+  /** Handles console output from a node. */
   said(link: Link, output: ConsoleOutput): void
-  /** The session of a host is over, and its consoles with it. */
+  /** Closes the consoles of a session that has ended. */
   lost(link: Link): void
 }
 
@@ -122,7 +122,7 @@ export function createConsoles(): Consoles {
     lost(link) {
       for (const console of all.values())
         if (console.link === link) {
-          // Tenants read it, too, who are not told of hosts.
+          // Tenants also see this message, so it must not name the node.
           const why = "the VM's node has disconnected"
           console.over ??= new KeelsonError('UNAVAILABLE', why)
           console.wake()

@@ -1,4 +1,4 @@
-/** Writes that a host has to hold back while snapshots of one moment are taken. */
+/** Derives the I/O suspensions that a node must apply while a consistent snapshot is taken. */
 import { contentUidOf, type DesiredHold, type Snapshot } from '@keelson/shared/model'
 import { HOLD_LEASE_MS, holdersOf } from '../kinds/index.ts'
 import { createSelection, type StateView } from '../state/index.ts'
@@ -8,8 +8,8 @@ const underWay = createSelection(
 )
 
 /**
- * Holds of the host, also those it is to let go of: until the moment is known to be one, or what
- * was taken is gone, the host is told so again with every document.
+ * Includes those to release. Each is repeated in every desired state until the snapshots are
+ * confirmed consistent or deleted.
  */
 export function desiredHolds(state: StateView, node: string): DesiredHold[] {
   const holds = new Map<string, DesiredHold>()

@@ -1,4 +1,4 @@
-/** How one replica is to be kept equal with the others, from the state. */
+/** Derives the DRBD configuration of one replica from the cluster state. */
 import { createHmac } from 'node:crypto'
 import {
   contentUidOf,
@@ -33,8 +33,8 @@ const ZEROED: ReadonlySet<StoragePoolKind> = new Set<StoragePoolKind>([
 ])
 
 /**
- * What the host is told about the replication of its replica; undefined for one without, for one
- * that goes, and on a host whose agent drives none.
+ * Undefined if the replica is unreplicated or being removed, or if the agent has no replication
+ * driver.
  */
 export function desiredReplication(
   state: StateView,
@@ -78,12 +78,12 @@ export function desiredReplication(
   }
 }
 
-/** An operator holds all copies of the volume, or the one to this host waits for its turn. */
+/** An administrator has paused all of the volume's resyncs, or the one to this node is queued. */
 function isCopyHeld({ status }: Volume, { node }: Replica): boolean {
   return status.resyncPaused === true || (status.resyncWaitingNodes?.includes(node) ?? false)
 }
 
-/** What hosts are to compare for; nothing when all are done. */
+/** The token of the verification that nodes should run; empty once all have finished. */
 function tokenOf({ finishedAt, operation }: VolumeVerification): string {
   return finishedAt === undefined ? operation : ''
 }
@@ -96,7 +96,7 @@ function desiredPeer(state: StateView, own: Replica, peer: Replica): DesiredPeer
   return [{ node, nodeId, address, port, minor, role }]
 }
 
-/** Whether a host has DRBD 9 by now, and its one peer still has 8.4, which makes its own secret. */
+/** Whether a node runs DRBD 9 while its only peer still runs 8.4, which derives its own secret. */
 function isHalfUpgraded(
   state: StateView,
   hasQuorum: boolean,
@@ -107,7 +107,7 @@ function isHalfUpgraded(
   return state.nodes.get(peer.node)?.status.replication?.quorum === false
 }
 
-/** Hosts of a volume know each other by it; who has no part in the volume cannot make it. */
+/** The shared secret that authenticates a volume's nodes; other nodes cannot derive it. */
 function secretOf(state: StateView, volume: Volume): string {
   const { privateKeyPem = '', rotated } = state.authority.get('ca') ?? {}
   const key = rotated ? Buffer.from(rotated.replicationKey, 'hex') : privateKeyPem
@@ -118,8 +118,8 @@ function secretOf(state: StateView, volume: Volume): string {
 }
 
 /**
- * One host begins a new volume for all. Nothing is copied where all replicas read the same from the
- * start; nobody else knows that, so that every doubt means a copy.
+ * One node starts a new volume's initial sync. The sync is skipped if all replicas start identical.
+ * Only the coordinator knows that, so any doubt means a full sync.
  */
 function firstSyncOf(
   state: StateView,

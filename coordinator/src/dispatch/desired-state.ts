@@ -1,3 +1,4 @@
+/** Derives a node's desired state from the cluster state. */
 import { assert } from '@keelson/shared/errors'
 import {
   contentUidOf,
@@ -21,7 +22,7 @@ import { firstReplica, poolId, type StateView } from '../state/index.ts'
 import { desiredHolds } from './desired-holds.ts'
 import { desiredReplication } from './desired-replication.ts'
 
-/** Everything the host should be, from the state. Pure; looks only at what stands on the host. */
+/** Pure; reads only what is placed on the node. */
 export function deriveDesiredState(state: StateView, node: string): DesiredState {
   return { ...desiredBesideReplicas(state, node), replicas: desiredReplicas(state, node) }
 }
@@ -65,7 +66,9 @@ export function desiredBesideReplicas(
   }
 }
 
-/** LEDs stay in the document until their time is over, what is done once until it was done. */
+/**
+ * LED tasks stay in the desired state until they expire, and one-time tasks until they are done.
+ */
 function desiredDiskTasks(state: StateView, node: string): DesiredDiskTask[] {
   return tasksOf(state, node)
     .filter(({ phase, type }) => type === 'Locate' || phase === 'Pending')
@@ -92,7 +95,7 @@ function desiredPools(state: StateView, node: string): DesiredPool[] {
   })
 }
 
-/** What a host is told of a volume; undefined for nothing, or nothing yet. */
+/** The desired replica of a volume on a node; undefined if there is none, or none yet. */
 export function replicaOn(
   state: StateView,
   volume: Volume,
@@ -103,7 +106,10 @@ export function replicaOn(
   return desiredReplica(state, volume, replica)
 }
 
-/** Whether it has begun: snapshots, operations and other hosts' pools have no say any more. */
+/**
+ * Whether all replicas are created and initialized, so that they no longer depend on snapshots,
+ * operations or other nodes' pools.
+ */
 export function isSettled({ status: { initialized, replicas } }: Volume): boolean {
   return replicas.every((one) => wasMade(one) && (initialized || one.drbdNodeId === undefined))
 }
@@ -148,7 +154,7 @@ function joinsOthers({ status }: Volume, { node, phase }: Replica): boolean {
   return phase === 'Deleting' || status.initialized === true || status.move?.toNode === node
 }
 
-/** The host that begins a new volume makes its file system too; whoever has one keeps it. */
+/** The node that initializes a new volume also creates its file system; an existing one is kept. */
 function filesystemOf(state: StateView, volume: Volume, replica: Replica) {
   const filesystem = state.classes.get(volume.spec.storageClass)?.spec.filesystem
   if (!filesystem || sourceOf(volume) !== '' || volume.status.filesystem !== undefined)
@@ -162,7 +168,7 @@ function desiredSnapshots(state: StateView, node: string): DesiredState['snapsho
     const replica = snapshot.status.replicas.find((candidate) => candidate.node === node)
     const volume = state.volumes.get(snapshot.spec.volume)
     if (!replica || !volume) return []
-    // Nobody takes a part of a moment before writes are held back everywhere.
+    // No node takes its part of a consistent snapshot until writes are suspended on all nodes.
     const { moment } = snapshot.status
     const isGoing = isUnwantedCopy(volume, replica)
     if (!isGoing && moment?.stage === 'Holding') return []

@@ -1,7 +1,7 @@
 /**
- * The coordinator's side of the agents' sessions: lets hosts in, takes reports, hands documents
- * out. Heartbeats, readings and addresses stay here, in memory; only facts and transitions go to
- * the pipeline.
+ * The coordinator's side of agent sessions: admits nodes, receives reports and sends desired
+ * states. Heartbeats, metrics and addresses stay in memory; only facts and transitions are
+ * committed.
  */
 
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
@@ -35,7 +35,7 @@ export interface DispatcherOptions extends DoorOptions {
   readonly onError: (node: string, message: string) => void
 }
 
-/** Sessions of all hosts. */
+/** Sessions of all nodes. */
 export interface Dispatcher {
   accept(link: AgentLink): AgentSession
   presence(node: string): Presence | undefined
@@ -43,25 +43,25 @@ export interface Dispatcher {
   /** What cannot be exchanged with the connected nodes. */
   faults(): readonly SyncFault[]
   /**
-   * Who uses volumes on a host at this moment, one sentence for each use; undefined if the host
-   * does not say.
+   * The current holders of volumes on a node, one sentence each; undefined if the node does not
+   * report them.
    */
   holdersOf(node: string, volumeUids: readonly string[]): Promise<readonly string[] | undefined>
-  /** Opens the console of a machine on its host; undefined if that opens none. */
+  /** Opens a VM's console on its node; undefined if the node offers no consoles. */
   openConsole(node: string, machineUid: string, kind?: ConsoleKind): Console | undefined
   /** Whether the node is connected and relays VNC displays. */
   hasDisplays(node: string): boolean
-  /** What the screen of a machine on a host shows; raises as `Screens.capture`. */
+  /** A screenshot of a VM on a node; throws like `Screens.capture`. */
   captureScreen(node: string, machineUid: string): Promise<Uint8Array>
   /** Gets or uses a pool's recovery key; raises as `PoolKeyRequests.ask`. */
   usePoolKey(node: string, request: PoolKeyRequest): Promise<string>
-  /** Ends the session of a host that was judged offline: it comes back with a full report. */
+  /** Closes the session of a node that was marked offline, so it reconnects with a full report. */
   expel(node: string): void
   /** Ends every session; agents dial again. */
   stop(error: KeelsonError): void
 }
 
-/** After this long without a change a document is forgotten, and the next one is sent whole. */
+/** A cached desired state is dropped after this long unchanged, and the next is sent in full. */
 const REMEMBERED_MS = 60_000
 /** A person waits for what depends on the answer. */
 const HOLDERS_MS = 3_000

@@ -1,6 +1,6 @@
 /**
- * The documents that hosts were sent last, so that the next one costs what has changed: a host may
- * have thousands of replicas, of which one is new.
+ * Caches each node's last desired state, so that the next one is built incrementally. A node may
+ * have thousands of replicas, of which one has changed.
  */
 
 import { assert } from '@keelson/shared/errors'
@@ -22,19 +22,19 @@ import {
 } from './desired-state.ts'
 import { fitInMessage } from './size-limit.ts'
 
-/** What a session remembers of its last document. */
+/** What a session remembers of its last desired state. */
 export interface SentDocument {
   /** Without its replicas. */
   rest: DesiredState
-  /** By name of the volume; undefined for one that the host is not told of yet. */
+  /** By volume name; undefined for a replica that is not sent to the node yet. */
   readonly replicas: Map<string, DesiredReplica | undefined>
   /** Volumes that may say something else by now. */
   stale: Set<string>
 }
 
-/** Makes documents of a state. */
+/** Builds desired states incrementally. */
 export interface DocumentKeeper {
-  /** The next document of a host, whole if none was sent before, and what to remember of it. */
+  /** A node's next desired state, in full if none was sent before, and the data to cache for it. */
   next(
     node: string,
     onFault: OnFault,
@@ -44,15 +44,15 @@ export interface DocumentKeeper {
 /** Kinds of records that a settled replica is made of, besides its volume and its pool. */
 const SHARED_KINDS: ReadonlySet<RecordKind> = new Set(['authority', 'class', 'node'])
 
-/** What the keeper needs. */
+/** Dependencies of the cache. */
 export interface KeeperOptions {
   readonly state: StateView
-  /** Holds every document to one that is derived whole. */
+  /** Checks every desired state against one computed from scratch. */
   readonly checked: boolean
   readonly sentTo: (node: string) => SentDocument | undefined
 }
 
-/** A keeper that follows the journal of its state. */
+/** The cache follows the state's journal. */
 export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions): DocumentKeeper {
   let position = state.journal.position
   /** Grows whenever any replica may have changed. */
@@ -76,7 +76,7 @@ export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions):
     if (eras.get(sent) !== era || !sameData(sent.rest.pools, rest.pools))
       return new Set([...replicas.keys(), ...present])
     const come = [...stale].filter((name) => present.has(name) && !replicas.has(name))
-    // Who has left a host does not name it any more.
+    // A volume that has left a node no longer references it.
     if (replicas.size + come.length > present.size)
       for (const name of replicas.keys()) if (!present.has(name)) stale.add(name)
     return stale

@@ -1,7 +1,6 @@
 /**
- * Desired documents on their way to the hosts. There is one way to a host: its whole document, sent
- * again when its generation has grown. Changes that come while a document is on its way are sent
- * together in the next. What travels is the difference to the one before, if the agent takes that.
+ * Sends a node its desired state whenever its generation grows. Changes made while one is in flight
+ * are combined in the next. Agents that support deltas receive only the difference.
  */
 
 import { AssertionError, KeelsonError } from '@keelson/shared/errors'
@@ -14,23 +13,23 @@ import { createPacer } from './pacer.ts'
 import { isWithheld } from './recovery.ts'
 import { endSession, type Session, send } from './session.ts'
 
-/** Documents out. */
+/** Sends desired states to connected nodes. */
 export interface Documents {
-  /** Sends the host's document now; always done on a new session. */
+  /** Sends the node's desired state immediately, as on every new session. */
   sendNow(session: Session): void
-  /** Sends it in its turn, if the host has not got the newest. */
+  /** Queues the desired state for sending, unless the node has the latest. */
   catchUp(session: Session): void
   stop(): void
 }
 
-/** A thousand hosts that change all the time get a document every two seconds each. */
+/** A thousand constantly changing nodes each get a desired state every two seconds. */
 const DOCUMENTS_PER_SECOND = 500
-/** A document that was not stored by then does not hold back the next any longer. */
+/** A desired state that is not stored by then no longer blocks the next one. */
 const STORE_TIMEOUT_MS = 10_000
 /** Between attempts to send what could not be sent. */
 const RETRY_MS = 10_000
 
-/** Follows what is committed, and keeps the hosts of `sessions` up to date. */
+/** Follows what is committed, and keeps the nodes of `sessions` up to date. */
 export function createDocuments(
   { checked = false, feed, settled, state }: Pipeline,
   clock: Clock,
@@ -66,7 +65,7 @@ export function createDocuments(
     return sentGeneration !== (state.generations.get(link.node)?.generation ?? 0)
   }
 
-  /** Waits until the host has stored the document before. */
+  /** Waits until the node has stored the previous desired state. */
   function sendInTurn(session: Session): void {
     if (session.over || sessions.get(session.link.node) !== session) return
     if (!isBehind(session)) return
@@ -80,7 +79,7 @@ export function createDocuments(
   }
 
   function sendNow(session: Session): void {
-    // A timer for this document would hold back the next one.
+    // A timer for this desired state would delay the next one.
     session.timer?.cancel()
     session.timer = undefined
     // What is remembered is that of the newest session.
@@ -93,8 +92,8 @@ export function createDocuments(
     if (session.takesDeltas) session.sent = sent
     session.sentGeneration = sent.rest.generation
     session.sentAt = clock.now()
-    // The state may be ahead of the store. A host must never act on what a failed store then
-    // forgets, so the document leaves only when all it was derived from is durable.
+    // Memory may be ahead of the store. A node must never act on changes that a store failure then
+    // loses, so the desired state is sent only when all of its inputs are durable.
     settled().then(
       () => send(session, message),
       (error) => endSession(session, KeelsonError.from(error)),
@@ -113,7 +112,9 @@ export function createDocuments(
   }
 }
 
-/** The next document, with its faults noted; undefined if the node has to keep its last one. */
+/**
+ * The next desired state, with its errors recorded; undefined if the node must keep its last one.
+ */
 function build(
   keeper: DocumentKeeper,
   session: Session,
@@ -134,7 +135,7 @@ function build(
   }
 }
 
-/** Whether writes wait for the documents that go with this: they take no turns. */
+/** Whether suspended writes wait for this change's desired states, which then skip the queue. */
 function holdsWritesUp(change: Change): boolean {
   if (change.kind !== 'snapshot') return false
   const { heldMs = {}, stage } = change.value?.status.moment ?? {}

@@ -1,4 +1,4 @@
-/** For the tests of dispatch: a dispatcher over a cluster whose agents the test plays. */
+/** Test fixture: a dispatcher with fake agents. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   type AgentMessage,
@@ -20,7 +20,7 @@ export interface FakeAgent {
   readonly session: AgentSession
   readonly messages: CoordinatorMessage[]
   readonly closed: KeelsonError[]
-  /** Generations of the documents it was sent. */
+  /** Generations of the desired states sent to the node. */
   generations(): number[]
   document(): DesiredState | undefined
   say(message: AgentMessage): Promise<void>
@@ -33,7 +33,7 @@ export interface FakeAgent {
 export const FLUSH_MS = 10
 
 /**
- * A dispatcher over a populated cluster (hosts n0 to n3 with a pool p0 each) whose store takes
+ * A dispatcher over a populated cluster (nodes n0 to n3 with a pool p0 each) whose store takes
  * `FLUSH_MS` of a clock that stands still.
  */
 export async function start() {
@@ -116,7 +116,7 @@ export async function start() {
     dispatcher,
     errors,
     connect,
-    /** Creates a volume on a host; resolves when it is durable. */
+    /** Creates a volume on a node; resolves when it is durable. */
     async create(name: string, node: string) {
       const created = pipeline.submit(createVolume(name, node))
       await clock.advance(FLUSH_MS)

@@ -1,4 +1,4 @@
-/** The agents' sessions: reports in, desired documents out. */
+/** Agent sessions: receives reports and sends desired states. */
 export { type Console, createConsoles } from './consoles.ts'
 export { deriveDesiredState } from './desired-state.ts'
 export * from './dispatcher.ts'

@@ -1,8 +1,7 @@
 /**
- * How fast documents go out. Alone, a host is served within milliseconds; when many hosts change at
- * once they take turns, and what changes for a host before its turn goes out in the same document.
- * A storm of creations therefore costs documents per second, not documents per creation, and the
- * API keeps the processor.
+ * Rate-limits desired state updates. A single node is served within milliseconds. When many change
+ * at once they queue, and each node's changes are combined, so a burst of creations costs a bounded
+ * number of updates per second and leaves CPU time for the API.
  */
 import type { Clock, Timer } from '@keelson/shared/runtime'
 
@@ -11,18 +10,18 @@ export interface PacerOptions {
   readonly clock: Clock
   /** Turns per second, at most. */
   readonly perSecond: number
-  /** A host's turn has come. */
+  /** Called when it is a node's turn. */
   readonly serve: (node: string) => void
 }
 
-/** Turns for hosts. */
+/** The queue of nodes that await an update. */
 export interface Pacer {
   /** Asks for a turn; asking again before it comes changes nothing. */
   request(node: string): void
   stop(): void
 }
 
-/** How long changes are gathered when nobody else waits. */
+/** How long changes are batched when no other node is waiting. */
 const GATHER_MS = 5
 /** How often turns are given while many wait. */
 const TICK_MS = 20

@@ -1,15 +1,15 @@
-/** Questions to hosts whose answers are needed at once, and worth nothing a moment later. */
+/** Request-response calls to agents, for answers that are only useful immediately. */
 import type { Clock } from '@keelson/shared/runtime'
 
-/** Questions of one kind that are under way. */
+/** The pending requests of one type. */
 export interface Questions<Answer> {
   /** Sends a question by `send`; resolves to undefined if no answer comes in time. */
   ask(send: (id: number) => void): Promise<Answer | undefined>
-  /** An answer has come; one that nobody waits for any more is nothing. */
+  /** Handles a response, ignoring it if no caller is still waiting. */
   answered(id: number, answer: Answer): void
 }
 
-/** No question has been asked yet; each waits for `patienceMs`, as a person does. */
+/** Each request times out after `patienceMs`. */
 export function createQuestions<Answer>(clock: Clock, patienceMs: number): Questions<Answer> {
   const waiting = new Map<number, (answer: Answer | undefined) => void>()
   let asked = 0

@@ -1,4 +1,4 @@
-/** What follows from two readings of a host in a row: how fast its counters grow. Pure. */
+/** Computes counter rates from two consecutive metrics reports of a node. Pure. */
 import type {
   HardwareReadings,
   MachineReading,
@@ -7,10 +7,10 @@ import type {
   PortReadings,
 } from '@keelson/shared/model'
 
-/** Agents tell of ports once a minute; after two that were lost nothing is known. */
+/** Agents report port counters once a minute; they expire after two missed reports. */
 const PORTS_KEPT_MS = 150_000
 
-/** The newer readings, with rates, and with what was told before and holds. */
+/** The newer metrics, with rates and with earlier values that still apply. */
 export function continueReadings(
   before: HardwareReadings | undefined,
   now: HardwareReadings,
@@ -30,7 +30,7 @@ function machinesWithRates(
   before: MachineReadings | undefined,
   { collectedAt, machines, ...rest }: MachineReadings,
 ): MachineReadings {
-  // Read no more often than told of: the same numbers may come twice.
+  // Sampling is no more frequent than reporting, so the same sample may arrive twice.
   if (before?.collectedAt === collectedAt) return before
   const earlier = new Map(before?.machines.map((one) => [one.uid, one]))
   const all = machines.map(({ rates: _, ...one }): MachineReading => {
@@ -74,6 +74,6 @@ function rater<Counters extends object>(
 ): ((counter: keyof Counters) => number) | undefined {
   if (before === undefined || from === undefined || to <= from) return undefined
   const seconds = (to - from) / 1_000
-  // One that began anew is as good as zero for once.
+  // A counter that was reset gives a rate of zero for one interval.
   return (counter) => Math.max(0, Number(now[counter]) - Number(before[counter])) / seconds
 }

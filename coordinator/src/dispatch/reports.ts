@@ -1,4 +1,4 @@
-/** What agents say of their hosts, made commands. */
+/** Turns the inventory and status reports of agents into commands. */
 import { AssertionError } from '@keelson/shared/errors'
 import type { AgentMessage, ObservedState } from '@keelson/shared/model'
 import type { Pipeline } from '../commit/index.ts'
@@ -6,10 +6,10 @@ import { type Admission, MAXIMUM_ITEMS, operationsAfter } from '../kinds/index.t
 import { syncFault } from './faults.ts'
 import type { Session } from './session.ts'
 
-/** Hardware that is another one so soon after a host came was changed while it was away. */
+/** A hardware change reported this soon after a node connects happened while it was offline. */
 const RETURN_MS = 60_000
 
-/** Records the facts about a host's hardware that are new. */
+/** Records the facts about a node's hardware that are new. */
 export async function recordInventory(
   { submit }: Pipeline,
   admission: Admission,
@@ -22,8 +22,8 @@ export async function recordInventory(
 }
 
 /**
- * Records how the things on a host fare: in pieces that fit one transaction each, all under way
- * together, in order, with the steps that they make due right behind them.
+ * Records a node's status report in ordered, pipelined chunks of one transaction each, followed by
+ * the operation steps that they make due.
  */
 export async function recordObserved(
   { settled, state, submit }: Pipeline,

@@ -1,24 +1,24 @@
-/** Pictures of the screens of machines, which their hosts take when somebody looks. */
+/** Requests VM screenshots from nodes on demand. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ScreenPicture } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import { createQuestions } from './questions.ts'
 import { type Session, send } from './session.ts'
 
-/** Pictures that were asked for. */
+/** The requested screenshots. */
 export interface Screens {
   /**
-   * What a machine on the host of that session shows, in PNG. Raises FAILED_PRECONDITION if there
-   * is no picture, and UNAVAILABLE if the host does not answer.
+   * A PNG screenshot of a VM on that session's node. Throws FAILED_PRECONDITION if none is
+   * available, and UNAVAILABLE if the node does not respond.
    */
   capture(session: Session | undefined, machineUid: string): Promise<Uint8Array>
-  /** A host has answered. */
+  /** Handles a node's response. */
   answered(picture: ScreenPicture): void
 }
 
 const PATIENCE_MS = 28_000
 
-/** Nobody has asked yet. */
+/** Starts with no requests. */
 export function createScreens(clock: Clock): Screens {
   const questions = createQuestions<ScreenPicture>(clock, PATIENCE_MS)
   return {

@@ -1,4 +1,6 @@
-/** Who may speak for a host: its hello is recorded, and a clone with its identity is kept out. */
+/**
+ * Admits an agent session: records its Hello, and rejects a clone that uses the same node identity.
+ */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Hello } from '@keelson/shared/model'
@@ -10,7 +12,7 @@ import { detectRollback } from './recovery.ts'
 import { chunks } from './reports.ts'
 import { type AgentLink, endSession, newSession, type Session } from './session.ts'
 
-/** What a hello is judged with. */
+/** Dependencies of session admission. */
 export interface DoorOptions {
   readonly pipeline: Pipeline
   readonly admission: Admission
@@ -18,24 +20,25 @@ export interface DoorOptions {
   readonly heartbeatIntervalMs: number
 }
 
-/** Documents of peers that get a new number in one transaction. */
+/** Peers whose desired state gets a new generation in one transaction. */
 const PEERS_AT_ONCE = 100
 
-/** Lets hosts in. */
+/** Admits agent sessions. */
 export interface Door {
   /**
-   * Makes a hello a session of `sessions`, in place of an older one. Raises PERMISSION_DENIED for
-   * who speaks for another host, and CANCELLED, ABORTED or UNAVAILABLE when it has to dial again.
+   * Admits a Hello as a session in `sessions`, replacing any older one. Throws PERMISSION_DENIED if
+   * the agent claims to be another node, and CANCELLED, ABORTED or UNAVAILABLE if it must
+   * reconnect.
    */
   letIn(link: AgentLink, hello: Hello, isOver: () => boolean): Promise<Session>
-  /** When a host said hello that has no session yet. */
+  /** When a node that has no session yet sent its Hello. */
   arrivedAt(node: string): number | undefined
   forget(node: string): void
-  /** Lets nobody in any more. */
+  /** Stops admitting sessions. */
   close(error: KeelsonError): void
 }
 
-/** An open door to a map of sessions. */
+/** Admits agents into a map of sessions. */
 export function createDoor(options: DoorOptions, sessions: Map<string, Session>): Door {
   const { admission, clock, pipeline } = options
   const { state, submit } = pipeline
@@ -63,7 +66,7 @@ export function createDoor(options: DoorOptions, sessions: Map<string, Session>)
       const { node } = link
       const known = sessions.get(node)
       if (known && hello.node === node) await refuseClone(known, link, hello)
-      // The host lives from here on, also while its hello is being made durable.
+      // The node counts as alive from here on, even while its Hello is being committed.
       if (known) known.lastSeenAt = clock.now()
       else arrivals.set(node, clock.now())
       const awaySince = state.nodes.get(node)?.status.offlineSince
@@ -77,7 +80,8 @@ export function createDoor(options: DoorOptions, sessions: Map<string, Session>)
         throw new KeelsonError('CANCELLED', 'the agent session closed during its handshake')
       if (older && older.order > order) throw newerSession(node)
       if (closed) throw closed
-      // The host was judged by its silence before this hello; only another makes it online.
+      // The node was marked offline for a timeout before this Hello; only a new one brings it
+      // online.
       if (state.nodes.get(node)?.status.phase !== 'Online')
         throw new KeelsonError(
           'UNAVAILABLE',
@@ -102,11 +106,11 @@ function newerSession(node: string): KeelsonError {
 }
 
 /**
- * Keeps clones out. A host that was started anew is silent before: another boot of one that speaks
- * at the same time is a clone with its identity. People are told, once for each clone.
+ * Rejects cloned nodes. A rebooted node stops sending first, so a second boot ID while the first is
+ * still active is a clone with the same identity. Each clone is reported once.
  */
 function createCloneGuard({ admission, clock, heartbeatIntervalMs, pipeline }: DoorOptions) {
-  /** Boots of hosts that were kept out. */
+  /** Boot IDs of rejected clones. */
   const clones = new Set<string>()
   return async (known: Session, link: AgentLink, { bootId }: Hello): Promise<void> => {
     if (known.over || known.bootId === bootId) return
@@ -125,8 +129,8 @@ function createCloneGuard({ admission, clock, heartbeatIntervalMs, pipeline }: D
 }
 
 /**
- * Peers reach the host where it says. Should this be cut short, nothing is lost: whoever dials the
- * next coordinator gets the document of that time.
+ * Sends the node's reported address to its peers. An interruption is harmless, because agents get
+ * the current desired state when they connect to the next coordinator.
  */
 async function tellPeers({ admission, pipeline }: DoorOptions, node: string): Promise<void> {
   await Promise.all(

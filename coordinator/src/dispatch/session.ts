@@ -8,29 +8,31 @@ import type { SessionFaults } from './faults.ts'
 
 /** The transport of one session, as dispatch needs it. */
 export interface AgentLink {
-  /** Host the client certificate names. */
+  /** The node named in the client certificate. */
   readonly node: string
   /** Address of the agent. */
   readonly address: string
   /** Sends at once or says no; a link that says no is too slow and is closed. */
   offer(message: CoordinatorMessage): boolean
   close(error: KeelsonError): void
-  /** Resolves when it is the turn of this host; at once if there is no such function. */
+  /** Resolves when it is this node's turn; if absent, there is no wait. */
   turn?(): Promise<void>
-  /** Whether what hosts said seconds ago may still wait to be heard. */
+  /** Whether agent messages from seconds ago may still be unprocessed. */
   isBehind?(): boolean
-  /** Whether the standby that it came by is lost: then its end says nothing of the host. */
+  /**
+   * Whether the forwarding standby is lost, in which case a disconnect says nothing about the node.
+   */
   readonly isCutOff?: (() => boolean) | undefined
 }
 
 /** A session that has said hello. */
 export interface Session {
   readonly link: AgentLink
-  /** Order of the hellos: of two sessions of a host the one that began later counts. */
+  /** Sequence number of the Hello; the later of a node's two sessions wins. */
   readonly order: number
   readonly begunAt: number
   readonly bootId: string
-  /** When the host had last been seen as it came, if it had been away. */
+  /** When the node was last seen before this session, if it had been offline. */
   readonly awaySince: number | undefined
   lastSeenAt: number
   /** Whether what it said waits for its turn or for the store: nothing more is read meanwhile. */
@@ -43,7 +45,7 @@ export interface Session {
   readonly opensConsoles: boolean
   readonly opensDisplays: boolean
   readonly capturesScreens: boolean
-  /** The document last sent, while the next one may come soon. */
+  /** The last desired state sent, cached while another may follow soon. */
   sent: SentDocument | undefined
   readonly faults: SessionFaults
   /** Generation last sent; 0 before the first. */

@@ -23,7 +23,7 @@ export function ipmiDriver(bmc: Bmc, runner: CommandRunner): BmcDriver {
     const target = ['-I', 'lanplus', '-H', host, '-p', port, '-C', cipher]
     const { exitCode, stderr, stdout } = await runner.run({
       file: 'ipmitool',
-      // Only -v tells a rejected login from a BMC that does not answer.
+      // Only -v distinguishes a rejected login from an unresponsive BMC.
       args: [...target, '-U', username, '-L', PRIVILEGE, '-E', '-v', ...command],
       env,
       signal,

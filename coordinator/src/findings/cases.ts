@@ -1,12 +1,12 @@
 /**
- * Troubles of single records, kept until these change: of very many records few have any, and a
- * console asks again whenever something has changed.
+ * Caches the findings of each record until it changes. Few records have any, and the console
+ * queries after every change.
  */
 
 import type { Condition } from '@keelson/shared/model'
 import type { ReadonlyTable } from '../state/index.ts'
 
-/** One thing with a trouble. */
+/** One resource that a finding affects. */
 export interface Case {
   readonly subject: string
   /** Its name in a sentence; without one, that of the subject. */
@@ -15,10 +15,10 @@ export interface Case {
   readonly message?: string
 }
 
-/** Cases by the reason of their trouble, in order of ids. */
+/** Cases by the reason of their finding, in ID order. */
 export type Cases = ReadonlyMap<string, readonly Case[]>
 
-/** What is found in one record: the reason of each trouble, with the case. */
+/** The cases of one record, each with its reason. */
 export type Found = readonly (readonly [reason: string, one: Case])[]
 
 interface Kept {
@@ -27,7 +27,7 @@ interface Kept {
   cases: Cases
 }
 
-/** Finds the cases of a table by a look at each record, which depends on nothing else. */
+/** Finds a table's cases with a check that depends only on the record. */
 export function createFinder<T>(
   look: (record: T, id: string) => Found,
 ): (table: ReadonlyTable<T>) => Cases {

@@ -5,7 +5,7 @@ import type { StateView } from '../state/index.ts'
 import type { Case } from './cases.ts'
 import type { Trouble } from './trouble.ts'
 
-/** What the state does not tell. */
+/** Runtime status that is not in the cluster state. */
 export interface Surroundings {
   readonly now: number
   /** When the cluster's authority ends. */
@@ -24,7 +24,7 @@ export interface Surroundings {
 const DAY_MS = 24 * 3_600_000
 /** Replacing an authority takes planning. */
 const AUTHORITY_MS = 90 * DAY_MS
-/** Who makes one each week is never told. */
+/** Weekly backups never trigger the finding. */
 const BACKUP_DAYS = 7
 
 /** Unhealthy etcd members and controllers, an expiring CA and a missing backup. */

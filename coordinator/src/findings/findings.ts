@@ -1,6 +1,6 @@
 /**
- * What needs a person. Decided here alone: the command line, metrics, alerts and whoever else asks
- * show the same list. Pure.
+ * Computes the findings: problems that need an administrator. The CLI, metrics and alerts all show
+ * this one list. Pure.
  */
 
 import type { Finding } from '@keelson/shared/model'
@@ -21,13 +21,13 @@ import { machineTroubles } from './vms.ts'
 
 const SHOWN = 10
 
-/** What is wrong with a host, in the word of its finding. */
+/** The reason of a node's finding. */
 export interface HostTrouble {
   readonly reason: string
   readonly message: string
 }
 
-/** The most urgent trouble of each host that has one, its pools included. */
+/** The most urgent finding of each node that has one, including its pools. */
 export function hostsInTrouble(state: StateView): ReadonlyMap<string, HostTrouble> {
   const found = new Map<string, HostTrouble>()
   const troubles = [...hostTroubles(state), ...poolTroubles(state)]

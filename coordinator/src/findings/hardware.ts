@@ -1,4 +1,4 @@
-/** Parts of hosts that work and should be looked at. Pure. */
+/** Findings about hardware that still works but needs attention. Pure. */
 import type { HardwareSection, HealthFacts, NicFacts, PartHealth } from '@keelson/shared/model'
 import { createFinder, type Found } from './cases.ts'
 
@@ -19,8 +19,8 @@ const LINK_TROUBLES: Readonly<Record<string, string>> = {
 }
 
 /**
- * PartSuspect: parts that are not well. LinkDown, LinkUnsteady: links that are lost, or come and
- * go. OneSwitch: hosts that one switch cuts off.
+ * PartSuspect: unhealthy components. LinkDown, LinkUnsteady: lost or flapping links. OneSwitch:
+ * nodes without switch redundancy.
  */
 export const casesInHardware = createFinder<HardwareSection>(({ facts }, id): Found => {
   const [node, section] = id.split('/')

@@ -1,4 +1,4 @@
-/** What needs a person, in one list for everybody who shows it. */
+/** Findings: the list of problems that need an administrator. */
 
 export type { Surroundings } from './cluster.ts'
 export * from './findings.ts'

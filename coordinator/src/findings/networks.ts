@@ -1,4 +1,4 @@
-/** Networks that hosts cannot have, and those that are full. */
+/** Findings about networks that nodes cannot set up, or that are out of addresses. */
 import { subnetUsage, transitEncryptionStatus } from '../kinds/index.ts'
 import type { RecordTypes, StateView } from '../state/index.ts'
 import { type Case, createFinder } from './cases.ts'
@@ -14,7 +14,7 @@ const casesOnHosts = createFinder<RecordTypes['hostItem']>(
       : [],
 )
 
-/** Troubles of networks and routers. */
+/** Findings about networks and routers. */
 export function networkTroubles(state: StateView): readonly Trouble[] {
   const lacking = withCases(casesOnHosts(state.table('hostItem')), [
     {

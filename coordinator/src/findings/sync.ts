@@ -1,3 +1,4 @@
+/** The finding about failures to send desired state or to store node reports. */
 import type { Case } from './cases.ts'
 import { listSubjects, type Trouble } from './trouble.ts'
 

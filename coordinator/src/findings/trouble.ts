@@ -1,11 +1,12 @@
+/** Groups the resources that have the same problem into one finding. */
 import type { Urgency } from '@keelson/shared/model'
 import type { Case, Cases } from './cases.ts'
 
-/** A trouble that several things may have. */
+/** A problem that several resources may have. */
 export interface Trouble {
   readonly reason: string
   readonly urgency: Urgency
-  /** "{} is offline" of one, "{} hosts are offline" of several. */
+  /** "{} is offline" for one, "{} nodes are offline" for several. */
   readonly one: string
   readonly many: string
   /** What helps: of one, "{}" is its name. */
@@ -16,7 +17,7 @@ export interface Trouble {
   readonly effect?: () => string
 }
 
-/** Gives each trouble its cases. */
+/** Adds its cases to each group. */
 export function withCases(
   cases: Cases,
   troubles: readonly Omit<Trouble, 'cases'>[],

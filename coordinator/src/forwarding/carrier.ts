@@ -1,10 +1,13 @@
-/** The standby's end of one line: notes of its port go to the leader, and back. */
+/**
+ * The standby's end of a forwarding stream: relays frames between its agent connections and the
+ * leader.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import { failureOf } from '@keelson/shared/grpc'
 import { type CallHead, createTurns, type Lane, type OfServer } from '@keelson/shared/port'
 import { type Line, listenOn, type Note, sendOn } from './line.ts'
 
-/** Carries sessions on a line. */
+/** Relays agent sessions over one stream. */
 export interface Carrier {
   /** Passes on a session whose client has shown this certificate. */
   carry(head: Pick<CallHead, 'peer'>, certificate: Uint8Array, lane: Lane): void
@@ -13,15 +16,17 @@ export interface Carrier {
   readonly ended: Promise<void>
 }
 
-/** What a carrier needs. */
+/** Dependencies of the relay. */
 export interface CarrierParts {
-  /** All that hosts said at the standby's port longer ago than this has been heard. */
+  /** All agent messages that reached the standby longer ago than this have been processed. */
   behindMs(): number
   /** Called with each pulse; the first says that the other end leads. */
   onPulse(): void
 }
 
-/** Not UNAVAILABLE: a host would give up its connection, and shake hands with another. */
+/**
+ * Not UNAVAILABLE, which would make the agent disconnect and handshake with another coordinator.
+ */
 const BROKEN = new KeelsonError(
   'CANCELLED',
   'the standby coordinator lost its connection to the leader; reconnect',

@@ -1,6 +1,6 @@
 /**
- * Hosts on standbys. A standby holds their connections and is a port of the leader: what is said
- * passes as bytes, all sessions in one call, and the leader alone says who may speak.
+ * Forwarding of agent sessions. A standby coordinator holds the connections and relays their bytes
+ * to the leader over one stream. Only the leader authenticates agents.
  */
 export * from './leader.ts'
 export * from './standby.ts'

@@ -1,4 +1,4 @@
-/** The leader's end: sessions that a standby brings are taken like those of its own port. */
+/** The leader's end of a forwarding stream: serves forwarded agent sessions like direct ones. */
 import { AgentServiceService } from '@keelson/shared/api'
 import type { Server, Way } from '@keelson/shared/grpc'
 import { createTurns, type Lanes, openLane } from '@keelson/shared/port'
@@ -9,7 +9,7 @@ const PULSE_PERIOD_MS = 500
 /** All that a standby can ask for in the name of others. */
 const SESSION = { path: AgentServiceService.session.path, deadlineMs: Infinity, headers: {} }
 
-/** Has `server` take the sessions of a line; they end with it. Settles as the line does. */
+/** Passes the stream's sessions to `server`. They end, and the promise settles, with the stream. */
 export async function takeForwarded(
   line: Line,
   server: Pick<Server, 'adopt'>,

@@ -1,4 +1,4 @@
-/** Notes of a port between two coordinators. */
+/** Encodes and decodes the session frames on the forwarding stream between two coordinators. */
 import type { SessionNote } from '@keelson/shared/api'
 import type { DuplexSession } from '@keelson/shared/grpc'
 import {
@@ -11,7 +11,7 @@ import {
   unpack,
 } from '@keelson/shared/port'
 
-/** What travels, whichever way. */
+/** A frame in either direction. */
 export type Note =
   | OfClient
   | OfServer
@@ -28,9 +28,9 @@ export type Line = Pick<DuplexSession<Bundle, Bundle>, 'each' | 'send'>
 /** A message of a session may be as large as one of the line: it goes in pieces of this size. */
 const PART_BYTES = 256 * 1024
 
-/** Makes a function that sends notes; the room of each session bounds what waits for the line. */
+/** Returns a function that sends frames. Each session's flow control bounds the queue. */
 export function sendOn(line: Line): Send<Note> {
-  // Whoever reads from the line learns why it is over.
+  // The stream's reader gets the reason that it closed.
   const post = (notes: SessionNote[]) => void line.send({ notes }).catch(() => undefined)
   return sendTo<Note>({
     postMessage(bundle) {
@@ -50,7 +50,7 @@ export function sendOn(line: Line): Send<Note> {
   })
 }
 
-/** Gives `hear` the notes that come, each bundle in a turn; settles as the line does. */
+/** Passes frames to `hear`, one bundle per event loop turn. Settles with the stream. */
 export function listenOn(
   line: Line,
   turn: () => Promise<void>,

@@ -1,4 +1,4 @@
-/** A standby keeps a line to whoever leads, and says where the session of a host goes. */
+/** Keeps a standby's forwarding stream to the leader open, and routes agent sessions. */
 import { AgentServiceService, CoordinatorServiceService } from '@keelson/shared/api'
 import { errorChain } from '@keelson/shared/errors'
 import {
@@ -16,7 +16,7 @@ import { type Carrier, type CarrierParts, startCarrier } from './carrier.ts'
 export interface ForwardingParts extends Pick<CarrierParts, 'behindMs'> {
   readonly clock: Clock
   readonly log: Pick<Logger, 'info' | 'warn'>
-  /** Whether the cluster is one whose standbys take hosts. */
+  /** Whether standby coordinators accept agent sessions in this cluster. */
   isWanted(): boolean
   isLeading(): boolean
   /** Address of another coordinator that leads, if one is known to. */
@@ -34,8 +34,8 @@ export interface Forwarding {
 }
 
 /**
- * For so long after the last word of a leader hosts wait here for the next. Then they are sent on,
- * before a leader that this standby cannot reach has waited its 15 s for them.
+ * How long after the leader's last message agents wait here for a new leader. They are then sent
+ * elsewhere, before the 15 s grace period of a leader that this standby cannot reach expires.
  */
 const HOLD_MS = 10_000
 const KEEPALIVE = { idleMs: HOLD_MS / 2, timeoutMs: HOLD_MS / 2 }

@@ -1,3 +1,4 @@
+/** Routes a command to its kind's decision function and applies the checks common to all kinds. */
 import type { StateView } from '../state/index.ts'
 import { decideTellCarriers } from './assignments/index.ts'
 import { protectRestores } from './backup/restore-guard.ts'
@@ -36,7 +37,7 @@ const EVERY = {
 type DecidedBy<K> = K extends { readonly decisions: infer D } ? keyof D : never
 type Undecided = Exclude<Command['type'], DecidedBy<(typeof KINDS)[number]> | keyof typeof EVERY>
 
-/** The compiler stops here, with its name, at a command that no room decides. */
+/** A command that no module handles causes a compile error here, with its name. */
 const UNDECIDED: Readonly<Record<Undecided, never>> = {}
 
 const DECISIONS: Decisions<Command['type']> = Object.assign(
@@ -51,7 +52,7 @@ const DECISIONS: Decisions<Command['type']> = Object.assign(
  * says why not. Pure; the same command on the same state decides the same.
  */
 export function decide(state: StateView, command: Command): Decision {
-  // What hosts report and controllers mend is there, whatever a quota says.
+  // Node reports and controller repairs concern existing resources, so quotas do not apply.
   const isRequest =
     command.stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine'
   const decision = isRequest ? decideChecked(state, command, true) : decideUnchecked(state, command)

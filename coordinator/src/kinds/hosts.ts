@@ -7,7 +7,7 @@ import type { CommandOf, Decision } from './common/command.ts'
 import { decideForgetNode } from './node/forget.ts'
 import { decideDeleteNode } from './node/node.ts'
 
-/** Forgets a host that carries nothing of any kind. */
+/** Deletes a node that has no resources of any kind. */
 export function decideDeleteHost(state: StateView, command: CommandOf<'DeleteNode'>): Decision {
   const decision = decideDeleteNode(state, command)
   const { node } = command
@@ -26,7 +26,9 @@ export function decideDeleteHost(state: StateView, command: CommandOf<'DeleteNod
   )
 }
 
-/** Takes some of what stands on a lost host away; what its agent alone kept goes with the host. */
+/**
+ * Removes the next resources of a lost node. Those that only its agent managed go with the node.
+ */
 export function decideForgetHost(state: StateView, command: CommandOf<'ForgetNode'>): Decision {
   const decision = decideForgetNode(state, command)
   if (!decision.writes.some(({ kind, value }) => kind === 'node' && value === undefined))

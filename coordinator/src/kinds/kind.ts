@@ -1,4 +1,7 @@
-/** What the room of a kind brings to the coordinator, as one value. */
+/**
+ * The interfaces with which a module declares its resource kind: its decisions and its API
+ * resource.
+ */
 import type { Codec } from '@keelson/shared/codec'
 import type { MessageOf, ResourceName } from '@keelson/shared/contract'
 import type { HardwareReadings, ObjectMeta } from '@keelson/shared/model'
@@ -12,7 +15,7 @@ export type Decisions<T extends Command['type']> = {
   readonly [K in T]: (state: StateView, command: CommandOf<K>) => Decision
 }
 
-/** A kind, or what else is decided in a room of its own. */
+/** A resource kind, or another module that decides commands. */
 export interface Kind<T extends Command['type']> {
   readonly decisions: Decisions<T>
   /** What the API lists, shows and watches; its other methods are in `api`. */
@@ -28,7 +31,7 @@ export function defineKind<T extends Command['type']>(kind: Kind<T>): Kind<T> {
   return kind
 }
 
-/** What is known of a host by its session only. */
+/** What is known of a node by its session only. */
 export interface Presence {
   readonly connected: boolean
   readonly lastSeenAt: number
@@ -38,7 +41,7 @@ export interface Presence {
   readonly readings: HardwareReadings | undefined
 }
 
-/** What records are shown with. */
+/** The context needed to present records in the API. */
 export interface Sight {
   readonly state: StateView
   /** Whether the reader has a tenant's token. */
@@ -91,7 +94,7 @@ export interface Resource<R extends ResourceName, K extends RecordKind> {
 
 type SpecOf<T> = T extends { readonly spec?: infer S } ? NonNullable<S> : never
 
-/** How a spec comes from users. */
+/** How a spec is read from user requests. */
 export interface Written<Message, Spec> {
   readonly codec: Codec<Message, Spec>
   /** Checks and completes what needs no state; raises INVALID_ARGUMENT. */

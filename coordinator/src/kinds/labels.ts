@@ -1,4 +1,4 @@
-/** Labels of whatever has them, changed in one way. */
+/** Updates the labels of a resource of any kind. */
 
 import { KeelsonError, suggestion } from '@keelson/shared/errors'
 import { checkLabels, type ObjectMeta } from '@keelson/shared/model'
@@ -18,7 +18,7 @@ declare module './common/command.ts' {
     readonly UpdateLabels: {
       /** As users call it: "volume". */
       readonly kind: string
-      /** Of what stands on a host "host/name", or its name if there is one of it. */
+      /** For a node-local resource, "node/name", or only the name if it is unique. */
       readonly name: string
       readonly setLabels: Labels
       readonly removeLabels: readonly string[]
@@ -41,8 +41,8 @@ export function findResource(word: string): AnyResource {
 }
 
 /**
- * Sets and removes labels. Nothing that exists is placed anew, and no host is told: whoever reads
- * labels reads them when it decides or judges the next time. The outcome names the record's id.
+ * Sets and removes labels. Nothing is rescheduled and no node is notified: labels take effect at
+ * the next decision or evaluation. The outcome has the record's ID.
  */
 export function decideUpdateLabels(state: StateView, command: CommandOf<'UpdateLabels'>): Decision {
   const { kind: word, name, stamp } = command
@@ -51,7 +51,7 @@ export function decideUpdateLabels(state: StateView, command: CommandOf<'UpdateL
   const id = find?.(state, name, '') ?? name
   const record = found(table.get(id), word, name)
   checkVersion(word, name, record.meta, command.expectedResourceVersion)
-  // Hosts and machines have more to do when their labels change.
+  // Label changes on nodes and VMs need additional handling.
   if (kind === 'node') return decideUpdateNode(state, { ...command, type: 'UpdateNode', node: id })
   if (kind === 'virtualMachine')
     return decideUpdateVirtualMachine(state, { ...command, type: 'UpdateVirtualMachine' })

@@ -1,13 +1,10 @@
 /**
- * What a host reports becomes state here. A report is a fact about the host, never an order: an
- * item nobody knows is ignored (the agent shows it as an orphan), an item that is not well is
- * recorded as such, and a record goes away only when its removal was asked for and is confirmed.
- *
- * What a host has made for the first time is marked `provisioned` in its document from then on, so
- * the report touches the host: its ledger must know by the time it starts with no coordinator in
- * sight, or it would replace lost data. The host could note it by itself; but as long as one side
- * alone writes documents, those of one generation are the same. The price is one small record in a
- * transaction that is written anyway, and one more document, gathered and held like any other.
+ * Records a node's observed state. A report is never a command: unknown items are ignored (the
+ * agent lists them as orphans), failures are recorded, and a record is removed only after a
+ * requested deletion is confirmed. A newly created item becomes `provisioned` in the node's desired
+ * state, so that an agent starting without a coordinator never recreates lost data. The coordinator
+ * sets that mark because, with one writer, a generation always has the same content. It costs one
+ * small write in the same transaction, and one more batched update.
  */
 import type { ObservedState } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../state/index.ts'
@@ -26,10 +23,10 @@ declare module './common/command.ts' {
 }
 
 /**
- * Most items of a report that fit one transaction. A replica writes at most nineteen records:
- * itself, an event about it and one about a split brain, the ends of two operations with an event
- * for each, and the documents of twelve other hosts: seven copies, one on the move, votes, and
- * those that only use it. The document of the reporting host is written once for all items.
+ * The most report items per transaction. A replica writes at most 19 records: itself, its event, a
+ * split brain event, two finished operations with an event each, and the generations of 12 other
+ * nodes (seven replicas, one move target, tiebreakers and diskless clients). The reporting node's
+ * generation is written once for all items.
  */
 export const MAXIMUM_ITEMS = 6
 

@@ -1,4 +1,4 @@
-/** Random clusters and wishes for the tests of placement rules, each from a seed. */
+/** Seeded random clusters and requests for the tests of placement rules. */
 import {
   type AffinityRule,
   type GroupRule,
@@ -33,7 +33,7 @@ function groupOf(name: string, relation: GroupRule['relation'], failureDomain: s
   return { name, relation, failureDomain, strength: 'Required' as const }
 }
 
-/** Chance in the forms that drawing needs. */
+/** Random helpers for generating test data. */
 interface Dice {
   readonly chance: Chance
   below(limit: number): number
@@ -47,7 +47,7 @@ function diceOf(seed: number): Dice {
 }
 
 /**
- * A cluster of up to nine hosts: some cordoned, offline, tainted or without a rack. `neighbours`
+ * A cluster of up to nine nodes: some cordoned, offline, tainted or without a rack. `neighbours`
  * says whether wishes speak of others.
  */
 export function randomCluster(seed: number, neighbours = true): RandomCluster {
@@ -79,7 +79,7 @@ export function randomCluster(seed: number, neighbours = true): RandomCluster {
   } as RandomCluster
 }
 
-/** Adds hosts and their pools; returns how many hosts. */
+/** Adds nodes and their pools; returns the number of nodes. */
 function addHosts(scene: Scene, { below, chance, pick }: Dice): number {
   const hostCount = 2 + below(8)
   for (let host = 0; host < hostCount; host++) {

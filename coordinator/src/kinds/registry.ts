@@ -1,4 +1,4 @@
-/** Every room. A new kind is a line here. */
+/** The list of all resource kinds. Register a new kind here. */
 
 import { app } from './app/index.ts'
 import { backup } from './backup/index.ts'

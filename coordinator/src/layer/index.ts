@@ -1,2 +1,2 @@
-/** The Kubernetes layer, asked for what only Kubernetes knows. */
+/** Sends requests to the Kubernetes layer, for data that only Kubernetes has. */
 export * from './layers.ts'

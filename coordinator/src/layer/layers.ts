@@ -1,20 +1,20 @@
 /**
- * Questions to the Kubernetes layer. It has called, for nobody can dial it, and answers for as long
- * as its call lasts. What is asked and answered are messages of the contract, as bytes.
+ * Tracks the streams that Kubernetes layers open, and sends requests over them, because the
+ * coordinator cannot dial a layer. Requests and responses are encoded API messages.
  */
 import { CODES, type Code, KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 
-/** What is asked. */
+/** A request to the layer. */
 export interface LayerQuestion {
   /** A method of AppService, such as "GetApp". */
   readonly method: string
   readonly request: Uint8Array
-  /** Tenant that whoever asks is limited to; empty if there is none. */
+  /** The tenant that the caller is limited to; empty for none. */
   readonly tenant: string
 }
 
-/** What comes back: a response, or why there is none. */
+/** A response or an error. */
 export interface LayerAnswer {
   readonly id: number
   readonly response?: Uint8Array
@@ -32,14 +32,14 @@ export interface LayerCall {
   close(error: KeelsonError): void
 }
 
-/** A layer that answers. */
+/** A connected layer. */
 export interface Answering {
   answered(answer: LayerAnswer): void
   /** The transport is gone. */
   ended(): void
 }
 
-/** All layers that have called. */
+/** All connected layers. */
 export interface Layers {
   accept(call: LayerCall): Answering
   /**
@@ -63,7 +63,7 @@ interface Waiting {
   readonly reject: (error: KeelsonError) => void
 }
 
-/** No layer has called yet. */
+/** Starts with no connections. */
 export function createLayers(clock: Clock): Layers {
   const calls: LayerCall[] = []
   const waiting = new Map<number, Waiting>()

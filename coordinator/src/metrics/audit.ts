@@ -1,4 +1,4 @@
-/** The audit log and the rate limit. */
+/** Prometheus metrics of the audit log and the rate limit. */
 import type { Term } from '../api/index.ts'
 import { gauge, type Metric } from './exposition.ts'
 

@@ -1,4 +1,4 @@
-/** The cluster as its leader knows it. */
+/** Cluster-wide Prometheus metrics, which only the leader exports. */
 
 import {
   type Condition,
@@ -32,7 +32,7 @@ import { readingMetrics } from './readings.ts'
 import { transitEncryptionMetrics } from './transit-encryption.ts'
 import { useMetrics } from './use.ts'
 
-/** Everything that only the coordinator that leads can tell. */
+/** The metrics that only the leader can report. */
 export async function clusterMetrics(
   term: Term,
   authorityExpiresAt: number,
@@ -146,7 +146,7 @@ function conditionSamples(labels: Record<string, string>, conditions: readonly C
   })
 }
 
-/** Parts of each host by the verdict on them. */
+/** Each node's components by health verdict. */
 function partSamples(state: StateView): Sample[] {
   return state.nodes.sortedIds().flatMap((node) => {
     const health = state.inventory.get(`${node}/health`)?.facts as HealthFacts | undefined
@@ -164,7 +164,7 @@ function partSamples(state: StateView): Sample[] {
   })
 }
 
-/** What the hosts that are connected read. */
+/** The metrics of the connected nodes. */
 function readingsOf({ dispatcher, pipeline }: Term): readonly HardwareReadings[] {
   return pipeline.state.nodes.sortedIds().flatMap((node) => {
     const { connected, readings } = dispatcher.presence(node) ?? {}

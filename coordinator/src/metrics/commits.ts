@@ -1,4 +1,4 @@
-/** How long transactions take to be durable. */
+/** Measures the commit latency of the store. */
 import type { Store } from '../store/index.ts'
 import type { Metric } from './exposition.ts'
 

@@ -1,4 +1,4 @@
-/** Fencers, BMCs and fencing attempts. */
+/** Prometheus metrics of fencers, BMCs and fencing attempts. */
 import type { Term } from '../api/index.ts'
 import { nodesWithBmc } from '../kinds/index.ts'
 import { gauge, type Metric } from './exposition.ts'

@@ -1,4 +1,4 @@
-/** Images and volume exports. */
+/** Prometheus metrics of images and volume exports. */
 import type { StateView } from '../state/index.ts'
 import { gauge, type Metric } from './exposition.ts'
 

@@ -1,4 +1,4 @@
-/** What the coordinator tells Prometheus: of the cluster, of its hosts, of itself. */
+/** Prometheus metrics of the cluster, its nodes and the coordinator process. */
 export { timeCommits } from './commits.ts'
 export { type MetricsSource, renderMetrics } from './render.ts'
 export { type MetricsServer, type MetricsServerOptions, serveMetrics } from './server.ts'

@@ -1,4 +1,4 @@
-/** Networks of tenants: whether hosts have them, and how full they are. */
+/** Prometheus metrics of tenant networks: readiness on nodes, and address usage. */
 import { networks as resource } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 import { gauge, type Metric, type Sample } from './exposition.ts'

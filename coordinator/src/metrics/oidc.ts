@@ -1,4 +1,4 @@
-/** Single sign-on. */
+/** Prometheus metrics of single sign-on. */
 import { activeOidcSessions, type StateView } from '../state/index.ts'
 import { gauge, type Metric } from './exposition.ts'
 

@@ -1,4 +1,4 @@
-/** The process itself, under the names that Prometheus has for every process. */
+/** The standard Prometheus process metrics. */
 import { readdirSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Metric } from './exposition.ts'
@@ -7,7 +7,7 @@ const delays = monitorEventLoopDelay({ resolution: 20 })
 
 /** CPU, memory, files, and how long the event loop was held up since the last call. */
 export function processMetrics(): readonly Metric[] {
-  // It runs only when somebody asks for metrics at all.
+  // Runs only once metrics are requested.
   delays.enable()
   const { system, user } = process.cpuUsage()
   const { heapUsed, rss } = process.memoryUsage()

@@ -1,6 +1,7 @@
 /**
- * Readings of hosts as metrics. Names follow from where a reading stands, so that new ones need
- * nothing here: `links[eth0].carrierChanges` is `keelson_node_link_carrier_changes{link="eth0"}`.
+ * Exports the metrics that nodes report to Prometheus. Names derive from field paths, so new ones
+ * need no code here: `links[eth0].carrierChanges` is
+ * `keelson_node_link_carrier_changes{link="eth0"}`.
  */
 import { type HardwareReadings, type ReadingValue, readingValues } from '@keelson/shared/model'
 import type { Metric, Sample } from './exposition.ts'
@@ -18,10 +19,10 @@ const UNITS: readonly (readonly [end: RegExp, unit: string, factor: number])[] =
   [/^fifteenMinutes$/, '15m', 1],
 ]
 
-/** One metric per kind of reading, with a value for each host and thing. */
+/** One metric per field, with a sample for each node and component. */
 export function readingMetrics(hosts: Iterable<HardwareReadings>): readonly Metric[] {
   const samples = new Map<string, Sample[]>()
-  // Machines and ports are told with their names, which hosts do not know.
+  // VMs and ports are exported with their names, which nodes do not know.
   for (const { machines: _machines, ports: _ports, ...readings } of hosts)
     for (const reading of readingValues(readings)) {
       const { name, sample } = metricOf(readings.node, reading)

@@ -1,22 +1,23 @@
+/** Collects all metrics and renders the response to a Prometheus scrape. */
 import type { Term } from '../api/index.ts'
 import { clusterMetrics } from './cluster.ts'
 import type { CommitTimes } from './commits.ts'
 import { expose } from './exposition.ts'
 import { processMetrics } from './process.ts'
 
-/** What a coordinator can tell. */
+/** The source of a coordinator's metrics. */
 export interface MetricsSource {
   readonly version: string
   /** The term it leads; undefined while it does not. */
   term(): Term | undefined
-  /** Sessions of hosts that it passes on to the leader. */
+  /** Agent sessions that it forwards to the leader. */
   forwardedCount(): number
   readonly commits: CommitTimes
   /** When the certificate authority ends; undefined before it is known. */
   readonly authorityExpiresAt: () => number
 }
 
-/** All metrics as text. A coordinator that does not lead tells of itself only. */
+/** All metrics as text. A standby coordinator reports only its own. */
 export async function renderMetrics(source: MetricsSource): Promise<string> {
   const term = source.term()
   const one = (name: string, help: string, value: number, labels = {}) =>

@@ -1,6 +1,6 @@
 /**
- * The endpoint that Prometheus reads. On a loopback address it is plain HTTP for everybody on this
- * machine. Everywhere else it is HTTPS with the coordinator's certificate, for users with a token.
+ * The Prometheus endpoint. On a loopback address it is unauthenticated HTTP. Otherwise it is HTTPS
+ * with the coordinator's certificate, and requires a user token.
  */
 import {
   createServer as createPlainServer,

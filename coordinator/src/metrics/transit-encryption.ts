@@ -1,4 +1,4 @@
-/** Encryption of DRBD and overlay traffic. */
+/** Prometheus metrics of the encryption of DRBD and overlay traffic. */
 import { transitEncryptionStatus } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 import { gauge, type Metric } from './exposition.ts'

@@ -1,9 +1,9 @@
-/** What machines use, and what passes through ports of networks, by the names that users gave. */
+/** Prometheus metrics of VM resource usage and port traffic, labelled with resource names. */
 import type { HardwareReadings, PortReading } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
 import type { Metric, Sample } from './exposition.ts'
 
-/** Ports of a host whose bytes and packets are told; further ones only when they lose something. */
+/** Ports per node whose bytes and packets are exported; further ports only if they lose packets. */
 const MOST_PORTS = 64
 
 /** A counter: the field that has it, its name, and what it says. */
@@ -35,7 +35,7 @@ const MEMORY_OF_MACHINES = [
   ['guestMemoryBytes', 'guest_memory_bytes', 'Memory in use in the guest, excluding caches.'],
 ] as const
 
-/** Metrics of machines and ports on hosts that are connected. */
+/** Metrics of VMs and ports on nodes that are connected. */
 export function useMetrics(
   state: StateView,
   hosts: readonly HardwareReadings[],

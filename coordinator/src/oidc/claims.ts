@@ -2,7 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { OidcSettings } from '@keelson/shared/model'
 
-/** Somebody whom the provider has authenticated. */
+/** A user whom the provider has authenticated. */
 export interface Person {
   /** The provider's stable ID. */
   readonly subject: string

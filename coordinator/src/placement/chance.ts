@@ -1,6 +1,6 @@
-/** Numbers that look random and are the same for the same seed. */
+/** A seeded pseudorandom number generator, which keeps placement deterministic. */
 
-/** A source of chance. */
+/** A source of pseudorandom numbers. */
 export interface Chance {
   /** A whole number below `limit`. */
   below(limit: number): number
@@ -8,7 +8,7 @@ export interface Chance {
   next(): number
 }
 
-/** A seeded source: a counter whose bits are mixed until neighbours have nothing in common. */
+/** Generates numbers by mixing the bits of a counter. */
 export function createChance(seed: number): Chance {
   let counter = seed >>> 0
   const next = () => {

@@ -1,7 +1,7 @@
 /**
- * Placement rules judged on the records alone, with arithmetic and code of its own: nothing here
- * is shared with what chooses places. Understands what the random clusters of its tests contain:
- * selectors of the form "key=value", policies that refuse missing labels, pools without overcommit.
+ * Checks placement rules on the records alone, sharing no code or arithmetic with the scheduler.
+ * Supports only the features of its tests' random clusters: "key=value" selectors, policies that
+ * reject missing labels, and pools without overcommit.
  */
 import type {
   AffinityRule,
@@ -13,7 +13,7 @@ import type {
 } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
 
-/** Something placed, with the names of its hosts. */
+/** A placed resource, with the names of its nodes. */
 interface Standing {
   readonly id: string
   readonly target: 'Volume' | 'VirtualMachine'
@@ -36,7 +36,7 @@ export function brokenPlacement(state: StateView, fresh: ReadonlySet<string>): s
   ]
 }
 
-/** Hosts that could not take what starts again on them when one domain of a guarantee is lost. */
+/** Nodes that could not take what starts again on them when one domain of a guarantee is lost. */
 export function brokenStandbys(state: StateView, { failureDomain }: Guarantee): string[] {
   const kept = new Map<string, number>()
   const broken: string[] = []
@@ -79,7 +79,7 @@ function dataHosts({ status }: Volume): string[] {
   return status.replicas.flatMap(({ node, role }) => (role === 'Diskful' ? node : []))
 }
 
-/** Value of a label of a host, undefined without it; the host itself for an empty label. */
+/** A node's value for a label, undefined if it has none; the node itself for an empty label. */
 function domainOf(state: StateView, host: string, label: string): string | undefined {
   return label === '' ? host : state.nodes.get(host)?.meta.labels[label]
 }

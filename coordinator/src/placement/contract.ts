@@ -1,7 +1,7 @@
-/** What placement answers: where everything goes, and why, or why nowhere. */
+/** The options and result types of placement. */
 import type { HostReservation, PlacementReport, VirtualMachineDemand } from '@keelson/shared/model'
 
-/** A pool of a host. */
+/** A pool of a node. */
 export interface Place {
   readonly node: string
   readonly pool: string
@@ -13,11 +13,14 @@ export interface PlaceOptions {
   readonly explain: boolean
   /** Of all of them; otherwise of the 50 that came furthest. */
   readonly full?: boolean
-  /** It joins replicas that exist, so its host has to replicate although it is only one. */
+  /**
+   * It joins existing replicas, so its node must support replication even though only one is
+   * placed.
+   */
   readonly replicated?: boolean
   /**
-   * What was asked for, if the demand of a machine names only places found before: tie-breakers
-   * stand elsewhere.
+   * The original request, if the VM's demand is narrowed to nodes found earlier: tiebreakers go on
+   * other nodes.
    */
   readonly asked?: VirtualMachineDemand
 }
@@ -26,29 +29,29 @@ export interface PlaceOptions {
 export interface VolumePlacement {
   /** As many as replicas were asked for, in order; empty when it does not fit. */
   readonly places: readonly Place[]
-  /** Host that votes beside an even number of them; empty for none. The report says why. */
+  /** The tiebreaker node for an even number of replicas; empty for none. The report says why. */
   readonly tieBreaker: string
   readonly report: PlacementReport
 }
 
-/** Where a machine and the volumes made with it go. */
+/** Where a VM and the volumes made with it go. */
 export interface MachinePlacement {
-  /** Host; empty when it does not fit. */
+  /** The node; empty if the VM does not fit. */
   readonly node: string
-  /** Host that keeps room for it; empty if no guarantee asks for one. */
+  /** The failover node; empty if no guarantee requires one. */
   readonly standbyNode: string
-  /** What the host sets aside; absent when it does not fit. */
+  /** The reservation on the node; absent if the VM does not fit. */
   readonly reserved: HostReservation | undefined
   /** For each new volume of the demand the places of its replicas; empty when it does not fit. */
   readonly volumes: readonly (readonly Place[])[]
-  /** For each of them the host of its tie-breaker, empty for none. */
+  /** The tiebreaker node of each volume; empty for none. */
   readonly tieBreakers: readonly string[]
   readonly report: PlacementReport
 }
 
 /** What is placed. */
 export interface Subject {
-  /** Name of the volume or machine. */
+  /** Name of the volume or VM. */
   readonly name: string
   /** Its UUID, or another text that differs from subject to subject: it breaks ties. */
   readonly uid: string

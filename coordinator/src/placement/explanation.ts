@@ -1,4 +1,4 @@
-/** Explanations: of what exists, judged where it is, and of what is only supposed. */
+/** Explains the placement of an existing or hypothetical VM or volume. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type {
   PlacementReport,
@@ -24,7 +24,7 @@ import { demandOfMachine, demandOfVolume, type FleetView, fleetView } from './vi
 
 /** How much is explained. */
 export interface ExplainOptions {
-  /** Host to explain in detail; empty for none. */
+  /** Node to explain in detail; empty for none. */
   readonly whyNotNode: string
   /** The verdict of every candidate, not only of those that came furthest. */
   readonly full: boolean
@@ -33,13 +33,13 @@ export interface ExplainOptions {
 /** An explanation. */
 export interface Explanation {
   readonly report: PlacementReport
-  /** About the host asked for; absent if none was. */
+  /** Details for the requested node; absent if none was requested. */
   readonly whyNot?: WhyNot
 }
 
 /** A volume that exists, or what one would demand. */
 export type VolumeSubject = { readonly volume: Volume } | { readonly demand: VolumeDemand }
-/** A machine that exists, or what one would demand. */
+/** A VM that exists, or what one would demand. */
 export type MachineSubject =
   | { readonly machine: VirtualMachine }
   | { readonly demand: VirtualMachineDemand }
@@ -49,7 +49,7 @@ const SUPPOSED = { name: 'supposed', uid: 'supposed' }
 
 /**
  * Why a volume is where it is, judged as if the rest of the cluster had come first, or where one
- * would go. NOT_FOUND if the host to explain does not exist.
+ * would go. NOT_FOUND if the node to explain does not exist.
  */
 export function explainVolume(
   state: StateView,
@@ -84,7 +84,7 @@ export function explainVolume(
   })
 }
 
-/** The same for a machine; the parts of its report are its new volumes. */
+/** The same for a VM; the parts of its report are its new volumes. */
 export function explainMachine(
   state: StateView,
   subject: MachineSubject,
@@ -132,7 +132,7 @@ function rowsOf(
   return rows(host)
 }
 
-/** What an explanation says of the tie-breaker a volume has. */
+/** Describes a volume's current tiebreaker for an explanation. */
 function standingTieBreaker({ status }: Volume): string {
   const witness = status.replicas.find(({ role }) => role === 'TieBreaker')
   return witness ? `tie-breaker on ${witness.node}` : ''
@@ -154,7 +154,7 @@ function poolName({ hosts, pools }: Fleet, row: number): string {
   return `${hosts[host]!.name}/${name}`
 }
 
-/** Runs something on the fleet without a machine, which is put back whatever happens. */
+/** Runs a function on the fleet with a VM removed, and always restores the VM. */
 function withoutMachine<T>(fleet: Fleet, name: string | undefined, run: () => T): T {
   const placed = name === undefined ? undefined : fleet.machines.get(name)
   if (!placed) return run()

@@ -21,7 +21,7 @@ import { reservationFor } from './view/index.ts'
 /** Bytes of a GiB. */
 export const GIB = 2 ** 30
 
-/** What a host of a scene differs in. */
+/** How a test node differs from the default. */
 export interface HostChanges {
   readonly labels?: Readonly<Record<string, string>>
   readonly spec?: Partial<Node['spec']>
@@ -32,22 +32,22 @@ export interface HostChanges {
 export interface Scene {
   readonly state: ClusterState
   write(...writes: readonly Write[]): void
-  /** An online host of 16 CPUs and 64 GiB in a rack, "" for none, with one pool "p" of 100 GiB. */
+  /** An online node with 16 CPUs and 64 GiB in a rack ("" for none), with one 100 GiB pool "p". */
   host(name: string, rack: string, changes?: HostChanges): void
   pool(node: string, name: string, sizeGib: number, changes?: Partial<StoragePool['spec']>): void
   facts<N extends SectionName>(node: string, section: N, facts: FactsBySection[N]): void
   storageClass(name: string, spec: Partial<StorageClassSpec>): void
   policy(policy: Partial<PlacementPolicy>): void
-  /** A volume on pools "p" of these hosts, all of it made. */
+  /** A fully provisioned volume in the pools "p" of these nodes. */
   volume(name: string, sizeGib: number, nodes: readonly string[], rules?: VolumeRules): void
-  /** A machine that runs on the host. */
+  /** A VM running on the node. */
   machine(name: string, node: string, compute?: Partial<ComputeDemand>, rules?: Rules): void
 }
 
 type Rules = Partial<PlacementRules>
 type VolumeRules = Rules & { readonly tenant?: string }
 
-/** A machine of 4 shared vCPUs and 4 GiB unless changed. */
+/** A VM of 4 shared vCPUs and 4 GiB unless changed. */
 export function computeOf(changes: Partial<ComputeDemand> = {}): ComputeDemand {
   return {
     vcpus: 4,
@@ -66,7 +66,7 @@ export function computeOf(changes: Partial<ComputeDemand> = {}): ComputeDemand {
   }
 }
 
-/** A machine without volumes unless changed. */
+/** A VM without volumes unless changed. */
 export function machineDemand(
   changes: Partial<Omit<VirtualMachineDemand, 'compute' | 'rules'>> & {
     readonly compute?: Partial<ComputeDemand>
@@ -105,7 +105,7 @@ export function volumeDemand(
   }
 }
 
-/** An empty scene. */
+/** Starts with an empty state. */
 export function createScene(): Scene {
   const state = createClusterState()
   const write = (...writes: readonly Write[]) => state.apply(writes, state.revision + 1)

@@ -1,4 +1,7 @@
-/** Where volumes and machines go, and why. Pure: rules before preferences, no time or chance. */
+/**
+ * The scheduler: places VMs and volumes and explains the result. Rules come before preferences.
+ * Pure and deterministic.
+ */
 export * from './balance/index.ts'
 export * from './contract.ts'
 export * from './explain/index.ts'

@@ -1,4 +1,7 @@
-/** Volumes that exist, held against their rules: hosts get other labels, classes other rules. */
+/**
+ * Checks existing volumes against their placement rules, because node labels and storage classes
+ * can change.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isDiskful, type ReplicaRule, type Volume } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
@@ -9,11 +12,11 @@ import { demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 export interface BrokenRule {
   /** One sentence with numbers. */
   readonly why: string
-  /** Hosts of copies of which one has to leave for the rule to be kept. */
+  /** Nodes of the replicas of which one must move to satisfy the rule. */
   readonly nodes: readonly string[]
 }
 
-/** Rules about what hosts and pools take on, not about what they have. */
+/** Rules that apply only to new placements on nodes and pools, not to existing ones. */
 const ABOUT_NEWCOMERS: ReadonlySet<string> = new Set([
   'node-online',
   'node-schedulable',
@@ -52,7 +55,7 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
   }
 }
 
-/** How copies on these hosts break a rule about failure domains; undefined if they keep it. */
+/** How replicas on these nodes violate a failure domain rule; undefined if they satisfy it. */
 function brokenSpread(
   view: FleetView,
   rule: ReplicaRule,

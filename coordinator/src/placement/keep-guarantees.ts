@@ -1,6 +1,6 @@
 /**
- * The chooser keeps one guarantee true, that about the fleet's own loss label, and with it every
- * label whose domains lie within those. Labels that cut across it are kept here.
+ * Enforces guarantees whose failure domains cut across the fleet's own loss label. The chooser
+ * itself covers only that label and those nested in it.
  */
 import { type Chooser, canStandBy } from './choose/index.ts'
 import type { Choice, Fleet } from './fleet/index.ts'
@@ -9,14 +9,14 @@ import { guaranteedLabels, machineGuarantees } from './policy/index.ts'
 import type { CompiledMachine } from './rules/index.ts'
 import type { FleetView } from './view/index.ts'
 
-/** A place, or what kept a machine from one that it would have had otherwise. */
+/** A placement, or the violations that prevented one. */
 export interface KeepingChoice {
   readonly choice: Choice | null
   /** Why guarantees refuse it, with numbers; absent if they do not. */
   readonly refusal?: string
 }
 
-/** Hosts that are tried for one machine, at most. */
+/** Maximum nodes tried for one VM. */
 const MOST_TRIES = 8
 
 /** The best place that breaks no enforced guarantee. */
@@ -50,7 +50,7 @@ export function chooseKeeping(
 /** What a choice would break that the chooser does not look at, in sentences. */
 export type Breaches = (choice: Choice) => readonly string[]
 
-/** Looks at choices for a machine. */
+/** Looks at choices for a VM. */
 export function createBreaches(
   view: FleetView,
   fleet: Fleet,
@@ -74,7 +74,7 @@ export function crossingLabels({ state }: FleetView, fleet: Fleet): string[] {
   return [...new Set(all)].filter((label) => cutsAcross(fleet, label))
 }
 
-/** Whether hosts of one domain of a label are in several loss domains. */
+/** Whether the nodes of one domain of a label span several loss domains. */
 function cutsAcross(fleet: Fleet, label: string): boolean {
   const { lossDomains, lossLabel } = fleet
   if (label === '' || label === lossLabel) return false

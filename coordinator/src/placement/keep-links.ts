@@ -1,4 +1,4 @@
-/** Parts of links that machines have where they are: what a change or a lost link does to them. */
+/** Checks the bandwidth reservations of placed VMs after a spec change or a link failure. */
 import { formatBitRate, inOneUnit } from '@keelson/shared/bit-rate'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type NetworkReservation, sameData } from '@keelson/shared/model'
@@ -7,7 +7,7 @@ import type { Amount, PlacedMachine } from './fleet/index.ts'
 import { linkRule } from './rules/index.ts'
 import { type FleetView, linkAmounts, migrationName, networkReservations } from './view/index.ts'
 
-/** Links of a host of which more is promised than they carry now, among those of a machine. */
+/** The VM's links on a node whose reservations exceed their current speed. */
 export function tightLinks(
   { fleet, links, state }: FleetView,
   parts: readonly NetworkReservation[],
@@ -25,9 +25,8 @@ export function tightLinks(
 }
 
 /**
- * Checks that a machine that keeps its place can have these parts of links there, on the host it is
- * on its way to, and on its standby; what it has, it keeps. Raises RESOURCE_EXHAUSTED with what is
- * left, or says which link is not known.
+ * Checks that the bandwidth fits on the VM's node, migration target and failover node. Existing
+ * reservations are kept. Raises RESOURCE_EXHAUSTED with the remainder, or names an unknown link.
  */
 export function checkLinksWhereItIs(
   view: FleetView,

@@ -1,6 +1,6 @@
 /**
- * A machine and the volumes made with it are chosen together, so no mask of the one knows where the
- * other goes. What their rules say about each other is judged when they are chosen.
+ * Enforces the rules between a VM and its new volumes. They are placed together, so masks cannot
+ * express these rules, and each choice is checked instead.
  */
 import type { Chooser } from './choose/index.ts'
 import type { Choice, Fleet } from './fleet/index.ts'
@@ -8,10 +8,13 @@ import { chooseKeeping, type KeepingChoice } from './keep-guarantees.ts'
 import { type CompiledMachine, idOf, neighbourRules, type PlacedThing } from './rules/index.ts'
 import type { FleetView } from './view/index.ts'
 
-/** Hosts that are tried for one machine, at most. */
+/** Maximum nodes tried for one VM. */
 const MOST_TRIES = 8
 
-/** The best place in which the parts keep their rules about each other; see `chooseKeeping`. */
+/**
+ * The best placement that satisfies the rules between the VM and its volumes; see
+ * `chooseWithinGuarantees`.
+ */
 export function chooseParts(
   view: FleetView,
   fleet: Fleet,

@@ -1,4 +1,4 @@
-/** Machines that exist, judged as if the rest of the cluster came first. */
+/** Places or checks an existing VM as if it were the last one added to the cluster. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine, VirtualMachineDemand } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
@@ -12,8 +12,8 @@ import { type CompiledMachine, compileMachine, machineRules } from './rules/inde
 import { demandOfMachine, fleetView, withoutMachine } from './view/index.ts'
 
 /**
- * Places a machine that has a place already: what it holds there, and its standby elsewhere, are
- * room for it. Raises what `compileMachine` raises.
+ * Places an existing VM, counting its own reservations, including failover, as free. Raises what
+ * `compileVm` raises.
  */
 export function placeMachineAgain(
   state: StateView,
@@ -30,8 +30,8 @@ export function placeMachineAgain(
 }
 
 /**
- * Places a machine that has a place already on one host, with its standby wherever its rules let
- * it be: where it is, if that is one of those. Raises what `compileMachine` raises.
+ * Places a VM that has a place already on one node, with its standby wherever its rules let it be:
+ * where it is, if that is one of those. Raises what `compileMachine` raises.
  */
 export function placeMachineOn(
   state: StateView,
@@ -63,12 +63,12 @@ export function placeMachineOn(
     const choice = { ...seat, standby }
     return placementOf({ view, fleet, machine, demand, choice, others: [] }, options)
   }
-  // The report of a refusal is that of a machine which may be nowhere else.
+  // On failure, report as for a VM that is pinned to this node.
   const bound = { ...demand, rules: { ...demand.rules, nodes: [node] } }
   return placeMachineAgain(state, subject, bound, options)
 }
 
-/** A host that can keep room for a machine on `host`; -1 if none has to, undefined if none can. */
+/** A failover node for a VM on `host`; -1 if none is needed, undefined if none qualifies. */
 function standbyFor(
   fleet: Fleet,
   { mask, request }: CompiledMachine,
@@ -93,7 +93,7 @@ function standbyFor(
 }
 
 /**
- * Checks what the rules of a machine say of other things, wherever it goes, and what it asks of the
+ * Checks what the rules of a VM say of other things, wherever it goes, and what it asks of the
  * links where it is. Raises FAILED_PRECONDITION if others of its groups state differing rules,
  * RESOURCE_EXHAUSTED if a link has less left.
  */
@@ -103,7 +103,7 @@ export function checkRules(state: StateView, subject: Subject, demand: VirtualMa
   checkLinksWhereItIs(view, subject.name, demand.networkReservations ?? [])
 }
 
-/** Rules about what a host takes on, not about what it has: they keep nothing from staying. */
+/** Rules that apply only to new placements on a node; they never evict a workload. */
 const ABOUT_NEWCOMERS: ReadonlySet<string> = new Set([
   'node-online',
   'node-schedulable',
@@ -113,7 +113,7 @@ const ABOUT_NEWCOMERS: ReadonlySet<string> = new Set([
   'hypervisor',
 ])
 
-/** Which of its rules a machine breaks where it is, in words; empty if it keeps all. */
+/** Which of its rules a VM breaks where it is, in words; empty if it keeps all. */
 export function brokenRules(state: StateView, machine: VirtualMachine): readonly string[] {
   const { meta, spec, status } = machine
   const view = fleetView(state)

@@ -1,4 +1,6 @@
-/** Volumes and machines go somewhere: the records in, places and a report out. */
+/**
+ * The scheduler's entry points: they take the cluster state, and return placements with a report.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type {
   HostReservation,
@@ -28,7 +30,7 @@ import {
 import { createTieBreakers } from './tie-breaker.ts'
 import { type FleetView, fleetView, reservationFor } from './view/index.ts'
 
-/** A machine to be placed. */
+/** A VM to be placed. */
 export interface MachineWanted {
   readonly subject: Subject
   readonly demand: VirtualMachineDemand
@@ -36,13 +38,15 @@ export interface MachineWanted {
   readonly newVolumes: readonly string[]
 }
 
-/** Places a volume. Raises what `compileVolume` raises; want of room is no error but a refusal. */
+/**
+ * Places a volume. Raises what `compileVolume` raises; want of capacity is no error but a refusal.
+ */
 export function placeVolume(...asked: Parameters<typeof findVolumePlaces>): VolumePlacement {
   const { places, tieBreaker, tell } = findVolumePlaces(...asked)
   return { places, tieBreaker, report: tell() }
 }
 
-/** The same without the report, which looks at all pools: `tell` makes it, of the same state. */
+/** The same without the report, which scans all pools; `tell` builds it from the same state. */
 export function findVolumePlaces(
   state: StateView,
   subject: Subject,
@@ -69,7 +73,7 @@ export function findVolumePlaces(
   }
 }
 
-/** Places a machine with its new volumes, all or nothing. Raises what `compileMachine` raises. */
+/** Places a VM with its new volumes, all or nothing. Raises what `compileMachine` raises. */
 export function placeMachine(
   state: StateView,
   subject: Subject,
@@ -89,10 +93,10 @@ export function placeMachine(
 const BRIEF: PlaceOptions = { explain: false }
 
 /**
- * Places machines as one problem, each with its volumes all or nothing: one that is impossible
- * takes nothing from the others. Machines that rules tie to others, or that lie on NUMA nodes, come
- * after all others in the order given, each seeing those before it. A rule that cannot be read
- * refuses the machine that states it.
+ * Places VMs as one problem, each with its volumes all or nothing: one that is impossible takes
+ * nothing from the others. VMs that rules tie to others, or that lie on NUMA nodes, come after all
+ * others in the order given, each seeing those before it. A rule that cannot be read refuses the VM
+ * that states it.
  */
 export function placeMachines(
   state: StateView,
@@ -146,7 +150,7 @@ export function placeMachines(
   return placements.map((placement) => placement!)
 }
 
-/** Machines that no rule ties to others of the batch, placed together. */
+/** Jointly places the VMs that no rule ties to others in the batch. */
 function placeFree(fleet: Fleet, free: readonly { readonly machine: CompiledMachine }[]) {
   if (free.length === 0) return { choices: [], order: [] }
   const first = free[0]!.machine
@@ -179,7 +183,7 @@ function placeOf({ hosts, pools }: Fleet, row: number): Place {
   return { node: hosts[host]!.name, pool: name }
 }
 
-/** A decision about one machine. */
+/** A decision about one VM. */
 export interface Decided extends KeepingChoice {
   readonly view: FleetView
   readonly fleet: Fleet
@@ -196,7 +200,7 @@ const NOWHERE = {
   tieBreakers: [],
 } as const
 
-/** What to tell of it. */
+/** Converts a decision to its placement and report. */
 export function placementOf(decided: Decided, options: PlaceOptions): MachinePlacement {
   const { choice, demand, fleet, machine, refusal, view } = decided
   const { compute } = demand
@@ -238,7 +242,7 @@ function reservationOf({ demand, machine, others, view }: Decided, host: number)
   return { ...plain, numaNodes, devices: assignDevices(view, host, compute, assigned) }
 }
 
-/** The machine and its new volumes as neighbours of those that come after. */
+/** The VM and its new volumes, as seen by the affinity rules of later placements. */
 function thingsOf(
   { fleet }: FleetView,
   { labels = {}, name }: Subject,

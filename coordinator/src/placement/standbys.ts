@@ -1,4 +1,7 @@
-/** Standbys of machines that have a place: which are missing, wrong, or kept for nobody. */
+/**
+ * Plans changes to the failover nodes (standbys) of placed VMs: missing, unusable or no longer
+ * needed.
+ */
 import type { VirtualMachine } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../state/index.ts'
 import { canStandBy } from './choose/index.ts'
@@ -20,7 +23,7 @@ import { standbyMode } from './rules/index.ts'
 import { demandOfMachine, type FleetView, fleetView } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
 
-/** A machine and the host that is to keep room for it; empty for none. */
+/** A VM and the node that is to reserve capacity for it; empty for none. */
 export interface StandbyChange {
   readonly machine: string
   readonly standbyNode: string
@@ -28,7 +31,7 @@ export interface StandbyChange {
 
 const withStandby = createSelection(({ status }: VirtualMachine) => status.standbyNode !== '')
 
-/** Whether an enforced guarantee covers a machine where it is. */
+/** Whether an enforced guarantee covers a VM where it is. */
 export function isCovered(state: StateView, machine: VirtualMachine): boolean {
   if (machine.status.node === '') return false
   return standbyMode(fleetView(state), demandOfMachine(machine), []) !== 'None'
@@ -40,9 +43,9 @@ export function hasStandbys(state: StateView): boolean {
 }
 
 /**
- * What brings the standbys in order: those no guarantee asks for go, machines without one get one,
- * and useless ones are exchanged or, if there is no better, taken away. Empty if nothing is left to
- * be done; then a machine that is covered and has none is one for which there is no room.
+ * What brings the standbys in order: those no guarantee asks for go, VMs without one get one, and
+ * useless ones are exchanged or, if there is no better, taken away. Empty if nothing is left to be
+ * done; then a VM that is covered and has none is one for which there is no capacity.
  */
 export function planStandbys(state: StateView): readonly StandbyChange[] {
   if (!hasStandbys(state)) return []
@@ -66,13 +69,13 @@ export function planStandbys(state: StateView): readonly StandbyChange[] {
 /** Standbys as they can be now. */
 export interface SettledStandbys {
   readonly standbys: readonly StandbyChange[]
-  /** What covered machines without one lack, a sentence for each of their failure domains. */
+  /** The shortages of covered VMs without a failover node, one sentence per failure domain. */
   readonly shortages: readonly string[]
 }
 
 /**
- * Changes as they still keep every rule, all at once: a host that has become useless is replaced by
- * the best there is. Machines that are not placed any more are left out.
+ * Changes as they still keep every rule, all at once: a node that has become useless is replaced by
+ * the best there is. VMs that are not placed any more are left out.
  */
 export function settleStandbys(
   state: StateView,
@@ -98,8 +101,8 @@ export function settleStandbys(
 
 /**
  * Rules under which only what an enforced guarantee covers is promised anything, and a standby is
- * in another domain of every label that is enforced for its machine. With a label only the machines
- * that the guarantee about that label covers.
+ * in another domain of every label that is enforced for its VM. With a label only the VMs that the
+ * guarantee about that label covers.
  */
 export function enforcedRules(view: FleetView, only?: string): PlacedRules {
   const { fleet, state } = view
@@ -122,7 +125,7 @@ export function enforcedRules(view: FleetView, only?: string): PlacedRules {
   }
 }
 
-/** The hosts of a mask that are in another domain of each label than one of them. */
+/** The nodes of a mask that are in a different domain from the given node under every label. */
 function outside(
   fleet: Fleet,
   mask: Uint8Array | undefined,
@@ -146,7 +149,7 @@ function settled(fleet: Fleet, rules: PlacedRules, machine: PlacedMachine, wante
   return fits ? wanted : bestStandby(fleet, rules, machine, rules.gone!)
 }
 
-/** Domains that are told of, at most. */
+/** Maximum domains reported. */
 const MOST_TOLD = 3
 
 function shortagesOf(

@@ -1,7 +1,7 @@
 /**
- * Tie-breakers: hosts that vote beside an even number of replicas and hold no data. One is wanted
- * for a failure domain of its own, so that no loss of a domain takes the majority; but it is a
- * wish: a volume for which there is none goes without.
+ * Places tiebreakers: diskless quorum voters for volumes with an even number of replicas. A
+ * separate failure domain is preferred, so that losing one domain keeps quorum. This is best
+ * effort: without a suitable node, the volume gets none.
  */
 import { isDiskful, type Volume, type VolumeDemand } from '@keelson/shared/model'
 import { replicationOf, type StateView } from '../state/index.ts'
@@ -9,17 +9,19 @@ import type { Subject } from './contract.ts'
 import { compileTieBreaker, seedOf, shortLabel, type TieBreakerRequest } from './rules/index.ts'
 import { demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 
-/** A tie-breaker as placement tells of it. */
+/** A tiebreaker in a placement result. */
 export interface TieBreaker {
-  /** Host; empty for none. */
+  /** The node; empty for none. */
   readonly node: string
   /** What reports say of it; empty if none was wanted. */
   readonly remark: string
 }
 
-/** Chooses tie-breakers one after the other: each counts for those that come after it. */
+/** Chooses tiebreakers one after the other: each counts for those that come after it. */
 export interface TieBreakers {
-  /** One beside replicas on these host rows. Raises what `compileTieBreaker` raises. */
+  /**
+   * Chooses a tiebreaker for replicas on these node rows. Raises the errors of `compileTieBreaker`.
+   */
   choose(demand: VolumeDemand, seed: number, hosts: readonly number[]): TieBreaker
 }
 
@@ -42,13 +44,13 @@ export function createTieBreakers(view: FleetView): TieBreakers {
   }
 }
 
-/** Two hosts without quorum have no use for a third vote. */
+/** Two nodes without quorum support have no use for a third vote. */
 function knowsVotes({ nodes }: FleetView, host: number): boolean {
   return host < 0 || replicationOf(nodes[host])?.quorum !== false
 }
 
 /**
- * Host of a tie-breaker beside replicas on these hosts; empty if none is wanted or there is none.
+ * Node of a tiebreaker beside replicas on these nodes; empty if none is wanted or there is none.
  * Raises what `compileTieBreaker` raises.
  */
 export function placeTieBreaker(
@@ -63,7 +65,7 @@ export function placeTieBreaker(
 }
 
 /**
- * Host that would hold the tie-breaker of a volume better than the one that does: in a failure
+ * Node that would hold the tiebreaker of a volume better than the one that does: in a failure
  * domain with fewer of its copies. Empty if there is none. Raises what `compileTieBreaker` raises.
  */
 export function betterTieBreaker(state: StateView, volume: Volume): string {
@@ -89,13 +91,13 @@ export function betterTieBreaker(state: StateView, volume: Volume): string {
   return best >= 0 && crowdingOf(best) < crowdingOf(now) ? view.fleet.hosts[best]!.name : ''
 }
 
-/** What speaks against a host, the weightiest first: the least by all of them is chosen. */
+/** A node's penalties, most significant first; the node with the lowest is chosen. */
 type Flaws = readonly [domains: number, disliked: number, volumes: number]
 
-/** Hosts without a flaw among which the one with the fewest volumes is chosen. */
+/** Penalty-free nodes to compare; the one with the fewest volumes is chosen. */
 const ENOUGH = 64
 
-/** The best of the hosts that may vote, from the row of the seed on; -1 if there is none. */
+/** The best eligible node, scanning from the seed's row; -1 if there is none. */
 function bestHost(
   { fleet, state }: FleetView,
   request: TieBreakerRequest,
@@ -127,8 +129,8 @@ function bestHost(
 }
 
 /**
- * Whether the loss of a guarded domain would stop a volume only because of this tie-breaker. Two
- * replicas alone have no majority to lose: the one that is left goes on.
+ * Whether losing a guarded domain would stop a volume only because of this tiebreaker. Two replicas
+ * alone have no quorum to lose: the survivor continues.
  */
 function takesMajority(
   { guarded }: TieBreakerRequest,
@@ -141,7 +143,7 @@ function takesMajority(
   )
 }
 
-/** How many of the hosts share the domain of `host`. */
+/** How many of the nodes share the domain of `host`. */
 function countIn(domains: Int32Array, hosts: readonly number[], host: number): number {
   let count = 0
   for (const other of hosts) if (domains[other] === domains[host]) count++
@@ -156,9 +158,9 @@ function isLess(a: Flaws, b: Flaws): boolean {
 type Spread = TieBreakerRequest['spread'][number]
 
 /**
- * Replicas in the same domain; for replicas that have to be together, those in others: a
- * tie-breaker away from all of them could only be lost besides. A host whose domain nobody knows
- * comes after those whose domain is known.
+ * Counts the replicas in the same domain or, if they must be colocated, in other domains: a
+ * tiebreaker away from all of them is only one more point of failure. Nodes with an unknown domain
+ * rank after those with a known one.
  */
 function crowding({ domains, mode }: Spread, hosts: readonly number[], host: number): number {
   const inside = countIn(domains, hosts, host)

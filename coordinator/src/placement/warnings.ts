@@ -1,4 +1,4 @@
-/** What a placement costs guarantees that only warn. */
+/** Lists the warn-only guarantees that a placement violates. */
 import type { VirtualMachineDemand, VolumeDemand } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
 import { applyChoice } from './choose/index.ts'
@@ -17,7 +17,7 @@ import { compileMachine, standbyMode } from './rules/index.ts'
 import { type FleetView, fleetView, withoutMachine } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
 
-/** Guarantees that only warn and that a volume with replicas on these hosts breaks, in words. */
+/** Guarantees that only warn and that a volume with replicas on these nodes breaks, in words. */
 export function volumeWarnings(
   state: StateView,
   name: string,
@@ -31,7 +31,7 @@ export function volumeWarnings(
   )
 }
 
-/** The same for a machine in its new place, which is not in the state yet, and its new volumes. */
+/** The same for a VM in its new place, which is not in the state yet, and its new volumes. */
 export function machineWarnings(
   state: StateView,
   subject: Subject,
@@ -53,7 +53,7 @@ export function machineWarnings(
 interface World {
   readonly fleet: Fleet
   readonly rules: PlacedRules
-  /** Row of the host that the machine is on. */
+  /** Row of the VM's node. */
   readonly host: number
 }
 
@@ -96,7 +96,7 @@ function withMachine(
 /** Domains whose loss is judged for one warning, at most: each takes a search. */
 const MOST_JUDGED = 16
 
-/** The losses that were survived before: of the machine's own domain, and of the fullest others. */
+/** Checks losses that were survivable before: of the VM's own domain and of the fullest others. */
 function newlyBroken(view: FleetView, { fleet, host, rules }: World, label: string): string[] {
   const after = createDomains(fleet, rules, label)
   const before = createDomains(view.fleet, rules, label)

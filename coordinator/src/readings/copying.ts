@@ -1,10 +1,10 @@
 /**
- * Which readings of another coordinator are missing here. Files only grow, and their names tell
- * starts of coordinators apart, so a copy is what another has after the end of this one's. Pure.
+ * Finds the metrics history that a peer has and this coordinator lacks. Files are append-only and
+ * named per coordinator start, so only their tails need copying. Pure.
  */
 import { type Level, type ReadingFile, readFileName, surplusOf } from './levels.ts'
 
-/** Where readings can be copied from. */
+/** Where metrics can be copied from. */
 export interface ReadingSource {
   files(): Promise<readonly ReadingFile[]>
   /** Bytes of a file from `offset` on; empty at its end. Raises NOT_FOUND. */

@@ -1,6 +1,6 @@
 /**
- * Readings of weeks, in files of the data directory. They are worth much to a person and nothing to
- * the cluster: whatever goes wrong here costs a gap, never a start and never a decision.
+ * Weeks of metrics history, in files of the data directory. The cluster does not depend on it: a
+ * failure here leaves a gap, and never blocks startup or a decision.
  */
 import { open } from 'node:fs/promises'
 import { setImmediate as turn } from 'node:timers/promises'
@@ -20,14 +20,14 @@ import {
 import { type ReadingSeries, seriesOf } from './reading-log.ts'
 import { createShelf } from './shelf.ts'
 
-/** What is known of weeks. */
+/** The long-term metrics history. */
 export interface ReadingHistory extends ReadingSource {
   /**
-   * Writes down what there is to tell at `now`, where that is due. Raises RESOURCE_EXHAUSTED when
-   * there is no room, and what the file system raises.
+   * Records the samples at `now` where they are due. Raises RESOURCE_EXHAUSTED when out of space,
+   * and file system errors.
    */
   record(now: number, samples: () => Iterable<Sample>): Promise<void>
-  /** Readings of a thing after `since`, in order of name; without points for what is not known. */
+  /** A resource's metrics after `since`, sorted by name; unknown values have no points. */
   read(of: string, since: number, now: number, level: Level): Promise<readonly ReadingSeries[]>
   /** Takes over what another coordinator has and this one lacks. Raises as `record` does. */
   copy(source: ReadingSource, now: number): Promise<void>
@@ -120,7 +120,7 @@ export function createReadingHistory(
         const failures: unknown[] = []
         for (const draft of drafts) {
           if (!draft.isLate) await noteGone(draft, present)
-          // Minutes that find no room do not cost the weeks.
+          // Running out of space for the fine-grained history must not affect the long-term one.
           await finish(draft, now).catch((error) => failures.push(error))
         }
         if (failures.length > 0) throw failures[0]

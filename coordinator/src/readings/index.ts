@@ -1,4 +1,4 @@
-/** What is measured, over time: a day of it in memory, weeks in files of bounded size. */
+/** Metrics history: one day in memory, and weeks in files of bounded size. */
 export * from './copying.ts'
 export * from './history.ts'
 export * from './levels.ts'

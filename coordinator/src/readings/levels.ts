@@ -1,15 +1,15 @@
 /**
- * How close readings are kept, for how long, and in how many bytes. Every file covers one span of
- * one level, so that what is old goes as a whole. Pure.
+ * The resolution, retention and size limit of each level of the metrics history. A file covers one
+ * time span of one level, so old data expires as whole files. Pure.
  */
 
-/** One closeness. */
+/** One resolution of the history. */
 export interface Level {
   /** As names of files have it. */
   readonly name: string
   /** Time between two values. */
   readonly intervalMs: number
-  /** Time between looks for hosts and volumes that were not there when the interval began. */
+  /** Time between checks for nodes and volumes that were absent when the interval began. */
   readonly lookMs: number
   /** Time that a file covers. */
   readonly spanMs: number
@@ -52,7 +52,7 @@ export const LEVELS: readonly Level[] = [
   },
 ]
 
-/** A file of readings. It only grows, and only who made it adds to it. */
+/** An append-only file, which only its creator extends. */
 export interface ReadingFile {
   readonly name: string
   readonly sizeBytes: number
@@ -63,11 +63,11 @@ export interface FileName {
   readonly level: string
   /** When its span begins. */
   readonly from: number
-  /** Tells files of one span apart: each start of a coordinator begins its own. */
+  /** Distinguishes files of the same span: each coordinator start creates its own. */
   readonly mark: string
 }
 
-/** "2026-12-24T13-15m-3fa9c2d1.readings-1": the last number is that of the format. */
+/** "2026-12-24T13-15m-3fa9c2d1.readings-1": the last number is the format version. */
 const FILE_NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d+[mh])-([0-9a-f]{8})\.readings-1$/
 
 /** The name of a file. */
@@ -75,7 +75,7 @@ export function fileNameOf({ from, level, mark }: FileName): string {
   return `${new Date(from).toISOString().slice(0, 13)}-${level}-${mark}.readings-1`
 }
 
-/** What a name says; undefined for files that are no readings, or of a newer format. */
+/** What a name says; undefined for files that are no metrics, or of a newer format. */
 export function readFileName(name: string): FileName | undefined {
   const [, hour, level, mark] = FILE_NAME.exec(name) ?? []
   if (hour === undefined || level === undefined || mark === undefined) return
@@ -87,9 +87,8 @@ export function readFileName(name: string): FileName | undefined {
 export const spanOf = ({ spanMs }: Level, at: number): number => Math.floor(at / spanMs) * spanMs
 
 /**
- * Files that have to go so that `moreBytes` find room in the present span. The spans that are the
- * nearest to now stay, be they before or after it: a clock that is wrong for a while costs a span,
- * not the history.
+ * The files to delete so that `moreBytes` fit in the current span. The spans nearest to now stay,
+ * past or future, so a wrong clock costs a span and not the history.
  */
 export function surplusOf(
   files: readonly ReadingFile[],

@@ -12,9 +12,9 @@ import type { FileHandle } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { crc32, gunzipSync, gzip } from 'node:zlib'
 
-/** What is told of one thing at one moment. */
+/** The metrics of one subject at one time. */
 export interface Sample {
-  /** Kind and uid: a name that is given again begins anew. */
+  /** Kind and UID, so that a reused name starts a new history. */
   readonly of: string
   /** Such as "load.oneMinute", each with its number: two lists are compared at once. */
   readonly names: readonly string[]

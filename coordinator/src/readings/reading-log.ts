@@ -1,12 +1,11 @@
 /**
- * Readings of all hosts over the last day, in memory only. Each reading has as many slots as its
- * periods have intervals, and a slot keeps the last value that came in its time: a reading takes no
- * more memory however long and however often it comes. One that has never changed, as counts of
- * errors mostly have not, needs no slots.
+ * The last day of node metrics, in memory. Each metric has a fixed slot per interval, which keeps
+ * the last value received in it, so memory use is bounded. A metric that has never changed, like
+ * most error counters, needs no slots.
  */
 import { eachReading, type HardwareReadings } from '@keelson/shared/model'
 
-/** How far back readings go, and how close they are. */
+/** The length and resolution of a period. */
 export interface ReadingPeriod {
   readonly intervalMs: number
   readonly slots: number
@@ -18,25 +17,28 @@ export const READING_PERIODS: readonly ReadingPeriod[] = [
   { intervalMs: 15 * 60_000, slots: 96 },
 ]
 
-/** Readings kept of one host; further ones are not. */
+/** Maximum series per node; further ones are dropped. */
 const MOST_SERIES = 384
 
-/** One reading over time, the oldest value first. */
+/** One metric over time, oldest value first. */
 export interface ReadingSeries {
   readonly name: string
   readonly points: readonly { readonly at: number; readonly value: number }[]
 }
 
-/** What is remembered of readings. */
+/** The in-memory metrics history. */
 export interface ReadingLog {
-  /** Those of machines have their own history, and ports would take the room of everything else. */
+  /**
+   * Skips VM metrics, which have their own history, and ports, which would crowd out everything
+   * else.
+   */
   add(node: string, at: number, readings: HardwareReadings): void
-  /** All series of a host, in order of name, from `now` back to the length of the period. */
+  /** All series of a node, sorted by name, for the period that ends at `now`. */
   read(node: string, now: number, period: ReadingPeriod): readonly ReadingSeries[]
   forget(node: string): void
 }
 
-/** Where the slots of each period begin among the rows of a host, and how many rows it has. */
+/** The first row of each period's slots in a node's table, and the total row count. */
 const FIRST_ROWS = READING_PERIODS.map((_, period) => sumOfSlots(READING_PERIODS.slice(0, period)))
 const ROWS = sumOfSlots(READING_PERIODS)
 
@@ -45,8 +47,8 @@ function sumOfSlots(periods: readonly ReadingPeriod[]): number {
 }
 
 /**
- * Readings that came with one value whenever their host reported, by name; with the number of the
- * first of the shortest intervals that has it.
+ * Metrics with the same value in every report of their node, by name, with the number of the first
+ * finest-grained interval that has the value.
  */
 type Steady = Map<string, readonly [value: number, since: number]>
 
@@ -60,7 +62,7 @@ interface Host {
   readonly intervals: Int32Array
   /** Row after row; NaN where no value came. */
   values: Float32Array
-  /** When its newest readings came, in epoch milliseconds. */
+  /** When its latest metrics arrived, in epoch milliseconds. */
   at: number
   /** These, until they are in the table: of those within one interval only the last get there. */
   newest: HardwareReadings | undefined
@@ -181,7 +183,7 @@ function rowsOf({ intervals }: Host, period: number, now: number): readonly numb
     .map((interval) => rowOf(period, interval))
 }
 
-/** Readings that still have a value in the longest period. */
+/** Metrics that still have a value in the longest period. */
 function namesLeft(host: Host, now: number): readonly string[] {
   const { columns, values } = host
   const rows = rowsOf(host, READING_PERIODS.length - 1, now)
@@ -191,8 +193,8 @@ function namesLeft(host: Host, now: number): readonly string[] {
 }
 
 /**
- * Gives a host columns for these readings, which are more or fewer than it has, or the same. Those
- * that had none are taken out of `steady`.
+ * Sets a node's columns to these metrics, adding or removing columns as needed. Metrics that gain a
+ * column are removed from `steady`.
  */
 function rearrange(host: Host, steady: Steady, names: readonly string[]): void {
   const { columns, intervals } = host

@@ -1,18 +1,18 @@
 /**
- * What is kept of readings for weeks: numbers that somebody asks for when a host, a pool, a volume
- * or a machine has had a bad night. All of today's are in the reading log.
+ * Selects the metrics of nodes, pools, volumes and VMs that are kept for weeks, for
+ * troubleshooting. `recent-metrics.ts` has all of the last day's.
  */
 import type { HardwareReadings, MachineReading, ObjectMeta } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
 import { rounded, type Sample } from './page.ts'
 
-/** Single readings of hosts, by where they stand. */
+/** Scalar node metrics, by their location in the report. */
 const KEPT = {
   load: ['oneMinute', 'fiveMinutes', 'fifteenMinutes'],
   memory: ['totalBytes', 'availableBytes', 'swapFreeBytes'],
 } as const
 
-/** Readings of their parts; the first field is what tells one from the others. */
+/** Metrics of node components; the first field identifies the component. */
 const KEPT_OF_PARTS = {
   links: ['name', 'carrierChanges', 'receivedBytes', 'sentBytes'],
   disks: [
@@ -27,19 +27,19 @@ const KEPT_OF_PARTS = {
   memoryModules: ['id', 'correctableErrors', 'uncorrectableErrors'],
 } as const
 
-/** Temperatures and power; speeds of fans and voltages move all the time and tell little. */
+/** Temperatures and power; fan speeds and voltages fluctuate constantly and are of little use. */
 const SENSOR_UNITS: ReadonlySet<string> = new Set(['degrees C', 'Watts'])
 
 /** As many of a kind as the reading log has. */
 const MOST_PARTS = 64
 
-/** The few lists of names that pools, volumes and machines have: each is kept once. */
+/** Interns the few distinct lists of metric names that pools, volumes and VMs have. */
 const NAME_LISTS = new Map<string, readonly string[]>()
 
-/** What a thing is called among readings. */
+/** What a thing is called among metrics. */
 export const subjectOf = (noun: string, { uid }: ObjectMeta): string => `${noun}/${uid}`
 
-/** All that can be told of a cluster now; a host that is away has no readings, and no sample. */
+/** All current samples of the cluster; an offline node has no metrics and no sample. */
 export function* samplesOf(
   { hosts, nodes, pools, virtualMachines, volumes }: StateView,
   readingsOf: (node: string) => HardwareReadings | undefined,
@@ -80,7 +80,7 @@ export function* samplesOf(
   }
 }
 
-/** What a machine uses. Two digits are enough: these move all the time, and there are many. */
+/** A VM's usage. Two digits are enough: the values change constantly, and there are many. */
 function useOf({ guestMemoryBytes, rates }: MachineReading): Record<string, number | undefined> {
   const rough = (value: number | undefined) => value && Number(value.toPrecision(2))
   return {
@@ -104,7 +104,8 @@ function sample(
     names.push(name)
     numbers.push(rounded(values[name]))
   }
-  // Hundreds of thousands are kept, and a list that has grown has room for many more.
+  // Hundreds of thousands are kept, and an array that has grown holds memory for many more
+  // elements.
   const key = names.join()
   if (!NAME_LISTS.has(key)) NAME_LISTS.set(key, names)
   return { of: subjectOf(noun, meta), names: NAME_LISTS.get(key)!, numbers: numbers.slice() }

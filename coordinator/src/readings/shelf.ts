@@ -1,4 +1,4 @@
-/** Files of readings in a directory, within their bounds. */
+/** Stores metrics history files in a directory, within their retention limits. */
 import { constants } from 'node:fs'
 import { chmod, mkdir, open, readdir, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,8 +13,8 @@ export interface Shelf {
   /** Raises RESOURCE_EXHAUSTED while the disk is nearly full. */
   checkDisk(): Promise<void>
   /**
-   * Adds to the end of a file, all or nothing; false if that is not at `offset`. What is oldest
-   * goes to make room. Raises RESOURCE_EXHAUSTED when there is none. One call at a time.
+   * Appends to a file, all or nothing; false if it does not end at `offset`. Deletes the oldest
+   * data to free space, and raises RESOURCE_EXHAUSTED if there is none. One call at a time.
    */
   append(
     level: Level,
@@ -29,11 +29,11 @@ export interface Shelf {
 
 /** Most bytes that are copied at once. */
 export const PIECE_BYTES = 256 * 1024
-/** The last room on a disk is for the store: this, or a tenth of a smaller disk. */
+/** Disk space reserved for the store: this much, or a tenth of a smaller disk. */
 const SPARED_BYTES = 2 ** 30
 const SPARED_PART = 0.1
 
-/** The files of a directory, which is looked at when it is first needed: a start needs none. */
+/** Reads the directory on first use, so that startup does not depend on it. */
 export function createShelf(directory: string): Shelf {
   let known: Promise<Map<string, number>> | undefined
   const pathOf = (name: string) => join(directory, name)
@@ -76,7 +76,7 @@ export function createShelf(directory: string): Shelf {
       const all = await sizes()
       if ((all.get(name) ?? 0) !== offset) return false
       await appendAt(pathOf(name), offset, data).catch((error) => {
-        // Somebody may have taken files away: the next call looks at the directory anew.
+        // Files may have been deleted externally: the next call rereads the directory.
         known = undefined
         throw error
       })
@@ -106,7 +106,7 @@ async function appendAt(path: string, offset: number, data: Uint8Array): Promise
   try {
     await file.appendFile(data)
   } catch (error) {
-    // Half a page would take room where there is none.
+    // A partial page would waste space on a full disk.
     await (offset > 0 ? file.truncate(offset) : rm(path)).catch(() => undefined)
     throw error
   }
@@ -121,7 +121,7 @@ async function sizesIn(directory: string): Promise<Map<string, number>> {
   return sizes
 }
 
-/** The store needs the last room more than readings do. */
+/** The store needs the last free space more than the metrics do. */
 async function checkDisk(directory: string): Promise<void> {
   const { bavail, blocks, bsize } = await statfs(directory)
   const needed = Math.min(SPARED_BYTES, blocks * bsize * SPARED_PART)

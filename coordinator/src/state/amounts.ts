@@ -1,5 +1,5 @@
 /**
- * Amounts of what tenants use, as one number for each key, so that all are added up and compared
+ * Tenant resource amounts as one number per key, so that all resources are added and compared
  * alike.
  */
 import type { TenantResources } from '@keelson/shared/model'
@@ -44,7 +44,7 @@ export function amountsOf(resources: TenantResources): Amounts {
   return amounts
 }
 
-/** The same as the contract has it. */
+/** Converts amounts to their API form. */
 export function resourcesOf(amounts: Amounts): TenantResources {
   const groups = { classStorageBytes: {}, devices: {}, extended: {} }
   const resources: Record<string, unknown> = {}

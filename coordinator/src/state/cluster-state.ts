@@ -1,8 +1,7 @@
 /**
- * The whole cluster in memory: one table per kind, and the indexes that decisions need. Records
- * are frozen by convention: whoever wants a change writes a new one through a decision. `apply` is
- * the only thing that changes a state, and it knows neither time nor chance, so two states that
- * applied the same writes are equal.
+ * The in-memory cluster state: one table per kind, and the indexes that decisions need. Records are
+ * immutable by convention; a decision writes new ones. Only `apply` changes a state, and it is
+ * deterministic, so the same writes give equal states.
  */
 import { assert } from '@keelson/shared/errors'
 import type {
@@ -81,7 +80,7 @@ export interface StateView {
   readonly userTokens: ReadonlyTable<UserToken>
   /** The table of a kind. */
   table<K extends RecordKind>(kind: K): ReadonlyTable<RecordTypes[K]>
-  /** What stands on which host, and what is taken there. */
+  /** The resources and allocations on each node. */
   readonly hosts: HostIndex
   /** What tenants use, and what is set aside for them. */
   readonly tenancy: TenantIndex
@@ -122,8 +121,8 @@ interface Indexes {
 const madeOf = new WeakMap<StateView, { indexes: Indexes; origin: StateView | undefined }>()
 
 /**
- * A state to try decisions on, each on what the ones before it would leave. It begins as `state`
- * without a look at the records, and holds until that changes.
+ * A copy-on-write state for trying a sequence of decisions. Creating it reads no records, and it is
+ * valid until `state` changes.
  */
 export function createTrial(state: StateView): ClusterState {
   const below = madeOf.get(state)?.indexes

@@ -1,7 +1,6 @@
 /**
- * Who stands on which host: the replicas and snapshots of a node, the bytes promised in a pool, the
- * DRBD minors and ports in use. Kept step by step with the tables, so that nothing that concerns
- * one host ever scans all volumes.
+ * Indexes storage by node: replicas, snapshots, provisioned bytes per pool, and the DRBD minors and
+ * ports in use. It is updated with the tables, so per-node queries never scan all volumes.
  */
 import {
   contentUidOf,
@@ -19,13 +18,13 @@ import { type Rows, rowsOver } from './rows.ts'
 /** A pool as placement sees it, with the sums it needs. */
 export interface Candidate {
   readonly pool: StoragePool
-  /** Host of the pool; absent if it was forgotten. */
+  /** The pool's node; absent if it was forgotten. */
   readonly node: Node | undefined
   /** 32 bits made of the pool's uid once, for deciding between equals. */
   readonly hash: number
-  // The rest is copied or added up here, so that a scan over all candidates reads one object each:
-  // with a thousand hosts it is memory that placement waits for, not arithmetic.
-  /** Whether the host is online and schedulable and the pool Ready. */
+  // The remaining fields are copied or summed here, so that a scan reads one object per candidate:
+  // with a thousand nodes, placement is bound by memory access, not arithmetic.
+  /** Whether the node is online and schedulable and the pool is Ready. */
   readonly open: boolean
   readonly thin: boolean
   readonly totalBytes: number
@@ -46,25 +45,27 @@ export interface HostIndex {
   candidates(): readonly Candidate[]
   /** One pool by id. */
   candidate(id: string): Candidate | undefined
-  /** Names of the volumes with a replica on the host. */
+  /** Names of the volumes with a replica on the node. */
   volumesOn(node: string): ReadonlySet<string>
-  /** Names of the snapshots with a replica on the host. */
+  /** Names of the snapshots with a replica on the node. */
   snapshotsOn(node: string): ReadonlySet<string>
-  /** Names of the machines on the host, on their way to it, or with their standby there. */
+  /**
+   * Names of the VMs that are on the node, are migrating to it, or have it as their failover node.
+   */
   machinesOn(node: string): ReadonlySet<string>
-  /** Names of the machines that use the volume. */
+  /** Names of the VMs that use the volume. */
   machinesOf(volume: string): ReadonlySet<string>
-  /** Ids of the pools of the host. */
+  /** IDs of the node's pools. */
   poolsOn(node: string): ReadonlySet<string>
   /** Names of the snapshots of a volume. */
   snapshotsOf(volume: string): ReadonlySet<string>
-  /** Name of the volume whose content has that uid: what hosts know a volume by. */
+  /** Name of the volume with this content UID, by which nodes identify it. */
   volumeByUid(uid: string): string | undefined
   /** Name of the snapshot with that uid. */
   snapshotByUid(uid: string): string | undefined
-  /** DRBD minors taken on the host. */
+  /** DRBD minors allocated on the node. */
   minorsOn(node: string): ReadonlySet<number>
-  /** DRBD ports taken on the host. */
+  /** DRBD ports allocated on the node. */
   portsOn(node: string): ReadonlySet<number>
 }
 
@@ -271,7 +272,7 @@ function sumsOf({ allocatedBytes, promisedBytes, replicaCount, unmadeBytes }: Su
   return { promisedBytes, allocatedBytes, unmadeBytes, replicaCount }
 }
 
-/** What placement reads of a pool and its host. */
+/** The pool and node fields that placement reads. */
 function summaryOf({ spec, status }: StoragePool, node: Node | undefined) {
   return {
     open: node?.status.phase === 'Online' && node.spec.schedulable && status.phase === 'Ready',

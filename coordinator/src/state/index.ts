@@ -1,4 +1,7 @@
-/** The cluster in memory: records, tables, indexes, invariants. Pure: no time, chance or I/O. */
+/**
+ * The in-memory cluster state: records, tables, indexes and invariants. Pure: no clock, randomness
+ * or I/O.
+ */
 export * from './amounts.ts'
 export * from './cluster-state.ts'
 export * from './draft.ts'

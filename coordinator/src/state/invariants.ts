@@ -1,7 +1,6 @@
 /**
- * What must hold in every state, as a library: tests and the simulation check it after every
- * transaction, `keelson cluster verify` checks it on the live cluster. A violation is a bug in the
- * product, whatever the input was.
+ * The invariants of the cluster state. Tests and the simulation check them after every transaction,
+ * and `keelson cluster verify` on a live cluster. A violation is always a bug, whatever the input.
  */
 import type { Operation, Replica, Violation, Volume } from '@keelson/shared/model'
 import {
@@ -43,7 +42,7 @@ function replicasReferToPools(state: StateView, report: Report): void {
         report('replica-pool-exists', subject(volume), `pool ${replica.pool} of ${replica.node}`)
 }
 
-/** A tie-breaker holds nothing, and one is enough: only a move brings the next. */
+/** A tiebreaker holds no data, and one is enough: only a move adds a second. */
 function tieBreakersOnlyVote(state: StateView, report: Report): void {
   for (const volume of state.volumes.values()) {
     const witnesses = countedReplicas(volume).filter(({ role }) => role === 'TieBreaker')

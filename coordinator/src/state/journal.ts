@@ -1,3 +1,4 @@
+/** A journal of recent record changes, from which derived data catches up on demand. */
 import type { RecordKind } from './records.ts'
 
 /** A record that changed. */
@@ -22,7 +23,7 @@ export interface WritableJournal extends Journal {
   record(change: Change): void
 }
 
-/** Changes kept at least; whoever is further behind reads the state anew. */
+/** Minimum changes retained; a reader that is further behind rereads the state. */
 const KEPT = 8192
 
 /** An empty journal. */

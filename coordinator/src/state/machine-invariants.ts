@@ -1,4 +1,4 @@
-/** What must hold of machines in every state. */
+/** State invariants for VMs. */
 import type {
   Violation,
   VirtualMachine,
@@ -44,10 +44,10 @@ function volumeOf({ source }: VirtualMachineDisk): string {
   return source.type === 'Volume' ? source.volume : source.newVolume.name
 }
 
-/** What an engine says of a machine that has no guest; undefined without an engine. */
+/** The phases that an engine reports for a VM that is not running; undefined without an engine. */
 const ENDED: readonly (VirtualMachinePhase | undefined)[] = [undefined, 'Stopped', 'Failed']
 
-/** Room is set aside for a machine that has a place, and for no other. */
+/** A VM has a reservation if and only if it is placed. */
 function reservationsFollowPlaces(state: StateView, report: Report): void {
   for (const machine of state.virtualMachines.values()) {
     const { spec, status } = machine
@@ -56,7 +56,7 @@ function reservationsFollowPlaces(state: StateView, report: Report): void {
       report('machine-reserved-where-placed', subject(machine), `on "${node}"`)
     if ((targetNode !== '') !== (targetReserved !== undefined))
       report('machine-reserved-where-placed', subject(machine), `on the way to "${targetNode}"`)
-    // An engine that is still stopping it takes the room.
+    // The capacity stays in use while the engine is still stopping the VM.
     const isOver = ENDED.includes(status.engine?.phase)
     if (spec.runPolicy === 'Halted' && node !== '' && isOver)
       report('machine-halted-has-no-place', subject(machine), `on ${node}`)
@@ -67,7 +67,7 @@ function reservationsFollowPlaces(state: StateView, report: Report): void {
   }
 }
 
-/** A machine is on its way as long as the operation runs that takes it there. */
+/** A VM is migrating exactly as long as its migration operation runs. */
 function migrationsAreOperations(state: StateView, report: Report): void {
   for (const machine of state.virtualMachines.values()) {
     const { node, targetNode } = machine.status
@@ -84,7 +84,7 @@ function machinesAreNamed(state: StateView, report: Report): void {
     if (meta.name !== id) report('name-is-key', `vm/${id}`, `named ${meta.name}`)
 }
 
-/** The rules about machines. */
+/** The rules about VMs. */
 export const MACHINE_RULES: readonly Rule[] = [
   machinesReferToNodes,
   disksReferToVolumes,

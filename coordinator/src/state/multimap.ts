@@ -1,3 +1,4 @@
+/** A map from keys to reference-counted sets, for indexes. */
 import { type Rows, rowsOver } from './rows.ts'
 
 /** Sets by key. Two records may name the same pair for a moment: it stays until both have gone. */
@@ -9,7 +10,7 @@ export interface Multimap<V> {
   forTrial(): Multimap<V>
 }
 
-/** One without sets. */
+/** Creates an empty multimap. */
 export function createMultimap<V>(): Multimap<V> {
   return multimapOf<V>(new Map(), new Map())
 }

@@ -1,6 +1,6 @@
 /**
- * What is taken in each network: numbers, addresses, and by whom. Kept step by step with machines
- * and routers, so that one more port looks at its own network only.
+ * Indexes the port keys and addresses in use in each network, with their owners. It is updated with
+ * VMs and routers, so allocating a port reads only its own network.
  */
 
 import {
@@ -15,39 +15,39 @@ import type { Write } from './records.ts'
 import type { NodeRecord } from './recovery.ts'
 import { type Rows, rowsOver } from './rows.ts'
 
-/** An interface of a machine in a network of ours. */
+/** An interface of a VM in a network of ours. */
 export interface Port {
-  /** Unique in the cluster, and the same for as long as the machine has the interface. */
+  /** Unique in the cluster, and stable as long as the VM has the interface. */
   readonly id: string
   readonly machine: string
-  /** Of the machine; security groups choose by it. */
+  /** The VM's labels, which security groups select by. */
   readonly labels: Readonly<Record<string, string>>
-  /** Whose the machine is; empty for the operator's. */
+  /** The VM's tenant; empty for the administrator's VMs. */
   readonly tenant: string
   readonly interface: string
   /** Unique in the network. */
   readonly key: number
   readonly macAddress: string
   readonly ipAddresses: readonly string[]
-  /** Empty while the machine has no place. */
+  /** Empty while the VM is unplaced. */
   readonly node: string
   /** Where it is on its way to; empty unless it migrates. */
   readonly targetNode: string
-  /** The machine runs, as far as anybody knows. */
+  /** Whether the VM is running, as far as is known. */
   readonly isUp: boolean
   /** The interface's own bandwidth limit. */
   readonly limitBitsPerSecond?: number | undefined
 }
 
-/** What is plugged into one network. The same object as long as nothing of it changes. */
+/** The ports and addresses of one network. It stays the same object until they change. */
 export interface Plugged {
-  /** Those of machines, by key. */
+  /** VM ports, by key. */
   readonly ports: ReadonlyMap<number, Port>
   /** Numbers that are taken. */
   readonly keys: ReadonlySet<number>
   /** Addresses that are taken. */
   readonly addresses: ReadonlySet<string>
-  /** Hosts of its machines, and those that they are on their way to, in order. */
+  /** The nodes and migration targets of its VMs, sorted. */
   readonly nodes: readonly string[]
   /** Name of the router that it is in; empty for none. */
   readonly router: string
@@ -70,7 +70,7 @@ export interface WritableNetworkIndex extends NetworkIndex {
   forTrial(): WritableNetworkIndex
 }
 
-/** Something that takes room in a network. */
+/** An allocation in a network. */
 interface Seat {
   readonly network: string
   readonly addresses: readonly string[]
@@ -99,15 +99,15 @@ const NOTHING: Plugged = {
   router: '',
 }
 
-/** Address that tunnels to a host end at; empty if none is known. */
+/** Address that tunnels to a node end at; empty if none is known. */
 export function tunnelAddressOf(node: Node | undefined): string {
   return node?.status.replication?.address ?? node?.status.address ?? ''
 }
 
-/** Interfaces that only hosts know have no seat. */
+/** Interfaces on networks defined only on the nodes have no allocation. */
 function seatsOfMachine({ meta, spec, status }: VirtualMachine): readonly Seat[] {
   const { engine, node, phase, targetNode } = status
-  // What no engine runs is somebody else's: it is taken for started.
+  // A VM without an engine is run externally, and is assumed to have started.
   const isUp = phase === 'Running' || phase === 'Migrating' || (phase === 'Starting' && !engine)
   const { labels, name: machine, tenant = '', uid } = meta
   const portOf = (
@@ -166,7 +166,7 @@ const SEATS = {
 } as const
 type Seated = keyof typeof SEATS
 
-/** Kinds of records that take room in networks. */
+/** The record kinds that have allocations in networks. */
 export const SEATED = Object.keys(SEATS) as readonly Seated[]
 
 const isSeated = (kind: Write['kind']): kind is Seated => kind in SEATS
@@ -235,7 +235,7 @@ function indexOver(below: Seating | undefined): WritableNetworkIndex {
       const key = `${kind}/${id}`
       const was = seats.get(key) ?? []
       const is = value === undefined ? [] : SEATS[kind](value as never)
-      // Machines are written whenever their engines say something, and ports are rarely others.
+      // VM records are written on every engine report, but their ports rarely change.
       if (sameData(was, is)) return
       for (const seat of was) release(seat)
       for (const seat of is) take(seat)

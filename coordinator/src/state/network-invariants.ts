@@ -1,4 +1,4 @@
-/** What must hold of networks: nothing that packets are told apart by is there twice. */
+/** State invariants for networks: keys and addresses are unique. */
 import type { Violation } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { createNetworkIndex, SEATED } from './network-index.ts'
@@ -39,7 +39,7 @@ function portsAreUnique(state: StateView, report: Report): void {
     }
 }
 
-/** The index is kept step by step: made anew it is the same. */
+/** The index is maintained incrementally, and must match a full rebuild. */
 function indexIsRight(state: StateView, report: Report): void {
   const anew = createNetworkIndex()
   for (const kind of SEATED)

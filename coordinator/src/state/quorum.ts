@@ -1,11 +1,9 @@
+/** Determines whether a volume uses DRBD quorum, and which replicas vote. */
 import type { QuorumMode, Replica, Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { connectedReplicas, replicationOf } from './replicating.ts'
 
-/**
- * Whether a majority of hosts is needed to use the volume. It is told only where every host can,
- * and by default where there are three votes.
- */
+/** Quorum is enabled only if every node supports it, and by default from three voters on. */
 export function needsQuorum(state: StateView, volume: Volume): boolean {
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication
   const mode: QuorumMode = policy?.quorum ?? 'Auto'

@@ -1,8 +1,7 @@
 /**
- * Records as texts. Their form changes over the years, and every text says which one it has. A
- * change is described once, with its way back: coordinators of two versions can lead by turns, so
- * what one writes the other has to read. Which form a cluster writes is in its record
- * `cluster/info`, which is the first to have it.
+ * Serializes records and converts them between schema versions. Each stored text names its version.
+ * Every change is reversible, because coordinators of two releases may lead alternately. The
+ * version that a cluster writes is in `cluster/info`, the first record to use it.
  */
 import { KeelsonError, NEWER_RECORDS } from '@keelson/shared/errors'
 import type {
@@ -35,7 +34,7 @@ import {
 } from './records.ts'
 import { createSectionParser } from './shared-facts.ts'
 
-/** What one form has that the one before had not. */
+/** The difference between a schema version and the previous one. */
 export type FormChange = KindsChanged | KindsAdded
 
 /** Kinds whose records are written otherwise. */
@@ -44,8 +43,9 @@ export interface KindsChanged {
   readonly kinds: readonly RecordKind[]
   upgrade(value: unknown, kind: RecordKind): unknown
   /**
-   * The way back, for coordinators that do not know the new form. Raises FAILED_PRECONDITION for
-   * what the old form cannot say: that command is refused until all of them know the new one.
+   * Converts back for coordinators that lack the new schema version. Raises FAILED_PRECONDITION for
+   * values that the old version cannot express: that command is rejected until all support the new
+   * one.
    */
   downgrade(value: unknown, kind: RecordKind): unknown
 }
@@ -56,32 +56,32 @@ export interface KindsAdded {
   readonly adds: readonly RecordKind[]
 }
 
-/** Reads and writes the forms that a version knows. */
+/** Reads and writes the schema versions that a release supports. */
 export interface RecordForms {
   /** Number of the newest; the first is 1. */
   readonly newest: number
   /**
-   * The text of a record in an older form or the newest. Raises FAILED_PRECONDITION for what that
-   * form cannot say.
+   * Encodes a record in the newest or an older schema version. Raises FAILED_PRECONDITION for
+   * values that the version cannot express.
    */
   encode(write: Pick<Write, 'kind'> & { readonly value: unknown }, form: number): string
   /**
-   * The record of a text, as this version has it. Raises DATA_LOSS when it cannot be read, and
-   * FAILED_PRECONDITION, reason `newer-records`, when it has a form not known.
+   * Decodes a record into the current schema version. Raises DATA_LOSS if it is unreadable, and
+   * FAILED_PRECONDITION, reason `newer-records`, if its schema version is unknown.
    */
   decode<K extends RecordKind>(kind: K, id: string, text: string): RecordTypes[K]
-  /** Whether a form has records of that kind. */
+  /** Whether a schema version has records of that kind. */
   has(kind: RecordKind, form: number): boolean
-  /** Kinds that differ between two forms. */
+  /** Kinds that differ between two schema versions. */
   changedKinds(from: number, to: number): readonly RecordKind[]
 }
 
-/** Forms that the records of a cluster are stored in. */
+/** The schema versions of a cluster's stored records. */
 export function storedForms(info: ClusterInfo | undefined): StoredForms {
   return info?.forms ?? { written: 1, oldest: 1 }
 }
 
-/** The forms that a list of changes leads through, the oldest change first. */
+/** Builds the schema versions from a list of changes, oldest first. */
 export function createRecordForms(changes: readonly FormChange[]): RecordForms {
   const newest = changes.length + 1
   const between = (from: number, to: number) =>
@@ -128,7 +128,7 @@ export function createRecordForms(changes: readonly FormChange[]): RecordForms {
   }
 }
 
-/** Kinds of the first form, in the order they are loaded: what others refer to comes first. */
+/** The kinds of the first schema version, in load order: referenced kinds come first. */
 const FIRST_KINDS: readonly RecordKind[] = [
   'cluster',
   'authority',
@@ -153,7 +153,7 @@ const FIRST_KINDS: readonly RecordKind[] = [
   'userToken',
 ]
 
-/** What the specs of networks, routers, tenants and machines may have. */
+/** Optional spec fields of networks, routers, tenants and VMs. */
 interface Networked {
   readonly spec: Partial<
     Pick<NetworkSpec, 'domain' | 'metadata'> &
@@ -163,7 +163,7 @@ interface Networked {
   >
 }
 
-/** What the specs of machines and volumes may have. */
+/** Optional spec fields of VMs and volumes. */
 interface Imaged {
   readonly spec: Partial<
     Pick<VirtualMachineSpec, 'cloudInit' | 'compute'> & Pick<VolumeSpec, 'image'>
@@ -207,7 +207,7 @@ const FORM_18 = additive(NEW_IN_FORM_18, [
 
 const FORM_19 = additive(NEW_IN_FORM_19, [])
 
-/** What came since. A changed form or a new kind is added here, and never taken away. */
+/** The later schema versions. Add each schema change or new kind here, and never remove one. */
 const CHANGES: readonly FormChange[] = [
   { adds: ['ovsBridge'] },
   {
@@ -243,7 +243,7 @@ const CHANGES: readonly FormChange[] = [
   {
     kinds: ['ovsBridge'],
     upgrade: (value) => value,
-    // Who does not know them would have the host take them away.
+    // A coordinator that does not know these settings would make the node remove them.
     downgrade(value) {
       const { accessVlans, bonds, mtuBytes, trial } = (value as Bridge).spec
       if (accessVlans ?? bonds ?? mtuBytes ?? trial)
@@ -270,7 +270,8 @@ const CHANGES: readonly FormChange[] = [
   {
     kinds: ['virtualMachine', 'volume'],
     upgrade: (value) => value,
-    // Who does not know them would make empty volumes, and start guests that let nobody in.
+    // A coordinator that does not know these fields would create empty volumes and guests without a
+    // login.
     downgrade(value) {
       const { cloudInit, compute, image } = (value as Imaged).spec
       if (compute?.firmware !== undefined) throw notYet('VM with UEFI')
@@ -325,7 +326,7 @@ const CHANGES: readonly FormChange[] = [
   FORM_19,
 ]
 
-/** The first form in which new objects of tenants get qualified IDs. */
+/** The first schema version in which new objects of tenants get qualified IDs. */
 export const SCOPED_NAMES_FORM: number = CHANGES.indexOf(SCOPED_NAMES) + 2
 
 /** Every kind that this version knows. */

@@ -1,4 +1,7 @@
-/** What the store holds: a record per thing, under `<kind>/<id>`. Texts: `record-forms.ts`. */
+/**
+ * The types and keys of stored records, each under `<kind>/<id>`. `schema-versions.ts` serializes
+ * them.
+ */
 
 import type {
   AuditEntry,
@@ -26,7 +29,7 @@ import type { NodeRecord, VmRecord } from './recovery.ts'
 export interface ClusterInfo {
   readonly clusterId: string
   readonly createdAt: number
-  /** Forms that the records of this cluster are stored in; absent as long as it is the first. */
+  /** The schema versions of this cluster's stored records; absent while it is the first. */
   readonly forms?: StoredForms
   /** When the last whole backup was handed out; absent if none is known. */
   readonly lastBackupAt?: number
@@ -42,7 +45,7 @@ export interface ClusterInfo {
   readonly settings?: Readonly<Record<string, boolean | number | string>>
 }
 
-/** Forms of stored records, see `record-forms.ts`. */
+/** The schema versions of stored records; see `schema-versions.ts`. */
 export interface StoredForms {
   /** What is written has this one. */
   readonly written: number
@@ -76,7 +79,7 @@ export interface NextAuthority {
   readonly startedAt: number
 }
 
-/** What a host proves itself with when it enrolls again; only the hash is kept. */
+/** What a node proves itself with when it enrolls again; only the hash is kept. */
 export interface HostKey {
   readonly machineKeySha256: string
   /** Certificates of a lower generation are revoked; absent if none ever was. */
@@ -89,7 +92,7 @@ export interface HostKey {
   readonly trust?: NodeTrust
 }
 
-/** Something that a host is asked to do to a disk. */
+/** Something that a node is asked to do to a disk. */
 export interface DiskTask extends DesiredDiskTask {
   readonly node: string
   readonly phase: 'Pending' | 'Done' | 'Failed'
@@ -97,7 +100,7 @@ export interface DiskTask extends DesiredDiskTask {
   readonly message: string
 }
 
-/** Number of the newest desired document of a host. Grows only, also over a node's deletion. */
+/** The generation of a node's desired state. It only grows, even across the node's deletion. */
 export interface Generation {
   readonly generation: number
 }
@@ -120,7 +123,7 @@ export interface RebalanceRecord extends Rebalance {
     /** Paid off up to here. */
     readonly at: number
   }
-  /** Id of a drain's plan that somebody has approved: moves go where it says, or not at all. */
+  /** ID of a drain plan that a user approved: moves go to its targets or not at all. */
   readonly approved?: string
   /** What a drain waits for before it begins its moves; absent once no pod is left. */
   readonly eviction?: {
@@ -131,8 +134,8 @@ export interface RebalanceRecord extends Rebalance {
 }
 
 /**
- * Every kind of record with its type. Ids: see `recordKey`. A kind that only its own room knows
- * declares itself there.
+ * The type of each record kind; see `recordKey` for IDs. A kind private to one module is declared
+ * there.
  */
 export interface RecordTypes {
   readonly cluster: ClusterInfo
@@ -178,7 +181,7 @@ export function recordKey(kind: RecordKind, id: string): string {
   return `${kind}/${id}`
 }
 
-/** Id of a pool: names are unique on a host only. */
+/** Id of a pool: names are unique on a node only. */
 export function poolId(node: string, name: string): string {
   return `${node}/${name}`
 }

@@ -1,4 +1,4 @@
-/** What hosts can do for replicated volumes, and who of a volume's hosts keep it equal. */
+/** The DRBD capabilities of nodes, and which replicas of a volume connect to each other. */
 import {
   type Node,
   type NodeReplication,
@@ -8,10 +8,10 @@ import {
 } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 
-/** What decides which replicated volumes a host can have. */
+/** What decides which replicated volumes a node can have. */
 export type ReplicationProfile = Omit<NodeReplication, 'address' | 'limits'>
 
-/** Most hosts with the data of one volume, as far as any module goes. */
+/** Maximum diskful nodes per volume under any DRBD module. */
 const UNLIMITED: ReplicationProfile = {
   moduleVersion: '',
   toolsVersion: '',
@@ -20,7 +20,7 @@ const UNLIMITED: ReplicationProfile = {
 }
 
 /**
- * What the host can do; undefined for one that cannot replicate. An agent that says it can and no
+ * What the node can do; undefined for one that cannot replicate. An agent that says it can and no
  * more than that is taken to have no limits.
  */
 export function replicationOf(node: Node | undefined): ReplicationProfile | undefined {
@@ -29,15 +29,15 @@ export function replicationOf(node: Node | undefined): ReplicationProfile | unde
   return replication ?? (capabilities.includes(REPLICATION_CAPABILITY) ? UNLIMITED : undefined)
 }
 
-/** What a volume asks of the replication on each of its hosts. */
+/** What a volume asks of the replication on each of its nodes. */
 export interface ReplicationNeeds {
-  /** Hosts that are connected with each other. */
+  /** Nodes that are connected to each other. */
   readonly hosts: number
   /** Whether they have to know a majority, or replicas without data. */
   readonly quorum: boolean
 }
 
-/** Why the host cannot take part, with what it has; undefined if it can. */
+/** Why the node cannot take part, with what it has; undefined if it can. */
 export function replicationProblem(
   node: Node | undefined,
   { hosts, quorum }: ReplicationNeeds,
@@ -51,7 +51,7 @@ export function replicationProblem(
   return undefined
 }
 
-/** Whether one of the volume's hosts connects two hosts at most: a third has to wait its turn. */
+/** Whether one of the volume's nodes connects two nodes at most: a third has to wait its turn. */
 export function isPair(state: StateView, { status }: Volume): boolean {
   return status.replicas.some(
     ({ node }) => (replicationOf(state.nodes.get(node))?.maximumReplicas ?? 8) <= 2,
@@ -59,7 +59,7 @@ export function isPair(state: StateView, { status }: Volume): boolean {
 }
 
 /**
- * Host whose replica keeps its data and takes no part, because only two can be connected and
+ * Node whose replica keeps its data and takes no part, because only two can be connected and
  * another is taking its place; undefined if none is.
  */
 export function parkedNode(state: StateView, volume: Volume): string | undefined {
@@ -100,7 +100,7 @@ export function firstReplica({ status }: Volume): Replica | undefined {
   )
 }
 
-/** Hosts that have a replica of a volume of this host. */
+/** Nodes that have a replica of a volume of this node. */
 export function peersOf(state: StateView, node: string): readonly string[] {
   const peers = new Set<string>()
   for (const name of state.hosts.volumesOn(node))

@@ -1,4 +1,4 @@
-/** What must hold of replicated volumes: who may write, and who is connected with whom. */
+/** State invariants for replicated volumes: their writers and connections. */
 import type { Volume } from '@keelson/shared/model'
 import { contentUidOf, countedReplicas } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
@@ -6,7 +6,7 @@ import { connectedReplicas, isPair, parkedNode } from './replicating.ts'
 
 type Report = (rule: string, subject: string, message: string) => void
 
-/** One host may write, a second one only for a while; whoever may has a replica. */
+/** One node may write, and a second only temporarily; every writer has a replica. */
 function fewMayWrite(volume: Volume, report: Report): void {
   const { attachments = [], replicas } = volume.status
   if (attachments.length === 0) return
@@ -34,7 +34,7 @@ function statusIsOneStory({ meta, status }: Volume, report: Report): void {
     report('deleted-alone', subject, there.join(', '))
 }
 
-/** Where two hosts connect at most, no third one takes part, and nobody writes to what is aside. */
+/** If at most two nodes can connect, no third one does, and the parked replica is not attached. */
 function pairsAreTwo(state: StateView, volume: Volume, report: Report): void {
   if (!isPair(state, volume)) return
   const subject = `volume/${volume.meta.name}`
@@ -54,7 +54,7 @@ function replicasAreAlike(volume: Volume, report: Report): void {
     report('replicas-replicate', `volume/${meta.name}`, `not on ${plain[0]!.node}`)
 }
 
-/** Hosts tell volumes apart by the uid of their content. */
+/** Nodes identify volumes by their content UID. */
 function contentsAreUnique(state: StateView, report: Report): void {
   const seen = new Map<string, string>()
   for (const volume of state.volumes.values()) {

@@ -1,4 +1,4 @@
-/** Maps that lie over others: they begin with the same entries, at no cost, and change alone. */
+/** Copy-on-write maps, which start with the entries of another map at no cost. */
 
 /** What is read of a Map below. No value is undefined. */
 interface Below<K, V> {

@@ -1,6 +1,6 @@
 /**
- * The few records of a large table that something has to be done about, and sums over all of them.
- * Each is made by one look at all records, when it is first asked for, and kept up to date since.
+ * Incrementally maintained filters, counts and groupings of a table. Each scans the table once, on
+ * first use.
  */
 import type { ReadonlyTable } from './table.ts'
 

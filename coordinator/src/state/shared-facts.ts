@@ -1,4 +1,7 @@
-/** Hosts of one model report the same processors, cells and buses: those are read and kept once. */
+/**
+ * Deduplicates inventory in memory. Nodes of one model report the same CPUs, NUMA cells and buses,
+ * which are parsed and kept once.
+ */
 import { type HardwareSection, type SectionName, sameData } from '@keelson/shared/model'
 
 /** The others have serial numbers or addresses in them. */
@@ -23,7 +26,7 @@ export function createFactSharing(): ShareFacts {
     if (before) release(before)
     if (!section || !ALIKE.has(section.name)) return section
     const shared = known.get(section.meta.sha256) ?? { facts: section.facts, users: 0 }
-    // The hash is what a host says, and no host speaks for another.
+    // The hash comes from a node, and one node's report must not affect another's facts.
     if (!sameData(shared.facts, section.facts)) return section
     shared.users++
     known.set(section.meta.sha256, shared)
@@ -37,7 +40,7 @@ const FACTS = ',"facts":'
 const MOST_TEXTS = 256
 
 /**
- * Makes a `JSON.parse` for the stored texts of sections, by their ids. Facts that hosts have in
+ * Makes a `JSON.parse` for the stored texts of sections, by their ids. Facts that nodes have in
  * common are a fifth of a store, and are read once.
  */
 export function createSectionParser(): (id: string, text: string) => unknown {

@@ -1,3 +1,4 @@
+/** The in-memory table of the records of one kind. */
 import { rowsOver } from './rows.ts'
 
 /** Read access to the records of one kind. */
@@ -13,7 +14,7 @@ export interface ReadonlyTable<T> {
   idsWithPrefix(prefix: string): readonly string[]
   /** A set that gets the ids of what is put or removed from now on; who asks empties it. */
   follow?(): Set<string>
-  /** Tells of every write from now on. */
+  /** Notifies the listener of every later write. */
   listen?(listener: Listener<T>): void
 }
 

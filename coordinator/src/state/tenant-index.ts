@@ -1,10 +1,7 @@
 /**
- * What each tenant uses, and what its quota and those below it set aside. Kept step by step with
- * the tables, so that whether one more volume fits under a quota takes a look at the tenant's
- * ancestors, however many tenants there are.
- *
- * A tenant carries a *load*: what it uses itself and what its children are charged with. A child
- * with a quota is charged with all of it, used or not; one without shares its parent's.
+ * Indexes each tenant's usage and quota allocations. It is updated with the tables, so a quota
+ * check reads only the tenant's ancestors. A tenant's *load* is its own usage plus its children's
+ * charges. A child with a quota is charged all of it, used or not; one without shares its parent's.
  */
 
 import {
@@ -24,7 +21,7 @@ import { heldCompute } from './held-compute.ts'
 import type { Write } from './records.ts'
 import { type Rows, rowsOver } from './rows.ts'
 
-/** What one record takes of its tenant. */
+/** The quota that one record uses. */
 export interface Use {
   readonly tenant: string
   /** Asked of the coordinator. */
@@ -36,13 +33,13 @@ export interface Use {
   readonly drawn: Amounts
 }
 
-/** How one tenant stands. */
+/** The quota accounting of one tenant. */
 export interface Standing {
   readonly direct: Amounts
   readonly drawn: Amounts
   /** Set aside for its namespace in Kubernetes. */
   readonly granted: Amounts
-  /** What that used of it when last told. */
+  /** The namespace's last reported usage of the grant. */
   readonly usedThere: Amounts
   /** Absent for what has no bound of its own. */
   readonly quota: Amounts
@@ -58,7 +55,7 @@ export interface TenantIndex {
   standing(tenant: string): Standing
   /** What it uses itself and its children are charged with. */
   load(tenant: string, key: string): number
-  /** Tenants whose machines, or volumes too, share no host or pool with those of others. */
+  /** Tenants whose VMs, or also volumes, share no node or pool with those of other tenants. */
   readonly isolated: ReadonlySet<string>
   /** Names of its children that have a record. */
   childrenOf(tenant: string): ReadonlySet<string>
@@ -132,7 +129,7 @@ function useOfSnapshot({ meta, status }: Snapshot): Use | undefined {
   return { tenant, direct, drawn: NOTHING }
 }
 
-/** What a machine takes of its tenant: compute while it should run, and until it has stopped. */
+/** A VM's quota usage: compute counts while it should run, and until it has stopped. */
 function useOfMachine(vm: VirtualMachine): Use | undefined {
   const { meta, spec, status } = vm
   const { tenant } = meta
@@ -206,7 +203,7 @@ export const COUNTED = Object.keys(USES) as readonly Counted[]
 
 const isCounted = (kind: Write['kind']): kind is Counted => kind in USES
 
-/** What a record takes of its tenant; undefined for the operator's, and for what is not counted. */
+/** The quota that a record uses; undefined if it has no tenant or is not counted. */
 export function useOf({ kind, value }: Pick<Write, 'kind' | 'value'>): Use | undefined {
   return value !== undefined && isCounted(kind) ? USES[kind](value as never) : undefined
 }

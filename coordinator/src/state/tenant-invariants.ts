@@ -1,11 +1,11 @@
-/** What must hold of tenants in every state. */
+/** State invariants for tenants. */
 import { lineOfTenant, type Violation } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { COUNTED, createTenantIndex } from './tenant-index.ts'
 
 type Report = (rule: Violation['rule'], subject: string, message: string) => void
 
-/** Quotas are checked against sums that are kept step by step: added up anew they are the same. */
+/** Quotas are checked against incremental sums, which must match a full recount. */
 function sumsAreRight(state: StateView, report: Report): void {
   const { tenancy } = state
   const anew = createTenantIndex()

@@ -185,7 +185,7 @@ async function commitAll(
   await store.commit({ guards: [], operations })
 }
 
-/** Lets nobody use a store any more until a backup is restored into it; `why` is for them. */
+/** Makes a store unusable until a backup is restored into it. `why` appears in the error. */
 export async function retire(store: Store, why: string): Promise<void> {
   await store.commit({ guards: [], operations: [{ type: 'put', key: CLOSED_KEY, value: why }] })
 }

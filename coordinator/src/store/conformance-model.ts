@@ -1,7 +1,4 @@
-/**
- * The store as a plain map, and the properties by which an engine is held against it. Part of
- * `conformance.ts`.
- */
+/** Model-based tests that compare a store engine with a plain map. Part of `conformance.ts`. */
 import { deepStrictEqual, ok } from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'
@@ -70,7 +67,9 @@ function createModel() {
 /** A record that ends a watch, unknown to the model. */
 const END = '~end'
 
-/** Whether nobody could ever read what a change left: it was overwritten, or came and went. */
+/**
+ * Whether a change's result was never readable: it was overwritten, or created and then deleted.
+ */
 function mayBeAbsent(effects: readonly Effect[], index: number): boolean {
   const { key, round, value } = effects[index]!
   const others = value === undefined ? effects.toSpliced(index, 1) : effects.slice(index + 1)

@@ -28,7 +28,7 @@ import {
 /** A store under test and the place its data is in. */
 export interface Fixture {
   readonly store: Store
-  /** Closes the store that is open and opens what is durable anew. */
+  /** Closes the store and reopens it from its durable data. */
   reopen(): Promise<Store>
   /** Closes the store and removes its data. */
   dispose(): Promise<void>

@@ -36,7 +36,7 @@ export interface GroupCommitOptions {
    * them durable together when it resolves. Raises a KeelsonError if nothing may be acknowledged.
    */
   readonly write: (group: readonly Transaction[]) => Promise<readonly Outcome[]>
-  /** How many of the transactions, 1 or more, one `write` takes; all unless told. */
+  /** How many of the transactions, at least 1, fit in one `write`; all by default. */
   readonly fitting?: (waiting: readonly Transaction[]) => number
   /** Waits for more transactions before a group begins that finds none under way. */
   readonly gather: () => Promise<void>

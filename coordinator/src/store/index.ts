@@ -1,4 +1,4 @@
-/** Where the coordinator's state is kept: the `Store` seam, its engines, backups. */
+/** Persistent storage of the cluster state: the `Store` interface, its engines and backups. */
 export * from './backup.ts'
 export type { Copier } from './etcd/index.ts'
 export {

@@ -1,9 +1,7 @@
 /**
- * The store for tests and the simulation. It keeps the contract of the real engines, crashes when
- * told to, and has no timers, files or chance of its own, so the same seed gives the same run.
- *
- * A disk is what survives: a store opened on it, crashed and opened again shows exactly what was
- * durable at the crash.
+ * The in-memory store for tests and the simulation. It keeps the contract of the real engines,
+ * crashes on request, and has no timers, files or randomness, so a seed always gives the same run.
+ * Reopening its simulated disk after a crash shows exactly what was durable.
  */
 import { assert, errorChain, KeelsonError } from '@keelson/shared/errors'
 import { type Clock, sleep } from '@keelson/shared/runtime'

@@ -1,12 +1,10 @@
 /**
- * The seam between the coordinator and whatever keeps its state: `memory` for tests and the
- * simulation, `lmdb` for one coordinator, etcd for several. It promises what all of them can keep
- * and no more, so everything above it is the same code in every mode.
- *
- * A store is an ordered map from key to text with one revision counter. A transaction that changes
- * anything raises the revision; each record remembers the revision that last wrote it, and a guard
- * on that number is the only concurrency control there is. Revisions rise in the order of the
- * commits, but their distance means nothing: transactions committed together may share one.
+ * The `Store` interface, with only the guarantees that all engines share: `memory` for tests and
+ * simulation, `lmdb` for one coordinator and etcd for several. A store is an ordered map from key
+ * to text with one revision counter. Each transaction that changes something raises it, and each
+ * record has the revision of its last write. A guard on that number is the only concurrency
+ * control. Revisions follow commit order, but gaps mean nothing, and transactions committed
+ * together may share one.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CoordinatorMember, StoreMember } from '@keelson/shared/model'
@@ -14,8 +12,8 @@ import type { CoordinatorMember, StoreMember } from '@keelson/shared/model'
 /** Most guards and operations of one transaction together: etcd's 128, less one of its engine's. */
 export const MAX_TRANSACTION_ITEMS = 127
 /**
- * Largest transaction: keys and values in UTF-8 plus `ITEM_OVERHEAD_BYTES` for each item. Etcd
- * takes 1.5 MiB; the rest is room for the framing and for the guard that fences the leader.
+ * Maximum transaction size: keys and values in UTF-8 plus `ITEM_OVERHEAD_BYTES` per item. Etcd
+ * accepts 1.5 MiB; the rest is headroom for framing and for the guard that fences the leader.
  */
 export const MAX_TRANSACTION_BYTES = 1_500_000
 /** What one guard or operation costs beside its key and value when it is sent or stored. */
@@ -142,10 +140,10 @@ export interface Store {
 
   /**
    * A consistent snapshot, at the newest durable revision, of all records whose key starts with
-   * `prefix`. Yields at least one page, so an empty range still tells its revision. A caller that
-   * stops early must leave the loop (`break`) or call `return`, for the snapshot holds space.
-   * Raises DATA_LOSS if a record is damaged, and OUT_OF_RANGE (reason `compacted`) if an engine
-   * could not keep the snapshot until its end.
+   * `prefix`. Yields at least one page, so an empty range still reports its revision. A caller that
+   * stops early must leave the loop (`break`) or call `return`, because the snapshot holds space.
+   * Raises DATA_LOSS if a record is corrupt, and OUT_OF_RANGE (reason `compacted`) if an engine
+   * could not keep the snapshot until the end.
    */
   range(prefix: string): AsyncIterable<Page>
 

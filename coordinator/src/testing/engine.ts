@@ -1,7 +1,8 @@
+/** Simulates the reports of a VM engine in tests. */
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { Fields } from './world.ts'
 
-/** What an engine says of a machine when it has done all that the machine's record asks for. */
+/** What an engine says of a VM when it has done all that the VM's record asks for. */
 export function faithfulEngine({
   meta,
   spec,

@@ -1,3 +1,4 @@
+/** Serializes a cluster state, so that tests can compare two. */
 import { RECORD_KINDS, type StateView } from '../state/index.ts'
 
 /**

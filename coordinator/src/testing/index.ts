@@ -1,4 +1,7 @@
-/** Help for the coordinator's tests: a small world, scripts on it, what agents report. */
+/**
+ * Test helpers for the coordinator: a small in-memory cluster, golden scripts and simulated agent
+ * reports.
+ */
 export { untoldCarriers } from './carriers.ts'
 export { faithfulEngine } from './engine.ts'
 export { fingerprint } from './fingerprint.ts'

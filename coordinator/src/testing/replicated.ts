@@ -1,4 +1,4 @@
-/** Replication as hosts report it, for tests that have no agent. */
+/** Builds DRBD status reports for tests without an agent. */
 import type {
   DesiredReplica,
   NodeReplication,
@@ -6,7 +6,7 @@ import type {
   ReplicationState,
 } from '@keelson/shared/model'
 
-/** What a host with this major version of DRBD says of itself. */
+/** What a node with this major version of DRBD says of itself. */
 export function drbdOf(node: string, major: 8 | 9): NodeReplication {
   const isOld = major === 8
   return {
@@ -19,7 +19,7 @@ export function drbdOf(node: string, major: 8 | 9): NodeReplication {
   }
 }
 
-/** What is not as it should be. */
+/** Deviations from a healthy replica. */
 export interface Flaws {
   readonly disk?: string
   readonly role?: string
@@ -35,7 +35,10 @@ export interface Flaws {
   readonly quorum?: boolean
 }
 
-/** How a host sees its replicated device that does what it is told; undefined without one. */
+/**
+ * The state that a node reports for a replicated device in its desired state; undefined without
+ * one.
+ */
 export function replicationState(
   { replication, role }: DesiredReplica,
   { apart = new Map(), connection = 'Connecting', filling, syncing, ...flaws }: Flaws = {},

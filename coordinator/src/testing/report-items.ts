@@ -68,7 +68,7 @@ export function parseItems(
   }
 }
 
-/** A replicated device as its host is told to have it, but for what the text says. */
+/** A replicated device in its desired state, except for the deviations in the text. */
 function flawed(state: StateView, node: string, name: string, text: Item['text']) {
   const replica = deriveDesiredState(state, node).replicas.find(({ volume }) => volume === name)
   if (!replica) return undefined

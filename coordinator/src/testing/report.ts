@@ -1,4 +1,4 @@
-/** What agents report, for tests that have no agent. */
+/** Builds agent reports for tests without an agent. */
 
 import type {
   DesiredItem,
@@ -16,7 +16,7 @@ import { deriveDesiredState } from '../dispatch/index.ts'
 import type { StateView } from '../state/index.ts'
 import { replicationState } from './replicated.ts'
 
-/** The first message of a host. */
+/** The first message of a node. */
 export function helloOf(node: string, changes: Partial<Hello> = {}): Hello {
   return {
     node,
@@ -46,13 +46,13 @@ export function reportOf(items: Partial<ObservedState>): ObservedState {
   }
 }
 
-/** A pool as its host sees it. */
+/** A pool as its node sees it. */
 export function observedPool(uid: string, changes: Partial<ObservedPool> = {}): ObservedPool {
   const empty = { message: '', totalBytes: 0, freeBytes: 0, reflink: true, orphans: [] }
   return { uid, phase: 'Ready', ...empty, ...changes }
 }
 
-/** A replica as its host sees it; it has no size unless told. */
+/** A replica as its node sees it; it has no size by default. */
 export function observedReplica(
   volumeUid: string,
   changes: Partial<ObservedReplica> = {},
@@ -61,7 +61,7 @@ export function observedReplica(
   return { volumeUid, phase: 'Ready', ...empty, ...changes }
 }
 
-/** A snapshot as its host sees it. */
+/** A snapshot as its node sees it. */
 export function observedSnapshot(
   uid: string,
   changes: Partial<ObservedSnapshot> = {},
@@ -78,10 +78,13 @@ export function replicationItem(replication: ReplicationState | undefined) {
 /** Size of a pool that nothing was reported of before. */
 const NEW_POOL_BYTES = 8 * 2 ** 30
 
-/** How long a host holds writes back that does at once what it is told. */
+/** How long a node that reacts immediately suspends writes. */
 const HELD_MS = 40
 
-/** What a host reports that has done all it was told: everything wanted is Ready, the rest gone. */
+/**
+ * The report of a node that has reached its desired state: wanted items are Ready, and the rest are
+ * gone.
+ */
 export function faithfulReport(
   state: StateView,
   node: string,

@@ -1,4 +1,4 @@
-/** Verbs of golden scripts about what rules read: classes, and labels of anything. */
+/** Golden script verbs for storage classes and labels. */
 import type { FailureDomainMode, StorageClassSpec, StoragePoolKind } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
 import { classReplication } from './script-replication.ts'

@@ -257,7 +257,7 @@ const SMALL: VirtualMachineSpec = {
   priority: 0,
 }
 
-/** A small machine's spec, for tests that change what matters to them. */
+/** A small VM's spec, for tests that change what matters to them. */
 export function machineSpec(changes: Partial<VirtualMachineSpec> = {}): VirtualMachineSpec {
   return { ...SMALL, ...changes }
 }

@@ -1,4 +1,4 @@
-/** What the verbs of golden scripts share. */
+/** Helpers shared by the verbs of golden scripts. */
 import { type ObservedState, RACK_LABEL } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
 import { type Command, operationsAfter } from '../kinds/index.ts'

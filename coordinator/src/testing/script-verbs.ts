@@ -247,7 +247,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
       .join('\n') || 'nothing is due',
 }
 
-/** On another host than the volumes with these labels, if there is one. */
+/** Prefers a different node from the volumes with these labels. */
 function ratherApart(labelSelector: string): PlacementRules {
   const apart = { target: 'Volume', relation: 'Apart', strength: 'Preferred' } as const
   const rule = { ...apart, labelSelector, names: [], failureDomain: '', weight: 1 }
@@ -263,7 +263,7 @@ function schedulable(world: World, [node = '']: readonly string[], value: boolea
   })
 }
 
-/** Lets a host in with a token made for the occasion. */
+/** Enrolls a node with a newly created join token. */
 function enroll(world: World, node: string, fields: { labels: Record<string, string> }): void {
   const id = `for-${node}`
   world.run('CreateJoinToken', id, {

@@ -1,7 +1,7 @@
-/** How a host is to replicate, as lines of a golden script. */
+/** Formats a node's desired DRBD configuration for golden scripts. */
 import type { DesiredReplication, DesiredState } from '@keelson/shared/model'
 
-/** One line for each replicated device of a document. */
+/** One line for each replicated device in a desired state. */
 export function showPeers({ replicas }: DesiredState): string {
   const lines = replicas.map(({ filesystem, replication, volume }) =>
     [volume, filesystem, replication ? showReplication(replication) : 'not replicated']

@@ -13,7 +13,7 @@ import { deriveDesiredState } from '../dispatch/index.ts'
 import { type Decision, withSums } from '../kinds/index.ts'
 import { amountsOf, type StateView } from '../state/index.ts'
 
-/** What a decision did: its outcome, its events, and the hosts that get a new document. */
+/** A decision's outcome and events, and the nodes whose desired state changes. */
 export function showDecision({ outcome, writes }: Decision, state: StateView): string {
   const lines = [`ok ${outcome.name}${writes.length === 0 ? ' (nothing to write)' : ''}`]
   if (outcome.operation !== undefined)
@@ -201,7 +201,7 @@ function showReplica(replica: Replica): string {
   return words(`  ${place}`, phase, size, drbd, message && `"${message}"`)
 }
 
-/** The desired document of a host. */
+/** The desired state of a node. */
 export function showDesired(state: StateView, node: string): string {
   const desired: DesiredState = deriveDesiredState(state, node)
   const snapshotName = (uid: string) => state.hosts.snapshotByUid(uid) ?? uid

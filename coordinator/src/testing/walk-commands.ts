@@ -1,4 +1,4 @@
-/** What the actions of a walk mean: commands for the state they meet. */
+/** Translates the actions of a random walk to commands for the current state. */
 import type {
   FailureDomainMode,
   Hello,
@@ -304,7 +304,7 @@ function hostCommand(scene: Scene, step: Rest): Command {
   }
 }
 
-/** The hello of a host of a walk: all have the same DRBD. */
+/** The hello of a node of a walk: all have the same DRBD. */
 export function replicatingHello(node: string, ledgerGeneration: number): Hello {
   return helloOf(node, {
     ledgerGeneration,
@@ -317,7 +317,7 @@ function updated(scene: Scene, name: string, fields: Partial<Fields<'UpdateNode'
   return made(scene, 'UpdateNode', name, { node: name, setLabels: {}, removeLabels: [], ...fields })
 }
 
-/** The token all hosts of a walk join with. */
+/** The join token of all nodes in a walk. */
 const TOKEN = 'everybody'
 
 function enrollment(scene: Scene, node: string): Command {
@@ -332,7 +332,7 @@ function enrollment(scene: Scene, node: string): Command {
 
 const PHASES: readonly ItemPhase[] = ['Pending', 'Ready', 'Failed', 'Absent']
 
-/** A report that bends the faithful one: other phases, other sizes, things nobody knows. */
+/** A distorted report: wrong phases, wrong sizes and unknown resources. */
 function oddReport(state: StateView, name: string, oddness: readonly number[]): ObservedState {
   const honest = faithfulReport(state, name)
   let at = 0

@@ -1,4 +1,4 @@
-/** What the actions of a walk about machines mean. */
+/** Translates the VM actions of a random walk to commands. */
 import { NO_RULES, type VirtualMachineDisk } from '@keelson/shared/model'
 import { type Command, type CommandOf, planVirtualMachines } from '../kinds/index.ts'
 import { machineSpec, newDisk, volumeDisk } from './script-machines.ts'

@@ -1,4 +1,4 @@
-/** What the actions of a walk about replicas mean. */
+/** Translates the replica actions of a random walk to commands. */
 import type { Command } from '../kinds/index.ts'
 import type { Action } from './walk.ts'
 import { made, type Scene } from './world.ts'

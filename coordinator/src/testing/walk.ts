@@ -1,7 +1,7 @@
 /**
- * Random walks: sequences of things people, hosts and controllers do to a small cluster. An action
- * is plain data, so that a failing walk shrinks to a few lines one can read; what it means in a
- * state stands in `walk-commands.ts`.
+ * Random walks for property tests: sequences of user, node and controller actions on a small
+ * cluster. Actions are plain data, so a failing walk shrinks to a few readable lines.
+ * `walk-commands.ts` interprets them.
  */
 import type { RunPolicy, StoragePoolKind, VirtualMachinePhase } from '@keelson/shared/model'
 import fc from 'fast-check'
@@ -44,7 +44,7 @@ interface Actions {
     readonly nodes: readonly Node[]
   }
   resizeVolume: { readonly volume: string; readonly growthGib: number }
-  /** The replica at that position, counted round; to a drawn host or wherever it fits. */
+  /** Moves the replica at that index, wrapping around, to a random node or wherever it fits. */
   moveReplica: { readonly volume: string; readonly position: number; readonly to: Node | '' }
   attachVolume: {
     readonly volume: string
@@ -52,7 +52,7 @@ interface Actions {
     readonly shared: boolean
     readonly force: boolean
   }
-  /** From every host. */
+  /** From every node. */
   detachVolume: { readonly volume: string }
   addReplica: { readonly volume: string }
   /** The replica at that position, counted round. */
@@ -96,7 +96,7 @@ interface Actions {
   reportMachine: {
     readonly machine: string
     readonly phase: VirtualMachinePhase | 'gone'
-    /** Where it is placed, where it goes, or any host. */
+    /** Its current node, its target node, or any node. */
     readonly on: 'node' | 'targetNode' | Node
     readonly message: string
   }
@@ -115,11 +115,11 @@ interface Actions {
   loseNode: { readonly node: Node }
   /** One pass of the controller that replaces what is lost. */
   heal: object
-  /** The host has done everything it was told. */
+  /** The node has reached its desired state. */
   report: { readonly node: Node }
-  /** Every host is there and has done everything it was told. */
+  /** Every node is online and has reached its desired state. */
   reportAll: object
-  /** The host reports odd things; `oddness` says which. */
+  /** The node sends a distorted report; `oddness` selects the distortions. */
   reportOdd: { readonly node: Node; readonly oddness: readonly number[] }
   refresh: object
   refreshMachines: object

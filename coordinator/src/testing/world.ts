@@ -1,8 +1,7 @@
 /**
- * A cluster small enough to think about: a state, a clock that goes on by one second per command,
- * and ids that come from the name of what they are for, so that a command more in a script does not
- * change what all later ones print. Every command is followed by a check of all invariants, and of
- * the tables of operations.
+ * A small deterministic cluster for tests. Its clock advances one second per command, and IDs
+ * derive from names, so adding a command to a script does not change later output. Invariants and
+ * operation transitions are checked after every command.
  */
 import { assert } from '@keelson/shared/errors'
 import {

@@ -41,8 +41,8 @@ export interface StoredFile {
 /** The files of one owner. Each call raises INVALID_ARGUMENT for a malformed checksum or ID. */
 export interface Uploads {
   /**
-   * Takes a piece if it is the next one, and says where the next begins. Raises DATA_LOSS for a
-   * file with another checksum, RESOURCE_EXHAUSTED for one that there is no room for.
+   * Accepts a chunk if it is the next one, and returns the next offset. Raises DATA_LOSS for a
+   * checksum mismatch, RESOURCE_EXHAUSTED if there is no space for the file.
    */
   write(piece: Piece): Promise<number>
   /** Like `write`, for a file whose checksum is not known in advance. */
@@ -71,7 +71,7 @@ export interface UploadStore extends Uploads {
 export const UNUSED_FILE_MS: number = 24 * 3_600_000
 
 const PIECE_BYTES = 2 ** 20
-/** Room that stays for the store, which may be on the same disk. */
+/** Space reserved for the store, which may be on the same disk. */
 const KEPT_BYTES = 2 ** 32
 const PART = '.part'
 const TENANTS = 'tenants'

@@ -1,4 +1,4 @@
-/** What can be asked of the API server about objects of any kind. */
+/** A generic client for Kubernetes objects of any kind. */
 import { WatchType } from '@keelson/shared/api'
 import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Rng } from '@keelson/shared/runtime'
@@ -9,7 +9,7 @@ import { type KubeObject, keyOf, type ObjectKind, pathOf, pathOfKey } from './ob
 /** By this name the API server knows which fields of an object are ours. */
 const MANAGER = 'keelson'
 
-/** How somebody hears of what the server thinks of a change. */
+/** The dry-run flag and warning callback of a write. */
 export interface Trial {
   /** Nothing is changed: the server only says what it would answer. */
   readonly isDry: boolean
@@ -26,25 +26,25 @@ export interface ApiServer {
     options?: { readonly namespace?: string; readonly query?: Readonly<Record<string, string>> },
   ): Promise<readonly T[]>
   /**
-   * Makes an object have these fields, whoever set them before. What others added stays; what we
-   * set before and leave out now is removed.
+   * Applies these fields, regardless of their previous manager. Fields that others added stay;
+   * fields that we set before and now omit are removed.
    */
   apply<T extends KubeObject>(kind: ObjectKind, object: T): Promise<T>
   /**
-   * Changes fields of an object, or of a `part` of it such as "status". With a resource version in
-   * it: ABORTED if somebody else did meanwhile.
+   * Patches an object, or a `part` of it such as "status". If the patch has a resource version:
+   * ABORTED on a concurrent change.
    */
   patch(kind: ObjectKind, key: string, change: object, part?: string): Promise<void>
   /** Makes an object, or a `part` of one such as "eviction"; ALREADY_EXISTS if there is one. */
   create<T extends KubeObject>(kind: ObjectKind, object: T, part?: string): Promise<T>
   /**
-   * Makes an object as somebody wrote it, or puts it in place of the version that it names: ABORTED
-   * if that is not the newest.
+   * Creates an object as given, or replaces the version that it names: ABORTED if that is not the
+   * latest.
    */
   write<T extends KubeObject>(kind: ObjectKind, object: T, trial: Trial): Promise<T>
   /** Removes the object that was seen, and nothing that took its name since. */
   remove(kind: ObjectKind, seen: KubeObject, trial?: Pick<Trial, 'isDry'>): Promise<void>
-  /** Kinds of a "group/version" that can be listed; none if nobody has installed any. */
+  /** The listable kinds of a "group/version"; empty if none are installed. */
   kindsIn(apiVersion: string): Promise<readonly ObjectKind[]>
   /** What there is and then what changes, for a mirror. It never ends by itself. */
   watch<T extends KubeObject>(
@@ -222,7 +222,7 @@ const MERGE = 'application/merge-patch+json'
 /** What kubectl applied, as text: the object once more. */
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'
 
-/** Leaves out what nobody here asks for: that text, and who set which field. */
+/** Strips unused metadata: the last-applied annotation and the managed fields. */
 function lean<T extends KubeObject>(object: T): T {
   const { managedFields: _, ...metadata } = object.metadata as KubeObject['metadata'] & {
     readonly managedFields?: unknown

@@ -1,7 +1,7 @@
 /**
- * Requests to the API server. What a kubeconfig may say (certificates, tokens that are renewed,
- * programs that are asked for one, proxies) is read by the library of Kubernetes' makers; its
- * generated client is not used, since it stops watching after an error.
+ * HTTP requests to the Kubernetes API server. The official library reads the kubeconfig
+ * (certificates, renewed tokens, exec plugins, proxies). Its generated client is not used, because
+ * it stops watching after an error.
  */
 import { readFile } from 'node:fs/promises'
 import { type IncomingMessage, request as requestPlain } from 'node:http'
@@ -11,20 +11,20 @@ import { createInterface } from 'node:readline'
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 import { decodeText } from '@keelson/shared/text'
 
-/** What is asked. */
+/** A request to the API server. */
 export interface Asked {
   readonly method?: 'DELETE' | 'GET' | 'PATCH' | 'POST' | 'PUT'
   readonly path: string
   readonly query?: Readonly<Record<string, string>>
   readonly body?: unknown
-  /** Media type of the body; JSON unless told. */
+  /** Media type of the body; JSON by default. */
   readonly type?: string
   readonly signal?: AbortSignal
-  /** Told what the server warns of. */
+  /** Called with each warning from the server. */
   readonly onWarning?: (text: string) => void
 }
 
-/** A way to the API server. Errors have gRPC's codes; what may heal by itself is UNAVAILABLE. */
+/** A connection to the API server. Errors have gRPC codes; transient ones are UNAVAILABLE. */
 export interface Connection {
   /** Where it is, for messages. */
   readonly server: string
@@ -40,11 +40,10 @@ const ANSWER_MS = 30_000
 const SILENCE_MS = 180_000
 
 /**
- * Opens a way by a kubeconfig, or by the account of the pod this runs in. Raises INVALID_ARGUMENT
- * for a file that cannot be read.
+ * Uses a kubeconfig, or the pod's service account. Raises INVALID_ARGUMENT for an unreadable file.
  */
 export async function connectTo(kubeconfig: string | 'in-cluster'): Promise<Connection> {
-  // It takes 80 MiB and a second, which whoever only serves volumes has other use for.
+  // Loading it costs 80 MiB and a second, which a process that only serves volumes can save.
   const { KubeConfig } = await import('@kubernetes/client-node')
   const config = new KubeConfig()
   try {
@@ -65,7 +64,7 @@ export async function connectTo(kubeconfig: string | 'in-cluster'): Promise<Conn
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value)
     const options: RequestOptions = {}
     await config.applyToHTTPSOptions(options)
-    // One agent serves all; by itself it would shake hands anew for every request.
+    // All requests share one HTTP agent, which would otherwise repeat the handshake for each.
     Object.assign(options.agent ?? {}, { keepAlive: true })
     const text = body === undefined ? undefined : JSON.stringify(body)
     const headers = {

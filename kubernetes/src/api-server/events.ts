@@ -1,4 +1,4 @@
-/** Events: what a person finds at the end of `kubectl describe`. */
+/** Builds Kubernetes Events, as shown by `kubectl describe`. */
 import { createHash } from 'node:crypto'
 import type { KubeObject, ObjectKind } from './objects.ts'
 
@@ -10,7 +10,7 @@ export const EVENTS: ObjectKind = {
   namespaced: true,
 }
 
-/** Something that a person should know of an object. */
+/** An event to record on an object. */
 export interface Happening {
   /** About which object; its `kind` and `apiVersion` have to be set. */
   readonly object: KubeObject
@@ -22,8 +22,8 @@ export interface Happening {
 }
 
 /**
- * An event as an object. The same reason told again about the same object is the same event with a
- * new time, so that what lasts does not fill the list.
+ * Builds an Event object. Repeating a reason for the same object updates the time of the same
+ * event, so that a lasting problem does not flood the list.
  */
 export function eventOf({ message, object, reason, type }: Happening, now: number): KubeObject {
   const { name, namespace = 'default', uid = '' } = object.metadata

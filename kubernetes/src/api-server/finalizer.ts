@@ -1,4 +1,4 @@
-/** Objects that stay until what was made for them is gone. */
+/** Adds and removes Kubernetes finalizers. */
 import type { ApiServer } from './api-server.ts'
 import { type KubeObject, keyOf, type ObjectKind } from './objects.ts'
 
@@ -6,9 +6,9 @@ import { type KubeObject, keyOf, type ObjectKind } from './objects.ts'
 export interface Finalizer {
   /** Whether an object stays until it is let go. */
   isHeld(object: KubeObject): boolean
-  /** Makes an object stay until it is let go; ABORTED if somebody changed it meanwhile. */
+  /** Adds the finalizer to an object; ABORTED on a concurrent change. */
   hold(api: ApiServer, kind: ObjectKind, object: KubeObject): Promise<void>
-  /** Lets an object go; ABORTED if somebody changed it meanwhile. */
+  /** Removes the finalizer from an object; ABORTED on a concurrent change. */
   letGo(api: ApiServer, kind: ObjectKind, object: KubeObject): Promise<void>
 }
 

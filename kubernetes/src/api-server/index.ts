@@ -1,4 +1,4 @@
-/** The Kubernetes API server: its objects, changes to them, and watches that do not end. */
+/** The Kubernetes API client: reads, writes and watches that reconnect. */
 export * from './api-server.ts'
 export * from './connection.ts'
 export * from './events.ts'

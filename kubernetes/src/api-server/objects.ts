@@ -1,4 +1,4 @@
-/** Objects of Kubernetes, as far as all of them are alike. */
+/** Types, keys and API paths common to all Kubernetes objects. */
 import { createHash } from 'node:crypto'
 
 /** Where the objects of one kind are. */

@@ -1,7 +1,7 @@
-/** Amounts that others wrote into objects. */
+/** Parses Kubernetes resource quantities leniently. */
 import { amountOf as strictly } from '@keelson/shared/apps'
 
-/** The number of an amount such as "250m", "1.5Gi" or "1e3"; 0 for none, and for what is none. */
+/** The value of a quantity such as "250m", "1.5Gi" or "1e3"; 0 if it is missing or invalid. */
 export function amountOf(quantity: string | number | undefined): number {
   try {
     return strictly(String(quantity ?? 0))

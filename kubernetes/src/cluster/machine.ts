@@ -1,8 +1,8 @@
-/** What machines are called on both sides, and how their pods are known. */
+/** Maps VM names and namespaces between Keelson and Kubernetes, and identifies the pods of VMs. */
 import { createHash } from 'node:crypto'
 import { namespaceOf, ROOT, tenantOf } from './tenant-tree.ts'
 
-/** Namespace of the machines of a tenant; those of the operator are in that of the root. */
+/** Namespace of the VMs of a tenant; those of the operator are in that of the root. */
 export function machineNamespace(tenant: string | undefined): string {
   return tenant ? namespaceOf(tenant) : ROOT
 }
@@ -20,12 +20,12 @@ export function recordName(kind: string, namespace: string, name: string): strin
   return `${shown.slice(0, LONGEST - MARK - 1)}-${mark.slice(0, MARK)}`
 }
 
-/** Label of KubeVirt's objects with the name of the machine in Keelson. */
+/** Label of KubeVirt's objects with the name of the VM in Keelson. */
 export const MACHINE = 'keelson.io/machine'
-/** Label that KubeVirt gives the pod of a machine, with the name of its VirtualMachine. */
+/** The label that KubeVirt sets on a VM's pod, with the name of its VirtualMachine. */
 const OF_THEIRS = 'vm.kubevirt.io/name'
 
-/** Name in Keelson of the machine in a pod; undefined if it is no machine's. */
+/** Name in Keelson of the VM in a pod; undefined if it is no VM's. */
 export function machineOfPod({
   labels = {},
   namespace = '',

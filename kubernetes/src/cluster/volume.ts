@@ -1,4 +1,4 @@
-/** What the record of a volume says of its use, and of the claim it was made for. */
+/** Reads a volume record's PersistentVolumeClaim and the nodes that use it. */
 import type { Volume } from '@keelson/shared/api'
 
 /** Label with the namespace of the claim that a volume was made for. */
@@ -12,12 +12,12 @@ export function claimOf({ meta }: Volume): string | undefined {
   return name && namespace ? `${namespace}/${name}` : undefined
 }
 
-/** Whether other hosts can reach its data. */
+/** Whether other nodes can reach its data. */
 export function isReplicated({ status }: Volume): boolean {
   return status!.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined)
 }
 
-/** Hosts that may write to it; one without replication belongs to the host it is on. */
+/** Nodes that may write to it; one without replication belongs to the node it is on. */
 export function usersOf(volume: Volume): readonly string[] {
   const { attachments, replicas } = volume.status!
   return (isReplicated(volume) ? attachments : replicas).map(({ node }) => node)

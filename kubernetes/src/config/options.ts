@@ -111,7 +111,7 @@ export function parseInvocation(
   }
 }
 
-/** Never from the environment, where somebody's production may stand. */
+/** Never read from the environment, which may point to a production cluster. */
 function kubernetesOf({
   'in-cluster': isInCluster,
   kubeconfig: file,

@@ -1,18 +1,18 @@
-/** Controllers: what each keeps right, and how they run. */
+/** The controller interface, and the loop that runs controllers. */
 import type { KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import { createQueue } from './queue.ts'
 import { createTurns } from './turns.ts'
 
-/** Keeps things of one kind as they should be. */
+/** Reconciles the objects of one kind. */
 export interface Controller {
   /** For the log. */
   readonly name: string
   /** Calls `look` with the key of whatever may lack something: at the beginning all there is. */
   follow(look: (key: string) => void): void
   /**
-   * Reads everything anew and does what is missing. It may be repeated, and stopped at any step. A
-   * number asks for another look after so many milliseconds.
+   * Rereads the state and takes the missing steps. Safe to repeat, or to interrupt at any step. A
+   * returned number requeues the key after that many milliseconds.
    */
   reconcile(key: string): Promise<number | undefined>
 }

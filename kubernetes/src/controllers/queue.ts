@@ -1,6 +1,6 @@
 /**
- * Keys that wait for a look. A key is looked at by one at a time, and again if it was added
- * meanwhile; one that failed comes back by itself, ever more slowly.
+ * A controller's work queue. A key is processed by one worker at a time, and again if it was added
+ * meanwhile. Failed keys are retried with backoff.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { backoffMs, type Clock, type Rng, type Timer } from '@keelson/shared/runtime'
@@ -13,11 +13,11 @@ export interface QueueOptions {
   readonly signal: AbortSignal
   /** Most keys looked at side by side. */
   readonly concurrency: number
-  /** Shared with whoever else works on this thread. */
+  /** Shared with all other work on this thread. */
   readonly turns: Turns
-  /** Reads everything anew, does what is missing; a number asks for another look after so long. */
+  /** Rereads the state and takes the missing steps; a returned number requeues after that delay. */
   look(key: string): Promise<number | undefined>
-  /** Told of each failure, with how many there were in a row. */
+  /** Called on each failure, with the number of consecutive failures. */
   onFailure(key: string, error: KeelsonError, failures: number): void
 }
 

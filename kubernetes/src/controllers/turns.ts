@@ -1,6 +1,6 @@
 /**
- * Looks that find nothing to do wait for nobody, and would follow one another until the last of
- * thousands: meanwhile no question of the scheduler would be answered.
+ * Makes controllers yield to the event loop. Thousands of no-op reconciles would otherwise run back
+ * to back and block the scheduler extender.
  */
 import { setImmediate } from 'node:timers/promises'
 import type { Clock } from '@keelson/shared/runtime'
@@ -11,7 +11,7 @@ export type Turns = () => Promise<void> | undefined
 /** Longest time for which others wait. */
 const LONGEST_MS = 3
 
-/** Makes the turns of all who work on one thread. */
+/** Creates the slicer that all workers on a thread share. */
 export function createTurns(clock: Clock): Turns {
   const elapsed = () => clock.elapsed?.() ?? clock.now()
   let turn: { readonly began: number; readonly over: Promise<void> } | undefined

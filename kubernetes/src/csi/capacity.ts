@@ -1,4 +1,4 @@
-/** Room for new volumes, by which Kubernetes knows where pods can go. */
+/** CSI GetCapacity, which Kubernetes uses to schedule pods where new volumes fit. */
 import { type StoragePool, StoragePoolPhase } from '@keelson/shared/api'
 import { listPages } from '@keelson/shared/client'
 import { NODE_SEGMENT } from '@keelson/shared/csi'
@@ -9,7 +9,7 @@ import type { Cluster } from '../cluster/index.ts'
 import { wishOf } from './request.ts'
 import { rulesOf } from './settle.ts'
 
-/** Makes the handler. */
+/** Creates the handler. */
 export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods>, 'getCapacity'> {
   return {
     async getCapacity({ accessibleTopology, parameters }) {

@@ -1,4 +1,4 @@
-/** Every call about the whole cluster. */
+/** Assembles the CSI Controller service. */
 import {
   type ControllerService as Methods,
   ControllerServiceCapability_RPC_Type as Rpc,
@@ -22,7 +22,7 @@ const CAPABILITIES = [
   Rpc.LIST_VOLUMES_PUBLISHED_NODES,
 ]
 
-/** Makes the handlers. */
+/** Creates the handlers. */
 export function createControllerService(cluster: Cluster): ServiceHandlers<Methods> {
   return {
     ...volumeHandlers(cluster),

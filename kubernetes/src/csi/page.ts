@@ -1,4 +1,4 @@
-/** Pages of lists that are in memory. */
+/** Pagination for CSI list calls. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Resource } from '../mirror/index.ts'
 

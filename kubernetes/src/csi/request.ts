@@ -1,4 +1,4 @@
-/** What Kubernetes asks for, in Keelson's words. */
+/** Translates the names, parameters, sizes and topology of CSI requests to Keelson's. */
 import { createHash } from 'node:crypto'
 import { NODE_SEGMENT } from '@keelson/shared/csi'
 import type { CapacityRange, TopologyRequirement } from '@keelson/shared/csi-api'
@@ -76,8 +76,9 @@ export interface Owner {
 }
 
 /**
- * The tenant that has the namespace of a claim, and the claim, whose room is in what the namespace
- * was granted. `asked` is what Kubernetes calls the volume: "pvc-" and the uid of the claim.
+ * The tenant that has the namespace of a claim, and the claim, whose capacity is in what the
+ * namespace was granted. `asked` is what Kubernetes calls the volume: "pvc-" and the uid of the
+ * claim.
  */
 export function ownerOf(
   asked: string,
@@ -113,8 +114,8 @@ export function sizeFor(range: CapacityRange | undefined, leastBytes = 0n): bigi
 }
 
 /**
- * Sets of hosts to try one after the other for a volume that is used where it is; one empty set if
- * any host will do.
+ * Sets of nodes to try one after the other for a volume that is used where it is; one empty set if
+ * any node will do.
  */
 export function hostsFor(wanted: TopologyRequirement | undefined): readonly (readonly string[])[] {
   const names = (list: TopologyRequirement['preferred'] = []) =>

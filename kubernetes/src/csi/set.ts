@@ -1,4 +1,4 @@
-/** Volumes of one StatefulSet live apart: where one is lost, the others go on. */
+/** Spreads the volumes of a StatefulSet, so that one failure does not affect them all. */
 import { createHash } from 'node:crypto'
 import { AffinityTarget, RuleRelation, RuleStrength } from '@keelson/shared/api'
 import { RACK_LABEL } from '@keelson/shared/model'

@@ -1,4 +1,4 @@
-/** Waiting until the hosts of the cluster have done their part. */
+/** Waits until the nodes have carried out a CSI request. */
 import type { ObjectMeta, StorageClassSpec } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext } from '@keelson/shared/grpc'
@@ -22,7 +22,7 @@ export interface Settling<T> {
   /** Nothing older counts. */
   readonly revision?: bigint | undefined
   isSettled(item: T | undefined): boolean
-  /** What hosts say while it is not, such as "n1: no space left". */
+  /** The problems that nodes report in the meantime, such as "n1: no space left". */
   troublesOf(item: T): readonly string[]
 }
 

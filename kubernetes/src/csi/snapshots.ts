@@ -1,4 +1,4 @@
-/** Snapshots: taken, listed, removed. */
+/** CSI calls that create, list and delete snapshots. */
 import { type Snapshot, SnapshotPhase } from '@keelson/shared/api'
 import { requiredName } from '@keelson/shared/csi'
 import type { Snapshot as CsiSnapshot, ControllerService as Methods } from '@keelson/shared/csi-api'
@@ -17,7 +17,7 @@ type Handlers = Pick<
 /** A copy may take hours; until then Kubernetes asks again whether it is ready. */
 const SOON_MS = 10_000
 
-/** Makes the handlers. */
+/** Creates the handlers. */
 export function snapshotHandlers({ api, snapshots }: Cluster): Handlers {
   return {
     async createSnapshot(request, context) {

@@ -1,4 +1,4 @@
-/** Which host may use a volume, and how. */
+/** CSI calls that attach and detach volumes, and validate their capabilities. */
 import { ReplicaPhase, type Volume } from '@keelson/shared/api'
 import { mayShare, requiredName, useOf, useProblem } from '@keelson/shared/csi'
 import type { ControllerService as Methods } from '@keelson/shared/csi-api'
@@ -13,10 +13,10 @@ type Handlers = Pick<
   'controllerPublishVolume' | 'controllerUnpublishVolume' | 'validateVolumeCapabilities'
 >
 
-/** Longest time that a machine may take to move, with its volumes on two hosts. */
+/** Maximum duration of a live migration, with the VM's volumes attached to two nodes. */
 const MOVING_MS = 3_600_000
 
-/** Makes the handlers. */
+/** Creates the handlers. */
 export function useHandlers({ api, volumes }: Cluster): Handlers {
   return {
     async controllerPublishVolume({ nodeId, volumeCapability, volumeId }, context) {

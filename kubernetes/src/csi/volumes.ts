@@ -1,4 +1,4 @@
-/** Volumes for claims: made, listed, grown, removed. */
+/** CSI calls that create, list, expand and delete volumes. */
 import {
   type DeepPartial,
   type PlacementRules,
@@ -35,7 +35,7 @@ type Handlers = Pick<
   'controllerExpandVolume' | 'createVolume' | 'deleteVolume' | 'listVolumes'
 >
 
-/** Makes the handlers. */
+/** Creates the handlers. */
 export function volumeHandlers(cluster: Cluster): Handlers {
   const { api, volumes } = cluster
   return {
@@ -93,7 +93,7 @@ export function volumeHandlers(cluster: Cluster): Handlers {
   }
 }
 
-/** Without room nothing has grown. Only after this code a claim may ask for less again. */
+/** Without free space, nothing was resized. Only this code lets a claim lower its request again. */
 function refuseSize(error: unknown): never {
   if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
   const { details, message } = KeelsonError.from(error)
@@ -141,7 +141,7 @@ function forClaim(parameters: Readonly<Record<string, string>>): Pick<Wanted, 'l
   return { labels: { ...claimLabels(parameters), ...labels }, rules }
 }
 
-/** Makes a volume in the first place that has room; the same one again is no new one. */
+/** Creates a volume in the first location with capacity; idempotent. */
 async function make(
   cluster: Cluster,
   wanted: Wanted,
@@ -163,7 +163,7 @@ async function make(
     if (isCode(error, 'RESOURCE_EXHAUSTED') && others.length > 0)
       return make(cluster, wanted, others)
     if (!isCode(error, 'ALREADY_EXISTS')) throw error
-    // Since it was begun, the pod may have been sent to another host.
+    // The pod may have been scheduled to another node since the first attempt.
     const { volume } = await api.volumes.getVolume({ name })
     if (!isSame(volume!, wanted)) throw error
   }

@@ -1,12 +1,12 @@
-/** How well hosts suit a pod, by where its volumes are. */
+/** Filters and scores nodes for a pod by the location of its volumes. */
 import { type Node, NodePhase, ReplicaPhase, ReplicaRole, type Volume } from '@keelson/shared/api'
 
 /** Highest score that the scheduler knows. */
 const BEST = 10
 
 /**
- * How much of a pod's data hosts have, from 0 to 10; those that are not listed have none. A copy
- * that lacks changes counts half: it is read over the network until it has them.
+ * Scores nodes from 0 to 10 by how much of a pod's data they hold; unlisted nodes hold none. An
+ * outdated replica counts half: reads go over the network until it is in sync.
  */
 export function scoresOf(volumes: readonly Volume[]): ReadonlyMap<string, number> {
   const parts = new Map<string, number>()
@@ -19,7 +19,7 @@ export function scoresOf(volumes: readonly Volume[]): ReadonlyMap<string, number
   return new Map([...parts].map(([host, sum]) => [host, Math.round((BEST * sum) / volumes.length)]))
 }
 
-/** Why a host cannot mount volumes now; undefined if it can. */
+/** Why a node cannot mount volumes now; undefined if it can. */
 export function refusalOf(name: string, host: Node | undefined): string | undefined {
   if (!host) return `node ${name} has no Keelson agent to mount the pod's volumes`
   if (host.status?.phase === NodePhase.NODE_PHASE_ONLINE) return undefined

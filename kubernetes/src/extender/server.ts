@@ -1,7 +1,7 @@
 /**
- * The scheduler asks over HTTP for each pod. What it is told comes from memory, so that it takes
- * milliseconds and goes on while the coordinator is away. It is served on loopback only: scheduler
- * and layer share a pod or a host, and nobody else can ask.
+ * The scheduler extender's HTTP server. It answers from memory, so it takes milliseconds and works
+ * while the coordinator is down. It listens only on loopback, because it shares a pod or node with
+ * the scheduler.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { Node } from '@keelson/shared/api'
@@ -9,14 +9,14 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type Claimed, type Pod, volumesOf } from '../kinds/index.ts'
 import { refusalOf, scoresOf } from './judge.ts'
 
-/** What answers come from. */
+/** The cached state that the extender answers from. */
 export interface Picture {
   /** Resolves when all of it is known; questions wait for that. */
   readonly listed: Promise<unknown>
   claimed(): Claimed
-  /** Hosts by name. */
+  /** Keelson nodes by name. */
   hosts(): ReadonlyMap<string, Node>
-  /** Name of the host that a node of Kubernetes is. */
+  /** The Keelson node name of a Kubernetes node. */
   hostOf(node: string): string
 }
 
@@ -94,7 +94,7 @@ async function answer(request: IncomingMessage, picture: Picture): Promise<objec
   }
   const fits = (node: string) => !refusals.has(node)
   return {
-    // In the form that was asked for.
+    // In the same format as the request.
     ...(question.NodeNames
       ? { NodeNames: names.filter(fits) }
       : { Nodes: { items: question.Nodes!.items.filter(({ metadata }) => fits(metadata.name)) } }),

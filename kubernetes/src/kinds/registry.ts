@@ -1,4 +1,4 @@
-/** Every kind that the layer keeps, a line each. */
+/** The list of all controllers that the layer runs. */
 import type { App as ManagedApp } from '@keelson/shared/apps'
 import type { Controller } from '../controllers/index.ts'
 import { keepOwnApps, MANAGED_APPS, managedApp } from './app/index.ts'

@@ -1,11 +1,11 @@
-/** What controllers read and change. */
+/** The context that all controllers share: clients, watch caches, logging and events. */
 import type { Logger } from '@keelson/shared/logging'
 import type { ApiServer, Happening, KubeObject, ObjectKind } from '../api-server/index.ts'
 import type { Cluster } from '../cluster/index.ts'
 import type { Controller } from '../controllers/index.ts'
 import type { Mirror } from '../mirror/index.ts'
 
-/** Both sides between which the layer stands. */
+/** Access to Kubernetes and the coordinator. */
 export interface World {
   readonly api: ApiServer
   readonly cluster: Cluster

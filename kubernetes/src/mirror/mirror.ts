@@ -1,7 +1,6 @@
 /**
- * All things of one kind as the coordinator, or Kubernetes, last told them. One watch keeps them
- * up to date, so that thousands of questions cost nobody anything, and whoever waits for a change
- * hears of it at once.
+ * A watch cache (like an informer) of one kind of coordinator record or Kubernetes object. One
+ * watch keeps it current, so reads are local and waiters learn of changes at once.
  */
 import { type ObjectMeta, WatchType } from '@keelson/shared/api'
 import { follow } from '@keelson/shared/client'
@@ -30,22 +29,25 @@ export interface MirrorStep<T> {
 export interface MirrorOptions<T> {
   /** Opens the watch; 0 lists what exists first. */
   watch(from: bigint, signal: AbortSignal): AsyncIterable<MirrorStep<T>>
-  /** What tells things apart. */
+  /** An item's unique key. */
   keyOf(item: T): string
   readonly clock: Clock
   /** Ends it. */
   readonly signal: AbortSignal
-  /** Told when the server is lost; the mirror goes on as soon as one answers. */
+  /** Called when the server is lost; the mirror resumes as soon as a server responds. */
   onInterruption(error: KeelsonError): void
 }
 
-/** Things of one kind. */
+/** The cached items of one kind. */
 export interface Mirror<T> {
   /** All there are, by key. */
   all(): ReadonlyMap<string, T>
-  /** Tells the key of whatever there is, and then of whatever is added, changed or removed. */
+  /** Calls the listener with every existing key, then with each added, changed or removed one. */
   onChange(listen: (key: string) => void): void
-  /** A thing was made: it is told of even if it is gone again before a broken watch lists anew. */
+  /**
+   * Registers a new item, so that it is reported even if it is deleted before a broken watch
+   * relists.
+   */
   expect(key: string): void
   /**
    * The thing of this key as soon as it is as wanted; undefined stands for none. Nothing older than
@@ -59,7 +61,7 @@ export interface Mirror<T> {
   ): Promise<T | undefined>
   /** Resolves when all was listed once. */
   readonly listed: Promise<void>
-  /** Settles when nothing will be told any more: with an error that trying again does not heal. */
+  /** Settles when the mirror ends, with the error if it failed permanently. */
   readonly ended: Promise<KeelsonError | undefined>
 }
 

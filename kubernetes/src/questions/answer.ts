@@ -1,6 +1,6 @@
 /**
- * The call that is kept open to the coordinator that leads, and the questions that come by it. What
- * they say is never logged: answers have secrets in them.
+ * Keeps a stream open to the leading coordinator, and serves the requests that arrive on it. Their
+ * content is never logged, because responses contain secrets.
  */
 import {
   type AnswerQuestionsRequest,
@@ -14,7 +14,7 @@ import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 
 type Methods = typeof AppServiceService
 
-/** A function for each method; `tenant` limits whoever asks, and is empty for nobody. */
+/** A handler for each method. `tenant` limits the caller; empty means no limit. */
 export type Answers = {
   readonly [Name in keyof Methods]: Methods[Name] extends {
     readonly requestDeserialize: (bytes: never) => infer Request
@@ -40,7 +40,7 @@ const OLDER_MS = 300_000
 /** A message holds 4 MiB with what is around the answer. */
 const LARGEST_BYTES = 4_000_000
 
-/** Answers until the signal ends it. */
+/** Serves requests until the signal aborts. */
 export async function answerQuestions(answers: Answers, options: AnsweringOptions): Promise<void> {
   const { channel, clock, rng, signal } = options
   let failures = 0
@@ -51,7 +51,7 @@ export async function answerQuestions(answers: Answers, options: AnsweringOption
       const session = await openSession(channel, LayerServiceService.answerQuestions, { signal })
       for await (const question of session)
         void answerTo(answers, question).then((answer) =>
-          // Nobody waits for the answer any more when the call is over.
+          // Once the call has ended, the answer is no longer needed.
           session.send(answer).catch(() => undefined),
         )
     } catch (error) {
@@ -65,7 +65,7 @@ export async function answerQuestions(answers: Answers, options: AnsweringOption
   }
 }
 
-/** The answer to one question, or why there is none. */
+/** The response or error for one request. */
 export async function answerTo(
   answers: Answers,
   { id, method, request, tenant }: AnswerQuestionsResponse,

@@ -1,6 +1,6 @@
 /**
- * Answers about apps. The layer may do more than whoever asks, so names, kinds and tenants are
- * looked at here once more, whatever the coordinator has checked.
+ * Handlers for app requests. The layer has more privileges than the caller, so it checks names,
+ * kinds and tenants again, whatever the coordinator has checked.
  */
 import { AppKind, type GetAppRequest } from '@keelson/shared/api'
 import type { App as ManagedApp } from '@keelson/shared/apps'
@@ -25,7 +25,7 @@ const PAGE = 500
 /** A kind whose objects were not listed within this time is not served. */
 const LISTING_MS = 5_000
 const LONGEST_NAME = 253
-/** Which policy warns is nothing to whoever orders. */
+/** The user who creates an app does not care which policy warned. */
 const POLICY = /^Validation failed for ValidatingAdmissionPolicy '[^']*' with binding '[^']*': /
 
 type Named = Pick<GetAppRequest, 'kind' | 'name' | 'namespace'>
@@ -38,7 +38,7 @@ interface Place {
   readonly key: string
 }
 
-/** Answers for the apps of a catalogue. */
+/** Handlers for the apps of a catalogue. */
 export function answersOf(
   world: Pick<World, 'api' | 'objects'>,
   catalogue: ReadonlyMap<string, ManagedApp>,
@@ -207,7 +207,7 @@ function tooLong(name: string): KeelsonError {
   )
 }
 
-/** The fields that somebody wrote as JSON. */
+/** Parses the fields that the user wrote as JSON. */
 function specIn(text: string): Readonly<Record<string, unknown>> {
   let spec: unknown
   try {

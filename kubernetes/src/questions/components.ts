@@ -1,4 +1,4 @@
-/** Components of bundles, as Flux says that they fare. */
+/** Reads the status of bundle components from Flux. */
 import { type BundleComponent, ComponentState } from '@keelson/shared/api'
 import { type ComponentStatus, type KubeObject, statusOf } from '@keelson/shared/bundles'
 import type { World } from '../kinds/index.ts'

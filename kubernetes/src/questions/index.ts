@@ -1,3 +1,3 @@
-/** What users ask the coordinator about apps and bundles, answered from here. */
+/** Serves the app and bundle requests that the coordinator forwards. */
 export * from './answer.ts'
 export { answersOf } from './answers.ts'

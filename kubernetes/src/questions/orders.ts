@@ -1,11 +1,11 @@
-/** Apps as users of the coordinator see them. */
+/** Converts app objects and their Services to API messages. */
 import { App, AppPhase, ConditionStatus } from '@keelson/shared/api'
 import type { App as ManagedApp } from '@keelson/shared/apps'
 import type { KubeObject } from '../api-server/index.ts'
 import { tenantOf } from '../cluster/index.ts'
 import type { AppObject } from '../kinds/index.ts'
 
-/** An order of an app, with what its controller says of it. */
+/** An app's Kubernetes object, with its status. */
 export type Order = AppObject & {
   readonly spec?: Readonly<Record<string, unknown>>
   readonly status?: {
@@ -54,7 +54,7 @@ export function phaseOf({ metadata, status }: Order): AppPhase {
   return AppPhase.APP_PHASE_PROGRESSING
 }
 
-/** An order as a message, as lists have it. */
+/** An app as lists show it. */
 export function listedApp({ kind }: Pick<ManagedApp, 'kind'>, order: Order): App {
   const { metadata, status = {} } = order
   const { creationTimestamp, deletionTimestamp, name, namespace = '', uid = '' } = metadata
@@ -89,7 +89,7 @@ export function listedApp({ kind }: Pick<ManagedApp, 'kind'>, order: Order): App
   })
 }
 
-/** An order as a message with all but its spec, in which passwords may be. */
+/** An app with everything but its spec, which may contain passwords. */
 export function wholeApp(kind: ManagedApp, order: Order, services: readonly Service[]): App {
   const app = listedApp(kind, order)
   const { namespace = '' } = order.metadata

@@ -1,2 +1,5 @@
-/** The agents' side of the contract alone: an agent must not pay for what it never calls. */
+/**
+ * The generated protobuf code that agents use, exported separately so that they do not load the
+ * whole API.
+ */
 export * from '../gen/keelson/agent/v1/agent.ts'

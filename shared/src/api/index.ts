@@ -1,6 +1,6 @@
 /**
- * The generated contract, for the edges that speak it: the coordinator's services and its clients.
- * Everyone else uses the domain types of `model`.
+ * The generated protobuf API, for the coordinator's services and their clients. Other code uses the
+ * domain types in `model`.
  */
 
 export {

@@ -1,8 +1,8 @@
-/** Enum values of the API as words for people. */
+/** Converts API enum values to display labels. */
 
 /**
- * The word of an enum value as ts-proto writes it: `word('VOLUME_PHASE_READY', 'VOLUME_PHASE_')` is
- * "Ready". Empty for the unset value; a value newer than this program is shown as it came.
+ * `enumLabel('VOLUME_PHASE_READY', 'VOLUME_PHASE_')` is "Ready". Empty for the unset value; a value
+ * from a newer version is shown as received.
  */
 export function word(value: string, prefix: string): string {
   return capitals(value, prefix)

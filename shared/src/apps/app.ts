@@ -1,3 +1,4 @@
+/** Loads a managed app's definition, and renders its instances to Kubernetes objects and status. */
 import { Environment } from '@marcbachmann/cel-js'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 import { credentialsRole } from './credentials-role.ts'
@@ -28,7 +29,7 @@ export interface Instance {
   readonly spec: Readonly<Record<string, unknown>>
   /** What it became and reads, as the API server has it, by the names that its file gives them. */
   readonly live: Readonly<Record<string, unknown>>
-  /** Passwords that were made for it before; whoever leaves them out gets others. */
+  /** Previously generated passwords; if omitted, new ones are generated. */
   readonly passwords: Readonly<Record<string, string>>
   /** The keys of `spec.users` when the passwords were stored. */
   readonly previousUsers?: readonly string[]

@@ -1,4 +1,4 @@
-/** Objects held to the definitions of operators, as the API server would hold them. */
+/** Validates objects against operators' CRDs, as the Kubernetes API server would. */
 import { type OutputUnit, type Schema, Validator } from '@cfworker/json-schema'
 import { suggestion } from '../errors/index.ts'
 import type { AppObject } from './app.ts'
@@ -16,10 +16,10 @@ export interface Definition {
   }
 }
 
-/** Judges objects; those of kinds without a definition pass. */
+/** Validates objects. Kinds without a CRD pass. */
 export type Judge = (object: AppObject) => readonly string[]
 
-/** Makes a judge of definitions. */
+/** Creates a validator for these CRDs. */
 export function judgeBy(definitions: readonly Definition[]): Judge {
   const schemas = new Map(
     definitions.flatMap(({ spec: { group, names, versions } }) =>

@@ -1,4 +1,4 @@
-/** Expressions of CEL in templates: each is checked once, with types, and computed often. */
+/** Compiles the CEL expressions in app templates: type-checked once, evaluated many times. */
 import { type Environment, EvaluationError, Optional } from '@marcbachmann/cel-js'
 import type { Mistake, Path } from './mistakes.ts'
 

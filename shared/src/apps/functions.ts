@@ -1,4 +1,4 @@
-/** Functions of templates, for what CEL alone cannot say: each called after what authors want. */
+/** The custom CEL functions available in app templates. */
 import { createHash } from 'node:crypto'
 import { type Environment, Optional } from '@marcbachmann/cel-js'
 import { isMap } from './expressions.ts'

@@ -1,11 +1,11 @@
-/** Files of data, whose mistakes are told by line and column. */
+/** Parses YAML files and reports their errors by line and column. */
 import { type Document, isNode, LineCounter, parseDocument } from 'yaml'
 import { KeelsonError } from '../errors/index.ts'
 
 /** Keys and positions from the top of the file to a value. */
 export type Path = readonly (number | string)[]
 
-/** Something that its author has to mend. */
+/** An error in a file. */
 export interface Mistake {
   readonly path: Path
   readonly message: string

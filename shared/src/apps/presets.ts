@@ -41,7 +41,7 @@ function formatCpus(cpus: number): string {
   return Number.isInteger(cpus) ? String(cpus) : `${Math.ceil(cpus * 1000)}m`
 }
 
-/** A host has more of them than it has at any moment to give. */
+/** CPUs are overcommitted: a node's limits add up to more than it can provide at once. */
 const CPUS_PER_REQUEST = 10
 const SCRATCH_BYTES = 2 ** 31
 const SCRATCH_PER_REQUEST = 40

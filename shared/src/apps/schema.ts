@@ -1,6 +1,6 @@
 /**
- * Fields of an app. Files have them short: `{ is: quantity }` for what many apps have, objects
- * without a type, descriptions in a line. The API server wants them whole.
+ * Expands the shorthand schema of an app definition (`{ is: quantity }`, untyped objects, one-line
+ * descriptions) to the structural schema that Kubernetes requires.
  */
 import type { Environment } from '@marcbachmann/cel-js'
 import { suggestion } from '../errors/index.ts'
@@ -96,7 +96,7 @@ const SHARED: Readonly<Record<string, AppSchema>> = {
   },
 }
 
-/** What an app's file says of fields: the short form. */
+/** The short form in which an app's file declares fields. */
 type Short = Readonly<Record<string, unknown>>
 
 const PLAIN_KEYS = [
@@ -185,7 +185,7 @@ function defaultOf({ properties = {} }: AppSchema): object {
   )
 }
 
-/** What is in lists and maps is there only when somebody writes it. */
+/** List and map entries exist only if the user writes them. */
 function withoutDefault({ default: _, ...schema }: AppSchema): AppSchema {
   return schema
 }

@@ -1,4 +1,4 @@
-/** Rates of links as people write them: in bits, by thousands. */
+/** Parses and formats bit rates in decimal units, such as "2.5 Gbit/s". */
 import { KeelsonError } from '../errors/index.ts'
 
 const UNITS = ['bit/s', 'kbit/s', 'Mbit/s', 'Gbit/s', 'Tbit/s']

@@ -1,4 +1,4 @@
-/** The file of a bundle: which components it has, and what their charts are given. */
+/** Loads a bundle file: the components of a platform, with their Helm charts and values. */
 import { Environment } from '@marcbachmann/cel-js'
 import {
   createTemplates,
@@ -28,7 +28,7 @@ export interface Component {
   readonly namespace: string
   /** Those that must work before; all are in the bundle. */
   readonly dependsOn: readonly string[]
-  /** API groups that it brings: whoever serves them already has it. */
+  /** The API groups that it provides; a cluster that serves them already has the component. */
   readonly apis: readonly string[]
   /** Whether Flux cannot run without it. */
   readonly first: boolean
@@ -36,7 +36,7 @@ export interface Component {
   readonly network: boolean
   /** Whether it is left out unless asked for. */
   readonly optional: boolean
-  /** Whether its pods may do everything on their host. */
+  /** Whether its pods have full privileges on their node. */
   readonly privileged: boolean
   /** Whether it holds data, so that Flux must not uninstall or roll it back after a failure. */
   readonly stateful: boolean

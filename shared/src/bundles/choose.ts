@@ -1,10 +1,10 @@
-/** What of a bundle somebody wants: which components, with which settings and values. */
+/** Resolves the user's options to a bundle's components, settings and chart values. */
 import { isMap, merged, type Scope } from '../apps/index.ts'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 import type { Bundle, Component } from './bundle.ts'
 import { type Place, placeOf, registryPlace } from './place.ts'
 
-/** Answers of whoever installs a bundle. */
+/** The user's choices for a bundle. */
 export interface Wishes {
   /** Optional components to have; what they depend on comes along. */
   readonly enable: readonly string[]
@@ -12,11 +12,11 @@ export interface Wishes {
   readonly settings: Readonly<Record<string, string>>
   /** For the chart of a component; they win over those of the bundle. */
   readonly values: Readonly<Record<string, Scope>>
-  /** "host:port/path" that has copies of all addresses, each below its own name. */
+  /** The "host:port/path" that mirrors all addresses, each under its own name. */
   readonly mirror: string
 }
 
-/** A component as it is to be. */
+/** A component with its resolved configuration. */
 export interface Chosen {
   readonly component: Component
   /** Names of chosen ones that must work before. */
@@ -28,9 +28,9 @@ export interface Chosen {
 }
 
 /**
- * The components, each after those that it depends on. `present` are those that others run: they
- * are left out, and nobody waits for them. Raises INVALID_ARGUMENT for names
- * that the bundle does not have, and FAILED_PRECONDITION with every setting that lacks an answer.
+ * The components in dependency order. `present` lists those managed externally, which are omitted
+ * and not waited for. Raises INVALID_ARGUMENT for names that are not in the bundle, and
+ * FAILED_PRECONDITION with every setting that lacks a value.
  */
 export function choose(
   bundle: Bundle,
@@ -83,7 +83,7 @@ export function choose(
   })
 }
 
-/** Names of what is wished for, with what that depends on; nothing for what is present. */
+/** The requested components and their dependencies, except those already present. */
 export function wantedOf(
   { components }: Bundle,
   { disable, enable }: Wishes,

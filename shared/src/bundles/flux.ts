@@ -1,4 +1,4 @@
-/** A bundle as Flux carries it out: where charts come from, and what is installed after what. */
+/** Renders a bundle as Flux sources and HelmReleases, in dependency order. */
 import type { Scope } from '../apps/index.ts'
 import type { Bundle } from './bundle.ts'
 import type { Chosen } from './choose.ts'

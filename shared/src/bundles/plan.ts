@@ -1,4 +1,4 @@
-/** What a bundle would change on a cluster. Pure: whoever carries it out does what stands here. */
+/** Plans the changes that a bundle makes to a Kubernetes cluster. Pure. */
 import { isMap } from '../apps/index.ts'
 import type { Bundle, Component } from './bundle.ts'
 import { type Chosen, choose, type Wishes, wantedOf } from './choose.ts'
@@ -62,7 +62,7 @@ const FLUX = 'helm.toolkit.fluxcd.io'
 /** Drivers of volumes that the components of bundles know how to work with. */
 const STORAGE = ['csi.keelson.io', 'linstor.csi.linbit.com']
 
-/** What is done only when somebody says so. */
+/** Actions that need the user's explicit consent. */
 export interface Consent {
   /** Components that are installed although the cluster has them from others. */
   readonly takeOver: readonly string[]
@@ -70,7 +70,7 @@ export interface Consent {
   readonly replace: boolean
 }
 
-/** Plans it. Raises what `choose` does. */
+/** Plans a bundle. Throws as `selectComponents` does. */
 export function planBundle(
   bundle: Bundle,
   wishes: Wishes,
@@ -125,7 +125,7 @@ export function planBundle(
   }
 }
 
-/** Who has a component already, if that is not a bundle; empty if nobody has. */
+/** A component's existing owner, unless that is a bundle; empty for none. */
 function ownerOf(
   { apis, name, namespace, network, release }: Component,
   found: Found,

@@ -1,4 +1,4 @@
-/** Answers to a bundle as a ConfigMap keeps them: the form of Cozystack, and the one of ours. */
+/** Reads and writes a bundle's settings as a ConfigMap, in Keelson's or Cozystack's format. */
 import { parse, stringify } from 'yaml'
 import type { Scope } from '../apps/index.ts'
 import { KeelsonError } from '../errors/index.ts'
@@ -8,7 +8,7 @@ import type { Wishes } from './choose.ts'
 /** Content of a ConfigMap. */
 export type Settings = Readonly<Record<string, string>>
 
-/** What a ConfigMap says. */
+/** The parsed content of the ConfigMap. */
 export interface Answers extends Wishes {
   /** Name of the bundle; may be empty. */
   readonly bundle: string
@@ -20,7 +20,7 @@ const VALUES = 'values-'
 const KEYS = { name: 'bundle-name', enable: 'bundle-enable', disable: 'bundle-disable' } as const
 const MIRROR = 'bundle-mirror'
 
-/** No answers. */
+/** Empty options. */
 export const NOTHING: Answers = {
   bundle: '',
   enable: [],
@@ -85,7 +85,7 @@ export function writeSettings(bundle: string, wishes: Wishes): Settings {
   }
 }
 
-/** Answers given before, and new ones, which win. */
+/** Merges new options over earlier ones. */
 export function joined(before: Wishes, now: Wishes): Wishes {
   const without = (names: readonly string[], others: readonly string[]) =>
     names.filter((name) => !others.includes(name))

@@ -1,4 +1,4 @@
-/** How the components of a bundle fare, and the first real cause where one does not. */
+/** Derives the status of a bundle's components, with the root cause of each failure. */
 import { BUNDLE, type KubeObject } from './flux.ts'
 import { keyOf, versionOf } from './plan.ts'
 

@@ -1,7 +1,6 @@
 /**
- * Watches that outlive the coordinator they began with. A stream that breaks off is taken up again
- * where it stopped, so that neither a restart nor a change of leaders ends what a person is
- * following, and nothing that happened meanwhile is missed.
+ * Resumes a broken watch stream where it stopped, so it survives coordinator restarts and leader
+ * changes without missing events.
  */
 import { KeelsonError } from '../errors/index.ts'
 import { backoffMs, type Clock, sleep, systemRng } from '../runtime/index.ts'
@@ -15,11 +14,11 @@ export interface Follow<Step> {
   /** Where to begin. */
   readonly from: bigint
   /**
-   * For streams that list what exists when they begin from 0: whether the list ends with this step.
-   * Such a stream is begun anew when the steps after its position are no longer kept.
+   * For streams that list existing items when started from 0: whether this step ends the list. Such
+   * a stream restarts when the steps after its position are no longer retained.
    */
   readonly endsListing?: (step: Step) => boolean
-  /** Told before each such list: what it does not have any more is gone. */
+  /** Called before each such list; items missing from it were deleted. */
   readonly onListing?: () => void
   readonly clock: Clock
   readonly signal: AbortSignal
@@ -28,7 +27,7 @@ export interface Follow<Step> {
    * the first failure is raised: a user who mistyped an address wants to know.
    */
   readonly patient: boolean
-  /** Told once for each interruption. */
+  /** Called once per interruption. */
   onInterruption(error: KeelsonError): void
 }
 

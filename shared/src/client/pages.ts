@@ -1,4 +1,4 @@
-/** Listings that are longer than one answer. */
+/** Fetches all pages of a list call. */
 
 /** What every list response has. */
 export interface Page {

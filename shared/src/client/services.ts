@@ -105,7 +105,7 @@ export interface Calling {
   readonly channel: Channel
   /** For each call but streams. */
   readonly timeoutMs: number
-  /** Told when a watch has lost its coordinator and looks for another. */
+  /** Called when a watch has lost its coordinator and looks for another. */
   onInterruption(error: KeelsonError): void
 }
 

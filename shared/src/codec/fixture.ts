@@ -1,4 +1,4 @@
-/** Any message of the contract, with all that its codec requires. */
+/** Generates a valid instance of any API message, for codec tests. */
 import { readFileSync } from 'node:fs'
 import {
   createFileRegistry,

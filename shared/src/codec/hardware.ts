@@ -1,3 +1,4 @@
+/** Converts hardware reports between protobuf and domain types. */
 import {
   bmcFactsCodec,
   cpuFactsCodec,

@@ -1,5 +1,5 @@
-/** Protobuf messages to domain types and back: the border where protobuf stops. */
-// Most codecs are generated; this room has what they are made of, and the others.
+/** Codecs between protobuf messages and domain types. */
+// Most codecs are generated; this module has their building blocks and the remaining codecs.
 export * from '../gen/codec/index.ts'
 export {
   storageClassCodec as classCodec,

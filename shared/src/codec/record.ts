@@ -1,9 +1,8 @@
 /**
- * What codecs are made of. Most are generated from the contract (`shared/src/generator`): a table
- * with one row per field, of which the compiler checks that it names every field of both sides.
- *
- * Reading is strict (an unknown enum or an unsafe size is INVALID_ARGUMENT with the field's path);
- * writing is total, because a domain value is valid by construction.
+ * Combinators for codecs between protobuf and domain types. Most codecs are generated
+ * (`shared/src/generator`) as a table of fields, which the compiler checks for completeness.
+ * Decoding is strict: an unknown enum or unsafe size is INVALID_ARGUMENT with the field's path.
+ * Encoding cannot fail, because domain values are valid by construction.
  */
 import { KeelsonError } from '../errors/index.ts'
 

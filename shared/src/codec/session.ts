@@ -1,3 +1,4 @@
+/** Converts the messages of an agent session between protobuf and domain types. */
 import { KeelsonError, unreachable } from '../errors/index.ts'
 import {
   consoleInputCodec,

@@ -1,4 +1,7 @@
-/** Values of one field in records, without writing the whole message: lists are long. */
+/**
+ * Reads one API field from a record without encoding the whole message, which keeps long listings
+ * fast.
+ */
 
 import type { FieldPath, FieldStep } from '../fields/index.ts'
 import type { Codec } from './record.ts'

@@ -1,3 +1,4 @@
+/** Converts what-if scenario steps between protobuf and domain types. */
 import {
   addNodesCodec,
   failureDomainCodec,

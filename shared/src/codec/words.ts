@@ -1,4 +1,4 @@
-/** Texts of the contract that are one of a few words. Their types are in `model/words.ts`. */
+/** Codecs for API strings with a fixed set of values. Their types are in `model/words.ts`. */
 import {
   type Filesystem,
   SECTION_NAMES,

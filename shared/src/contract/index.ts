@@ -1,3 +1,6 @@
-/** The contract as data: what all resources have in common, and the messages of any method. */
+/**
+ * Runtime descriptors of the protobuf API: the methods common to all resources, and each method's
+ * messages.
+ */
 export * from './messages.ts'
 export * from './resource.ts'

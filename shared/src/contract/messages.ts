@@ -1,8 +1,8 @@
-/** The messages of a method, found by its name: the contract calls them all after their method. */
+/** Looks up an RPC's request and response types, which are named after the method. */
 import * as api from '../api/index.ts'
 import type { Method } from '../grpc/index.ts'
 
-/** What a method is asked, and what it answers, with their forms in proto3 JSON. */
+/** A method's request and response types, with their proto3 JSON conversions. */
 export interface MethodMessages {
   readonly request: api.MessageFns<object>
   readonly response: api.MessageFns<object>
@@ -10,7 +10,7 @@ export interface MethodMessages {
 
 const GENERATED: Readonly<Record<string, unknown>> = api
 
-/** A request of a method: `fields`, and what else it has as if nobody had set it. */
+/** A request for a method, with `fields` set and all others at their defaults. */
 export function requestFor<Request>(
   method: Pick<Method<Request, never>, 'path' | 'requestSerialize'>,
   fields: object,

@@ -1,6 +1,6 @@
 /**
- * Resources of the contract by name. Their services have the same methods with the same fields, so
- * that servers and clients can treat all alike; `resource.test.ts` keeps it so.
+ * Looks up a resource's API service by name. All have the same standard methods and fields, so
+ * servers and clients can be generic; `resource.test.ts` enforces this.
  */
 import * as api from '../api/index.ts'
 import type { ServiceMethods, StreamMethod, UnaryMethod } from '../grpc/index.ts'

@@ -1,4 +1,4 @@
-/** A half of the driver as a server on a socket. */
+/** Serves a CSI controller or node plugin on a Unix socket. */
 import {
   type IdentityService as Identity,
   IdentityService,
@@ -16,7 +16,7 @@ import {
 
 /** Name of the driver, as classes and volumes in Kubernetes give it. */
 export const DRIVER = 'csi.keelson.io'
-/** Label of a host in Kubernetes that says which one it is in Keelson. */
+/** The Kubernetes node label that holds the Keelson node name. */
 export const NODE_SEGMENT = 'csi.keelson.io/node'
 
 /** A half of the driver. */

@@ -1,4 +1,4 @@
-/** What every request is held to. */
+/** Validates the fields and volume capabilities of CSI requests. */
 import {
   VolumeCapability_AccessMode_Mode as Mode,
   type VolumeCapability,
@@ -42,8 +42,8 @@ export function useOf(capability: VolumeCapability | undefined): Use {
 const FILESYSTEMS = ['', 'ext4', 'xfs']
 
 /**
- * Whether a second host may use the volume for a while, so that a running machine can move there.
- * Only devices: a file system that two hosts write to is destroyed.
+ * Whether a second node may attach the volume during a live migration. Only block volumes qualify:
+ * two writers would corrupt a file system.
  */
 export function mayShare({ accessMode, accessType }: VolumeCapability): boolean {
   return accessMode?.mode === Mode.MULTI_NODE_MULTI_WRITER && accessType?.$case === 'block'

@@ -1,3 +1,3 @@
-/** One error class, closed codes, assertions. */
+/** KeelsonError, its fixed set of codes, and assertions. */
 export * from './keelson-error.ts'
 export * from './suggest.ts'

@@ -1,7 +1,7 @@
 /**
- * The one error class of the project. Codes are gRPC's, a closed list: an operator, a script and
- * another system all meet the same sixteen words. A message never repeats its cause; whoever logs
- * an error prints the whole chain with `errorChain`.
+ * The project's only error class. It uses gRPC's closed list of codes, so administrators, scripts
+ * and other systems all see the same sixteen. A message never repeats its cause; log the whole
+ * chain with `errorChain`.
  */
 
 /** gRPC status codes by name. `OK` is absent: a success is not an error. */
@@ -28,8 +28,8 @@ export const CODES = {
 export type Code = keyof typeof CODES
 
 /**
- * Why an error of a broad code happened, for programs: `FAILED_PRECONDITION` alone cannot tell an
- * exit code. `not-placeable` → exit 3, `breaks-redundancy` → exit 4.
+ * A machine-readable cause for an error with a broad code: `FAILED_PRECONDITION` alone cannot
+ * determine an exit code. `not-placeable` → exit 3, `breaks-redundancy` → exit 4.
  */
 export type Reason =
   | 'not-placeable'

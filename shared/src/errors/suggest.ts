@@ -1,4 +1,7 @@
-/** More words than this are no help. */
+/**
+ * Builds "did you mean" suggestions for unknown names. Valid names are listed only if there are few
+ * enough to help.
+ */
 const MOST_KNOWN = 16
 
 /**

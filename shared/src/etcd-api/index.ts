@@ -1,2 +1,2 @@
-/** Etcd's own protocol, for the coordinator's store alone. */
+/** The generated etcd protocol, used only by the coordinator's store. */
 export * from '../gen/etcd/etcd.ts'

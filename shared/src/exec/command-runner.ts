@@ -1,8 +1,7 @@
 /**
- * The one way to run a tool. There is no shell, so no quoting can go wrong; stdin is closed, so a
- * tool that wants to ask a question fails instead of waiting for ever; output is bounded, so a
- * tool gone mad cannot take the agent's memory; and a tool that does nothing is told from one that
- * is slow, because the first must be stopped soon and the second must be left to finish.
+ * The interface for running external tools. It uses no shell, so nothing needs quoting; closes
+ * stdin, so prompts fail instead of hanging; bounds output, to protect memory; and stops stalled
+ * tools early while letting slow ones finish.
  */
 import type { Code } from '../errors/index.ts'
 

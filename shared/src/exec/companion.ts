@@ -1,4 +1,4 @@
-/** Tools that stay beside this process, and die with it. */
+/** Starts long-running child processes that die with this one. */
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { findTool, requireTool, toolPath } from './tools.ts'
 

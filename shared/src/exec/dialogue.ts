@@ -1,15 +1,15 @@
-/** Tools that take one command after another, where starting them costs more than a command. */
+/** Keeps a tool running and sends it one command after another, to avoid its startup cost. */
 import { basename } from 'node:path'
 import { KeelsonError } from '../errors/index.ts'
 import { type Companion, endOf, startCompanion } from './companion.ts'
 
-/** What a tool has printed since it was asked. */
+/** The output of one command. */
 export interface Answer {
   readonly stdout: string
   readonly stderr: string
 }
 
-/** One question. */
+/** One command. */
 export interface Question {
   /** What the tool reads. */
   readonly text: string
@@ -19,14 +19,14 @@ export interface Question {
   readonly signal?: AbortSignal | undefined
 }
 
-/** A tool that waits for questions. */
+/** A running tool that waits for commands. */
 export interface Dialogue {
   /**
    * Asks, when the last answer is there. Raises DEADLINE_EXCEEDED, the reason of the signal, or
    * UNAVAILABLE with its stderr as details if the tool ends; each is the end of the dialogue.
    */
   ask(question: Question): Promise<Answer>
-  /** False once it has ended, or has complained while nobody asked. */
+  /** False once the process has exited, or has reported an error outside a request. */
   isSound(): boolean
   /** Kills the tool; idempotent. */
   end(): void

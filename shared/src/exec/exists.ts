@@ -1,3 +1,4 @@
+/** Checks whether a path exists. */
 import { access } from 'node:fs/promises'
 
 /** Whether a path exists. Follows symbolic links. */

@@ -38,7 +38,7 @@ export async function acquireFileLock(
       await handle.close()
       throw error
     }
-    // Somebody replaced the file while we waited: the lock is on a file nobody else will look at.
+    // The file was replaced while we waited, so no other process would see this lock.
     await handle.close()
   }
 }

@@ -1,3 +1,4 @@
+/** Runs an interactive program, such as an editor, in the user's terminal. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { KeelsonError } from '../errors/index.ts'

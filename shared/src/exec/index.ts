@@ -1,4 +1,4 @@
-/** Tools, locks and files that survive a crash: the only room that starts other processes. */
+/** Child processes, SSH, file locks and crash-safe files. No other module starts processes. */
 export * from './command-runner.ts'
 export * from './companion.ts'
 export * from './dialogue.ts'

@@ -1,6 +1,6 @@
 /**
- * Tools that never end by themselves and tell what happens line by line, such as a monitor of
- * kernel events. Like every other tool they have no stdin, and die with this process.
+ * Long-running tools that report events line by line, such as a kernel event monitor. Like all
+ * other tools, they have no stdin and die with this process.
  */
 import { basename } from 'node:path'
 import { createInterface } from 'node:readline'

@@ -1,13 +1,13 @@
 /**
- * Servers that listen in another network namespace. Only a process that is in it can open a port
- * there, but it can hand the open port over and end.
+ * Listens in another network namespace: a helper process opens the socket there, passes it back and
+ * exits.
  */
 import { spawn } from 'node:child_process'
 import { createServer, type Server } from 'node:net'
 import { KeelsonError } from '../errors/index.ts'
 import { toolPath } from './tools.ts'
 
-/** Where somebody listens. */
+/** The endpoint to listen on. */
 export interface Place {
   readonly address: string
   readonly port: number

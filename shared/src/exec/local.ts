@@ -1,4 +1,4 @@
-/** The CommandRunner of this host. */
+/** The CommandRunner that starts local processes. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { basename } from 'node:path'
 import { assert, type Code, KeelsonError } from '../errors/index.ts'
@@ -13,7 +13,7 @@ const STDERR_TAIL_BYTES = 16 * 1024
 const DETAIL_LINES = 12
 /** A stopped tool has this long to tidy up, then it is killed. */
 const TERM_GRACE_MS = 2_000
-/** A killed tool that is still there after this is stuck in the kernel; nobody waits for it. */
+/** A killed tool that outlives this time is stuck in the kernel, and is abandoned. */
 const KILL_GRACE_MS = 3_000
 /** Output of a tool's own leftover children is not waited for longer than this. */
 const CLOSE_GRACE_MS = 1_000

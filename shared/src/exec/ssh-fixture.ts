@@ -1,4 +1,4 @@
-/** OpenSSH's own server on a free port, for tests that need a machine to log in to: this one. */
+/** Test fixture: a local OpenSSH server on a free port. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

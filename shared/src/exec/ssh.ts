@@ -1,6 +1,6 @@
 /**
- * Scripts on other machines over ssh. The library stays in this file, and is loaded with the first
- * connection: only the command line of an operator makes one.
+ * Runs scripts on remote hosts over SSH. Only the CLI does so, so the SSH library is confined to
+ * this file and loaded on first use.
  */
 import { createHash } from 'node:crypto'
 import { createInterface } from 'node:readline'
@@ -8,7 +8,7 @@ import { Readable } from 'node:stream'
 import type { AnyAuthMethod, Client, ClientChannel } from 'ssh2'
 import { KeelsonError } from '../errors/index.ts'
 
-/** Where a machine is, and as whom to come. */
+/** A remote host's address and login user. */
 export interface SshAddress {
   readonly user: string
   /** Name or IP address, an IPv6 one without brackets. */
@@ -22,7 +22,7 @@ export interface SshOptions {
   readonly privateKeys: readonly string[]
   /** Socket of the user's ssh-agent. */
   readonly agentSocket?: string | undefined
-  /** Whether the machine is the right one, by the fingerprint "SHA256:…" of its key. */
+  /** Whether to trust the host, given its key's fingerprint "SHA256:…". */
   isTrusted(fingerprint: string): Promise<boolean>
   readonly connectTimeoutMs: number
   readonly signal: AbortSignal
@@ -38,12 +38,12 @@ export interface RemoteRun {
   readonly signal?: AbortSignal
 }
 
-/** A machine that runs scripts as root. */
+/** A remote host that runs scripts as root. */
 export interface RemoteHost {
   /**
-   * Runs a script of the POSIX shell and resolves to its stdout. Everybody on the machine can read
-   * the script. Raises UNKNOWN with the end of its stderr when it fails, UNAVAILABLE when the
-   * connection ends.
+   * Runs a POSIX shell script and resolves to its stdout. Every user on the host can read the
+   * script. Raises UNKNOWN with the end of its stderr if it fails, UNAVAILABLE if the connection
+   * ends.
    */
   run(script: string, run?: RemoteRun): Promise<string>
   close(): void
@@ -53,8 +53,8 @@ export interface RemoteHost {
 const KEEPALIVE_MS = 10_000
 
 /**
- * Connects. Raises UNAVAILABLE when nobody answers, PERMISSION_DENIED when no key is accepted,
- * FAILED_PRECONDITION when the machine is not trusted.
+ * Connects. Raises UNAVAILABLE if the host is unreachable, PERMISSION_DENIED if no key is accepted,
+ * FAILED_PRECONDITION if the host is not trusted.
  */
 export async function connectSsh(address: SshAddress, options: SshOptions): Promise<RemoteHost> {
   const { user: username, host, port } = address

@@ -1,7 +1,7 @@
 /**
- * Tells a stalled process from a slow one. A sample is whatever changes while a process does
- * something: output it wrote, CPU time it used, bytes it moved. Equal samples mean that nothing
- * happened in between; only their age counts, never the speed of progress.
+ * Distinguishes a stalled process from a slow one. A sample is any measure of activity: output
+ * written, CPU time used, bytes moved. Equal samples mean that nothing happened in between; only
+ * their age counts, never the rate of progress.
  */
 import { readFile } from 'node:fs/promises'
 

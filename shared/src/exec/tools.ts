@@ -1,6 +1,6 @@
 /**
- * Where a tool is, and which package would bring it. A missing tool is the most common fault of a
- * fresh host, so its error names the fix.
+ * Locates external tools. A missing tool is the most common problem on a new node, so the error
+ * names the package to install.
  */
 import { access, constants } from 'node:fs/promises'
 import { isAbsolute, join } from 'node:path'

@@ -1,4 +1,4 @@
-/** The messages of the contract, by name. */
+/** Looks up the API's protobuf message descriptors by name. */
 import { readFileSync } from 'node:fs'
 import {
   createFileRegistry,

@@ -1,4 +1,7 @@
-/** What a person wrote, held to the contract's fields. Loading it takes long: import it late. */
+/**
+ * Validates user input against the API's protobuf descriptors. It is slow to load, so import it
+ * lazily.
+ */
 export { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 export { typeOf } from './contract.ts'
 export * from './fields.ts'

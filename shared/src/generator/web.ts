@@ -1,7 +1,7 @@
 /**
- * The generated module for browsers: each method for users with the types of question and answer,
- * and with the shape of the answer, by which `shared/web` makes domain values of JSON. Shapes are
- * plain data, so that a bundle has no more of them than its methods need.
+ * Generates the browser's API module: each user-facing method with its types and a response shape,
+ * which `shared/web` uses to decode JSON. Shapes are plain data, so unused ones stay out of the
+ * bundle.
  */
 import {
   type DescEnum,
@@ -123,7 +123,7 @@ function fieldShape(field: DescField): string {
   return field.fieldKind === 'map' ? `{ mapOf: ${value} }` : value
 }
 
-/** A text, number or boolean is told by what it is when it was left out. */
+/** A string, number or boolean is described by its default value. */
 function valueShape({ enum: words, localName, message, parent, scalar }: DescField): string {
   if (words) return enumShape(words)
   if (message) {

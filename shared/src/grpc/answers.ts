@@ -1,6 +1,6 @@
 /**
- * Answers that fit into a message. How large records are is up to their users, so a page that is
- * full by count may still be too large; then it ends earlier, and its token says where.
+ * Keeps responses within the message size limit. Users control record sizes, so a list page may be
+ * cut short, with a page token that continues it.
  */
 import { KeelsonError } from '../errors/index.ts'
 import { formatSize } from '../model/index.ts'
@@ -10,15 +10,15 @@ import type { UnaryMethod } from './methods.ts'
 /** How full a page is made that was too large, so that the next try is the last one. */
 const FILL = 0.8
 
-/** An answer with what it is encoded. */
+/** A response with its encoding. */
 export interface FittingAnswer<Res> {
   readonly answer: Res
   readonly bytes: Buffer
 }
 
 /**
- * The handler with its answers encoded. A page is asked for again, smaller, until it fits; any
- * other answer of more than `limitBytes` is RESOURCE_EXHAUSTED.
+ * Wraps a handler to encode its responses. An oversized page is requested again, smaller, until it
+ * fits; any other response above `limitBytes` is RESOURCE_EXHAUSTED.
  */
 export function fitting<Req, Res>(
   method: Pick<UnaryMethod<Req, Res>, 'responseSerialize'>,

@@ -1,7 +1,7 @@
 /**
- * Plain functions as handlers of calls, whichever protocol brings them. A handler gets a request
- * and a context, returns a promise or an async iterable, and throws `KeelsonError`; who is calling,
- * deadlines, cancellation, back-pressure and what an error may say are dealt with here, once.
+ * Runs plain functions as RPC handlers, for gRPC and HTTP. A handler takes a request and a context,
+ * returns a promise or async iterable, and throws `KeelsonError`. Authentication, deadlines,
+ * cancellation, backpressure and error sanitizing are handled here.
  */
 
 import { AssertionError, type Code, isCode, KeelsonError } from '../errors/index.ts'
@@ -13,12 +13,12 @@ import type { DuplexSession, OwnedSession } from './duplex.ts'
 import { createTurnstile, type LimitOptions } from './limits.ts'
 import { watchRevocation } from './revocation.ts'
 
-/** Header of a call that also takes what a server last knew, if nobody knows better. */
+/** Request header that accepts a server's last known state if the current state is unavailable. */
 export const RECALL_HEADER = 'keelson-recall'
 /** Header of an answer that is old: the revision it shows. */
 export const REVISION_HEADER = 'keelson-revision'
 
-/** What carries calls from the port of another server. */
+/** The connection that carries calls forwarded by another server. */
 export interface Way {
   /** All that clients said there longer ago than this has been heard. */
   behindMs(): number
@@ -61,8 +61,8 @@ export type UnaryHandler<Request, Response> = (
 ) => Promise<Response>
 
 /**
- * Answers one request with many responses. The next one is asked for only when there is room for
- * it. A handler that waits for something to happen watches `context.signal`.
+ * Answers one request with many responses. The next is pulled only when there is buffer space for
+ * it. A handler that waits for an event watches `context.signal`.
  */
 export type StreamHandler<Request, Response> = (
   request: Request,
@@ -91,17 +91,17 @@ export interface HandlerOptions extends Pick<LimitOptions, 'maxStreams'> {
   readonly log: Pick<Logger, 'error'>
   readonly rng: Rng
   /**
-   * What to do about a broken invariant after the call was answered with INTERNAL; unless told, the
-   * error goes uncaught and ends the process, because its state can no longer be trusted.
+   * Handles a broken invariant after the call was answered with INTERNAL. By default the error goes
+   * uncaught and ends the process, because its state can no longer be trusted.
    */
   readonly onAssertion?: (error: AssertionError) => void
 }
 
 /** Where the responses of a stream go. */
 export interface Outlet<Response> {
-  /** Sends one; false when there is no room for more. */
+  /** Sends a response; false when the buffer is full. */
   write(response: Response): boolean
-  /** Resolves when there is room again, or `signal` aborts. */
+  /** Resolves when the buffer has space again, or `signal` aborts. */
   drained(signal: AbortSignal): Promise<void>
   /** No more will come: because of `error`, or all is said. */
   end(error?: KeelsonError): void
@@ -113,7 +113,9 @@ export interface Calls {
   readonly turns: Turns
   /** The handler's answer; raises only what the client may know. */
   answer<Req, Res>(handler: UnaryHandler<Req, Res>, request: Req, call: IncomingCall): Promise<Res>
-  /** Resolves when the stream is over; an end by the client or its deadline is not told again. */
+  /**
+   * Resolves when the stream ends; a client cancellation or expired deadline is not reported again.
+   */
   stream<Req, Res>(
     handler: StreamHandler<Req, Res>,
     request: Req,
@@ -225,7 +227,9 @@ export function bearerToken(authorization: string | undefined): string | undefin
   return /^Bearer (\S+)$/i.exec(authorization ?? '')?.[1]
 }
 
-/** A token counts before a certificate: whoever shows one wants to be that user. */
+/**
+ * A token takes precedence over a certificate: a caller that sends one wants to act as that user.
+ */
 function identify(call: IncomingCall, authenticator: Authenticator): Identity {
   const authorization = call.header('authorization')
   if (authorization !== undefined) {
@@ -285,7 +289,7 @@ function explained(
   return new KeelsonError('INTERNAL', `internal error ${callId}; the server's log has the cause`)
 }
 
-/** Codes that tell of a fault on this side, which the log must know too. */
+/** Codes that indicate a server-side fault, which must also be logged. */
 const OURS_TO_MEND: ReadonlySet<Code> = new Set<Code>(['INTERNAL', 'UNKNOWN', 'DATA_LOSS'])
 
 function endProcess(error: AssertionError): void {

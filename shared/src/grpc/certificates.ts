@@ -1,7 +1,6 @@
 /**
- * The certificate a process shows, kept in memory and replaceable while it runs: agents renew
- * theirs every few days, and a coordinator must not drop its connections to take up a new one.
- * Handshakes after `replace` use the new certificate; connections made before live on.
+ * Holds a process's TLS certificate and replaces it at runtime, so renewals drop no connections.
+ * Handshakes after `replace` use the new one.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { experimental } from '@grpc/grpc-js'
@@ -51,7 +50,7 @@ export function createCertificateSource(
     },
     onReplace: (listener) => void others.add(listener),
     provider: {
-      // The transport must have finished subscribing before it is told, or it forgets the news.
+      // The transport must finish subscribing before it is notified, or it loses the update.
       addCaCertificateListener: (listener) =>
         process.nextTick(listener, { caCertificate: Buffer.from(authorityPem) }),
       removeCaCertificateListener: () => undefined,

@@ -1,6 +1,6 @@
 /**
- * A client's connections to the coordinators of one cluster: always TLS, always verified against
- * the cluster's own authority, in the order given, with the one that answered last tried first.
+ * A client's TLS connections to a cluster's coordinators, always verified against the cluster CA.
+ * They are tried in order, starting with the last one that responded.
  */
 
 import { isIP } from 'node:net'
@@ -26,7 +26,7 @@ interface ServersOptions extends LimitOptions {
   readonly servers: readonly string[]
   /** Makes the channel learn the other coordinators, and try them after `servers`. */
   readonly addressBook?: AddressBook | undefined
-  /** How long to wait for one server's handshake before the next is tried; 5 s unless told. */
+  /** How long to wait for one server's handshake before trying the next; 5 s by default. */
   readonly connectTimeoutMs?: number
   /** Bearer token of a user. */
   readonly token?: string
@@ -34,8 +34,8 @@ interface ServersOptions extends LimitOptions {
 }
 
 /**
- * Whom to call, whom to believe and as whom to speak: a user or nobody knows only the authority, an
- * agent shows a certificate too; a renewed one is used from the next connection on.
+ * The servers, CA and client identity. Users and anonymous clients have only the CA; an agent also
+ * presents a certificate, and uses a renewed one from the next connection on.
  */
 export type ChannelOptions = ServersOptions &
   ({ readonly authorityPem: string } | { readonly certificates: CertificateSource })
@@ -94,7 +94,7 @@ function withLearned(channel: Channel, addressBook: AddressBook, options: Channe
   }
 }
 
-/** A channel over connections that somebody else made. Raises INVALID_ARGUMENT without any. */
+/** A channel over existing connections. Raises INVALID_ARGUMENT if there are none. */
 export function channelOver(
   connections: readonly Connection[],
   options: {
@@ -181,7 +181,7 @@ function credentials(options: ChannelOptions, host: string): grpc.ChannelCredent
 
 function trusting(authorityPem: string): SecureContext {
   try {
-    // The context would take any text, and then trust nobody.
+    // The TLS context would accept any text, and then trust no certificate.
     if (parseBundle(authorityPem).length === 0) throw new Error('no certificate found')
     return createSecureContext({ ca: authorityPem, minVersion: 'TLSv1.2' })
   } catch (cause) {

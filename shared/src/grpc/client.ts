@@ -23,7 +23,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal
   /** Headers. */
   readonly metadata?: Readonly<Record<string, string>>
-  /** Told what the server sends ahead of its answer to a unary call, if it sends anything. */
+  /** Called with the headers that the server sends before a unary response, if any. */
   readonly onHeaders?: (header: (name: string) => string | undefined) => void
 }
 

@@ -1,7 +1,6 @@
 /**
- * A session: messages both ways over one call, as agents and the coordinator hold them. The same
- * interface on both sides. Nothing in it grows without bound: a sender waits, or is told no, while
- * the other side does not read.
+ * A bidirectional gRPC stream with the same interface for agent and coordinator. Buffers are
+ * bounded: a sender waits or is refused while the other side does not read.
  */
 import { type EventEmitter, once } from 'node:events'
 import { KeelsonError } from '../errors/index.ts'
@@ -14,11 +13,11 @@ export interface DuplexSession<In, Out> extends AsyncIterable<In> {
    */
   each(take: (message: In) => Promise<void>): Promise<void>
   /**
-   * Sends after everything sent before; resolves once there is room for the message. Raises the
-   * reason of `signal` when the session is over. Delivery is not confirmed: that is the protocol's.
+   * Sends in order; resolves once there is buffer space for the message. Raises the reason of
+   * `signal` when the session has ended. Confirming delivery is up to the protocol.
    */
   send(message: Out): Promise<void>
-  /** Sends at once, or not at all: false when there is no room or the session is over. */
+  /** Sends at once or not at all: false if the buffer is full or the session has ended. */
   offer(message: Out): boolean
   /** Aborts when the session is over, with a KeelsonError that says why. */
   readonly signal: AbortSignal
@@ -29,12 +28,12 @@ export interface DuplexSession<In, Out> extends AsyncIterable<In> {
   close(error?: KeelsonError): void
 }
 
-/** What says when there is room for more messages. */
+/** A stream that signals when it can accept more messages. */
 export interface Draining extends EventEmitter {
   readonly writableNeedDrain: boolean
 }
 
-/** Resolves when there is room again, or `signal` aborts. */
+/** Resolves when the buffer has space again, or `signal` aborts. */
 export async function drained(stream: Draining, signal: AbortSignal): Promise<void> {
   if (stream.writableNeedDrain && !signal.aborted)
     await once(stream, 'drain', { signal }).catch(() => undefined)
@@ -46,7 +45,7 @@ export interface DuplexEnds<In, Out> {
   /** The same as a loop over `read`, where that can be done with less. */
   each?(take: (message: In) => Promise<void>): Promise<void>
   write(message: Out): void
-  /** Tells the other side; `error` is absent for a good end. */
+  /** Notifies the peer; `error` is absent for a clean end. */
   finish(error: KeelsonError | undefined): void
   /** Whether a good end by this side leaves the other side's messages to come. */
   readonly halfCloses: boolean
@@ -84,7 +83,7 @@ export function createDuplexSession<In, Out>(
   }
 
   async function ended(): Promise<void> {
-    // A call that was cut off ends like a finished one; what happened to it is told a turn later.
+    // An aborted call ends like a finished one; its outcome arrives one event loop turn later.
     await new Promise<void>((resolve) => setImmediate(resolve))
     if (failure) throw failure
   }

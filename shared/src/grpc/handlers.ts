@@ -1,4 +1,4 @@
-/** Calls of gRPC as the port brings them, decoded and handed to their handlers. */
+/** Decodes gRPC calls from the network thread and dispatches them to their handlers. */
 
 import { CODES, KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
@@ -26,7 +26,7 @@ export interface ServedMethod {
   readonly session?: SessionHandler<unknown, unknown>
 }
 
-/** What calls are taken with. */
+/** Dependencies of `dispatchCall`. */
 export interface Taking {
   readonly calls: Calls
   readonly log: Pick<Logger, 'error'>
@@ -114,7 +114,7 @@ function hold(
       try {
         lane.write(method.responseSerialize(message))
       } catch (err) {
-        // Whoever sends may be nobody who would tell.
+        // The sender might not report the error.
         log.error({ err, method: method.path }, 'response cannot be encoded')
         fail('Error serializing response')
       }

@@ -1,8 +1,8 @@
-/** Limits that both ends of a connection share. */
+/** Message size, keepalive and stream limits shared by gRPC clients and servers. */
 import type { ChannelOptions } from '@grpc/grpc-js'
 import { KeelsonError } from '../errors/index.ts'
 
-/** Largest message either side takes, unless told otherwise. */
+/** The default maximum message size on both sides. */
 export const MESSAGE_LIMIT_BYTES = 4 * 1024 * 1024
 
 /** When a silent peer is pinged, and how much later it is given up. */
@@ -11,21 +11,21 @@ export interface Keepalive {
   readonly timeoutMs: number
 }
 
-/** A host that vanished without a word is noticed after eight seconds. */
+/** A peer that vanishes without closing the connection is detected after eight seconds. */
 export const KEEPALIVE: Keepalive = { idleMs: 5_000, timeoutMs: 3_000 }
 
 /** Streams, such as watches, that one connection may have open; one more is refused. */
 const STREAMS_PER_CONNECTION = 1_000
-/** Calls of all kinds; more than these wait at the client, which nobody is told. */
+/** Calls of all kinds; further calls queue silently at the client. */
 const CALLS_PER_CONNECTION = 4 * STREAMS_PER_CONNECTION
 
 /** What an end of a connection may set differently. */
 export interface LimitOptions {
-  /** Larger messages fail with RESOURCE_EXHAUSTED; 4 MiB unless told. */
+  /** Larger messages fail with RESOURCE_EXHAUSTED; 4 MiB by default. */
   readonly maxMessageBytes?: number
-  /** `STREAMS_PER_CONNECTION` unless told. */
+  /** Defaults to `STREAMS_PER_CONNECTION`. */
   readonly maxStreams?: number
-  /** `KEEPALIVE` unless told. */
+  /** Defaults to `KEEPALIVE`. */
   readonly keepalive?: Keepalive
 }
 

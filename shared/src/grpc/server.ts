@@ -42,7 +42,7 @@ export interface ServerOptions
   readonly listen: string
   /** The server's own certificate, chain included, and the authority of client certificates. */
   readonly certificates: CertificateSource
-  /** Who holds the connections; this thread unless told. */
+  /** The thread that holds the connections; this thread by default. */
   readonly port?: StartedPort | undefined
   readonly reports?: ReportCodec
   /** The addresses of all coordinators, for clients that ask for them. */

@@ -1,6 +1,6 @@
 /**
- * gRPC on a socket in the file system, for protocols by which programs of one host speak with each
- * other. The file is its owner's alone: who can open it may call.
+ * A gRPC server on a Unix socket, for local protocols such as CSI. The socket's owner-only
+ * permissions are the only access control.
  */
 import { chmod, lstat, mkdir, unlink } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -21,7 +21,7 @@ export interface SocketServerOptions extends Pick<HandlerOptions, 'log' | 'rng'>
 export interface SocketServer {
   /** Adds a generated service without streams; before `listen`. */
   serve<S extends ServiceMethods>(service: S, handlers: ServiceHandlers<S>): void
-  /** Takes the place of whoever served there before. Raises FAILED_PRECONDITION if it cannot. */
+  /** Replaces any previous server on the socket. Raises FAILED_PRECONDITION if it cannot. */
   listen(): Promise<void>
   /** Takes no more calls, and cuts off those that are not answered after `graceMs`. */
   close(graceMs: number): Promise<void>
@@ -94,7 +94,7 @@ function answering<Req, Res>(
   }
 }
 
-/** One that a killed process left behind is in the way; anything else there is somebody's. */
+/** Removes a stale socket left by a killed process; any other file there is not ours to remove. */
 async function removeSocket(path: string): Promise<void> {
   const found = await lstat(path).catch(() => undefined)
   if (found?.isSocket()) await unlink(path)

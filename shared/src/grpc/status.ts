@@ -23,7 +23,7 @@ const NAMES = new Map<number, Code>(
   Object.entries(CODES).map(([name, number]) => [number, name as Code]),
 )
 
-/** How the one structured report of an error is written; this room does not know what it says. */
+/** Encodes an error's structured report, whose content is opaque to this module. */
 export interface ReportCodec {
   /** "type.googleapis.com/…" of the message. */
   readonly typeUrl: string
@@ -33,7 +33,7 @@ export interface ReportCodec {
   shorten?(report: unknown, maxItems: number): unknown
 }
 
-/** What a client is told of an error, whichever protocol it speaks. */
+/** The client-visible part of an error, for any protocol. */
 export function publicStatus(error: KeelsonError, reports?: ReportCodec): PublicStatus {
   const { details, reason = '', report } = outermost(error)
   return {
@@ -163,7 +163,7 @@ function decodeStatus(error: ServiceError): (ErrorDetail & { message: string }) 
     const detail = details.find(({ typeUrl }) => typeUrl === DETAIL_TYPE)
     return detail && { ...ErrorDetail.decode(detail.value), message }
   } catch {
-    // A trailer we cannot read is somebody else's; code and message still say something.
+    // An unreadable trailer comes from other software; the code and message are still useful.
     return undefined
   }
 }

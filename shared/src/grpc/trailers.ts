@@ -15,7 +15,7 @@ const OVERHEAD_BYTES = 640
 /** List lengths to try in a report that is too large. */
 const REPORT_ITEMS = [20, 10, 3, 1, 0]
 
-/** What may be told of an error, in the words of the contract. */
+/** The client-visible part of an error, in the API's terms. */
 export interface PublicStatus {
   /** gRPC's number of the code. */
   readonly code: number

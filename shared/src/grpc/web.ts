@@ -1,9 +1,9 @@
-/** Requests that are HTTP but not gRPC, in either version of it, as the port brings them. */
+/** Dispatches plain HTTP/1.1 and HTTP/2 requests from the network thread to a listener. */
 import type { OutgoingHttpHeaders } from 'node:http'
 import { Writable } from 'node:stream'
 import type { Lane, RequestHead } from '../port/index.ts'
 
-/** A request; its body is not read before somebody asks for it. */
+/** A request whose body is read only on demand. */
 export interface WebRequest extends RequestHead {
   /** Raises when it breaks off. */
   readonly body: AsyncIterable<Buffer>

@@ -1,4 +1,6 @@
-/** CPUs of a list such as "0-3,8". */
+/** Parses the kernel's CPU list format. */
+
+/** The CPUs of a list such as "0-3,8". */
 export function parseCpuList(text: string): number[] {
   return text.split(',').flatMap((part) => {
     const [first = Number.NaN, last = first] = part.split('-').map(Number)

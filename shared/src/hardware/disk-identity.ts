@@ -1,14 +1,13 @@
 /**
- * Which disk is which. Kernel names change from boot to boot, so a disk is known by our label on
- * it, else by serial number with model, else by its world-wide id, else by where it is plugged in.
- * Ids that are all zeros or on several disks at once (real firmware has both) are refused with a
- * gap and the next source is used. Pure.
+ * Gives disks stable IDs, because kernel names change between boots. It prefers Keelson's label,
+ * then serial number with model, then WWID, then physical location. All-zero or duplicate IDs,
+ * which real firmware produces, are reported as a gap and skipped. Pure.
  */
 import type { DiskIdentity, DiskTransport } from '../model/index.ts'
 import { byName } from '../model/index.ts'
 import { isPlaceholder } from './placeholder.ts'
 
-/** What a disk says of itself that can tell it from others. */
+/** The identifying attributes that a disk reports. */
 export interface DiskMarks {
   readonly kernelName: string
   /** The model as the kernel has it. */
@@ -50,7 +49,7 @@ interface Known<M extends DiskMarks> {
   readonly wwid: string | undefined
 }
 
-/** Identifies all disks of a host; `gap` gets the reason of every refused id. */
+/** Identifies all disks of a node; `gap` gets the reason for every rejected ID. */
 export function identifyDisks<M extends DiskMarks>(
   candidates: readonly Candidate<M>[],
   gap: (path: string, reason: string) => void,
@@ -135,7 +134,7 @@ function serialId({ serial, members }: Known<DiskMarks>): string | undefined {
   return `${model}:${serial}${namespace}`.replaceAll(' ', '_')
 }
 
-/** The kernel keeps this much of a model's name, which SCSI has room for. */
+/** The kernel truncates a model name to this length, the size of the SCSI field. */
 const KERNEL_MODEL_CHARACTERS = 16
 
 /**

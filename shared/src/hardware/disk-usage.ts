@@ -39,7 +39,7 @@ export interface UsageInput {
   readonly multipath: boolean
 }
 
-/** The usage that needs no look at the content; undefined if only the content can tell. */
+/** The usage that is known without reading the disk; undefined if it depends on the content. */
 export function usageByHolders(input: UsageInput): UsageVerdict | undefined {
   const { kernelName, holders, partitions, system, multipath } = input
   const devices = [{ kernelName, holders }, ...partitions]

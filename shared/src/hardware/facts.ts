@@ -1,4 +1,4 @@
-/** Facts as values: without what is not known, in one order, with one hash. */
+/** Normalizes and hashes hardware facts: unknown values are dropped, and keys are sorted. */
 import { createHash } from 'node:crypto'
 
 /** `T` with every key that may be undefined made optional. */

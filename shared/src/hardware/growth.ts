@@ -1,7 +1,6 @@
 /**
- * How much counters grew lately. Devices count over their whole life, and most verdicts depend on
- * what came in the last hours: three errors of years ago are history, one of today is a warning.
- * Pure; the log is small enough to be kept in a file, so that a restart forgets nothing.
+ * Tracks the recent growth of lifetime error counters, because health depends on new errors rather
+ * than old ones. Pure; the history is small enough to persist across restarts.
  */
 
 /** What is remembered of one counter. */
@@ -20,8 +19,8 @@ const KEPT_MS = 24 * 3_600_000
 const STEP_MS = 600_000
 
 /**
- * The memory of a counter after it was read once more. A value below the last one is a counter that
- * began anew. Unchanged memory is returned as it is.
+ * A counter's history after another sample. A value below the last means that the counter was
+ * reset. Returns the same object if nothing changed.
  */
 export function grow(known: Growth | undefined, value: number, now: number): Growth {
   if (known === undefined) return { value, since: now, steps: [] }

@@ -1,7 +1,7 @@
 /**
- * When a part of a host is well, when somebody should look at it, and when it is about to fail: one
- * table of limits, one table of rules for each kind of part. Pure: a verdict follows from readings
- * and from what changed lately. Its words have no numbers that move, because a verdict is a fact.
+ * Thresholds and rules that rate each hardware component as healthy, suspect or failing, from its
+ * metrics and recent changes. Messages contain no changing numbers, because verdicts are stored
+ * with the inventory. Pure.
  */
 import type {
   DiskReading,
@@ -50,7 +50,7 @@ interface Rule<Evidence> {
 export interface DiskEvidence {
   /** The kernel's state of every path to it. */
   readonly states: readonly string[]
-  /** Why the disk tells nothing; absent when it does. */
+  /** Why the disk reports no health data; absent if it does. */
   readonly silence?: string
   readonly reading?: Omit<DiskReading, 'uid' | 'collectedAt'>
   /** Whether its own assessment says that it will fail. */
@@ -234,7 +234,7 @@ function isLess(
   return now !== undefined && own !== undefined && now < Math.min(own, other ?? own)
 }
 
-/** What the management controller tells. */
+/** The health data from the BMC. */
 export interface BmcEvidence {
   /** Names of sensors beyond their critical limits, and of power supplies that report a fault. */
   readonly critical: readonly string[]

@@ -1,4 +1,4 @@
-/** Rules about hardware that hold whoever read it: which disk is which, what it is used for. */
+/** Hardware rules that do not depend on the data's source: disk identity, disk usage and health. */
 
 export { parseCpuList } from './cpu-list.ts'
 export * from './disk-identity.ts'

@@ -1,6 +1,6 @@
-/** Kernel modules that are looked for on every host. */
+/** The kernel modules that the inventory checks on every node. */
 
-/** Modules whose presence and version decide what a host can carry. */
+/** Modules whose presence and version determine a node's capabilities. */
 export const HOST_MODULES = [
   'dm_thin_pool',
   'drbd',

@@ -1,6 +1,6 @@
-/** Texts that stand where an identity should be and are none. */
+/** Detects firmware placeholders in serial numbers and other identifiers. */
 
-/** What makers leave in the tables when nobody filled them in. */
+/** Placeholders that vendors leave in unfilled table fields. */
 const PLACEHOLDER =
   /^(to be filled.*|not (specified|provided|applicable|available|settable)|none|n\/?a|unknown|default( string)?|system (manufacturer|product name|version|serial number)|(chassis|base ?board) serial number|(no )?asset (tag|information)|oem|o\.e\.m\.?|empty|invalid|0?123456789|x+|\.+|0+|f+)$/i
 /** A UUID that many boards share. */

@@ -1,9 +1,9 @@
-/** A section of a report from its facts: hash, status, gaps in order. */
+/** Builds a hardware report section from its facts, with hash, status and sorted gaps. */
 import type { FactsBySection, Gap, HardwareSection, SectionName } from '../model/index.ts'
 import { byName } from '../model/index.ts'
 import { factsHash } from './facts.ts'
 
-/** Most gaps one section reports; a host with more has one cause. */
+/** Maximum gaps per section; on a node with more, they share one cause. */
 const MAX_GAPS = 200
 
 /** What was read of a section; without facts it is UNAVAILABLE. */

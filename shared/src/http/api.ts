@@ -1,4 +1,6 @@
-/** What is where, and who may ask. */
+/**
+ * Routes HTTP requests to health checks, the JSON API and the console's files, and checks access.
+ */
 import { type KeelsonError, suggestion } from '../errors/index.ts'
 import {
   gone,
@@ -23,9 +25,9 @@ export interface HttpApiOptions {
   readonly checkReady: () => void
   /** Whose cookies count. */
   readonly clusterId: string
-  /** Who answers instead of this server, if somebody does. */
+  /** The server that answers instead of this one, if any. */
   readonly elsewhere?: () => Elsewhere | undefined
-  /** Headers that tell that server who the client is. */
+  /** Headers that identify the client to that server. */
   readonly forwardingHeaders?: (peer: string) => Readonly<Record<string, string>>
   /** Files for browsers. */
   readonly pages?: Pages
@@ -71,7 +73,7 @@ function readiness(reply: Reply, { checkReady }: HttpApiOptions): void {
   }
 }
 
-/** A page of somebody else must not use what a browser knows of this server. */
+/** A page from another origin must not use the browser's credentials for this server. */
 function checkOrigin({ headers }: WebRequest): void {
   const { origin } = headers
   const own = URL.parse(`https://${headers.host ?? headers[':authority']}`)?.origin

@@ -1,4 +1,4 @@
-/** A request of HTTP as a call. */
+/** Adapts an HTTP request to an RPC call, with its credentials and deadline. */
 
 import type { IncomingHttpHeaders } from 'node:http'
 import { KeelsonError } from '../errors/index.ts'

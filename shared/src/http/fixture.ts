@@ -1,4 +1,4 @@
-/** For the tests of this room: requests of HTTP/1.1, as simple as they can be. */
+/** A minimal HTTP/1.1 client for tests. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { type RequestOptions, request } from 'node:https'
 import { text } from 'node:stream/consumers'

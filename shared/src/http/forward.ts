@@ -1,6 +1,6 @@
 /**
- * Requests that another server answers: a coordinator that stands by gives them to the one that
- * leads, so that a page stays useful wherever it came from.
+ * Proxies HTTP requests from a standby coordinator to the leader, so the console works on any
+ * coordinator.
  */
 import { request as send } from 'node:https'
 import { pipeline } from 'node:stream'
@@ -13,7 +13,7 @@ const FORWARDED = 'keelson-forwarded'
 /** Headers of a connection, not of a request or an answer. */
 const OF_CONNECTION = /^(:.*|connection|keep-alive|proxy-connection|transfer-encoding|upgrade)$/
 
-/** Where to, and which authority vouches for it. */
+/** The server to forward to, and its CA. */
 export interface Elsewhere {
   /** "host:port". */
   readonly address: string

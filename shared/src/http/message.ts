@@ -1,4 +1,4 @@
-/** Messages in proto3 JSON, and what is refused before one is made of a body. */
+/** Parses and validates request bodies, and writes responses, in proto3 JSON. */
 import { messagesOf } from '../contract/index.ts'
 import { KeelsonError } from '../errors/index.ts'
 import { findFieldProblem, withFullWords } from '../fields/index.ts'

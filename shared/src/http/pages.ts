@@ -1,4 +1,4 @@
-/** The files of a web application, kept in memory: there are few, and they are small. */
+/** Serves the web console's static files from memory; they are few and small. */
 import { readdir, readFile } from 'node:fs/promises'
 import { extname, join, relative, sep } from 'node:path'
 import { gzipSync } from 'node:zlib'
@@ -18,7 +18,7 @@ const TYPES: Readonly<Record<string, string>> = {
   '.txt': 'text/plain; charset=utf-8',
 }
 
-/** Own files only, nothing written into the page, no request to anybody else, in nobody's frame. */
+/** Same-origin files and requests only, no inline content, and no framing. */
 const PROTECTION = {
   'content-security-policy': [
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'",
@@ -53,7 +53,7 @@ export async function readPages(directory: string): Promise<Pages> {
     const file = files.get(path === '/' ? '/index.html' : path)
     if (!file || (method !== 'GET' && method !== 'HEAD')) return false
     const isZipped = /\bgzip\b/.test(String(headers['accept-encoding']))
-    // Packed when somebody first asks: a start has no time for it.
+    // Compressed on first request, to keep startup fast.
     if (isZipped) file.zipped ??= gzipSync(file.raw, { level: 9 })
     const body = (isZipped && file.zipped) || file.raw
     response.writeHead(200, {

@@ -1,9 +1,9 @@
-/** One answer. Whoever is late changes nothing: the first answer counts. */
+/** Wraps an HTTP response so that only the first reply is sent. */
 import type { KeelsonError } from '../errors/index.ts'
 import type { ReportCodec, WebResponse } from '../grpc/index.ts'
 import { headOf, statusJson } from './status.ts'
 
-/** Nobody may keep an answer, show it in a frame, take it for a page or load it from elsewhere. */
+/** Responses must not be cached, framed, rendered as a page or loaded cross-origin. */
 const PROTECTION = {
   'cache-control': 'no-store',
   'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
@@ -15,7 +15,7 @@ const PROTECTION = {
 /** The answer to one request. */
 export interface Reply {
   readonly response: WebResponse
-  /** Whether all is said, or nobody listens any more. */
+  /** Whether the response is complete or the client has disconnected. */
   isOver(): boolean
   /** Sends status and headers ahead of a body that comes in pieces. */
   begin(type: string): void
@@ -30,7 +30,7 @@ export function createReply(response: WebResponse, reports: ReportCodec | undefi
   response.on('close', () => {
     isClosed = true
   })
-  // Whoever has the call learns of a broken connection from its end.
+  // The handler learns of a broken connection when the call ends.
   response.on('error', () => undefined)
   const send = (status: number, type: string, body: string, headers = {}) => {
     if (isClosed || response.headersSent) return

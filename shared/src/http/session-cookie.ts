@@ -1,4 +1,4 @@
-/** The cookie by which a browser shows its user token. Only the browser itself reads it. */
+/** The HttpOnly session cookie that carries a browser's user token. */
 
 /** Coordinators of one cluster on one host share it: cookies do not tell ports apart. */
 function nameFor(clusterId: string): string {

@@ -1,4 +1,4 @@
-/** Errors as HTTP tells them: the status that fits the code, and google.rpc.Status as JSON. */
+/** Errors in HTTP: the status that matches the code, and google.rpc.Status as JSON. */
 import * as api from '../api/index.ts'
 import { type Code, KeelsonError } from '../errors/index.ts'
 import { publicStatus, type ReportCodec } from '../grpc/index.ts'

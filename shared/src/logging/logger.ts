@@ -39,11 +39,11 @@ export interface Logger {
 /** How a process logs. */
 export interface CreateLoggerOptions {
   readonly process: ProcessName
-  /** Least important level that is written; `info` unless told. */
+  /** The lowest level that is written; `info` by default. */
   readonly level?: LogLevel
-  /** Readable lines instead of JSON; unless told, when stderr is a terminal. */
+  /** Readable lines instead of JSON; the default when stderr is a terminal. */
   readonly pretty?: boolean
-  /** Where finished lines go; standard error unless told. */
+  /** Receives the formatted lines; standard error by default. */
   readonly write?: (line: string) => void
 }
 
@@ -106,7 +106,7 @@ function standardError(): (line: string) => void {
 /** Entries as lines for a person; loaded only when wanted, and run in this thread. */
 function readable(colorize: boolean): (line: string) => string {
   const require = createRequire(import.meta.url)
-  // An agent packed for hosts goes without; its log is read by programs.
+  // The packaged agent omits pino-pretty; its log is read by programs.
   if (!canResolve(require, 'pino-pretty')) return (line) => line
   const pretty = require('pino-pretty') as { prettyFactory: typeof prettyFactory }
   const format = pretty.prettyFactory({

@@ -1,7 +1,6 @@
 /**
- * The last door before a value leaves the process in a log line. Two rules, because one is not
- * enough: fields are cut by name at any depth, and texts are cut by form, for the day somebody puts
- * a token into a message.
+ * Redacts secrets from log entries in two ways: fields by name at any depth, and strings by
+ * pattern, in case a token ends up in a message.
  */
 import { CODES, errorChain, KeelsonError } from '../errors/index.ts'
 
@@ -47,8 +46,8 @@ function asData(error: Error): Record<string, unknown> {
 }
 
 /**
- * Where an error nobody foresaw came from: the stack of the innermost error. An operating error
- * needs none; its chain says what happened, and a stack would only hide it.
+ * The origin of an unexpected error: the innermost error's stack. An operational error needs none;
+ * its chain says what happened, and a stack would only obscure it.
  */
 function unexpectedStack(error: Error): string | undefined {
   if (error instanceof KeelsonError && CODES[error.code] !== CODES.INTERNAL) return undefined

@@ -1,6 +1,7 @@
+/** The stored records of join tokens and user tokens. */
 import type * as contract from '../gen/model/cluster.ts'
 
-/** A token hosts join with; only the hash of its secret is kept. */
+/** A token with which nodes enroll; only the hash of its secret is stored. */
 export interface JoinToken extends contract.JoinToken {
   readonly secretSha256: string
 }

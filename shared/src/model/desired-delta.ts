@@ -1,13 +1,13 @@
 /**
- * A desired document as what differs from the one before. The sender compares whole documents, so
- * nobody has to know which record shows in which item, and the receiver gets the whole document
- * back before it does anything with it.
+ * Computes and applies deltas between two desired states of a node. The sender diffs whole states,
+ * so it need not know which record affects which item. The receiver rebuilds the whole state before
+ * using it.
  */
 import { KeelsonError } from '../errors/index.ts'
 import type { DesiredDelta, DesiredItem, DesiredState } from '../gen/model/index.ts'
 import { sameData } from './same-data.ts'
 
-/** What turns `base` into `next`; both are of one host. */
+/** The delta from `base` to `next`, which belong to the same node. */
 export function deltaBetween(base: DesiredState, next: DesiredState): DesiredDelta {
   const unnamed = new Set([
     ...removedUids(base.pools, next.pools, uidOfItem),
@@ -44,8 +44,8 @@ function removedUids<T>(
 }
 
 /**
- * The whole next document. Raises OUT_OF_RANGE when the delta is for another document than `base`:
- * then only a whole one helps.
+ * The next full desired state. Raises OUT_OF_RANGE if the delta does not apply to `base`; a full
+ * desired state is then needed.
  */
 export function withDelta(base: DesiredState | undefined, delta: DesiredDelta): DesiredState {
   const { baseGeneration, next, unnamed } = delta
@@ -65,7 +65,7 @@ export function withDelta(base: DesiredState | undefined, delta: DesiredDelta): 
     if (news.length === 0 && gone.size === 0) return before
     const replaced = new Set([...gone, ...news.map(uidOf)])
     const kept = before.filter((item) => !replaced.has(uidOf(item)))
-    // Documents are in the order of names.
+    // The desired state is sorted by name.
     return [...kept, ...news].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
   }
   const whole = {
@@ -78,7 +78,7 @@ export function withDelta(base: DesiredState | undefined, delta: DesiredDelta): 
   return withItems(whole, merged(base.items ?? [], next.items ?? [], uidOfItem, kindAndUid))
 }
 
-/** The document with these items; none are an absent list. */
+/** The desired state with these items; an empty list is omitted. */
 function withItems(document: DesiredState, items: readonly DesiredItem[]): DesiredState {
   const { items: _, ...rest } = document
   return items.length === 0 ? rest : { ...rest, items }

@@ -1,3 +1,4 @@
+/** The cluster event record, and truncation of its message. */
 import type * as contract from '../gen/model/event.ts'
 
 /** One thing that happened, with whose business it is. */

@@ -1,5 +1,5 @@
-/** The words of the domain: resources, documents, messages, and the few functions on them. */
-// Most types are made of the contract; those that have more than it are in files of this room.
+/** The domain model: resources, desired state, session messages and their helpers. */
+// Most types are generated from the API definitions; those that extend them are in this module.
 export type * from '../gen/model/index.ts'
 export * from './certificates.ts'
 export type { JoinToken, UserToken } from './cluster.ts'

@@ -32,7 +32,7 @@ export function checkLabelKey(key: string): string {
   return key
 }
 
-/** Tells whether labels are selected. */
+/** Whether the labels match. */
 export type Selector = (labels: Readonly<Record<string, string>>) => boolean
 
 /**

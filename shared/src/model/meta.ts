@@ -1,6 +1,7 @@
+/** Helpers for the status conditions of resources. */
 import type { Condition } from '../gen/model/index.ts'
 
-/** Condition of volumes and machines that are where their rules want them. */
+/** Condition of volumes and VMs whose placement satisfies their rules. */
 export const COMPLIANT = 'Compliant'
 
 /**

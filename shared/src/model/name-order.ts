@@ -1,4 +1,4 @@
-/** The order in which people expect names: Unicode's for English, with numbers by their value. */
+/** Natural sort order for names: English collation, with numbers compared by value. */
 
 /** The signs of devices' names, in Unicode's order; digits and then letters follow them. */
 const SIGNS = ' _-:./'

@@ -1,3 +1,4 @@
+/** Validates resource names, and derives node names from hostnames. */
 import { KeelsonError } from '../errors/index.ts'
 
 const DNS_LABEL = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/
@@ -28,7 +29,10 @@ export function checkName(kind: string, name: string, maxLength = 63): string {
  */
 const RESERVED_FOR_DRBD = /^(all|global|minor-\d+)$/
 
-/** Refuses a new volume whose replicated device could not be told from others: INVALID_ARGUMENT. */
+/**
+ * Rejects a new volume whose replicated device would be indistinguishable from others:
+ * INVALID_ARGUMENT.
+ */
 export function checkNewVolumeName(name: string): void {
   if (!RESERVED_FOR_DRBD.test(name)) return
   throw new KeelsonError('INVALID_ARGUMENT', `the volume name "${name}" is reserved`, {

@@ -1,7 +1,9 @@
-/** Capability a host needs for volumes with more than one replica. */
+/** Well-known node capabilities and labels. */
+
+/** The capability that a node needs for replicated volumes. */
 export const REPLICATION_CAPABILITY = 'drbd'
 
-/** Node label of hosts whose pods the Kubernetes layer evicts when they are drained. */
+/** Label of nodes whose pods the Kubernetes layer evicts during a drain. */
 export const EVICTS_LABEL = 'csi.keelson.io/evicts'
 
 /** Node label of the failure domain used where a class names none. */

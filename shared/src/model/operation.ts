@@ -1,10 +1,11 @@
+/** The kinds of long-running operations, and helpers for their records. */
 import { assert } from '../errors/index.ts'
 import type { Operation, OperationKind, OperationPhase } from '../gen/model/index.ts'
 
 /** How an operation ends. */
 export type OperationEnd = Exclude<OperationPhase, 'Running'>
 
-/** What operations do; what ends together is told in this order. */
+/** The operation kinds; operations that end together are reported in this order. */
 export const OPERATION_KINDS = Object.keys({
   SnapshotCreate: 0,
   VolumeResize: 0,

@@ -1,4 +1,4 @@
-/** Sizes as people write them. Exact bytes inside, binary units outside. */
+/** Parses and formats byte sizes, such as "10GiB". */
 import { KeelsonError } from '../errors/index.ts'
 
 const FACTORS: Readonly<Record<string, number>> = {
@@ -70,7 +70,7 @@ export function alignUp(value: number, alignment: number): number {
   return Math.ceil(value / alignment) * alignment
 }
 
-/** "1 machine", "2 machines". */
+/** "1 VM", "2 VMs". */
 export function plural(count: number, one: string, many = `${one}s`): string {
   return `${count} ${count === 1 ? one : many}`
 }

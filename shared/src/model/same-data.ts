@@ -1,6 +1,8 @@
+/** Deep equality of plain data. */
+
 /**
- * Whether two plain values say the same: as their JSON would, whatever the order of keys. Parts
- * that are one object are not looked into, so comparing a record with its next version is cheap.
+ * Whether two values have the same JSON, ignoring key order. Identical references are not descended
+ * into, so comparing a record with its next version is cheap.
  */
 export function sameData(a: unknown, b: unknown): boolean {
   if (a === b) return true

@@ -41,7 +41,7 @@ export type CoordinatorMessage =
   | ({ readonly type: 'trust' } & TrustNotice)
   | { readonly type: 'coordinators'; readonly addresses: readonly string[] }
 
-/** What a report tells of the host, list by list. */
+/** The lists in a node's observed state. */
 export type ObservedLists = Omit<
   ObservedState,
   'appliedGeneration' | 'full' | 'observedAt' | 'stored'

@@ -1,6 +1,6 @@
 /**
- * Tenants form a tree that their names tell: a child is called like its parent with '-' and one
- * more word, and below the root by the word alone. The empty name stands for the operator.
+ * The tenant hierarchy, encoded in names: a child is "<parent>-<word>", or just "<word>" below the
+ * root. The empty name is the administrator.
  */
 
 /** The tenant above all others. */

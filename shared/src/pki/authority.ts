@@ -1,11 +1,7 @@
 /**
- * The cluster's own certificate authority, made by the coordinator on its first start. It signs
- * kinds of certificate that cannot stand in for each other: a coordinator's serves and never calls,
- * an agent's calls, never serves, and names exactly one node; with a third kind coordinators call
- * each other.
- *
- * The certificate library is loaded on first use: coordinators need it, agents only read the
- * certificates made here.
+ * The cluster CA, created at the coordinator's first start. It issues three kinds of certificate
+ * that are not interchangeable: coordinator server, agent client (for exactly one node), and
+ * coordinator client. The certificate library loads on first use, because agents do not need it.
  */
 import { createPrivateKey, type webcrypto, X509Certificate } from 'node:crypto'
 import { assert, KeelsonError } from '../errors/index.ts'
@@ -22,7 +18,7 @@ import {
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
 const DAY_MS = 24 * 3_600_000
 const AUTHORITY_VALID_FOR_MS = 3650 * DAY_MS
-/** How long an agent's certificate lives unless told: there is no revocation list to forget. */
+/** The default lifetime of an agent's certificate: there is no revocation list to maintain. */
 export const AGENT_CERTIFICATE_VALID_FOR_MS = DAY_MS
 /** A request of this project has under 600 bytes. */
 const REQUEST_LIMIT_BYTES = 16_384
@@ -31,7 +27,7 @@ const REQUEST_LIMIT_BYTES = 16_384
 const SERIAL_NUMBER = '2.5.4.5'
 const GENERATION_QUALIFIER = '2.5.4.44'
 
-/** An authority ready to sign. Its key stays inside. */
+/** A CA that can sign. It does not expose its key. */
 export interface Authority {
   readonly certificatePem: string
   /** What join tokens pin: SHA-256 of the public key, in hex. */
@@ -45,7 +41,7 @@ type CryptoKey = webcrypto.CryptoKey
 /** What goes into one certificate. */
 export interface CertificateRequest {
   readonly commonName: string
-  /** Tells subjects apart that have had the same name. */
+  /** Distinguishes subjects that have had the same name. */
   readonly subjectId?: string
   /** Distinguishes the certificates issued after a revocation. */
   readonly generation?: number | undefined

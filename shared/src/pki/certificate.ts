@@ -1,6 +1,6 @@
 /**
- * Reading certificates: whom one names, until when, and which authority it pins. Only node:crypto
- * is used here, because agents run this code and have no memory to spare for a certificate library.
+ * Reads a certificate's identity, validity and CA fingerprint. It uses only node:crypto, to keep
+ * the agent's memory use low.
  */
 import { createHash, X509Certificate } from 'node:crypto'
 import { KeelsonError } from '../errors/index.ts'
@@ -47,11 +47,11 @@ export function nodeUri(clusterId: string, node: string): string {
 }
 
 /**
- * The node that a client certificate speaks for. The caller has let TLS verify the chain up to the
- * cluster's authority; the validity is looked at again, because a connection outlives a handshake.
- * Raises UNAUTHENTICATED for a certificate of another cluster, of another kind or out of date, and
- * PERMISSION_DENIED, on which agents join anew if they can, for one that was made for another
- * record than that of `recordOf`, or revoked.
+ * The node that a client certificate identifies. The caller has had TLS verify the chain up to the
+ * cluster's CA; validity is rechecked because a connection outlives its handshake. Raises
+ * UNAUTHENTICATED for a certificate of another cluster or kind, or outside its validity period.
+ * Raises PERMISSION_DENIED, on which agents re-enroll if they can, for one that is revoked or was
+ * issued for a record other than that of `recordOf`.
  */
 export function identityOf(
   certificateDer: Uint8Array,
@@ -62,7 +62,7 @@ export function identityOf(
   const certificate = parseOnce(certificateDer)
   const names = certificate.subjectAltName ?? ''
   const node = names.slice(names.lastIndexOf('/') + 1)
-  // The authority writes exactly one name. Comparing the whole text leaves no room for a second.
+  // The CA writes exactly one name. Comparing the whole text rules out a second.
   if (!NODE_NAME.test(node) || names !== `URI:${nodeUri(clusterId, node)}`)
     throw refused(`it names ${names || 'nobody'}, not a node of cluster ${clusterId}`)
   const notBefore = checkClient(certificate, clock)
@@ -104,7 +104,7 @@ function checkClient(certificate: X509Certificate, clock: Pick<Clock, 'now'>): n
   return notBefore
 }
 
-/** What is known of the host that has a name now. */
+/** The record of the node that currently has a name. */
 export interface NodeRecord {
   readonly uid: string
   readonly createdAt: number
@@ -113,8 +113,8 @@ export interface NodeRecord {
 }
 
 /**
- * Certificates name the record they were made for. Those of the first release do not: they are of
- * it if they are not older, by the clock of whoever signed, which counts whole seconds.
+ * Certificates name the record they were issued for. Those of the first release do not: they match
+ * if they are not older than the record, by the signer's clock in whole seconds.
  */
 function isOf({ createdAt, uid }: NodeRecord, subject: string, notBefore: number): boolean {
   const named = /^serialNumber=(.*)$/m.exec(subject)?.[1]

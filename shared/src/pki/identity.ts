@@ -1,7 +1,6 @@
 /**
- * Who a call comes from. There are two ways to prove it and no third: a certificate of the
- * cluster's authority says which node an agent speaks for, or that a coordinator does, a bearer
- * token says which user asks.
+ * The identities of API callers. Agents and coordinators authenticate with a certificate from the
+ * cluster CA, and users with a bearer token.
  */
 
 /** What a user may do: `admin` everything, the others read, and `kubernetes` cares for volumes. */
@@ -14,7 +13,7 @@ export interface NodeIdentity {
   readonly node: string
 }
 
-/** Another coordinator of the cluster, proved by a client certificate. It copies readings. */
+/** Another coordinator of the cluster, authenticated by a client certificate. It copies metrics. */
 export interface CoordinatorIdentity {
   readonly kind: 'coordinator'
 }
@@ -28,7 +27,7 @@ export interface UserIdentity {
   readonly tenant?: string
 }
 
-/** Nobody: neither a certificate nor a token. Enrolling is all it may do. */
+/** A caller with neither a certificate nor a token. It may only enroll. */
 export interface AnonymousIdentity {
   readonly kind: 'anonymous'
 }

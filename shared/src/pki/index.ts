@@ -1,4 +1,4 @@
-/** Who is who: the cluster's authority, certificates that name nodes, tokens kept as hashes. */
+/** Authentication primitives: the cluster CA, node certificates and hashed tokens. */
 export * from './authority.ts'
 export * from './bundle.ts'
 export * from './certificate.ts'

@@ -1,3 +1,4 @@
+/** Derives the DRBD shared secret for a pair of nodes, used when one of them runs DRBD 8.4. */
 import { createHash } from 'node:crypto'
 
 /** An end of a replicated volume. */
@@ -7,9 +8,9 @@ interface End {
 }
 
 /**
- * What two hosts know each other by where one has DRBD 8.4. Its module takes whoever calls for its
- * one peer: a secret of just these two keeps out a former peer that has not heard yet that another
- * one has taken its place. Hosts of every version have to make the same of the same.
+ * The shared secret of two nodes when one has DRBD 8.4. That module accepts any caller as its only
+ * peer, so a per-pair secret keeps out a former peer that does not yet know it was replaced. Nodes
+ * of every version must derive the same secret from the same input.
  */
 export function pairSecret(uid: string, secret: string, ends: readonly End[]): string {
   const names = ends.map(({ node, nodeId }) => `${nodeId} ${node}`).sort()

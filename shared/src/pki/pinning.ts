@@ -20,15 +20,15 @@ import { authorityFingerprint } from './certificate.ts'
 
 /** Limits of the one handshake. */
 export interface PinningOptions {
-  /** Longest wait for the handshake; 10 s unless told. */
+  /** The handshake timeout; 10 s by default. */
   readonly timeoutMs?: number
   readonly signal?: AbortSignal
 }
 
 /**
- * The PEM of the authority that `address` ("host:port") presents, when it is the pinned one. Raises
- * UNAVAILABLE when nobody answers, UNAUTHENTICATED when it is somebody else's coordinator,
- * INVALID_ARGUMENT for an address that is not one.
+ * The PEM of the CA that `address` ("host:port") presents, if it is the pinned one. Raises
+ * UNAVAILABLE if it is unreachable, UNAUTHENTICATED for another cluster's coordinator,
+ * INVALID_ARGUMENT for a malformed address.
  */
 export async function fetchPinnedAuthority(
   address: string,
@@ -83,7 +83,7 @@ function presentedChain(address: string, options: PinningOptions): Promise<X509C
       const chain = readChain(socket)
       finish(() => resolve(chain))
     })
-    // Stays for the socket's life: an error after `destroy` is nobody's business.
+    // Stays for the socket's lifetime, so that an error after `destroy` is ignored.
     socket.on('error', (cause) => finish(() => reject(unreachable(cause))))
     socket.once('close', () => finish(() => reject(unreachable(new Error('connection closed')))))
     if (signal.aborted) onAbort()

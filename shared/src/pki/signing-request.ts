@@ -1,7 +1,6 @@
 /**
- * The agent's half of enrolling: a key that never leaves the host, and a request (PKCS #10) that
- * proves the agent holds it. The request is thirty bytes of structure around the public key, so it
- * is written here rather than by the certificate library, which costs an agent 20 MiB of memory.
+ * Creates a node's private key, which never leaves it, and its PKCS #10 signing request. The
+ * request is encoded here, because the certificate library would cost the agent 20 MiB of memory.
  */
 import { generateKeyPairSync } from 'node:crypto'
 import { nodeUri } from './certificate.ts'

@@ -1,4 +1,4 @@
-/** Calls of gRPC as grpc-js brings them, with messages that stay bytes. */
+/** Passes gRPC calls from grpc-js to the relay, without decoding their messages. */
 import type { EventEmitter } from 'node:events'
 import type { IncomingHttpHeaders } from 'node:http'
 import {

@@ -1,13 +1,13 @@
 /**
- * Few handshakes at a time with one address. Half of a handshake is done when the client answers,
- * which no turn holds back: thousands that were begun may all be answered at the same moment.
+ * Limits concurrent TLS handshakes per client address. Queueing their starts is not enough, because
+ * thousands of clients could then reply at the same time.
  */
 import type { Socket } from 'node:net'
 import type { Clock, Timer } from '../runtime/index.ts'
 
 /** Handshakes under way with one address. */
 export const AT_ONCE = 64
-/** One that has not ended by then goes on, and holds up nobody. */
+/** After this long, a handshake continues but frees its slot. */
 export const PATIENCE_MS = 2_000
 
 type Peer = Pick<Socket, 'remoteAddress' | 'remotePort'>

@@ -1,6 +1,6 @@
 /**
- * The one port of a server: TLS, HTTP and the frames of gRPC, on a thread of its own if one is
- * given. It knows nothing of what is said: messages pass as bytes, each call in a lane.
+ * A server's listening port: TLS, HTTP and gRPC framing, optionally on a separate network thread.
+ * Messages pass to the main thread undecoded, on one stream per call.
  */
 export { AT_ONCE, PATIENCE_MS } from './handshakes.ts'
 export { type Lane, type Lanes, openLane } from './lane.ts'

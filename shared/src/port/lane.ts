@@ -1,17 +1,19 @@
-/** One call as its server has it: bytes both ways, of which few are on their way at a time. */
+/**
+ * The main thread's end of one call: a flow-controlled, bidirectional stream of encoded messages.
+ */
 import { EventEmitter } from 'node:events'
 import type { OutgoingHttpHeaders } from 'node:http'
 import { type Bytes, type Failure, type OfClient, type OfServer, pack, unpack } from './notes.ts'
 import { ROOM, ROOM_STEP } from './wire.ts'
 
-/** Emits "drain" when there is room again, and "gone" when the client has left before the end. */
+/** Emits "drain" when more can be sent, and "gone" when the client leaves early. */
 export interface Lane extends EventEmitter {
   /** The port's number for the call. */
   readonly id: number
   readonly writableNeedDrain: boolean
   /** Sends headers ahead of the answer. */
   head(status: number, headers: OutgoingHttpHeaders): void
-  /** Sends a message; false when there is no room for more. */
+  /** Sends a message; false when the buffer is full. */
   write(bytes: Buffer): boolean
   /** Sends the only message, and ends. */
   answer(bytes: Buffer): void
@@ -27,16 +29,16 @@ export interface Lane extends EventEmitter {
   /** The same without a promise that waits for the next; raises only what `take` raises. */
   each(take: (bytes: Buffer) => Promise<void>): Promise<void>
   /**
-   * In place of all that: `listener` hears what the client does, and the function that is returned
-   * speaks for the server. Room is their business. Undefined when the client has left.
+   * Raw alternative to the methods above: `listener` receives the client's frames, and the returned
+   * function sends the server's. The caller handles flow control. Undefined if the client has left.
    */
   pass(listener: (note: OfClient) => void): ((note: OfServer) => void) | undefined
 }
 
-/** Who hears the clients of calls that are under way, by the numbers of those. */
+/** The receivers of active calls, by call number. */
 export type Lanes = Map<number, (note: OfClient) => void>
 
-/** A lane that is among `lanes` until it is over. */
+/** Opens a stream, which stays registered until it ends. */
 export function openLane(id: number, lanes: Lanes, send: (note: OfServer) => void): Lane {
   const waiting: Bytes[] = []
   let room = ROOM.out

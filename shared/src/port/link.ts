@@ -1,4 +1,4 @@
-/** A port as its server has it, wherever it runs. */
+/** The main thread's handle on the listening port, whichever thread that runs on. */
 import { once } from 'node:events'
 import { KeelsonError } from '../errors/index.ts'
 import type { KeyPairPem } from '../pki/index.ts'
@@ -9,7 +9,7 @@ import type { StartedPort } from './start.ts'
 import { createTurns } from './turns.ts'
 import { sendTo } from './wire.ts'
 
-/** Who takes what comes to a port. */
+/** The handlers of incoming calls and requests. */
 export interface Takers {
   /** A call of gRPC; the request of a session is empty. */
   call(head: CallHead, lane: Lane, request: Buffer): void

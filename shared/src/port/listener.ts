@@ -1,7 +1,6 @@
 /**
- * One TLS port for several protocols: the client says in its handshake which of them it speaks.
- * Certificates of clients are asked for, not required: what a caller may do is decided by who it
- * is, and a joining agent is nobody yet.
+ * A TLS listener that selects the protocol by ALPN. Client certificates are requested but optional:
+ * callers are authorized later, and an enrolling agent has none.
  */
 import { constants } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
@@ -67,7 +66,7 @@ export function createListener(options: ListenerOptions): Listener {
   })
   tls.on('tlsClientError', (_, connection) => connection.destroy())
   tls.on('secureConnection', async (connection) => {
-    // Whoever has a call on a connection that breaks learns of it from the call.
+    // Handlers learn of a broken connection through their calls.
     connection.on('error', () => undefined)
     handshakes.end(connection)
     await turns.next()

@@ -1,4 +1,7 @@
-/** What a port and its server tell each other. Tuples: they are the cheapest to copy. */
+/**
+ * The frames exchanged between the network thread and the main thread. They are tuples, which are
+ * cheapest to copy.
+ */
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
 import type { ChannelOptions } from '@grpc/grpc-js'
 import type { KeyPairPem } from '../pki/index.ts'
@@ -67,7 +70,7 @@ export interface PortOrder {
   readonly methods: readonly PortMethod[]
 }
 
-/** Of a call that is under way, by its number; `room` is for so many messages more. */
+/** Frames of an active call, by its ID; `room` grants credit for that many more messages. */
 type Flow = ['data', id: number, bytes: Bytes] | ['room', id: number, messages: number]
 
 /** What a client does with a call: `end` says that it has sent all. */

@@ -1,4 +1,4 @@
-/** The thread of a port; `start.ts` has the other end. */
+/** Entry point of the network thread, which `start.ts` starts. */
 import { parentPort, workerData } from 'node:worker_threads'
 import { setLogger } from '@grpc/grpc-js'
 import { servePort } from './serve.ts'

@@ -1,7 +1,7 @@
 /**
- * A port and its server on two threads must fail together. A port that answered pings for a server
- * that hangs would keep hosts from going elsewhere; a server that does not know that its port hangs
- * would take hosts for silent.
+ * A heartbeat that makes the network and main threads stall together. Otherwise, pings answered for
+ * a hung main thread would keep agents from failing over, and a hung network thread would make
+ * nodes look offline.
  */
 import { uptime } from 'node:process'
 
@@ -12,10 +12,10 @@ const MOST_UNHEARD = 3
 /** The same on all threads, and never set back. */
 const nowMs = () => uptime() * 1_000
 
-/** How many pulses a server has heard, in memory that both threads see. */
+/** The number of heartbeats that the main thread has received, in shared memory. */
 export type Heard = Int32Array<SharedArrayBuffer>
 
-/** The server's end. */
+/** The main thread's end. */
 export interface Pulse {
   readonly heard: Heard
   hear(readUntilMs: number): void
@@ -23,7 +23,7 @@ export interface Pulse {
   behindMs(): number
 }
 
-/** A pulse that has not begun. */
+/** Creates it, not yet started. */
 export function createPulse(): Pulse {
   const heard = new Int32Array(new SharedArrayBuffer(4))
   let heardUntilMs = Number.POSITIVE_INFINITY
@@ -38,7 +38,7 @@ export function createPulse(): Pulse {
   }
 }
 
-/** The port's end, which stops its whole thread for as long as the server does not keep up. */
+/** The network thread's end. It blocks that thread while the main thread lags. */
 export function beat(heard: Heard, send: (readUntilMs: number) => void): void {
   let sent = 0
   // Timers come before sockets: only what came before the last beat is read for certain.

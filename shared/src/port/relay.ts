@@ -1,4 +1,6 @@
-/** Calls that are under way, as the port has them: what comes is passed on, both ways. */
+/**
+ * Tracks active calls on the network thread, and relays their messages to and from the main thread.
+ */
 import type { OutgoingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import { type Failure, type FromPort, type OfServer, pack, unpack } from './notes.ts'
@@ -21,7 +23,7 @@ export interface Client {
 
 /** Numbers calls. */
 export interface Relay {
-  /** Tells the server of a call; returns what to call when its client has left. */
+  /** Announces a call to the server; returns the function to call when its client has left. */
   begin(client: Client, opening: (id: number) => FromPort): () => void
   hear(note: OfServer): void
 }
@@ -30,9 +32,9 @@ interface Call {
   readonly client: Client
   /** Messages that have left. */
   sentCount: number
-  /** Messages that the server has room for. */
+  /** How many more messages the server can accept. */
   room: number
-  /** Listens to the source, since the server first had room. */
+  /** The source's listener, set when the server first grants credit. */
   read?: (bytes: Buffer) => void
 }
 

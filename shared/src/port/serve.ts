@@ -1,4 +1,4 @@
-/** The port itself: it holds the connections, and does what its server says. */
+/** The network thread's server: holds the connections and follows the main thread's commands. */
 
 import { createSecureContext, type SecureContext } from 'node:tls'
 import type { MessagePort } from 'node:worker_threads'
@@ -12,11 +12,11 @@ import { ignoreLongTimeouts } from './timeouts.ts'
 import { createWeb, passRequest } from './web.ts'
 import { sendTo } from './wire.ts'
 
-/** Serves whoever has the other end of `line`, until either closes it. */
+/** Serves the other end of `line` until either side closes it. */
 export function servePort(line: MessagePort, heard?: Heard): void {
   const send = sendTo<FromPort>(line)
   const relay = createRelay(send)
-  /** Handshakes that wait to be told which certificate to show. */
+  /** Handshakes waiting for the certificate to present. */
   const asking = new Map<number, (context: SecureContext | undefined) => void>()
   let asked = 0
   let open: Pick<Listener, 'show' | 'close'> | undefined

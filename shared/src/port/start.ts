@@ -1,4 +1,7 @@
-/** Where a port runs. The code is the same; a thread takes some 30 MiB and 0.1 s to start. */
+/**
+ * Starts the listening port on this thread or on a network thread, which costs about 30 MiB and 0.1
+ * s. The code is the same.
+ */
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
 import type { Logger } from '../logging/index.ts'
 import { createPulse, type Pulse } from './pulse.ts'
@@ -18,7 +21,7 @@ export function startPortHere(): StartedPort {
   return { line: port1 }
 }
 
-/** A port on a thread of its own. An error that nobody catches there ends the process. */
+/** A port on its own thread. An uncaught error there ends the process. */
 export function startPortThread(log: Pick<Logger, 'debug'>): StartedPort {
   const { port1, port2 } = new MessageChannel()
   const pulse = createPulse()

@@ -1,6 +1,6 @@
 /**
- * Connections and sessions take turns. Thousands that begin at once would all be done at the very
- * end, and nobody else would be served meanwhile.
+ * Admits new connections and sessions in turn. Otherwise, thousands that start together would all
+ * finish late and starve other work.
  */
 import { nextTick } from 'node:process'
 

@@ -1,4 +1,6 @@
-/** Requests that are HTTP but not gRPC, in both versions of it, as Node's own servers give them. */
+/**
+ * Accepts plain HTTP/1.1 and HTTP/2 requests on the network thread, and passes them to the relay.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import {
   createServer as createHttp2Server,

@@ -1,4 +1,4 @@
-/** Notes between two threads. Waking the other one is the dear part, so they go in bundles. */
+/** Sends frames between threads in batches, because waking the other thread is the main cost. */
 
 /** A bundle is worked off without a break. */
 const BUNDLE = 64
@@ -6,10 +6,10 @@ const BUNDLE = 64
 /** Notes that can wait wake the other thread at most this often. */
 const PATIENCE_MS = 10
 
-/** Sends a note after those before it; one that cannot wait leaves with this turn of the loop. */
+/** Sends a frame in order. An urgent one leaves in this turn of the event loop. */
 export type Send<Note> = (note: Note, canWait?: boolean) => void
 
-/** Makes a function that sends notes to the other end of a line. */
+/** Creates the function that sends frames to the other thread. */
 export function sendTo<Note>(line: { postMessage(bundle: Note[]): void }): Send<Note> {
   let bundle: Note[] = []
   let isDue = false
@@ -37,7 +37,7 @@ export function sendTo<Note>(line: { postMessage(bundle: Note[]): void }): Send<
   }
 }
 
-/** Messages to a client that may be on their way, and those from it. */
+/** The most messages in flight to and from a client. */
 export const ROOM = { out: 32, in: 16 }
-/** Room is given back for so many at once. */
+/** Flow control credit is returned for this many messages at once. */
 export const ROOM_STEP = 8

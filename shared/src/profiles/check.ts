@@ -1,4 +1,4 @@
-/** Checks profiles that people wrote against the schema, with every mistake at once. */
+/** Validates hardware profiles against their schema, and reports all errors at once. */
 import type { OutputUnit, Validator } from '@cfworker/json-schema'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 import {
@@ -12,9 +12,9 @@ import { factOf } from './facts.ts'
 import { API_VERSION, FILE_SCHEMA, type Schema } from './schema.ts'
 import { describeWish, wishOf } from './wish.ts'
 
-/** Far more than a host has parts to wish for. */
+/** Far more than is needed to describe a node's components. */
 const LARGEST_PROFILE_BYTES = 64 * 1024
-/** Mistakes that are told of at once. */
+/** Maximum errors reported at once. */
 const MOST_MISTAKES = 20
 
 /** A profile as a file has it. */
@@ -107,7 +107,7 @@ async function validate(document: unknown, complaint: string): Promise<void> {
   throw new KeelsonError('INVALID_ARGUMENT', complaint, { details })
 }
 
-/** Say only that something inside is wrong, which is told by itself. */
+/** These keywords only indicate a nested error, which is reported separately. */
 const ABOUT_PARTS: ReadonlySet<string> = new Set([
   '$ref',
   'properties',

@@ -15,13 +15,13 @@ export interface Deviation {
   /** Path of the fact, such as "memory.installedBytes" or "disks.data.count". */
   readonly fact: string
   readonly expected: string
-  /** What is there; "not known" if the host could not tell. */
+  /** The actual value; "not known" if the node could not report it. */
   readonly actual: string
-  /** What is not known is never worse than `warn`: it speaks against nobody. */
+  /** An unknown value is at most `warn`: it is no evidence against the node. */
   readonly severity: Severity
 }
 
-/** Stands for what the host could not tell. */
+/** Placeholder for a value that the node could not report. */
 export const NOT_KNOWN = 'not known'
 
 /** Where modules cannot be read, memory is what the kernel was given: up to this much less. */
@@ -76,7 +76,7 @@ function difference(
   return deviceDifference(fact, wish, devices)
 }
 
-/** Devices the fact is about; undefined if the host has not reported any list of them. */
+/** The devices that the fact applies to; undefined if the node has not reported their list. */
 function inRole(
   { list, role }: Fact & { of: 'Devices' },
   spec: HardwareProfileSpec,
@@ -88,7 +88,7 @@ function inRole(
   return all?.filter((device) => hasRole(device, kind, spec[kind]?.[role] ?? {}))
 }
 
-/** Whether a disk or a port is what a role asks for; what it does not tell, it is not. */
+/** Whether a disk or port matches a role; an unreported property does not match. */
 export function hasRole(device: object, devices: keyof typeof ROLE_FACTS, role: Wishes): boolean {
   const kinds: Readonly<Record<string, Fact['kind']>> = ROLE_FACTS[devices]
   return Object.entries(role).every(([field, wish]) => {

@@ -1,13 +1,13 @@
 /**
- * Every fact a profile can speak of, by the path it has in the hardware report. The published
- * schema, the check of a file and the comparison with a host all come from these tables.
+ * The hardware facts that a profile can constrain, by their path in the report. The published
+ * schema, validation and node comparison all derive from these tables.
  */
 import type { HardwareSection } from '../model/index.ts'
 
 /** What a fact is: it decides what can be asked of it, and how it is compared and shown. */
 export type FactKind = 'Number' | 'Bytes' | 'Text' | 'Boolean' | 'Words'
 
-/** Facts of the host as a whole. */
+/** Facts about the node as a whole. */
 export const HOST_FACTS: Readonly<Record<string, FactKind>> = {
   'system.vendor': 'Text',
   'system.product': 'Text',
@@ -32,7 +32,7 @@ export const HOST_FACTS: Readonly<Record<string, FactKind>> = {
   'os.kvmDevice': 'Boolean',
 }
 
-/** Devices a host has several of, with their facts; each has `count` too. */
+/** Devices of which a node has several, with their facts; each also has `count`. */
 export const DEVICE_FACTS = {
   'cpu.packages': { modelName: 'Text', microcode: 'Text', cores: 'Number' },
   'memory.dimms': {
@@ -122,7 +122,10 @@ export function valueAt(sections: readonly HardwareSection[], path: string): unk
   return value
 }
 
-/** Devices of a list; undefined if the host has not reported them. Only real ports are links. */
+/**
+ * The devices of a list; undefined if the node has not reported them. Only physical ports count as
+ * links.
+ */
 export function devicesOf(
   sections: readonly HardwareSection[],
   list: string,

@@ -1,6 +1,6 @@
 /**
- * Hardware profiles: what a host should be, and how far it is that. Comparing is pure; only
- * checking what people wrote loads a validator.
+ * Hardware profiles: a node's expected hardware, and its deviations. Comparison is pure; only
+ * validating user input loads a schema validator.
  */
 export {
   checkProfileFile,

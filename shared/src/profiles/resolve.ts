@@ -1,4 +1,4 @@
-/** Profiles with all they inherit, and which of them a host matches. */
+/** Resolves the inheritance of hardware profiles, and matches nodes to profiles. */
 import { KeelsonError } from '../errors/index.ts'
 import type { HardwareProfileSpec, HardwareSection, Wishes } from '../model/index.ts'
 import { type Deviation, deviations } from './compare.ts'
@@ -85,7 +85,7 @@ function checkRoles(name: string, spec: HardwareProfileSpec): void {
   )
 }
 
-/** What speaks against a host being of this kind; empty if it matches. */
+/** The reasons why a node does not match this profile; empty if it does. */
 export function mismatches(
   { spec }: ResolvedProfile,
   sections: readonly HardwareSection[],
@@ -93,7 +93,7 @@ export function mismatches(
   return deviations(spec, spec.match ?? {}, sections)
 }
 
-/** Where a host is not as its profile expects, the worst first; another kind of host is one too. */
+/** A node's deviations from its profile, worst first. Being a different model counts as one. */
 export function judge(
   profile: ResolvedProfile,
   sections: readonly HardwareSection[],
@@ -107,8 +107,8 @@ export function judge(
 }
 
 /**
- * The profiles a host matches, without those that another one of them extends. A profile that asks
- * for nothing is a base for others, and matches no host.
+ * The profiles that a node matches, except those that another match extends. A profile without
+ * criteria is a base for others, and matches no node.
  */
 export function matching(
   profiles: readonly ResolvedProfile[],

@@ -1,4 +1,4 @@
-/** One wish about one value: whether it holds, and how both are written for people. */
+/** Evaluates and formats a hardware profile's expectation for one value. */
 import {
   byName,
   formatSize,
@@ -9,14 +9,14 @@ import {
 } from '../model/index.ts'
 import type { FactKind } from './facts.ts'
 
-/** A wish in its full form. */
+/** An expectation in its full form. */
 export function wishOf(wish: Wishes[string]): Wish {
   return typeof wish === 'object' && !Array.isArray(wish) ? (wish as Wish) : { is: wish as Scalar }
 }
 
 /**
- * Whether a known value is as wished. `lackPercent` is by how much a number may fall short because
- * of how it was measured. `same` is about several values, and not judged here.
+ * Whether a known value meets the expectation. `lackPercent` is the shortfall allowed for
+ * measurement. `same` concerns several values and is not checked here.
  */
 export function holds(kind: FactKind, wish: Wish, value: unknown, lackPercent = 0): boolean {
   const { is, max, min, tolerancePercent = 0 } = wish
@@ -65,7 +65,7 @@ function isVersionFrom(lowest: string, version: string): boolean {
   return byName(version, lowest) >= 0
 }
 
-/** What is wished, for people: "512 GiB ± 3 %", "8 to 10", "Dell* or HPE", "all the same". */
+/** Such as "512 GiB ± 3 %", "8 to 10", "Dell* or HPE" or "all the same". */
 export function describeWish(kind: FactKind, wish: Wish): string {
   const { is, max, min, same, tolerancePercent } = wish
   const parts: string[] = []

@@ -22,7 +22,7 @@ export interface ResticSnapshot {
 /** Methods throw BackupError. Reading takes no lock, so it works on a full or read-only target. */
 export interface Repository {
   exists(): Promise<boolean>
-  /** Creates the repository if it is missing. Two hosts must not create it at the same time. */
+  /** Creates the repository if it is missing. Two nodes must not create it at the same time. */
   ensure(): Promise<void>
   /**
    * Stores a file and returns its snapshot ID. Tags must not contain commas or secrets. If this

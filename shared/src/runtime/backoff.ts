@@ -1,3 +1,4 @@
+/** Exponential backoff with jitter. */
 import type { Rng } from './rng.ts'
 
 /** Limits of an exponential backoff. */

@@ -1,7 +1,4 @@
-/**
- * Time and chance come in through these two small interfaces, so that every part that waits or
- * rolls dice can run under a virtual clock and a seed.
- */
+/** The injectable clock and timers, which let any code that waits run under virtual time. */
 
 /** A timer that was started; `cancel` is idempotent. */
 export interface Timer {
@@ -13,7 +10,7 @@ export interface Clock {
   /** Milliseconds since the Unix epoch. */
   now(): number
   /**
-   * Milliseconds since some moment, whatever the wall clock is set to; absent where nobody sets it.
+   * Monotonic milliseconds, independent of the wall clock; absent if the wall clock is never set.
    * For `createSteadyClock`.
    */
   elapsed?(): number
@@ -44,10 +41,10 @@ export const systemClock: Clock = {
 }
 
 /**
- * For leases, timeouts and whatever else measures how long something takes: begins as the wall
- * clock and never goes back when somebody sets that. It does follow it forward, since a machine
- * that was suspended learns the time that way. Its times are for comparing with each other only:
- * what is kept, told to others or was told by them needs the wall clock.
+ * A clock for leases, timeouts and other durations. It starts at the wall clock time and never goes
+ * back when that is set. It does follow forward jumps, since that is how a suspended computer
+ * learns the time. Compare its times only with each other: stored, sent and received times need the
+ * wall clock.
  */
 export function createSteadyClock(wall: Clock = systemClock): Clock {
   const elapsedMs = () => wall.elapsed?.() ?? wall.now()

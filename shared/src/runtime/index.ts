@@ -1,4 +1,4 @@
-/** Clock, chance, backoff, reconcile loop, keyed queue: everything that waits. No I/O. */
+/** Clocks, random numbers, backoff, reconcile loops and keyed queues. No I/O. */
 export * from './backoff.ts'
 export * from './clock.ts'
 export * from './keyed-queue.ts'

@@ -26,12 +26,12 @@ export interface LoopOptions {
   /** Longest time between two passes. */
   readonly periodMs: number
   /**
-   * How many times as long as a pass took the loop rests before the next one, however often it is
-   * triggered; 0 unless told. For passes that others have to wait for.
+   * The pause between passes as a multiple of the last pass's duration, however often the loop is
+   * triggered; 0 by default. For passes that block other work.
    */
   readonly rest?: number
   readonly backoff?: BackoffOptions
-  /** One pass: read everything anew, do what is missing. */
+  /** One pass: rereads the state and takes the missing steps. */
   readonly pass: (signal: AbortSignal) => Promise<void>
   readonly onError?: (error: KeelsonError) => void
 }

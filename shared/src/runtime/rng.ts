@@ -1,3 +1,7 @@
+/**
+ * Injectable random number generators: the system's secure one, and a seeded one for reproducible
+ * runs.
+ */
 import { randomBytes, randomUUID } from 'node:crypto'
 
 /** A source of chance. */

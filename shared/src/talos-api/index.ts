@@ -1,4 +1,4 @@
-/** What we use of Talos's own protocol, for the command line's reader of Talos hosts. */
+/** The generated subset of the Talos API with which the CLI reads Talos nodes. */
 export * from '../gen/talos/cosi.ts'
 export {
   CPUInfo,

@@ -1,4 +1,7 @@
-/** Ports for programs that cannot choose one, and that get theirs again after a restart. */
+/**
+ * Reserves free TCP ports for test programs that cannot pick their own, or need the same one after
+ * a restart.
+ */
 import { createServer, type ListenOptions, type Server } from 'node:net'
 
 /** Below those that the kernel gives to outgoing connections, which may take any at any time. */
@@ -8,8 +11,8 @@ const PORTS = 10_000
 let tried = (process.pid * 101) % PORTS
 
 /**
- * The first of `count` ports of 127.0.0.1 in a row that nobody listens on. No other call gets them,
- * in any process, until this process ends.
+ * The first of `count` consecutive free ports on 127.0.0.1. No other call gets them, in any
+ * process, until this process ends.
  */
 export async function freePort(count = 1): Promise<number> {
   for (let attempt = 0; attempt < PORTS; attempt += count) {

@@ -1,4 +1,4 @@
-/** Help for tests and the simulation: time that moves when told to, ports, golden scripts. */
+/** Helpers for tests and simulations: a fake clock, free ports and golden scripts. */
 export * from './fake-clock.ts'
 export * from './free-port.ts'
 export * from './node-items.ts'

@@ -1,7 +1,6 @@
-/**
- * Text of a file in whatever encoding and with whatever line ends it was saved, without a byte
- * order mark.
- */
+/** Decodes text files. */
+
+/** Detects the encoding, normalizes line endings and removes a byte order mark. */
 export function decodeText(bytes: Uint8Array): string {
   return decode(bytes)
     .replace(/^\uFEFF/, '')

@@ -1,7 +1,7 @@
-/** Calls of the API from a page: by `fetch`, as the user whose cookie the browser has. */
+/** The browser's API client, which uses `fetch` and the session cookie. */
 import { type Method, readMessage } from './shape.ts'
 
-/** Why a call was refused, in the server's words. */
+/** A failed call, with the server's message. */
 export class Refusal extends Error {
   /** Number of gRPC's code. */
   readonly code: number
@@ -18,7 +18,7 @@ export class Refusal extends Error {
   }
 }
 
-/** Codes of gRPC that pages tell apart. */
+/** The gRPC codes that pages distinguish. */
 export const CODE = {
   invalid: 3,
   notFound: 5,
@@ -42,7 +42,7 @@ function refusalOf({ code, details, message }: StatusJson): Refusal {
 /** How much the server's clock is ahead of the browser's, to a second. */
 let aheadMs = 0
 
-/** Now, by the server's clock: what it tells is held against it. */
+/** The current time on the server's clock, for comparison with the server's timestamps. */
 export function serverNow(): number {
   return Date.now() + aheadMs
 }
@@ -62,20 +62,20 @@ async function send(path: string, question: object, signal?: AbortSignal): Promi
   }
   const told = Date.parse(response.headers.get('date') ?? '')
   const isOff = Math.abs(told - serverNow()) > 2_000
-  // Within a second nobody sees it, and times must not jump.
+  // An offset of about a second is not noticeable, and times must not jump.
   if (isOff) aheadMs = told - Date.now()
   if (response.ok) return response
   const said: unknown = await response.json().catch(() => ({ message: response.statusText }))
   throw refusalOf(said as StatusJson)
 }
 
-/** An answer with how long the server has thought about it. */
+/** A response with the server's processing time. */
 export interface CostlyAnswer<Answer> {
   readonly answer: Answer
   readonly costMs: number
 }
 
-/** Calls a method, and hears what that has cost; raises `Refusal`. */
+/** Calls a method, and also returns its processing time. Throws `ApiCallError`. */
 export async function askWithCost<Question extends object, Answer>(
   method: Method<Question, Answer>,
   question: Question,
@@ -89,7 +89,7 @@ export async function askWithCost<Question extends object, Answer>(
   }
 }
 
-/** Calls a method; raises `Refusal`. */
+/** Calls a method. Throws `ApiCallError`. */
 export async function ask<Question extends object, Answer>(
   method: Method<Question, Answer>,
   question: Question,

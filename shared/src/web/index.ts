@@ -1,4 +1,4 @@
-/** The API for pages in a browser: no code of Node, and of the contract only what a page uses. */
+/** The API client for browsers. It has no Node.js code, and bundles only the methods in use. */
 export * from '../gen/web.ts'
 export * from './client.ts'
 export type { Method } from './shape.ts'

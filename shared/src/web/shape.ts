@@ -1,4 +1,4 @@
-/** How the JSON of an answer becomes domain values: zeros come back, words lose their prefix. */
+/** Decodes JSON responses to domain values: restores omitted defaults and strips enum prefixes. */
 
 /** A method of the API, as a browser calls it. */
 export interface Method<Question, Answer> {

@@ -1,7 +1,7 @@
 /**
- * Keeps the node a member: joins, renews the certificate daily or after it has expired, and follows
- * CA rotations. Nothing here ever stops the agent. A node without a certificate is cut off from the
- * coordinator, but its volumes are served all the same.
+ * Manages the node's certificate: enrolls, renews it daily or after expiry, and follows CA
+ * rotations. Failures never stop the agent: without a certificate the node cannot reach the
+ * coordinator, but still serves its volumes.
  */
 import type { TrustNotice } from '@keelson/shared/agent-api'
 import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
@@ -31,18 +31,18 @@ export interface CredentialsOptions {
   readonly addressBook?: AddressBook
   readonly labels: Readonly<Record<string, string>>
   /**
-   * Text of the join token, read anew each time; undefined if there is none. That it raises
-   * NOT_FOUND only matters to a host that has not joined yet.
+   * The join token, reread on each call; undefined if there is none. A NOT_FOUND error matters only
+   * to a node that has not enrolled yet.
    */
   readonly joinToken: () => Promise<string | undefined>
-  /** Cluster whose data the host holds; empty for none. */
+  /** The cluster whose data the node holds; empty for none. */
   readonly heldCluster: () => string
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Pick<Logger, 'info' | 'warn'>
 }
 
-/** The host's proof of who it is. */
+/** The node's current mTLS credentials. */
 export interface Credentials {
   /**
    * What to connect with; joins first if need be. Raises FAILED_PRECONDITION or UNAUTHENTICATED
@@ -62,7 +62,7 @@ const RENEWAL_CHECK_MS = 60_000
 const RENEWAL_BACKOFF = { initialMs: 2_000, maximumMs: 120_000 }
 const RENEW_AFTER_MS = 24 * 3_600_000
 
-/** Starts to keep a host's credentials. */
+/** Starts managing a node's credentials. */
 export function createCredentials(options: CredentialsOptions): Credentials {
   const { clock, log, node, store } = options
   const servers = (): readonly string[] => [
@@ -88,7 +88,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     return source
   }
 
-  /** Enrolling takes the file of the token away once the host has joined. */
+  /** Enrollment deletes the token file once the node has joined. */
   function joinToken(): Promise<string | undefined> {
     return identity === undefined ? options.joinToken() : ifFound(options.joinToken())
   }
@@ -186,7 +186,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
   }
 }
 
-/** What to do about a host that cannot prove who it is. */
+/** Advice for a node that cannot authenticate. */
 export const JOIN_ADVICE: readonly string[] = [
   'create a join token: keelson cluster join-token create',
   'give it to the agent: --join-token-file FILE, or KEELSON_JOIN_TOKEN',

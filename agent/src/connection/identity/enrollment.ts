@@ -22,7 +22,7 @@ import {
 } from '@keelson/shared/pki'
 import type { Identity } from './identity.ts'
 
-/** A host that wants to join. */
+/** A node's request to join the cluster. */
 export interface EnrollmentRequest {
   /** "host:port" of the coordinators. */
   readonly servers: readonly string[]
@@ -31,15 +31,15 @@ export interface EnrollmentRequest {
   readonly node: string
   readonly labels: Readonly<Record<string, string>>
   readonly machineKey: string
-  /** Cluster whose data the host holds; empty for none. */
+  /** The cluster whose data the node holds; empty for none. */
   readonly clusterId: string
   readonly signal: AbortSignal
 }
 
 /**
- * Joins. Raises what the coordinator says (UNAUTHENTICATED for a token it does not take,
- * ALREADY_EXISTS when another host has the name), INVALID_ARGUMENT for a text that is no token,
- * FAILED_PRECONDITION when the host holds another cluster's data.
+ * Enrolls the node. Throws the coordinator's error (UNAUTHENTICATED for a rejected token,
+ * ALREADY_EXISTS if another node has the name), INVALID_ARGUMENT for a malformed token, and
+ * FAILED_PRECONDITION if the node holds another cluster's data.
  */
 export async function enroll(request: EnrollmentRequest): Promise<Identity> {
   const { servers, node, signal } = request
@@ -112,7 +112,7 @@ export function trustOf({ authorityPem, certificatePem }: Identity): NodeTrust {
   }
 }
 
-/** Tells the coordinator the CAs of an identity, which must be stored already. */
+/** Reports an identity's trusted CAs to the coordinator. The identity must already be stored. */
 export async function reportTrust(
   identity: Identity,
   servers: readonly string[],

@@ -1,4 +1,4 @@
-/** For tests: the agents' side of a coordinator, over real TLS and gRPC on 127.0.0.1. */
+/** Test fixture: the coordinator's agent-facing services, over real TLS and gRPC on 127.0.0.1. */
 import {
   AgentServiceService,
   EnrollmentServiceService,
@@ -23,7 +23,7 @@ import { systemClock, systemRng } from '@keelson/shared/runtime'
 export const CLUSTER = 'cluster-1'
 const HOUR_MS = 3_600_000
 
-/** What arrived on a session. */
+/** The messages received on a session. */
 export interface ArrivedSession {
   readonly node: string
   readonly peer: string

@@ -1,8 +1,7 @@
 /**
- * Who the host is to the cluster: its certificate with the private key, and the authority it
- * trusts, in one file that is replaced as a whole, so that key and certificate always belong
- * together. The machine key beside it never changes: it proves that a host which joins again, with
- * its certificate expired or lost, is the same host.
+ * Stores the node's certificate, private key and trusted CAs in one atomically replaced file, so
+ * key and certificate always match. The separate node key (`machine.key`) never changes: it
+ * identifies a node that enrolls again after its certificate expired or was lost.
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,7 +12,7 @@ import type { Rng } from '@keelson/shared/runtime'
 
 const VERSION = 1
 
-/** What a host keeps of its membership. Secret: it holds the private key. */
+/** A node's stored cluster identity. Secret, because it contains the private key. */
 export interface Identity {
   readonly node: string
   readonly clusterId: string
@@ -24,12 +23,12 @@ export interface Identity {
   readonly authorityPem: string
 }
 
-/** Where a host keeps who it is. */
+/** Persistent storage of the node's identity. */
 export interface IdentityStore {
-  /** Undefined for a host that has not joined. Raises DATA_LOSS when the file is damaged. */
+  /** Undefined if the node has not enrolled. Throws DATA_LOSS if the file is corrupt. */
   load(): Promise<Identity | undefined>
   save(identity: Identity): Promise<void>
-  /** The machine key; made when it is first asked for. */
+  /** The node key, generated on first use. */
   machineKey(): Promise<string>
 }
 

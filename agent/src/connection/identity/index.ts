@@ -1,4 +1,4 @@
-/** Who the host is to the cluster: joining, the certificate, renewing it. */
+/** The node's identity in the cluster: enrollment, certificate storage and renewal. */
 export * from './credentials.ts'
 export * from './enrollment.ts'
 export * from './identity.ts'

@@ -1,3 +1,4 @@
+/** Reads the join token for enrollment, given as text or in a file. */
 import { readFile } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 
@@ -8,8 +9,8 @@ export interface JoinTokenSource {
 }
 
 /**
- * The token, read anew each time; undefined if none is given. Raises NOT_FOUND if its file is not
- * there, UNAVAILABLE if it cannot be read.
+ * The token, reread on each call; undefined if none is configured. Throws NOT_FOUND if its file is
+ * missing, UNAVAILABLE if it is unreadable.
  */
 export async function readJoinToken(source: JoinTokenSource): Promise<string | undefined> {
   const { joinToken, joinTokenFile: path } = source
@@ -17,7 +18,7 @@ export async function readJoinToken(source: JoinTokenSource): Promise<string | u
   try {
     return await readFile(path, 'utf8')
   } catch (cause) {
-    // It may be on its way: whoever starts the agent may write the file a moment later.
+    // The file may still be written shortly after the agent starts.
     const code = (cause as NodeJS.ErrnoException).code === 'ENOENT' ? 'NOT_FOUND' : 'UNAVAILABLE'
     throw new KeelsonError(code, `cannot read the join token from ${path}`, { cause })
   }

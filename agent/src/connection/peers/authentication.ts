@@ -1,4 +1,4 @@
-/** How two hosts prove to each other who they are. */
+/** Mutual TLS authentication between nodes. */
 import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -6,7 +6,7 @@ import { findIssuer, identityOf, parseBundle } from '@keelson/shared/pki'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Identity } from '../identity/index.ts'
 
-/** What a host shows others, and knows them by. */
+/** The node's certificate and key, and the CAs that verify its peers. */
 export type Proof = Pick<
   Identity,
   'authorityPem' | 'certificatePem' | 'clusterId' | 'privateKeyPem'
@@ -25,10 +25,9 @@ export function tlsOptionsOf({ authorityPem, certificatePem, privateKeyPem }: Pr
 }
 
 /**
- * The host at the other end, once TLS has shown that it holds the key of its certificate. Raises
- * UNAUTHENTICATED for whoever is none of the cluster, and PERMISSION_DENIED for one whose record
- * has another uid than `uidOf` says. The certificates of hosts are made for clients only, which is
- * why the side that dials looks at them by itself.
+ * Returns the peer's node name after the TLS handshake. Throws UNAUTHENTICATED if it is not in the
+ * cluster, and PERMISSION_DENIED if its UID differs from `uidOf`. Node certificates are client
+ * certificates only, so the dialing side verifies them itself.
  */
 export function hostBehind(
   socket: TLSSocket,

@@ -1,4 +1,4 @@
-/** Asking another host, and connecting with something on it. */
+/** Client for requests and byte streams to another node's agent, over mTLS. */
 import { once } from 'node:events'
 import { IncomingMessage } from 'node:http'
 import { request as dial, type RequestOptions } from 'node:https'
@@ -10,10 +10,10 @@ import type { Clock } from '@keelson/shared/runtime'
 import { hostBehind, type Proof, tlsOptionsOf } from './authentication.ts'
 import { NEIGHBOUR_PORT } from './listener.ts'
 
-/** Another host of the cluster. */
+/** Another node of the cluster. */
 export interface Neighbour {
   readonly node: string
-  /** Of its record: another host may have had its name before. */
+  /** UID of the node's record, because another node may have had the same name before. */
   readonly uid: string
   readonly address: string
   /** Default: NEIGHBOUR_PORT. */
@@ -30,8 +30,8 @@ export interface CallOptions {
 const ANSWER_MS = 30_000
 
 /**
- * Asks a host to do what is at that path. Raises what it says, or UNAVAILABLE. `first` runs when
- * the connection stands; nothing is asked if it raises.
+ * Sends a request to a peer. Throws the peer's error, or UNAVAILABLE. `first` runs once connected;
+ * if it throws, nothing is sent.
  */
 export async function ask(
   to: Neighbour,
@@ -46,7 +46,7 @@ export async function ask(
   return JSON.parse(await text(response))
 }
 
-/** A stream to what is at that path. Raises what the host says against it, or UNAVAILABLE. */
+/** Opens a stream to a path on a peer. Throws the peer's error, or UNAVAILABLE. */
 export async function connectTo(
   to: Neighbour,
   path: string,
@@ -83,7 +83,7 @@ async function send(
     if (found !== node)
       throw new KeelsonError('UNAUTHENTICATED', `${found} answers at the address of ${node}`)
     await first?.()
-    // What has ended meanwhile tells of nothing any more.
+    // A socket that has already closed emits no more events.
     if (socket.destroyed) throw new Error('the connection has ended')
     const answered = Promise.race([
       once(call, 'response') as Promise<[IncomingMessage]>,

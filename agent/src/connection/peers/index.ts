@@ -1,6 +1,6 @@
 /**
- * Hosts of a cluster that speak with each other, without a coordinator between them: encrypted, and
- * each side proves by its certificate which host it is.
+ * Direct mTLS connections between agents, without the coordinator. Each side authenticates with its
+ * node certificate.
  */
 
 export type { Proof } from './authentication.ts'

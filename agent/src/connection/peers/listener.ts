@@ -1,4 +1,4 @@
-/** Where other hosts reach this one. It is open only while somebody is expected. */
+/** The mTLS server for connections from other nodes. It listens only while a peer is expected. */
 import { once } from 'node:events'
 import { createServer } from 'node:https'
 import { createServer as createTcpServer } from 'node:net'
@@ -9,13 +9,13 @@ import type { Clock } from '@keelson/shared/runtime'
 import { hostBehind, type Proof, tlsOptionsOf } from './authentication.ts'
 import { joinStreams, type Look } from './splice.ts'
 
-/** The port of every host; only who is expected finds it open. */
+/** The default listening port, the same on every node. */
 export const NEIGHBOUR_PORT = 6092
 
 /** After this the kernel asks whether a visitor is still there. */
 const SILENT_MS = 5_000
 
-/** What a host lets others do. */
+/** The listener's address, credentials and handlers. */
 export interface DoorOptions {
   readonly address: string
   /** Default: NEIGHBOUR_PORT. */
@@ -23,32 +23,32 @@ export interface DoorOptions {
   /** Read for each connection, because the certificate and the CAs change while it listens. */
   readonly proof: () => Promise<Proof>
   readonly clock: Clock
-  /** Uid of the record of a host that is expected; undefined for all others. */
+  /** The record UID of an expected node; undefined for any other node. */
   readonly uidOf: (node: string) => string | undefined
-  /** Does what `node` asks for; what it raises is told. */
+  /** Handles a request from `node`; errors are sent to the caller. */
   readonly answer: (node: string, path: string) => Promise<object>
   /** Connects `node` with what is at that path; raises if it may not. */
   readonly connect: (node: string, path: string) => Promise<Passage>
 }
 
-/** What a visitor is connected with, and who sees what he says to it. */
+/** The local stream that a peer is connected to, with an optional inspector of the peer's data. */
 export interface Passage {
   readonly stream: Duplex
   readonly look?: Look
 }
 
-/** An open door. */
+/** A running listener. */
 export interface Door {
   /** Ends what goes through it, too. */
   close(): Promise<void>
 }
 
-/** Opens it. Raises UNAVAILABLE if the port cannot be had. */
+/** Starts listening. Throws UNAVAILABLE if the port cannot be bound. */
 export async function openDoor(options: DoorOptions): Promise<Door> {
   const { address, clock, port = NEIGHBOUR_PORT, uidOf } = options
   let proof = await options.proof()
   const visitors = new Set<Duplex>()
-  /** Raises for whoever is not expected. */
+  /** Throws for an unexpected peer. */
   const visitorOf = (socket: Duplex) => {
     const node = hostBehind(socket as TLSSocket, proof, clock, uidOf)
     if (uidOf(node) === undefined)

@@ -1,7 +1,7 @@
-/** Two streams as one, fast enough for the memory of a guest. */
+/** Pipes two streams into each other, fast enough for live migration. */
 import type { Duplex } from 'node:stream'
 
-/** Sees each piece before it is passed on; what it raises ends both streams. */
+/** Sees each chunk before it is forwarded. Throwing ends both streams. */
 export type Look = (chunk: Buffer) => void
 
 /** So much is read ahead of a side that is slower. */

@@ -1,7 +1,7 @@
 /**
- * What the session carries, as it asks the rest of the agent for it. Everything here is a level: it
- * may be read at any time and says how things are now. What the coordinator has been told already
- * is the session's own business.
+ * The interface through which the coordinator session reads the rest of the agent. It is
+ * level-triggered: every value can be read at any time and gives the current state. The session
+ * itself tracks what it has sent.
  */
 import type {
   ConsoleInput,
@@ -14,36 +14,38 @@ import type {
   PoolKeyQuestion,
 } from '@keelson/shared/model'
 
-/** Consoles and screens, as the session speaks for them. */
+/** The session's access to VM consoles and screenshots. */
 export interface Consoles {
-  /** Passes something on; `tell` resolves when it is sent. */
+  /** Forwards console input; `tell` resolves once the output is sent. */
   take(input: ConsoleInput, tell: (output: ConsoleOutput) => Promise<void>): void
   closeAll(): void
   /** Whether `take` also relays VNC displays. */
   readonly hasDisplays?: boolean
-  /** What the screen of a machine shows, in PNG; raises why there is no picture. */
+  /** A PNG screenshot of a VM; throws with the reason if none is available. */
   capture(machineUid: string): Promise<Uint8Array>
 }
 
 /** The rest of the agent, as the session sees it. */
 export interface SessionContent {
   hello(): Hello
-  /** Generation of the document in the ledger; 0 for none. */
+  /** Generation of the locally stored desired state; 0 for none. */
   ledgerGeneration(): number
-  /** Summary of that document for a restored coordinator; undefined if there is none. */
+  /**
+   * Summary of the stored desired state, for a restored coordinator; undefined if there is none.
+   */
   stored?(): DesiredState | undefined
   /**
-   * Stores a document; it is on the disk when the promise resolves. Raises FAILED_PRECONDITION for
-   * one that must not be stored; anything else means that the disk failed.
+   * Stores a desired state, and resolves once it is durable. Throws FAILED_PRECONDITION if it is
+   * rejected; any other error is a disk failure.
    */
   store(desired: DesiredState): Promise<void>
   /** Hardware sections as last read; empty before the first reading. */
   sections(): readonly HardwareSection[]
-  /** Readings taken since the last call, if any. */
+  /** Metrics sampled since the last call, if any. */
   freshReadings(): HardwareReadings | undefined
   /**
-   * Undefined until the host has been looked at. An item is replaced, never changed, and only when
-   * its content differs, so that the session finds what is new by comparing identities.
+   * Undefined until the node has been inspected. Items are immutable and replaced only when their
+   * content differs, so the session detects changes by object identity.
    */
   observed(): ObservedItems | undefined
   /**
@@ -52,6 +54,6 @@ export interface SessionContent {
   holdersOf?(volumeUids: readonly string[]): Promise<readonly string[]>
   /** Returns a pool's recovery key, or unlocks the pool with the given key and returns "". */
   usePoolKey?(question: PoolKeyQuestion): Promise<string>
-  /** Consoles of machines. Absent where there are none. */
+  /** VM consoles; absent if the node has none. */
   readonly consoles?: Consoles
 }

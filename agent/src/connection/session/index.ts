@@ -1,4 +1,4 @@
-/** The agent's conversation with the coordinator: state machine, outbox, what drives them. */
+/** The agent's session with the coordinator: connection state machine, outbox and I/O loop. */
 export * from './content.ts'
 export * from './memory-transport.ts'
 export * from './outbox.ts'

@@ -1,6 +1,6 @@
 /**
- * A network inside the process, for tests and for the simulation of a whole cluster: messages are
- * handed over as they are, in order, without delay. Faults are made by whoever holds the far end.
+ * An in-process session transport for tests and cluster simulations. Messages pass unencoded, in
+ * order and without delay. The holder of the coordinator's end injects faults.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { AgentMessage, CoordinatorMessage } from '@keelson/shared/model'
@@ -12,7 +12,7 @@ export interface MemoryPeer extends AsyncIterable<AgentMessage> {
   offer(message: CoordinatorMessage): boolean
   /** Ends the link; the agent sees the error, or a plain end. */
   close(error?: KeelsonError): void
-  /** Aborts when the link is over, whoever ended it. */
+  /** Aborts when either side closes the connection. */
   readonly signal: AbortSignal
 }
 

@@ -1,7 +1,7 @@
 /**
- * What one session has told the coordinator, and hence what it still has to say. Sections the
- * coordinator holds from earlier are not sent again; items go out once in full and then whenever
- * they change. A new session begins with a new outbox, so nothing that got lost stays unsaid.
+ * Tracks which reports a session has yet to send. Inventory sections that the coordinator already
+ * has are skipped; items are sent in full once, then on change. Each session has a new outbox, so
+ * lost messages are sent again.
  */
 import type {
   AgentMessage,

@@ -1,7 +1,7 @@
 /**
- * Keeps the agent's session with the coordinator: connects, says who it is, reports, takes desired
- * documents in, and comes back after every failure. The decisions are in `state-machine.ts`, the
- * words in `outbox.ts`; here is only what moves.
+ * Runs the agent's session with the coordinator: connects, sends Hello and reports, receives
+ * desired state, and reconnects after any failure. Only the I/O is here: `state-machine.ts`
+ * decides, and `outbox.ts` builds the messages.
  */
 import { type Code, errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
@@ -52,7 +52,7 @@ export interface Session {
   /** Tries again at once if it is waiting to. */
   hurry(): void
   status(): SessionStatus
-  /** Settles when the session will not come back: with an error if nobody asked for that. */
+  /** Settles when the session ends permanently, with an error if that was not requested. */
   readonly ended: Promise<KeelsonError | undefined>
   stop(): void
 }
@@ -70,7 +70,7 @@ interface Current {
 /** Starts a session; it tries to connect at once. */
 export function startSession(options: SessionOptions): Session {
   const { clock, content, log, transport } = options
-  // A host whose clock is set back, as after a power cut, must not stay away for that long.
+  // A clock that is set back, as after a power cut, must not delay reconnection.
   const steady = createSteadyClock(clock)
   const machine = createConnectionMachine(options.rng, options.limits)
   const { promise: ended, resolve: end } = Promise.withResolvers<KeelsonError | undefined>()
@@ -85,7 +85,7 @@ export function startSession(options: SessionOptions): Session {
   let lastCode: Code | undefined
   let announced: object | undefined
 
-  /** Does what the machine says, and comes back when it has more to say. */
+  /** Runs the state machine's actions, and schedules the next run. */
   function drive(): void {
     timer?.cancel()
     timer = undefined
@@ -139,7 +139,7 @@ export function startSession(options: SessionOptions): Session {
     const hello = { ...content.hello(), ...abilities }
     announced = changingPartOf(hello)
     await link.send({ type: 'hello', hello })
-    // As the coordinator sent it, stored or refused: the next delta is for this document.
+    // The last desired state received, whether stored or rejected: the base of the next delta.
     let held: DesiredState | undefined
     for await (const message of link) {
       if (current === undefined) {
@@ -177,7 +177,9 @@ export function startSession(options: SessionOptions): Session {
     return welcome
   }
 
-  /** A refused document does not end the session: the operator must see the host, and why. */
+  /**
+   * A rejected desired state keeps the session open, so administrators see the node and the reason.
+   */
   async function take(desired: DesiredState): Promise<void> {
     try {
       await content.store(desired)
@@ -187,7 +189,7 @@ export function startSession(options: SessionOptions): Session {
       lastError = errorChain(error)
       log.error({ err: error, generation: desired.generation }, 'desired document refused')
     }
-    // Most documents are carried out at once, and then one report says both.
+    // A desired state is usually applied at once, so one report covers its receipt and result.
     gather()
   }
 
@@ -210,7 +212,7 @@ export function startSession(options: SessionOptions): Session {
         for (const message of messages) await mine.link.send(message)
       }
     } catch (error) {
-      // The link is over, and whoever reads from it learns why.
+      // The connection has closed, and its reader gets the reason.
       log.debug({ err: error }, 'report not sent')
     } finally {
       mine.sending = false

@@ -16,15 +16,15 @@ export type ConnectionState = 'Void' | 'Backoff' | 'Connecting' | 'Active' | 'Cl
 /** What is to be done now. A `Disconnect` is answered with `failed`, like any other end. */
 export type ConnectionAction = 'Connect' | 'Disconnect' | 'Heartbeat'
 
-/** Limits of the machine. */
+/** Limits of the state machine. */
 export interface ConnectionLimits {
   /** Waits between tries. Default 200 ms to 5 s. */
   readonly backoff?: BackoffOptions
   /** Wait after an answer that another try soon will not change. Default 30 s. */
   readonly slowRetryMs?: number
   /**
-   * From the beginning of a try to the coordinator's welcome. Default 2 min: thousands of hosts
-   * may be ahead of this one, and a coordinator that hangs is noticed by the transport.
+   * From the start of an attempt to the coordinator's Welcome. Default 2 min: thousands of nodes
+   * may be queued ahead, and the transport detects a hung coordinator.
    */
   readonly connectTimeoutMs?: number
 }
@@ -50,7 +50,7 @@ export interface ConnectionMachine {
   wakeAt(): number | undefined
 }
 
-/** Answers that stay the same until somebody changes something. */
+/** Errors that persist until an administrator intervenes. */
 const LASTING: ReadonlySet<Code> = new Set<Code>([
   'PERMISSION_DENIED',
   'UNAUTHENTICATED',
@@ -70,7 +70,7 @@ const CONTEST_MS = 60_000
  */
 const CONTESTS_LOST = 3
 
-/** A machine in state Void; `rng` spreads the tries of many agents. */
+/** Creates a state machine in state Void; `rng` adds jitter to connection attempts. */
 export function createConnectionMachine(
   rng: Pick<Rng, 'next'>,
   limits: ConnectionLimits = {},

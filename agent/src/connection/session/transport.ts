@@ -1,9 +1,14 @@
-/** The seam between the session and the network; the simulation plugs in a network of its own. */
+/**
+ * The transport interface of the coordinator session, implemented over gRPC and, for simulations,
+ * in memory.
+ */
 import type { AgentMessage, CoordinatorMessage } from '@keelson/shared/model'
 
 /** One connection to a coordinator. Iterating it, once, gives what the coordinator says. */
 export interface SessionLink extends AsyncIterable<CoordinatorMessage> {
-  /** Sends in order; resolves once there is room for the message, rejects when the link is over. */
+  /**
+   * Sends in order; resolves once the buffer has space, and rejects if the connection has closed.
+   */
   send(message: AgentMessage): Promise<void>
   /** Ends the link; what was not sent yet may be lost. Idempotent. */
   close(): void

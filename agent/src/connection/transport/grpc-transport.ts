@@ -123,7 +123,10 @@ function withCapability(message: AgentMessage): AgentMessage {
   return { ...message, hello: { ...message.hello, capabilities } }
 }
 
-/** Each host has its own order, whatever that of the list: hosts spread over the coordinators. */
+/**
+ * Orders the coordinators differently for each node, regardless of the input order, to spread the
+ * load.
+ */
 export function inOwnOrder({ node, servers }: Omit<GrpcTransportOptions, 'credentials'>): string[] {
   const rankOf = (server: string) =>
     createHash('sha256').update(`${node} ${server}`).digest().readUInt32BE()

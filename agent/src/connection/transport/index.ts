@@ -1,2 +1,2 @@
-/** The agent's way to the coordinator: the session over gRPC with mutual TLS. */
+/** The transport of the agent's coordinator session: gRPC with mutual TLS. */
 export * from './grpc-transport.ts'

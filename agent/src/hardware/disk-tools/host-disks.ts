@@ -1,4 +1,4 @@
-/** What disk tasks are carried out with on a real host. */
+/** Implements the disk tasks of a real node: locate LEDs and wiping. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { PhysicalDisk } from '@keelson/shared/model'
@@ -9,7 +9,7 @@ import { collectInventory, createSysReader } from '../index.ts'
 import { findLed, setLed } from './locate-led.ts'
 import { createTaskNotes } from './task-records.ts'
 
-/** What the disks of a host are worked on with. */
+/** Options of `createNodeDiskTools`. */
 export interface HostDisksOptions {
   readonly runner: CommandRunner
   readonly clock: Clock
@@ -20,12 +20,12 @@ export interface HostDisksOptions {
   readonly onWiped: () => void
 }
 
-/** The tools for the disks of this host. */
+/** Creates the disk tools of this node. */
 export function createHostDisks(options: HostDisksOptions): DiskTools {
   const { clock, onWiped, runner, sysroot } = options
   const reader = createSysReader(sysroot)
 
-  /** Looks anew each time: a disk may have been replaced a moment ago. */
+  /** Rescans on each call, because a disk may just have been replaced. */
   async function find(uid: string): Promise<PhysicalDisk> {
     const { sections } = await collectInventory({ sysroot, clock, node: '', sections: ['disks'] })
     const [section] = sections

@@ -1,3 +1,3 @@
-/** What can be done to the disks themselves: light their bays, destroy what is on them. */
+/** Operations on physical disks: switching locate LEDs and wiping. */
 export * from './host-disks.ts'
 export * from './task-records.ts'

@@ -1,6 +1,6 @@
 /**
- * The LED that shows where a disk is. The kernel has it as a file that takes 1 and 0, in one of
- * three places; where it has none, `ledctl` knows some controllers that the kernel does not.
+ * Controls a disk bay's locate LED through one of three sysfs files, or with `ledctl` for
+ * controllers that the kernel does not support.
  */
 import { writeFile } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'

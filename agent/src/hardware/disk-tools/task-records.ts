@@ -1,4 +1,6 @@
-/** Notes on disk tasks, a file for each, so that a damaged one speaks for no other. */
+/**
+ * Persists disk task records, one file each, so that a damaged record does not affect the others.
+ */
 import { mkdir, readdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
@@ -7,11 +9,11 @@ import type { Clock } from '@keelson/shared/runtime'
 import { attempt, ifExists, readJsonFile } from '../../storage/pools/index.ts'
 import type { TaskNote, TaskNotes } from '../../storage/volumes/index.ts'
 
-/** A task this long after its time is in no document any more, and would be refused. */
+/** A task this far past its deadline is no longer in any desired state, and would be rejected. */
 const KEPT_MS = 365 * 86_400_000
 const SUFFIX = '.json'
 
-/** Notes in a directory, which is made when it is needed. */
+/** Stores records in a directory, which is created on demand. */
 export function createTaskNotes(directory: string, clock: Clock): TaskNotes {
   function pathOf(id: string): string {
     if (/^[\w-]+$/.test(id)) return join(directory, id + SUFFIX)

@@ -158,7 +158,7 @@ function readBay(reader: SysReader, block: string): DiskBay | undefined {
   return { enclosure: enclosure ?? '', slot: link.slice('enclosure_device:'.length), locatable }
 }
 
-/** The hot-plug slot of an NVMe disk, which is its bay where no enclosure tells of one. */
+/** The hotplug slot of an NVMe disk, used as its bay if no enclosure reports one. */
 function readPciBay(
   reader: SysReader,
   pciAddress: string | undefined,
@@ -234,8 +234,8 @@ function transport({ kernelName, sysPath, controllers }: Place): DiskTransport |
 const VOLUME_DRIVERS = new Set(['aacraid', 'arcmsr', '3w-9xxx', '3w-sas', 'ips', 'stex', 'hptiop'])
 
 /**
- * Whether a SCSI disk is a RAID controller's volume: its driver tells the level, or never shows
- * plain disks, or (MegaRAID) shows plain disks on channels 0 and 1 and volumes above.
+ * Whether a SCSI disk is a RAID controller's volume: its driver reports a RAID level, never exposes
+ * physical disks, or (MegaRAID) puts physical disks on channels 0 and 1 and volumes above.
  */
 function raidVolume({ reader, kernelName, scsiAddress, pci }: Place): RaidVolume | undefined {
   const driver = pci === undefined ? undefined : reader.linkName(`${pci}/driver`)

@@ -1,4 +1,4 @@
-/** Disks that come and go, as soon as the kernel makes or removes their device nodes. */
+/** Detects disk hotplug by watching device nodes appear and disappear. */
 import { watch } from 'node:fs'
 
 /** Disks by kernel name; volumes and partitions come and go with what Keelson does itself. */

@@ -1,10 +1,8 @@
 /**
- * Looks at what is on a disk that nothing is known to use. Read only, from the thread pool, and
- * with care for disks that no longer answer: a read that does not return costs one thread and one
- * gap, is never tried again while it hangs, and after two of them no further disk is examined.
- *
- * A result is kept until the disk was written to, resized, replaced or repartitioned, so that a
- * host at rest is not read at all and a sleeping disk is not woken.
+ * Reads the content of disks that appear unused, read-only and in the thread pool. A hung read
+ * costs one thread, is reported as a gap and is not retried while it hangs; after two, probing
+ * stops. Results are cached until the disk is written, resized, replaced or repartitioned, so idle
+ * or sleeping disks are not read.
  */
 import { type FileHandle, open } from 'node:fs/promises'
 import type { DiskContent } from '@keelson/shared/hardware'
@@ -48,7 +46,7 @@ export interface DeviceProbe {
 /** How a probe works. */
 export interface DeviceProbeOptions {
   readonly clock: Clock
-  /** Path of a node below /dev on this machine. */
+  /** Local path of a device node below /dev. */
   readonly hostPath: (path: string) => string
   /** Whether nodes must be block devices; recorded trees have plain files. */
   readonly requireBlockDevice: boolean
@@ -82,7 +80,7 @@ export function createDeviceProbe(options: DeviceProbeOptions): DeviceProbe {
     running.set(kernelName, run)
     result.then((settled) => {
       running.delete(kernelName)
-      // A failure may pass, so it is not kept; one that came too late is still told once.
+      // Failures may be transient and are not cached, but an overdue one is still reported once.
       if ('content' in settled || run.overdue)
         known.set(kernelName, { generation, result: settled })
     })

@@ -1,4 +1,4 @@
-/** Section "disks": every physical disk, who it is, and what it is used for. */
+/** Collects the inventory section "disks": the identity and use of each physical disk. */
 import {
   type IdentifiedDisk,
   identifyDisks,
@@ -25,7 +25,7 @@ import { readHolders, readPartitions } from './partitions.ts'
 /** Disks examined side by side: enough to hide one's latency, few enough to leave threads. */
 const LANES = 2
 
-/** What RAID controllers hide, and why it is not known of some. */
+/** The disks behind RAID controllers, and why some could not be listed. */
 export interface DisksBehind {
   readonly disks: readonly ControllerDisk[]
   readonly problems: readonly string[]
@@ -77,7 +77,7 @@ export async function collectDisks(
   return behind.disks.length === 0 ? { disks } : { disks, controllerDisks: behind.disks }
 }
 
-/** Our label is the name of a GPT partition, which the kernel tells without a look at the disk. */
+/** Keelson's label is a GPT partition name, which the kernel reports without reading the disk. */
 function ownLabel(partitions: readonly DiskPartition[]): string | undefined {
   const label = partitions.find((each) => each.label?.startsWith(LABEL_PREFIX))?.label
   return label?.slice(LABEL_PREFIX.length)
@@ -226,7 +226,7 @@ function hiddenPath(kernelName: string, namespace: string): RegExp {
   return new RegExp(`^${kernelName.slice(0, -namespace.length)}c\\d+${namespace}$`)
 }
 
-/** What a look at the disk told of a partition, where kernel and udev did not. */
+/** Adds probed details of a partition that the kernel and udev did not report. */
 function withContent(partition: DiskPartition, content: DeviceContent | undefined): DiskPartition {
   const found = content?.partitions.get(partition.number)
   if (found === undefined) return partition

@@ -1,7 +1,7 @@
 /**
- * Where a disk is plugged in, in words that stay the same over reboots: the PCI address and the
- * position below it. The kernel numbers hosts, ATA ports and the like in order of discovery, so a
- * number is replaced by its rank among its siblings.
+ * Derives a disk's physical location, stable across reboots, from its PCI address and the position
+ * below it. The kernel numbers SCSI hosts and ATA ports in discovery order, so each number is
+ * replaced by its rank among its siblings.
  */
 
 import { byName, type SysReader } from '../sysfs/index.ts'
@@ -10,7 +10,7 @@ import type { RawDisk } from './attributes.ts'
 /** Parts of a sysfs path that say nothing about the position. */
 const NOISE = /^(block|nvme|nvme\d+|virtio\d+|target[\d:]+|rport-.*|mmc_host|devices|virtual)$/
 
-/** The place of a disk, such as "pci-0000:00:1f.2/ata1/0:0:0". */
+/** The location of a disk, such as "pci-0000:00:1f.2/ata1/0:0:0". */
 export function placeOf(reader: SysReader, disk: RawDisk): string {
   const { sysPath, pciAddress, kernelName, namespaceId } = disk
   const namespace = namespaceId === undefined ? '' : `/ns${namespaceId}`
@@ -39,9 +39,9 @@ function stableWord(reader: SysReader, parent: string, part: string): string | u
       .names(parent)
       .filter((name) => new RegExp(`^${numbered}\\d+$`).test(name))
     const rank = [...siblings].sort(byName).indexOf(part) + 1
-    // A lone host says nothing that its ATA port did not say.
+    // A single SCSI host adds no information to its ATA port.
     return numbered === 'host' && siblings.length < 2 ? undefined : `${numbered}${rank}`
   }
-  // SAS names begin with the number of the host: "end_device-0:3" is the third of any host.
+  // SAS names start with the SCSI host number: "end_device-0:3" is device 3, whatever the host.
   return part.replace(/^(end_device|port|expander|phy)-\d+:/, '$1-')
 }

@@ -1,4 +1,4 @@
-/** What is mounted or swapped on, and which block devices the running system stands on. */
+/** Reads mounts and swap, and finds the block devices that hold the running system. */
 import { parseMountinfo } from '../../storage/pools/index.ts'
 import { byName, type SysReader } from '../sysfs/index.ts'
 
@@ -23,7 +23,7 @@ const SYSTEM_MOUNT = /^\/(boot(\/.*)?|efi|usr|var|etc|nix|ostree|sysroot|system(
 
 /** Reads mounts and swap; a process table without either gives empty sets. */
 export function readMounts(reader: SysReader): Mounts {
-  // In a container only process 1 sees the host's mounts, if it may be looked at.
+  // In a container, only PID 1 shows the host's mounts, if it is accessible.
   const text = reader.text('/proc/1/mountinfo') ?? reader.text('/proc/self/mountinfo')
   const byDevice = new Map<string, Mount>()
   const system = new Map<string, string>()
@@ -55,7 +55,7 @@ function isBetter(candidate: string, current: string): boolean {
 }
 
 function deviceOf(reader: SysReader, deviceNumber: string, source: string): string | undefined {
-  // btrfs mounts have a number of their own, so only their source tells the device.
+  // btrfs mounts have an anonymous device number, so only the source identifies the device.
   if (deviceNumber.startsWith('0:'))
     return source.startsWith('/dev/') ? deviceByPath(reader, source) : undefined
   return reader.linkName(`/sys/dev/block/${deviceNumber}`)

@@ -1,4 +1,4 @@
-/** Partitions and holders of a block device, as the kernel and udev tell them. */
+/** Partitions and holders of a block device, as reported by the kernel and udev. */
 import type { DiskHolder, DiskHolderKind, DiskPartition } from '@keelson/shared/model'
 import { assignments, byName, compact, filled, type SysReader, uint } from '../sysfs/index.ts'
 import type { RawDisk } from './attributes.ts'

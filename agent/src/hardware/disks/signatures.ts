@@ -1,7 +1,7 @@
 /**
- * Recognises what is on a device from its first and last half megabyte, in the words of blkid. The
- * point is not to know every format but never to call a used device free: whatever is not
- * recognised and is not zero is "unidentified data". Pure; offsets and magics are the formats' own.
+ * Detects on-disk signatures in the first and last 512 KiB of a device, and names them as blkid
+ * does. A used device must never count as free, so unknown non-zero content is "unidentified data".
+ * Pure.
  */
 
 /** Bytes examined at either end: every format below has a mark inside them. */

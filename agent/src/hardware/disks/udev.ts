@@ -1,6 +1,6 @@
 /**
- * What udev keeps about a block device, one small file each. Only a complement: hosts and
- * containers without udev's database lose names and partition types, never a disk.
+ * Reads a block device's entry in the udev database. Without that database, disks are still found
+ * but lack udev's names and partition types.
  */
 
 import { hostFile, type SysReader } from '../sysfs/index.ts'

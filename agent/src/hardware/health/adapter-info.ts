@@ -1,7 +1,6 @@
 /**
- * Firmware and driver version of network adapters. The kernel tells them through an ioctl only, so
- * this is the one fact that needs a tool; it is asked rarely, beside the periodic reads, and a
- * report never waits long for it.
+ * Reads NIC firmware and driver versions with ethtool, because the kernel exposes them only by
+ * ioctl. It runs rarely, apart from the periodic reads, and never delays a report for long.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'

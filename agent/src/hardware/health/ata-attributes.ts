@@ -1,12 +1,11 @@
 /**
- * SMART attributes of ATA disks. Makers use one id for different things: 199 counts damaged
- * transfers on most disks and gigabytes written on some, 231 is a temperature or the life that is
- * left. smartctl knows the disks and names each attribute, so the name decides; the id does only
- * where there is no name.
+ * Parses the SMART attributes of ATA disks. Vendors reuse IDs: 199 is CRC errors or gigabytes
+ * written, 231 a temperature or remaining life. Attributes are therefore matched by smartctl's
+ * name, and by ID only if unnamed.
  */
 import type { Json } from './tool-json.ts'
 
-/** One thing that attributes tell, by the names that smartctl's database has for it. */
+/** One value derived from attributes, with their names in smartctl's database. */
 interface Meaning {
   readonly names: RegExp
   /** What has it without a name, and comes first if several have it. */
@@ -50,7 +49,7 @@ interface Percentage {
   readonly id?: number
 }
 
-/** What the attributes of a disk tell. */
+/** Values derived from a disk's ATA attributes. */
 export interface AtaAttributes {
   count(what: AtaCounter): number | undefined
   /** Used part of the rated endurance, in percent. */

@@ -1,12 +1,11 @@
 /**
- * Sensors of the management controller. Their names alone say little: a machine has a "Temp" for
- * each processor and a "Status" for each power supply. What a sensor belongs to is its entity in
- * IPMI, a kind and a number.
+ * Parses BMC sensors. Names such as "Temp" and "Status" repeat for each CPU or power supply, so the
+ * IPMI entity (type and instance) identifies a sensor's component.
  */
 import type { BmcSensor } from '@keelson/shared/model'
 import { byName, compact } from '../sysfs/index.ts'
 
-/** What the sensors tell. */
+/** Data from the BMC's sensors. */
 export interface BmcSensors {
   readonly sensors: readonly BmcSensor[]
   /** Sensors beyond their critical limits, and parts that report a fault, with the fault. */
@@ -38,7 +37,7 @@ const ENTITIES: Readonly<Record<number, string>> = {
   65: 'processor',
   66: 'system board',
 }
-/** What belongs to the whole machine needs no further word. */
+/** Sensors of the whole server need no location. */
 const WHOLE_MACHINE = /^(system board|chassis) /
 
 /** States that speak against a part, in ipmitool's words. */
@@ -101,7 +100,7 @@ function fullName({ name, part }: Row): string {
   return isSaid ? name : `${name} of ${part}`
 }
 
-/** The name as it is if no other sensor has it; readings go by their names. */
+/** Keeps the name unless another sensor shares it, because metrics are keyed by name. */
 function uniqueName(row: Row, rows: readonly Row[]): string {
   const isAlone = (nameOf: (row: Row) => string) =>
     rows.filter((other) => nameOf(other) === nameOf(row)).length === 1

@@ -1,6 +1,6 @@
 /**
- * The management controller, through ipmitool. It is a small computer behind a slow wire: an answer
- * takes seconds, on some machines minutes, so it is asked rarely and nobody waits for it.
+ * Queries the BMC with ipmitool. A query takes seconds to minutes, so it runs rarely and in the
+ * background.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
@@ -8,17 +8,17 @@ import type { BmcFacts } from '@keelson/shared/model'
 import { colonLines, compact, filled, uint } from '../sysfs/index.ts'
 import { type BmcSensors, parseSensors } from './bmc-sensors.ts'
 
-/** What the controller told. */
+/** The data that the BMC returned. */
 export interface BmcAnswer extends BmcSensors {
   readonly facts: BmcFacts
   readonly eventLogUsedPercent?: number
-  /** What it did not tell, by the path of the fact. */
+  /** Facts that the BMC did not report, by path. */
   readonly gaps: ReadonlyMap<string, string>
 }
 
 const TIMEOUT_MS = 180_000
 
-/** Asks the controller, one question after the other. Raises only the reason of an abort. */
+/** Runs the queries in sequence. Throws only when aborted. */
 export async function askBmc(runner: CommandRunner, signal?: AbortSignal): Promise<BmcAnswer> {
   const gaps = new Map<string, string>()
   const ask = async (path: string, ...args: readonly string[]) => {

@@ -1,7 +1,6 @@
 /**
- * Which disks are behind RAID controllers. smartctl lists those of some drivers by itself. Others
- * have to be asked for by number, one after the other, and one driver shows them to the kernel
- * without a block device.
+ * Finds the disks behind RAID controllers. smartctl lists them for some drivers; others must be
+ * probed by number, and one driver exposes them without a block device.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
@@ -19,7 +18,7 @@ export interface ControllerDevice {
   readonly controller?: string
 }
 
-/** What is behind the controllers of a host. */
+/** The devices behind a node's RAID controllers. */
 export interface ControllerScan {
   readonly devices: readonly ControllerDevice[]
   /** Why the disks of a controller are not known. */
@@ -31,7 +30,7 @@ interface RaidHost {
   readonly name: string
   readonly driver: string
   readonly controller?: string
-  /** Position among the hosts of its driver, by which device nodes are numbered. */
+  /** Index among the driver's SCSI hosts, which determines device node numbers. */
   readonly rank: number
 }
 
@@ -218,7 +217,7 @@ function scanAacraid(reader: SysReader, host: RaidHost): ControllerScan {
   }
 }
 
-/** The generic device of a host, of the first of these SCSI types that it has. */
+/** A SCSI host's generic device, for the first of these SCSI types that it has. */
 function genericDevice(
   reader: SysReader,
   host: RaidHost,

@@ -1,17 +1,17 @@
 /**
- * What a disk says against itself: whether it predicts its failure, or only informs. SCSI disks
- * send both as "informational exceptions", and smartctl calls either a failed test; the additional
- * sense codes of T10 tell them apart. NVMe has a bit for each. Texts have no numbers that move,
- * because verdicts are facts.
+ * Separates a disk's SMART failure predictions from mere warnings. SCSI sends both as
+ * "informational exceptions", which smartctl reports as a failed test; the T10 additional sense
+ * codes distinguish them. NVMe has a bit for each. Messages contain no changing numbers, because
+ * verdicts are part of the inventory.
  */
 import type { Json } from './tool-json.ts'
 
-/** What a disk says against itself; nothing, as a rule. */
+/** The failure predictions and warnings of a disk; usually none. */
 export interface DiskExceptions {
   readonly predictsFailure: boolean
   /** Whether it is hotter or colder than it may be. */
   readonly isBeyondTemperature: boolean
-  /** What else somebody should look at. */
+  /** Other conditions that need attention. */
   readonly warnings: readonly string[]
 }
 
@@ -45,7 +45,7 @@ function isOnlyHeat(json: Json): boolean {
 }
 
 const NVME_TEMPERATURE = 0b10
-/** A region that hosts reach as memory; what is on the disk is not concerned. */
+/** Concerns the memory-mapped region, not the data on the disk. */
 const NVME_MEMORY_REGION = 0b10_0000
 
 function nvmeExceptions(bits: number): DiskExceptions {
@@ -58,10 +58,10 @@ function nvmeExceptions(bits: number): DiskExceptions {
 
 const FAILURE_PREDICTED = 0x5d
 const WARNING = 0x0b
-/** What a disk sends that was told to try its own alarm. */
+/** The value that a disk sends for a requested test alarm. */
 const ONLY_A_TEST = 0xff
 
-/** Qualifiers of WARNING that tell of temperature: specified, critical and operating limits. */
+/** Temperature qualifiers of WARNING: specified, critical and operating limits. */
 const TEMPERATURES: readonly number[] = [0x01, 0x0a, 0x0b, 0x0c, 0x0d]
 
 const WARNINGS: Readonly<Record<number, string>> = {

@@ -1,7 +1,6 @@
 /**
- * Asks every disk for its state, one at a time. A disk that was never asked is asked at once, so
- * that verdicts are there soon after the start; later each has its turn every ten minutes, which
- * spreads them by itself, and keeps a disk that hangs from holding up more than its own answer.
+ * Polls SMART data, one disk at a time. New disks are polled at once, so verdicts exist soon after
+ * startup, then every ten minutes. This spreads the queries and limits the effect of a hung disk.
  */
 import type { CommandRunner } from '@keelson/shared/exec'
 import { type DiskEvidence, HEALTH_LIMITS, hiddenDiskUid } from '@keelson/shared/hardware'
@@ -18,7 +17,7 @@ import {
 import { askDisk, type SmartAnswer } from './smart.ts'
 import { ERROR_SOURCES, type ErrorCount } from './smart-reading.ts'
 
-/** What disks told last. */
+/** The latest SMART result of each disk. */
 export interface DiskWatch {
   /** Asks the disks that are due; `disks` are all that the kernel shows. */
   ask(disks: DiskFacts, signal?: AbortSignal): Promise<void>
@@ -29,7 +28,7 @@ export interface DiskWatch {
   /** Why disks behind controllers are not known. */
   problems(): readonly string[]
   readings(): readonly DiskReading[]
-  /** Whether a disk has told its state, by whichever way. */
+  /** Whether a disk has reported its health through any path. */
   tells(uid: string): boolean
   evidence(uid: string, states: readonly string[]): DiskEvidence
 }
@@ -55,7 +54,7 @@ const PERIOD_MS = 600_000
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
-/** Transports with a disk behind them that tells nothing about itself. */
+/** Transports whose disks report no health data. */
 const SILENT: Readonly<Record<string, string>> = {
   VIRTIO: 'a virtual disk reports no health data',
   ISCSI: 'a remote volume reports no health data',
@@ -66,7 +65,7 @@ const SILENT: Readonly<Record<string, string>> = {
   RAID: 'a RAID volume reports no health data; see its member disks',
 }
 
-/** Watches the disks of a host. */
+/** Creates the poller for a node's disks. */
 export function createDiskWatch(options: {
   readonly reader: SysReader
   readonly clock: Clock
@@ -98,8 +97,8 @@ export function createDiskWatch(options: {
   }
 
   /**
-   * What disks told, by uid. Each is there once: the kernel shows some that are also asked through
-   * their controller, which may be the only way to an answer.
+   * Health results by disk UID, deduplicated: some disks that the kernel exposes are also queried
+   * through their controller, which may be the only path that works.
    */
   function told(): ReadonlyMap<string, Asked> {
     const answers = new Map<string, Asked>()
@@ -188,7 +187,7 @@ export function createDiskWatch(options: {
   }
 }
 
-/** Why a disk cannot tell its state, for those that are not even asked. */
+/** Why a disk is not polled at all. */
 export function silenceOf({ transport }: PhysicalDisk): string | undefined {
   return SILENT[transport ?? '']
 }
@@ -196,7 +195,7 @@ export function silenceOf({ transport }: PhysicalDisk): string | undefined {
 function targetOf(disk: PhysicalDisk): readonly Target[] {
   const { kernelName, uid } = disk
   if (silenceOf(disk) !== undefined) return []
-  // The name is part of the key: a disk that came back under another name is asked anew.
+  // The key includes the name, so a disk that reappears under another name is queried again.
   return [{ key: `${uid} ${kernelName}`, uid, path: `/dev/${kernelName}` }]
 }
 

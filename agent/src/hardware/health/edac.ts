@@ -1,6 +1,6 @@
 /**
- * Errors of memory, as the kernel's EDAC drivers count them since boot: for each module, and for
- * each controller those whose module the firmware does not tell.
+ * Reads the EDAC memory error counts since boot: per DIMM, and per controller for errors that the
+ * firmware attributes to no DIMM.
  */
 import { isMemoryController, type MemoryModuleReading } from '@keelson/shared/model'
 import { byName, filled, type SysReader, uint } from '../sysfs/index.ts'
@@ -27,7 +27,7 @@ export function readMemoryErrors(reader: SysReader): readonly MemoryModuleReadin
   ]
 }
 
-/** Without the controllers that have nothing to tell, which are most. */
+/** Drops the memory controllers that have no errors. */
 export function withoutQuiet(
   errors: readonly MemoryModuleReading[],
 ): readonly MemoryModuleReading[] {

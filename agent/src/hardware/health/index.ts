@@ -1,4 +1,7 @@
-/** What tools and counters tell of the host's parts, and the verdicts that follow from it. */
+/**
+ * Hardware health: polls diagnostic tools and error counters, and derives a verdict for each
+ * component.
+ */
 export * from './edac.ts'
 export * from './lldp.ts'
 export * from './probes.ts'

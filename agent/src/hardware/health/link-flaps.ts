@@ -1,6 +1,6 @@
 /**
- * How steady links are. One that comes and goes is told of once, with a count: neither its facts
- * nor the history of the host may change with every loss.
+ * Detects flapping network links. A flapping link is reported once, with a count, so that the
+ * inventory and the node's history do not change with each carrier loss.
  */
 import { HEALTH_LIMITS } from '@keelson/shared/hardware'
 import type { NetworkLink } from '@keelson/shared/model'
@@ -11,7 +11,7 @@ const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 /** Who misses a cable for longer has taken it out. */
 const MISSED_MS = 7 * DAY_MS
-/** Numbers that are told: not each loss is news. */
+/** Reporting thresholds, so that not every link loss causes a report. */
 const COUNTS = [5, 10, 20, 50, 100, 200, 500, 1_000] as const
 
 const counterOf = (name: string) => `link ${name}`
@@ -20,7 +20,7 @@ const carrierOf = (name: string) => `carrier of ${name}`
 const lossesWithin = (book: GrowthBook, name: string, windowMs: number) =>
   Math.floor(book.grownWithin(counterOf(name), windowMs) / 2)
 
-/** Remembers how a link is now. */
+/** Records a link's current state. */
 export function noteLink(
   reader: SysReader,
   book: GrowthBook,
@@ -34,7 +34,7 @@ export function noteLink(
 export const lossesWithinHour = (book: GrowthBook, name: string) =>
   lossesWithin(book, name, HOUR_MS)
 
-/** Whether a link comes and goes. */
+/** Whether a link repeatedly loses its carrier. */
 export const isUnsteady = (book: GrowthBook, name: string) =>
   lossesWithinHour(book, name) >= HEALTH_LIMITS.linkLossesPerHour
 

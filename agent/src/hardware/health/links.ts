@@ -1,11 +1,11 @@
-/** The verdicts on links, from what they are, and from how steady they were. */
+/** Derives the health of network links from their state and flap history. */
 import { judgeLink } from '@keelson/shared/hardware'
 import type { NetworkLink, PartHealth } from '@keelson/shared/model'
 import type { GrowthBook } from '../counter-history.ts'
 import type { SysReader } from '../sysfs/index.ts'
 import { describeLosses, isMissed, isUnsteady, lossesWithinHour, noteLink } from './link-flaps.ts'
 
-/** Judges ports that are meant to work: those an administrator set down say nothing. */
+/** Assesses all ports except those that are administratively down. */
 export function judgeLinks(
   reader: SysReader,
   links: readonly NetworkLink[],

@@ -1,6 +1,6 @@
 /**
- * The port at the other end of each cable, as lldpd heard it. The daemon listens all the time, so
- * asking it is cheap.
+ * Reads each link's LLDP neighbours from lldpd. The daemon listens continuously, so queries are
+ * cheap.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
@@ -11,7 +11,7 @@ import { type Json, parseJson } from './tool-json.ts'
 /** Neighbours by link: one, or several where a switch without LLDP stands between. */
 export type Neighbours = ReadonlyMap<string, readonly LinkNeighbour[]>
 
-/** Asks lldpd; the reason if it cannot tell. */
+/** Queries lldpd, or returns why that failed. */
 export async function askNeighbours(
   runner: CommandRunner,
   signal?: AbortSignal,

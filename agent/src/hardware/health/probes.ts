@@ -1,6 +1,6 @@
 /**
- * What only tools tell about a host. Each is asked in a loop and at a pace of its own, so that one
- * that hangs or is slow holds up nobody else, and what it said last is kept for the collectors.
+ * Polls external hardware tools and caches their latest output for the collectors. Each tool has
+ * its own loop and interval, so a slow or hung one blocks no other.
  */
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { BmcFacts, DiskFacts, HardwareReadings, SectionName } from '@keelson/shared/model'
@@ -13,7 +13,7 @@ import { askBmc, type BmcAnswer } from './bmc.ts'
 import { createDiskWatch, type DiskWatch } from './disk-watch.ts'
 import { askNeighbours, type Neighbours } from './lldp.ts'
 
-/** One question to tools, asked again and again. */
+/** One periodic tool query. */
 export interface Probe {
   readonly name: string
   readonly periodMs: number
@@ -25,7 +25,7 @@ export interface Probe {
   close?(): void
 }
 
-/** What tools told last. */
+/** The latest result of each tool. */
 export interface ToolAnswers {
   readonly probes: readonly Probe[]
   /** Firmware of adapters; or why it is not known. */
@@ -45,7 +45,7 @@ export interface ToolAnswers {
 const IPMI_DEVICES = ['/dev/ipmi0', '/dev/ipmi/0', '/dev/ipmidev/0']
 const DMI_TABLE = '/sys/firmware/dmi/tables/DMI'
 
-/** Answers of the tools of one host; `disks` and `links` tell whom to ask about. */
+/** `disks` and `links` list the devices to query. */
 export function createToolAnswers(options: {
   readonly reader: SysReader
   readonly clock: Clock

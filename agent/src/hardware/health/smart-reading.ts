@@ -1,6 +1,6 @@
 /**
- * The state of a disk in numbers, from wherever smartctl has them: ATA, SCSI and NVMe disks tell
- * the same things in different places, and releases of smartctl have other names for some.
+ * Extracts disk metrics from smartctl's output, whose fields differ between ATA, SCSI and NVMe and
+ * between smartctl releases.
  */
 import type { DiskReading } from '@keelson/shared/model'
 import { compact } from '../sysfs/index.ts'
@@ -22,7 +22,7 @@ export interface ErrorCount {
   readonly count: number
 }
 
-/** What an answer has in numbers. */
+/** The numeric values of a SMART report. */
 export interface SmartNumbers {
   readonly reading: Omit<DiskReading, 'uid' | 'collectedAt'>
   readonly errorCounts: readonly ErrorCount[]

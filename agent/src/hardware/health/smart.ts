@@ -1,7 +1,6 @@
 /**
- * What a disk tells of itself, through smartctl: ATA, SCSI and NVMe in one tool, and disks behind
- * RAID controllers. Its exit status is a set of bits of which most are findings, not failures, so
- * the answer is in its JSON alone. A sleeping disk is left asleep.
+ * Queries ATA, SCSI, NVMe and RAID member disks with smartctl, without waking sleeping disks. Its
+ * exit status is a bit mask of mostly findings, so only the JSON output counts.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
@@ -11,12 +10,12 @@ import { type DiskExceptions, exceptionsOf } from './disk-exceptions.ts'
 import { numbersOf, type SmartNumbers } from './smart-reading.ts'
 import { type Json, parseJson } from './tool-json.ts'
 
-/** What a disk told. */
+/** A disk's SMART data. */
 export interface SmartAnswer extends SmartNumbers, DiskExceptions {
   readonly identity: Omit<ControllerDisk, 'uid' | 'controller' | 'device'>
 }
 
-/** Asleep: what it told before still holds. Silence: why it tells nothing. */
+/** Asleep: the previous result still applies. Silence: the reason that there is no data. */
 export type SmartResult =
   | { readonly kind: 'answer'; readonly answer: SmartAnswer }
   | { readonly kind: 'asleep' }
@@ -26,10 +25,12 @@ export type SmartResult =
 const ASLEEP = 3
 /** Exit statuses are findings, not failures. */
 export const EVERY_STATUS = Array.from({ length: 256 }, (_, status) => status)
-/** A disk in trouble retries for long; one that takes longer has told enough. */
+/** A failing disk retries for a long time; exceeding this timeout is itself a symptom. */
 export const TIMEOUT_MS = 30_000
 
-/** Asks a disk; `device` is a path, with the type smartctl needs for one behind a controller. */
+/**
+ * Queries a disk. `device` is a path, with smartctl's device type for a disk behind a controller.
+ */
 export async function askDisk(
   runner: CommandRunner,
   device: { readonly path: string; readonly type?: string },

@@ -1,7 +1,6 @@
 /**
- * JSON of tools that write it carelessly: numbers as texts, lists where one value is meant, keys
- * that change with the release, and output cut off in the middle. Whatever is not what was hoped
- * for is not known.
+ * Lenient access to the JSON output of tools: numbers as strings, lists for single values, keys
+ * that vary by release, and truncation. Unexpected values read as unknown.
  */
 
 /** Parsed output; undefined if it is no JSON. */

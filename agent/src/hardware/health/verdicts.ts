@@ -1,4 +1,7 @@
-/** Section "health": the verdict on every part, from what the other sections and the tools told. */
+/**
+ * Builds the inventory section "health": a verdict for each component, from the other sections and
+ * tool output.
+ */
 import { judgeBmc, judgeDisk, judgeMemoryModule, judgePciDevice } from '@keelson/shared/hardware'
 import type {
   DiskFacts,
@@ -17,7 +20,7 @@ import { type DiskWatch, silenceOf } from './disk-watch.ts'
 import { readMemoryErrors, withoutQuiet } from './edac.ts'
 import { judgeLinks } from './links.ts'
 
-/** What is known of the host's parts; a section that was not read is absent. */
+/** The node's components; a section that was not read is absent. */
 export interface KnownParts {
   readonly disks?: DiskFacts | undefined
   readonly nics?: NicFacts | undefined
@@ -37,7 +40,7 @@ export interface HealthSources {
 
 const DAY_MS = 24 * 3_600_000
 
-/** Judges all parts. */
+/** Assesses all components. */
 export function judgeHost(
   { gap, reader }: CollectContext,
   known: KnownParts,

@@ -1,4 +1,4 @@
-/** IP addresses of this host's links. The kernel has no file that tells them. */
+/** Lists the IP addresses of the node's interfaces, which sysfs does not expose. */
 import { networkInterfaces } from 'node:os'
 
 /** By the names of links; those that only count on the link, and "lo", are left out. */

@@ -1,4 +1,4 @@
-/** What kind of link a name of /sys/class/net is, told from sysfs alone. */
+/** Classifies an interface in /sys/class/net, using only sysfs. */
 import type { LinkKind } from '@keelson/shared/model'
 import { assignments, type SysReader, uint } from '../sysfs/index.ts'
 
@@ -23,7 +23,7 @@ export function isGuestLink(reader: SysReader, name: string): boolean {
   )
 }
 
-/** The kind of a link. `isOvs` tells which links Open vSwitch makes. */
+/** The kind of a link. `isOvs` identifies links created by Open vSwitch. */
 export function linkKind(
   reader: SysReader,
   name: string,

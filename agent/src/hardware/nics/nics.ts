@@ -38,7 +38,7 @@ export function linkNames(reader: SysReader, ovs?: OvsLinks): readonly string[] 
     .sort(byName)
 }
 
-/** What tells of links besides the kernel. */
+/** Sources of link information other than the kernel. */
 export interface LinkSources {
   readonly ovs: OvsReader
   readonly addresses: ReadonlyMap<string, readonly string[]>
@@ -190,7 +190,7 @@ function driverVersion(reader: SysReader, driver: string | undefined): string | 
   return driver === undefined ? undefined : filled(reader.text(`/sys/module/${driver}/version`))
 }
 
-/** Adapters with RDMA tell their firmware in sysfs. */
+/** RDMA adapters expose their firmware version in sysfs. */
 function rdmaFirmware(reader: SysReader, path: string): string | undefined {
   const [device] = reader.names(`${path}/device/infiniband`)
   return device && filled(reader.text(`${path}/device/infiniband/${device}/fw_ver`))

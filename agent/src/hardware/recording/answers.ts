@@ -1,4 +1,7 @@
-/** What disks and tools of a recorded host answered: one JSON file at the root of its tree. */
+/**
+ * Stores and replays the disk probe results and tool output of a hardware recording, as one JSON
+ * file at its root.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Command } from '@keelson/shared/exec'
 import type { DeviceContent, PartitionContent, ProbeResult } from '../disks/index.ts'
@@ -53,7 +56,7 @@ function probeResult(recorded: RecordedProbe): ProbeResult {
   return { content: { ...recorded, partitions: new Map(partitions) } }
 }
 
-/** The answers of a tree; undefined if it has none. Raises INVALID_ARGUMENT for a damaged file. */
+/** Undefined if the recording has none. Throws INVALID_ARGUMENT for a damaged file. */
 export function readAnswers(reader: SysReader): Answers | undefined {
   const text = reader.bytes(ANSWERS_FILE, 64 * 2 ** 20)?.toString('utf8')
   if (text === undefined) return undefined
@@ -65,7 +68,7 @@ export function readAnswers(reader: SysReader): Answers | undefined {
   }
 }
 
-/** Sources that say again what was recorded. */
+/** Inventory sources that replay the recording. */
 export function replayAnswers(answers: Answers): Omit<Sources, 'reader'> {
   const { disks, gpus, tools } = answers
   const runner = tools && {

@@ -1,6 +1,6 @@
 /**
- * A host as a directory that can be sent: `inventory --sysroot` makes the same report of it,
- * without the host.
+ * Records a node's hardware as a directory that can be shared. `inventory --sysroot` produces the
+ * same report from it.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, symlink, utimes, writeFile } from 'node:fs/promises'
@@ -19,13 +19,13 @@ import { findSecrets } from './secrets.ts'
 
 /** What is recorded, and how. */
 export interface RecordOptions {
-  /** "/" for the machine itself. */
+  /** "/" for the live system. */
   readonly sysroot: string
   readonly clock: Clock
   readonly runner?: CommandRunner | undefined
   /** Made if missing; must be empty. */
   readonly directory: string
-  /** Whether what tells which machine it is gets replaced. */
+  /** Whether data that identifies the server is replaced. */
   readonly isRedacted: boolean
 }
 

@@ -1,22 +1,22 @@
 /**
- * Puts others in the place of texts that tell which machine something is: the same for the same,
- * as long, and of the same kind. Each character is moved within its own alphabet by a distance that
- * depends on what stands before it. So what begins alike still does, neighbours stay neighbours,
- * and nobody without the key can go back. Pure.
+ * Replaces identifiers in a hardware recording with deterministic pseudonyms of the same length and
+ * format. Each character shifts within its alphabet by a keyed distance that depends on the
+ * preceding text, which preserves common prefixes and adjacent values. Irreversible without the
+ * key. Pure.
  */
 import { createHmac } from 'node:crypto'
 
-/** Veils texts with one key. Letter case and separators do not matter to what comes out. */
+/** Pseudonymizes text with one key, regardless of letter case and separators. */
 export interface Veil {
   /** A serial number or a name: letters become letters, digits digits. */
   word(text: string): string
   /** Hexadecimal digits with any separators; the first `kept`, such as a maker's, stay. */
   hex(text: string, kept: number): string
-  /** An IP address; its first group stays, which tells private ones from others. */
+  /** An IP address; the first group is kept so that private addresses stay recognizable. */
   ip(text: string): string
 }
 
-/** A veil; without its key nothing can be unveiled, and no other recording agrees with it. */
+/** Its pseudonyms cannot be reversed without the key, and match those of no other recording. */
 export function createVeil(key: string | Buffer): Veil {
   /** From 1 to `size` - 1: never 0, so that no character stays. */
   function distance(size: number, before: string): number {

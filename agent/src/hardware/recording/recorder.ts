@@ -1,7 +1,6 @@
 /**
- * Notes whatever a report is made from while it is made, as a tree that gives the same answers.
- * Nothing else of the host gets into it: what nobody asked for is not there, and of names that were
- * only listed there is an empty directory, which nobody can take for a file with content.
+ * Records exactly what the inventory collectors read, as a tree that can be replayed. A name that
+ * was only listed becomes an empty directory, so it cannot be mistaken for a file with content.
  */
 import { lstatSync, readlinkSync, statSync } from 'node:fs'
 import { posix } from 'node:path'
@@ -11,7 +10,7 @@ import type { SysReader } from '../sysfs/index.ts'
 import { type Answers, type RecordedProbe, recordedProbe, type ToolAnswer } from './answers.ts'
 import { trimFile, trimOutput } from './trim.ts'
 
-/** A recorded host. Paths are absolute, as on the host, and without links in them. */
+/** A recording of a node. Paths are absolute, as on the node, and contain no symlinks. */
 export interface Recording {
   readonly files: ReadonlyMap<string, Buffer>
   /** By path of the link: what it points to, relative to its directory. */
@@ -96,7 +95,7 @@ function recordReader(reader: SysReader) {
     return place
   }
 
-  /** Where a link points to as it is on the host; undefined for what is none. */
+  /** A symlink's target as on the node; undefined if the path is not a symlink. */
   function noteLink(path: string): string | undefined {
     const target = quietly(() =>
       lstatSync(reader.hostPath(path)).isSymbolicLink()

@@ -8,7 +8,7 @@ import type { SecretKind, Secrets } from './secrets.ts'
 /** Replaces every secret in a text. */
 export type Redact = (text: string) => string
 
-/** Digits that tell the maker: three bytes, after the format of a world-wide name. */
+/** Digits that identify the vendor: three bytes, which in a WWN follow the format digit. */
 const KEPT = { hex: 0, mac: 6, wwn: 7 } as const
 
 /** A function that replaces `secrets`. */

@@ -1,7 +1,7 @@
 /**
- * Finds what tells which machine a recording is of: serial numbers, hardware addresses, UUIDs and
- * other identifiers, host names, IP addresses. The report names most of them; the rest is known by
- * its shape, or by the name it stands under. Pure.
+ * Finds identifying values in a hardware recording: serial numbers, MAC and IP addresses, UUIDs,
+ * hostnames and other IDs. Most come from the report; the rest are matched by pattern or field
+ * name. Pure.
  */
 import { isIP } from 'node:net'
 import { isPlaceholder } from '@keelson/shared/hardware'
@@ -9,8 +9,8 @@ import type { HardwareInventory } from '@keelson/shared/model'
 import type { Recording } from './recorder.ts'
 
 /**
- * How a secret is to be replaced. The first half of a hardware address (`mac`) and of a world-wide
- * name (`wwn`) tells the maker and stays. A name counts only where it stands alone.
+ * How a secret is replaced. The first half of a MAC address (`mac`) or WWN (`wwn`) identifies the
+ * vendor and is kept. A name matches only as a whole word.
  */
 export type SecretKind = 'word' | 'hex' | 'mac' | 'wwn' | 'name' | 'ip'
 
@@ -29,7 +29,7 @@ const FIELDS: Readonly<Record<string, SecretKind>> = {
   chassisId: 'name',
 }
 
-/** Names that many hosts have. */
+/** Common hostnames. */
 const COMMON_NAME = /^(localhost|debian|ubuntu|linux|talos|host|node|server)$/i
 /** Shorter serial numbers identify nothing, and are part of too much else. */
 const LEAST_CHARACTERS = 5

@@ -1,6 +1,6 @@
 /**
- * Takes out of files and answers what no report is made of and nobody should be sent: passwords,
- * mounts of other machines, serial numbers of parts that are not reported. Pure.
+ * Strips a hardware recording of sensitive data that the report does not need: passwords, remote
+ * mounts and serial numbers of unreported components. Pure.
  */
 import { HOST_MODULES } from '@keelson/shared/hardware'
 import { parseMountinfo } from '../../storage/pools/index.ts'

@@ -1,16 +1,16 @@
 /**
- * Files of the host's root file system. An agent in a container with the host's process ids (a
- * Talos pod) sees them through process 1, and falls back to its own where that is not allowed.
+ * Files of the host's root file system. An agent in a container in the host's PID namespace (a
+ * Talos pod) reads them through PID 1, and falls back to its own files if access is denied.
  */
 import type { SysReader } from './reader.ts'
 
-/** The first of the host's and the own path that exists; the own one if neither does. */
+/** The host's path if it exists, or else the agent's own. */
 export function hostFile(reader: SysReader, path: string): string {
   const throughInit = `/proc/1/root${path}`
   return reader.exists(throughInit) ? throughInit : path
 }
 
-/** Text of a file of the host. */
+/** The contents of a host file. */
 export function hostText(reader: SysReader, path: string): string | undefined {
   return reader.text(hostFile(reader, path))
 }

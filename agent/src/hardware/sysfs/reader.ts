@@ -1,16 +1,14 @@
 /**
- * Reads the kernel's files below an injectable root, so that every collector runs the same on the
- * live host and on a recorded tree. Reads are bounded and never throw: a file that is not there is
- * the normal case in sysfs, and whoever needs to say why asks `problem`.
- *
- * Reads are synchronous because most sysfs files answer from memory in microseconds, several times
- * faster than through the thread pool. The few whose read enters a driver, takes a lock that may
- * be held for long or formats text for every CPU go through `slowText`, which does not block.
+ * Reads /proc and /sys below an injectable root, so collectors work the same on a live node and a
+ * recording. Reads are bounded and never throw, because missing files are normal; `problem` gives
+ * the reason. They are synchronous, which for most files is several times faster than the thread
+ * pool. Files that enter a driver, take a long-held lock or format text per CPU use the
+ * non-blocking `slowText`.
  */
 import * as fs from 'node:fs'
 import { posix } from 'node:path'
 
-/** Where the collectors get everything from. All paths are absolute as on the host. */
+/** The collectors' only source of files. All paths are absolute, as on the host. */
 export interface SysReader {
   /** Content without white space around it; undefined if it cannot be read. */
   text(path: string): string | undefined
@@ -27,9 +25,9 @@ export interface SysReader {
   exists(path: string): boolean
   /** Changes when the file does; undefined if it does not exist. */
   stamp(path: string): string | undefined
-  /** Where the path is on this machine. */
+  /** The actual location of the path in the local file system. */
   hostPath(path: string): string
-  /** Whether the root is the machine itself. */
+  /** Whether the root is the live system. */
   readonly live: boolean
   /** Why `path` has no usable content, for a gap. */
   problem(path: string): string
@@ -37,7 +35,7 @@ export interface SysReader {
 
 const MAX_TEXT_BYTES = 4 * 2 ** 20
 
-/** A reader below `sysroot` ("/" for the machine itself). */
+/** Creates a reader below `sysroot` ("/" for the live system). */
 export function createSysReader(sysroot: string): SysReader {
   const root = posix.resolve(sysroot)
   const hostPath = (path: string) => (root === '/' ? path : root + path)

@@ -1,4 +1,4 @@
-/** Reads a section with its collector, and lets others run meanwhile. */
+/** Runs the collector of one inventory section, yielding to the event loop as it goes. */
 import { sectionOf } from '@keelson/shared/hardware'
 import type { FactsBySection, Gap, HardwareSection, SectionName } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'

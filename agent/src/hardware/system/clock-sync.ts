@@ -1,7 +1,6 @@
 /**
- * Whether the clock is in step. The kernel's own answer (adjtimex) is a system call without a file,
- * so this goes by what the service that keeps the clock leaves behind, and says so where it leaves
- * nothing.
+ * Detects whether the clock is synchronized, from the files of the time service: adjtimex has no
+ * file interface. Reports when the service leaves no such file.
  */
 
 import { hostFile, type SysReader } from '../sysfs/index.ts'
@@ -25,7 +24,7 @@ const SERVICES: readonly (readonly [file: string, service: string])[] = [
   ['/run/ntpsec/ntpd.pid', 'ntpd'],
 ]
 
-/** Reads it. */
+/** Reads the time service and its synchronization state. */
 export function clockService(reader: SysReader): ClockState {
   const timesync = hostFile(reader, TIMESYNC)
   if (reader.exists(timesync)) {

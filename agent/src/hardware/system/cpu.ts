@@ -1,4 +1,6 @@
-/** Section "cpu": sockets, cores, threads, caches, features, the kernel's verdict on weaknesses. */
+/**
+ * Collects the inventory section "cpu": sockets, cores, threads, caches, flags and vulnerabilities.
+ */
 import type { CpuCache, CpuCacheKind, CpuFacts, CpuPackage, CpuThread } from '@keelson/shared/model'
 import {
   byName,
@@ -146,7 +148,7 @@ function architecture(reader: SysReader, block: Cpuinfo | undefined): string | u
 
 /** Features that every CPU has: those a guest may be given if it is to run on any of them. */
 function commonFlags(info: readonly Cpuinfo[]): readonly string[] {
-  // The text is the same for all CPUs of nearly every host, so distinct texts are few.
+  // On nearly every node all CPUs have the same flags, so there are few distinct strings.
   const texts = new Set(info.map((block) => block.get('flags') ?? block.get('Features') ?? ''))
   const [first, ...others] = [...texts].map((text) => new Set(text.split(/\s+/).filter(Boolean)))
   return [...(first ?? [])].filter((word) => others.every((set) => set.has(word))).sort()

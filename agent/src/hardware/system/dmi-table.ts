@@ -1,7 +1,7 @@
 /**
- * The SMBIOS table, as far as memory needs it (DMTF DSP0134: types 16 and 17). Parsed here because
- * the kernel offers the modules nowhere else and the tool that does needs a process per read.
- * A table is a firmware's word: everything is checked against the structure's own length.
+ * Parses the memory structures of the SMBIOS table (DMTF DSP0134, types 16 and 17). The kernel
+ * lists DIMMs nowhere else, and dmidecode would cost a process per read. Firmware is not trusted:
+ * every access is checked against the structure's length.
  */
 import type { Dimm } from '@keelson/shared/model'
 import { compact, printable } from '../sysfs/index.ts'
@@ -54,7 +54,7 @@ export function parseMemoryTable(table: Buffer): MemoryTable | undefined {
   })
 }
 
-/** Whether the firmware tells of a management controller that speaks IPMI. */
+/** Whether the firmware reports an IPMI BMC. */
 export function hasManagementController(table: Buffer): boolean {
   return parseStructures(table).some(({ type }) => type === MANAGEMENT_CONTROLLER)
 }

@@ -1,4 +1,4 @@
-/** Huge pages as the kernel lists them, on the whole host and per NUMA node. */
+/** Reads the huge page counts of the whole system or of one NUMA node. */
 
 import { type SysReader, uint } from '../sysfs/index.ts'
 

@@ -1,4 +1,4 @@
-/** Section "memory": how much there is, and the modules it is made of. */
+/** Collects the inventory section "memory": total size and DIMMs. */
 import type { MemoryFacts } from '@keelson/shared/model'
 import { type CollectContext, colonLines, compact, sizeBytes } from '../sysfs/index.ts'
 import { type MemoryTable, parseMemoryTable } from './dmi-table.ts'

@@ -1,4 +1,4 @@
-/** Section "numa": which CPUs and how much memory are near each other. */
+/** Collects the inventory section "numa": the CPUs and memory of each NUMA node. */
 import type { NumaFacts, NumaNode } from '@keelson/shared/model'
 import {
   type CollectContext,
@@ -12,7 +12,7 @@ import { readHugePages } from './huge-pages.ts'
 
 const NODES = '/sys/devices/system/node'
 
-/** Numbers of the host's NUMA nodes, ascending. */
+/** The NUMA node IDs, in ascending order. */
 export function numaNodeIds(reader: SysReader): readonly number[] {
   return reader
     .names(NODES)
@@ -33,7 +33,7 @@ export async function collectNuma({ reader, gap }: CollectContext): Promise<Numa
     gap('', reader.problem(NODES))
     return undefined
   }
-  // A lone node has all the memory; its own count lags while a virtual machine's memory grows.
+  // A single NUMA node has all the memory; its own total lags while a VM's memory grows.
   const whole =
     ids.length > 1 ? undefined : sizeBytes(colonLines(reader.text('/proc/meminfo')).get('MemTotal'))
   return { nodes: ids.map((id) => readNode(reader, gap, id, whole)) }

@@ -1,4 +1,4 @@
-/** Section "system": the machine as its firmware describes it, and what it runs under. */
+/** Collects the inventory section "system": the server's DMI data and its hypervisor, if any. */
 import { isPlaceholder } from '@keelson/shared/hardware'
 import type { Bios, Board, BootMode, Chassis, SystemFacts } from '@keelson/shared/model'
 import { type CollectContext, compact, filled, printable, type SysReader } from '../sysfs/index.ts'
@@ -68,7 +68,7 @@ function dmiText(context: CollectContext, path: string, file: string): string | 
   return undefined
 }
 
-/** A text that many machines rightly lack. */
+/** Reads a value that many servers legitimately lack. */
 function optionalText(reader: SysReader, file: string): string | undefined {
   const text = printable(reader.text(`${DMI}/${file}`))
   return text === undefined || isPlaceholder(text) ? undefined : text
@@ -151,7 +151,7 @@ const HYPERVISOR_VENDORS: readonly (readonly [RegExp, string])[] = [
   [/^innotek/i, 'virtualbox'],
 ]
 
-/** Name of the hypervisor; empty on bare metal, told by the CPU flag that only guests have. */
+/** The hypervisor's name; empty on bare metal, as detected by a CPU flag that only guests have. */
 async function hypervisor({ reader, gap }: CollectContext): Promise<string | undefined> {
   const cpuinfo = await reader.slowText('/proc/cpuinfo')
   const flags = /^flags\s*:(.*)$/m.exec(cpuinfo ?? '')?.[1]

@@ -1,4 +1,4 @@
-/** An agent's bridges on the switch of a test. */
+/** Test fixture: runs the bridge driver against a test Open vSwitch. */
 import type { DesiredItem } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { type CreateDriver, type Runner, startRunner } from '../../reconcile/index.ts'
@@ -9,7 +9,7 @@ const silent = { debug() {}, info() {}, warn() {} }
 /** Where the agents of these tests look for their coordinator. */
 export const COORDINATOR = '192.0.2.1:7443'
 
-/** Starts one that knows no more than its document. */
+/** Starts a runner that knows only its desired state. */
 export function startBridges(host: TestSwitch): Runner {
   const parts = { clock: systemClock, rng: seededRng(1) }
   const readLinks = () => host.readLinks([COORDINATOR])
@@ -19,7 +19,7 @@ export function startBridges(host: TestSwitch): Runner {
   return startRunner([driver], { ...parts, log: silent, onChange: () => undefined })
 }
 
-/** A bridge as documents have it. */
+/** A bridge item for a desired state. */
 export function bridgeItem(
   uid: string,
   name: string,
@@ -30,7 +30,7 @@ export function bridgeItem(
   return { kind: 'bridge', uid, intent: 'Present', spec }
 }
 
-/** The same, on its way out. */
+/** A bridge item that is marked for deletion. */
 export function gone(item: DesiredItem): DesiredItem {
   return { ...item, intent: 'Absent' }
 }
@@ -41,7 +41,7 @@ const SETTINGS = {
   Interface: 'name,type,options,mtu_request,external_ids,other_config',
 }
 
-/** Everything that somebody has set for a bridge, its ports and their links. */
+/** All explicit settings of a bridge, its ports and their interfaces. */
 export function settingsOf({ vsctl }: TestSwitch, name: string): string {
   const lines = (...args: string[]) =>
     vsctl(...args)

@@ -1,15 +1,15 @@
-/** Where the cables of bonds end, as lldpd has heard it. */
+/** Reads the LLDP neighbours of bond members from lldpd. */
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock } from '@keelson/shared/runtime'
 import { askNeighbours } from '../../hardware/index.ts'
 import type { Cabling } from './port-warnings.ts'
 import type { SwitchBridge } from './switch.ts'
 
-/** Cables are moved by hand, and neighbours tell of themselves every 30 s. */
+/** Cabling changes only by hand, and LLDP neighbors advertise every 30 s. */
 const FRESH_MS = 60_000
 const NOTHING: Cabling = new Map()
 
-/** Reads the cabling of hosts whose bridges have bonds; empty where lldpd does not answer. */
+/** Reads the cabling on nodes whose bridges have bonds; empty if lldpd does not respond. */
 export function createCablingReader(
   runner: CommandRunner,
   clock: Clock,

@@ -1,4 +1,4 @@
-/** Makes bridges through the database of Open vSwitch. */
+/** The bridge driver: reconciles Open vSwitch bridges through OVSDB. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock, Rng } from '@keelson/shared/runtime'
@@ -91,7 +91,7 @@ export function createBridgeDriver(
     checkStep(step, links, bridges)
     const bridge = bridges.find(({ uid }) => 'uid' in step && uid === step.uid)
     if (step.type === 'Make') await database.transact(makeBridge(step, clusterId()))
-    // What somebody else has removed meanwhile is planned anew.
+    // A bridge that was removed externally in the meantime is planned again.
     else if (bridge && step.type === 'Change')
       await database.transact(changeBridge(step, bridge, clusterId()))
     else if (bridge && step.type === 'Remove') await database.transact(removeBridge(bridge))
@@ -106,7 +106,7 @@ export function createBridgeDriver(
     if (link && bridge) await trials?.enter({ bridge, port, link }, await readLinks(), call)
   }
 
-  /** One that is gone is told last, so that it keeps no other down. */
+  /** A missing link is reported last, so that the other links still come up. */
   async function switchOn(links: readonly string[], signal: AbortSignal): Promise<void> {
     const { names } = await readLinks()
     for (const link of links.filter((name) => names.includes(name))) {

@@ -1,6 +1,6 @@
 /**
- * Links, addresses and routes of this host: enough to say what would be cut off if a link went into
- * a bridge.
+ * Reads the node's links, addresses and routes, to determine what would lose connectivity if a link
+ * joined a bridge.
  */
 import type { LookupAddress } from 'node:dns'
 import { lookup } from 'node:dns/promises'
@@ -20,7 +20,7 @@ export interface Route {
   readonly link: string
 }
 
-/** What of the host's network matters for bridges. */
+/** The node's network configuration, as far as bridges depend on it. */
 export interface HostLinks {
   readonly names: readonly string[]
   /** Names of the links that a bond, bridge or VLAN stands on. */
@@ -34,23 +34,20 @@ export interface HostLinks {
   readonly coordinators: readonly string[]
 }
 
-/** Where a host's links are read. */
+/** Sources of information about a node's links. */
 export interface LinkSources {
   /** Directory of links, as /sys/class/net is. */
   readonly links: string
   /** Directory of tables, as /proc/net is. */
   readonly tables: string
-  /** For the addresses, which no file tells. */
+  /** Needed for the addresses, which no file exposes. */
   readonly runner: CommandRunner
   /** "host:port" of the coordinators. */
   readonly servers: readonly string[]
   readonly clock: Clock
 }
 
-/**
- * Reads the links of the host. Raises UNAVAILABLE when the kernel cannot be asked: then nobody
- * knows what would be cut off.
- */
+/** Throws UNAVAILABLE if the kernel cannot be queried, because no change could then be checked. */
 export async function readHostLinks(sources: LinkSources): Promise<HostLinks> {
   const { clock, links, runner, servers, tables } = sources
   const table = (name: string) => readFile(join(tables, name), 'utf8')
@@ -124,7 +121,7 @@ function readRoutes4(table: string): readonly Route[] {
     .flatMap((line) => {
       const [link = '', destination = '', , flags = '', , , metric, mask = ''] = line.split('\t')
       if (mask === '' || (Number.parseInt(flags, 16) & REJECT) !== 0) return []
-      // As the memory of a little-endian machine has them.
+      // The bytes are in little-endian order.
       const bytes = Buffer.from(destination, 'hex').reverse()
       const prefixLength = Number.parseInt(mask, 16).toString(2).replaceAll('0', '').length
       return { address: bytes.join('.'), prefixLength, metric: Number(metric), link }
@@ -141,13 +138,13 @@ function readRoutes6(table: string): readonly Route[] {
   })
 }
 
-/** 32 digits as an address in its usual form. */
+/** Formats 32 hex digits as an IPv6 address. */
 function address6(digits: string): string {
   const groups = digits.match(/.{4}/g) ?? []
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1)
 }
 
-/** A host that boots without a name server does not wait for it. */
+/** A node that boots without a reachable DNS server does not wait for it. */
 const LOOKUP_MS = 3_000
 
 /** An address of a coordinator, and the port that it listens on. */
@@ -156,7 +153,7 @@ export interface End {
   readonly port: number
 }
 
-/** Where coordinators are, given as "host:port"; without those whose names cannot be looked up. */
+/** Resolves "host:port" addresses, omitting names that do not resolve. */
 export async function endsOf(servers: readonly string[], clock: Clock): Promise<readonly End[]> {
   const { promise: patience, resolve } = Promise.withResolvers<readonly LookupAddress[]>()
   const timer = clock.after(LOOKUP_MS, () => resolve([]))

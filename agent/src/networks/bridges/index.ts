@@ -1,7 +1,4 @@
-/**
- * Bridges of Open vSwitch on this host. What carries our mark is made as the document says; of the
- * rest nothing is changed.
- */
+/** Manages Open vSwitch bridges on this node. Only rows tagged as Keelson's are changed. */
 import { join } from 'node:path'
 import type { DriverContext, DriverHost, DriverModule, ItemDriver } from '../../reconcile/index.ts'
 import { createBridgeDriver } from './driver.ts'
@@ -36,7 +33,7 @@ export function openBridgeDriver(
   return createBridgeDriver({ ...parts, socket, readLinks, ...(trial && { trial }) }, () => wake())
 }
 
-/** The kind "bridge". */
+/** The driver module for the item kind "bridge". */
 export const bridges: DriverModule = {
   real: (host) => (context) => openBridgeDriver(host, context),
   simulated({ links }) {

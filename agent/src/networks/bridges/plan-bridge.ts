@@ -1,4 +1,4 @@
-/** What has to be done next, so that a bridge is as the document says. */
+/** Plans the next step that brings an Open vSwitch bridge to its desired state. */
 import type { DesiredItem } from '@keelson/shared/model'
 import { type FoundItem, type ItemPlan, stepOrReport } from '../../reconcile/index.ts'
 import { isAsAsked } from './port-settings.ts'
@@ -8,9 +8,9 @@ import type { BridgeStep } from './step.ts'
 import type { SwitchBridge, SwitchLink, SwitchPort } from './switch.ts'
 import type { SeenTrial } from './trial/index.ts'
 
-/** A bridge of ours, as it is. */
+/** The current state of a managed bridge. */
 export interface SeenBridge extends FoundItem<'bridge'> {
-  /** Undefined if somebody has deleted it while the host's addresses were on it. */
+  /** Undefined if the bridge was deleted while it had the node's addresses. */
   readonly bridge: SwitchBridge | undefined
   readonly trial?: SeenTrial
   /** What is wrong with it passes by itself if its links have only just been switched on. */
@@ -68,7 +68,7 @@ function datapathOf({ datapathType }: SwitchBridge): Datapath | undefined {
   return datapathType === '' || datapathType === 'system' ? 'System' : undefined
 }
 
-/** Our bridges by uid; `cabling` is what is known of the other ends of their links. */
+/** The managed bridges by UID. `cabling` has the LLDP neighbours of their links. */
 export function seenBridges(
   bridges: readonly SwitchBridge[],
   cabling: Cabling = new Map(),

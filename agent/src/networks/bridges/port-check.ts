@@ -1,6 +1,7 @@
 /**
- * Whether a step would cut something off. What a link carried is gone as soon as it is in a bridge,
- * so the way to the coordinator stays outside, and so does whatever else uses the link.
+ * Refuses bridge changes that would break connectivity. A link stops carrying its own traffic once
+ * it joins a bridge, so links in use stay outside, including the management link (the route to the
+ * coordinator).
  */
 import { BlockList, isIPv6 } from 'node:net'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -10,8 +11,8 @@ import type { BridgeStep } from './step.ts'
 import type { SwitchBridge, SwitchPort } from './switch.ts'
 
 /**
- * Raises FAILED_PRECONDITION, with who has what or who would lose what, for a step that must not be
- * taken on a host with these links and bridges.
+ * Throws FAILED_PRECONDITION, naming the conflict or potential loss, if the step is unsafe on a
+ * node with these links and bridges.
  */
 export function checkStep(
   step: BridgeStep,
@@ -41,18 +42,18 @@ export function checkStep(
     const names = others.map((port) => port.name).join(', ')
     return refuseIf(names && `bridge ${name} has ports that Keelson does not manage: ${names}`)
   }
-  // What somebody has put in by hand is taken over, and links may move from one port to another.
+  // Manually added ports are adopted, and links may move between ports.
   const named = ports.filter((port) => step.set.some(({ name }) => name === port.name))
   checkPorts(step.set, [...ours, ...named], links, bridges)
 }
 
-/** A port of a step whose link has the way to the coordinator on itself. */
+/** A port whose link directly carries the route to the coordinator. */
 export interface WayPort {
   readonly port: PortSpec
   readonly link: string
 }
 
-/** The new port of a step that would take the way to the coordinator in; undefined for none. */
+/** The port with which a step would add the management link, if any. */
 export function wayPortOf(
   step: BridgeStep,
   links: HostLinks,
@@ -137,8 +138,8 @@ function whyNoLink(
 }
 
 /**
- * What the host would lose without a link or bridge: the way to a coordinator, or any way out.
- * Undefined if it needs it for neither.
+ * The connectivity that depends on a link or bridge: the route to a coordinator, or all outbound
+ * access. Undefined if neither does.
  */
 function whyNeeded(
   link: string,

@@ -1,6 +1,6 @@
 /**
- * Settings of ports as the database has them. What the document does not ask for is left as
- * somebody else has set it, unless an earlier document asked for it.
+ * Maps bridge port settings to OVSDB columns. A setting that the desired state omits is left alone,
+ * unless an earlier desired state set it.
  */
 import type { BondMode, LacpMode } from '@keelson/shared/model'
 import { setOf } from '../ovsdb/index.ts'
@@ -19,7 +19,7 @@ const LACP: Readonly<Record<LacpMode, string>> = {
 }
 const NOTHING = setOf([])
 
-/** Value of the mark that says which settings were asked for; empty if none was. */
+/** The value of the tag that lists the requested settings; empty if there are none. */
 export function askedOf({ mtuBytes, vlanId }: PortSpec): string {
   return [mtuBytes && 'mtu', vlanId && 'vlan'].filter(Boolean).join(' ')
 }
@@ -29,7 +29,7 @@ export function bondSettings({ bond }: PortSpec): Pick<SwitchPort, 'bondMode' | 
   return { bondMode: bond && BOND_MODES[bond.mode], lacp: bond && LACP[bond.lacp] }
 }
 
-/** Whether a port has the links and settings that the document asks for. */
+/** Whether a port has the desired links and settings. */
 export function isAsAsked(port: SwitchPort, spec: PortSpec): boolean {
   const { bond, links, mtuBytes, vlanId } = spec
   const { bondMode, lacp } = bondSettings(spec)

@@ -1,4 +1,4 @@
-/** Ports of a bridge as parts of a transaction. */
+/** Builds the OVSDB operations that insert and update bridge ports. */
 import {
   CLUSTER_KEY,
   changeOf,
@@ -17,7 +17,7 @@ import { askedOf, linkColumns, portColumns } from './port-settings.ts'
 import type { PortSpec } from './spec.ts'
 import { ASKED_KEY, type SwitchPort } from './switch.ts'
 
-/** Whose the bridge is. */
+/** Identifies the owner of a bridge. */
 export interface Owner {
   readonly uid: string
   readonly clusterId: string

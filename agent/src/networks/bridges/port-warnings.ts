@@ -1,18 +1,18 @@
-/** What ports of a bridge lack although Open vSwitch has taken them in. */
+/** Finds problems with ports that Open vSwitch has accepted but that do not work as specified. */
 import type { LinkNeighbour } from '@keelson/shared/model'
 import type { SwitchLink, SwitchPort } from './switch.ts'
 
 /** The ports at the other ends of the cables, by link, as far as they are known. */
 export type Cabling = ReadonlyMap<string, readonly LinkNeighbour[]>
 
-/** Something that is not as asked. */
+/** A deviation from the port's spec. */
 export interface Remark {
   readonly message: string
   /** No packet gets through the port. It may pass: links and LACP take some time to come up. */
   readonly isDead: boolean
 }
 
-/** What there is to say of a port, in order of weight. */
+/** A port's warnings, most severe first. */
 export function remarksOn(port: SwitchPort, cabling: Cabling): readonly Remark[] {
   const remark = (message: string) => ({ message, isDead: false })
   return [

@@ -1,11 +1,11 @@
-/** Patience with bridges whose links have just been switched on, or have just failed. */
+/** A grace period before reporting problems of bridges whose links have just come up or failed. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { SeenBridge } from './plan-bridge.ts'
 
 /** Switches that ask for LACP slowly do so every 30 s. */
 const SETTLING_MS = 60_000
 
-/** Shows what may pass as "Pending" until it has lasted for a minute. */
+/** Reports a possibly transient problem as "Pending" until it has lasted a minute. */
 export function createSettling(
   clock: Clock,
 ): (seen: ReadonlyMap<string, SeenBridge>) => ReadonlyMap<string, SeenBridge> {

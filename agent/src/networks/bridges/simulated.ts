@@ -1,6 +1,6 @@
 /**
- * Simulates Open vSwitch for hosts that do not exist: the same plans and checks as on a real host,
- * over bridges in memory. No packet goes through them.
+ * The bridge driver of simulated nodes: the real planner and checks over in-memory bridges, which
+ * carry no packets.
  */
 import type { ItemDriver } from '../../reconcile/index.ts'
 import type { HostLinks } from './host-links.ts'
@@ -16,7 +16,7 @@ export interface SimulatedBridges extends ItemDriver<'bridge', BridgeStep> {
   list(): ReadonlyMap<string, SeenBridge>
 }
 
-/** Makes bridges in memory, on a host whose first link of `names` leads to the coordinator. */
+/** Simulates bridges in memory, on a node whose first link in `names` leads to the coordinator. */
 export function simulateBridges(names: readonly string[]): SimulatedBridges {
   const links = inventLinks(names)
   let bridges: readonly SwitchBridge[] = []
@@ -71,7 +71,7 @@ export function simulateBridges(names: readonly string[]): SimulatedBridges {
     plan: async (item) => planBridgeItem(item, seenBridges(bridges)),
     async perform(step) {
       const isTrial = step.type === 'Make' ? step.spec.trial : step.type === 'Change' && step.trial
-      // Coordinators of simulated hosts always answer.
+      // Simulated nodes can always reach their coordinators.
       const way = isTrial ? wayPortOf(step, links, bridges) : undefined
       const checked = way ? withoutPort(step, way.port) : step
       if (checked) checkStep(checked, links, bridges)

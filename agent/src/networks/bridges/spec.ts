@@ -10,7 +10,7 @@ export type Datapath = ItemSpec<'bridge'>['datapath']
 /** What a port of a bridge should be. */
 export interface PortSpec {
   readonly name: string
-  /** Names of the host's links in it: one of its own name, or those of a bond. */
+  /** The port's links: one with the port's name, or the members of a bond. */
   readonly links: readonly string[]
   /** Absent if it is no bond. */
   readonly bond?: { readonly mode: BondMode; readonly lacp: LacpMode }

@@ -1,4 +1,4 @@
-/** What is done to a bridge at a time. */
+/** The type of one planned change to an Open vSwitch bridge. */
 import type { BridgeSpec, Datapath, PortSpec } from './spec.ts'
 
 /** One step. */
@@ -17,7 +17,7 @@ export type BridgeStep =
       readonly trial?: true
     }
   | {
-      /** Moves the host's addresses to the bridge again. */
+      /** Moves the node's addresses to the bridge again. */
       readonly type: 'Enter'
       readonly uid: string
       readonly port: PortSpec

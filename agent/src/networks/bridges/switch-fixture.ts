@@ -1,6 +1,6 @@
 /**
- * A real Open vSwitch for tests: server and daemon with a directory and a network namespace of
- * their own, and the datapath that needs no kernel module. The host's own is never spoken to.
+ * Test fixture: a real Open vSwitch with the userspace datapath, in its own directory and network
+ * namespace. The system's instance is never used.
  */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -23,7 +23,7 @@ export interface TestSwitch {
   vsctl(...args: readonly string[]): string
   /** Runs `ip` among its links; returns what it prints. */
   ip(...args: readonly string[]): string
-  /** Runs a tool among its links, as an agent on that host would. */
+  /** Runs a tool in the switch's network namespace, as the node's agent would. */
   readonly runner: CommandRunner
   readLinks(servers: readonly string[]): Promise<HostLinks>
   /** Starts server or daemon; returns when it answers. */
@@ -48,8 +48,8 @@ export async function createTestSwitch(): Promise<TestSwitch> {
   mkdirSync(sys)
   run('ovsdb-tool', ['create', join(directory, 'conf.db'), schema])
 
-  // Links show up below the sysfs that was mounted in their namespace. It begins as a copy of the
-  // host's, and would keep volumes in use that other tests have mounted there.
+  // Links appear in the sysfs mounted in their namespace. The mount table starts as a copy of the
+  // host's, and would keep other tests' mounted volumes in use.
   const disks = `awk '$1 ~ "^/dev/" && $2 != "/" { print $2 }' /proc/mounts`
   const script = `${disks} | xargs -r umount -l; mount -t sysfs sysfs ${sys} && ip link set lo up && exec sleep 3600`
   const host = spawn('unshare', ['--net', '--mount', 'sh', '-c', script], { env, stdio: 'ignore' })

@@ -1,4 +1,4 @@
-/** The switch of a host as its database tells it: bridges with their ports, and whose they are. */
+/** Reads bridges, their ports and their ownership from the Open vSwitch database. */
 import { membersOf, type OvsRow, type OvsTables, textsByKey, UID_KEY } from '../ovsdb/index.ts'
 
 /** Name of the database. */
@@ -21,7 +21,10 @@ export const COLUMNS = {
     'mtu_request',
   ],
 } as const
-/** Mark of a port: which of its settings the document asked for. Others may be somebody else's. */
+/**
+ * The port tag that lists the settings from the desired state. Other settings may belong to other
+ * tools.
+ */
 export const ASKED_KEY = 'keelson-asked'
 
 /** A link in a port: a port with several is a bond. */
@@ -54,9 +57,9 @@ export interface SwitchPort {
   /** Item that it was made for; undefined if it is not ours. */
   readonly uid: string | undefined
   readonly links: readonly SwitchLink[]
-  /** As in the database, such as "balance-slb"; undefined if nobody has set it. */
+  /** The database value, such as "balance-slb"; undefined if unset. */
   readonly bondMode: string | undefined
-  /** As in the database, such as "active"; undefined if nobody has set it. */
+  /** The database value, such as "active"; undefined if unset. */
   readonly lacp: string | undefined
   readonly vlanId: number | undefined
   /** Value of the mark `ASKED_KEY`. */

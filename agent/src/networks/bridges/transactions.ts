@@ -1,6 +1,6 @@
 /**
- * Steps as transactions. Each first makes sure that what it changes is still there and ours: a
- * change by somebody else in the same moment ends it, and nothing has happened.
+ * Builds the OVSDB transaction for each bridge step. Each first asserts that its rows still exist
+ * and are Keelson's, so a concurrent change aborts it without effect.
  */
 import {
   CLUSTER_KEY,
@@ -73,8 +73,8 @@ export function changeBridge(
 }
 
 /**
- * Takes in a port with the address `mac` that the host is known by, so that leases and the memory
- * of switches stay valid. `ovs-ctl --delete-transient-ports` has it forgotten when the host boots.
+ * Adds a port and gives the bridge the node's `mac`, so DHCP leases and switch MAC tables stay
+ * valid. `ovs-ctl --delete-transient-ports` removes the port at boot.
  */
 export function takeIn(
   bridge: SwitchBridge,
@@ -91,7 +91,7 @@ export function takeIn(
   ]
 }
 
-/** Undoes `takeIn`, as far as it was done. */
+/** Undoes `attachManagementPort`, as far as it was done. */
 export function letGo(bridge: SwitchBridge, port: string, mac: string): readonly Operation[] {
   const self = isRow(bridge.row)
   const rows = bridge.ports.filter(({ name, uid }) => name === port && uid === bridge.uid)
@@ -107,15 +107,15 @@ export function removeBridge(bridge: SwitchBridge): readonly Operation[] {
   return [oursIs(bridge), changeOf(DATABASE, [], ['bridges', 'delete', rowOf(bridge.row)])]
 }
 
-/** Waits until the daemon has noticed that a link is switched on. */
+/** Operations that wait until ovs-vswitchd sees that a link is up. */
 export function isSwitchedOn(name: string): readonly Operation[] {
   const rows = [{ admin_state: 'up' }]
   return [{ ...waitFor('Interface', [['name', '==', name]], rows), timeout: 5_000 }]
 }
 
 /**
- * Each bridge has a port of its own name, with a link that the switch makes. Only what the document
- * names as a port is marked as one.
+ * Each bridge has an internal port with its own name. Only ports listed in the desired state are
+ * marked as ports.
  */
 function insertOwnPort(name: string): readonly Operation[] {
   const link = { name, type: 'internal' }

@@ -1,9 +1,9 @@
-/** Guests of this host that do not answer where load balancers have asked them. */
+/** Finds the load balancer backends on this node that fail OVN's health checks. */
 import type { OvsTables } from '../ovsdb/index.ts'
 import type { Router } from './desired-state.ts'
 import { endOf } from './northbound/index.ts'
 
-/** Ends as documents have them, by the uids of their routers. */
+/** The address and port of each failing backend, by router UID. */
 export function silentEnds(
   tables: OvsTables,
   routers: readonly Router[],

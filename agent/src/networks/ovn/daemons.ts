@@ -1,7 +1,7 @@
 /**
- * The daemons of OVN: two databases, northd between them, and the controller that tells the host's
- * Open vSwitch what to do. They go on when the agent ends; the next one finds them by their pid
- * files. What is in the databases can be made anew from the document.
+ * Manages the node's OVN daemons: both databases, ovn-northd and ovn-controller. They outlive the
+ * agent, which finds them again by their PID files. The databases can be rebuilt from the desired
+ * state.
  */
 import { access, mkdir, readFile, readlink, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -12,19 +12,19 @@ import { chassisOf } from './chassis.ts'
 
 /** Where the daemons are, and whom they serve. */
 export interface DaemonOptions {
-  /** Name of this host. */
+  /** This node's name. */
   readonly node: string
   /** Databases; only there while there are networks. */
   readonly stateDirectory: string
   /** Sockets and pid files. */
   readonly runDirectory: string
-  /** Socket of the database of the host's Open vSwitch. */
+  /** Socket of the node's Open vSwitch database. */
   readonly switchSocket: string
   readonly runner: CommandRunner
   readonly clock: Clock
 }
 
-/** The daemons of a host. */
+/** A node's OVN daemons. */
 export interface Daemons {
   /** Whether all programs are installed. */
   areInstalled(): Promise<boolean>
@@ -43,11 +43,11 @@ interface Daemon {
 }
 
 const START_MS = 30_000
-/** Whoever has not ended by then is killed. */
+/** A daemon that has not exited by then is killed. */
 const END_MS = 10_000
 const POLL_MS = 20
 
-/** The daemons of the host; none is started yet. */
+/** Manages the node's OVN daemons, without starting them yet. */
 export function createDaemons(options: DaemonOptions): Daemons {
   const { clock, node, runDirectory, runner, stateDirectory, switchSocket } = options
   const inRun = (name: string) => join(runDirectory, name)

@@ -1,4 +1,4 @@
-/** The networks of a host as its document wants them, with everything that is in them. */
+/** Decodes the node's desired networks, ports, routers and security groups. */
 
 import type { DesiredItem } from '@keelson/shared/model'
 import {
@@ -11,11 +11,11 @@ import {
   specField,
 } from '@keelson/shared/node-items'
 
-/** A port, here or on another host. */
+/** A local or remote port. */
 export interface Port {
   readonly uid: string
   readonly spec: PortSpec
-  /** It is on this host, or its guest is on its way here. */
+  /** The port is on this node, or its VM is migrating here. */
   readonly isOurs: boolean
 }
 
@@ -26,22 +26,22 @@ export interface Network {
   readonly ports: readonly Port[]
 }
 
-/** A way of a router into a network. */
+/** A router's connection to a network. */
 export interface Interface {
   readonly spec: RouterInterfaceSpec
   readonly network: Network
 }
 
-/** A router with its ways into networks of this host. */
+/** A router with its interfaces to this node's networks. */
 export interface Router {
   readonly uid: string
   readonly spec: RouterSpec
   readonly interfaces: readonly Interface[]
-  /** Routers of this host whose networks reach those of this one. */
+  /** Routers on this node that are peered with this one. */
   readonly peers: readonly Pick<Router, 'uid' | 'spec' | 'interfaces'>[]
 }
 
-/** Ports of this host that share rules. */
+/** A security group with its ports on this node. */
 export interface Group {
   readonly uid: string
   /** Uids. */
@@ -49,7 +49,7 @@ export interface Group {
   readonly rules: readonly GroupRuleSpec[]
 }
 
-/** What the document says. A network that it does not name is left alone. */
+/** The decoded items. A network that is not listed is left alone. */
 export interface Wanted {
   /** Those that should be there: with these ports, and no others. */
   readonly networks: readonly Network[]
@@ -64,7 +64,7 @@ export interface Wanted {
    * lets nothing in. A router may lack only some of its networks.
    */
   readonly refusals: ReadonlyMap<string, string>
-  /** Why networks do not reach ports on other hosts, and routers their exits, by their uids. */
+  /** Why a network cannot reach remote ports, or a router its gateway node, by UID. */
   readonly unreached: ReadonlyMap<string, string>
 }
 
@@ -73,13 +73,13 @@ export const KINDS = ['network', 'port', 'router', 'securityGroup'] as const
 /** One of them. */
 export type NetworkKind = (typeof KINDS)[number]
 
-/** Reads the items of the document of the host `node`. */
+/** Decodes the desired items of `node`. */
 export function readDocument(items: readonly DesiredItem[], node: string): Wanted {
   const refusals = new Map<string, string>()
   const unreached = new Map<string, string>()
   // Packets carry only numbers: what shares one would get what is meant for another.
   const claimKey = claims((key, owner) => `tunnel key ${key} is already used by ${owner}`)
-  // OVN takes no database where an address is that of two hosts.
+  // OVN rejects a database in which two nodes have the same address.
   const claimEnd = claims((end, owner) => `tunnels to ${end} lead to node "${owner}"`)
   const present = (kind: NetworkKind) =>
     items.filter((item) => item.kind === kind && item.intent === 'Present')
@@ -114,7 +114,7 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
       const isOurs = own.node === node || own.next?.node === node
       return { uid: port.uid, spec: own, isOurs }
     })
-    // Nobody else is told of what is wrong with these.
+    // Errors of remote ports are not reported anywhere else.
     for (const port of ports.get(uid) ?? []) {
       const refusal = refusals.get(port.uid)
       if (refusal === undefined || specField('port', port.spec, 'node') === node) continue
@@ -144,7 +144,7 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
       try {
         const network = byUid.get(each.network)
         if (network === undefined) throw new Error('it is not on this host')
-        // Every host would answer for the router there.
+        // On a physical network, every node would respond as the router.
         if (network.spec.physical) throw new Error('it is on a wire')
         claimsInside.get(each.network)!(each.key, uid)
         return [{ network, spec: each }]

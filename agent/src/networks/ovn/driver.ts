@@ -1,3 +1,7 @@
+/**
+ * The OVN driver: writes the node's desired networks, ports, routers and security groups to its
+ * local OVN databases.
+ */
 import type { BatchDriver, DriverContext } from '../../reconcile/index.ts'
 import {
   type Operation,
@@ -29,9 +33,9 @@ import {
 } from './southbound.ts'
 import { type Known, NOTHING_KNOWN, reportOf } from './status.ts'
 
-/** What networks are made with. */
+/** Dependencies of the OVN driver. */
 export interface NetworksHost extends Omit<DaemonOptions, 'clock'> {
-  /** UUID of the cluster whose document is carried out; empty for none. */
+  /** UUID of the cluster whose desired state is applied; empty for none. */
   readonly clusterId: () => string
   /** As Open vSwitch calls it: "system" for the kernel's, "netdev" for its own. */
   readonly datapath: () => string
@@ -88,7 +92,7 @@ export function createOvnDriver(
     const above = rowChanges(northTables, northboundRows(document, node), changing)
     const southTables = tablesOf(south, SOUTHBOUND)
     const below = southboundChanges(southTables, remotePorts(document, node))
-    // Until the controller has introduced itself nobody waits for it.
+    // Nothing waits for ovn-controller until it has registered its chassis.
     const isCounted = hasChassis(southTables, node) && countsIn(north) !== undefined
     // OVN makes the one database out of the other: what it does not say yet would be taken back.
     if (above.length > 0) await north.transact(above)
@@ -105,14 +109,14 @@ export function createOvnDriver(
     return progress.reached(counts.carriedOut)
   }
 
-  /** Makes the host what the document says; returns what is known of it then. */
+  /** Reconciles the node with the desired state, and returns the resulting observed state. */
   async function bring(all: Items, document: Wanted, signal: AbortSignal): Promise<Known> {
     const { networks } = document
     if (networks.length === 0 && !(await ovn.isThere())) {
       if (hostSwitch.tables()) await changeSwitch(leaveSwitch)
       return { ...NOTHING_KNOWN, settled: all }
     }
-    // What nobody names is left alone.
+    // Objects that the desired state does not mention are left unchanged.
     const isNamed = networks.length > 0 || [...all].some(({ intent }) => intent === 'Absent')
     if (!isNamed) return NOTHING_KNOWN
     await changeSwitch((tables, user) => useSwitch(tables, user, document))

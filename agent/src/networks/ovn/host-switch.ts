@@ -1,6 +1,6 @@
 /**
- * What is said to the host's Open vSwitch: our bridge, and the settings of our ovn-controller. All
- * of its keys end in the name of its chassis; another one on the host has others.
+ * Configures Open vSwitch for Keelson's OVN: the integration bridge and the ovn-controller
+ * settings. Keys end in the chassis name, so another OVN instance can share the switch.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
@@ -39,9 +39,9 @@ const PATCH = new RegExp(`^patch-(${BRIDGE}-to-.*|.*-to-${BRIDGE})$`)
 /** A controller without tunnels needs one all the same. */
 const NO_ADDRESS = '127.0.0.1'
 
-/** Who speaks. */
+/** Identifies the OVN instance that uses the switch. */
 export interface SwitchUser {
-  /** Name of the host. */
+  /** The node's name. */
   readonly node: string
   readonly clusterId: string
   /** Directory of our daemons, by which we know what is ours: no two agents share it. */
@@ -68,8 +68,8 @@ const SETTINGS = [
 type Setting = (typeof SETTINGS)[number]
 
 /**
- * What has to change so that the networks find bridge and settings. Raises FAILED_PRECONDITION if
- * there is a bridge of that name that is not ours, or another OVN that nobody wants beside ours.
+ * The operations that create the bridge and settings. Throws FAILED_PRECONDITION for an unmanaged
+ * bridge of that name, or for another OVN instance unless sharing is allowed.
  */
 export function useSwitch(
   tables: OvsTables,
@@ -95,7 +95,7 @@ export function useSwitch(
   ]
 }
 
-/** What has to change so that nothing of ours is left. A bridge that guests are still in stays. */
+/** The operations that remove the bridge and settings. A bridge that still has VM ports stays. */
 export function leaveSwitch(tables: OvsTables, user: SwitchUser): readonly Operation[] {
   const bridge = findBridge(tables)
   if (bridge && bridge.owner !== user.directory) return changeSettings(settingsIn(tables, user), {})
@@ -135,9 +135,9 @@ function settingsOf(
     'ovn-bridge-datapath-type': datapath,
     'ovn-encap-type': 'geneve',
     'ovn-encap-ip': ends.toSorted()[0] ?? NO_ADDRESS,
-    // Without it there are no tunnels to hosts that it has not found by itself.
+    // Without this, OVN creates no tunnels to nodes that it did not discover itself.
     'ovn-is-interconn': 'true',
-    // Everything in its database concerns this host.
+    // Everything in the database is relevant to this node.
     'ovn-monitor-all': 'true',
     // Connections are not to be mixed with those of another OVN, which begins at 1.
     'ct-zone-range': '30000-60000',
@@ -150,7 +150,7 @@ function settingsOf(
   )
 }
 
-/** What is on a wire of this host, with the bridge that has the wire. */
+/** This node's attachments to physical networks, each with its bridge. */
 function wiresOf({ networks, routers }: Wires, node: string) {
   const exits = routers.filter(({ spec }) => spec.exit?.node === node)
   return [
@@ -183,7 +183,7 @@ function settingsIn(tables: OvsTables, { node }: SwitchUser): Readonly<Record<st
   return Object.fromEntries([...textsByKey(row?.external_ids)].filter(([key]) => ours.has(key)))
 }
 
-/** The bridge of our name, whoever has made it. */
+/** The bridge with Keelson's bridge name, regardless of its creator. */
 function findBridge(tables: OvsTables) {
   const [found] = [...(tables.get('Bridge') ?? [])].filter(([, { name }]) => name === BRIDGE)
   if (found === undefined) return undefined

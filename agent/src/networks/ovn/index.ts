@@ -1,6 +1,6 @@
 /**
- * Networks of tenants on this host: OVN with databases of its own on every host, filled from the
- * document. What a host knows it needs no coordinator for, and no other host.
+ * Tenant networks. Each node runs its own OVN, filled from its desired state, so its networks work
+ * without the coordinator or other nodes.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,7 +13,7 @@ export { GENEVE_PORT } from './southbound.ts'
 import { createOvnDriver } from './driver.ts'
 import { simulateNetworks } from './simulated.ts'
 
-/** The kinds "network", "port", "router" and "securityGroup". */
+/** The driver module for the item kinds "network", "port", "router" and "securityGroup". */
 export const networks: DriverModule = {
   real({ dataDirectory, networksDirectory, sysroot, ...host }) {
     const module = join(sysroot, 'sys/module/openvswitch')

@@ -1,4 +1,4 @@
-/** The OVN of a host: daemons that run, and copies of their databases that follow them. */
+/** A node's OVN instance: its daemons, and live copies of both databases. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Rng } from '@keelson/shared/runtime'
 import { type OvsDatabase, type OvsTables, openOvsDatabase } from '../ovsdb/index.ts'
@@ -14,11 +14,11 @@ export interface Databases {
   readonly isFresh: boolean
 }
 
-/** The OVN of a host. */
+/** A node's OVN instance. */
 export interface Ovn {
   /** Whether all its programs are installed. */
   isInstalled(): Promise<boolean>
-  /** Whether there is anything of it on the host. */
+  /** Whether any part of the instance exists on the node. */
   isThere(): Promise<boolean>
   /** Starts what does not run. Raises UNAVAILABLE when a database does not answer. */
   open(signal: AbortSignal): Promise<Databases>
@@ -35,7 +35,7 @@ export interface OvnOptions extends DaemonOptions {
   readonly onChange: () => void
 }
 
-/** The OVN of this host; nothing is started yet. */
+/** Creates this node's OVN instance, without starting it. */
 export function createOvn(options: OvnOptions): Ovn {
   const { clock, onChange, rng, runDirectory } = options
   const daemons = createDaemons(options)

@@ -1,7 +1,6 @@
 /**
- * What passes through the ports of networks, as Open vSwitch counts it. It is asked once a minute,
- * for two columns of one table: a copy that it keeps up to date would get all counters every five
- * seconds.
+ * Reads port traffic counters from Open vSwitch. It polls two columns once a minute, because a
+ * monitor would receive all counters every five seconds.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { PortReading, PortReadings } from '@keelson/shared/model'
@@ -12,7 +11,7 @@ import { connect, type OvsRow, textsByKey } from '../ovsdb/index.ts'
 /** Where the server of Open vSwitch listens. */
 const SOCKET = '/run/openvswitch/db.sock'
 const PERIOD_MS = 60_000
-/** Ours are those of machines: their uid, and the name of an interface. */
+/** Keelson's port IDs consist of a VM's UID and an interface name. */
 const PORT_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}-./
 const QUESTION = {
   op: 'select',
@@ -21,7 +20,7 @@ const QUESTION = {
   columns: ['external_ids', 'statistics'],
 }
 
-/** Counters of the host below the reader's root; without a switch there are none. */
+/** Port counters of the node below the reader's root; empty without Open vSwitch. */
 export function createPortCounters(reader: SysReader, clock: Clock): PortCounters {
   let fresh: PortReadings | undefined
   let problem: string | undefined
@@ -74,7 +73,7 @@ function readPorts(rows: readonly OvsRow[]): readonly PortReading[] {
     .sort((a, b) => byName(a.id, b.id))
 }
 
-/** What the switch receives is what the machine sends. */
+/** Traffic that the switch receives is traffic that the VM sends. */
 function countersOf(id: string, statistics: ReadonlyMap<string, unknown>): PortReading {
   const count = (name: string) => Math.max(0, Number(statistics.get(name) ?? 0))
   return {

@@ -1,6 +1,6 @@
 /**
- * Which items are in force. OVN counts: what was written when the northbound database had a number
- * is carried out as soon as the controller has reached that.
+ * Tracks which network items OVN has applied: a change is in effect once ovn-controller reaches the
+ * sequence number of its northbound transaction.
  */
 import type { DesiredItem } from '@keelson/shared/model'
 

@@ -1,6 +1,6 @@
 /**
- * Rows that should be in a database, compared with those that are: what comes out is one
- * transaction with the differences. Rows are found again by their marks; those of others stay.
+ * Diffs the desired rows against an OVN database and produces one transaction. Rows are matched by
+ * their tags; untagged rows are left alone.
  */
 import {
   isRow,
@@ -131,7 +131,7 @@ function changeRow(
   ]
 }
 
-/** What leaves a column goes first: some have room for one. */
+/** Deletions come first, because some columns hold only one value. */
 function memberChanges<T>(
   column: string,
   there: readonly unknown[],

@@ -1,4 +1,6 @@
-/** Networks of hosts that do not exist: what is refused is the same, and no packet goes through. */
+/**
+ * The network driver of simulated nodes. It validates like the real one, and carries no packets.
+ */
 import type { BatchDriver } from '../../reconcile/index.ts'
 import { KINDS, type NetworkKind, readDocument, type Wanted } from './desired-state.ts'
 import { NOTHING_KNOWN, reportOf } from './status.ts'

@@ -1,6 +1,6 @@
 /**
- * What has to be said in OVN's southbound database: the other hosts with the ends of their tunnels,
- * and which ports they have. Versions before 23.06 do not find the latter out by themselves.
+ * Writes remote chassis, their tunnel endpoints and their port bindings to the OVN southbound
+ * database. OVN before 23.06 does not derive those bindings itself.
  */
 import {
   isRow,
@@ -28,9 +28,9 @@ export const SOUTHBOUND_COLUMNS = {
   Service_Monitor: ['logical_port', 'ip', 'port', 'status'],
 } as const
 
-/** Not the usual one, which another OVN on the same host may have. */
+/** Not the standard port, which another OVN instance on the node may use. */
 export const GENEVE_PORT = '6091'
-/** Type of a port on another host. */
+/** The type of a port on another node. */
 const REMOTE = 'remote'
 
 /** The difference to what there is. */
@@ -40,22 +40,22 @@ export interface SouthboundChanges {
   readonly isWhole: boolean
 }
 
-/** Another host, where a tunnel leads. */
+/** A tunnel endpoint on another node. */
 interface TunnelEnd {
   readonly node: string
   readonly tunnelAddress: string
 }
 
-/** A port with a place on other hosts. */
+/** A port that is bound to other nodes. */
 export interface RemotePort {
   readonly uid: string
-  /** The host that has it; absent if it is here. */
+  /** The port's node; absent if the port is local. */
   readonly main?: TunnelEnd
   /** Where its guest is on its way to, or comes from: both get its packets until it has arrived. */
   readonly also?: TunnelEnd
 }
 
-/** All ports on other hosts. On a wire they are found as anybody is there. */
+/** All ports on other nodes, except on physical networks, where normal switching finds them. */
 export function remotePorts({ networks, routers }: Wanted, here: string): readonly RemotePort[] {
   const guests = networks
     .filter(({ spec }) => spec.physical === undefined)
@@ -118,7 +118,7 @@ export function southboundChanges(
     if (Object.keys(row).length === 0) return []
     return [{ op: 'update', table: 'Port_Binding', where: [isRow(uuid)], row }]
   })
-  // Networks that nobody names have their ports elsewhere, too.
+  // Networks missing from the desired state also have remote ports.
   const used = new Set(bindings.flatMap(({ place, second }) => [place, second]))
   const leaving = [...known].filter(([chassis, uuid]) => !ends.has(chassis) && !used.has(uuid))
   const there = new Set(bindings.map(({ port }) => port))
@@ -132,20 +132,22 @@ export function southboundChanges(
   }
 }
 
-/** Rows of other hosts, which only we write, by their names. */
+/** Chassis rows of other nodes, by name. Only the agent writes them. */
 function remoteHosts(tables: OvsTables): ReadonlyMap<string, string> {
   const rows = [...(tables.get('Chassis') ?? [])]
   const ours = rows.filter(([, row]) => textsByKey(row.external_ids).has(UID_KEY))
   return new Map(ours.map(([uuid, row]) => [String(row.name), uuid]))
 }
 
-/** Where the tunnel to a host ends. */
+/** The tunnel endpoint of a node. */
 function endOf(tables: OvsTables, host: string): unknown {
   const [end] = membersOf(tables.get('Chassis')?.get(host)?.encaps)
   return tables.get('Encap')?.get(String(end))?.ip
 }
 
-/** Gives a host this end; the row `name` is made for one that has none, and no `uuid`. */
+/**
+ * Sets a node's tunnel endpoint; creates the row `name` if the node has no row and so no `uuid`.
+ */
 function tunnelTo(
   chassis: string,
   ip: string,
@@ -166,12 +168,12 @@ function tunnelTo(
   ]
 }
 
-/** Whether the controller of the host `node` has introduced itself. */
+/** Whether ovn-controller on `node` has registered its chassis. */
 export function hasChassis(tables: OvsTables, node: string): boolean {
   return [...(tables.get('Chassis')?.values() ?? [])].some(({ name }) => name === chassisOf(node))
 }
 
-/** Ports that OVN has bound to what is plugged in on this host. */
+/** Ports that OVN has bound to interfaces on this node. */
 export function pluggedPorts(tables: OvsTables): ReadonlySet<string> {
   const rows = [...(tables.get('Port_Binding')?.values() ?? [])]
   const plugged = rows.filter(({ type, up }) => type === '' && membersOf(up)[0] === true)

@@ -1,12 +1,12 @@
-/** The reports on networks, ports, routers and security groups. */
+/** Builds the node's status reports for networks, ports, routers and security groups. */
 
 import type { DesiredItem } from '@keelson/shared/model'
 import { type ItemReport, type ItemStatus, specField } from '@keelson/shared/node-items'
 import type { NetworkKind, Wanted } from './desired-state.ts'
 
-/** What is known of the host. */
+/** The observed network state of the node. */
 export interface Known {
-  /** Items that all of the host's daemons have carried out as they are now. */
+  /** Items whose current version all of the node's daemons have applied. */
   readonly settled: ReadonlySet<DesiredItem>
   /** Uids of ports that something is plugged into. */
   readonly plugged: ReadonlySet<string>
@@ -18,7 +18,7 @@ export interface Known {
   readonly isLate: boolean
 }
 
-/** Nothing is known of a host. */
+/** The state before anything is observed. */
 export const NOTHING_KNOWN: Known = {
   settled: new Set(),
   plugged: new Set(),

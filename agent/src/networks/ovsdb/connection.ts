@@ -1,4 +1,4 @@
-/** One connection to a database server: questions with their answers, and what it says unasked. */
+/** One JSON-RPC connection to an OVSDB server: requests, responses and notifications. */
 import { createConnection, type Socket } from 'node:net'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
@@ -16,7 +16,7 @@ export interface ConnectionOptions {
   /** Path of the server's socket. */
   readonly path: string
   readonly clock: Clock
-  /** The server tells something by itself. */
+  /** Called for each notification from the server. */
   readonly onNotice: (method: string, params: readonly unknown[]) => void
   /** The connection has ended; called once, not before it stood. */
   readonly onEnd: () => void
@@ -38,7 +38,7 @@ interface Question {
   readonly reject: (error: KeelsonError) => void
 }
 
-/** Connects. Raises UNAVAILABLE when nobody answers at `path`. */
+/** Connects. Throws UNAVAILABLE if no server responds at `path`. */
 export async function connect(options: ConnectionOptions): Promise<Connection> {
   const { clock, onEnd, onNotice, path } = options
   const socket = await openSocket(path)

@@ -1,6 +1,6 @@
 /**
- * A database as it is now: the server pushes what changes, and when it was away it is asked anew.
- * What a transaction changes is in the copy before its answer comes.
+ * A live copy of an OVSDB database, updated by the server and reloaded after a reconnect. A
+ * transaction's changes are in the copy before its response arrives.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Clock, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
@@ -20,9 +20,9 @@ export interface OvsDatabase {
   /** Resolves when the first try to reach the server has ended, however it did. */
   readonly tried: Promise<void>
   /**
-   * All operations or none. Raises UNAVAILABLE when no server answers or it went away meanwhile
-   * (then nobody knows), ABORTED when a `wait` among them did not find what it should, and
-   * FAILED_PRECONDITION for what the database refuses.
+   * Applies the operations atomically. Throws UNAVAILABLE if the server is unreachable or
+   * disconnects (the outcome is then unknown), ABORTED if a `wait` condition fails, and
+   * FAILED_PRECONDITION if the database rejects them.
    */
   transact(operations: readonly Operation[]): Promise<void>
   stop(): Promise<void>

@@ -1,6 +1,6 @@
 /**
- * Talks to the database servers of Open vSwitch (RFC 7047): a copy that the server keeps up to
- * date, and changes that happen as a whole or not at all. No tool is started.
+ * An OVSDB client (RFC 7047) with a monitored copy of the database and atomic transactions. It runs
+ * no external tools.
  */
 export * from './connection.ts'
 export * from './database.ts'

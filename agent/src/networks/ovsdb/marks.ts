@@ -1,4 +1,4 @@
-/** Marks of what we made, in `external_ids`: what has none is not ours. */
+/** The `external_ids` keys that tag OVSDB rows as Keelson's. Rows without them are unmanaged. */
 
 /** Uid of what it was made for. */
 export const UID_KEY = 'keelson-uid'

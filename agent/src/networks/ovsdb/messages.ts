@@ -1,4 +1,4 @@
-/** Finds the messages in what a server sends: JSON objects one after the other, without frames. */
+/** Splits an OVSDB byte stream, which has no framing, into JSON messages. */
 
 /** Takes the next part of a stream; returns the messages that end in it. */
 export type MessageSplitter = (chunk: string) => unknown[]

@@ -1,4 +1,4 @@
-/** Operations that several transactions need. */
+/** Builders for common OVSDB operations and conditions. */
 import type { Operation } from './database.ts'
 import { rowOf } from './values.ts'
 

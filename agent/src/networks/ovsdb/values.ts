@@ -1,4 +1,4 @@
-/** Values as the protocol writes them: one alone, ["set", […]], ["map", [[key, value], …]]. */
+/** Encodes and decodes OVSDB values: atoms, ["set", […]] and ["map", [[key, value], …]]. */
 
 /** Columns of a row by name, as the server sent them. */
 export type OvsRow = Readonly<Record<string, unknown>>
@@ -27,12 +27,12 @@ export function setOf(values: readonly unknown[]): unknown {
   return ['set', values]
 }
 
-/** A row that is there, to be written. */
+/** A reference to an existing row. */
 export function rowOf(uuid: string): unknown {
   return ['uuid', uuid]
 }
 
-/** A row that the same transaction inserts as `name`. */
+/** A reference to the row that the same transaction inserts as `name`. */
 export function newRow(name: string): unknown {
   return ['named-uuid', name]
 }

@@ -1,3 +1,4 @@
+/** The WireGuard driver of simulated nodes, which creates no tunnel. */
 import { decodeItem } from '@keelson/shared/node-items'
 import type { BatchDriver } from '../../reconcile/index.ts'
 

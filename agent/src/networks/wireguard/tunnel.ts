@@ -75,7 +75,7 @@ export function createTunnel({ clock, dataDirectory, runner, sysroot }: TunnelHo
       if (!spec.encrypts)
         for (const name of [link.ifname, INTERFACE]) await refuseStrictFilter(sysroot, name)
       const unreached = await findUnreached(spec)
-      // Somebody may have changed the interface by hand.
+      // The interface may have been changed manually.
       if (unreached.length > 0) loadedConfig = ''
       return { publicKey, mesh: spec.mesh, unreached: unreached.slice(0, MAX_REPORTED_PEERS) }
     },

@@ -6,7 +6,7 @@ import { simulateBackups } from './simulated.ts'
 
 export { createBackupDriver }
 
-/** The kind "backupJob". */
+/** The driver module for the item kind "backupJob". */
 export const backups: DriverModule = {
   real: (host) => (context) => createBackupDriver(join(host.dataDirectory, 'backups'), context),
   simulated: () => simulateBackups,

@@ -1,4 +1,4 @@
-/** The half of the CSI driver on each host: mounts its volumes for pods. */
+/** The CSI node plugin, which mounts this node's volumes for pods. */
 import { servePlugin } from '@keelson/shared/csi'
 import { NodeService } from '@keelson/shared/csi-api'
 import type { SocketServerOptions } from '@keelson/shared/grpc'
@@ -9,7 +9,7 @@ export interface NodePluginOptions extends NodeServiceOptions, SocketServerOptio
   readonly version: string
 }
 
-/** Answers the kubelet of this host. Raises FAILED_PRECONDITION if the socket cannot be had. */
+/** Serves this node's kubelet. Throws FAILED_PRECONDITION if the socket is unavailable. */
 export function serveNodePlugin(options: NodePluginOptions) {
   const { log, path, rng, version } = options
   const handlers = createNodeService(options)

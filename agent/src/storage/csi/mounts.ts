@@ -1,4 +1,7 @@
-/** Mounts for pods. Whoever asks again, after a crash too, finds what was begun. */
+/**
+ * Mount and file system operations of the CSI node plugin. They can be repeated, also after a
+ * crash.
+ */
 import { open, realpath, rmdir, stat, unlink } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -18,7 +21,7 @@ import {
 const MOUNT_MS = 300_000
 const GROW_MS = 3_600_000
 
-/** A path as tables of mounts have it; undefined if there is no directory for it. */
+/** The path as the mount table has it; undefined if its directory is missing. */
 export function placeOf(path: string): Promise<string | undefined> {
   return ifExists(realpath(dirname(path)).then((parent) => join(parent, basename(path))))
 }
@@ -48,7 +51,10 @@ export async function unmount(runner: CommandRunner, place: string): Promise<voi
     await runner.run({ file: 'umount', args: [place], timeoutMs: MOUNT_MS, failureCode })
 }
 
-/** Removes an empty place of a pod; files in it were written while nothing was mounted. */
+/**
+ * Removes a pod's mount point if it is empty. Any files in it were written while nothing was
+ * mounted.
+ */
 export async function removePlace(place: string): Promise<void> {
   const found = await ifExists(stat(place))
   if (found === undefined) return

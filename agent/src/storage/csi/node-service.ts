@@ -1,7 +1,6 @@
 /**
- * What a kubelet asks of its host: mount a volume once for all pods (stage), show it to each
- * (publish), and both ways back. Work that was begun is finished, also when nobody waits for it any
- * more: half a file system helps nobody.
+ * The CSI Node service: stages, publishes, unpublishes and unstages volumes for the kubelet.
+ * Started work finishes even if the call is cancelled, so no file system is left half created.
  */
 import { mkdir, open, stat, statfs } from 'node:fs/promises'
 import { NODE_SEGMENT, required, requiredName, type Use, useOf } from '@keelson/shared/csi'
@@ -29,15 +28,15 @@ import {
   unmount,
 } from './mounts.ts'
 
-/** A volume on this host. */
+/** A volume on this node. */
 export type LocalVolume = Pick<ObservedReplica, 'devicePath' | 'message' | 'phase' | 'sizeBytes'>
 
 /** What the service works with. */
 export interface NodeServiceOptions {
-  /** Name of this host. */
+  /** This node's name. */
   readonly node: string
   readonly runner: CommandRunner
-  /** A volume of this host by its name; undefined if it has none. */
+  /** Finds a local volume by name; undefined if there is none. */
   readonly find: (name: string) => LocalVolume | undefined
 }
 
@@ -119,7 +118,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const path = required('volume_path', volumePath)
       const { sizeBytes } = find(name)
       const place = await mountPointAt(path)
-      // Nobody but its user knows how much of a device is used.
+      // Only the consumer of a block device knows how much of it is used.
       if ((await stat(place)).isBlockDevice())
         return { usage: [usageOf(Unit.BYTES, { total: sizeBytes, used: 0, available: 0 })] }
       const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(place)
@@ -167,7 +166,7 @@ function knownDeviceOf(name: string, volume: LocalVolume): string {
   return volume.devicePath || deviceOf(name, volume)
 }
 
-/** Mounts a volume for all pods of the host. */
+/** Mounts a volume for all pods on the node. */
 async function stage(
   runner: CommandRunner,
   device: string,

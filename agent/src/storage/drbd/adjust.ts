@@ -1,10 +1,10 @@
-/** Bringing what runs in line with its configuration, all but its size. */
+/** Applies a DRBD resource's configuration to the kernel, except for its size. */
 import type { DrbdContext } from './context.ts'
 
 /**
- * Lets the tools bring the kernel in line with the configuration of a resource. A device that is to
- * grow keeps its size: the tools would resize it there and then, which DRBD refuses while nobody
- * uses it or while it is copied, and everything else would wait for that.
+ * Applies a resource's configuration to the kernel with the DRBD tools. A device that is due to
+ * grow keeps its size: the tools would resize it immediately, which DRBD refuses while it is unused
+ * or resyncing, and that would block all other changes.
  */
 export async function adjust(
   { files, tools, watch }: Pick<DrbdContext, 'files' | 'tools' | 'watch'>,
@@ -23,7 +23,7 @@ export async function adjust(
   }
 }
 
-/** A configuration with the size that `drbdsetup show` tells of an attached disk. Pure. */
+/** The configuration with the size that `drbdsetup show` reports for an attached disk. Pure. */
 export function withSizeOf(shown: string, text: string): string {
   const sectors = /^\s+size\s+(\d+)s;/m.exec(shown)?.[1]
   return sectors === undefined ? text : text.replace(/ size \d+k;/, ` size ${+sectors / 2}k;`)

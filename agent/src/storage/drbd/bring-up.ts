@@ -1,4 +1,4 @@
-/** Bringing resources up that the kernel does not have. After a boot all of a host want that. */
+/** Brings up DRBD resources in batches, because all of them start together after a boot. */
 import { type Clock, createKeyedQueue } from '@keelson/shared/runtime'
 import { gatherCalls } from '../pools/index.ts'
 import type { ConfigFiles } from './config-files.ts'

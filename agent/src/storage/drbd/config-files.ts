@@ -1,7 +1,7 @@
 /**
- * Configuration files of the resources, one each: a fault in one cannot stop the others. They hold
- * secrets, so nobody else may read them. The tools get a file of two lines that includes just one
- * resource and keeps them from asking questions.
+ * Writes one configuration file per DRBD resource, so an error in one cannot affect the others. The
+ * files hold secrets and are private. The tools get a two-line file that includes one resource and
+ * disables prompts.
  */
 import { readFile, unlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { writeFileDurably } from '@keelson/shared/exec'
 import { ifExists } from '../pools/index.ts'
 import type { DrbdTools } from './tools.ts'
 
-/** Files of the resources of this host. */
+/** Configuration files of this node's resources. */
 export interface ConfigFiles {
   /** What the tools are given for one resource. */
   pathOf(name: string): string
@@ -70,8 +70,8 @@ export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFi
 }
 
 /**
- * Lets the tools of the host find the resources, so that `drbdadm status` works for operators and
- * udev names the devices. Returns why it could not be written, or undefined.
+ * Makes the resources visible to the host's tools, so that `drbdadm status` works for
+ * administrators and udev names the devices. Returns the reason if the write fails, or undefined.
  */
 export async function writeHostInclude(
   path: string,

@@ -1,4 +1,4 @@
-/** Bringing a resource up, changing it while it runs, and taking it down. */
+/** Brings a DRBD resource up, reconfigures it and takes it down. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isLinked } from '@keelson/shared/model'
 import { ensureDeviceLink, removeLinkTo } from '../pools/index.ts'
@@ -13,12 +13,12 @@ import { checkPort } from './port.ts'
 import type { ResourceRecord } from './records.ts'
 import { connectedPeers, hashOf, withoutTwoPrimaries } from './render.ts'
 
-/** How long a host that is back waits for the others; they may be off, too. */
+/** How long a returning node waits for its peers, which may also be down. */
 const PEERS_MS = 15_000
 
 /**
- * Writes the configuration, if the tools accept it, and lets them bring the kernel in line with it.
- * When that fails, the configuration before is put back, so that the files tell the truth.
+ * Validates, writes and applies the configuration with the DRBD tools. On failure, restores the
+ * previous configuration so that the files match the kernel.
  */
 export async function configure(subject: Subject): Promise<void> {
   const { context, config, record, kernel, signal } = subject
@@ -60,8 +60,8 @@ export async function configure(subject: Subject): Promise<void> {
 }
 
 /**
- * Another host may have got the volume while this one was away, and without a coordinator only the
- * peers tell. Whoever uses it before they are there goes apart from them.
+ * The volume may have failed over while this node was down, and without a coordinator only the
+ * peers know. Using it before they connect would cause split brain.
  */
 export async function awaitPeers({ config, context, kernel, signal }: Subject): Promise<void> {
   const count = connectedPeers(config).length
@@ -90,10 +90,9 @@ function formerPeers(record: ResourceRecord, config: ResourceConfig): FormerPeer
 }
 
 /**
- * Ends the connection to hosts that are no peers any more, in such a way that they could only ever
- * come back as old replicas. DRBD 9 keeps track of each host and has to forget this one. 8.4 knows
- * only one: without a new generation of the data the next peer would take the place of the former
- * one, which then would be believed to have everything that is written from now on.
+ * Disconnects former peers so that they can return only as outdated replicas. DRBD 9 tracks each
+ * peer and must forget this one. 8.4 tracks only one: without a new data generation, the next peer
+ * would take the former one's place, and the former one would be assumed to have all later writes.
  */
 async function partFrom(subject: Subject, gone: FormerPeers): Promise<void> {
   const { context, config, kernel, signal } = subject
@@ -177,7 +176,7 @@ async function removeLink({ deviceDirectory }: DrbdContext, record: ResourceReco
   await removeLinkTo(deviceDirectory, record.name, `/dev/drbd${record.minor}`)
 }
 
-/** Takes back the permission for two primaries when its time is over, whatever else goes on. */
+/** Revokes dual-primary mode when it expires, regardless of other work. */
 export async function endTwoPrimaries(context: DrbdContext, record: ResourceRecord): Promise<void> {
   const { files, records } = context
   const before = await files.read(record.name)

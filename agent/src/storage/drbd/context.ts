@@ -1,4 +1,4 @@
-/** What the parts of the driver share. */
+/** State and helpers shared by the files of the DRBD driver. */
 import type { CommandRunner } from '@keelson/shared/exec'
 import { sameData } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
@@ -36,7 +36,7 @@ export interface DrbdContext {
   readonly warn: (message: string) => void
 }
 
-/** One resource while something is done to it. */
+/** One resource during a driver call. */
 export interface Subject {
   readonly context: DrbdContext
   readonly config: ResourceConfig
@@ -47,14 +47,14 @@ export interface Subject {
   kernel(): KernelResource | undefined
   /** Changes what is remembered; resolves when it is on disk. */
   remember(change: Partial<ResourceRecord>): Promise<void>
-  /** Waits a little for the kernel to tell that a step has had its effect. */
+  /** Waits briefly for the kernel to report that a step has taken effect. */
   settle(isDone: (kernel: KernelResource | undefined) => boolean): Promise<boolean>
 }
 
 /** Longest time an effect is waited for; what takes longer is seen by the next call. */
 const SETTLE_MS = 3_000
 
-/** A subject; its record is made when there is none yet. */
+/** Creates the resource's record if there is none. */
 export function subjectOf(
   context: DrbdContext,
   config: ResourceConfig,
@@ -93,7 +93,7 @@ export function newRecord(config: ResourceConfig): ResourceRecord {
   }
 }
 
-/** Whether two hosts may be primary now; only writes that wait for all hosts allow it. */
+/** Whether dual-primary mode is allowed now; it requires synchronous replication. */
 export function allowsTwoPrimaries(
   { clock }: Pick<DrbdContext, 'clock'>,
   config: ResourceConfig,

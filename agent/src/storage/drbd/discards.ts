@@ -1,4 +1,7 @@
-/** Copying without the zeros. */
+/**
+ * Limits a backing device's discard size, so that a DRBD resync discards zeros and thin volumes
+ * stay thin.
+ */
 import { readFile, realpath, writeFile } from 'node:fs/promises'
 import { basename } from 'node:path'
 
@@ -16,6 +19,6 @@ export async function limitDiscards(disk: string): Promise<void> {
     if (Number(await readFile(path, 'utf8')) > LONGEST_BYTES)
       await writeFile(path, String(LONGEST_BYTES))
   } catch {
-    // The disk has no such limit, or is gone, which is for others to tell.
+    // The disk has no such limit, or is missing, which is reported elsewhere.
   }
 }

@@ -1,4 +1,4 @@
-/** The ReplicationDriver of a host with DRBD. */
+/** The ReplicationDriver for real DRBD. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import {
@@ -36,13 +36,13 @@ export interface DrbdDriverOptions {
   readonly stateDirectory: string
   /** Directory of the volumes' stable device paths; the one of the storage drivers. */
   readonly deviceDirectory: string
-  /** File that tells the tools of the host where the configurations are; none unless told. */
+  /** The file that points the host's tools to the configurations. Default: none. */
   readonly hostInclude?: string
-  /** Default: the host this process runs on. */
+  /** Default: the local node. */
   readonly host?: DrbdHost
   readonly clock?: Clock
   readonly rng?: Rng
-  /** Told when something has changed by itself: what is lacking may be another thing now. */
+  /** Called when the state changes on its own, which may change the pending steps. */
   readonly onChange?: () => void
   readonly warn?: (message: string) => void
 }
@@ -51,8 +51,8 @@ const FIRST_ACCOUNT_MS = 10_000
 const RETRY_MS = 5_000
 
 /**
- * Loads the module and follows its events. Raises FAILED_PRECONDITION on a host without a DRBD that
- * can be used; the message says what is missing.
+ * Loads the module and watches its events. Throws FAILED_PRECONDITION, naming the missing
+ * requirement, if the node has no usable DRBD.
  */
 export async function createDrbdDriver(options: DrbdDriverOptions): Promise<ReplicationDriver> {
   const { runner, stateDirectory, deviceDirectory, clock = systemClock, hostInclude } = options
@@ -150,7 +150,7 @@ function driverOf(
     suspend: (uids, leaseMs) => suspensions.begin(uids, leaseMs),
     async stop() {
       stopLinkWatch()
-      // What it began by itself could bring up a resource that somebody takes down afterwards.
+      // A background task could otherwise bring up a resource that is taken down later.
       await Promise.all([sharing.stop(), endCare(), suspensions.end()])
       await watch.stop()
     },
@@ -208,8 +208,8 @@ async function ensure(
 }
 
 /**
- * Ends the time of two primaries on this host, also when nobody asks any more. A module that still
- * has two refuses, and is asked again.
+ * Ends dual-primary mode on this node when it expires, even without further calls. DRBD refuses
+ * while two primaries remain, so this retries.
  */
 function watchSharing(
   context: DrbdContext,
@@ -237,7 +237,7 @@ function watchSharing(
     for (const { uid, name } of over)
       await run(uid, async () => {
         const record = records.get(uid)
-        // It may have been allowed anew meanwhile.
+        // The permission may have been renewed in the meantime.
         if (record && record.twoPrimariesUntil <= clock.now())
           await endTwoPrimaries(context, record)
       }).catch((error) => {

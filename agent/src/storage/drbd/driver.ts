@@ -1,40 +1,38 @@
 /**
- * The one seam between the reconciler and replication. Like the storage driver it is
- * level-triggered: a call names the state that is wanted, may be repeated at will, and continues
- * what a crash interrupted. The kernel is the truth; what is known of it is kept up to date by its
- * own events, so that asking costs nothing.
- *
- * The caller serialises the calls for one resource; calls for different ones may overlap.
+ * The ReplicationDriver interface between the volume reconciler and DRBD. It is level-triggered:
+ * each call names the desired state, is idempotent and resumes after a crash. State comes from
+ * kernel events, so reading it is free. The caller serializes the calls for one resource; calls for
+ * different resources may overlap.
  */
 import type { DesiredReplication, ReplicationState } from '@keelson/shared/model'
 
-/** One replicated device as it is wanted on this host. */
+/** The desired state of one replicated device on this node. */
 export interface ResourceConfig {
   /** Uid of the volume. */
   readonly uid: string
   /** Name of the volume, which is the name of the resource. */
   readonly name: string
-  /** Name of this host. */
+  /** This node's name. */
   readonly node: string
   readonly nodeId: number
   readonly minor: number
   readonly port: number
-  /** What consumers see, in bytes; the same on every host whatever its pool rounds to. */
+  /** Usable size in bytes; the same on every node, regardless of pool rounding. */
   readonly sizeBytes: number
   /** The backing device; undefined for a replica without data. */
   readonly disk: string | undefined
-  /** Size of a disk that nobody has written to: it needs no look before metadata is made. */
+  /** Size of a disk that was never written, which needs no check before metadata is created. */
   readonly blankBytes?: number | undefined
   /** Size of the snapshot that its disk began as; undefined for none. */
   readonly snapshotBytes?: number | undefined
   /** Its disk takes no space for zeros: they are discarded there, not copied. Default false. */
   readonly discardsZeros?: boolean
-  /** It was in use before, somebody remembers: its metadata must be there. Default false. */
+  /** The replica is recorded as previously used, so its metadata must exist. Default false. */
   readonly provisioned?: boolean
   readonly replication: DesiredReplication
 }
 
-/** One replicated device as it is on this host. */
+/** The observed state of one replicated device on this node. */
 export interface ResourceState extends ReplicationState {
   readonly uid: string
   readonly name: string
@@ -52,17 +50,17 @@ export interface ResourceState extends ReplicationState {
   readonly needsHandshake?: boolean
 }
 
-/** What replication on this host can do, read from the installed module and tools. */
+/** The features of the installed DRBD module and tools. */
 export interface ReplicationAbilities {
   /** Such as `8.4.11`. */
   readonly moduleVersion: string
   /** Such as `9.22.0`. */
   readonly toolsVersion: string
-  /** Data on at most so many hosts; 2 for the in-tree module. */
+  /** Maximum number of diskful replicas; 2 for the in-tree module. */
   readonly maximumReplicas: number
-  /** Whether replicas without data (clients, tie-breakers) and quorum exist. */
+  /** Whether diskless replicas (clients, tiebreakers) and quorum are supported. */
   readonly quorum: boolean
-  /** Sentences for the operator: what is limited on this host, and why. */
+  /** Messages for the administrator about this node's limitations and their causes. */
   readonly limits: readonly string[]
 }
 
@@ -79,9 +77,9 @@ export interface ReplicationDriver {
   backingBytes(sizeBytes: number): number
 
   /**
-   * What is there, by uid of the volume; undefined while the kernel has not told everything. What
-   * is down is there too, with the disk `Unconfigured` and no peers: parked, or not yet brought up
-   * since the host started.
+   * Resources by volume UID; undefined until the kernel has reported its full state. Includes
+   * resources that are down (parked, or not brought up since boot), with the disk `Unconfigured`
+   * and no peers.
    */
   list(): ReadonlyMap<string, ResourceState> | undefined
 
@@ -95,17 +93,17 @@ export interface ReplicationDriver {
   lacks(config: ResourceConfig): string | undefined
 
   /**
-   * Metadata, configuration, connections, first sync, role, size: whatever the resource still lacks
-   * and can get now. What depends on another host is left for a later call; `lacks` says so again
-   * when it can be done. Raises DATA_LOSS when it was in use before and its metadata is gone,
-   * FAILED_PRECONDITION when the installed module cannot do what is wanted, `in-use` when it must
-   * leave the primary role while somebody has it open.
+   * Reconciles metadata, configuration, connections, initial sync, role and size as far as
+   * currently possible. Steps that depend on another node wait for a later call; `lacks` reports
+   * them once they can run. Throws DATA_LOSS if a previously used replica has lost its metadata,
+   * FAILED_PRECONDITION if the installed module does not support the configuration, and `in-use` if
+   * the device must be demoted while open.
    */
   ensureResource(config: ResourceConfig, options?: ResourceCallOptions): Promise<void>
 
   /**
-   * Takes the resource down and forgets it; one that is not there counts as removed. The backing
-   * device is left as it is. FAILED_PRECONDITION, reason `in-use`, while somebody has it open.
+   * Takes the resource down and forgets it; a missing one counts as removed. The backing device is
+   * unchanged. Throws FAILED_PRECONDITION, reason `in-use`, while the device is open.
    */
   removeResource(uid: string, options?: ResourceCallOptions): Promise<void>
 

@@ -1,4 +1,4 @@
-/** Replicated devices of this host. */
+/** Manages this node's DRBD resources. */
 export * from './drbd-driver.ts'
 export * from './driver.ts'
 export * from './fake/index.ts'

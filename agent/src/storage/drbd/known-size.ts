@@ -1,4 +1,4 @@
-/** What DRBD's tools remember of the size of a backing device. */
+/** Reads the last known size of a backing device, as recorded by DRBD's tools. */
 import { readFile } from 'node:fs/promises'
 import { readDeviceBytes } from '../pools/index.ts'
 

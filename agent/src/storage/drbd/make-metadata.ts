@@ -1,6 +1,6 @@
 /**
- * Metadata is made once in the life of a replica, and never again: a disk that has lost it has lost
- * its history, and DRBD would take old data for new or new for old.
+ * Creates, moves and checks DRBD metadata. It is created only once per replica: without its
+ * history, DRBD could mistake old data for new or new for old.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DrbdContext, Subject } from './context.ts'
@@ -11,16 +11,16 @@ import { peerSlots } from './versions.ts'
 const FORMATS = { Full: 'v09', TwoReplicas: 'v08' } as const
 
 /**
- * Makes the metadata of a new replica. What the disk brought along from the volume it was copied
- * from is wiped: to DRBD it would be an old replica of that volume. Raises DATA_LOSS when somebody
- * remembers the replica and its metadata is gone.
+ * Creates a new replica's metadata. Metadata copied from a source volume is wiped, because DRBD
+ * would see an old replica of that volume. Throws DATA_LOSS if the replica is recorded as existing
+ * but its metadata is missing.
  */
 export async function makeMetadata(subject: Subject): Promise<void> {
   const { context, config, signal } = subject
   const disk = config.disk as string
   await checkSize(subject, disk)
   if (config.provisioned) {
-    // While it is attached the kernel has the metadata, and lets nobody else look.
+    // While the disk is attached, the kernel has exclusive access to the metadata.
     if (!isAttached(subject)) await checkMetadata(subject)
   } else {
     const { kind } = context.profile
@@ -43,8 +43,8 @@ async function wipeMetadata({ context, config, signal }: Subject, disk: string):
 }
 
 /**
- * A disk that is larger than the snapshot it began as has the metadata of that replica in the midst
- * of its data, another on each host, where the volume has to read the same everywhere.
+ * A disk larger than its source snapshot has the source replica's metadata inside its data area.
+ * That metadata differs between nodes, but all replicas must read the same.
  */
 async function zeroMetadata(
   { context: { runner }, signal }: Subject,

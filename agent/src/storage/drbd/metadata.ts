@@ -1,6 +1,6 @@
 /**
- * How much of a backing device DRBD keeps for itself, at its end: a superblock, the activity log,
- * and a bitmap with one bit for 4 KiB and host. Pure.
+ * Computes the size of DRBD's internal metadata: a superblock, the activity log, and one bitmap bit
+ * per 4 KiB and peer. Pure.
  */
 import { alignUp } from '@keelson/shared/model'
 import { type ProfileKind, peerSlots } from './versions.ts'

@@ -1,7 +1,6 @@
 /**
- * The kernel module: loaded when it is not, and kept from calling a program of the host that does
- * not know our resources. Such a program would fail, and DRBD would drop the connection that is
- * about to be brought up to date.
+ * Loads the DRBD kernel module and keeps it from calling a usermode helper that does not know
+ * Keelson's resources. That helper would fail, and DRBD would drop the connection before a resync.
  */
 import { readFile, readlink, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
@@ -11,9 +10,9 @@ import { findHolders, ifExists } from '../pools/index.ts'
 import { type LinkSpeeds, readLinkSpeeds } from './link-speeds.ts'
 import { type Profile, parseAlgorithms, parseToolsVersion, profileOf } from './versions.ts'
 
-/** The host whose kernel is controlled; tests put another machine here. */
+/** The node whose kernel is controlled; tests substitute another one. */
 export interface DrbdHost {
-  /** What `uname -n` says: the tools look for the host under this name. */
+  /** The output of `uname -n`, by which the DRBD tools identify the node. */
   readonly name: string
   /**
    * Loads the module and reads what it and the tools can do. Raises FAILED_PRECONDITION when either
@@ -27,10 +26,10 @@ export interface DrbdHost {
   follow(args: readonly string[], onLine: (line: string) => void): Promise<LineStream>
 }
 
-/** The host this process runs on. */
+/** The local node. */
 export function thisHost(runner: CommandRunner): DrbdHost {
   return {
-    // Somebody may rename the host while the agent runs.
+    // The hostname may change while the agent runs.
     get name() {
       return hostname()
     },
@@ -71,8 +70,8 @@ async function loadModule(runner: CommandRunner): Promise<string> {
 }
 
 /**
- * In a mount namespace of its own, the agent keeps files that programs of the host cannot see.
- * Every module ignores a helper that does not exist, and newer ones know this word.
+ * In its own mount namespace, the agent has files that host programs cannot see. Every module
+ * version ignores a missing helper, and newer ones recognize this keyword.
  */
 async function keepHelperAway(): Promise<string | undefined> {
   const [own, host] = await Promise.all(

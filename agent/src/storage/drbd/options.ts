@@ -1,7 +1,7 @@
 /**
- * Options that a class or a volume brings along, such as `net.ping-int`. Names are DRBD's own; its
- * tools judge them. What this driver decides cannot be changed from outside: a wrong value there
- * loses data or locks hosts out of each other. Pure.
+ * Validates the DRBD options of a storage class or volume, such as `net.ping-int`; DRBD's tools
+ * check the names. Options that the driver sets cannot be overridden, because a wrong value loses
+ * data or disconnects peers. Pure.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 

@@ -1,6 +1,6 @@
 /**
- * What a replicated device still lacks, and whether it can be had now. Pure: a table of states and
- * answers in the tests says what is done in each, and what is never done.
+ * Plans the next step that brings a DRBD resource to its desired state. Pure; a table in the tests
+ * lists what is done, and never done, in each state.
  */
 import { isLinked } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
@@ -37,7 +37,7 @@ export type StepName =
   | 'resumeSync'
   | 'verify'
 
-/** What is lacking, in words that follow the resource's name, and what brings it. */
+/** A step and its reason, worded to follow the resource's name. */
 export interface Lack {
   readonly step: StepName
   readonly text: string
@@ -49,7 +49,7 @@ export interface Situation {
   readonly profile: Profile
   /** Fingerprint of the configuration that is wanted now. */
   readonly configHash: string
-  /** Whether another host may be primary too at the moment. */
+  /** Whether another node may currently be primary too. */
   readonly twoPrimaries: boolean
   readonly record: ResourceRecord | undefined
   readonly kernel: KernelResource | undefined
@@ -57,7 +57,7 @@ export interface Situation {
   readonly isDue: (step: StepName) => boolean
 }
 
-/** The first thing that is lacking and can be had now, or undefined. */
+/** The first needed step that can run now, if any. */
 export function findLack(situation: Situation): Lack | undefined {
   const { config, kernel } = situation
   if (config.replication.parked)
@@ -79,13 +79,15 @@ export function findLack(situation: Situation): Lack | undefined {
   )
 }
 
-/** Two hosts are primary, and their time is over: DRBD takes no configuration until one is left. */
+/** Dual-primary mode has expired with two primaries: DRBD rejects changes until one is demoted. */
 function isOverstay({ kernel, twoPrimaries }: Situation): boolean {
   const isBeside = kernel?.peers.some((peer) => peer.role === 'Primary') === true
   return kernel?.role === 'Primary' && isBeside && !twoPrimaries
 }
 
-/** Whoever does not use the device gives way, so that one is left also without a coordinator. */
+/**
+ * A node that is not using the device demotes itself, leaving one primary without a coordinator.
+ */
 function findYield({ isDue }: Situation): Lack | undefined {
   if (!isDue('yield')) return undefined
   return { step: 'yield', text: 'is still dual-primary after the allowed period' }
@@ -103,7 +105,7 @@ function findMissing({ config, configHash, record, kernel, isDue }: Situation): 
   return undefined
 }
 
-/** What has become true and must not be forgotten, or orders that are over. */
+/** New facts to persist, and requests that have completed. */
 export function findNews(situation: Situation): Partial<ResourceRecord> | undefined {
   const { config, record, kernel } = situation
   if (record === undefined || kernel === undefined) return undefined
@@ -157,9 +159,9 @@ function findWrongRole({ config, kernel }: Situation): Lack | undefined {
 }
 
 /**
- * Connections that were given up. A plain connection loses nothing: after hosts went apart, DRBD
- * sees it again and gives up again, until one side is told to discard its changes. That one side
- * must find the other one waiting, which is why the other one tries.
+ * StandAlone connections. A plain reconnect loses no data: after split brain, DRBD detects it again
+ * and disconnects, until one side is set to discard its changes. That side must find its peer
+ * waiting, so the peer keeps trying.
  */
 function findUnconnected(situation: Situation): Lack | undefined {
   const { config, record, kernel, isDue } = situation
@@ -185,8 +187,8 @@ function findUnconnected(situation: Situation): Lack | undefined {
 }
 
 /**
- * Two primaries that lose each other have gone apart for DRBD, also if one of them has written
- * nothing. Such a one follows the other without being told; this says whether it would.
+ * DRBD sees a split brain when two primaries disconnect, even if one wrote nothing. That one
+ * resyncs from the other automatically; this returns whether it would.
  */
 export function mayFollow({
   config,
@@ -198,7 +200,7 @@ export function mayFollow({
   return record?.wasShared === true && isIdle && !useOldData && peers.length === 1
 }
 
-/** Only where no host can have data yet: all are there, and none has ever been in use. */
+/** Only if no node can have data yet: all are connected, and none has ever been in use. */
 function findFirstSync({ config, record, kernel }: Situation): Lack | undefined {
   if (config.replication.firstSync === undefined) return undefined
   if (kernel?.device?.disk !== 'Inconsistent') return undefined
@@ -231,7 +233,7 @@ function findRole(situation: Situation): Lack | undefined {
     isTakenAsIs(situation) ||
     peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
   const isTaken = peers.some((peer) => peer.role === 'Primary') && !twoPrimaries
-  // While two may write, a host that hears nobody cannot know that its data is the newest.
+  // In dual-primary mode, a node with no connected peer cannot know that its data is current.
   const isUnsure = twoPrimaries && !peers.some(isLinked)
   const lacksQuorum = device?.quorum === false && !overridesQuorum(situation)
   if (!hasData || isTaken || isUnsure || lacksQuorum || !isDue('promote')) return undefined
@@ -240,7 +242,7 @@ function findRole(situation: Situation): Lack | undefined {
 
 function findCopying({ config, profile, record, kernel, isDue }: Situation): Lack | undefined {
   const { syncPaused, verifyToken } = config.replication
-  // Also for a host that is away, so that nothing is copied in the moment it comes back.
+  // Includes disconnected peers, so that no resync starts when they reconnect.
   const known = kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
   const paused = known.filter(isSyncPaused)
   if (syncPaused && paused.length < known.length)
@@ -279,7 +281,7 @@ export function peersToVerify(
   )
 }
 
-/** Other hosts with data as the kernel sees them; undefined for one it does not know. */
+/** The kernel's state of each diskful peer; undefined for an unknown peer. */
 function diskfulPeers(
   config: ResourceConfig,
   kernel: KernelResource | undefined,
@@ -288,7 +290,7 @@ function diskfulPeers(
   return wanted.map((peer) => findPeer(kernel, peer.nodeId))
 }
 
-/** A host as the kernel sees it; the one peer of 8.4 has no number of its own. */
+/** The kernel's state of a peer; the single peer in 8.4 has no node ID. */
 export function findPeer(
   kernel: KernelResource | undefined,
   nodeId: number,

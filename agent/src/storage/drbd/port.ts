@@ -1,12 +1,12 @@
-/** The port of a resource, which something else on the host may have. */
+/** Checks that a DRBD resource's TCP port is free. */
 import { createServer } from 'node:net'
 import { KeelsonError } from '@keelson/shared/errors'
 import { errnoOf } from '../pools/index.ts'
 import type { ResourceConfig } from './driver.ts'
 
 /**
- * Raises FAILED_PRECONDITION, reason `port-taken`, when nobody could listen on the port. Only for a
- * resource that does not listen itself. The kernel would give up the connection without a word.
+ * Throws FAILED_PRECONDITION, reason `port-taken`, if the port cannot be bound. Only for a resource
+ * that is not listening yet. The kernel would drop the connection silently.
  */
 export async function checkPort(config: ResourceConfig): Promise<void> {
   const { port, replication } = config

@@ -1,7 +1,7 @@
 /**
- * What this host remembers of its replicated devices and the kernel does not know: whose they are,
- * that metadata was made once, that a first sync is over. Each is a small file, on disk before
- * anything that relies on it happens.
+ * Persists what the kernel does not know about each DRBD resource: its owner, and whether metadata
+ * creation and the initial sync are done. Each record is a small file, durable before anything
+ * relies on it.
  */
 import { mkdir, readdir, readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -15,7 +15,7 @@ export interface ResourceRecord {
   readonly name: string
   readonly minor: number
   readonly sizeBytes: number
-  /** The other hosts of the applied configuration. */
+  /** The peers in the applied configuration. */
   readonly peers: readonly { readonly node: string; readonly nodeId: number }[]
   /** Fingerprint of the applied configuration; empty before the first. */
   readonly configHash: string
@@ -29,15 +29,15 @@ export interface ResourceRecord {
   readonly verifyToken: string
   /** Changes were given up as ordered; another order is needed to do it again. */
   readonly discarded: boolean
-  /** Until when two hosts may be primary, epoch milliseconds; 0 if they may not. */
+  /** When dual-primary mode expires, in epoch milliseconds; 0 if it is not allowed. */
   readonly twoPrimariesUntil: number
-  /** Two hosts may be primary, or might when they were last in touch. */
+  /** Dual-primary mode is allowed, or was when the nodes were last connected. */
   readonly wasShared?: boolean
   /** The last order to promote without quorum that was carried out. */
   readonly quorumOverride?: string | undefined
 }
 
-/** The records of this host. */
+/** This node's resource records. */
 export interface RecordStore {
   get(uid: string): ResourceRecord | undefined
   all(): readonly ResourceRecord[]

@@ -1,4 +1,4 @@
-/** Looks after the resources of a host and helps those that are stuck, less and less often. */
+/** Periodically finds stuck DRBD resources and recovers them, with backoff. */
 import { errorChain } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
 import { createSteadyClock, type Timer } from '@keelson/shared/runtime'
@@ -10,8 +10,8 @@ import type { ResourceRecord } from './records.ts'
 const LOOK_MS = 30_000
 
 /**
- * Begins to look; the returned function ends it, and waits for help that is under way. Helping
- * waits for other work on a resource.
+ * Starts the checks. The returned function stops them and waits for a running recovery. A recovery
+ * waits for other work on its resource.
  */
 export function takeCare(
   context: DrbdContext,

@@ -1,6 +1,6 @@
 /**
- * The text of a resource's configuration, written for the module that is installed. The same
- * wishes always give the same text, so its hash tells whether the kernel has them yet. Pure.
+ * Renders a DRBD resource's configuration for the installed module. The output is deterministic, so
+ * its hash shows whether the kernel is up to date. Pure.
  */
 import { createHash } from 'node:crypto'
 import type { DesiredPeer } from '@keelson/shared/model'
@@ -10,20 +10,20 @@ import { OPTION_SECTIONS, type OptionSection, sortOptions } from './options.ts'
 import { resyncOptions } from './resync-rate.ts'
 import type { Profile } from './versions.ts'
 
-/** What depends on the host and the moment rather than on the volume. */
+/** Inputs that depend on the node and the time rather than on the volume. */
 export interface RenderContext {
   readonly profile: Profile
-  /** What `uname -n` says: the tools look for the host under this name. */
+  /** The output of `uname -n`, by which the DRBD tools identify the node. */
   readonly hostName: string
-  /** Whether two hosts may be primary at the moment. */
+  /** Whether dual-primary mode is currently allowed. */
   readonly twoPrimaries: boolean
   /** Speed of the link that has the replication address, if it reports one. */
   readonly linkSpeedMbps?: number | undefined
 }
 
-/** Where the disks of other hosts are does not matter here, and must not cause changes. */
+/** The disk paths of peers are irrelevant here, and must not cause changes. */
 const ELSEWHERE = '/dev/drbd/this/is/not/used'
-/** Nobody answers there. The tools of 8.4 refuse a resource without a second host. */
+/** An unreachable placeholder, because the 8.4 tools reject a resource without a second node. */
 const NOBODY: DesiredPeer = {
   node: 'nobody',
   nodeId: 1,
@@ -60,7 +60,7 @@ export function withoutTwoPrimaries(text: string): string {
   return text.replace('allow-two-primaries yes;', 'allow-two-primaries no;')
 }
 
-/** Peers this host is connected to: two hosts without data have nothing to tell each other. */
+/** The peers that this node connects to: two diskless nodes need no connection. */
 export function connectedPeers(config: ResourceConfig): readonly DesiredPeer[] {
   return sortedPeers(config).filter((peer) => config.disk !== undefined || peer.role === 'Diskful')
 }
@@ -121,7 +121,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
   }
 }
 
-/** To a host with DRBD 9 the coordinator tells the pair's secret where its peer has 8.4. */
+/** The coordinator sends the pair's secret to a DRBD 9 node whose peer runs 8.4. */
 function secretOf(config: ResourceConfig, profile: Profile): string {
   const { secret, peers } = config.replication
   return profile.kind === 'Full' ? secret : pairSecret(config.uid, secret, [config, ...peers])
@@ -147,7 +147,7 @@ function peerSide(peer: DesiredPeer, context: RenderContext): Side {
   return { host: peerHost(peer, context), nodeId, minor, disk, address }
 }
 
-/** The tools would take a peer of this host's name for this host. */
+/** The tools would mistake a peer named like the local hostname for this node. */
 function peerHost({ node }: DesiredPeer, { hostName }: RenderContext): string {
   return node === hostName ? `${node}.peer` : node
 }

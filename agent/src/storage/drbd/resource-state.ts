@@ -1,4 +1,4 @@
-/** The state of our resources as the rest of the agent sees it. */
+/** Builds the state of each managed DRBD resource for the rest of the agent. */
 import type { PeerState } from '@keelson/shared/model'
 import { devicePathOf } from '../pools/index.ts'
 import type { DrbdContext } from './context.ts'
@@ -57,7 +57,7 @@ function stateOf(
   }
 }
 
-/** Hosts of the configuration. One the kernel has forgotten is one it has given up to reach. */
+/** The configured peers. If the kernel no longer lists one, it has stopped trying to connect. */
 function peersOf(record: ResourceRecord, kernel: KernelResource): PeerState[] {
   return record.peers.map(({ node, nodeId }) => {
     const peer = findPeer(kernel, nodeId)

@@ -22,7 +22,7 @@ export interface Resumer {
   stop(): Promise<void>
 }
 
-/** `isLeased` tells which volumes must stay suspended. */
+/** `isLeased` identifies volumes that must stay suspended. */
 export function createResumer(context: DrbdContext, isLeased: (uid: string) => boolean): Resumer {
   const { clock, files, profile, records, tools, watch, warn } = context
   const running = new Map<string, Promise<boolean>>()

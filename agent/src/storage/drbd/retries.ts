@@ -1,4 +1,4 @@
-/** When something that failed, or was without effect, may be tried again. */
+/** Backoff for DRBD steps that failed or had no effect. */
 import {
   type BackoffOptions,
   backoffMs,

@@ -1,4 +1,4 @@
-/** What brings a replicated device closer to what is wanted, one step at a time. */
+/** Performs each step that the DRBD planner can choose. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isLinked } from '@keelson/shared/model'
 import { ensureDeviceLink } from '../pools/index.ts'
@@ -16,7 +16,7 @@ import { checkPort } from './port.ts'
 /** Does one step; resolves when its effect is seen, or when others have to do their part first. */
 export type Step = (subject: Subject) => Promise<void>
 
-/** Connections of a host that is in use are wanted back soon. */
+/** A node that is using the volume should reconnect quickly. */
 const CONNECT_IN_USE_MS = 15_000
 
 /** Every step by name. */
@@ -89,7 +89,7 @@ async function demote(subject: Subject): Promise<void> {
   await subject.settle((kernel) => kernel?.role === 'Secondary')
 }
 
-/** Whoever has the device open is who uses it, and stays. */
+/** A node that has the device open is using it, and stays primary. */
 async function giveWay(subject: Subject): Promise<boolean> {
   try {
     await demote(subject)
@@ -127,7 +127,7 @@ async function connect(subject: Subject): Promise<boolean> {
   return subject.settle((kernel) => !!kernel?.peers.length && kernel.peers.every(isLinked))
 }
 
-/** Gives up what was written here since the hosts went apart. */
+/** Discards local writes made since the split brain. */
 async function discard(subject: Subject): Promise<boolean> {
   const { config, kernel } = subject
   if (kernel()?.role === 'Primary') {
@@ -142,7 +142,7 @@ async function discard(subject: Subject): Promise<boolean> {
   return subject.settle((state) => !!state?.peers.some((peer) => peer.replication !== 'Off'))
 }
 
-/** Makes this host's data the data of all. */
+/** Makes this node the source of the initial sync. */
 async function firstSync(subject: Subject): Promise<void> {
   const { context, config, signal } = subject
   const { firstSync: wanted, primary, peers } = config.replication
@@ -159,8 +159,8 @@ async function firstSync(subject: Subject): Promise<void> {
 }
 
 /**
- * Grows the device as far as all backing devices have grown. DRBD wants a primary for it, which the
- * host with data and the lowest number is for a moment when nobody else is.
+ * Grows the device to the size that all backing devices allow. DRBD needs a primary for this; if
+ * there is none, the diskful node with the lowest ID is promoted briefly.
  */
 async function resize(subject: Subject): Promise<boolean> {
   const { context, config, kernel, signal } = subject

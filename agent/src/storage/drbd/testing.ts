@@ -1,8 +1,8 @@
-/** Configurations for tests. */
+/** DRBD resource configurations for tests. */
 import type { DesiredPeer } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
 
-/** The n-th other host; the second one is a witness without data. */
+/** The nth peer; the second is a diskless tiebreaker. */
 export function peerFixture(index: number): DesiredPeer {
   return {
     node: `n${index + 1}`,
@@ -14,7 +14,7 @@ export function peerFixture(index: number): DesiredPeer {
   }
 }
 
-/** A volume of 32 MiB on host n1, with so many other hosts. */
+/** A 32 MiB volume on node n1, with the given number of peers. */
 export function configFixture(
   peers = 1,
   change: Partial<ResourceConfig> = {},

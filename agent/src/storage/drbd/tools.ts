@@ -1,6 +1,6 @@
 /**
- * DRBD's own tools, with limits, without secrets in what they say, and with errors that a caller
- * can tell apart.
+ * Runs DRBD's command-line tools with limits, redacts secrets from their output and classifies
+ * their errors.
  */
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'

@@ -1,20 +1,20 @@
 /**
- * What the installed module and tools can do. Everything else asks the profile made here, so that
- * what a version lacks, or does wrong, is known in one place. Pure.
+ * Derives the supported features and known defects of the installed DRBD module and tools. All
+ * version differences are decided here. Pure.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ReplicationAbilities, ResourceConfig } from './driver.ts'
 
-/** `Full`: DRBD 9, many hosts, quorum. `TwoReplicas`: the 8.4 that comes with Linux. */
+/** `Full`: DRBD 9, with many nodes and quorum. `TwoReplicas`: the in-tree DRBD 8.4. */
 export type ProfileKind = 'Full' | 'TwoReplicas'
 
-/** What is rendered, called and offered on this host. */
+/** The DRBD features and syntax of this node. */
 export interface Profile {
   readonly kind: ProfileKind
   readonly abilities: ReplicationAbilities
   /** Whether replicas may begin as equal without a copy. */
   readonly canSkipFirstSync: boolean
-  /** Whether a host without data may be primary. */
+  /** Whether a diskless node may be primary. */
   readonly canUseWithoutData: boolean
   /** Whether a primary can be demoted while its device is open. */
   readonly canForceSecondary: boolean
@@ -22,18 +22,18 @@ export interface Profile {
   readonly freezesOnSuspend: boolean
 }
 
-/** Data on eight hosts: metadata has room for seven others, and more cost space on every disk. */
+/** Eight diskful nodes: the metadata has seven peer slots, and more cost space on every disk. */
 const MAXIMUM_PEERS = 7
 
-/** Other hosts that metadata of a profile has room for. */
+/** The number of peer slots in a profile's metadata. */
 export function peerSlots(kind: ProfileKind): number {
   return kind === 'Full' ? MAXIMUM_PEERS : 1
 }
 
 /**
- * First versions without a known way to lose data. Before the first, replicas that began as equal
- * could later be taken for equal although they were not; before the second, writes of a primary
- * without data could be missing on a host that had been away.
+ * The earliest versions without a known data loss bug. Before the first, replicas that skipped the
+ * initial sync could later be wrongly considered in sync; before the second, a diskless primary's
+ * writes could be missing on a node that had been disconnected.
  */
 const SKIP_IS_SAFE = [
   [9, 2, 17],

@@ -1,13 +1,13 @@
 /**
- * Images that this host has had to do with, by the uid: the file, and beside it what is known of
- * it. Once a volume is noted as written it is never written to again.
+ * The node's image cache: a file and a record per image UID. A volume that is recorded as written
+ * is never written again.
  */
 import { mkdir, readdir, readFile, stat, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
 import type { ImageFacts } from './inspect.ts'
 
-/** What is known of an image that was looked at. */
+/** The record of an inspected image. */
 export interface Notes {
   readonly checksum: string
   /** Uids of volumes that have all of it. */
@@ -29,13 +29,13 @@ export interface ImageShelf {
   remove(uid: string): Promise<void>
   /** Frees space: removes the files of all images but `kept`. Their notes stay. */
   evict(kept: ReadonlySet<string>): Promise<void>
-  /** Removes what nobody has asked for since that time, in epoch milliseconds, but for `kept`. */
+  /** Removes entries unused since that time, in epoch milliseconds, except those in `kept`. */
   sweep(before: number, kept: ReadonlySet<string>): Promise<void>
 }
 
 const NOTES = '.json'
 
-/** The images below a directory, which is made when there is one. */
+/** Opens the cache in a directory, which is created with the first image. */
 export function openImageShelf(directory: string): ImageShelf {
   const pathOf = (uid: string) => join(directory, uid)
   const names = () => readdir(directory).catch((): string[] => [])

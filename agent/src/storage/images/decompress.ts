@@ -41,7 +41,7 @@ export async function decompress(
   let stderr = ''
   child.stderr.on('data', (text) => (stderr = `${stderr}${text}`.slice(-300)))
   const input = createReadStream(from)
-  // The exit code tells whether the tool got all of its input.
+  // The exit code shows whether the tool received all of its input.
   pipeline(input, child.stdin).catch(() => undefined)
   const report = (): void =>
     onProgress(`being decompressed: ${Math.floor((100 * input.bytesRead) / size)} %`)

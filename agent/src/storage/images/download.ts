@@ -1,4 +1,4 @@
-/** Gets a file by HTTP or from the coordinator, and believes nothing but its checksum. */
+/** Downloads an image over HTTP or from the coordinator, and verifies its checksum. */
 
 import { createHash } from 'node:crypto'
 import { open, statfs } from 'node:fs/promises'
@@ -25,14 +25,14 @@ export interface Download {
 const STALL_MS = 60_000
 /** Digits of a SHA-256. */
 const SHORT_SUM = 64
-/** Room that other programs of the host keep. */
+/** Free space reserved for other programs on the node. */
 const KEPT_BYTES = 2 ** 30
 /** Each step of progress is written down by the coordinator. */
 const STEP_PERCENT = 10
 
 /**
- * Writes the file to a path. Raises as `openUrl` does, UNAVAILABLE for a broken transfer, DATA_LOSS
- * for another checksum, and RESOURCE_EXHAUSTED if there is no room.
+ * Downloads the file to a path. Throws the errors of `openUrl`, UNAVAILABLE for an interrupted
+ * transfer, DATA_LOSS for a checksum mismatch, and RESOURCE_EXHAUSTED if space runs out.
  */
 export async function download(wanted: Download): Promise<void> {
   const { checksum, onProgress, path, signal } = wanted
@@ -79,7 +79,7 @@ export async function download(wanted: Download): Promise<void> {
   })
 }
 
-/** The parts of the file in their order; its size is 0 if nobody tells. */
+/** The file's chunks in order; its size is 0 if unknown. */
 async function begin(
   { checksum, readUpload, url }: Download,
   signal: AbortSignal,

@@ -1,6 +1,6 @@
 /**
- * Images of disks that machines begin with. A host gets one when a volume there needs it, and keeps
- * the file for a while: the next volume is often for another of its pools.
+ * VM disk images. A node downloads an image when one of its volumes needs it, and caches the file
+ * for a while, because another pool often needs it next.
  */
 import type { DriverModule } from '../../reconcile/index.ts'
 import { createImageDriver } from './driver.ts'
@@ -8,7 +8,7 @@ import { simulateImages } from './simulated.ts'
 
 export { createImageDriver }
 
-/** The kind "image". */
+/** The driver module for the item kind "image". */
 export const images: DriverModule = {
   real: (host) => (context) => createImageDriver(host, context),
   simulated: () => simulateImages,

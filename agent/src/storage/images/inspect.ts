@@ -1,6 +1,6 @@
 /**
- * What a file says of the disk in it. Whoever made it may have named other files as its backing or
- * data, which QEMU would open: so its header is read here, before any tool sees the file.
+ * Parses and validates an untrusted image's header before any tool sees the file, because it could
+ * name backing or data files that QEMU would open.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'

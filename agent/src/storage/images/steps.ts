@@ -1,6 +1,6 @@
 /**
- * Gets images, checks them, and writes them to volumes that were made for nothing else. Whoever
- * clones such a volume waits until this host says that all of the image is on it.
+ * Downloads and verifies images, and writes them to dedicated cache volumes. Clones of such a
+ * volume wait until the node reports it complete.
  */
 
 import { mkdir, open, realpath, rename, rm, stat } from 'node:fs/promises'

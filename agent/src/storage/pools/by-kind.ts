@@ -1,4 +1,4 @@
-/** One driver made of several, each for its kinds of pools. */
+/** A StorageDriver that dispatches each call to the driver for the pool's kind. */
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 import type { PoolConfig, PoolKind, StorageDriver } from './driver.ts'
 import { readPoolRecord } from './pool-record.ts'

@@ -1,4 +1,4 @@
-/** What every driver refuses in the same words. Pure. */
+/** Validation and errors shared by all storage drivers. Pure. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkName, formatSize } from '@keelson/shared/model'
 import {
@@ -80,7 +80,7 @@ export function checkSpace(
   )
 }
 
-/** The error of a volume whose data disappeared although nobody removed it. */
+/** The error for a volume whose data disappeared without being deleted. */
 export function lostVolume(
   pool: PoolConfig,
   uid: string,

@@ -1,9 +1,7 @@
 /**
- * Whose device is behind a path, told by names alone, so that drivers of different kinds can keep
- * their links in one directory and respect each other's.
- *
- * Loop devices are numbered and pass from file to file, so the kernel is asked which one it has at
- * the moment. The devices of all other kinds are called by a name of ours that is never used again.
+ * Identifies the volume behind a device path by name, so that different drivers can share one
+ * symlink directory. Loop devices are reused, so the kernel is asked for the backing file; all
+ * other devices have names that are never reused.
  */
 import { access } from 'node:fs/promises'
 import { basename } from 'node:path'

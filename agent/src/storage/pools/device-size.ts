@@ -1,4 +1,4 @@
-/** How large a block device is, without opening it. */
+/** Reads the size of a block device without opening it. */
 import { readFile, realpath } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 

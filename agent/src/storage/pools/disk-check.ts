@@ -1,7 +1,6 @@
 /**
- * Whether disks may be made into a pool. What is in use is never taken, whoever asks; what only
- * carries old signatures may be, when the operator said so. Shared by every driver that makes pools
- * of disks.
+ * Checks that disks are free for a pool, and wipes them, for all drivers. A disk in use is never
+ * taken; one with only old signatures is taken if the administrator allows it.
  */
 import { constants, open, readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, join } from 'node:path'
@@ -29,11 +28,11 @@ export interface DiskCheckOptions {
 }
 
 /**
- * Raises unless every disk is free: there, writable, without partitions, holders, mounts and
- * openers, and, unless `wipe`, without signatures. Changes nothing. Returns the disks' kernel paths
- * such as `/dev/sdb`, in the order given. Errors: INVALID_ARGUMENT for what is no path of a block
- * device or is named twice, FAILED_PRECONDITION naming the disk and what is in the way, with the
- * reason `in-use` when somebody uses it.
+ * Throws unless every disk is free: present, writable, without partitions, holders, mounts or
+ * openers, and, unless `wipe`, without signatures. Changes nothing. Returns kernel paths such as
+ * `/dev/sdb`, in the given order. Errors: INVALID_ARGUMENT for a duplicate or a path that is not a
+ * block device; FAILED_PRECONDITION naming the disk and the obstacle, with the reason `in-use` if
+ * it is in use.
  */
 export async function checkDisksFree(
   runner: CommandRunner,
@@ -56,8 +55,8 @@ export async function checkDisksFree(
 }
 
 /**
- * Destroys the signatures of a disk that nobody uses; its other data stays there, unreachable.
- * Raises FAILED_PRECONDITION when the disk is in use or a signature is still there afterwards.
+ * Erases the signatures of an unused disk; other data remains but is unreachable. Throws
+ * FAILED_PRECONDITION if the disk is in use or a signature remains.
  */
 export async function wipeDisk(
   runner: CommandRunner,
@@ -72,10 +71,10 @@ export async function wipeDisk(
 }
 
 /**
- * As `wipeDisk`, with the disk's partitions: their signatures first, so that they do not come back
- * with the next table, then the table. Both ends are zeros afterwards, which is how a hardware
- * report knows a free disk. Refuses also while anybody has the disk or a partition open, be it only
- * for reading: a virtual machine does not claim the disk that it was given.
+ * Like `wipeDisk`, but includes partitions: first their signatures, so that they do not reappear
+ * with the next table, then the table. Zeroes both ends, which is how the inventory recognizes a
+ * free disk. Also fails while the disk or a partition is open, even read-only, because a VM does
+ * not open its disk exclusively.
  */
 export async function wipeWithPartitions(
   runner: CommandRunner,
@@ -92,7 +91,7 @@ export async function wipeWithPartitions(
   }
   for (const partition of partitions) {
     const left = await eraseSignatures(runner, partition, signal)
-    // A table within a partition is nobody's, and goes with the partition.
+    // A nested partition table has no owner, and disappears with its partition.
     const owned = left.filter(({ type }) => !TABLES.has(type))
     if (owned.length > 0) throw signed(partition, partition, owned)
   }
@@ -100,7 +99,7 @@ export async function wipeWithPartitions(
   if (left.length > 0) throw signed(disk, device, left)
   await attempt(`write zeros to ${nameOf(disk, device)}`, () => blankEnds(device))
   if ((await listPartitions(device)).length === 0) return
-  // The kernel keeps them when somebody opened the disk while wipefs told it to look anew.
+  // The kernel keeps the partitions if the disk was open when wipefs requested a rescan.
   const args = ['--rereadpt', device]
   const failureCode = 'FAILED_PRECONDITION'
   await runner.run({ file: 'blockdev', args, ...TOOL_LIMITS, failureCode, signal })
@@ -169,7 +168,7 @@ async function resolveDisk(disk: string): Promise<string> {
   throw new KeelsonError('INVALID_ARGUMENT', `disk ${disk} is not a block device`)
 }
 
-/** Raises when the disk has partitions, or somebody claims it. */
+/** Throws if the disk has partitions or is held exclusively. */
 async function checkUnused(disk: string, device: string): Promise<void> {
   const name = nameOf(disk, device)
   const partitions = await listPartitions(device)

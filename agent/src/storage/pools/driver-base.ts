@@ -1,4 +1,4 @@
-/** What is the same in every driver of real storage: how it is set up, and how its calls fail. */
+/** Setup and error handling shared by the real storage drivers. */
 import type { CommandRunner } from '@keelson/shared/exec'
 import { type Clock, systemClock } from '@keelson/shared/runtime'
 import type { StorageDriver } from './driver.ts'
@@ -53,7 +53,7 @@ type DriverParts<Context> = {
   ) => ReturnType<StorageDriver[Call]>
 }
 
-/** A driver made of its parts; what the system refuses says which call it stopped. */
+/** Builds a driver from its operations, and names the failed operation in system errors. */
 export function driverOf<Context>(context: Context, parts: DriverParts<Context>): StorageDriver {
   return {
     preparePool: (pool, call = {}) =>

@@ -1,16 +1,11 @@
 /**
- * The one seam between the reconciler and storage. A driver is level-triggered: every call names
- * the state that is wanted, may be repeated at will, and continues what a crash interrupted. It
- * keeps no memory of its own besides caches; the disk is the truth, read anew by every call.
- *
- * The caller serialises the calls for one volume (with its snapshots) and `preparePool` and
- * `removePool` with everything else of that pool; calls for different volumes may overlap. One
- * process drives a pool at a time, which the agent's file lock ensures.
- *
- * All errors are KeelsonErrors. Besides the codes named at each method: RESOURCE_EXHAUSTED when
- * space is short, with numbers; FAILED_PRECONDITION when the host cannot do it (a tool or file
- * system feature is missing, or the pool has vanished); CANCELLED or the signal's reason when
- * aborted.
+ * The StorageDriver interface between the volume reconciler and storage. It is level-triggered:
+ * each call names the desired state, is idempotent, resumes after a crash and reads the disk again;
+ * drivers keep only caches. The caller serializes the calls for one volume and its snapshots, and
+ * `preparePool` and `removePool` with all calls for that pool. The agent's file lock ensures one
+ * process per pool. All errors are KeelsonErrors. Any method may throw RESOURCE_EXHAUSTED (with
+ * sizes), FAILED_PRECONDITION (a missing tool, file system feature or pool), and CANCELLED or the
+ * signal's reason.
  */
 
 import {
@@ -62,11 +57,11 @@ export interface PoolState {
   readonly filesystem: string
   /** Whether snapshots share blocks with their volume instead of copying them. */
   readonly supportsReflink: boolean
-  /** Room for the pool's own records, where it has a room of its own that can run out. */
+  /** Metadata capacity, for pools with a separate metadata area that can fill up. */
   readonly metadata?: { readonly totalBytes: number; readonly freeBytes: number }
-  /** Same for all pools of a host that live on the same, such as one file system. */
+  /** Identical for all pools on a node that share backing storage, such as one file system. */
   readonly sharedSpace?: string
-  /** Space that volumes get may read as what somebody else wrote there before. */
+  /** Newly allocated space may expose data from its previous user. */
   readonly unzeroed?: boolean
   /** What `preparePool` would add to a pool that works; absent when there is nothing. */
   readonly repair?: string
@@ -83,7 +78,7 @@ export interface VolumeConfig {
   readonly sizeBytes: number
   /** Snapshot of this pool whose content a volume that does not exist yet starts with. */
   readonly sourceSnapshotUid?: string
-  /** It was created before, somebody remembers: data that is not there was lost. Default false. */
+  /** Recorded as previously created, so missing data means data loss. Default false. */
   readonly provisioned?: boolean
   /**
    * It lies below a replicated device: consumers get no path to it, and `devicePath` is the device
@@ -177,9 +172,9 @@ export interface ReclaimResult {
 /** Keeps pools of one or more kinds. */
 export interface StorageDriver {
   /**
-   * Makes the pool usable and marks it as ours, then adds the disks that were named for it since it
-   * was made. Refuses a place that is another pool's. A pool that was prepared once and is not
-   * there any more is never made anew: FAILED_PRECONDITION.
+   * Makes the pool usable, marks it as Keelson's, and adds any disks specified since its creation.
+   * Rejects a location that belongs to another pool. A previously prepared pool that is missing is
+   * never recreated: FAILED_PRECONDITION.
    */
   preparePool(pool: PoolConfig, options?: CallOptions): Promise<PoolState>
 
@@ -189,7 +184,9 @@ export interface StorageDriver {
    */
   removePool(pool: PoolConfig, options?: RemovePoolOptions): Promise<void>
 
-  /** Reads the pool; changes nothing that lasts, and starts no process where the kernel tells. */
+  /**
+   * Reads the pool without persistent changes, and starts no process if the kernel has the data.
+   */
   listPool(pool: PoolConfig, options?: CallOptions): Promise<PoolInventory>
 
   /**
@@ -226,7 +223,7 @@ export interface StorageDriver {
 
   /**
    * Reports a snapshot's allocated or changed ranges. Call it during `readSnapshot`, which keeps
-   * the pool active. Raises UNIMPLEMENTED if the pool cannot tell, or NOT_FOUND.
+   * the pool active. Throws UNIMPLEMENTED if the pool does not support this, or NOT_FOUND.
    */
   scanSnapshot(pool: PoolConfig, uid: string, options: ScanOptions): Promise<ScanResult>
 

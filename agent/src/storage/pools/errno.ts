@@ -1,4 +1,4 @@
-/** How failed system calls become errors an operator can act upon. */
+/** Converts failed system calls to actionable KeelsonErrors. */
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 
 const CODE_OF: Readonly<Record<string, Code>> = {

@@ -1,6 +1,6 @@
 /**
- * The state behind a fake driver, as a plain value: a driver made anew over the same disk is a
- * restarted agent, `rebootFakeDisk` is a reboot, and dropping the disk is losing the host.
+ * The state of the fake storage driver, as plain data. A new driver on the same disk simulates an
+ * agent restart, `rebootFakeDisk` a reboot, and dropping the disk a lost node.
  */
 import { assert } from '@keelson/shared/errors'
 import type { PoolConfig, SnapshotState } from './driver.ts'
@@ -15,7 +15,7 @@ export interface FakeVolume {
   sizeBytes: number
   content: FakeContent
   attached: boolean
-  /** Mounted or opened by somebody. */
+  /** Mounted or open. */
   inUse: boolean
   /** Written all the time, so that it cannot be copied. */
   beingWritten: boolean
@@ -43,7 +43,7 @@ export interface FakePool {
   readonly trash: { readonly removedAt: number; readonly allocatedBytes: number }[]
 }
 
-/** A host's storage. */
+/** A node's storage. */
 export interface FakeDisk {
   readonly totalBytes: number
   readonly supportsReflink: boolean
@@ -72,7 +72,7 @@ export function createFakeDisk(options: {
   }
 }
 
-/** What a reboot of the host does to its storage: every device is gone, every byte is there. */
+/** Simulates a node reboot: all devices disappear, and all data remains. */
 export function rebootFakeDisk(disk: FakeDisk): void {
   for (const pool of disk.pools.values())
     for (const volume of pool.volumes.values()) {

@@ -1,4 +1,4 @@
-/** How much room a fake disk has, and what its pools and volumes look like from outside. */
+/** Space accounting of the fake storage driver, and the pool and volume state that it reports. */
 import { isThin } from '@keelson/shared/model'
 import { checkSpace } from './checks.ts'
 import type { PoolState, ReclaimResult, VolumeState } from './driver.ts'

@@ -1,7 +1,7 @@
 /**
- * Storage that exists only in memory, for simulated hosts and for tests of whatever stands above
- * the seam. It is deterministic and passes the same conformance suite as the real drivers. Faults
- * come in through two hooks: a call that never had its effect, and one whose reply was lost.
+ * A deterministic in-memory StorageDriver for simulated nodes and tests, which passes the
+ * conformance suite. Two hooks inject faults: a call without effect, and a call whose reply is
+ * lost.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isThin } from '@keelson/shared/model'

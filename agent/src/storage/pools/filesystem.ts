@@ -1,4 +1,4 @@
-/** File systems that new volumes are given. */
+/** Creates the file system of a new volume, and detects existing content. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Filesystem } from '@keelson/shared/model'
@@ -16,9 +16,8 @@ const MAKE: Readonly<Record<Filesystem, readonly string[]>> = {
 const NOTHING_FOUND = 2
 
 /**
- * Makes a file system on a device that has none; the same one there counts as made, unless whoever
- * made it was stopped half way. Raises FAILED_PRECONDITION when there is anything else on it: that
- * is somebody's data.
+ * Creates a file system on a blank device. An existing one of the same type is accepted, unless its
+ * creation was interrupted. Throws FAILED_PRECONDITION for any other content, which is user data.
  */
 export async function ensureFilesystem(
   runner: CommandRunner,
@@ -62,7 +61,9 @@ export async function findContent(
   return /^(?:PT)?TYPE=(.*)$/m.exec(stdout)?.[1] ?? 'something unknown'
 }
 
-/** XFS is marked so until all of it is there, and cannot be mounted: nobody's data is in it. */
+/**
+ * XFS has this flag until mkfs completes, and cannot be mounted with it, so it has no user data.
+ */
 async function isXfsHalfMade(
   runner: CommandRunner,
   device: string,

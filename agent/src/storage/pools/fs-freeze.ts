@@ -1,8 +1,7 @@
 /**
- * A moment of a volume that is mounted. What its file system has accepted and not written yet is on
- * no device, so a snapshot would lack files that were there long before. Therefore the file system
- * is written out and frozen while the command that takes the moment runs, and goes on afterwards,
- * also when this process is killed meanwhile: a script in a session of its own does all three.
+ * Flushes and freezes a volume's mounted file systems while a snapshot command runs, so the
+ * snapshot includes cached writes. A script in its own session freezes, runs and thaws, so the thaw
+ * happens even if the agent is killed.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Command, CommandRunner } from '@keelson/shared/exec'
@@ -14,8 +13,8 @@ const LONGEST_SECONDS = 10
 const TOO_LONG = 124
 
 /**
- * Freezes the file system at $1 around a command. Those that cannot be frozen are written out at
- * least. Thawing may have to wait until writes to the device go on, and nobody waits for that.
+ * Freezes the file system at $1 around a command, or at least syncs it if it cannot be frozen.
+ * Thawing may block until the device's writes resume, so it is not awaited.
  */
 const FREEZE = `path=$1; shift
 sync --file-system "$path"
@@ -26,8 +25,8 @@ code=$?
 exit "$code"`
 
 /**
- * A runner whose commands see the file systems on `devices` written out and standing still;
- * undefined if none is mounted. What takes longer than writers can wait raises DEADLINE_EXCEEDED.
+ * A runner that freezes the file systems on `devices` during each command; undefined if none is
+ * mounted. A command that blocks writers too long throws DEADLINE_EXCEEDED.
  */
 export async function createStillRunner(
   runner: CommandRunner,
@@ -46,13 +45,13 @@ export async function createStillRunner(
   }
 }
 
-/** Writes out what the file systems on `devices` have accepted; they go on meanwhile. */
+/** Flushes the file systems on `devices` without freezing them. */
 export async function writeOut(runner: CommandRunner, devices: readonly string[]): Promise<void> {
   for (const path of await pathsOf(devices))
     await runner.run({ file: 'sync', args: ['--file-system', path], timeoutMs: 600_000 })
 }
 
-/** One path for each file system, however often it is mounted: that of the host, if it has one. */
+/** One mount path for each file system, preferring the host's. */
 async function pathsOf(devices: readonly string[]): Promise<string[]> {
   const mounts = (await Promise.all(devices.map(findMounts))).flat().reverse()
   return [...new Map(mounts.map(({ device, path }) => [device, path])).values()]
@@ -64,7 +63,7 @@ function standingStill(command: Command, paths: readonly string[]): Command {
   const limited = ['timeout', String(LONGEST_SECONDS), command.file, ...command.args]
   return {
     ...command,
-    // Whoever stops the command must not reach the scripts.
+    // A signal that stops the command must not reach the scripts.
     file: 'setsid',
     args: ['--wait', ...scripts, ...limited],
     finishesAlone: true,

@@ -1,6 +1,6 @@
 /**
- * Makes calls for one thing into calls for many, where a call costs much and a thing little. After
- * a boot every volume of a host wants the same.
+ * Batches concurrent single-item calls into one expensive call, such as activating all volumes
+ * after a boot.
  */
 import { type Clock, sleep } from '@keelson/shared/runtime'
 
@@ -8,8 +8,8 @@ import { type Clock, sleep } from '@keelson/shared/runtime'
 export interface GatheredCall {
   readonly clock: Clock
   /**
-   * Makes a call for all who have asked until it takes their keys, which it does once and as late
-   * as it can; whoever asks later is part of the next call.
+   * Makes one call for all waiting callers. It takes their keys once, as late as possible; later
+   * callers join the next call.
    */
   together(take: () => readonly string[]): Promise<void>
   /** Tried for each when a call for several fails: another one may be to blame. */

@@ -1,10 +1,10 @@
-/** Who keeps a block device busy, in words an operator can act upon. Best effort, never trusted. */
+/** Describes what holds a block device open, for error messages. Best effort only. */
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { sleep, systemClock } from '@keelson/shared/runtime'
 import { findMounts, type Mount } from './mounts.ts'
 
-/** Whoever only looks at a device, as udev does after every change, is gone by then. */
+/** A brief probe of a device, such as udev's after each change, ends within this time. */
 const LOOK_MS = 500
 
 /** One sentence per holder of `/dev/loop3`; never empty. */
@@ -14,7 +14,7 @@ export async function describeHolders(devicePath: string): Promise<string[]> {
   return [`${devicePath} is held by the kernel, perhaps mounted in another mount namespace`]
 }
 
-/** One sentence per holder of a device; empty if nobody needs it for more than a moment. */
+/** One sentence per holder of a device; empty if it has only transient holders or none. */
 export async function findHolders(devicePath: string): Promise<string[]> {
   const keepers = await findKeepers(devicePath)
   const openers = await quiet(findOpeners(devicePath))
@@ -47,7 +47,7 @@ function swapsOf(swaps: string, devicePath: string): string[] {
   return swaps.split('\n').some((line) => line.startsWith(`${devicePath} `)) ? ['used as swap'] : []
 }
 
-/** Processes that have the device open; those of other containers show only to a host's root. */
+/** Processes that have the device open; only the host's root sees those in other containers. */
 export async function findOpeners(devicePath: string): Promise<string[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
   const found: string[] = []

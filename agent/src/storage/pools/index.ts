@@ -1,4 +1,4 @@
-/** Storage pools of this host behind one narrow driver interface, with a real and a fake keeper. */
+/** Storage pools: the StorageDriver interface, with file, LVM, ZFS and fake implementations. */
 export * from './by-kind.ts'
 export * from './device-link.ts'
 export * from './device-size.ts'

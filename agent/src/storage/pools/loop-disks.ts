@@ -1,4 +1,4 @@
-/** For tests: loop devices that stand for the disks of a host. */
+/** Test fixture: loop devices that stand in for a node's disks. */
 import { mkdtemp, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

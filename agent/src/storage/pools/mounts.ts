@@ -1,6 +1,6 @@
 /**
- * Where the file systems of a block device are mounted. A container may have mounted one that the
- * host does not see, so every mount namespace is looked at.
+ * Finds the mounts of a block device. Searches every mount namespace, because a container may have
+ * a mount that the host does not see.
  */
 import { readlinkSync } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'

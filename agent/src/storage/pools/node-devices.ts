@@ -1,4 +1,4 @@
-/** Tells the node's own block devices from volumes, whose content belongs to guests. */
+/** Distinguishes the node's own block devices from volumes, whose content belongs to guests. */
 import { readdir, readFile } from 'node:fs/promises'
 import { ifExists } from './errno.ts'
 import { findLoops } from './file/loop.ts'

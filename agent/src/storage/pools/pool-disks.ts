@@ -1,13 +1,13 @@
-/** Which disks a pool is to get that are not part of it: somebody named them after it was made. */
+/** Finds the disks that were added to a pool's spec and are not members yet. */
 import { realpath } from 'node:fs/promises'
 
 /** Names below it stay with their disk over reboots; `/dev/sdb` may be another one tomorrow. */
 const STABLE_NAMES = '/dev/disk/'
 
 /**
- * Those of the `wanted` disks that are on this host and not among the `members`, as they are named.
- * One with a name of the kernel's counts only if all members are wanted by name too: else it may be
- * called so instead of a member that has another name by now.
+ * The `wanted` disks that exist on this node and are not `members`, under their given names. A
+ * kernel name counts only if all members are also wanted by name; otherwise it may be the former
+ * name of a renamed member.
  */
 export async function findAddedDisks(
   wanted: readonly string[],

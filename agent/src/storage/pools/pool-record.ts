@@ -1,7 +1,6 @@
 /**
- * What this host remembers of a pool, outside of it: that it was prepared here, and where. A record
- * without its pool means that the pool is absent or was lost: then nothing may be created in its
- * place, because an empty place would pass for a pool whose volumes are all gone.
+ * Records, outside a pool, that it was prepared on this node and where. A recorded pool that is
+ * missing is never recreated, because it would look like a pool whose volumes are all gone.
  */
 import { mkdir, readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'

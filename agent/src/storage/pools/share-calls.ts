@@ -1,7 +1,12 @@
 /**
- * Makes calls by key such that callers share one result, and nobody gets one whose call began
- * before he asked: whoever comes while a call is under way waits for the next, together with all
- * others who do. For reads that cost the same whatever they are asked.
+ * Coalesces concurrent reads by key, for reads with a fixed cost. No caller gets a result that
+ * predates its request: callers that arrive during a call share the next one.
+ */
+
+/**
+ * Coalesces calls by key, without ever returning the result of a call that started before the
+ * request: callers that arrive during a call share the next one. For reads whose cost does not
+ * depend on the query.
  */
 export function shareCalls<T>(call: (key: string) => Promise<T>): (key: string) => Promise<T> {
   const running = new Map<string, Promise<T>>()

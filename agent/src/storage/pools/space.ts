@@ -1,9 +1,12 @@
-/** Space that is taken from a pool, and from its trash if need be. */
+/** Checks a pool's free space before an allocation, and empties the trash if needed. */
 import { isCode } from '@keelson/shared/errors'
 import { checkSpace } from './checks.ts'
 import type { PoolConfig, ReclaimResult } from './driver.ts'
 
-/** For emptying a trash: everything, even what a clock that was set back says is of the future. */
+/**
+ * A cutoff that empties the whole trash, including entries dated in the future after a clock
+ * change.
+ */
 export const EVER = Number.POSITIVE_INFINITY
 
 /** What is about to be written. */

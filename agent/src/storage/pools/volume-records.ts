@@ -1,6 +1,6 @@
 /**
- * An empty file for each volume that was created here and not removed. Without it a volume that
- * somebody destroyed by hand would look like one still to be created.
+ * An empty marker file for each volume created here and not deleted. Without it, a manually
+ * destroyed volume would look like one that is yet to be created.
  */
 import { mkdir, open, readdir, rm, unlink } from 'node:fs/promises'
 import { join } from 'node:path'

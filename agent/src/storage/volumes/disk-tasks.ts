@@ -1,8 +1,7 @@
 /**
- * Carries out what the document asks for disks: lights a bay for somebody who stands before the
- * rack, and destroys signatures. A document is repeated as often as it takes, but a disk may have
- * been filled anew since it was wiped: so a wipe is noted on the host's disk before it begins, and
- * what was noted never begins again. An LED is noted too, so that the next agent puts it out.
+ * Runs the disk tasks in the desired state: locate LEDs and wipes. The desired state can be resent
+ * after a disk has new data, so a wipe is recorded before it starts and never repeated. Lit LEDs
+ * are recorded so that a restarted agent turns them off.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
@@ -12,12 +11,12 @@ import { describeError } from '../../reconcile/index.ts'
 import { STOP_GRACE_MS } from './executor.ts'
 import { waitAtMost } from './timeout.ts'
 
-/** What the host remembers of a task. */
+/** The node's record of a task. */
 export interface TaskNote {
   readonly id: string
   /** Epoch milliseconds, as in the task. */
   readonly until: number
-  /** Begun: nobody knows how far it came if the agent that began it has ended. */
+  /** Begun: progress is unknown if the agent that started the task has exited. */
   readonly state: 'Begun' | 'Done' | 'Failed'
   /** Why it failed. */
   readonly message: string
@@ -25,7 +24,7 @@ export interface TaskNote {
   readonly led?: string
 }
 
-/** Remembers tasks over the end of the agent. */
+/** Keeps task records across agent restarts. */
 export interface TaskNotes {
   list(): Promise<readonly TaskNote[]>
   read(id: string): Promise<TaskNote | undefined>
@@ -45,7 +44,7 @@ export interface DiskTools {
   readonly notes: TaskNotes
 }
 
-/** For hosts whose disks are not there to be worked on. */
+/** For nodes that do not support disk operations. */
 export const NO_DISK_TOOLS: DiskTools = {
   findLed: refuse,
   setLed: refuse,
@@ -86,7 +85,7 @@ interface LitLed {
   readonly timer: Timer
 }
 
-/** LEDs are switched one after the other, so that nobody puts out what another has just lit. */
+/** LED changes are serialized, so that one task does not turn off an LED that another just lit. */
 const LEDS = 'leds'
 const TASKS_AT_ONCE = 8
 
@@ -180,7 +179,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
       tell(id, 'Failed', state === 'Failed' ? message : 'the disk task was interrupted; try again')
   }
 
-  /** Takes over the LEDs of the agent before, whatever the document says of them. */
+  /** Takes over the previous agent's LEDs, regardless of the desired state. */
   async function takeOver(): Promise<void> {
     for (const { id, led, until } of await notes.list())
       if (led !== undefined) keepLit(id, led, until)
@@ -197,7 +196,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
       for (const task of wanted) {
         const { id, type, until } = task
         const known = tasks.get(id)
-        // Whoever turns an LED off, or wants it lit for longer, changes the time of its task.
+        // Turning an LED off or extending its time changes the task's deadline.
         if (known && (type === 'Wipe' || known.until === until)) continue
         const observed = known?.observed ?? { id, phase: 'Pending', message: '' }
         tasks.set(id, { until, observed })

@@ -1,10 +1,7 @@
 /**
- * Starts steps and remembers how they ended. It makes no plans and keeps no queue: with every pass
- * it is offered all the steps that are wanted now, and starts those that can start. What cannot
- * start yet is simply offered again, so nothing stale is ever waiting to be done.
- *
- * A step can start when it is not running already, when none that is running shares a lock with it,
- * when its last failure is long enough ago, and when there is room in its lane.
+ * Runs storage steps and records their outcomes. It has no queue, so no stale step waits: each pass
+ * offers all steps that are needed now. A step starts if it is not running, shares no lock with a
+ * running step, is past its backoff, and its concurrency class has a free slot.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -52,7 +49,7 @@ export interface ExecutorOptions {
   readonly onSettled: (step: Step, outcome: StepOutcome) => void
   /** A copy has got on; at most every two seconds per step. */
   readonly onProgress: () => void
-  /** Waits after failures; 1 s to 60 s unless told. */
+  /** Backoff after failures. Default: 1 s to 60 s. */
   readonly backoff?: BackoffOptions
 }
 

@@ -1,4 +1,4 @@
-/** For the tests of this room: documents and views from few words. */
+/** Builders of desired and observed storage state, for tests. */
 import type {
   DesiredPool,
   DesiredReplica,

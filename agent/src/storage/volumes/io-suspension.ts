@@ -1,14 +1,13 @@
 /**
- * Holds writes back for as long as the document says, so that several hosts can take snapshots of
- * one moment. The driver's own timer lets them go on when nobody says so in time; then the moment
- * is lost, and that is what is reported.
+ * Suspends writes while the desired state requests it, so that several nodes can snapshot the same
+ * point in time. If the driver's lease expires first, I/O resumes and the failure is reported.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DesiredHold, ObservedHold } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { ReplicationDriver, SuspendLease } from '../drbd/index.ts'
 
-/** Holds writes back. */
+/** Suspends and resumes writes. */
 export interface Holder {
   /** Holds what is to be held and lets go of the rest. */
   offer(wanted: readonly DesiredHold[]): void
@@ -25,7 +24,7 @@ interface Hold {
   releasing: boolean
 }
 
-/** A holder that holds nothing. */
+/** Starts with nothing suspended. */
 export function createHolder(options: {
   readonly replication: Pick<ReplicationDriver, 'suspend'>
   readonly clock: Clock

@@ -1,7 +1,7 @@
 /**
- * The items of the host as they are reported. An item is replaced only by one that says something
- * else, and numbers that move by themselves (free space, allocated space) say something else only
- * once they have moved far enough: an idle host reports nothing.
+ * Holds the storage status that the node reports. An item is replaced only when it changes, and
+ * free or allocated space only counts as changed beyond a threshold, so an idle node reports
+ * nothing.
  */
 import type {
   ObservedDiskTask,
@@ -31,7 +31,7 @@ const ALLOCATED_BYTES = 16 * 2 ** 20
 /** Progress of a copy below this part of the whole is no news. */
 const COPIED_PART = 0.02
 
-/** A book with nothing in it. */
+/** Creates an empty store. */
 export function createItemBook(): ItemBook {
   const pools = new Map<string, ObservedPool>()
   const replicas = new Map<string, ObservedReplica>()

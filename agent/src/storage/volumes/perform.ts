@@ -1,4 +1,4 @@
-/** A step as a call of a driver. No choices are made here. */
+/** Performs a planned storage step by calling its driver. It makes no decisions. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Filesystem } from '@keelson/shared/model'
 import { type Clock, systemClock } from '@keelson/shared/runtime'

@@ -1,11 +1,13 @@
-/** Replicas with which nothing is to do are not planned anew for each change of another one. */
+/**
+ * Caches the plans of idle replicas, so that a change to one replica does not replan all others.
+ */
 import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
 import type { VolumeState } from '../pools/driver.ts'
 import type { PlanContext, Planned } from './plan-context.ts'
 import { planReplica } from './plan-replica.ts'
 import { volumeTransfer } from './plan-transfer.ts'
 
-/** Plans of replicas at rest, with all that they were made of besides the replica. */
+/** The plans of idle replicas, with their other inputs. */
 export type AtRest = WeakMap<
   DesiredReplica,
   {

@@ -1,4 +1,4 @@
-/** What the planners of pools, replicas and snapshots share. */
+/** Types and helpers shared by the pool, replica and snapshot planners. */
 import type {
   DesiredReplica,
   DesiredSnapshot,
@@ -12,26 +12,26 @@ import type { PoolConfig } from '../pools/driver.ts'
 import type { ItemKey, Step } from './step.ts'
 import type { HostView, PoolListing, PoolView } from './view.ts'
 
-/** What the host can do. */
+/** The node's storage features. */
 export interface Abilities {
   readonly poolKinds: ReadonlySet<string>
-  /** What the host lacks for other kinds, as words that follow "this host". */
+  /** The node's missing requirement for each other pool kind, as the end of a sentence. */
   readonly missing?: ReadonlyMap<string, string>
-  /** Whether replicas are kept equal with those on other hosts. */
+  /** Whether the node supports replication. */
   readonly replication: boolean
 }
 
 /** What planning asks of replication: what there is, and what it lacks. */
 export type ReplicationView = Pick<ReplicationDriver, 'list' | 'lacks' | 'backingBytes'>
 
-/** What comes of one item: what to report as long as nothing else is known, and what to do. */
+/** An item's default report and the work that it needs. */
 export interface Planned<T> {
   readonly item: ItemKey
   readonly observed: T
   readonly step?: Step
-  /** The view cannot tell; what was reported last still stands. */
+  /** The view is inconclusive, so the last reported status still applies. */
   readonly uncertain?: true
-  /** It is there, and the document does not say so: to be recorded before anybody is told. */
+  /** The item exists but is not marked in the desired state; record it before reporting it. */
   readonly made?: MadeItem
 }
 
@@ -46,7 +46,7 @@ export interface PlanContext {
   readonly filesystems: ReadonlyMap<string, string>
   /** Ids of the transfers whose volume this agent has received and verified. */
   readonly received: ReadonlySet<string>
-  /** The pool of an item as the driver wants it; undefined if no document names it. */
+  /** An item's pool in the driver's format; undefined if it is not in the desired state. */
   pool(uid: string): PlanPool | undefined
 }
 
@@ -58,12 +58,12 @@ export interface PlanPool {
   readonly leaving: boolean
 }
 
-/** Where an item is to be looked for, or what to report as long as nobody can look. */
+/** An item's pool, or what to report while the pool cannot be read. */
 export type Place =
   | { readonly pool: PlanPool; readonly listing: PoolListing }
   | { readonly phase: ItemPhase; readonly message: string; readonly uncertain?: true }
 
-/** Looks for the place of a replica or snapshot. */
+/** Finds the pool of a replica or snapshot. */
 export function placeOf(
   context: PlanContext,
   item: ItemKey,

@@ -1,4 +1,4 @@
-/** File systems of new volumes: made once, before anybody may use the volume. */
+/** Plans the file system of a new volume, which is created once, before first use. */
 import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
 import type { ResourceConfig } from '../drbd/index.ts'
 import type { PlanContext, Planned } from './plan-context.ts'

@@ -1,4 +1,4 @@
-/** What to do about one replica. See `plan.ts` for the rules. */
+/** Plans the next step for one replica. See `plan.ts` for the rules. */
 import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
 import { alignUp, formatSize, VOLUME_ALIGNMENT_BYTES } from '@keelson/shared/model'
 import type { PoolConfig, VolumeConfig, VolumeState } from '../pools/driver.ts'
@@ -67,7 +67,7 @@ function planReplicated(context: PlanContext, wanted: Replicated): Planned<Obser
   const possible = volume ? asLargeAsPossible(wanted, replication) : wanted
   const backing = planPresence(context, backingOf(possible, replication), pool, listing)
   if (volume?.ready !== true) {
-    // What is there of it is not the volume yet, so no path and no size is told.
+    // The backing device is not the volume yet, so no path or size is reported.
     const { phase, message } = backing.observed
     const { item, step } = backing
     const planned = { ...only(wanted, phase, message), item, ...(step && { step }) }
@@ -77,7 +77,7 @@ function planReplicated(context: PlanContext, wanted: Replicated): Planned<Obser
   return backing.step ? { ...planned, step: backing.step } : planned
 }
 
-/** Why this host cannot have the replica at all; saying so beats data that is not replicated. */
+/** Why this node cannot have the replica at all; an error is better than unreplicated data. */
 function refusalOf(
   { abilities, replication }: PlanContext,
   wanted: DesiredReplica,
@@ -123,7 +123,7 @@ function planPresence(
   if (leaving) return only(wanted, 'Failed', `its pool ${pool.name} is being removed`)
   const source = wanted.sourceSnapshotUid
   if (source !== '' && !listing.snapshots.has(source)) {
-    // One that was taken already and is not here is lost, and nobody takes it again.
+    // A snapshot that was already taken but is missing is lost, and is never retaken.
     const expected = context.desired.snapshots.some(
       ({ uid, intent, provisioned }) => uid === source && intent === 'Present' && !provisioned,
     )
@@ -179,7 +179,7 @@ function ensure(
 ): EnsureReplica {
   const { volumeUid: uid, volume: name, sizeBytes, sourceSnapshotUid } = wanted
   const fromSnapshot = creates && sourceSnapshotUid !== '' && { sourceSnapshotUid }
-  // What was listed must not be made anew either, should it vanish before the step gets to it.
+  // A listed volume must not be recreated either, if it disappears before the step runs.
   const backing = isReplicated(wanted) && { backing: true }
   const kept = { provisioned: !creates, ...fromSnapshot, ...backing }
   const volume: VolumeConfig = { uid, name, sizeBytes, ...kept }

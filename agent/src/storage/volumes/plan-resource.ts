@@ -1,7 +1,6 @@
 /**
- * What to do about a replica that is kept equal with others: first its backing device, then the
- * replicated device on it. The replicated device is what consumers see and what is reported; the
- * replica is Ready when its data is up to date.
+ * Plans a DRBD replica: first its backing device, then the DRBD resource, which is what consumers
+ * use and the node reports. The replica is Ready when its data is up to date.
  */
 import type {
   DesiredReplica,
@@ -63,9 +62,9 @@ export function planResourceRemoval(
 }
 
 /**
- * A replica whose disk is lost, or whose pool does not answer, goes on in use, and says so: else
- * the volume would be given to another host. When one without a disk is not to be used here any
- * more, its device is taken down: as long as it is primary, nobody else can be.
+ * A replica with a lost disk or unresponsive pool stays in use and reports that, or the volume
+ * would be given to another node. Once a replica without a disk should no longer be used here, its
+ * device is taken down, because no other node can be primary while it is.
  */
 export function withoutBacking(
   { replication }: PlanContext,
@@ -74,7 +73,7 @@ export function withoutBacking(
 ): Planned<ObservedReplica> {
   const state = replication?.list()?.get(wanted.volumeUid)
   if (state?.role !== 'Primary') return planned
-  // DRBD learns of a lost disk at its next write: until then nobody may count on this copy.
+  // DRBD detects a lost disk only on the next write; until then this replica must not be trusted.
   const inUse = { ...stateOf(wanted, state), disk: 'DUnknown' }
   const told = { ...planned, observed: { ...planned.observed, replication: inUse } }
   const isLost = planned.observed.phase === 'Failed' && !planned.step && !planned.uncertain
@@ -150,7 +149,7 @@ function resourceConfig(
     ...(isBlank && { blankBytes: backing?.sizeBytes }),
     ...(!provisioned && { snapshotBytes: snapshotBytesOf(context, wanted) }),
     provisioned,
-    // Only a primary can write the file system; nobody else has leave to use it before that.
+    // Only a primary can create the file system; no consumer may use the volume before that.
     replication: formats ? { ...replication, primary: true } : replication,
   }
 }
@@ -250,7 +249,7 @@ function whoIsMissing({ peers }: ResourceState): string {
 
 function waiting(planned: Planned<ObservedReplica>, message: string): Planned<ObservedReplica> {
   const { observed } = planned
-  // Whoever is told a size takes the replica for made.
+  // Reporting a size would imply that the replica has been created.
   return { ...planned, observed: { ...observed, phase: 'Pending', message, sizeBytes: 0 } }
 }
 

@@ -1,4 +1,4 @@
-/** What to do about one snapshot. See `plan.ts` for the rules. */
+/** Plans the next step for one snapshot. See `plan.ts` for the rules. */
 import type { DesiredSnapshot, ObservedSnapshot } from '@keelson/shared/model'
 import type { PoolConfig, SnapshotState } from '../pools/driver.ts'
 import { type PlanContext, type Planned, type PlanPool, placeOf } from './plan-context.ts'

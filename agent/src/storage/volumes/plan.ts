@@ -26,7 +26,7 @@ import { NO_ROOM, roomOf } from './pool-capacity.ts'
 import type { ItemKey, Reclaim, RemoveReplica, Step } from './step.ts'
 import type { HostView, PoolListing, PoolView } from './view.ts'
 
-/** A plan for the whole host. */
+/** The plan for the whole node. */
 export interface Plan {
   readonly generation: number
   readonly pools: readonly Planned<ObservedPool>[]
@@ -35,7 +35,7 @@ export interface Plan {
   readonly reclaims: readonly (Reclaim | RemoveReplica)[]
 }
 
-/** What a plan may take into account besides documents and pools. */
+/** Planner inputs other than the desired state and the pools. */
 export interface PlanInputs {
   /** Uids of pools whose trash is to be looked at. */
   readonly reclaimDue?: ReadonlySet<string>
@@ -48,7 +48,7 @@ export interface PlanInputs {
   readonly atRest?: AtRest
 }
 
-/** Plans the host. */
+/** Plans all storage items of the node. */
 export function plan(
   desired: DesiredState,
   view: HostView,
@@ -100,7 +100,7 @@ function listedOnce(replication: ReplicationView): ReplicationView {
   }
 }
 
-/** What is there and is to be recorded before it is reported. */
+/** The items that exist and must be recorded before they are reported. */
 export function madeBy({ replicas, snapshots }: Plan): MadeItem[] {
   return [...replicas, ...snapshots].filter(({ made }) => made).map(({ made }) => made!)
 }
@@ -164,7 +164,7 @@ function planPool(context: PlanContext, wanted: DesiredPool): Planned<ObservedPo
     ...(seen?.kind === 'Listed' ? roomOf(view, seen.listing) : NO_ROOM),
     orphans: seen?.kind === 'Listed' ? orphansOf(desired, wanted, seen.listing) : [],
   })
-  // One that this host could never make can be removed all the same.
+  // A pool of a kind that this node does not support can still be removed.
   if (!abilities.poolKinds.has(wanted.kind) && wanted.intent !== 'Absent')
     return { item, observed: report('Failed', whyNot(abilities, wanted.kind)) }
   if (seen === undefined) return { item, observed: report('Pending', 'not checked yet') }
@@ -231,7 +231,7 @@ function heldIn(listing: PoolListing): number {
   return listing.volumes.size + listing.missing.size + listing.snapshots.size
 }
 
-/** Everything in the pool that no document names. */
+/** Everything in the pool that is not in the desired state. */
 function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListing): string[] {
   const here = ({ poolUid }: { readonly poolUid: string }) => poolUid === pool.uid
   const own = desired.replicas.filter(here)

@@ -1,4 +1,4 @@
-/** What a pool has room for, as the coordinator is to count it. Pure. */
+/** Computes the pool capacity that is reported to the coordinator. Pure. */
 import type { ObservedPool } from '@keelson/shared/model'
 import type { HostView, PoolListing } from './view.ts'
 
@@ -8,8 +8,8 @@ type Room = Omit<ObservedPool, 'uid' | 'phase' | 'message' | 'orphans'>
 export const NO_ROOM: Room = { totalBytes: 0, freeBytes: 0, reflink: false }
 
 /**
- * The room of a listed pool. What several pools live on is counted once: each has what it holds,
- * and an equal part of the rest.
+ * The capacity of a listed pool. Shared backing storage counts once: each pool gets its usage plus
+ * an equal share of the rest.
  */
 export function roomOf(view: HostView, listing: PoolListing): Room {
   const { metadata, supportsReflink: reflink, unzeroed } = listing.state

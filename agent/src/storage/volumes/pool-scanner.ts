@@ -1,7 +1,7 @@
 /**
- * Looks at the pools and keeps what was seen. Listing is cheap but not free, so a pool is listed
- * when nothing is known, when a step on it failed, and every few seconds; in between the results of
- * steps bring the picture up to date. A pool that does not answer holds nobody else up.
+ * Scans the node's pools and caches their contents. A pool is listed at first, after a failed step
+ * and every few seconds; step results update the cache in between. A hung pool does not block the
+ * others.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -19,7 +19,7 @@ import type { ItemKey, StorageStep } from './step.ts'
 import { waitAtMost } from './timeout.ts'
 import type { HostView, PoolListing, PoolView } from './view.ts'
 
-/** Sees to it that there is a view of the host. */
+/** Keeps the observed state of the pools current. */
 export interface Survey {
   /**
    * Looks at the pools that need it; resolves when they have answered, or had time enough: to false
@@ -29,13 +29,13 @@ export interface Survey {
   view(): HostView
   /** Takes in what a step brought about. */
   settled(step: StorageStep, outcome: StepOutcome): void
-  /** Whether a pool has so little room that it has to be looked at after `LOW_AGE_MS`. */
+  /** Whether any pool is so low on space that it must be rescanned after `LOW_AGE_MS`. */
   hasLow(): boolean
   /** Whether `refresh` would look at the pool for more than its age. */
   isDoubtful(uid: string): boolean
 }
 
-/** What a survey needs. */
+/** Options of `createPoolScanner`. */
 export interface SurveyOptions {
   readonly driver: StorageDriver
   readonly clock: Clock
@@ -45,9 +45,12 @@ export interface SurveyOptions {
   readonly onLateAnswer: () => void
 }
 
-/** Older listings are made anew. */
+/** Older listings are refreshed. */
 const MAXIMUM_AGE_MS = 10_000
-/** The same of pools with little room: volumes in them depend on it, and new ones are refused. */
+/**
+ * The maximum age of a nearly full pool's listing: its volumes depend on the free space, and new
+ * ones are refused.
+ */
 export const LOW_AGE_MS = 3_000
 /** Part of a pool below which its free space is little. */
 const LOW = 0.2
@@ -66,7 +69,7 @@ interface MutableListing extends PoolListing {
 interface PoolRecord {
   view: PoolView | undefined
   listing: MutableListing | undefined
-  /** Something happened that the listing does not tell. */
+  /** The listing may not reflect a recent change. */
   doubtful: boolean
   listedAt: number
   look: { readonly startedAt: number; readonly answer: Promise<void>; late: boolean } | undefined
@@ -82,7 +85,7 @@ function isLow({ view }: PoolRecord): boolean {
   return freeBytes < LOW * totalBytes
 }
 
-/** A survey that has seen nothing. */
+/** Starts with no pool scanned. */
 export function createSurvey(options: SurveyOptions): Survey {
   const { clock, driver, isBusy = () => false, onLateAnswer } = options
   const records = new Map<string, PoolRecord>()

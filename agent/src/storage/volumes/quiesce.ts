@@ -1,17 +1,17 @@
-/** Snapshots are taken while guests hold their file systems still, so that these are whole. */
+/** Freezes guest file systems around snapshots, to make them consistent. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { DesiredState } from '@keelson/shared/model'
 import type { Runner } from '../../reconcile/index.ts'
 import type { ReplicationDriver } from '../drbd/index.ts'
 import type { Step } from './step.ts'
 
-/** Who is asked, and what says which volumes are meant. */
+/** How to freeze guests, and how to identify their volumes. */
 export interface QuietOptions {
   readonly quiesce: Runner['quiesce']
   readonly desired: () => DesiredState | undefined
 }
 
-/** Holds writes back as the driver does, once guests have written what they have. */
+/** Suspends writes after the guests have flushed theirs. */
 export function suspendQuietly(
   { suspend }: Pick<ReplicationDriver, 'suspend'>,
   options: QuietOptions,
@@ -66,7 +66,7 @@ export function suspendOrPause(
   }
 }
 
-/** Performs a step; a snapshot for which no writes are held back asks the guests by itself. */
+/** Performs a step. A snapshot without an I/O suspension freezes the guests itself. */
 export function performQuietly<T>(
   step: Step,
   perform: () => Promise<T>,

@@ -1,4 +1,4 @@
-/** For the tests of the reconciler: one on a host with a fake disk, under a clock of its own. */
+/** Test fixture: a storage reconciler with a fake disk and clock. */
 import type { DesiredState } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
@@ -17,7 +17,7 @@ const silent = { debug() {}, info() {}, warn() {}, error() {} }
 /** Long enough for everything that waits. */
 export const HOUR_MS = 3_600_000
 
-/** A host. `before` runs before each call of the driver and may wait or throw. */
+/** Creates a test node. `before` runs before each driver call, and may wait or throw. */
 export function setup(
   initial: DesiredState | undefined,
   options: {

@@ -1,6 +1,6 @@
 /**
- * Makes the host what its document says: looks, plans, starts steps, and reports what is. There is
- * no order to give it beyond "look again"; the document and the disks say everything.
+ * The storage reconcile loop: scans pools, plans, starts steps and reports status. Its only inputs
+ * are the desired state and the disks.
  */
 import type { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
@@ -45,18 +45,20 @@ export interface ReconcilerOptions extends StepTools {
   readonly disks?: DiskTools | undefined
   /** What makes the things of other kinds. */
   readonly itemDrivers?: readonly CreateDriver[] | undefined
-  /** The document to carry out, read anew with each pass; undefined touches nothing. */
+  /** The desired state, reread on each pass; if undefined, nothing is changed. */
   readonly desired: () => DesiredState | undefined
-  /** Whether a coordinator is there and has told that document; absent for always. */
+  /**
+   * Whether the desired state came from a currently connected coordinator. Default: always true.
+   */
   readonly isCurrent?: () => boolean
-  /** Marks items `provisioned` in the document, on the disk when the promise resolves. */
+  /** Marks items `provisioned` in the desired state, and resolves once that is durable. */
   readonly recordMade: (items: readonly MadeItem[]) => Promise<void>
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>
   /** What is observed has changed. */
   readonly onChange: () => void
-  /** Longest time between two looks at the host; 15 s unless told. */
+  /** Maximum interval between inspections of the node. Default: 15 s. */
   readonly periodMs?: number
 }
 
@@ -69,13 +71,13 @@ export interface ReconcilerStatus {
 
 /** A running reconciler. */
 export interface Reconciler {
-  /** There is a new document, or another reason to look again. */
+  /** Requests a new pass, for example for a new desired state. */
   trigger(): void
-  /** Replication tells that something has changed: plans anew without looking at the pools. */
+  /** Replans after a replication state change, without rescanning the pools. */
   replan(): void
-  /** The items of the host; undefined until it was looked at. */
+  /** The node's items; undefined until the first inspection. */
   observed(): ItemBook | undefined
-  /** Kinds of items that can be made on this host at this moment. */
+  /** The item kinds that this node currently supports. */
   itemKinds(): readonly string[]
   hypervisor(): NodeHypervisor | undefined
   /** Whether the pools have been read and no storage step is running or about to be planned. */
@@ -91,7 +93,7 @@ const RECLAIM_MS = 60_000
 /** Starts to reconcile; the first pass begins at once. */
 export function startReconciler(options: ReconcilerOptions): Reconciler {
   const { abilities, driver, isCurrent = () => true, log, replication, rng } = options
-  // What failed before the host's clock was set back is not to wait for that long.
+  // Setting the clock back must not delay retries of earlier failures.
   const clock = createSteadyClock(options.clock)
   const book = createItemBook()
   const filesystems = new Map<string, string>()
@@ -173,7 +175,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     replanSoon()
   }
 
-  /** A plan is for the whole host, so what ends together is followed by one. */
+  /** A plan covers the whole node, so steps that finish together share one replan. */
   function replanSoon(): void {
     soon ??= clock.after(0, replan)
   }
@@ -269,7 +271,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     onError: (error: KeelsonError) => log.error({ err: error }, 'reconciling failed'),
     async pass(signal) {
       const desired = options.desired()
-      // A new document is carried out with what is known; looking at the pools can take a while.
+      // A new desired state is applied with cached listings, because scanning pools can be slow.
       replan()
       const pools = (desired?.pools ?? []).map((pool) => configOf(desired!, pool))
       isSurveying = true
@@ -362,7 +364,7 @@ function portOf(step: Step): number | undefined {
   return step.type === 'EnsureResource' ? step.resource.port : undefined
 }
 
-/** The kernel learns of peers one after the other: until then nobody has been given up. */
+/** Peers are added to the kernel one by one, so a missing peer is not yet StandAlone. */
 function whileConnecting(
   shown: ObservedReplica,
   { item }: Planned<ObservedReplica>,

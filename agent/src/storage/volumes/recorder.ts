@@ -1,6 +1,6 @@
 /**
- * Has it recorded what was made. Like the executor it is offered with each pass all that is due
- * now; it records that in one write, one write at a time, and tries again when one has failed.
+ * Marks new replicas and snapshots as provisioned in the ledger. Each pass offers all pending
+ * items; they are saved in one write at a time, with retries.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
@@ -21,7 +21,7 @@ export interface RecorderOptions {
   readonly onSettled: () => void
 }
 
-/** Records what was made. */
+/** Records provisioned items. */
 export interface Recorder {
   /** Records `due`, unless a write is under way or the last one failed a moment ago. */
   offer(due: readonly MadeItem[]): void

@@ -1,13 +1,13 @@
 /**
- * The steps a plan consists of. A step is a value: what to do, to which item, and why. It carries
- * the whole wish of the moment it was planned, never a difference, so that repeating it is safe.
+ * The steps of a storage plan, as data: action, item and reason. A step carries the full desired
+ * configuration, never a delta, so it is safe to repeat.
  */
 import type { Filesystem } from '@keelson/shared/model'
 import type { ResourceConfig } from '../drbd/index.ts'
 import type { PoolConfig, SnapshotConfig, VolumeConfig } from '../pools/driver.ts'
 import type { ReceiveRequest } from '../transfer/index.ts'
 
-/** Names an item of the host: "pool/<uid>", "replica/<uid>", "snapshot/<uid>", "reclaim/<uid>". */
+/** The key of a node item: "pool/<uid>", "replica/<uid>", "snapshot/<uid>", "reclaim/<uid>". */
 export type ItemKey = `${'pool' | 'replica' | 'snapshot' | 'reclaim'}/${string}`
 
 /** What every step has. */
@@ -164,13 +164,13 @@ function keysOf(step: Step): readonly string[] {
 }
 
 /**
- * Steps of one lane do not hold up those of another. `Copy` may copy the data of a whole volume,
- * and hence take hours. `Return` brings back what is there already, which the drivers do for many
- * at once. `Transfer` copies from other nodes. `Work` is everything else.
+ * Steps of one class do not delay those of another. `Copy` may copy a whole volume and take hours.
+ * `Return` reactivates existing volumes, which drivers batch. `Transfer` copies from other nodes.
+ * `Work` is everything else.
  */
 export type Lane = 'Copy' | 'Return' | 'Transfer' | 'Work'
 
-/** The lane of a step. */
+/** The concurrency class of a step. */
 export function laneOf(step: Step): Lane {
   if (step.type === 'CreateSnapshot') return 'Copy'
   if (step.type === 'Receive') return 'Transfer'
@@ -188,8 +188,8 @@ export function isMaking(step: Step): boolean {
 }
 
 /**
- * The wish of a step as text: the same for a repetition, another when something else is wanted. A
- * replicated device gets one thing after the other from the same wish, so there the reason counts.
+ * Equal for a retry, and different when the desired configuration changes. DRBD takes several steps
+ * for one configuration, so there it includes the reason.
  */
 export function wishOf(step: Step): string {
   return JSON.stringify(step.type === 'EnsureResource' ? step : { ...step, reason: '' })

@@ -1,4 +1,4 @@
-/** Waiting for what may never answer. */
+/** Waits for a promise with a time limit. */
 import type { Clock } from '@keelson/shared/runtime'
 
 /** Resolves when `answer` has, or after `ms`. Raises what `answer` raises by then. */

@@ -1,4 +1,4 @@
-/** What is on the host, as plans see it: the pools as they were listed, brought up to date. */
+/** The observed state of a node's pools, as input to the storage planner. */
 import type { PoolState, SnapshotState, VolumeState } from '../pools/driver.ts'
 import type { ItemKey } from './step.ts'
 
@@ -34,5 +34,5 @@ export type PoolView =
     }
   | { readonly kind: 'Removed' }
 
-/** The host: pools by uid. A pool that is not here was not looked at yet. */
+/** Pools by UID. A missing pool has not been scanned yet. */
 export type HostView = ReadonlyMap<string, PoolView>

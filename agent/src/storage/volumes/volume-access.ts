@@ -1,4 +1,4 @@
-/** What users of volumes on this host have to know of them. */
+/** Derives whether each volume can be used on this node, for drivers such as the VM driver. */
 
 import {
   type DesiredReplica,
@@ -9,7 +9,7 @@ import {
 import type { Consent, Standing } from '../../reconcile/index.ts'
 import type { ReplicationDriver } from '../drbd/index.ts'
 
-/** The volumes of a document by name; `observed` is by uid. */
+/** The access state of each desired volume; `observed` is by UID. */
 export function standingsOf(
   desired: DesiredState | undefined,
   observed: ReadonlyMap<string, ObservedReplica>,

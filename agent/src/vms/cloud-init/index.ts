@@ -1,6 +1,6 @@
 /**
- * Small disks from which guests read what they are told at their first boot. They are made anew
- * whenever a machine starts, so nobody has to keep them.
+ * Writes cloud-init seed disks. They are rebuilt at each VM start, so they need no persistent
+ * storage.
  */
 import { chmod } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -23,7 +23,8 @@ export function seedPath(deviceDirectory: string, name: string): string {
 export async function writeSeed(path: string, files: SeedFiles): Promise<void> {
   const directory = dirname(path)
   await makePublicDirectory(directory)
-  // QEMU is not root on most hosts; libvirt gives it this one file, which it has to reach.
+  // QEMU is not root on most nodes; libvirt grants it this one file, which it must be able to
+  // reach.
   await chmod(directory, 0o711)
   await writeFileDurably(path, makeDisk(LABEL, files))
 }

@@ -1,7 +1,6 @@
 /**
- * A small read-only disk as ISO 9660 with the names of Rock Ridge, which every guest can read. It
- * is written here rather than by a tool: the same files are the same bytes, whatever the clock
- * says, and hosts need no package more.
+ * Builds a small ISO 9660 image with Rock Ridge names. Unlike an external tool, this gives
+ * reproducible bytes and needs no extra package.
  */
 
 const SECTOR_BYTES = 2048
@@ -66,7 +65,7 @@ function describe(sector: Buffer, label: string, sectors: number, root: Buffer):
   root.copy(sector, 156)
   sector[156] = root.length
   sector.fill(' ', 190, 813)
-  // Four times that nobody knows.
+  // Four unspecified timestamps.
   for (let time = 0; time < 4; time++) sector.fill('0', 813 + 17 * time, 829 + 17 * time)
   sector[881] = 1
 }

@@ -7,14 +7,14 @@ import { join } from 'node:path'
 import type { ConsoleInput, ConsoleOutput } from '@keelson/shared/model'
 import { connectToQemu } from './connect.ts'
 
-/** Tells what a console says; resolves when there is room for more. */
+/** Sends console output; resolves when more can be sent. */
 export type Tell = (output: ConsoleOutput) => Promise<void>
 
-/** The consoles of a host. */
+/** A node's VM consoles. */
 export interface Consoles {
   /** Opens a console, types into it, or closes it. */
   take(input: ConsoleInput, tell: Tell): void
-  /** Nobody listens any more. */
+  /** Called when no client is listening any more. */
   closeAll(): void
   readonly hasDisplays: true
 }
@@ -31,7 +31,7 @@ const MOST_BYTES = 16_384
 /** VNC cannot skip output, so the VM waits when its client is this far behind. */
 const DISPLAY_WINDOW_BYTES = 512 * 1024
 const MAX_UNREAD_INPUT_BYTES = 16 * 2 ** 20
-/** Why a console is over, as people read it. */
+/** Messages that explain why a console closed. */
 export const WHY_OVER = {
   none: 'the VM has no console; check that it is running',
   noDisplay: 'the VM has no VNC display; if it was started before an upgrade, restart it',
@@ -79,7 +79,7 @@ export function openConsoles(directory: string): Consoles {
       resume()
     }
     socket.on('data', (data) => {
-      // A machine that prints without end has to wait, not the reports of its host.
+      // A VM with endless output must be throttled, so that it does not delay the node's reports.
       socket.pause()
       isSending = true
       window -= data.length

@@ -1,4 +1,4 @@
-/** Consoles and screens of the machines on this host, for people who are elsewhere. */
+/** Remote access to this node's VMs: serial consoles, VNC and screenshots. */
 export * from './consoles.ts'
 export * from './png.ts'
 export * from './screens.ts'

@@ -1,4 +1,4 @@
-/** Pictures as PNG, which every browser and chat shows. */
+/** Converts QEMU's PPM screenshots to PNG. */
 import { crc32, deflateSync } from 'node:zlib'
 
 /** A picture: three bytes for each pixel, red, green and blue, row by row. */

@@ -1,4 +1,4 @@
-/** What the screens of machines show, as libvirt takes pictures of them. */
+/** Takes VM screenshots through libvirt. */
 import { mkdir, readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -6,7 +6,7 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import { formatSize } from '@keelson/shared/model'
 import { encodePng, isPng, readPpm } from './png.ts'
 
-/** Takes a picture of a machine's screen, in PNG; raises why there is none. */
+/** Returns a VM's screenshot as PNG, or throws the reason why it cannot. */
 export type Capture = (machineUid: string) => Promise<Uint8Array>
 
 /** Under AppArmor libvirt recompiles the profile of the VM first, which is slow on a busy node. */
@@ -14,7 +14,7 @@ const TIMEOUT_MS = 25_000
 /** It travels in one message with little else. */
 const MOST_BYTES = 3 * 2 ** 20
 
-/** Takes them by the libvirt at `libvirtUri`, by way of `directory`. */
+/** Uses the libvirt at `libvirtUri`, with temporary files in `directory`. */
 export function openScreens(runner: CommandRunner, libvirtUri: string, directory: string): Capture {
   const underWay = new Map<string, Promise<Uint8Array>>()
   let files = 0
@@ -34,7 +34,7 @@ export function openScreens(runner: CommandRunner, libvirtUri: string, directory
   }
 
   return (machineUid) => {
-    // Ten who look at one machine are shown one picture.
+    // Concurrent requests for one VM share a screenshot.
     const known = underWay.get(machineUid)
     if (known) return known
     const taken = capture(machineUid).finally(() => underWay.delete(machineUid))
@@ -53,7 +53,7 @@ function pngOf(file: Uint8Array): Uint8Array {
   throw new KeelsonError('RESOURCE_EXHAUSTED', `the screenshot has ${size}, the limit is ${most}`)
 }
 
-/** The first thing that virsh says against it, which knows a machine by its uid only. */
+/** The first error message from virsh, which knows a VM only by its UID. */
 function said(stderr: string): string {
   if (/failed to get domain|domain is not running/i.test(stderr))
     return 'the VM is not running on its node'

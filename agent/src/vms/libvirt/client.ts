@@ -1,4 +1,6 @@
-/** libvirt through virsh: a call that hangs can be ended, and nothing is linked to its library. */
+/**
+ * A libvirt client built on virsh, so a hung call can be killed and no native library is linked.
+ */
 import { mkdir, unlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { KeelsonError } from '@keelson/shared/errors'
@@ -16,15 +18,15 @@ import {
 } from './domain-state.ts'
 import { openVirsh } from './virsh.ts'
 
-/** The daemon of a host. Each call raises UNAVAILABLE when it does not answer. */
+/** A node's libvirt daemon. Each call throws UNAVAILABLE if it does not respond. */
 export interface Libvirt {
-  /** How guests are run; raises if there is no QEMU for machines as ours. */
+  /** The virtualization type; throws if no QEMU supports Keelson's VMs. */
   virtualization(signal: AbortSignal): Promise<'kvm' | 'qemu'>
   /** The Q35 machine types, with the default first. */
   machineTypes(signal: AbortSignal): Promise<readonly string[]>
-  /** What every machine does, also those of others, by name. */
+  /** The power state of every VM, including unmanaged ones, by name. */
   states(signal: AbortSignal): Promise<ReadonlyMap<string, Power>>
-  /** Looks at one machine; undefined if there is none of this name. */
+  /** Inspects one VM; undefined if there is none with this name. */
   look(name: string, signal: AbortSignal): Promise<SeenMachine | undefined>
   /** Addresses by MAC address, from the guest agent; none if it does not answer. */
   addresses(name: string, signal: AbortSignal): Promise<ReadonlyMap<string, readonly string[]>>
@@ -42,9 +44,9 @@ export interface Libvirt {
     options?: readonly string[],
   ): Promise<void>
   /**
-   * Moves a machine that runs to the libvirt behind a socket of this host. It waits there, and is
-   * gone here; if this raises it may be on either side. Unless `isLive` it stands still meanwhile.
-   * `transport` has the options of `virsh migrate` that say how the memory is sent.
+   * Migrates a running VM to the libvirt behind a local socket. The VM ends up paused on the target
+   * and gone from the source; after an error it may be on either. Unless `isLive`, it is paused
+   * during the transfer. `transport` has the `virsh migrate` options for the memory transfer.
    */
   move(
     name: string,
@@ -60,13 +62,13 @@ export interface Libvirt {
   moveProgress(name: string, signal: AbortSignal): Promise<Progress | undefined>
   /** Has it stay. */
   abortMove(name: string): Promise<void>
-  /** Hands over the name of each machine that something happens to. */
+  /** Calls back with the VM's name for each libvirt event. */
   follow(onNews: (name: string) => void): Promise<LineStream>
   /** Ends what waits for further calls. */
   close(): void
 }
 
-/** Memory of a machine that is on its way. */
+/** The memory transfer progress of a live migration. */
 export interface Progress {
   readonly doneBytes: number
   readonly totalBytes: number
@@ -121,7 +123,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     const statsOf = (numbers: string) => readStats(numbers).get(name) ?? new Map()
     const power = powerOf(statsOf(state))
     const pausedBy = power.is === 'Paused' ? power.by : undefined
-    // Of a copy whose old host has gone silent, libvirt would wait 30 s for the sizes of disks.
+    // For an incoming VM whose source node is unreachable, libvirt would wait 30 s for disk sizes.
     const disks =
       pausedBy === 'Libvirt'
         ? ''

@@ -7,8 +7,8 @@ import { escapeXml } from './xml.ts'
 const GROWTH = 4
 const MOST_GROWN_VCPUS = 128
 /**
- * Memory grows within these sizes: a smaller guest would lose 64 MiB to buffers for addresses above
- * 4 GiB, and QEMU's processors address 1 TiB.
+ * The size range for memory hotplug: a smaller guest would lose 64 MiB to bounce buffers for
+ * addresses above 4 GiB, and QEMU's CPUs address 1 TiB.
  */
 const GROWING_BYTES = { least: 2 ** 30, most: 2 ** 39 }
 const MEMORY_SLOTS = 16
@@ -141,7 +141,7 @@ function renderNumaBinding({ numaNodes }: MachineSpec): string {
   return `<numatune>${whole}${cells.length > 1 ? cells.join('') : ''}</numatune>`
 }
 
-/** libvirt finds the files of UEFI, and keeps the variables of each machine on its host. */
+/** libvirt selects the UEFI firmware files, and stores each VM's variables on its node. */
 function renderFirmware({ firmware }: MachineSpec, machineType: string): string {
   const type = `<type arch='x86_64' machine='${escapeXml(machineType)}'>hvm</type>`
   if (firmware === undefined) return `<os>${type}</os>`

@@ -1,10 +1,10 @@
-/** What libvirt says of a machine, read from what virsh prints. */
+/** Parses virsh output into the observed state of a VM. */
 import type { VmBinding, VmDiskSpec, VmLayout } from '@keelson/shared/node-items'
 import { readBinding, readLayout } from './domain-hardware.ts'
 import type { DomainDisk, Mark } from './domain-xml.ts'
 import { attributeAt, findAll, parseRoot, textAt, type XmlElement } from './xml.ts'
 
-/** Why a machine is in its state, as far as libvirt knows. */
+/** A domain's state and its reason. */
 export type Power =
   | { readonly is: 'Running' }
   /** The guest has suspended itself. */
@@ -13,10 +13,10 @@ export type Power =
   | { readonly is: 'Paused'; readonly by: 'Disk' | 'Person' | 'Libvirt' | 'Kvm' }
   | { readonly is: 'Off'; readonly why: End }
 
-/** How a machine ended; "Unknown" once libvirtd has started anew. */
+/** Why a domain stopped; "Unknown" after a libvirtd restart. */
 export type End = 'Unknown' | 'ShutDown' | 'Destroyed' | 'Crashed' | 'Failed' | 'Moved'
 
-/** A disk, with its size while the machine is on. */
+/** A disk, with its size while the VM runs. */
 export interface SeenDisk extends DomainDisk {
   /** In libvirt's words, such as "virtio". */
   readonly bus: string
@@ -35,7 +35,7 @@ export interface SeenCard {
   readonly link: string
 }
 
-/** Processors and memory that a guest has, and can get while it runs. */
+/** A VM's current CPUs and memory, and their hotplug limits. */
 export interface SeenSize {
   readonly vcpus: number
   readonly mostVcpus: number
@@ -44,10 +44,10 @@ export interface SeenSize {
   readonly mostMemoryBytes: number
 }
 
-/** A machine that libvirt has. */
+/** A VM as libvirt reports it. */
 export interface SeenMachine {
   readonly power: Power
-  /** Of its definition, which the next start takes; undefined for machines of others. */
+  /** From the definition used at the next start; undefined for unmanaged VMs. */
   readonly mark: Mark | undefined
   /** `compute` of what runs, or of the definition while it is off. */
   readonly compute: string | undefined
@@ -63,7 +63,7 @@ export interface SeenMachine {
   readonly displaySocket?: string | undefined
   /** What is wrong with disks that paused it, by target. */
   readonly faults: ReadonlyMap<string, string>
-  /** Links that Open vSwitch was told of. */
+  /** Links that were added to Open vSwitch. */
   readonly links: readonly string[]
   /** A guest agent answers. */
   readonly hasAgent: boolean
@@ -83,7 +83,7 @@ const ENDS: Readonly<Record<number, End>> = {
 }
 const PAUSED_BY: Readonly<Record<number, 'Disk' | 'Person'>> = { 1: 'Person', 5: 'Disk' }
 
-/** Splits what `domstats --raw` prints into the numbers and texts of each machine, by name. */
+/** Parses the output of `domstats --raw` into each VM's values, by name. */
 export function readStats(text: string): ReadonlyMap<string, ReadonlyMap<string, string>> {
   const [, ...parts] = text.split(/^Domain: /m)
   return new Map(
@@ -95,7 +95,7 @@ export function readStats(text: string): ReadonlyMap<string, ReadonlyMap<string,
   )
 }
 
-/** What a machine does, by its numbers. */
+/** A domain's state, from its statistics. */
 export function powerOf(stats: ReadonlyMap<string, string>): Power {
   const [state, reason] = [Number(stats.get('state.state')), Number(stats.get('state.reason'))]
   if (state === STATE.off) return { is: 'Off', why: ENDS[reason] ?? 'Unknown' }
@@ -106,8 +106,8 @@ export function powerOf(stats: ReadonlyMap<string, string>): Power {
 }
 
 /**
- * Reads one machine: its numbers, what runs of it, what is defined, which differ at times, and what
- * `domblkerror` says.
+ * Parses a domain's statistics, its live and persistent XML, which can differ, and the output of
+ * `domblkerror`.
  */
 export function readMachine(
   stats: ReadonlyMap<string, string>,

@@ -15,13 +15,13 @@ import { renderCompute } from './compute-xml.ts'
 import { diskKey, interfaceKey, SEED_TARGET } from './layout.ts'
 import { escapeXml } from './xml.ts'
 
-/** What the definition of a machine takes from its host. */
+/** The node's settings that a domain definition uses. */
 export interface DomainHost {
   /** Where the devices of volumes are, by their names. */
   readonly deviceDirectory: string
   /** Where the sockets of serial consoles are, as "<uid>.console". */
   readonly consoleDirectory: string
-  /** Runs guests on the processor, or emulates it. */
+  /** Hardware virtualization or CPU emulation. */
   readonly virtualization: 'kvm' | 'qemu'
   /** The Q35 machine types of its QEMU, with the default first. */
   readonly machineTypes: readonly string[]
@@ -29,9 +29,9 @@ export interface DomainHost {
   readonly kernelBridges: ReadonlySet<string>
 }
 
-/** What our machines carry in their metadata. */
+/** Keelson's metadata in a domain. */
 export interface Mark {
-  /** Changes with everything that libvirt is told. */
+  /** Changes with any part of the libvirt definition. */
   readonly definition: string
   /** Changes with what takes effect at the next start only. */
   readonly compute: string
@@ -40,7 +40,7 @@ export interface Mark {
   readonly keepsNvram?: true
 }
 
-/** A disk that a machine has. */
+/** A VM's disk. */
 export interface DomainDisk {
   /** Path of its device; "" for a seed, which is none. */
   readonly device: string
@@ -48,7 +48,7 @@ export interface DomainDisk {
   readonly target: string
 }
 
-/** For disks and the machine's own devices. None can be added while it runs. */
+/** For disks and the VM's built-in devices. Ports cannot be added while it runs. */
 const PORTS = 20
 /** Each queue pair of an interface takes a thread on the node and two interrupts in the guest. */
 const MAX_QUEUES = 8
@@ -63,7 +63,7 @@ const DISPLAY = [
   "<video><model type='vga'/></video><input type='tablet' bus='usb'/>",
 ].join('')
 
-/** The definition of a machine, with its mark. */
+/** A VM's domain definition, with Keelson's metadata marker. */
 export function renderDomain(
   uid: string,
   spec: MachineSpec,
@@ -131,7 +131,7 @@ function renderScsiAddress(target: string): string {
   return `<address type='drive' controller='0' bus='0' target='0' unit='${position - 1}'/>`
 }
 
-/** A seed is a CD: a guest that moves to a host which has not made it goes on without. */
+/** The seed is a CD-ROM, so a VM that migrates to a node without the seed continues without it. */
 function renderSeed({ name }: Seed, { deviceDirectory }: DomainHost): string {
   const file = escapeXml(seedPath(deviceDirectory, name))
   return [
@@ -180,7 +180,7 @@ function renderBody(
   return [renderCompute(spec, layout.machineType, virtualization), all.join('')]
 }
 
-/** What the host calls the link of an interface. */
+/** The name of an interface's tap device. */
 export function linkOf({ macAddress }: InterfaceSpec): string {
   return `vm${macAddress.replaceAll(':', '').toLowerCase()}`
 }

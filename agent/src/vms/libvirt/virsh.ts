@@ -1,6 +1,6 @@
 /**
- * Commands of virsh. Starting it and connecting take ten times as long as most commands, so those
- * that have answered wait for the next one. A command that hangs ends with its process.
+ * A pool of persistent virsh processes, because starting and connecting take ten times as long as
+ * most commands. A hung command is ended by killing its process.
  */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { type Answer, type Dialogue, openDialogue } from '@keelson/shared/exec'
@@ -12,15 +12,15 @@ export type VirshCommand = readonly string[]
 /** The way to one libvirt. */
 export interface Virsh {
   /**
-   * Runs commands one after the other, and returns what they print. Raises UNAVAILABLE if libvirt
-   * does not answer, NOT_FOUND for a machine that it lacks, else what it says against one of them.
+   * Runs commands in sequence and returns their output. Throws UNAVAILABLE if libvirt does not
+   * respond, NOT_FOUND for an unknown VM, and otherwise libvirt's error for the failed command.
    */
   run(commands: readonly VirshCommand[], timeoutMs: number, signal?: AbortSignal): Promise<string>
   /** Ends those that wait. */
   close(): void
 }
 
-/** How long a process waits for another command: longer than a host at rest between two. */
+/** Idle timeout of a virsh process: longer than the interval between commands on an idle node. */
 const IDLE_MS = 45_000
 /** Between the marks are the answers, without prompts and what virsh repeats of the question. */
 const [BEGIN, END, OVER] = ['<<begin>>', '<<end>>', '<<over>>'] as const

@@ -1,6 +1,6 @@
 /**
- * A door into a network: a network namespace of its own, as tenants have the same addresses, with a
- * link to the bridge that guests are plugged into.
+ * Creates the metadata service's endpoint in each tenant network: a network namespace, because
+ * tenants' addresses overlap, linked to the integration bridge.
  */
 import { createHash } from 'node:crypto'
 import type { Server } from 'node:net'
@@ -8,11 +8,11 @@ import { type CommandRunner, findTool, listenWithin, type Place } from '@keelson
 import { METADATA_ADDRESS, metadataMacOf, metadataPortOf } from '../../networks/ovn/index.ts'
 import type { AskedNetwork } from './guests.ts'
 
-/** The host that has them. */
+/** Dependencies of the endpoints. */
 export interface DoorHost {
   readonly node: string
   readonly runner: CommandRunner
-  /** Of the daemons of its networks: no two agents on a machine share it. */
+  /** The directory of the agent's OVN daemons, which is unique among the agents on a computer. */
   readonly directory: string
   readonly switchSocket: string
   /** Packets are forwarded by Open vSwitch itself, not by the kernel. */
@@ -21,7 +21,7 @@ export interface DoorHost {
   readonly helper: readonly string[]
 }
 
-/** A door that is there. */
+/** An existing endpoint. */
 export interface Door {
   listen(place: Place): Promise<Server>
   /** When its namespace was made: who listens in another one is not heard here. */
@@ -31,7 +31,7 @@ export interface Door {
 /** What has to be known of a network. */
 type About = Pick<AskedNetwork, 'key' | 'subnets'>
 
-/** The doors of a host. */
+/** The endpoints of a node. */
 export interface Doors {
   /** Takes away what is not for one of these networks. */
   keepOnly(networks: readonly string[], signal: AbortSignal): Promise<void>
@@ -45,7 +45,7 @@ const NAMESPACES = '/run/netns'
 const digest = (text: string, length: number) =>
   createHash('sha256').update(text).digest('hex').slice(0, length)
 
-/** Doors as they are on the host. */
+/** Manages the endpoints of a real node. */
 export function openDoors(host: DoorHost): Doors {
   const prefix = `keelson-${digest(host.directory, 4)}-`
   const nameOf = (network: string) => `${prefix}${digest(network, 6)}`

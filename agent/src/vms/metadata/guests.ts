@@ -1,4 +1,4 @@
-/** Who may ask, as the document of the host has it. */
+/** Derives from the desired state which guests may use the metadata service. */
 
 import { isIPv4 } from 'node:net'
 import type { DesiredItem } from '@keelson/shared/model'
@@ -9,11 +9,11 @@ export interface Guest {
   readonly name: string
   readonly address: string
   readonly macAddress: string
-  /** What it was told at its first boot, by the names of NoCloud; none if it was told nothing. */
+  /** The guest's first-boot data, by NoCloud file name; empty if it has none. */
   readonly files: Readonly<Record<string, string>>
 }
 
-/** A network whose guests are answered. */
+/** A network with the metadata service. */
 export interface AskedNetwork {
   readonly key: number
   /** Those of IPv4. */
@@ -22,7 +22,7 @@ export interface AskedNetwork {
   readonly guests: ReadonlyMap<string, Guest>
 }
 
-/** Networks with guests on the host `node` that may ask, by uid. */
+/** The networks, by UID, with guests on `node` that may use the service. */
 export function askedNetworks(
   items: readonly DesiredItem[],
   node: string,

@@ -1,6 +1,6 @@
 /**
- * What guests read at 169.254.169.254: who they are, and what they are told at their first boot.
- * Each host answers its own guests, in the networks that want it.
+ * The instance metadata service at 169.254.169.254, with each guest's identity and cloud-init data.
+ * Each node serves its own guests, in networks that enable it.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

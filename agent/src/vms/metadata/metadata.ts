@@ -1,4 +1,6 @@
-/** Answers the guests of this host in every network that wants it. */
+/**
+ * The driver that serves instance metadata to this node's guests, in each network that enables it.
+ */
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server } from 'node:net'
@@ -14,7 +16,7 @@ export function createMetadataDriver(host: DoorHost, { clock, log }: Environment
   const doors = openDoors(host)
   const open = new Map<string, { readonly door: Door; readonly server: Server }>()
   let networks: ReadonlyMap<string, AskedNetwork> = new Map()
-  /** Nothing is left of those that nobody asks in any more. */
+  /** Whether the endpoints of networks that no longer use the service have been removed. */
   let isTidy = false
 
   function close(uid: string): void {
@@ -60,7 +62,7 @@ function respond(
   guests: AskedNetwork['guests'] = new Map(),
 ): void {
   const guest = guests.get((socket.remoteAddress ?? '').replace(/^::ffff:/, ''))
-  // Who asks for somebody else, as a proxy in a guest does, is not the guest.
+  // A forwarded request, as from a proxy in the guest, does not count as the guest's own.
   const isItself = method === 'GET' && headers['x-forwarded-for'] === undefined
   const answer = guest && isItself ? answerTo(guest, url) : undefined
   response.writeHead(answer === undefined ? 404 : 200, { 'content-type': 'text/plain' })

@@ -1,6 +1,6 @@
 /**
- * Answers as cloud-init expects them: the files of NoCloud, and those keys of EC2 that programs in
- * guests ask for.
+ * Builds the metadata service's responses: cloud-init's NoCloud files, and the commonly used EC2
+ * keys.
  */
 import type { Guest } from './guests.ts'
 
@@ -9,7 +9,7 @@ interface Told {
   readonly 'public-keys'?: readonly string[]
 }
 
-/** What a path has for a guest; undefined for nothing. */
+/** The response to a guest's request; undefined for an unknown path. */
 export function answerTo(guest: Guest, url: string): string | undefined {
   const path = url.replace(/[?#].*/s, '').replace(/^\/(latest|20\d\d-\d\d-\d\d)\//, '/latest/')
   const answers = answersFor(guest)

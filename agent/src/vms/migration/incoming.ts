@@ -1,7 +1,7 @@
 /**
- * Guests that come from other hosts. Only a host whose machine is announced here gets through, and
- * no further than to the libvirt of this one, while it brings that machine. A guest that is whole
- * waits until its old host has said that nothing is left of it there.
+ * The target side of live migration. Only the source node of an expected VM can connect, only to
+ * libvirt, and only for that migration. The received VM stays paused until the source confirms that
+ * its copy is gone.
  */
 
 import { constants } from 'node:fs'
@@ -23,7 +23,7 @@ import { type DirectOffer, type Reservation, reserveDirect } from './direct-targ
 import { createGate, watchPrepare } from './rpc-filter.ts'
 import type { TlsDirectory } from './tls-directory.ts'
 
-/** What arrivals need. */
+/** Options of `createIncomingMigrations`. */
 export interface ArrivalsOptions {
   readonly libvirt: Libvirt
   readonly libvirtUri: string
@@ -35,24 +35,24 @@ export interface ArrivalsOptions {
   readonly consoleDirectory: string
   readonly sysroot: string
   readonly proof: () => Promise<Proof>
-  /** Does something to a machine while nobody else does. */
+  /** Runs a task with exclusive access to a VM. */
   readonly run: <T>(uid: string, task: () => Promise<T>) => Promise<T>
   readonly onNews: (uid: string) => void
   readonly warn: (error: unknown) => void
 }
 
-/** A machine that is to come. */
+/** A VM that is to migrate to this node. */
 export interface Expected {
   readonly uid: string
   readonly spec: MachineSpec
   readonly order: Extract<MoveOrder, { role: 'Arrives' }>
 }
 
-/** Everybody who comes to a host. */
+/** All migrations to this node. */
 export interface Arrivals {
   /** All that are to come now. */
   expect(machines: readonly Expected[]): void
-  /** Whether another host copies its guest to this one, or may still have a word to say of it. */
+  /** Whether another node is migrating the VM here, or may still hand it over. */
   isComing(uid: string): boolean
   /** Whether it is copied at this moment; the end of that is news. */
   isCopied(uid: string): boolean
@@ -71,12 +71,12 @@ interface Guest extends Expected {
   relayReason?: string | undefined
 }
 
-/** The old host has so long to speak again, as after a restart of its agent. */
+/** Time allowed for the source node to make contact again, as after an agent restart. */
 const WORD_MS = 15_000
 /** What libvirt listens at, where the daemon is one, and where it is many. */
 const SOCKETS = ['/run/libvirt/libvirt-sock', '/run/libvirt/virtqemud-sock']
 
-/** Arrivals at this host. */
+/** Creates the target side of a node. */
 export function createArrivals(options: ArrivalsOptions): Arrivals {
   const { clock, libvirt, notebook, onNews, plugs, proof, run, sysroot, warn } = options
   const guests = new Map<string, Guest>()
@@ -125,7 +125,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
     return { sizesBytes: Object.fromEntries(await readSizes(volumesOf(spec), options)) }
   }
 
-  /** From now on the guest is this host's. It stands still until then: nothing is asked twice. */
+  /** This node now owns the VM. It is paused until then, so no query is repeated. */
   async function take({ order, spec, uid }: Guest): Promise<undefined> {
     const before = await notebook.read(uid)
     if (!before.arrival) throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
@@ -137,14 +137,14 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
     await notebook.write(uid, { ...before, bootId, startedAt, starts, ends: 0, arrival })
     await libvirt.call(signal.signal, 'resume', uid).catch(async (error) => {
       const seen = await libvirt.look(uid, signal.signal)
-      // One that is there is resumed like every machine that has arrived.
+      // If the VM exists, it is resumed like any other migrated VM.
       if (seen && seen.power.is !== 'Off') return warn(error)
       await notebook.write(uid, before)
       throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
     })
   }
 
-  /** Asked by a host that may have said its word before, and would not say it now. */
+  /** Called by a source node that may already have handed the VM over, but would not do so now. */
   async function taken({ uid }: Guest): Promise<undefined> {
     if ((await notebook.read(uid)).arrival?.takenAt === undefined)
       throw new KeelsonError('NOT_FOUND', 'the VM is not running on the target node')

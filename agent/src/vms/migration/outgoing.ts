@@ -14,28 +14,28 @@ import type { Journey, Readiness } from '../migration-state.ts'
 import { isAway } from './plan.ts'
 import { type TransferOptions, transferGuest } from './transfer.ts'
 
-/** What departures need. */
+/** Options of `createOutgoingMigrations`. */
 export interface DeparturesOptions extends TransferOptions {
-  /** The emulator of this host notes every write of a guest that is being copied. */
+  /** Whether this node's emulator tracks every guest write during a migration. */
   readonly isEmulatorSound: boolean
-  /** A machine is further on its way, or back. */
+  /** Called when a VM's migration progresses or is rolled back. */
   readonly onNews: (uid: string) => void
 }
 
-/** Everybody who leaves a host. */
+/** All migrations from this node. */
 export interface Departures {
-  /** Sends a machine to another host, or says that it has left. Returns at once. */
+  /** Starts migrating a VM to another node, or reports that it has left. Returns immediately. */
   begin(uid: string, peer: Neighbour, id: string): void
   /** How the move with that id goes, or another one that has not ended; undefined for none. */
   journeyOf(uid: string, id: string): Journey | undefined
   /** Whether it is copied at this moment; the end of that is news. */
   isCopied(uid: string): boolean
   /**
-   * Nothing but the move with that id is wanted any more. What has left already comes back only if
-   * the other host lets go of it.
+   * Cancels any migration except the one with this ID. A VM that has already left returns only if
+   * the target node releases it.
    */
   callBack(uid: string, id: string): void
-  /** No other host has it: there is nobody to say a word to. */
+  /** No other node has the VM, so no handover is needed. */
   release(uid: string): void
   stop(): Promise<void>
 }
@@ -44,7 +44,7 @@ interface Departure {
   readonly id: string
   /** Aborted when it is to stay. */
   readonly recall: AbortController
-  /** Aborted when no other host can have it. */
+  /** Aborted when no other node can have the VM. */
   readonly free: AbortController
   readonly peer: Neighbour
   journey: Journey
@@ -54,13 +54,13 @@ interface Departure {
 
 /** Guests that are copied at the same time: more share one link, and each takes longer. */
 const AT_ONCE = 2
-/** How long the other host may take to have volumes, bridges and room ready. */
+/** Time allowed for the target node to prepare volumes, bridges and capacity. */
 const READY_MS = 600_000
-/** How long the other host may be silent to whom nothing is left but the word. */
+/** How long the target node may be unreachable when only the handover remains. */
 const WORD_MS = 120_000
 const RETRY = { initialMs: 50, maximumMs: 2_000 }
 
-/** Departures of this host. */
+/** Creates the source side of a node. */
 export function createDepartures(options: DeparturesOptions): Departures {
   const { clock, libvirt, notebook, onNews, proof, rng } = options
   const departures = new Map<string, Departure>()
@@ -73,7 +73,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
     if (departures.get(uid) === departure) onNews(uid)
   }
 
-  /** Asks until the other host agrees. `isOver` says whether a refusal is its last word. */
+  /** Retries until the target node accepts. `isOver` decides whether a refusal is final. */
   async function persuade(
     uid: string,
     departure: Departure,
@@ -155,13 +155,13 @@ export function createDepartures(options: DeparturesOptions): Departures {
       const isApart = (await options.findApart(uid, peer.node)) !== undefined
       await persuade(uid, departure, isApart ? 'taken' : 'take', signal, isOver)
     } catch (cause) {
-      // Should it run there all the same, the coordinator lets nobody else start it.
+      // If the VM is running there anyway, the coordinator lets no other node start it.
       throw new KeelsonError('NOT_FOUND', `the VM is not on ${peer.node}`, { cause })
     }
     tell(uid, departure, { is: 'Arrived', message: `migrated to ${peer.node}` })
   }
 
-  /** It is looked at anew. */
+  /** The VM is then inspected again. */
   function forget(uid: string): void {
     departures.delete(uid)
     onNews(uid)

@@ -1,7 +1,7 @@
 /**
- * What a host does with a guest that changes hosts. Pure. One host alone may run it: the old one
- * until its libvirt has nothing of the guest any more and it has said so, the new one after that.
- * Whatever the new one has before is a copy, which is thrown away if that word does not come.
+ * Plans a node's steps in a live migration. Only one node may run the VM: the source until it
+ * confirms that its libvirt no longer has the guest, then the target. Without that confirmation,
+ * the target discards its copy. Pure.
  */
 
 import type { SeenMachine } from '../libvirt/index.ts'
@@ -12,7 +12,7 @@ import type { Notes } from '../records.ts'
 const TAKEN_MS = 600_000
 const LOOK_AGAIN_MS = 2_000
 
-/** Plans for a machine that changes hosts, or has; undefined if the move asks for nothing. */
+/** Plans for a migrating or migrated VM; undefined if the migration needs nothing. */
 export function planMove(situation: Situation): MachinePlan | undefined {
   const { notes, order, seen, wanted } = situation
   if (seen && !seen.mark) return undefined
@@ -28,7 +28,7 @@ export function planMove(situation: Situation): MachinePlan | undefined {
   return planLeaving(situation)
 }
 
-/** There may be a copy of a guest that another host still has. */
+/** This node may have a copy of a VM that another node still owns. */
 function planCopy({ isComing, notes, now, order, seen }: Situation): MachinePlan | undefined {
   const until = order?.role === 'Arrives' ? (order.until ?? Number.POSITIVE_INFINITY) : undefined
   if (until === undefined ? isComing : now < until)
@@ -41,7 +41,7 @@ function planCopy({ isComing, notes, now, order, seen }: Situation): MachinePlan
   return { ...say('Stopping', 'removing an unused migration copy'), step: { type: 'SwitchOff' } }
 }
 
-/** The guest is this host's, and not every document may know that yet. */
+/** This node owns the VM, but the desired state may not reflect that yet. */
 function planTaken(situation: Situation): MachinePlan | undefined {
   const { isDeleted, notes, now, order, seen, wanted } = situation
   const power = seen?.power.is
@@ -72,7 +72,7 @@ function planLeaving({ isHeld, journey, notes, order, seen }: Situation): Machin
   }
   const hasLeft = leaving !== undefined && isAway(seen, notes)
   if (!order) return hasLeft ? { ...say('Starting', ''), step: { type: 'Forget' } } : undefined
-  // A whole guest is on the other host, and waits for a word.
+  // The VM is fully transferred to the target node, and awaits the handover.
   if (hasLeft && journey?.is === 'Arrived')
     return { ...moving(journey.message), movedTo: leaving.node }
   const id = order.role === 'Leaves' ? order.id : ''
@@ -86,7 +86,7 @@ function planLeaving({ isHeld, journey, notes, order, seen }: Situation): Machin
   return say('Starting', `waiting for ${order.peer.node} to release the VM`)
 }
 
-/** Whether its guest has left this host: libvirt forgets such machines, sooner or later. */
+/** Whether the VM has left this node. libvirt eventually forgets such domains. */
 export function isAway(seen: SeenMachine | undefined, { hasLeft = false }: Notes): boolean {
   return seen === undefined || (seen.power.is === 'Off' && (seen.power.why === 'Moved' || hasLeft))
 }

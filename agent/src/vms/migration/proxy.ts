@@ -7,7 +7,7 @@ import type { Duplex } from 'node:stream'
 import { joinStreams } from '../../connection/peers/index.ts'
 import { hearFinish } from './rpc-filter.ts'
 
-/** Listens at `path`. `onFinish` is told when the other libvirt says that it has the guest. */
+/** Listens at `path`. Calls `onFinish` when the target's libvirt reports that it has the VM. */
 export async function openWay(
   path: string,
   connect: () => Promise<Duplex>,

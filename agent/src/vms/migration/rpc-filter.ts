@@ -1,6 +1,6 @@
 /**
- * What the libvirts of two hosts say to each other. Whoever speaks freely with one owns its host,
- * so only the calls that bring a machine get through.
+ * Filters libvirt RPC between nodes. Full access to libvirt gives control of its node, so only
+ * migration calls pass.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Look } from '../../connection/peers/index.ts'
@@ -22,7 +22,7 @@ const CALLS: ReadonlySet<number> = new Set([
   66,
   360,
   361,
-  // A machine comes, with its memory as a stream of this call, and has come.
+  // Prepare an incoming migration, with the memory as this call's stream, and finish it.
   PREPARE_TUNNEL,
   FINISH,
 ])
@@ -48,7 +48,7 @@ export function createGate(allowsDirect = false): Look {
   })
 }
 
-/** Tells when the other libvirt answers that it has the whole guest. */
+/** Calls back when the target's libvirt replies that it has the whole VM. */
 export function hearFinish(onFinish: () => void): Look {
   return followHeads(({ isSuccess, procedure, program }) => {
     if (program === LIBVIRT && procedure === FINISH && isSuccess) onFinish()

@@ -1,6 +1,6 @@
 /**
- * The agent's room for machines as a process of its own, which tests can kill. It takes documents
- * as messages, and tells in messages what it reports.
+ * Runs the VM driver as a process that tests can kill. It receives desired state and sends reports
+ * as IPC messages.
  */
 import { createLocalRunner } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
@@ -17,7 +17,7 @@ const host = JSON.parse(process.argv[2]!) as Omit<MachinesHost, 'runner'>
 const level = process.env.KEELSON_LOG_LEVEL === 'debug' ? 'debug' : 'silent'
 const log = createLogger({ process: 'agent', level })
 let document: Document | undefined
-/** Number of the newest document that is in force. */
+/** Number of the latest desired state in effect. */
 let number = 0
 let said: Told | undefined
 let pause: PauseLease | undefined

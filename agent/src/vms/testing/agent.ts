@@ -1,4 +1,4 @@
-/** The agent's room for machines as a process that tests can kill, and the cluster around it. */
+/** Controls a VM driver process from a test, and fakes the cluster around it. */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -7,14 +7,14 @@ import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import type { Standing } from '../../reconcile/index.ts'
 import type { MachinesHost } from '../services.ts'
 
-/** All that an agent is told, each time. */
+/** The full state that is sent to the agent each time. */
 export interface Document {
   readonly number: number
   readonly items: readonly DesiredItem[]
   readonly isHeard: boolean
   /** By volume; those that are not in it have nothing against anything. */
   readonly standings: Readonly<Record<string, Partial<Standing>>>
-  /** Volumes whose writes reach no other host. */
+  /** Volumes whose writes reach no other node. */
   readonly apart?: readonly string[]
   /** The same, from when a guest that leaves has ended here. */
   readonly apartOnceGone?: readonly string[]
@@ -24,21 +24,21 @@ export interface Document {
   readonly pauseMs?: number
 }
 
-/** What an agent tells. */
+/** An agent's report. */
 export interface Told {
-  /** Number of the newest document that it has. */
+  /** Number of the agent's latest desired state. */
   readonly document: number
   readonly observed: readonly ObservedItem[]
   readonly kinds: readonly string[]
 }
 
-/** An agent, which starts when it is told something. */
+/** An agent that starts when it is given a desired state. */
 export interface TestAgent {
   /** Gives it these items. */
   want(...items: readonly DesiredItem[]): void
-  /** Changes what it is told; all else stays. */
+  /** Updates part of the desired state, and keeps the rest. */
   tell(change: Partial<Omit<Document, 'number'>>): void
-  /** What it says of a machine since it has the newest document. */
+  /** The status reported for a VM since the latest desired state. */
   told(uid: string): ObservedItem | undefined
   /** Undefined while it is not running. */
   pid(): number | undefined

@@ -1,8 +1,8 @@
 /**
- * A guest for tests: a disk of 32 MB from which the BIOS starts Debian's kernel with busybox. It
- * has a shell on its serial console, counts on the disk with the serial "data", has the address
- * 10.1.0.11 and a guest agent, and goes off when somebody presses its power button. If it is given
- * a seed, that is at /seed, and a script in it is run, as cloud-init would.
+ * A test guest: a 32 MB disk that boots Debian's kernel and busybox through the BIOS. It has a
+ * shell on its serial console, writes a counter to the disk with the serial "data", has the address
+ * 10.1.0.11 and a guest agent, and shuts down on a power button event. A seed, if given, appears at
+ * /seed, and its script is run as cloud-init would.
  */
 import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -95,7 +95,7 @@ export function makeGuestImage(directory: string): string {
   const run = (file: string, ...args: string[]) =>
     execFileSync(file, args, { cwd: directory, env, encoding: 'utf8', stdio: 'pipe' })
 
-  // Installing a kernel would make this host's own ready to boot it.
+  // Installing the kernel package would set up this host to boot it.
   const depends = run('apt-cache', 'depends', 'linux-image-cloud-amd64')
   const kernel = /Depends: (linux-image-\S+)/.exec(depends)?.[1]
   if (kernel === undefined) throw new Error('apt knows no linux-image-cloud-amd64')

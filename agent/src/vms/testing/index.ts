@@ -1,7 +1,4 @@
-/**
- * A host for tests of machines, with a libvirt of its own and real guests, which are emulated where
- * there is no KVM.
- */
+/** Test nodes with a private libvirt and real guests, which are emulated if KVM is unavailable. */
 export { openTlsDirectory } from '../migration/index.ts'
 export * from './guest-image.ts'
 export * from './libvirt-host.ts'

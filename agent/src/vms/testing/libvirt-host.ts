@@ -1,6 +1,6 @@
 /**
- * A libvirt for tests, with files, processes and links of its own. The system's is never spoken to.
- * When the host is stopped everything on it ends at once, as in a power cut.
+ * A private libvirtd for tests, with its own files, processes and network links. The system's
+ * instance is never used. Stopping it kills everything at once, like a power cut.
  */
 import { execFileSync, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
@@ -10,27 +10,27 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { toolPath } from '@keelson/shared/exec'
 
-/** A host with libvirt. */
+/** A test node with libvirt. */
 export interface LibvirtHost {
   /** Where virsh finds its daemon. */
   readonly uri: string
   /** A process in its namespaces. */
   readonly pid: number
-  /** Runs a tool on the host; returns what it prints. */
+  /** Runs a tool on the node and returns its output. */
   run(file: string, ...args: readonly string[]): string
   /** Runs virsh; returns what it prints. */
   virsh(...args: readonly string[]): string
   /** Puts a file among the settings of libvirt. */
   write(name: string, text: string): void
-  /** Has libvirt know a machine. */
+  /** Defines a VM in libvirt. */
   define(xml: string): void
   /** Starts libvirtd; returns when it answers. */
   startDaemon(): void
-  /** As `kill -9`; machines go on. */
+  /** Like `kill -9`; VMs keep running. */
   killDaemon(): void
-  /** As `kill -9` of the process that is a machine. */
+  /** Like `kill -9` on a VM's process. */
   killMachine(name: string): void
-  /** Process id of a machine's QEMU, as `run` sees it. */
+  /** The PID of a VM's QEMU, as seen by `run`. */
   pidOf(name: string): string
   /** How soon the kernel kills it when memory is short. */
   scoreOf(name: string): number
@@ -63,8 +63,8 @@ exec /usr/bin/qemu-system-x86_64 "\${args[@]}"
 `
 
 /**
- * The first process of the host. Mounts of other tests would keep their disks in use. Inside some
- * clouds there is a /dev/kvm on which no guest gets far; libvirt uses none that it cannot write.
+ * The node's init process. Inherited mounts would keep other tests' disks in use. Some clouds have
+ * a /dev/kvm on which guests fail early; libvirt ignores it if it is not writable.
  */
 const FIRST = `
 awk '$1 ~ "^/dev/" && $2 != "/" { print $2 }' /proc/mounts | xargs -r umount -l 2>/dev/null
@@ -84,8 +84,8 @@ sleep infinity & wait
 `
 
 /**
- * A host whose libvirtd runs; `directory` is its own, and its links are those of the process with
- * the id `neighbour`.
+ * Creates a node with a running libvirtd and its own `directory`, in the network namespace of the
+ * process with PID `neighbour`.
  */
 export async function createLibvirtHost(
   directory: string,

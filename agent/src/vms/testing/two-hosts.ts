@@ -1,7 +1,7 @@
 /**
- * Two hosts for tests of machines that change hosts: each has a libvirt, an agent that can be
- * killed and a certificate; both reach the same volumes, as over DRBD. The guest counts on a disk,
- * so that two that run, or one that goes on from an earlier moment, show from outside.
+ * Two nodes for live migration tests, each with libvirt, a killable agent and a certificate. They
+ * share volumes, as with DRBD. The guest writes a counter to disk, which exposes a duplicate or
+ * rewound VM.
  */
 import { execFileSync } from 'node:child_process'
 import {
@@ -32,22 +32,22 @@ import { createTestAgent, type TestAgent } from './agent.ts'
 import { makeGuestImage } from './guest-image.ts'
 import { createLibvirtHost, type LibvirtHost } from './libvirt-host.ts'
 
-/** One of the hosts. */
+/** One of the two nodes. */
 export interface MovingHost {
   readonly place: Neighbour
   readonly libvirt: LibvirtHost
   /** Has the bridge br0. */
   readonly vswitch: TestSwitch
-  /** Gives the agent a document, and starts it if it does not run. */
+  /** Sends the agent a desired state, starting the agent if necessary. */
   want(...items: readonly DesiredItem[]): void
   readonly tell: TestAgent['tell']
-  /** What the agent says of the machine since it has the newest document. */
+  /** The VM status that the agent has reported since the latest desired state. */
   told(other?: string): ObservedItem | undefined
   readonly agentPid: TestAgent['pid']
   readonly killAgent: TestAgent['killAgent']
-  /** Starts libvirt and the agent again if they have ended; it still has its document. */
+  /** Restarts libvirt and the agent if they have exited; the agent keeps its desired state. */
   revive(): void
-  /** What libvirt says of the machine; empty if it has none. */
+  /** The VM's state in libvirt; empty if it does not exist. */
   state(): string
 }
 

@@ -1,4 +1,4 @@
-/** A host with libvirt, volumes on loop devices, and an agent that can be killed. */
+/** A test node with libvirt, volumes on loop devices and a killable agent. */
 import { execFileSync } from 'node:child_process'
 import {
   copyFileSync,
@@ -17,27 +17,27 @@ import { createTestSwitch, type TestSwitch } from '../../networks/bridges/switch
 import { createTestAgent, type TestAgent } from './agent.ts'
 import { createLibvirtHost, type LibvirtHost } from './libvirt-host.ts'
 
-/** A host whose machines have volumes. */
+/** A test node whose VMs have volumes. */
 export interface TestHost extends TestAgent {
   readonly libvirt: LibvirtHost
-  /** Open vSwitch, which runs on the same host. */
+  /** The node's Open vSwitch. */
   readonly vswitch: TestSwitch
   /** Makes a volume with the content of a file, or with zeros. */
   makeVolume(name: string, content: string | { readonly sizeBytes: number }): void
   growVolume(name: string, sizeBytes: number): void
-  /** Makes a volume whose pool has only so much room, or gives more room to it. */
+  /** Creates a volume in a pool with limited capacity, or increases that capacity. */
   makeThinVolume(name: string, sizeBytes: number, roomBytes: number): void
   giveRoom(name: string, roomBytes: number): void
   /** All that is on a volume. */
   readVolume(name: string): string
-  /** Runs a command on the serial console of a machine; returns what it prints. */
+  /** Runs a command on a VM's serial console and returns its output. */
   ask(uid: string, command: string, patienceMs?: number): Promise<string>
   stop(): Promise<void>
 }
 
 const ANSWER_MS = 2_000
 
-/** A host without machines; `directory` is its own. */
+/** Creates a node without VMs, with its own `directory`. */
 export async function createTestHost(directory: string): Promise<TestHost> {
   const place = (...names: string[]) => join(directory, ...names)
   for (const name of ['libvirt', 'devices', 'volumes']) mkdirSync(place(name), { recursive: true })
@@ -115,7 +115,7 @@ export async function createTestHost(directory: string): Promise<TestHost> {
           if (text.includes(`\nEND${mark}`)) break
         }
       } catch {
-        // Nobody listens yet.
+        // The socket is not listening yet.
       }
       const [, answer = ''] = text.split(`\nBEGIN${mark}`)
       return answer.slice(0, Math.max(0, answer.indexOf(`\nEND${mark}`))).trim()

@@ -1,18 +1,18 @@
-/** Files of apps, and manifests that order them. */
+/** Reads app definition files and the manifests of app instances. */
 import { resolve } from 'node:path'
 import { type App, loadApp } from '@keelson/shared/apps'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { readText } from '../../files/index.ts'
 import type { Session } from '../../verb/index.ts'
 
-/** An order of an app, as it is given to Kubernetes. */
+/** The Kubernetes manifest of one app instance. */
 export interface Order {
   readonly kind: string
   readonly metadata: { readonly name: string; readonly namespace?: string }
   readonly spec?: Readonly<Record<string, unknown>>
 }
 
-/** What some files have. */
+/** The definitions and manifests in a set of files. */
 export interface Files {
   readonly apps: readonly App[]
   readonly orders: readonly Order[]

@@ -1,4 +1,4 @@
-/** `keelson app`: apps that run, and files of apps, looked at before anything is applied. */
+/** `keelson app`: inspect running managed apps, and check app definitions before applying them. */
 import type { VerbGroup } from '../../verb/index.ts'
 import { lint } from './lint.ts'
 import { manifest } from './manifest.ts'

@@ -1,3 +1,4 @@
+/** `keelson app lint`: validate app definitions and app manifests. */
 import { idleFields, unknownFields } from '@keelson/shared/apps'
 import { KeelsonError } from '@keelson/shared/errors'
 import { defineVerb, restArguments } from '../../verb/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson app manifest`: print the Kubernetes manifest that installs an app definition. */
 import { loadApp } from '@keelson/shared/apps'
 import { toYaml } from '../../output/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson app render`: print the Kubernetes objects that an app generates. */
 import type { App } from '@keelson/shared/apps'
 import { toYaml } from '../../output/index.ts'
 import { argument, defineVerb, optionalArgument } from '../../verb/index.ts'

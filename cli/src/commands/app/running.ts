@@ -1,4 +1,6 @@
-/** Apps that were ordered, as the coordinator hears of them from Kubernetes. */
+/**
+ * `keelson app list` and `show`: the app instances that Kubernetes reports through the coordinator.
+ */
 import { AppServiceService, GetAppResponse, ListAppsResponse } from '@keelson/shared/api'
 import { requestFor } from '@keelson/shared/contract'
 import { listPages } from '../../client/index.ts'

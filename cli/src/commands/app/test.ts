@@ -1,3 +1,4 @@
+/** `keelson app test`: validate the objects that apps generate against their operators' CRDs. */
 import { readdir, readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { type App, type Definition, judgeBy } from '@keelson/shared/apps'

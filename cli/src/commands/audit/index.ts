@@ -1,4 +1,4 @@
-/** `keelson audit`: who did what. */
+/** `keelson audit`: read the audit log. */
 import type { VerbGroup } from '../../verb/index.ts'
 import { list } from './list.ts'
 

@@ -1,3 +1,4 @@
+/** `keelson audit list`: list recent audit entries, oldest first, or follow new ones. */
 import {
   AuditOutcome,
   type ListAuditEntriesRequest,

@@ -1,3 +1,4 @@
+/** `keelson backup-target create`: connect an S3 bucket or a directory for backups. */
 import {
   BackupTargetServiceService,
   BackupTargetSpec,

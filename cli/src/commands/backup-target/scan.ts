@@ -1,3 +1,4 @@
+/** `keelson backup-target scan`: check a backup target and import the backups in it. */
 import { BackupTargetServiceService } from '@keelson/shared/api'
 import { present } from '../../resource/index.ts'
 import { argument, defineVerb, waiting } from '../../verb/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson backup-target update`: change a backup target's limits or credentials. */
 import { BackupTargetServiceService, UpdateBackupTargetResponse } from '@keelson/shared/api'
 import { updateIfSameSpec } from '../../noun/index.ts'
 import { outcomeView, present } from '../../resource/index.ts'

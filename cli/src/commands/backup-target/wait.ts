@@ -1,3 +1,4 @@
+/** Waits for the scan of a backup target, and prints the target. */
 import { BackupTarget, BackupTargetPhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { waiterFor } from '../../noun/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson backup create`: back up a volume or a whole VM. */
 import { BackupServiceService, CreateBackupResponse } from '@keelson/shared/api'
 import { localName, scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson backup restore`: restore a backup to a new volume or VM. */
 import {
   BackupServiceService,
   type RestoreBackupRequest,

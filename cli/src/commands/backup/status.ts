@@ -1,3 +1,4 @@
+/** `keelson backup status`: show the newest backup and last restore of each VM and volume. */
 import {
   type BackupCoverage,
   ListBackupCoverageResponse,

@@ -1,3 +1,4 @@
+/** `keelson backup verify`: read a backup from its target and compare its checksums. */
 import { BackupServiceService, VerifyBackupResponse } from '@keelson/shared/api'
 import { outcomeView } from '../../resource/index.ts'
 import { argument, defineVerb, waiting } from '../../verb/index.ts'

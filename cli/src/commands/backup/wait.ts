@@ -1,3 +1,4 @@
+/** Waits until a backup is complete or deleted. */
 import { type Backup, BackupPhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { waiterFor } from '../../noun/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson bridge create`: create an Open vSwitch bridge on a node. */
 import { BridgeServiceService, CreateBridgeResponse } from '@keelson/shared/api'
 import { outcomeView, present, rowView, subjectOf } from '../../resource/index.ts'
 import {

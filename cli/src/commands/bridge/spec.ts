@@ -1,4 +1,4 @@
-/** What is wanted of a bridge, as flags say it and change it. */
+/** The flags that set and change a bridge's spec. */
 import {
   BondMode,
   type BridgeBond,
@@ -126,7 +126,7 @@ export function changedSpec(spec: BridgeSpec, flags: SpecValues): BridgeSpec {
   }
 }
 
-/** What a dry run says of a trial: only the host knows which device it is reached by. */
+/** The dry run's note about a trial: only the node knows through which device it is reached. */
 export function trialNote({ bonds, node, ports }: BridgeSpec): string {
   const devices = [...ports, ...bonds.flatMap(({ links }) => links)].join(' or ')
   return (

@@ -1,3 +1,4 @@
+/** `keelson bridge update`: change a bridge's ports, bonds and settings. */
 import { BridgeServiceService, UpdateBridgeResponse } from '@keelson/shared/api'
 import { parseOnHost, updateIfSameSpec } from '../../noun/index.ts'
 import { outcomeView, present, rowView, subjectOf } from '../../resource/index.ts'

@@ -1,3 +1,4 @@
+/** Waits until a bridge is ready or deleted. */
 import { BridgePhase } from '@keelson/shared/api'
 import { waiterFor } from '../../noun/index.ts'
 import { bridgeKind, bridgePhase } from './kind.ts'

@@ -1,3 +1,7 @@
+/**
+ * `keelson bundle plan`, `apply` and `upgrade`: preview, install or upgrade a bundle on a
+ * Kubernetes cluster.
+ */
 import type { Lack } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { defineVerb, mutating, type Session, waiting } from '../../verb/index.ts'

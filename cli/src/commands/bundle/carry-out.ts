@@ -1,4 +1,4 @@
-/** Does what a plan says, and waits until the components work. */
+/** Applies a bundle plan to Kubernetes, and waits until its components are ready. */
 import { type Chosen, KEELSON_COMPONENT, statusOf } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
@@ -14,7 +14,7 @@ const OWNER = 'keelson-bundle'
 const PATIENCE_MS = 3_600_000
 const LOOK_MS = 2_000
 
-/** Installs and changes; what is as wanted is not touched. */
+/** Installs and updates components, leaving unchanged ones alone. */
 export async function carryOut({ progress }: Session, { kubectl, plan }: Prepared): Promise<void> {
   await kubectl.apply(plan.foundation, OWNER)
   for (const chosen of plan.first) {
@@ -58,8 +58,8 @@ async function install(kubectl: Kubectl, { component, place, values }: Chosen): 
 }
 
 /**
- * Waits until all components work, and tells each trouble once: Flux goes on trying. Raises
- * DEADLINE_EXCEEDED with the troubles that are left.
+ * Waits until all components are ready, and reports each problem once while Flux retries. Throws
+ * DEADLINE_EXCEEDED with the remaining problems.
  */
 export async function awaitReady(session: Session, kubectl: Kubectl): Promise<void> {
   const { givenTimeoutMs, progress, terminal } = session

@@ -1,4 +1,4 @@
-/** A cluster as bundles look at it. */
+/** Reads the Kubernetes and Flux objects that a bundle plan needs. */
 import type { Found, KubeObject } from '@keelson/shared/bundles'
 import type { Kubectl } from '../../kubectl/index.ts'
 
@@ -30,7 +30,7 @@ export async function readCluster(kubectl: Kubectl): Promise<Found> {
     namesOf(kubectl, DEFINITIONS),
     namesOf(kubectl, 'apiservices'),
     namesOf(kubectl, 'csidrivers'),
-    // Their content is nobody's business here.
+    // Their content should not be read here.
     kubectl.run(
       'get',
       'secrets',

@@ -1,4 +1,4 @@
-/** `keelson bundle`: whole platforms, installed on a cluster of Kubernetes by Flux. */
+/** `keelson bundle`: install sets of platform Helm charts on Kubernetes through Flux. */
 import type { VerbGroup } from '../../verb/index.ts'
 import { apply, plan, upgrade } from './apply.ts'
 import { render } from './render.ts'

@@ -1,3 +1,4 @@
+/** The flags and planning step shared by `bundle plan`, `apply` and `upgrade`. */
 import { type BundlePlan, joined, planBundle, readSettings } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createKubectl, type Kubectl } from '../../kubectl/index.ts'
@@ -35,8 +36,8 @@ export interface Prepared {
 }
 
 /**
- * Plans a bundle, or the one that the cluster has. Answers given before go on; those that no bundle
- * of ours knows are told. Raises NOT_FOUND without a name on a cluster without a bundle.
+ * Plans the named or the installed bundle. Keeps earlier settings, and reports unknown ones. Throws
+ * NOT_FOUND if no bundle is named or installed.
  */
 export async function prepare(
   session: Session,

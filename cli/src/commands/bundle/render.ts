@@ -1,3 +1,4 @@
+/** `keelson bundle render`: print a bundle's Flux manifests. */
 import { choose, foundationOf, releasesOf } from '@keelson/shared/bundles'
 import { toYaml } from '../../output/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson bundle list` and `show`: the available bundles, with their components and settings. */
 import type { Bundle, Component } from '@keelson/shared/bundles'
 import { type Column, describe, renderTable } from '../../output/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'

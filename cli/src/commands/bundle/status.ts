@@ -1,3 +1,4 @@
+/** `keelson bundle status`: show the status of the installed bundle's components. */
 import { statusOf } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createKubectl } from '../../kubectl/index.ts'

@@ -1,3 +1,4 @@
+/** Formats bundle plans and component status. */
 import type { BundlePlan, ComponentStatus, Step } from '@keelson/shared/bundles'
 import { type Column, renderTable, type View } from '../../output/index.ts'
 

@@ -1,4 +1,4 @@
-/** Which bundle, and what somebody wants of it: by flags, and by what the cluster keeps. */
+/** Resolves a bundle and its options from flags and from the settings stored in the cluster. */
 import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -26,7 +26,7 @@ export const BUNDLE_NAMES = readdirSync(BUNDLES)
   .filter((file) => file.endsWith('.yaml'))
   .map((file) => basename(file, '.yaml'))
 
-/** Flags that say what is wanted. */
+/** Flags that configure a bundle. */
 export const wishing = {
   enable: texts('component', 'optional components to enable'),
   disable: texts('component', 'components to disable'),
@@ -83,7 +83,7 @@ export async function readBundle({ terminal }: Session, name: string): Promise<B
   })
 }
 
-/** What the flags say. */
+/** The options that the flags give. */
 export async function wishesOf(
   { terminal }: Session,
   bundle: Bundle,
@@ -114,7 +114,7 @@ interface Kept {
   readonly isCozystack: boolean
 }
 
-/** What was answered on a cluster before, here or in Cozystack; undefined if nothing was. */
+/** The settings that Keelson or Cozystack stored in the cluster, if any. */
 export async function keptAnswers(kubectl: Kubectl): Promise<Kept | undefined> {
   for (const [namespace, name] of [
     [HOME, 'bundle'],

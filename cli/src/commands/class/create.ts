@@ -1,3 +1,4 @@
+/** `keelson class create`: create a storage class. */
 import {
   type CreateStorageClassRequest,
   CreateStorageClassResponse,

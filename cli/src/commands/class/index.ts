@@ -1,4 +1,4 @@
-/** `keelson class`: what the storage classes of volumes have of their own. */
+/** `keelson class`: manage storage classes. */
 
 import { defineNoun } from '../../noun/index.ts'
 import { create } from './create.ts'

@@ -1,4 +1,4 @@
-/** How the volumes of a class are replicated: as flags, in the API, and for people. */
+/** The replication policy of a storage class: its flags, API value and display. */
 import {
   NoQuorumPolicy,
   noQuorumPolicyToJSON,

@@ -1,4 +1,4 @@
-/** What the guest of a new machine is told at its first boot, from files of the user. */
+/** Builds a new VM's cloud-init data from the user's SSH key and user data files. */
 import { resolve } from 'node:path'
 import type { CloudInit } from '@keelson/shared/api'
 import { text, texts } from '../../verb/index.ts'
@@ -13,7 +13,7 @@ export const cloudInitFlags = {
   }),
 } as const
 
-/** What is given, over `base`; undefined if the guest is told nothing. */
+/** The given values merged over `base`; undefined if there is no cloud-init data. */
 export async function cloudInitOf(
   directory: string,
   flags: { readonly sshKey: readonly string[]; readonly userData: string | undefined },

@@ -1,3 +1,4 @@
+/** `keelson cluster backup`: back up the cluster state to a file. */
 import { open, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { ClusterServiceService } from '@keelson/shared/api'

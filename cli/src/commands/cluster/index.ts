@@ -1,4 +1,4 @@
-/** `keelson cluster`: health, verification, backups, care for replicas, who may come in. */
+/** `keelson cluster`: health, verification, backups, cluster settings and access control. */
 
 import type { VerbGroup } from '../../verb/index.ts'
 import { adopt } from './adopt/index.ts'

@@ -1,11 +1,12 @@
+/** `keelson cluster restore`: show how to restore the cluster state from a backup. */
 import { resolve } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { argument, defineVerb, required, text } from '../../verb/index.ts'
 
 /**
- * `cluster restore`. The one verb that needs no coordinator, but its files: they belong to the
- * coordinator's program, which this one must not import. The launcher hands the verb over to that
- * program before it gets here; whoever comes past the launcher is told what to run.
+ * `cluster restore`, the only command that needs the coordinator's files instead of a running
+ * coordinator. The CLI must not import the coordinator's code, so the launcher passes the command
+ * to that program. If the launcher is bypassed, this prints the command to run.
  */
 export const restore = defineVerb({
   name: 'restore',

@@ -1,4 +1,4 @@
-/** Tokens: shown once when they are made, and never again. */
+/** Prints a new token, whose secret is shown only once. */
 import { describe, type Field, timestamp, until, type View } from '../../output/index.ts'
 
 /** A token that was made. */

@@ -1,3 +1,4 @@
+/** `keelson cluster status`: show cluster health. */
 import {
   type BackupSummary,
   ClusterServiceService,
@@ -85,7 +86,7 @@ function describeStatus(cluster: ClusterStatus, to: Description, nowMs: number):
     ['Cluster', cluster.clusterId],
     ['Version', cluster.version],
     ['Leader', cluster.leader || 'none'],
-    // The token of a tenant is told no more.
+    // A tenant's token gets no further details.
     ...(cluster.storeEngine === '' ? [] : operating(cluster, nowMs)),
   ])
   if (cluster.findings.length > 0)

@@ -1,3 +1,4 @@
+/** `keelson cluster verify`: check the consistency of the cluster state and its store. */
 import { ClusterServiceService, VerifyClusterResponse, type Violation } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Column, renderTable } from '../../output/index.ts'

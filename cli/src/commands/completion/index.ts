@@ -1,4 +1,4 @@
-/** `keelson completion`. */
+/** `keelson completion`: print a shell completion script. */
 import { completionScript, SHELLS } from '../../completion/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'

@@ -1,4 +1,4 @@
-/** `keelson console`: the way into the web console, signed in. */
+/** `keelson console`: open the web console with a sign-in link. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -51,7 +51,7 @@ async function serverOf(session: Session): Promise<string> {
   return servers.find((server) => server === status?.leader) ?? servers[0]!
 }
 
-/** Arguments of programs are seen by everybody on the machine, so the link goes through a file. */
+/** Process arguments are visible to all local users, so the link is passed in a file. */
 async function open(url: string, { env, homeDirectory, signal }: Terminal): Promise<boolean> {
   const isMac = process.platform === 'darwin'
   if (!isMac && !env.DISPLAY && !env.WAYLAND_DISPLAY) return false

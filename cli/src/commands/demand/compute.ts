@@ -1,3 +1,4 @@
+/** Flags for a VM's compute resources, guest OS and data locality. */
 import {
   ComputeDemand,
   CpuPolicy,

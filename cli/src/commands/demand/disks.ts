@@ -1,3 +1,4 @@
+/** Flags for a VM's disks, on new or existing volumes. */
 import { DiskBus, TieBreakerMode, type VirtualMachineDisk, VolumeSpec } from '@keelson/shared/api'
 import { checkName, checkScopedName, localName, parseSize } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'

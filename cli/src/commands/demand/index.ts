@@ -1,4 +1,4 @@
-/** Flags that say what a volume or a machine needs of its place. */
+/** Shared flags for the resources and placement rules of VMs and volumes. */
 export * from './compute.ts'
 export * from './disks.ts'
 export * from './interfaces.ts'

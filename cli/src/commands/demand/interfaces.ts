@@ -1,3 +1,4 @@
+/** Flags for a VM's network interfaces and their bandwidth limits. */
 import { isIP } from 'node:net'
 import { InterfaceModel, type VirtualMachineInterface } from '@keelson/shared/api'
 import { parseBitRate } from '@keelson/shared/bit-rate'

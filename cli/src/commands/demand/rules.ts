@@ -1,3 +1,4 @@
+/** Flags for the placement rules of VMs and volumes, such as node selection and affinity. */
 import {
   type AffinityRule,
   AffinityTarget,
@@ -31,7 +32,7 @@ const SHORT_LABELS: Readonly<Record<string, string>> = {
 
 const DOMAIN = 'node, rack, zone or another node label'
 
-/** What binds a volume or a machine to hosts and to others; `node` is each verb's own. */
+/** Node constraint and affinity flags for a volume or VM; each command defines its own `node`. */
 export const ruleFlags = {
   nodeSelector: text('selector', 'only nodes with matching labels, such as "tier=gold"'),
   excludeNode: texts('name', 'exclude these nodes; may be repeated', { complete: 'node' }),
@@ -81,7 +82,7 @@ export const spreadBy = repeated(
   },
 )
 
-/** What `ruleFlags` give, and the hosts a verb was told. */
+/** The values of `ruleFlags`, and the nodes passed to the command. */
 export interface RuleValues {
   readonly node: readonly string[]
   readonly nodeSelector: string | undefined
@@ -117,7 +118,7 @@ export function rulesOf(flags: RuleValues, base?: PlacementRules): PlacementRule
   return none ? undefined : rules
 }
 
-/** The label a short name stands for; empty means single hosts. */
+/** The label for a short name; empty means individual nodes. */
 function domainOf(word: string): string {
   const label = Object.hasOwn(SHORT_LABELS, word) ? SHORT_LABELS[word]! : word
   return label === '' ? '' : checkLabelKey(label)

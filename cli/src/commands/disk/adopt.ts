@@ -1,3 +1,4 @@
+/** `keelson disk adopt`: add an unused disk to an existing pool. */
 import { AdoptDiskResponse, DiskServiceService } from '@keelson/shared/api'
 import { outcomeView, present, subjectOf } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, required, text } from '../../verb/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson disk drain` and `restore`: evacuate the pool on a disk, or return it to service. */
 import { DiskServiceService, DrainDiskResponse, RestoreDiskResponse } from '@keelson/shared/api'
 import { outcomeView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, waiting, wholeNumber } from '../../verb/index.ts'

@@ -1,10 +1,10 @@
-/** Reading disks. */
+/** Lists physical disks through the API, and resolves a disk argument. */
 import { type Disk, DiskServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Client, listPages } from '../../client/index.ts'
 import type { parseDisk } from './kind.ts'
 
-/** All disks, or those of a host. */
+/** All disks, or those of one node. */
 export async function allDisks(client: Pick<Client, 'call'>, node: string): Promise<Disk[]> {
   const { items } = await listPages(
     (pageSize, pageToken) =>
@@ -14,7 +14,7 @@ export async function allDisks(client: Pick<Client, 'call'>, node: string): Prom
   return items
 }
 
-/** The disk that somebody means; NOT_FOUND with those of its host. */
+/** Resolves a disk reference; throws NOT_FOUND with a list of the node's disks. */
 export async function findDisk(
   client: Pick<Client, 'call'>,
   { disk: name, node }: ReturnType<typeof parseDisk>,

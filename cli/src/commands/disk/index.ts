@@ -1,4 +1,4 @@
-/** `keelson disk`: find, judge, empty, replace. */
+/** `keelson disk`: inspect, locate, drain, wipe and replace physical disks. */
 import type { VerbGroup } from '../../verb/index.ts'
 import { adopt } from './adopt.ts'
 import { drain, restore } from './drain.ts'

@@ -6,7 +6,10 @@ import type { Kind } from '../../resource/index.ts'
 import { mediumOf, usageOf } from '../node/hardware/disks.ts'
 import { verdictOf, verdictTone } from '../node/hardware/health.ts'
 
-/** Host and disk of "n1/sdb"; what follows the first slash may be a path or a serial number. */
+/**
+ * Splits "n1/sdb" into node and disk; the part after the first slash may be a path or serial
+ * number.
+ */
 export function parseDisk(text: string): { readonly node: string; readonly disk: string } {
   const [node = '', ...rest] = text.split('/')
   const disk = rest.join('/')

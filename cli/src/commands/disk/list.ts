@@ -1,3 +1,4 @@
+/** `keelson disk list`: list the disks of all nodes. */
 import { HealthVerdict, ListDisksResponse } from '@keelson/shared/api'
 import { sortItems } from '../../noun/index.ts'
 import { listJson, listView } from '../../resource/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson disk locate`: turn on the locate LED of a disk's bay. */
 import { DiskServiceService, LocateDiskResponse } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { duration } from '../../output/index.ts'

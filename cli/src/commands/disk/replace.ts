@@ -1,7 +1,6 @@
 /**
- * A disk is replaced without anybody having to remember the order: its pool is emptied and taken
- * away, the disk is shown in its rack, and the new one gets the pool of the old. Copies on other
- * hosts serve meanwhile; nothing depends on the disk that leaves.
+ * `keelson disk replace`: drains and removes a disk's pool, lights its bay, and recreates the pool
+ * on the new disk. Replicas on other nodes serve the data meanwhile.
  */
 import {
   type Disk,
@@ -27,7 +26,7 @@ import { diskKind, parseDisk } from './kind.ts'
 import { waitForTask } from './task.ts'
 
 const HOUR_MS = 3_600_000
-/** Somebody has to walk to the rack, and data may have to be copied first. */
+/** A technician has to get to the rack, and data may have to be copied first. */
 const PATIENCE_MS = 24 * HOUR_MS
 const LED_SECONDS = 12 * 3_600
 const LOOK_MS = 2_000
@@ -204,7 +203,7 @@ function disksAfter(disks: readonly string[], { disk: old }: Disk, { disk }: Dis
   return [...disks.filter((one) => !names.includes(one)), disk?.uid ?? '']
 }
 
-/** The pool is away by now: whoever reads the error has to know how it comes back. */
+/** The pool has been removed by now, so the error must explain how to recreate it. */
 function withWayOn(error: unknown, { meta, spec }: StoragePool, disk: Disk): KeelsonError {
   const known = KeelsonError.from(error)
   const kind = poolKindName(spec?.kind ?? 0)

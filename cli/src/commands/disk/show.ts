@@ -1,3 +1,4 @@
+/** `keelson disk show`: show a disk and whether it is safe to remove. */
 import { Disk } from '@keelson/shared/api'
 import { detailView } from '../../resource/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'

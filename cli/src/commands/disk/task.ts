@@ -1,4 +1,4 @@
-/** Waiting for what a host was asked to do to a disk. */
+/** Waits for a node to finish a disk task, such as a wipe. */
 import { DiskServiceService, DiskTaskPhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
@@ -6,7 +6,7 @@ import type { Session } from '../../verb/index.ts'
 
 const INTERVAL_MS = 500
 
-/** Resolves when it is done. Raises ABORTED with the host's reason, or DEADLINE_EXCEEDED. */
+/** Resolves when the task is done. Throws ABORTED with the node's reason, or DEADLINE_EXCEEDED. */
 export async function waitForTask(
   session: Session,
   node: string,

@@ -1,3 +1,4 @@
+/** `keelson disk wipe`: wipe the partitions and signatures of an unused disk. */
 import { DiskServiceService, WipeDiskResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../../errors/index.ts'

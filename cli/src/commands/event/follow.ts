@@ -1,4 +1,4 @@
-/** Events as they happen. */
+/** Streams new cluster events after a listing. */
 import {
   Event,
   EventServiceService,

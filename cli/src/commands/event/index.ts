@@ -1,4 +1,4 @@
-/** `keelson event`: what happened. */
+/** `keelson event`: list and follow cluster events. */
 import type { VerbGroup } from '../../verb/index.ts'
 import { list } from './list.ts'
 

@@ -1,3 +1,4 @@
+/** `keelson event list`: list recent events, oldest first, or follow new ones. */
 import { EventServiceService, ListEventsResponse } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { renderTable } from '../../output/index.ts'

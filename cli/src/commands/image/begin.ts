@@ -1,4 +1,4 @@
-/** Volumes and disks that begin with an image. */
+/** Flags and helpers for creating volumes and VM disks from an image. */
 import { ImageServiceService, type VirtualMachineSpec, VolumeSpec } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import { checkScopedName, qualifiedName } from '@keelson/shared/model'
@@ -9,7 +9,7 @@ import { type DiskWanted, diskFlags } from '../demand/index.ts'
 const IMAGE = /,image=([^,]*)/
 const SMALLEST_BYTES = 2n ** 20n
 
-/** What machines get of new volumes. */
+/** Flags for a VM's new volumes. */
 export const imageDiskFlags = {
   image: text(
     'name',
@@ -65,11 +65,11 @@ export async function sizeOfImage(session: Session, name: string, tenant = ''): 
     return get(name)
   })
   const { status } = present(response.image, `image "${name}"`)
-  // Whoever does not know it yet is told why by the coordinator.
+  // If the size is not known yet, the coordinator explains why.
   return status?.sizeBytes || SMALLEST_BYTES
 }
 
-/** Whether a disk of the machine begins with an image. */
+/** Whether any of the VM's disks is created from an image. */
 export function hasImage({ disks }: Pick<VirtualMachineSpec, 'disks'>): boolean {
   return disks.some(
     ({ source }) => source?.$case === 'newVolume' && source.value.spec?.image !== undefined,

@@ -1,3 +1,4 @@
+/** `keelson image create`: create a VM disk image from a URL, a local file or a volume. */
 import { CreateImageResponse, ImageServiceService } from '@keelson/shared/api'
 import { scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'

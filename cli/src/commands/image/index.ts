@@ -1,4 +1,4 @@
-/** `keelson image`: disks of systems that machines begin with. */
+/** `keelson image`: manage VM disk images. */
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { create } from './create.ts'

@@ -1,4 +1,4 @@
-/** A file of the user's becomes one that hosts get from the coordinator. */
+/** Uploads a local image file to the coordinator, from which nodes download it. */
 import { createHash } from 'node:crypto'
 import { type FileHandle, open } from 'node:fs/promises'
 import { resolve } from 'node:path'
@@ -32,8 +32,8 @@ export type Checksums = Readonly<Record<string, string>>
 const PIECE_BYTES = 2 ** 21
 
 /**
- * Sends what the coordinator lacks of a file, unless it is a dry run; returns its SHA-256. Raises
- * DATA_LOSS for another checksum than is told, INVALID_ARGUMENT for what cannot be read.
+ * Uploads the parts of a file that the coordinator lacks, except in a dry run, and returns its
+ * SHA-256. Throws DATA_LOSS for a checksum mismatch, and INVALID_ARGUMENT for an unreadable file.
  */
 export async function uploadFile(
   session: Session,

@@ -1,3 +1,4 @@
+/** Waits until an image is ready or deleted. */
 import { type Image, ImagePhase } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { waiterFor } from '../../noun/index.ts'

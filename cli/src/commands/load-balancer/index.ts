@@ -1,4 +1,4 @@
-/** `keelson load-balancer`: one address for several machines. */
+/** `keelson load-balancer`: manage load balancers for VMs. */
 import { defineNoun, specVerbs } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { loadBalancerKind } from './kind.ts'

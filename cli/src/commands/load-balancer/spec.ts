@@ -1,4 +1,4 @@
-/** What is wanted of a load balancer, as flags say it and change it. */
+/** The flags that set and change a load balancer's spec. */
 import { type LoadBalancerPort, type LoadBalancerSpec, TrafficProtocol } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { eitherWay, repeated, text } from '../../verb/index.ts'

@@ -1,4 +1,4 @@
-/** `keelson logout`. */
+/** `keelson logout`: revoke and remove the current single sign-on session. */
 import { saveSession, sessionContext } from '../../context/index.ts'
 import { defineVerb } from '../../verb/index.ts'
 import { revokeSession } from './session-client.ts'

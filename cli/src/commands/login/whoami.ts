@@ -1,4 +1,4 @@
-/** `keelson whoami`. */
+/** `keelson whoami`: show the authenticated user. */
 import { ClusterServiceService, GetIdentityResponse } from '@keelson/shared/api'
 import { roleCodec } from '@keelson/shared/codec'
 import { describe, until } from '../../output/index.ts'

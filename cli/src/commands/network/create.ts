@@ -1,3 +1,4 @@
+/** `keelson network create`: create an overlay, VLAN or flat network for VMs. */
 import { CreateNetworkResponse, NetworkServiceService } from '@keelson/shared/api'
 import { outcomeView, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, labels, mutating, text } from '../../verb/index.ts'

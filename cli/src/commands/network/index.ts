@@ -1,4 +1,4 @@
-/** `keelson network`: layer 2 networks of tenants, over any number of hosts. */
+/** `keelson network`: manage tenants' layer 2 networks across nodes. */
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { create } from './create.ts'

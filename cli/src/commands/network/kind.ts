@@ -22,7 +22,7 @@ export function networkPhase({ status }: Network): string {
   return word(networkPhaseToJSON(status?.phase ?? 0), 'NETWORK_PHASE_')
 }
 
-/** What the hosts that lack it say. */
+/** Messages from the nodes on which the network is not ready. */
 export function networkTrouble({ status }: Network): string {
   return status?.conditions.find(({ type }) => type === 'Ready')?.message ?? ''
 }

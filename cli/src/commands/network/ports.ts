@@ -1,3 +1,4 @@
+/** `keelson network ports`: list a network's ports with their VMs, nodes and addresses. */
 import {
   ListNetworkPortsResponse,
   type NetworkPort,

@@ -1,4 +1,4 @@
-/** What is wanted of a network, as flags say it and change it. */
+/** The flags that set and change a network's spec. */
 import { type BridgeMapping, NetworkKind, type NetworkSpec } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import {
@@ -15,7 +15,7 @@ import { type SubnetValues, subnetFlags, subnetsOf } from './subnets.ts'
 
 const { NETWORK_KIND_FLAT, NETWORK_KIND_GENEVE, NETWORK_KIND_VLAN } = NetworkKind
 
-/** How a network gets from host to host: chosen once. */
+/** Flags for a network's transport between nodes, which is immutable. */
 export const kindFlags = {
   physical: text('name', 'physical network to use instead of an overlay, such as "public"'),
   vlan: text('id|auto', 'with --physical: VLAN ID, 1 to 4094 (default: untagged)'),
@@ -43,7 +43,7 @@ export const specFlags = {
   ),
 }
 
-/** What is off in a new network. */
+/** Boolean flags of `network create`, off by default. */
 export const newSwitches = {
   share: toggle('share the network with descendant tenants'),
   metadata: toggle('served at 169.254.169.254'),
@@ -51,7 +51,7 @@ export const newSwitches = {
   allowSpoofing: toggle('allow VMs to send from source addresses that are not their own'),
 }
 
-/** The same of one that exists. */
+/** The same flags for `network update`. */
 export const switches = {
   share: eitherWay('stop sharing the network with descendant tenants; --share shares it'),
   metadata: eitherWay('disable the metadata service at 169.254.169.254; --metadata enables it'),

@@ -1,4 +1,4 @@
-/** Subnets of a network, as flags say them and change them. */
+/** The flags that set and change a network's subnets. */
 
 import { isIP } from 'node:net'
 import type { DhcpOptions, Route, Subnet } from '@keelson/shared/api'
@@ -109,7 +109,7 @@ function dhcpOf(flags: SubnetValues, cidr: string, before?: DhcpOptions): DhcpOp
   }
 }
 
-/** Addresses that guests are told, by flag. */
+/** Addresses advertised to guests, by flag. */
 const told = ({ dns, ntp, route }: SubnetValues) => ({
   dns: changedList(dns),
   ntp: changedList(ntp),

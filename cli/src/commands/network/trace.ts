@@ -1,3 +1,7 @@
+/**
+ * `keelson network trace`: check whether a VM can reach a destination, and which rule allows or
+ * blocks it.
+ */
 import {
   NetworkServiceService,
   TracePacketsResponse,

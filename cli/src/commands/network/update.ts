@@ -1,3 +1,4 @@
+/** `keelson network update`: change a network's subnets, DHCP options or sharing. */
 import { NetworkServiceService, UpdateNetworkResponse } from '@keelson/shared/api'
 import { updateIfSameSpec } from '../../noun/index.ts'
 import { outcomeView, present, rowView } from '../../resource/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson network wait`: wait until a network is ready on all nodes that use it. */
 import {
   GetNetworkResponse,
   type Network,
@@ -16,8 +17,8 @@ import { networkKind, networkPhase, networkTrouble } from './kind.ts'
 const PERIOD_MS = 500
 
 /**
- * Waits until every host that needs it has it, or it is gone; returns its last state. Raises as
- * `waitFor` does.
+ * Waits until the network is ready on every node that needs it, or is deleted; returns its last
+ * state. Throws like `waitFor`.
  */
 export async function waitForNetwork(
   session: Session,
@@ -35,7 +36,9 @@ export async function waitForNetwork(
   return waitFor(wait, { timeoutMs, progress, clock: terminal.clock, signal: terminal.signal })
 }
 
-/** Its states as they change. A watch would not tell: the phase is made of what its hosts say. */
+/**
+ * Yields the network's states. A watch would miss changes: the phase is derived from node reports.
+ */
 async function* statesOf(
   session: Session,
   initial: Network,

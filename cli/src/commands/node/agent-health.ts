@@ -1,4 +1,4 @@
-/** Whether the agent of a host is there, and its volumes are as they were. */
+/** Checks that a restarted agent is connected and its replicas are as healthy as before. */
 import {
   ListVolumesRequest,
   type Node,
@@ -25,15 +25,15 @@ export async function findNode(client: Client, name: string): Promise<Node | und
   return (await ifFound(client.call(NodeServiceService.getNode, { name })))?.node
 }
 
-/** Volumes by name, each with the number of other hosts that its replica here is equal with. */
+/** The number of peers in sync with the node's replica, by volume name. */
 export type ReadyVolumes = ReadonlyMap<string, number>
 
-/** Volumes whose replica on a host is ready. */
+/** Volumes whose replica on a node is ready. */
 export async function readyVolumes(client: Client, node: string): Promise<ReadyVolumes> {
   return readyOf(await volumesOn(client, node), node)
 }
 
-/** Volumes with a replica on a host. */
+/** Volumes with a replica on a node. */
 export async function volumesOn(client: Client, node: string): Promise<readonly Volume[]> {
   const { items } = await listPages(
     (pageSize, pageToken) =>
@@ -66,7 +66,7 @@ function isEqual({ connection, replication }: PeerState): boolean {
   return connection === 'Connected' && replication === 'Established'
 }
 
-/** How a host is whose agent was started a moment ago. */
+/** The health of a node whose agent has just started. */
 export interface Health {
   readonly node: Node | undefined
   /** What is missing; empty once all is as it was. */
@@ -74,9 +74,9 @@ export interface Health {
 }
 
 /**
- * Makes a function to be called again and again. It finds a host well when its agent keeps a
- * session, has done what is wanted of it, and every one of `volumes` that is still to be there is
- * ready and equal with as many others as before.
+ * Creates a health check for polling. A node is healthy when its agent has a stable session and has
+ * applied its desired state, and each of `volumes` that still belongs there is ready and in sync
+ * with as many peers as before.
  */
 export function watchHealth(
   client: Client,
@@ -110,7 +110,7 @@ function missingText(found: readonly Volume[], node: string, volumes: ReadyVolum
   return `${missing.length} of ${volumes.size} volumes are not ready: ${names.join(', ')}${left}`
 }
 
-/** Volumes that are less than `before`, and not because somebody took a replica away meanwhile. */
+/** Volumes that are degraded compared with `before`, unless a replica was deliberately removed. */
 function missingOf(found: readonly Volume[], node: string, before: ReadyVolumes): Volume[] {
   const ready = readyOf(found, node)
   return found.filter(({ meta, status }) => {
@@ -125,8 +125,8 @@ function missingOf(found: readonly Volume[], node: string, before: ReadyVolumes)
 }
 
 /**
- * Waits until an agent that was just started keeps a session, has done what is wanted of it, and
- * every one of `volumes` is ready on its host. Raises DEADLINE_EXCEEDED with what is missing.
+ * Waits until a newly started agent has a stable session and has applied its desired state, and all
+ * `volumes` are ready on its node. Throws DEADLINE_EXCEEDED with the unmet conditions.
  */
 export async function untilHealthy(
   session: Session,

@@ -1,3 +1,4 @@
+/** `keelson node can-reboot`: check whether a node is safe to reboot. */
 import { CheckRebootResponse, NodeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { argument, defineVerb } from '../../verb/index.ts'

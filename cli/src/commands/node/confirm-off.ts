@@ -1,3 +1,7 @@
+/**
+ * `keelson node confirm-off`: confirm that an unreachable node is powered off, to allow failover
+ * (manual fencing).
+ */
 import { ConfirmNodeOffResponse, NodeServiceService } from '@keelson/shared/api'
 import { describe } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson node cordon` and `uncordon`: stop or allow new placements on a node. */
 import { NodeServiceService, UpdateNodeResponse } from '@keelson/shared/api'
 import type { Client } from '../../client/index.ts'
 import { outcomeView, rowView } from '../../resource/index.ts'
@@ -18,7 +19,7 @@ export const uncordon = scheduling({
   schedulable: true,
 })
 
-/** Says whether new work may come to a host. */
+/** Cordons or uncordons a node. */
 export function setSchedulable(
   client: Client,
   name: string,

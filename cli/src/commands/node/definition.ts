@@ -1,4 +1,4 @@
-/** What hosts have of their own in the verbs that all resources share. */
+/** Configures the generic resource commands, such as `list`, `show` and `delete`, for nodes. */
 import {
   type DeleteNodeResponse,
   NodeServiceService,
@@ -11,7 +11,7 @@ import { checkLosing, losing } from '../../verb/index.ts'
 import { nodeKind } from './kind.ts'
 import { describeNode } from './show.ts'
 
-/** Hosts. */
+/** The node resource. */
 export const nodeDefinition: Resource<'Node'> = {
   resource: 'Node',
   kind: nodeKind,

@@ -1,3 +1,7 @@
+/**
+ * `keelson node drain` and `restore`: move all VMs and replicas off a node, or return it to
+ * service.
+ */
 import {
   type DrainNodeRequest,
   DrainNodeResponse,

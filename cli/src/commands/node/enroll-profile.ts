@@ -1,4 +1,7 @@
-/** The hardware profile of a host that joins: looked up before, given afterwards, then compared. */
+/**
+ * Handles the hardware profile during enrollment: looks it up, assigns it to the new node and
+ * reports deviations.
+ */
 import { ConditionStatus, type Node, NodeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { CONFORMANT } from '@keelson/shared/model'
@@ -9,12 +12,12 @@ import type { Session } from '../../verb/index.ts'
 import { findNode } from './agent-health.ts'
 
 const LOOK_MS = 500
-/** A host tells its hardware with the first sign of life; examining many disks takes longer. */
+/** A node reports its hardware on first contact, but probing many disks takes longer. */
 const PATIENCE_MS = 60_000
 /** What only tools know comes a little later: a deviation has to last this long. */
 const LASTING_MS = 10_000
 
-/** What the preflight says of the profile; `member` is the node if the host is one already. */
+/** The profile's preflight check; `member` is the node if it is already enrolled. */
 export function checkProfile(wanted: string, member: Node | undefined): Check {
   const check = (result: Check['result'], text: string): Check => ({
     name: 'profile',
@@ -31,7 +34,7 @@ export function checkProfile(wanted: string, member: Node | undefined): Check {
   )
 }
 
-/** Gives a new member its profile and tells whether it is as expected. Returns the node then. */
+/** Assigns a new node's profile and reports whether it conforms. Returns the updated node. */
 export async function giveProfile(session: Session, name: string, profile: string): Promise<Node> {
   const client = await session.client()
   await client.call(NodeServiceService.updateNode, {
@@ -51,8 +54,8 @@ export async function giveProfile(session: Session, name: string, profile: strin
 }
 
 /**
- * Waits, for a minute at most, until the host was compared with its profile, and tells the result.
- * A deviation is a warning: the host is a member all the same.
+ * Waits up to a minute for the node's comparison with its profile, and prints it. A deviation is
+ * only a warning.
  */
 export async function untilCompared(
   name: string,

@@ -1,3 +1,4 @@
+/** `keelson node enroll`: enroll a Debian server as a node over SSH. */
 import {
   ClusterServiceService,
   GetNodeResponse,
@@ -50,7 +51,7 @@ import { checkProfile, giveProfile } from './enroll-profile.ts'
 import { describeEnrollment, type Enrollment, enrollmentView } from './enrollment-view.ts'
 import { nodeKind } from './kind.ts'
 
-/** Sending 50 MB and starting the agent on a slow host. */
+/** Allows for uploading 50 MB and starting the agent on a slow node. */
 const PATIENCE_MS = 600_000
 const TOKEN_SECONDS = 3_600
 /** What `uname -m` says where Node says this. */

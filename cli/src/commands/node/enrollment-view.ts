@@ -1,4 +1,4 @@
-/** What was found on a host that is to join, and what is left to do. */
+/** Formats the preflight results and remaining steps of a node's enrollment. */
 
 import {
   type Check,
@@ -17,7 +17,7 @@ import {
   type View,
 } from '../../output/index.ts'
 
-/** A host on its way into the cluster. */
+/** A node that is being enrolled. */
 export interface Enrollment {
   readonly node: string
   readonly survey: Survey

@@ -1,3 +1,4 @@
+/** `keelson node export`: export the hardware inventory as CSV or for NetBox. */
 import { usageError } from '../../errors/index.ts'
 import { type CsvRow, csv } from '../../output/index.ts'
 import { argument, defineVerb, listing, text } from '../../verb/index.ts'

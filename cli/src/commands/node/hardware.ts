@@ -1,3 +1,4 @@
+/** `keelson node hardware`: show a node's hardware report. */
 import { GetNodeHardwareResponse, NodeServiceService } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { printReadings, secondsOf } from '../../noun/index.ts'

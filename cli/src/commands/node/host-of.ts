@@ -1,3 +1,4 @@
+/** Resolves which nodes a command acts on, and their SSH addresses. */
 import { ListNodesRequest, type Node, NodeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { SshAddress } from '@keelson/shared/exec'
@@ -9,8 +10,8 @@ import type { Session } from '../../verb/index.ts'
 import { findNode } from './agent-health.ts'
 
 /**
- * Where the host of a node is: as it was enrolled from here, else root at the address that the
- * coordinator knows. Raises NOT_FOUND when neither knows it.
+ * A node's SSH address: the one used to enroll it from here, or else root at the address known to
+ * the coordinator. Throws NOT_FOUND if neither exists.
  */
 export async function addressOfNode(session: Session, name: string): Promise<SshAddress> {
   const known = (await readKnownHosts(session.terminal)).find(({ node }) => node === name)
@@ -23,7 +24,7 @@ export async function addressOfNode(session: Session, name: string): Promise<Ssh
   })
 }
 
-/** The hosts named, each once, or all of them. Raises INVALID_ARGUMENT for both or neither. */
+/** The named nodes, deduplicated, or all nodes. Throws INVALID_ARGUMENT for both or neither. */
 export async function chosenNodes(
   session: Session,
   names: readonly string[],
@@ -31,13 +32,13 @@ export async function chosenNodes(
 ): Promise<string[]> {
   if (isAll === names.length > 0) throw usageError('specify node names or --all')
   if (!isAll) return [...new Set(names)]
-  // Simulated hosts have no machine to log in to.
+  // Simulated nodes have no server to log in to.
   return namesOf((await nodesBy(session, '')).filter(({ status }) => !status?.simulated))
 }
 
 /**
- * The hosts named, each once, or those of a rack. Raises INVALID_ARGUMENT for both or neither, and
- * NOT_FOUND for a rack without hosts.
+ * The named nodes, deduplicated, or those in a rack. Throws INVALID_ARGUMENT for both or neither,
+ * and NOT_FOUND for an empty rack.
  */
 export async function nodesOrRack(
   session: Session,

@@ -1,4 +1,4 @@
-/** `keelson node`: find, look into, label, taint, take out of scheduling, empty, forget, enroll. */
+/** `keelson node`: inspect, label, taint, cordon, drain, reboot, enroll and delete nodes. */
 import { defineNoun, readingsVerb } from '../../noun/index.ts'
 import { canReboot } from './can-reboot.ts'
 import { confirmOff } from './confirm-off.ts'

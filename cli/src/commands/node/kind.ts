@@ -1,4 +1,4 @@
-/** How hosts are shown. */
+/** Table columns and details of nodes. */
 import {
   type Node,
   type NodeReplication,
@@ -30,12 +30,12 @@ import { powerFields } from './power-fields.ts'
 
 const ZONE_LABEL = 'topology.kubernetes.io/zone'
 
-/** A host's liveness as a word. */
+/** A node's phase as text. */
 export function nodePhase({ status }: Node): string {
   return word(nodePhaseToJSON(status?.phase ?? 0), 'NODE_PHASE_')
 }
 
-/** How hosts are shown; what has not been reported yet is not known, rather than 0. */
+/** The display format of nodes; unreported values are shown as unknown, not as 0. */
 export const nodeKind: Kind<Node> = {
   singular: 'node',
   plural: 'nodes',
@@ -105,14 +105,14 @@ export const nodeKind: Kind<Node> = {
   },
 }
 
-/** Who says that the host is off, when, and why. */
+/** The actor, time and reason of the confirmation that the node is off. */
 function wordOf(off: OffConfirmation | undefined, nowMs: number): string {
   if (off === undefined) return ''
   const { actor, confirmedAt, reason } = off
   return [`by ${actor}`, timeAndAge(confirmedAt, nowMs), reason].filter(Boolean).join(', ')
 }
 
-/** What replication can do on the host, and what it cannot. */
+/** The node's replication capabilities and limitations. */
 function describeReplication(to: Description, replication: NodeReplication | undefined): void {
   if (replication === undefined) return
   const { address, limits, maximumReplicas, moduleVersion, quorum, toolsVersion } = replication

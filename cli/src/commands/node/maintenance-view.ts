@@ -1,4 +1,4 @@
-/** What maintenance of several hosts would be, as people read it before it begins. */
+/** Formats the plan for maintenance of several nodes: steps, blockers and duration. */
 import type { MaintenanceStep } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Column, type Description, duration, size } from '../../output/index.ts'
@@ -14,7 +14,7 @@ const columns: readonly Column<MaintenanceStep & { readonly number: number }>[] 
   { title: 'ONE COPY LEFT MEANWHILE', cell: ({ exposedVolumes }) => named(exposedVolumes) },
 ]
 
-/** Adds the steps, what keeps hosts from them, and how long all of it takes. */
+/** Adds the steps, each node's blockers, and the total duration. */
 export function describeSteps(to: Description, steps: readonly MaintenanceStep[]): void {
   to.table(
     columns,
@@ -28,7 +28,7 @@ export function describeSteps(to: Description, steps: readonly MaintenanceStep[]
   to.line(`${steps.length} ${steps.length === 1 ? 'step' : 'steps'}, ${totalOf(steps)}`)
 }
 
-/** Raises FAILED_PRECONDITION if anything keeps hosts from their turn. */
+/** Throws FAILED_PRECONDITION if anything blocks a node's maintenance. */
 export function refuseSteps(steps: readonly MaintenanceStep[]): void {
   const hosts = steps.filter(({ reasons }) => reasons.length > 0).flatMap(({ nodes }) => nodes)
   if (hosts.length === 0) return

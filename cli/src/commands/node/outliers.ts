@@ -1,3 +1,7 @@
+/**
+ * `keelson node outliers`: find nodes whose hardware or settings differ from others of the same
+ * model.
+ */
 import { comparable, partsOf } from '@keelson/shared/model'
 import { type Column, renderTable } from '../../output/index.ts'
 import { defineVerb, listing } from '../../verb/index.ts'

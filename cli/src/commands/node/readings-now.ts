@@ -1,14 +1,14 @@
-/** What hosts read now, of many at once. */
+/** Fetches the current metrics of many nodes. */
 import { type HardwareReadings, NodeServiceService } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import type { Client } from '../../client/index.ts'
 
-/** Hosts asked at once. */
+/** Number of nodes queried concurrently. */
 const AT_ONCE = 16
-/** Readings come with every answer; of the report the smallest section will do. */
+/** Every response includes metrics, so the smallest inventory section is enough. */
 const SECTIONS = ['numa']
 
-/** Readings by host; without those that are offline or gone. */
+/** Metrics by node, omitting offline and deleted nodes. */
 export async function readingsNow(
   client: Client,
   nodes: readonly string[],

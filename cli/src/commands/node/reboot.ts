@@ -1,3 +1,4 @@
+/** `keelson node reboot`: reboot nodes over SSH in turn, keeping volumes available. */
 import { NodeServiceService, type PlanMaintenanceResponse } from '@keelson/shared/api'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
@@ -109,7 +110,7 @@ export const reboot = defineVerb({
   },
 })
 
-/** In which order the hosts would go; undefined from a coordinator that cannot tell yet. */
+/** The reboot order; undefined if the coordinator does not support planning it yet. */
 async function planReboots(
   client: Client,
   names: readonly string[],
@@ -139,7 +140,7 @@ async function onHost<T>(
   }
 }
 
-/** One after the other: somebody may be asked about the key of each. */
+/** Sequential, because the user may be prompted for each host key. */
 async function lookAtAll(
   session: Session,
   names: readonly string[],
@@ -151,7 +152,7 @@ async function lookAtAll(
   for (const name of names) {
     session.progress.show(`checking node/${name}, ${found.length + 1} of ${names.length}`)
     const sight = await fleet.look(name)
-    // The others are under way already, or nobody can ask them.
+    // The other nodes are already in progress, or unreachable.
     const isNext = sight.isOnline && stageOf(sight, NO_ORDERS) === 'waiting'
     const unreachable = isNext ? await whyUnreachable(session, name, sight.bootId, flags) : ''
     let reasons: readonly string[] = []
@@ -184,9 +185,7 @@ async function whyUnreachable(
   }
 }
 
-/**
- * Raises the first failure with how far everything is; after Ctrl-C that is told before the end.
- */
+/** Throws the first failure with each node's progress; after Ctrl-C, prints the progress first. */
 function refuseUnfinished({ progress, terminal }: Session, runs: readonly HostRun[]): void {
   const rest = describeRest(runs)
   if (terminal.signal.aborted) for (const line of rest) progress.warn(line)

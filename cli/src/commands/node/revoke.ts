@@ -1,3 +1,4 @@
+/** `keelson node revoke`: revoke a node's certificate and disconnect its agent. */
 import { ClusterServiceService } from '@keelson/shared/api'
 import { outcomeView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating } from '../../verb/index.ts'

@@ -1,3 +1,4 @@
+/** Formats the output of `keelson node show`: details, pools and a hardware summary. */
 import {
   ListStoragePoolsRequest,
   type Node,
@@ -13,7 +14,7 @@ import { poolKind, troublesOf } from '../pool/index.ts'
 import { hardwareSummary } from './hardware/index.ts'
 import { nodeKind } from './kind.ts'
 
-/** All there is to say about a host, with its pools and its hardware in a line. */
+/** A node's full description, with its pools and a one-line hardware summary. */
 export async function describeNode(session: Session, node: Node) {
   const client = await session.client()
   const name = nodeKind.id(node)
@@ -48,7 +49,7 @@ async function poolsOf(node: string, client: Client): Promise<readonly StoragePo
   return items
 }
 
-/** A host that has not reported its hardware is worth showing all the same. */
+/** A node is shown even if it has not reported its hardware. */
 function hardwareOf(node: string, client: Client) {
   const request = { node, sections: ['system', 'cpu', 'memory', 'disks', 'nics'] }
   return ifFound(client.call(NodeServiceService.getNodeHardware, request))

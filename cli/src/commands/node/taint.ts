@@ -1,3 +1,4 @@
+/** `keelson node taint`: add or remove node taints (key=value:Effect, key-). */
 import { NodeServiceService, UpdateNodeResponse } from '@keelson/shared/api'
 import { checkLabelKey, parseTaint } from '@keelson/shared/model'
 import { outcomeView, rowView } from '../../resource/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson node unenroll`: remove a node from the cluster and uninstall its agent. */
 import {
   ClusterServiceService,
   ListVirtualMachinesRequest,
@@ -57,7 +58,7 @@ export const unenroll = defineVerb({
     } finally {
       host.close()
     }
-    // The coordinator forgets no host that may still be there; it takes seconds to be sure.
+    // The coordinator removes no node that may still be online, and needs seconds to be sure.
     const deadline = clock.now() + (session.givenTimeoutMs ?? PATIENCE_MS)
     for (;;) {
       const node = await findNode(client, name)
@@ -77,8 +78,8 @@ export const unenroll = defineVerb({
 })
 
 /**
- * Raises FAILED_PRECONDITION when the host that was reached is another member than the one meant.
- * One that is no member passes: a command that was broken off may have removed its agent.
+ * Throws FAILED_PRECONDITION if the SSH host is a different node. An unenrolled host passes,
+ * because an interrupted command may have removed its agent.
  */
 export function refuseOther(found: SurveyedAgent, name: string, clusterId: string): void {
   const isOurs = found.clusterId === clusterId
@@ -93,7 +94,7 @@ export function refuseOther(found: SurveyedAgent, name: string, clusterId: strin
   )
 }
 
-/** Raises FAILED_PRECONDITION with the numbers of what the host carries. */
+/** Throws FAILED_PRECONDITION with counts of the resources on the node. */
 async function refuseUsed(client: Client, node: string): Promise<void> {
   const page = (pageSize: number, pageToken: string) =>
     ListVirtualMachinesRequest.fromPartial({ node, pageSize, pageToken })

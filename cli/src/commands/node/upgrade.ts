@@ -1,3 +1,4 @@
+/** `keelson node upgrade`: upgrade node agents one at a time (rolling upgrade). */
 import { ClusterServiceService, type Node, NodePhase } from '@keelson/shared/api'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
@@ -55,9 +56,9 @@ export const upgrade = defineVerb({
 })
 
 /**
- * What is left to do until the host of a node runs the agent of that digest; an upgrade may have
- * been broken off. Raises FAILED_PRECONDITION for the host of another node, and for one that is not
- * online.
+ * The remaining steps until a node runs the agent with that digest; an earlier upgrade may have
+ * been interrupted. Throws FAILED_PRECONDITION if the SSH host is a different node, or the node is
+ * not online.
  */
 export function stepsToUpgrade(
   name: string,

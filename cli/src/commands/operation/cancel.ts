@@ -1,3 +1,4 @@
+/** `keelson operation cancel`: cancel a running operation and roll it back. */
 import { CancelOperationResponse, OperationServiceService } from '@keelson/shared/api'
 import { outcomeView, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating } from '../../verb/index.ts'

@@ -1,4 +1,4 @@
-/** `keelson operation`: find, follow, cancel. */
+/** `keelson operation`: list, watch and cancel long-running operations. */
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { cancel } from './cancel.ts'

@@ -6,7 +6,7 @@ import { present } from '../../resource/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { isRunning, operationPhase } from './kind.ts'
 
-/** Operations copy data and end by themselves; whoever has less time says so. */
+/** Operations copy data and end on their own; users can set a shorter timeout. */
 const PATIENCE_MS = 24 * 3_600_000
 
 /** One of these fails when something could not leave. */

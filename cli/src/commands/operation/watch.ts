@@ -1,3 +1,4 @@
+/** `keelson operation watch`: watch all operations, or one until it finishes. */
 import { OperationServiceService, WatchOperationsResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { watchResources } from '../../noun/index.ts'

@@ -1,3 +1,7 @@
+/**
+ * `keelson placement capacity`: count how many more VMs or volumes fit, and which resource runs out
+ * first.
+ */
 import {
   type CapacityCount,
   type DomainCapacity,

@@ -1,3 +1,4 @@
+/** `keelson placement explain`: explain why a node was chosen or rejected. */
 import {
   ExplainVirtualMachineResponse,
   ExplainVolumeResponse,

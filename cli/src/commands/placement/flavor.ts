@@ -1,7 +1,7 @@
 /**
- * Short texts for things that do not exist: "100GiB,r3,class=fast" is a volume,
- * "4cpu,16GiB,100GiB,r2" a machine. A text with CPUs is a machine: its first size is its memory,
- * every further one a volume of its own.
+ * Parses flavors, which describe hypothetical workloads: "100GiB,r3,class=fast" is a volume, and
+ * "4cpu,16GiB,100GiB,r2" a VM. A flavor with CPUs is a VM; its first size is memory, and each
+ * further size a volume.
  */
 import {
   ComputeDemand,
@@ -27,7 +27,7 @@ export const FLAVOR_HELP =
 
 const SIZE = /^\d+(\.\d+)?\s*([kKMGTP](i?B?)?|B)?$/
 const CPUS = /^(\d+)\s*v?cpus?$/i
-/** A machine has no more; larger numbers would not fit the request. */
+/** The maximum for a VM; larger numbers would not fit in the request. */
 const MOST_CPUS = 1024
 const REPLICAS = /^r(\d)$/
 
@@ -83,7 +83,7 @@ export function volumeDemandOf(text: string): VolumeDemand {
   return newVolume(words, words.sizes[0]!)
 }
 
-/** The demand of a machine such as "4cpu,16GiB,100GiB,r2"; a usage error if it is none. */
+/** Parses VM requirements such as "4cpu,16GiB,100GiB,r2"; throws a usage error if invalid. */
 export function machineDemandOf(text: string): VirtualMachineDemand {
   const words = wordsOf(text)
   const { cpus, sizes, switches, values } = words

@@ -1,4 +1,7 @@
-/** `keelson placement`: explain, count, simulate, prove, and the policies behind it all. */
+/**
+ * `keelson placement`: explain decisions, plan capacity, simulate failures, verify guarantees and
+ * manage policies.
+ */
 import type { VerbGroup } from '../../verb/index.ts'
 import { capacity } from './capacity.ts'
 import { explain } from './explain.ts'

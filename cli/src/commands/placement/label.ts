@@ -1,4 +1,4 @@
-/** Short names of the node labels that operators name all day. */
+/** Short aliases for topology labels: rack, zone and region. */
 import { RACK_LABEL } from '@keelson/shared/model'
 
 const SHORT: Readonly<Record<string, string>> = {

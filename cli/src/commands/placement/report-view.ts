@@ -1,4 +1,7 @@
-/** Reports of placement for people: the funnel, the verdicts, what was decisive. */
+/**
+ * Formats placement reports: the candidates left after each filter, their verdicts and the deciding
+ * factors.
+ */
 import type {
   FunnelStep,
   NodeVerdict,
@@ -79,7 +82,7 @@ export function funnelText(funnel: readonly FunnelStep[], chosen: number): strin
   return [...steps, chosen > 0 ? `${chosen} chosen` : 'none chosen'].join(' -> ')
 }
 
-/** Columns with one for every part of a score that somebody has. */
+/** The columns, including one for each score component that any node has. */
 function verdictColumns(nodes: readonly NodeVerdict[]): readonly Column<NodeVerdict>[] {
   const parts = [...new Set(nodes.flatMap(({ scores }) => scores.map(({ name }) => name)))]
   const pools = nodes.some(({ pool }) => pool !== '')
@@ -118,7 +121,7 @@ function nodesOf({ count, nodes }: VerdictGroup): string {
   return count > 4 && nodes.length > 4 ? `${named},…` : named
 }
 
-/** Writes everything about one host. */
+/** Writes the full verdict for one node. */
 function describeWhyNot(to: Description, { filters, summary, verdict }: WhyNot): void {
   to.line(summary, verdict?.chosen ? 'good' : 'plain')
   to.section('Filters:', (inner) =>

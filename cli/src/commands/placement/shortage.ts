@@ -1,3 +1,4 @@
+/** Formats the resource shortages in placement results. */
 import type { Shortage } from '@keelson/shared/api'
 import { type Column, size } from '../../output/index.ts'
 

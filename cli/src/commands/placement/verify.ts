@@ -1,3 +1,4 @@
+/** `keelson placement verify`: verify that workloads survive the loss of any failure domain. */
 import {
   type GuaranteeCheck,
   GuaranteeMode,
@@ -109,7 +110,7 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
   }
 }
 
-/** "rack=a", "rack=a+rack=b", or the name of a host. */
+/** "rack=a", "rack=a+rack=b", or a node name. */
 export function nameOf({ domains, guarantee }: GuaranteeCheck): string {
   const label = shortLabel(guarantee?.failureDomain ?? '')
   const name = (value: string) => {
@@ -130,7 +131,7 @@ function toneOfHolds(text: string): Tone {
   return text === 'yes' ? 'good' : 'bad'
 }
 
-/** Columns of what happens to volumes and machines. */
+/** Columns for the impact on volumes and VMs. */
 export const impactColumns: readonly Column<Impact>[] = [
   { title: 'SUBJECT', cell: ({ subject }) => subject },
   {

@@ -1,6 +1,6 @@
 /**
- * Steps of a play as words: "fail rack=a then add nodes like=n1 count=3 rack=a then place
- * 4cpu,16GiB count=10". "then" stands between steps.
+ * Parses a what-if scenario, whose steps are separated by "then": "fail rack=a then add nodes
+ * like=n1 count=3 rack=a then place 4cpu,16GiB count=10".
  */
 import type { WhatIfStep } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
@@ -47,8 +47,8 @@ function splitSteps(words: readonly string[]): string[][] {
 }
 
 /**
- * A flag does not tell behind which step it stood, but flags keep their order. So a flag is for the
- * steps that can take it: one each, in order, or it has to be written as a word of its step.
+ * Parsing keeps the order of flags, but not which step each followed. So flags are assigned in
+ * order, one to each step that accepts them; otherwise the value must be an argument of its step.
  */
 function withFlags(parts: string[][], { count, labels, like, profile }: StepFlags): string[][] {
   const hand = (words: readonly string[], verbs: readonly string[]) => {

@@ -1,3 +1,4 @@
+/** `keelson placement what-if`: simulate failures and changes without affecting the cluster. */
 import {
   type ImpactCount,
   impactKindToJSON,

@@ -1,3 +1,4 @@
+/** `keelson pool create`: create a storage pool on a node. */
 import {
   type CreateStoragePoolRequest,
   CreateStoragePoolResponse,

@@ -1,4 +1,4 @@
-/** Pools that are made of disks: what will happen to each, and leave to destroy what is on them. */
+/** Shows what creating a pool does to each disk, and asks for confirmation before wiping. */
 import type { DiskPlan } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../../errors/index.ts'
@@ -32,7 +32,7 @@ export function checkDisks(pool: string, plans: readonly DiskPlan[]): void {
   )
 }
 
-/** Raises INVALID_ARGUMENT where nobody could be asked whether disks may be wiped. */
+/** Throws INVALID_ARGUMENT if the user cannot be prompted to confirm wiping disks. */
 export function checkCanAsk({ terminal }: Session): void {
   if (terminal.ask) return
   throw usageError(

@@ -1,4 +1,4 @@
-/** `keelson pool`: create, open again. */
+/** `keelson pool`: manage storage pools. */
 import { defineNoun, onHost, readingsVerb } from '../../noun/index.ts'
 import { checkLosing, losing, text } from '../../verb/index.ts'
 import { create } from './create.ts'
@@ -40,7 +40,7 @@ export const pool = defineNoun(
         'pool delete n1/fast --lost --dry-run',
       ],
       check: (values) => void checkLosing(values as { lost: boolean; acceptDataLoss: boolean }),
-      // Nobody is there to take a lost pool away: the answer is the end of it.
+      // No agent has to remove a lost pool, so the deletion is complete with the response.
       isGone: ({ lost }) => lost === true,
     },
     wait: waitForPool,

@@ -44,7 +44,7 @@ export function poolPhase(pool: StoragePool): string {
   return word(storagePoolPhaseToJSON(pool.status?.phase ?? 0), 'STORAGE_POOL_PHASE_')
 }
 
-/** How pools are shown; what a host has not reported yet is not known, rather than 0. */
+/** The display format of pools; unreported values are shown as unknown, not as 0. */
 export const poolKind: Kind<StoragePool> = {
   singular: 'pool',
   plural: 'pools',
@@ -98,7 +98,7 @@ export const poolKind: Kind<StoragePool> = {
   },
 }
 
-/** What somebody has to do about: a closed, locked or nearly full pool, or an unsaved key. */
+/** Problems that need attention: a closed, locked or nearly full pool, or an unsaved key. */
 export function troublesOf(pool: StoragePool): string[] {
   const space = pool.status?.conditions.find(({ type }) => type === HAS_SPACE)
   const isShort = space?.status === ConditionStatus.CONDITION_STATUS_FALSE
@@ -122,7 +122,7 @@ function closedOf({ status }: StoragePool): string {
   return status?.closed ?? ''
 }
 
-/** As one word, for whoever takes the columns apart. */
+/** Without a space, for scripts that split columns. */
 const CLOSED = ',closed'
 
 function phaseCell(pool: StoragePool): string {
@@ -141,7 +141,7 @@ function reported(pool: StoragePool, bytes: bigint | undefined): string {
   return isReported(pool) ? size(bytes) : ''
 }
 
-/** How much of a room is taken. */
+/** The used part of a capacity. */
 interface Use {
   readonly usedBytes: bigint
   readonly totalBytes: bigint
@@ -153,7 +153,7 @@ function usedOf(pool: StoragePool): Use | undefined {
   return { totalBytes, usedBytes: totalBytes - freeBytes }
 }
 
-/** Only pools whose records have a room of their own can run out of it. */
+/** Only pools with a separate metadata area can run out of metadata space. */
 function metadataOf({ status }: StoragePool): Use | undefined {
   if (!status?.metadataTotalBytes) return undefined
   const { metadataTotalBytes: totalBytes, metadataFreeBytes } = status
@@ -173,7 +173,7 @@ function useOf(use: Use | undefined): string {
   return use ? `${percent(use)} (${size(use.usedBytes)} of ${size(use.totalBytes)})` : ''
 }
 
-/** A thin pool without room stops every volume in it, so that people have to see it coming. */
+/** A full thin pool stops all of its volumes, so users need an early warning. */
 function toneOfUse(use: Use | undefined): Tone {
   const share = use ? shareOf(use) : 0
   return share >= 95 ? 'bad' : share >= 80 ? 'warning' : 'plain'

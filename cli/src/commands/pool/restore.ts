@@ -1,3 +1,4 @@
+/** `keelson pool restore`: allow new volumes in a drained pool. */
 import { RestoreStoragePoolResponse, StoragePoolServiceService } from '@keelson/shared/api'
 import { parseOnHost } from '../../noun/index.ts'
 import { outcomeView, present, subjectOf } from '../../resource/index.ts'

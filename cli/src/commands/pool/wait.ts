@@ -1,3 +1,4 @@
+/** Waits until a pool is ready or deleted. */
 import { StoragePoolPhase } from '@keelson/shared/api'
 import { waiterFor } from '../../noun/index.ts'
 import { poolKind, poolPhase } from './kind.ts'

@@ -1,3 +1,7 @@
+/**
+ * `keelson profile apply`: apply a hardware profile's labels, reservations, pools and bridges to a
+ * node.
+ */
 import {
   BridgeServiceService,
   ListBridgesRequest,
@@ -76,7 +80,7 @@ const columns: readonly Column<Change>[] = [
   { title: 'THEN', cell: ({ after }) => after },
 ]
 
-/** The host, and the profile it is to have; FAILED_PRECONDITION if it is of another kind. */
+/** The node and its intended profile; throws FAILED_PRECONDITION if they do not match. */
 async function look(
   client: Client,
   name: string,

@@ -1,4 +1,6 @@
-/** One change: `+` adds, `~` changes, `-` takes away, `!` cannot be done. */
+/** A line in the plan of `keelson profile apply`. */
+
+/** One change: `+` adds, `~` changes, `-` removes, `!` is impossible. */
 export interface Change {
   readonly sign: '+' | '~' | '-' | '!'
   readonly what: string

@@ -1,3 +1,4 @@
+/** `keelson profile create` and `update`: store a hardware profile from a file. */
 import {
   CreateHardwareProfileResponse,
   HardwareProfileServiceService,

@@ -1,3 +1,4 @@
+/** Prints how a node deviates from its hardware profile. */
 import { NodeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { judge } from '@keelson/shared/profiles'
@@ -8,7 +9,7 @@ import { sectionsOf } from '../node/hardware/index.ts'
 import { deviationColumns } from './kind.ts'
 import { readSpecs, resolveIn } from './read.ts'
 
-/** Where a host is not as its profile expects. FAILED_PRECONDITION for one without a profile. */
+/** Prints a node's deviations from its profile. Throws FAILED_PRECONDITION if it has no profile. */
 export async function printDeviations(session: Session, name: string): Promise<void> {
   const client = await session.client()
   const { getNode, getNodeHardware } = NodeServiceService

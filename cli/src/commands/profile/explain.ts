@@ -1,3 +1,7 @@
+/**
+ * `keelson profile explain`: show a node's assigned and matching hardware profiles, and any
+ * deviations.
+ */
 import { NodeServiceService } from '@keelson/shared/api'
 import { judge, matching, mismatches, type ResolvedProfile } from '@keelson/shared/profiles'
 import { type Column, describe } from '../../output/index.ts'
@@ -62,7 +66,7 @@ export const explain = defineVerb({
   },
 })
 
-/** A base for other profiles matches no host, and needs no explanation. */
+/** A base profile matches no node, and needs no explanation. */
 function isForHosts({ spec }: ResolvedProfile): boolean {
   return Object.keys(spec.match ?? {}).length > 0
 }

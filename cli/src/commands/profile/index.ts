@@ -1,4 +1,4 @@
-/** `keelson profile`: say what hosts should be, see whether they are, make them so. */
+/** `keelson profile`: define hardware profiles, check nodes against them and apply them. */
 import { defineNoun } from '../../noun/index.ts'
 import { apply } from './apply.ts'
 import { create, update } from './create.ts'

@@ -1,3 +1,4 @@
+/** `keelson profile lint`: validate hardware profile files and their parent profiles. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { HardwareProfileSpec } from '@keelson/shared/model'
 import { type ProfileFile, resolveProfile } from '@keelson/shared/profiles'

@@ -1,3 +1,4 @@
+/** `keelson profile list`: list hardware profiles, including built-in ones. */
 import { HardwareProfile } from '@keelson/shared/api'
 import { sortItems, watchAll } from '../../noun/index.ts'
 import { listView } from '../../resource/index.ts'

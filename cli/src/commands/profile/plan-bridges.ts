@@ -1,4 +1,4 @@
-/** Bridges that a profile gives a host. */
+/** Plans the bridges that a hardware profile adds to a node. */
 import { BridgeDatapath, type CreateBridgeRequest, type Node } from '@keelson/shared/api'
 import type { HardwareSection, NicFacts } from '@keelson/shared/model'
 import { hasRole, type ResolvedProfile } from '@keelson/shared/profiles'

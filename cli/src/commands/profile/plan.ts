@@ -1,4 +1,4 @@
-/** What applying a profile to a host changes. Pure. */
+/** Plans the changes that applying a hardware profile makes to a node. Pure. */
 import type { CreateBridgeRequest, CreateStoragePoolRequest, Node } from '@keelson/shared/api'
 import type {
   DiskFacts,
@@ -21,7 +21,7 @@ export interface Plan {
   readonly bridges: readonly CreateBridgeRequest[]
 }
 
-/** What is known of the host. */
+/** The current state of the node. */
 export interface Host {
   readonly node: Node
   readonly sections: readonly HardwareSection[]
@@ -33,7 +33,7 @@ export interface Host {
   readonly reserve: HostReserve | undefined
 }
 
-/** The plan; empty if the host has everything already. What exists is left as it is. */
+/** The plan; empty if the node already has everything. Existing resources are left unchanged. */
 export function planProfile(profile: ResolvedProfile, host: Host): Plan {
   const { name, spec } = profile
   const { pools = {}, reserve, switchLabels = {} } = spec
@@ -59,7 +59,7 @@ export function planProfile(profile: ResolvedProfile, host: Host): Plan {
   }
 }
 
-/** Labels that the names of switches tell, and why not. */
+/** Labels derived from switch names, and the reasons for any that cannot be derived. */
 function planSwitchLabels(
   patterns: Readonly<Record<string, string>>,
   sections: readonly HardwareSection[],

@@ -1,3 +1,7 @@
+/**
+ * `keelson profile show`: print a hardware profile in the format that apply, create and update
+ * accept.
+ */
 import { HardwareProfileServiceService } from '@keelson/shared/api'
 import { profileDocument, resolveProfile } from '@keelson/shared/profiles'
 import { choosing, chosenNames } from '../../noun/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson profile test`: compare nodes with a hardware profile file. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Deviation, judge, mismatches } from '@keelson/shared/profiles'
 import { type Column, renderTable } from '../../output/index.ts'
@@ -34,7 +35,7 @@ export const test = defineVerb({
           ? 'no node has reported its hardware'
           : `node "${against}" has not reported its hardware`,
       )
-    // A host that is named is compared whether it matches or not.
+    // An explicitly named node is compared even if it does not match.
     const matching = reports.filter(
       ([, sections]) => against !== 'all' || mismatches(profile, sections).length === 0,
     )

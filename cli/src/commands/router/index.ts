@@ -1,4 +1,4 @@
-/** `keelson router`: between networks, and out of the cluster. */
+/** `keelson router`: manage routers between networks, and their NAT gateways. */
 import { defineNoun, specVerbs } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { routerKind } from './kind.ts'

@@ -1,4 +1,4 @@
-/** What is wanted of a router, as flags say it and change it. */
+/** The flags that set and change a router's spec. */
 import type { FloatingAddress, RouterSpec } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import {

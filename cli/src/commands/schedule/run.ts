@@ -1,3 +1,4 @@
+/** `keelson schedule run`: run a schedule now. */
 import {
   RunScheduleResponse,
   type Schedule,

@@ -1,4 +1,4 @@
-/** `keelson security-group`: what may reach machines, and what they may reach. */
+/** `keelson security-group`: manage inbound and outbound firewall rules for VMs. */
 import { defineNoun, specVerbs } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { securityGroupKind } from './kind.ts'

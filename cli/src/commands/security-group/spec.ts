@@ -1,4 +1,4 @@
-/** What is wanted of a security group, as flags say it and change it. */
+/** The flags that set and change a security group's spec. */
 import {
   type SecurityGroupSpec,
   type SecurityRule,

@@ -1,3 +1,4 @@
+/** `keelson snapshot create`: take a point-in-time snapshot of one or more volumes. */
 import {
   type CreateSnapshotGroupRequest,
   CreateSnapshotGroupResponse,

@@ -1,4 +1,4 @@
-/** `keelson snapshot`: take, restore, return to. */
+/** `keelson snapshot`: create, restore and roll back to volume snapshots. */
 
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson snapshot restore`: restore a snapshot to a new volume. */
 import { RestoreSnapshotResponse, SnapshotServiceService } from '@keelson/shared/api'
 import { outcomeView, present, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, waiting } from '../../verb/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson snapshot rollback`: roll a volume back to one of its snapshots. */
 import {
   RollbackSnapshotResponse,
   SnapshotServiceService,

@@ -1,3 +1,4 @@
+/** Waits until a snapshot is ready or deleted. */
 import { SnapshotPhase } from '@keelson/shared/api'
 import { waiterFor } from '../../noun/index.ts'
 import { size } from '../../output/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson talos hardware`: show the hardware of a Talos node that has no agent. */
 import { join, resolve } from 'node:path'
 import { hardwareInventoryCodec, hardwareInventoryToJson } from '@keelson/shared/codec'
 import { readText } from '../../files/index.ts'

@@ -1,4 +1,4 @@
-/** `keelson talos`: hosts that run Talos, which has no shell and no packages. */
+/** `keelson talos`: tools for Talos nodes, which have no shell or package manager. */
 import type { VerbGroup } from '../../verb/index.ts'
 import { hardware } from './hardware.ts'
 import { patch } from './patch.ts'

@@ -1,3 +1,4 @@
+/** `keelson talos patch`: print the Talos machine configuration patch that the agent needs. */
 import { usageError } from '../../errors/index.ts'
 import { talosPatch } from '../../talos/index.ts'
 import { choices, defineVerb, text, toggle } from '../../verb/index.ts'

@@ -1,4 +1,4 @@
-/** Amounts of what tenants use: as flags, and as rows for people. */
+/** Tenant quota and usage amounts, as flags and table rows. */
 
 import type { TenantResources } from '@keelson/shared/api'
 import { parseSize } from '@keelson/shared/model'
@@ -106,7 +106,7 @@ const GROUPS = [
   ['extended', '', count],
 ] as const
 
-/** Every sort of which one of these has an amount. */
+/** Every resource for which one of these has an amount. */
 export function sortsOf(all: readonly (TenantResources | undefined)[]): readonly Sort[] {
   const known = all.flatMap((one) => one ?? [])
   const named = GROUPS.flatMap(([group, prefix, say]) =>

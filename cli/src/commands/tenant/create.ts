@@ -1,3 +1,4 @@
+/** `keelson tenant create`: create a tenant. */
 import { CreateTenantResponse, TenantResources, TenantServiceService } from '@keelson/shared/api'
 import { outcomeView, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, labels, mutating, text, texts } from '../../verb/index.ts'

@@ -1,4 +1,4 @@
-/** `keelson tenant`: who owns what, and how much of it they may use. */
+/** `keelson tenant`: manage tenants, their quotas and usage. */
 import { defineNoun } from '../../noun/index.ts'
 import { text, toggle } from '../../verb/index.ts'
 import { create } from './create.ts'

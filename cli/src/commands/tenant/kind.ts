@@ -1,4 +1,6 @@
-/** How tenants are shown: of each sort what they may use, use, have handed down, and have left. */
+/**
+ * Formats tenants: for each resource the quota, usage, amount given to child tenants and remainder.
+ */
 
 import type { Tenant, TenantResources } from '@keelson/shared/api'
 import { formatBitRate } from '@keelson/shared/bit-rate'

@@ -1,3 +1,4 @@
+/** `keelson tenant quota`: change a tenant's quota. */
 import { TenantResources, TenantServiceService, UpdateTenantResponse } from '@keelson/shared/api'
 import { updateIfSameSpec } from '../../noun/index.ts'
 import { outcomeView, present, rowView } from '../../resource/index.ts'

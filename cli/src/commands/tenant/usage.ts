@@ -1,3 +1,4 @@
+/** `keelson tenant usage`: report daily resource usage per tenant, for billing. */
 import { TenantServiceService, type TenantUsage } from '@keelson/shared/api'
 import { listPages } from '../../client/index.ts'
 import { type Column, csv, renderTable } from '../../output/index.ts'
@@ -46,7 +47,7 @@ export const usage = defineVerb({
 
 type Row = Readonly<Record<string, string | number>>
 
-/** A column for each storage class and sort of devices that somebody used. */
+/** One column for each storage class and device type that was used. */
 function rowOf(one: TenantUsage): Row {
   const named = (values: Readonly<Record<string, number>>, title: (name: string) => string) =>
     Object.fromEntries(Object.entries(values).map(([name, value]) => [title(name), value]))

@@ -1,4 +1,4 @@
-/** `keelson version`. */
+/** `keelson version`: print version information. */
 import manifest from '../../../package.json' with { type: 'json' }
 import { defineVerb } from '../../verb/index.ts'
 

@@ -1,3 +1,4 @@
+/** `keelson vm-snapshot create`: take a snapshot of a VM's disks, firmware state and spec. */
 import { CreateVmSnapshotResponse, VmSnapshotServiceService } from '@keelson/shared/api'
 import { localName } from '@keelson/shared/model'
 import { outcomeView, present, rowView, subjectOf } from '../../resource/index.ts'

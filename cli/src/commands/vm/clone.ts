@@ -1,3 +1,4 @@
+/** `keelson vm clone`: clone a VM or a VM snapshot. */
 import { CloneVirtualMachineResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'

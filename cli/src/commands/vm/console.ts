@@ -1,3 +1,4 @@
+/** `keelson vm console`: attach to a VM's serial console. */
 import { ConsoleServiceService } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import type { Client } from '../../client/index.ts'
@@ -7,7 +8,7 @@ import { waitForStart } from './wait.ts'
 
 /** Ctrl-], as telnet and virsh have it. */
 const LEAVE = 0x1d
-/** A machine that has been silent for so long has answered what came from a pipe. */
+/** After this long without output, the VM is assumed to have answered the piped input. */
 const SILENCE_MS = 2_000
 const NEW_LINE = 0x0a
 

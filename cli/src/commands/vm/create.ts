@@ -1,3 +1,4 @@
+/** `keelson vm create`: create a VM and its volumes. */
 import {
   type BatchCreateVirtualMachineResult,
   BatchCreateVirtualMachinesResponse,
@@ -54,7 +55,7 @@ const FIRMWARE = {
   uefi: Firmware.FIRMWARE_UEFI,
   'uefi-secure-boot': Firmware.FIRMWARE_UEFI_SECURE_BOOT,
 } as const
-/** What a machine with an image gets unless told. */
+/** Defaults for a VM created from an image. */
 const USUAL = { cpu: 2, memory: 2n ** 31n }
 
 /** `vm create`. */
@@ -229,7 +230,7 @@ async function createMany(
   if (refused.length > 0) throw refusal(refused, results.length)
 }
 
-/** Machines that were refused, as one error: of the first one's code. */
+/** Combines the rejected VMs into one error, with the code of the first. */
 function refusal(
   refused: readonly { readonly name: string; readonly result: BatchCreateVirtualMachineResult }[],
   all: number,

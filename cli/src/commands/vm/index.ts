@@ -1,4 +1,4 @@
-/** `keelson vm`: create, change, start, stop, move. */
+/** `keelson vm`: create, update, start, stop and migrate VMs. */
 
 import {
   type DeleteVirtualMachineResponse,

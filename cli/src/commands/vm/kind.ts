@@ -1,4 +1,4 @@
-/** How machines and their disks are shown. */
+/** Table columns and details of VMs and their disks. */
 import {
   type AffinityRule,
   affinityTargetToJSON,
@@ -42,7 +42,7 @@ import {
   metaColumns,
 } from '../../resource/index.ts'
 
-/** A machine's phase as a word. */
+/** A VM's phase as text. */
 export function machinePhase({ status }: VirtualMachine): string {
   return word(virtualMachinePhaseToJSON(status?.phase ?? 0), 'VIRTUAL_MACHINE_PHASE_')
 }
@@ -51,7 +51,7 @@ function runPolicy({ spec }: VirtualMachine): string {
   return word(runPolicyToJSON(spec?.runPolicy ?? 0), 'RUN_POLICY_')
 }
 
-/** How machines are shown. */
+/** The display format of VMs. */
 export const vmKind: Kind<VirtualMachine> = {
   singular: 'vm',
   plural: 'VMs',

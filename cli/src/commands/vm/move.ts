@@ -1,3 +1,4 @@
+/** `keelson vm move`: migrate a VM to another node (live migration if it is running). */
 import { MoveVirtualMachineResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { duration } from '../../output/index.ts'
 import { present, rowView } from '../../resource/index.ts'

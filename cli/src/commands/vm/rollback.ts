@@ -1,3 +1,4 @@
+/** `keelson vm rollback`: roll a VM back to one of its snapshots. */
 import {
   RollbackVirtualMachineResponse,
   RunPolicy,

@@ -1,3 +1,4 @@
+/** `keelson vm start`, `stop` and `restart`. */
 import {
   PowerAction,
   PowerVirtualMachineResponse,
@@ -72,7 +73,7 @@ function running(verb: {
   readonly name: string
   readonly summary: string
   readonly runPolicy: RunPolicy
-  /** For a machine that is left to people. */
+  /** For a VM with a manual run policy. */
   readonly action: PowerAction
   readonly outcome: string
 }): Verb {

@@ -1,3 +1,4 @@
+/** `keelson vm screen`: take a screenshot of a VM's display. */
 import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { ConsoleServiceService } from '@keelson/shared/api'

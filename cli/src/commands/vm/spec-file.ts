@@ -1,4 +1,4 @@
-/** A machine's spec as a file: the API's own JSON, or the same as YAML. */
+/** Reads a VM spec from a file, in the API's JSON format or as YAML. */
 import { resolve } from 'node:path'
 import { VirtualMachineSpec } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
@@ -12,8 +12,8 @@ export interface SpecFile {
 }
 
 /**
- * Reads a spec, or a whole machine as `vm show` prints it. INVALID_ARGUMENT for what is neither,
- * with the first field that is unknown.
+ * Reads a spec, or a whole VM as printed by `vm show`. Throws INVALID_ARGUMENT for anything else,
+ * naming the first unknown field.
  */
 export async function readSpec(directory: string, file: string): Promise<SpecFile> {
   const whole = await readDocument(resolve(directory, file), file)

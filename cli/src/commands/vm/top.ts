@@ -1,3 +1,4 @@
+/** `keelson vm top`: show current resource usage of VMs, busiest first. */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { sleep } from '@keelson/shared/runtime'
 import { listAll } from '../../noun/index.ts'
@@ -14,18 +15,18 @@ import {
 } from '../../verb/index.ts'
 import { type Use, useOf } from './use.ts'
 
-/** Hosts read that often what their machines use. */
+/** The interval at which nodes sample VM usage. */
 const PERIOD_MS = 15_000
 /** To the upper left, and nothing below. */
 const CLEAR = '\x1b[H\x1b[2J'
 
-/** A machine with what it uses. */
+/** A VM with its resource usage. */
 interface Row {
   readonly name: string
   readonly node: string
   readonly vcpus: number
   readonly memoryBytes: number
-  /** Absent where nobody tells. */
+  /** Absent if not reported. */
   readonly use?: Use
 }
 
@@ -72,7 +73,7 @@ export const top = defineVerb({
   },
 })
 
-/** Shows them until the user has seen enough: people in place, programs as one document each. */
+/** Updates until interrupted: in place for users, or one document per update for programs. */
 async function watchBusiest(session: Session, look: () => Promise<readonly Row[]>): Promise<void> {
   const { clock, signal, stdout } = session.terminal
   const isForPeople = session.format === 'table' || session.format === 'wide'

@@ -1,3 +1,6 @@
+/**
+ * `keelson vm update`: change a VM's CPUs, memory, disks, networks, labels, rules or run policy.
+ */
 import {
   RunPolicy,
   UpdateVirtualMachineRequest,
@@ -131,7 +134,7 @@ export const update = defineVerb({
   },
 })
 
-/** Shows the machine, and what of the change its guest does not have before its next start. */
+/** Shows the VM, and the changes that take effect only at its next start. */
 async function tellChange(
   session: Session,
   response: UpdateVirtualMachineResponse,

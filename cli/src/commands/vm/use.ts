@@ -1,4 +1,4 @@
-/** What machines use at this moment, as far as their hosts or their history tell. */
+/** Fetches the current resource usage of VMs, from their nodes or the metrics history. */
 import {
   type MachineReading,
   ResourceServiceService,
@@ -8,9 +8,9 @@ import { isCode } from '@keelson/shared/errors'
 import type { Client } from '../../client/index.ts'
 import { readingsNow } from '../node/readings-now.ts'
 
-/** What a machine uses; what is not known is absent. */
+/** A VM's usage; unknown values are absent. */
 export interface Use {
-  /** Processors that it keeps busy. */
+  /** CPU usage, in CPUs. */
   readonly cpus?: number | undefined
   /** Memory in use within it, in bytes. */
   readonly memoryBytes?: number | undefined
@@ -20,7 +20,7 @@ export interface Use {
   readonly sentBytesPerSecond?: number | undefined
 }
 
-/** The last values of these readings of a machine are its use. */
+/** The latest values of these metrics are a VM's usage. */
 const HISTORY: Readonly<Record<keyof Use, readonly [name: string, unit: number]>> = {
   cpus: ['used.cpuMillis', 1 / 1_000],
   memoryBytes: ['used.memoryBytes', 1],
@@ -32,7 +32,7 @@ const HISTORY: Readonly<Record<keyof Use, readonly [name: string, unit: number]>
 /** Older values say nothing about now. */
 const NOW_SECONDS = 180
 
-/** Use by name; without machines of which nothing is known. */
+/** Usage by VM name, omitting VMs without data. */
 export async function useOf(
   client: Client,
   machines: readonly VirtualMachine[],
@@ -40,7 +40,7 @@ export async function useOf(
   try {
     return await tellByHosts(client, machines)
   } catch (error) {
-    // Hosts are no business of tenants; the history of their machines is.
+    // Tenants cannot read nodes, but can read the metrics history of their VMs.
     if (!isCode(error, 'PERMISSION_DENIED')) throw error
     return tellByHistory(client, machines)
   }

@@ -1,3 +1,4 @@
+/** `keelson vm vnc`: serve a VM's display to a local VNC viewer. */
 import { once } from 'node:events'
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net'
 import { resolve } from 'node:path'

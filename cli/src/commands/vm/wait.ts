@@ -1,3 +1,4 @@
+/** Waits for a VM to start, restart, apply a change or be deleted. */
 import {
   type VirtualMachine,
   VirtualMachinePhase,
@@ -10,7 +11,7 @@ import { machinePhase, vmKind } from './kind.ts'
 
 const { VIRTUAL_MACHINE_PHASE_RUNNING, VIRTUAL_MACHINE_PHASE_STOPPED } = VirtualMachinePhase
 
-/** Waits until something is true of a machine, and says meanwhile what its engine does. */
+/** Waits for a condition on a VM, and shows the engine's progress meanwhile. */
 function waitUntil(isReady: (machine: VirtualMachine) => boolean) {
   return waiterFor({
     resource: 'VirtualMachine',
@@ -34,13 +35,13 @@ const waitForEngine = waitUntil(
 
 /** A guest has two minutes to shut down. */
 const RESTART_MS = 180_000
-/** So long a change waits for the word of the host. */
+/** How long to wait for the node to confirm a change. */
 const CHANGE_MS = 10_000
 
 /** The copy of an image may come first. */
 const START_MS = 600_000
 
-/** Waits while its host starts a machine; what is against the name is left to the next call. */
+/** Waits while a node starts a VM; lookup errors are left to the next call. */
 export async function waitForStart(session: Session, name: string): Promise<void> {
   const client = await session.client()
   const machine = await client.call(VirtualMachineServiceService.getVirtualMachine, { name }).then(
@@ -55,7 +56,7 @@ export async function waitForStart(session: Session, name: string): Promise<void
   await waitUntil(isOver)({ ...session, timeoutMs }, machine, 'ready')
 }
 
-/** Waits until a later guest runs than the one of this machine. Raises as `waitFor` does. */
+/** Waits until the VM is running after a restart. Throws like `waitFor`. */
 export function waitForRestart(session: Session, machine: VirtualMachine): Promise<VirtualMachine> {
   const startOf = ({ status }: VirtualMachine) => status?.startedAt?.getTime()
   const isBack = (now: VirtualMachine) =>
@@ -65,8 +66,8 @@ export function waitForRestart(session: Session, machine: VirtualMachine): Promi
 }
 
 /**
- * The machine when its host has done what it can of a change to a guest that runs; as it is if
- * there is no such guest, or its host takes long.
+ * Returns the VM once its node has applied as much of a change as it can live. Returns its current
+ * state if it is not running or the wait times out.
  */
 export async function waitForChange(
   session: Session,
@@ -85,8 +86,8 @@ export async function waitForChange(
 }
 
 /**
- * Waits until a machine runs, or is gone; returns its last state. Where no engine runs it there is
- * nothing to wait for. Raises as `waitFor` does.
+ * Waits until a VM is running or deleted, and returns its last state. Does not wait if no engine
+ * runs it. Throws like `waitFor`.
  */
 export async function waitForMachine(
   session: Session,

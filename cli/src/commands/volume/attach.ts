@@ -1,3 +1,6 @@
+/**
+ * `keelson volume attach` and `detach`: choose the node on which a replicated volume is writable.
+ */
 import {
   AttachVolumeResponse,
   DetachVolumeResponse,
@@ -99,13 +102,13 @@ function usableOn(node: string): VolumeGoal {
     isReached(volume) {
       const replica = replicaOn(volume, node)
       if (replica === undefined || !isHeard(replica)) return false
-      // Without replication it can be used where it is, and nobody has to begin.
+      // An unreplicated volume is usable on its node without promotion.
       return isReplicated(replica) ? isPrimary(replica) : replica.devicePath !== ''
     },
   }
 }
 
-/** "" means all hosts. */
+/** "" means all nodes. */
 function unusedOn(node: string): VolumeGoal {
   const isMeant = (replica: Replica) => node === '' || replica.node === node
   return {

@@ -1,3 +1,4 @@
+/** `keelson volume clone`: clone a volume. */
 import { CloneVolumeResponse, GetVolumeResponse, VolumeServiceService } from '@keelson/shared/api'
 import { outcomeView, present, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, waiting } from '../../verb/index.ts'

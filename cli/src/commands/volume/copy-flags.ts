@@ -1,3 +1,4 @@
+/** Flags that override the settings of a cloned or restored volume. */
 import { labels, required, sizeBytes, text, wholeNumber } from '../../verb/index.ts'
 
 /** What a new volume that is made of another one may have otherwise. */
@@ -16,7 +17,7 @@ export const copyFlags = {
   label: labels('labels of the new volume; may be repeated'),
 }
 
-/** The same in a request. */
+/** The request fields for `copyFlags`. */
 export function copyWish(flags: {
   readonly size: bigint | undefined
   readonly class: string | undefined

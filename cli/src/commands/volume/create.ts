@@ -1,3 +1,4 @@
+/** `keelson volume create`: create a volume. */
 import { CreateVolumeResponse, TieBreakerMode, VolumeServiceService } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { rowView } from '../../resource/index.ts'

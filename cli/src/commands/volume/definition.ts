@@ -1,4 +1,4 @@
-/** What volumes have of their own in the verbs that all resources share. */
+/** Configures the generic resource commands, such as `list`, `show` and `delete`, for volumes. */
 
 import type { Volume } from '@keelson/shared/api'
 import type { Resource } from '../../resource/index.ts'

@@ -1,4 +1,4 @@
-/** All there is to say about a volume: fields, replicas, and how they are connected. */
+/** Formats a volume's details, replicas and DRBD connections. */
 import type { ReplicaMove } from '@keelson/shared/api'
 import {
   ConditionStatus,

@@ -1,3 +1,4 @@
+/** `keelson volume export`: export a volume to a qcow2 file. */
 import { createHash, randomUUID } from 'node:crypto'
 import { lstat, open, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'

@@ -1,4 +1,4 @@
-/** `keelson volume`: create, find, follow, use, grow, copy, move, mend, delete. */
+/** `keelson volume`: create, inspect, attach, resize, clone, move, repair and delete volumes. */
 import { VolumeServiceService } from '@keelson/shared/api'
 import { defineNoun, protectionVerbs, readingsVerb } from '../../noun/index.ts'
 import { attach, detach } from './attach.ts'

@@ -1,12 +1,12 @@
 /**
- * Connections between the replicas of a volume, each pair once. Both ends report what they see and
- * need not agree: after a cut one may still be trying while the other has given up.
+ * Lists the DRBD connections between a volume's replicas, one per pair. The two ends can disagree:
+ * after a partition, one may still be connecting while the other has given up.
  */
 import type { PeerState, Replica, Resync, Volume } from '@keelson/shared/api'
 import { duration, size, type Tone } from '../../output/index.ts'
 import { isHeard, replicasOf } from './replicas.ts'
 
-/** Two hosts and what is between them; data goes from the first to the second, if it goes. */
+/** A connection between two nodes; any data flows from the first to the second. */
 export interface Link {
   readonly from: string
   readonly to: string
@@ -24,7 +24,7 @@ interface End {
   readonly sees: PeerState
 }
 
-/** Links in the order of the replicas; `resyncs` tell how fast data is copied. */
+/** Links in replica order; `resyncs` provides the resync rates. */
 export function linksOf(volume: Volume, resyncs: readonly Resync[] = []): readonly Link[] {
   const replicas = replicasOf(volume)
   const sizeBytes = Number(volume.spec?.sizeBytes ?? 0n)
@@ -87,7 +87,7 @@ function linkOf(
   return { ...link, line: '════', text: words.join(', '), tone: lacks > 0 ? 'warning' : 'plain' }
 }
 
-/** The host data is copied from, as this end tells; undefined if it is not copied. */
+/** The sync source node according to this end; undefined if there is no resync. */
 function sourceOf({ node, sees }: End): string | undefined {
   if (/^(PausedSyncS|SyncSource|Ahead|WFBitMapS)$/.test(sees.replication)) return node
   if (/^(PausedSyncT|SyncTarget|Behind|WFBitMapT)$/.test(sees.replication)) return sees.node

@@ -1,4 +1,4 @@
-/** One volume as a picture that changes in place, for a person who watches it. */
+/** Shows one volume in the terminal, and redraws it in place on each change. */
 import { type Volume, VolumeServiceService, WatchType } from '@keelson/shared/api'
 import { notThere, watchSteps } from '../../noun/index.ts'
 import { describe, size, timestamp, toneOf } from '../../output/index.ts'
@@ -7,7 +7,7 @@ import { describeReplicas } from './describe.ts'
 import { readyOfAll, volumePhase } from './replicas.ts'
 import { resyncsOf } from './resyncs.ts'
 
-/** Draws the volume anew with every change, until it is gone or the user has seen enough. */
+/** Redraws the volume on every change, until it is deleted or the user interrupts. */
 export async function drawVolume(session: Session, name: string): Promise<void> {
   const { terminal } = session
   const client = await session.client()

@@ -1,3 +1,4 @@
+/** `keelson volume move`: move a replica and its snapshots to another node. */
 import { MoveReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
 import { present, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, required, text, waiting } from '../../verb/index.ts'

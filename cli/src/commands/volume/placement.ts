@@ -1,4 +1,4 @@
-/** Why a volume or a machine would be where it would be. */
+/** Formats the placement result of a dry run for a volume or VM. */
 import type { NodeVerdict, PlacementReport } from '@keelson/shared/api'
 import { type Column, type Description, describe, toneOf, type View } from '../../output/index.ts'
 import { shownVerdicts } from '../verdicts.ts'

@@ -1,4 +1,4 @@
-/** Words and counts of a volume's replicas. */
+/** Labels, counts and predicates for displaying a volume's replicas. */
 import {
   type Replica,
   ReplicaPhase,
@@ -30,7 +30,7 @@ export function replicasOf(volume: Volume): readonly Replica[] {
   return volume.status?.replicas ?? []
 }
 
-/** Replicas that hold the data: nobody counts the others among those asked for. */
+/** The replicas that hold data. Only these count toward the requested number. */
 export function copiesOf(volume: Volume): readonly Replica[] {
   return replicasOf(volume).filter(({ role }) => role === ReplicaRole.REPLICA_ROLE_DISKFUL)
 }
@@ -56,12 +56,12 @@ export function sourceOf({ spec }: Volume): string {
   return spec?.image === undefined ? (spec?.sourceSnapshot ?? '') : `image/${spec.image}`
 }
 
-/** Whether its host can tell how it is: what an offline host last said is old. */
+/** Whether the replica's status is current. That of an offline node is stale. */
 export function isHeard({ phase }: Replica): boolean {
   return phase !== ReplicaPhase.REPLICA_PHASE_UNKNOWN
 }
 
-/** Whether it is kept equal with others, also while its host cannot tell how that goes. */
+/** Whether the replica uses DRBD, even while its node reports no replication status. */
 export function isReplicated({ drbdNodeId }: Replica): boolean {
   return drbdNodeId !== undefined
 }

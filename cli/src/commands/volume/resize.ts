@@ -1,3 +1,4 @@
+/** `keelson volume resize`: grow a volume while it is in use. */
 import { ResizeVolumeResponse, VolumeServiceService } from '@keelson/shared/api'
 import { size } from '../../output/index.ts'
 import { outcomeView, present, rowView } from '../../resource/index.ts'

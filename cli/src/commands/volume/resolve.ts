@@ -1,3 +1,4 @@
+/** `keelson volume resolve`: resolve a split brain by discarding the changes of one replica. */
 import { ResolveSplitBrainResponse, VolumeServiceService } from '@keelson/shared/api'
 import { outcomeView, present } from '../../resource/index.ts'
 import { argument, defineVerb, mutating, required, text, waiting } from '../../verb/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson volume resync`: list, pause, resume or prioritize DRBD resyncs. */
 import {
   ListResyncsResponse,
   ReplicationServiceService,

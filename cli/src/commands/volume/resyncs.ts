@@ -1,4 +1,4 @@
-/** How fast the data of a volume is copied. */
+/** Fetches the progress of a volume's running resyncs. */
 import { ReplicationServiceService, type Resync, type Volume } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import type { Session } from '../../verb/index.ts'

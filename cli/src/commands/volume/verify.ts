@@ -1,3 +1,4 @@
+/** `keelson volume verify`: compare a volume's replicas block by block (DRBD online verify). */
 import { GetVolumeResponse, VerifyVolumeResponse, VolumeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { size } from '../../output/index.ts'

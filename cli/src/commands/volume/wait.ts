@@ -11,7 +11,9 @@ import { type Standing, type Wait, waitFor } from '../../client/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { replicaPhase, volumePhase } from './replicas.ts'
 
-/** What is waited for: usable on every host, gone, of a size on every host, or something else. */
+/**
+ * The condition to wait for: usable on every node, deleted, a size on every node, or a custom one.
+ */
 export type VolumeGoal =
   | 'ready'
   | 'gone'
@@ -63,7 +65,7 @@ function standing(volume: Volume): Standing {
   const isBad = ({ phase }: Replica) =>
     phase === REPLICA_PHASE_FAILED || phase === REPLICA_PHASE_UNKNOWN
   const each = replicas.map((replica) => {
-    // What a host says that is not bad passes by itself, or tells who keeps the volume in use.
+    // A message that is not an error is transient, or names the holder of the volume.
     const says = isBad(replica) || replica.message === '' ? '' : ` (${replica.message})`
     return `${replica.node} ${replicaPhase(replica)}${says}`
   })

@@ -1,3 +1,4 @@
+/** `keelson volume watch`: watch volumes for changes. */
 import { watchAll } from '../../noun/index.ts'
 import { defineVerb, optionalArgument, text } from '../../verb/index.ts'
 import { volumeKind } from './kind.ts'

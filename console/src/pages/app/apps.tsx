@@ -1,3 +1,4 @@
+/** The definition of the managed app list. */
 import type { App } from '@keelson/shared/model'
 import { type ListAppsResponse, listApps } from '@keelson/shared/web'
 import { appNamed, DELETE_APP, OrderApp } from '../../actions/index.ts'
@@ -21,7 +22,7 @@ export const APPS: Kind<App, ListAppsResponse, undefined> = {
   title: 'Apps',
   noun: 'app',
   command: 'app',
-  // Kubernetes tells the coordinator of no change.
+  // Kubernetes does not notify the coordinator of changes.
   source: { method: listApps, rowsOf: ({ apps }) => apps.map(withPlace), on: [], everyMs: 5_000 },
   grammar: {
     is: {

@@ -1,3 +1,4 @@
+/** The detail panel of a managed app. */
 import type { App } from '@keelson/shared/model'
 import { getApp } from '@keelson/shared/web'
 import { ActionButtons, ChangeApp, DELETE_APP } from '../../actions/index.ts'
@@ -9,7 +10,7 @@ import { Detail, History } from '../listed/index.ts'
 import { Secrets } from './secrets.tsx'
 import { appSaid } from './state.ts'
 
-/** Kubernetes tells the coordinator of no change. */
+/** Kubernetes does not notify the coordinator of changes. */
 const LOOK = { everyMs: 5_000 }
 
 /** The chosen app: "tenant-shop/Postgres/db". */

@@ -1,2 +1,2 @@
-/** Managed apps: their list, and what the chosen one is and shows. */
+/** The list and detail panel of managed apps. */
 export { APPS } from './apps.tsx'

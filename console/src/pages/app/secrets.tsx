@@ -1,4 +1,4 @@
-/** What users of an app need: asked for only when somebody wants to see it, and kept nowhere. */
+/** Shows an app's credentials. They are fetched on request and never cached. */
 import type { App, AppSecretEntry } from '@keelson/shared/model'
 import { ask, getAppSecret, Refusal } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'

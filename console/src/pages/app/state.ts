@@ -1,3 +1,4 @@
+/** Derives an app's status label from its conditions. */
 import type { App, AppPhase, Condition } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
 import type { Said } from '../../words.ts'
@@ -17,7 +18,7 @@ export function readyOf({ status }: App): Condition | undefined {
   return status.conditions.find(({ type }) => type === 'Ready')
 }
 
-/** How an app fares, in a word. */
+/** An app's status label. */
 export function appSaid(app: App): Said {
   const since = readyOf(app)?.lastTransitionAt ?? app.meta.createdAt
   const isLong = app.status.phase === 'Progressing' && serverNow() - since > PATIENCE_MS

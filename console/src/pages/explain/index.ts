@@ -1,3 +1,3 @@
-/** A report of placement: who fell out where, and why one host. */
+/** Views of a placement report: which rule rejected each node, and why one was chosen. */
 export * from './sieve.tsx'
 export * from './verdict.tsx'

@@ -1,4 +1,4 @@
-/** Rules of placement in the words of an operator, and the numbers in their reasons. */
+/** Display names of placement rules, and parsing of the sizes in their rejection reasons. */
 import type { NodeVerdict } from '@keelson/shared/model'
 
 const RULES: Readonly<Record<string, string>> = {

@@ -1,13 +1,15 @@
-/** Rules from top to bottom, hosts from left to right: a host goes on down until a rule stops it. */
+/**
+ * A matrix of placement rules (rows) and nodes (columns) that shows which rule rejects each node.
+ */
 import type { NodeVerdict, PlacementReport } from '@keelson/shared/model'
 import { count, many } from '../../format.ts'
 import { Bar, Section } from '../../parts/index.ts'
 import { needOf, ruleName } from './rules.ts'
 
-/** More hosts are counted, not shown. */
+/** Further nodes are counted but not shown. */
 const MOST_HOSTS = 120
 
-/** A host with the rack it is in. */
+/** A node with its rack. */
 export interface Candidate extends NodeVerdict {
   readonly rack: string
 }
@@ -119,7 +121,7 @@ function Cell({
   )
 }
 
-/** Names of racks below their hosts. */
+/** Rack names below their nodes. */
 function Racks({ of }: { readonly of: readonly Candidate[] }) {
   return (
     <div class="line racks-below">

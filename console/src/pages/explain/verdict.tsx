@@ -1,4 +1,4 @@
-/** Why a host, or why not, in numbers; and who came close. */
+/** Explains in numbers why a node was chosen or rejected, and ranks the closest candidates. */
 import type { NodeVerdict, WhyNot } from '@keelson/shared/model'
 import { to } from '../../address.ts'
 import { Bar, Section, State, Table } from '../../parts/index.ts'

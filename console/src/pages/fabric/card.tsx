@@ -1,4 +1,4 @@
-/** Switches that belong together, with what is plugged into each. */
+/** A card for one group of switches and the bonds connected to them. */
 import { to } from '../../address.ts'
 import { many } from '../../format.ts'
 import { Glyph, Table } from '../../parts/index.ts'
@@ -28,8 +28,8 @@ export function GroupCard({ of: { attachments, switches } }: { readonly of: Grou
 }
 
 /**
- * Links that end at a switch. Those that end elsewhere, or nobody knows where, are in the first
- * column that is left free.
+ * Links that end at a switch. Links with another or an unknown destination go in the first free
+ * column.
  */
 function legsAt({ legs }: Attachment, switches: readonly string[], index: number): readonly Leg[] {
   const of = (name: string | undefined) => legs.filter(({ at }) => at === name)

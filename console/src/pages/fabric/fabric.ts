@@ -1,13 +1,13 @@
 /**
- * How hosts are wired to switches, made of what each of them tells: bonds with their links, and the
- * ports at the other ends. Switches that bonds share stand together. Pure.
+ * Builds the cabling model from each node's bonds and LLDP neighbours, grouping switches that share
+ * bonds. Pure.
  */
 import { byName, type NetworkLink } from '@keelson/shared/model'
 
-/** What a host tells of its links. */
+/** A node's reported links. */
 export interface WiredHost {
   readonly name: string
-  /** What it says of an offline host is as old as that is. */
+  /** The data of an offline node dates from when it went offline. */
   readonly isOnline: boolean
   readonly links: readonly NetworkLink[]
   /** Why things about links are not known, by where they would stand. */
@@ -48,14 +48,14 @@ export interface Fabric {
   readonly groups: readonly Group[]
   /** Of which no switch is known. */
   readonly unknown: readonly Attachment[]
-  /** Those with a trouble, offline hosts left out. */
+  /** Attachments with a problem, excluding offline nodes. */
   readonly troubled: readonly Attachment[]
 }
 
 /** "25 Gbit/s", "100 Mbit/s". */
 export const speed = (mbps: number) => (mbps < 1_000 ? `${mbps} Mbit/s` : `${mbps / 1_000} Gbit/s`)
 
-/** Puts together what hosts tell. */
+/** Combines the nodes' reports. */
 export function fabricOf(hosts: readonly WiredHost[]): Fabric {
   const all = hosts
     .toSorted((a, b) => byName(a.name, b.name))

@@ -1,4 +1,4 @@
-/** Asks every host for its links, and puts together what has come. */
+/** Loads each node's network links for the fabric page, as they arrive. */
 import type { NodeSummary } from '@keelson/shared/model'
 import { type GetNodeHardwareResponse, getNodeHardware } from '@keelson/shared/web'
 import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -6,7 +6,7 @@ import { useAnswer } from '../../data/index.ts'
 import type { WiredHost } from './fabric.ts'
 
 const QUESTION = { sections: ['nics'] }
-/** Each host costs an answer with all that it reads: many hosts are asked more rarely. */
+/** Each node's response includes all its metrics, so polling slows as the node count grows. */
 const EACH_MS = 1_000
 const SOONEST_MS = 10_000
 /** Answers come by the hundred: they are drawn together, and at once when all are there. */
@@ -14,7 +14,7 @@ const DRAW_MS = 400
 
 type Told = ReadonlyMap<string, GetNodeHardwareResponse>
 
-/** Nothing to see: one question, asked again now and then, and when the host fares otherwise. */
+/** Renders nothing: repeats one query periodically, and when the node's status changes. */
 function Ask({
   everyMs,
   node,
@@ -38,7 +38,7 @@ function Ask({
   return null
 }
 
-/** The links of these hosts as they become known. */
+/** The links of these nodes, as they load. */
 export function useWiring(hosts: readonly NodeSummary[]) {
   const [told, setTold] = useState<Told>(new Map())
   const fresh = useRef(new Map<string, GetNodeHardwareResponse>())

@@ -1,4 +1,4 @@
-/** The board: processors with the memory beside them, and what else is near each. */
+/** A diagram of a node's mainboard: CPUs with their local memory and devices. */
 import type { Dimm, MemoryModuleReading } from '@keelson/shared/model'
 import type { Answer } from '../../data/index.ts'
 import { bytes, count, many } from '../../format.ts'

@@ -1,4 +1,4 @@
-/** Ports, and where the other end of each cable is. */
+/** A node's network ports and the switch ports that they connect to. */
 import type { NetworkLink } from '@keelson/shared/model'
 import type { Answer } from '../../data/index.ts'
 import { count, cut, many } from '../../format.ts'

@@ -1,4 +1,4 @@
-/** The front of a host, as it is seen from the cold aisle: which disk is it, and may it be pulled? */
+/** A diagram of a node's drive bays that identifies each disk and whether it is safe to pull. */
 import { byName, type Disk } from '@keelson/shared/model'
 import { ask, listDisks, locateDisk } from '@keelson/shared/web'
 import { setQuery } from '../../address.ts'

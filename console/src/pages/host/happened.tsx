@@ -1,4 +1,4 @@
-/** What happened to a host and on it, the newest first. */
+/** The history of a node and its workloads, newest first. */
 import { useEvents } from '../../data/index.ts'
 import { Events, Section } from '../../parts/index.ts'
 

@@ -1,11 +1,11 @@
-/** The hardware report of a host, by sections. */
+/** A hook that loads a node's hardware report, by section. */
 import type { HardwareReadings } from '@keelson/shared/model'
 import { getNodeHardware, type HardwareSection } from '@keelson/shared/web'
 import { type Answer, answerWith, useAnswer } from '../../data/index.ts'
 
-/** What is known of a host's parts; a section that could not be read is absent. */
+/** A node's known hardware; unreadable sections are absent. */
 export interface Hardware extends Omit<HardwareSection, 'meta'> {
-  /** Absent while the host is offline. */
+  /** Absent while the node is offline. */
   readonly readings?: HardwareReadings | undefined
 }
 

@@ -1,4 +1,4 @@
-/** What a page shows of one host: each part asks for what it needs. */
+/** The sections of the node page. Each loads its own data. */
 export * from './board.tsx'
 export * from './cables.tsx'
 export * from './front.tsx'

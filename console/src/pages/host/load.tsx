@@ -1,4 +1,4 @@
-/** What a host carries: pools, machines, and copies of volumes with where the others are. */
+/** A node's pools, VMs and replicas, with the locations of their peer replicas. */
 import {
   isDiskful,
   type Replica,

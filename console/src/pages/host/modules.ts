@@ -1,12 +1,12 @@
-/** Which memory module belongs to which processor, as makers name slots. */
+/** Assigns DIMMs to NUMA nodes by the vendor's slot names. */
 import type { Dimm } from '@keelson/shared/model'
 
 /** "CPU1_DIMM_A1", "PROC 2 DIMM 3", "P0-DIMMA1". */
 const NUMBERED = /^(?:CPU|PROC(?:ESSOR)?|P|NODE)[ _-]*(\d+)/i
-/** "A1" beside the first processor, "B1" beside the second. */
+/** "A1" belongs to the first CPU, "B1" to the second. */
 const LETTERED = /^([A-H])\d+$/
 
-/** Modules of each NUMA node in order; all stand beside the first where names do not tell. */
+/** Each NUMA node's modules, in order; all go to the first if their names are inconclusive. */
 export function modulesByNode(
   dimms: readonly Dimm[],
   nodeCount: number,

@@ -1,9 +1,9 @@
-/** Whether a host can be rebooted now, with what speaks against it. */
+/** Shows whether a node is safe to reboot, and any blockers. */
 import { checkReboot } from '@keelson/shared/web'
 import { useAnswer } from '../../data/index.ts'
 import { Answered, CopyCommand, Section, State } from '../../parts/index.ts'
 
-/** The preflight of a reboot; it is judged anew when something changes. */
+/** The reboot preflight check, rerun on every change. */
 export function useReboot(host: string) {
   return useAnswer(
     checkReboot,
@@ -39,7 +39,7 @@ export function RebootAnswer({ host }: { readonly host: string }) {
   )
 }
 
-/** The host stands above. */
+/** The node's name is already shown above. */
 function withoutName(reason: string, host: string): string {
   return reason.startsWith(`${host} `) ? reason.slice(host.length + 1) : reason
 }

@@ -1,9 +1,10 @@
+/** The detail panel beside a resource list. */
 import type { ComponentChildren } from 'preact'
 import { currentAddress, to } from '../../address.ts'
 import { State } from '../../parts/index.ts'
 import type { Said } from '../../words.ts'
 
-/** The address of a page with its filter and order, and what is chosen on it. */
+/** A link to a list page that keeps its filter and order, with a selected resource. */
 export function besides(page: string, name?: string): string {
   const { query } = currentAddress()
   const path = name === undefined ? to(page) : to(page, name)

@@ -1,3 +1,4 @@
+/** The conditions and event history in a resource's detail panel. */
 import type { Condition, Event } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
 import { clock, moment, words } from '../../format.ts'

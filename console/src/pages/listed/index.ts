@@ -1,4 +1,4 @@
-/** What pages with a long list have in common: filter, order, choice, actions on many. */
+/** Shared components of resource list pages: filtering, sorting, selection and bulk actions. */
 
 export * from './detail.tsx'
 export * from './history.tsx'

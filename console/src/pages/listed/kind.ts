@@ -1,3 +1,4 @@
+/** The type that defines the list page of a resource kind. */
 import type { ComponentType } from 'preact'
 import type { Action, Managed } from '../../actions/index.ts'
 import type { Grammar, ListAnswer, Source } from '../../data/index.ts'
@@ -29,7 +30,7 @@ export interface Kind<Row extends Managed, Listed extends ListAnswer, Notes> {
   readonly narrowCount: number
   readonly useNotes: (known: readonly Row[]) => Notes
   readonly actions: readonly Action<Row>[]
-  /** Makes a new one; absent where that takes more than one form. */
+  /** The create action; absent if creation needs more than one form. */
   readonly create?: Action<Managed>
   /** What all that are picked come to, such as their size. */
   readonly sumOf: (rows: readonly Row[]) => string

@@ -1,4 +1,4 @@
-/** Links to what not everybody may see: they are text then, and say why. */
+/** Links to resources. If the user lacks access, they are plain text with the reason. */
 import type { ComponentChildren } from 'preact'
 import { to } from '../../address.ts'
 import { type Named, useIdentity, whyNot } from '../../data/index.ts'
@@ -18,7 +18,7 @@ function LinkFor({
   return <span title={why}>{children}</span>
 }
 
-/** A host; a dash for none. */
+/** A link to a node, or a dash for none. */
 export function Host({ name }: { readonly name: string }) {
   if (name === '') return <>–</>
   return (
@@ -28,7 +28,7 @@ export function Host({ name }: { readonly name: string }) {
   )
 }
 
-/** Why something is where it is. */
+/** A link to a resource's placement explanation. */
 export function WhyThere({
   kind,
   name,

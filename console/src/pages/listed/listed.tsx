@@ -1,3 +1,4 @@
+/** The generic resource list page, with filter, sorting, selection and bulk actions. */
 import { ask } from '@keelson/shared/web'
 import { useMemo } from 'preact/hooks'
 import { ActionButtons, type Managed, NOTHING } from '../../actions/index.ts'
@@ -26,7 +27,7 @@ type Of<Row extends Managed, Listed extends ListAnswer, Notes> = {
   readonly of: Kind<Row, Listed, Notes>
 }
 
-/** From here on all columns have room beside the detail. */
+/** From this width, all columns fit beside the detail pane. */
 const WIDE_PX = 1900
 
 /** The page of a kind. */

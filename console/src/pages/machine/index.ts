@@ -1,4 +1,4 @@
-/** Machines: what their list shows, and the chosen one. */
+/** The VM list and the page of one VM. */
 
 export * from './first-steps.tsx'
 export * from './machines.tsx'

@@ -1,3 +1,4 @@
+/** The definition of the VM list. */
 import type { VirtualMachine } from '@keelson/shared/model'
 import { type ListVirtualMachinesResponse, listVirtualMachines } from '@keelson/shared/web'
 import { CREATE_MACHINE, MACHINE_ACTIONS } from '../../actions/index.ts'
@@ -9,7 +10,7 @@ import { addressesOf, machineSaid } from './state.ts'
 
 const dash = <span class="faint">–</span>
 
-/** The list of machines. */
+/** The VM list. */
 export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefined> = {
   page: 'machines',
   title: 'VMs',

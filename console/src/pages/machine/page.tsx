@@ -82,7 +82,7 @@ function Sections({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
   )
 }
 
-/** Where a machine is changed that Kubernetes manages. */
+/** Shows where to edit a VM that Kubernetes manages. */
 function Elsewhere({ of: { meta } }: { readonly of: VirtualMachine }) {
   if (!meta.kubernetes) return null
   const { kind, name, namespace } = meta.kubernetes
@@ -98,7 +98,7 @@ function Elsewhere({ of: { meta } }: { readonly of: VirtualMachine }) {
   )
 }
 
-/** Why a machine on a host that does not answer is not started elsewhere, and what would do it. */
+/** Explains why a VM on an unreachable node has not failed over, and how to trigger that. */
 function Silent({ of: { status } }: { readonly of: VirtualMachine }) {
   if (status.phase !== 'Unknown') return null
   return (

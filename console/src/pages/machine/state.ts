@@ -1,4 +1,4 @@
-/** How a machine fares. */
+/** Derives a VM's status label and IP addresses. */
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { Said } from '../../words.ts'
 
@@ -14,7 +14,7 @@ const PHASES: Readonly<Record<VirtualMachine['status']['phase'], Said>> = {
   Deleting: ['work', 'Being deleted'],
 }
 
-/** A machine in a word. */
+/** A VM's status label. */
 export const machineSaid = ({ status }: VirtualMachine): Said => PHASES[status.phase]
 
 /** Those that the guest has, or those that are reserved for it. */

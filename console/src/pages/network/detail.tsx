@@ -1,3 +1,4 @@
+/** The detail panel of a network: segment, subnets, nodes and ports. */
 import type { Network } from '@keelson/shared/model'
 import { getNetwork } from '@keelson/shared/web'
 import { ActionButtons, NETWORK_ACTIONS } from '../../actions/index.ts'
@@ -10,7 +11,7 @@ import { Ports } from './ports.tsx'
 import { networkSaid, placeOf } from './state.ts'
 import { Taken } from './taken.tsx'
 
-/** The chosen network: where it is, its addresses, its hosts, and who is plugged in. */
+/** The selected network: its segment, addresses, nodes and attached VMs. */
 export function NetworkDetail({ name }: { readonly name: string }) {
   const on = ['network', 'hostItem', 'node', 'vm']
   const answer = useAnswer(getNetwork, { name }, { on })

@@ -1,12 +1,13 @@
+/** The status of a network on each node that needs it. */
 import type { NetworkNode } from '@keelson/shared/model'
 import { count } from '../../format.ts'
 import { Section, State, Table } from '../../parts/index.ts'
 import { Host } from '../listed/index.ts'
 
-/** Of large networks the rest is well, and nobody reads it. */
+/** In large networks the remaining nodes are healthy, and not worth listing. */
 const MOST = 50
 
-/** Hosts that have a network, those that lack it first. */
+/** The network's nodes, with those that lack it first. */
 export function Hosts({ of: nodes }: { readonly of: readonly NetworkNode[] }) {
   const troubled = nodes.filter(({ ready }) => !ready)
   const rows = [...troubled, ...nodes.filter(({ ready }) => ready)].slice(0, MOST)

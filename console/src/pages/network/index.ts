@@ -1,4 +1,4 @@
-/** Networks: what their list shows, and the chosen one. */
+/** The list and detail panel of networks. */
 
 export * from './floating-ips.tsx'
 export * from './networks.tsx'

@@ -1,3 +1,4 @@
+/** The definition of the network list. */
 import type { Network } from '@keelson/shared/model'
 import { type ListNetworksResponse, listNetworks } from '@keelson/shared/web'
 import { CREATE_NETWORK, NETWORK_ACTIONS } from '../../actions/index.ts'

@@ -1,3 +1,4 @@
+/** The ports of a network, with their VMs and addresses. */
 import { CODE, listNetworkPorts } from '@keelson/shared/web'
 import { to } from '../../address.ts'
 import { useAnswer } from '../../data/index.ts'
@@ -6,14 +7,14 @@ import { Answered, Section, Table } from '../../parts/index.ts'
 import { Host } from '../listed/index.ts'
 import { Lost, Rate } from './traffic.tsx'
 
-/** The rest is on the page of machines. */
+/** The rest are on the VM page. */
 const MOST = 50
 
-/** Machines that are plugged in, with their addresses. */
+/** Attached VMs, with their addresses. */
 export function Ports({ of: network, total }: { readonly of: string; readonly total: number }) {
   const question = { network, pageSize: MOST }
   const answer = useAnswer(listNetworkPorts, question, { on: ['network', 'vm'] })
-  // Who may use the network of somebody else sees their own machines there.
+  // A tenant that may use another owner's network sees its own VMs there.
   const isForeign = answer.error?.code === CODE.denied
   const list = `${to('machines')}?q=network:${encodeURIComponent(network)}`
   const link = <a href={list}>{isForeign ? 'Yours' : `All ${count(total)}`} in the list</a>

@@ -1,4 +1,4 @@
-/** How a network fares, and where it is. */
+/** Derives a network's status label and segment description. */
 import type { Network, Router } from '@keelson/shared/model'
 import type { Said } from '../../words.ts'
 
@@ -9,10 +9,10 @@ const PHASES: Readonly<Record<Network['status']['phase'], Said>> = {
   Deleting: ['work', 'Being deleted'],
 }
 
-/** A network in a word. */
+/** A network's status label. */
 export const networkSaid = ({ status }: Network | Router): Said => PHASES[status.phase]
 
-/** What tells its packets from others: "segment 7", "public, VLAN 100", "public, untagged". */
+/** Identifies the network's traffic: "segment 7", "public, VLAN 100", "public, untagged". */
 export function placeOf({ spec, status }: Network): string {
   if (spec.physicalNetwork === '') return `segment ${status.vni}`
   return `${spec.physicalNetwork}, ${status.vlanId > 0 ? `VLAN ${status.vlanId}` : 'untagged'}`

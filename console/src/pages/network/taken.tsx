@@ -1,8 +1,9 @@
+/** Shows how many of a subnet's addresses are allocated. */
 import type { SubnetUsage } from '@keelson/shared/model'
 import { count, many } from '../../format.ts'
 import { Bar } from '../../parts/index.ts'
 
-/** From here on somebody should think of a larger subnet. */
+/** From this usage on, a larger subnet is advisable. */
 const NEARLY_FULL = 0.9
 
 /** What part of the addresses is taken. */

@@ -1,23 +1,23 @@
-/** What passes through ports of a network, as the hosts tell that have them. */
+/** The traffic rates and packet drops of network ports, as their nodes report them. */
 import type { NetworkPort, PortReading } from '@keelson/shared/model'
 import { getNodeHardware } from '@keelson/shared/web'
 import { useAnswer } from '../../data/index.ts'
 import { bytes, count } from '../../format.ts'
 
-/** Hosts read it once a minute. */
+/** Nodes sample the counters once a minute. */
 const PERIOD_MS = 60_000
-/** Readings come with every answer; of the report the smallest section will do. */
+/** Every response includes metrics, so the smallest inventory section is enough. */
 const SECTIONS = ['numa']
 
-/** Counters of a port; undefined while nobody tells, and for those who may not look at hosts. */
+/** A port's counters; undefined if not reported, or if the user may not read nodes. */
 function useCounters({ id, node }: NetworkPort): PortReading | undefined {
-  // The same question for all ports of a host, which is asked once.
+  // All ports on a node use the same query, which is sent once.
   const question = node === '' ? undefined : { node, sections: SECTIONS }
   const { value } = useAnswer(getNodeHardware, question, { everyMs: PERIOD_MS, isLater: true })
   return value?.readings?.ports?.ports.find((port) => port.id === id)
 }
 
-/** How much a machine receives or sends each second; its total in the title. */
+/** A VM's receive or transmit rate per second, with the total in the tooltip. */
 export function Rate({ of, way }: { readonly of: NetworkPort; readonly way: 'received' | 'sent' }) {
   const port = useCounters(of)
   if (!port) return <span class="faint">–</span>

@@ -1,4 +1,4 @@
-/** Networks, and who is plugged into the chosen one. */
+/** The networks page: the list, and the details of the selected network. */
 import type { Address } from '../../address.ts'
 import { ListedPage } from '../listed/index.ts'
 import { NETWORKS } from '../network/index.ts'

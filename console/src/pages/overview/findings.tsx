@@ -15,7 +15,7 @@ function availability(counts: Readonly<Record<string, number>>): string {
   return counts.nodes ? 'There are no volumes yet. ' : 'This cluster has no nodes yet. '
 }
 
-/** The answer in one sentence, with its reason, as a colleague would give it. */
+/** The cluster status in one sentence, with its reason. */
 export function Verdict() {
   const status = useStatus()
   const racks = useLosses().value?.racks ?? []

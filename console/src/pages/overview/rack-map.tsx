@@ -10,10 +10,10 @@ import { heat } from '../racks/index.ts'
 
 /** More racks are a map. */
 const MOST_RACKS = 6
-/** If a rack has more, hosts are cells. */
+/** If a rack has more nodes, they are shown as cells. */
 const MOST_LINES = 16
 
-/** Hosts that stand in no rack are shown when they are in trouble, or when there are no others. */
+/** Nodes without a rack are shown if they have problems, or if there are no others. */
 function shownRacks(all: readonly DomainSummary[]): readonly DomainSummary[] {
   const named = all.filter(({ domain, troubledCount }) => domain !== '' || troubledCount > 0)
   return named.length > 0 ? named : all
@@ -92,7 +92,7 @@ function HostLine({ name, of: host }: { readonly of: NodeSummary; readonly name:
   )
 }
 
-/** A column with a cell for each host; of very many hosts one for the rack. */
+/** A column with one cell per node, or one for the rack if there are very many nodes. */
 function Cells({ of: rack }: { readonly of: DomainSummary }) {
   if (rack.nodes.length === 0) {
     const tone = rack.offlineCount > 0 ? 'bad' : rack.troubledCount > 0 ? 'warn' : 'ok'

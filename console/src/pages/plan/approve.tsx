@@ -1,4 +1,4 @@
-/** The button that begins a plan as it is shown, for as long as the coordinator remembers it. */
+/** The button that starts the displayed plan, until the plan expires on the coordinator. */
 import { serverNow } from '@keelson/shared/web'
 import type { ComponentChildren } from 'preact'
 import { duration } from '../../format.ts'
@@ -14,7 +14,7 @@ export function Approve({
   readonly children: string
   readonly run: () => Promise<ComponentChildren>
   readonly expiresAt: number | undefined
-  /** Plans anew. */
+  /** Recomputes the plan. */
   readonly again: () => void
   readonly why?: string | undefined
 }) {

@@ -1,4 +1,4 @@
-/** What emptying a host would do, before it begins. */
+/** Previews the moves of a node drain. */
 import { ask, drainNode } from '@keelson/shared/web'
 import { to } from '../../address.ts'
 import { useAnswer, useIdentity, whyNot } from '../../data/index.ts'
@@ -14,7 +14,7 @@ interface Props {
 
 export function Drain(props: Props) {
   const denied = whyNot(useIdentity().value, 'DrainNode')
-  // Whoever may not do it may not try it either.
+  // A user who may not drain may not do a dry run either.
   return denied === undefined ? <Planned {...props} /> : <p class="answerline">{denied}.</p>
 }
 

@@ -1,3 +1,3 @@
-/** Plans of moves, with what they cost and the button that approves them. */
+/** Views of drain and rebalance plans, with their cost and approval button. */
 export * from './drain.tsx'
 export * from './rebalance.tsx'

@@ -1,4 +1,4 @@
-/** Moves of a plan: what they cost, in which order they come, and how full the hosts are afterwards. */
+/** Shows a plan's moves: their cost, their order and the resulting node utilization. */
 import type { MoveKind } from '@keelson/shared/model'
 import type { ComponentChildren } from 'preact'
 import { useRacks } from '../../data/index.ts'
@@ -99,7 +99,7 @@ export function Moves({ moves }: { readonly moves: readonly Planned[] }) {
 const ROW = 19
 const SHOWN_HOSTS = 30
 
-/** One line for each host whose pools change: what they have promised now, and will have. */
+/** One line per node whose pools change, with their provisioned size before and after. */
 function Change({ moves: all }: { readonly moves: readonly Planned[] }) {
   const moves = all.filter(({ subject }) => subject.startsWith('volume/'))
   const hosts = (useRacks().value?.domains ?? []).flatMap(({ nodes }) => nodes)

@@ -1,4 +1,4 @@
-/** Moves that even the cluster out: planned, looked at, approved as they were shown. */
+/** Plans a rebalance, shows it, and starts exactly that plan on approval. */
 import type { Operation, RebalancePlan } from '@keelson/shared/model'
 import {
   applyRebalance,

@@ -1,4 +1,4 @@
-/** What one wants to know of a host before going there. */
+/** The side panel of the racks page: a summary of the selected node, or the main problems. */
 import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
 import { getNodeHardware, summarizeNodes } from '@keelson/shared/web'
 import { setQuery, to } from '../../address.ts'
@@ -62,7 +62,7 @@ export function Chosen({
   )
 }
 
-/** A host of a rack whose hosts are not all known to the page. */
+/** The selected node of a rack whose nodes are not all loaded. */
 export function ChosenIn({
   host,
   losses,

@@ -1,12 +1,12 @@
-/** What racks can be coloured by: how much a host has of it, and how that is written. */
+/** The metrics by which nodes in a rack can be coloured, with their scales and labels. */
 import type { NodeSummary, NodeUse } from '@keelson/shared/model'
 import { count, percent, watts } from '../../format.ts'
 import { hostState } from '../../words.ts'
 
-/** What is known of a host, its loss included. */
+/** A node's data, including the impact of its failure. */
 export interface Shown {
   readonly host: NodeSummary
-  /** What would stop without it; absent while nobody knows. */
+  /** The number of resources that its failure would stop; absent while unknown. */
   readonly lossCount: number | undefined
 }
 
@@ -22,7 +22,7 @@ export interface Colouring {
   readonly isOpen?: boolean
   /** From where on it is a worry, with its reason. */
   readonly worry?: readonly [from: number, why: string]
-  /** The same of a whole rack whose hosts are not known yet. */
+  /** The same for a whole rack whose nodes have not loaded yet. */
   readonly ofRack?: (use: NodeUse) => number
 }
 
@@ -79,7 +79,7 @@ export const COLOURINGS: Readonly<Record<string, Colouring>> = {
   },
 }
 
-/** How a host looks. */
+/** How a node is drawn. */
 export interface Look {
   readonly tone: '' | 'warn' | 'bad' | 'hold'
   /** What stands at its end. */
@@ -89,7 +89,7 @@ export interface Look {
   readonly heat: string
 }
 
-/** In colours of its state where that is asked or it is silent, else by how much it has. */
+/** Colours by state if that is selected or the node is unreachable, and otherwise by the metric. */
 export function lookOf(by: Colouring, shown: Shown): Look {
   const [state, word] = hostState(shown.host)
   const isSilent = shown.host.phase !== 'Online'

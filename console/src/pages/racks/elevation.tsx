@@ -1,4 +1,4 @@
-/** The racks as they stand: each host in its place, as large as there is room. */
+/** Draws rack elevations, with each node in its position, scaled to the available space. */
 import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
 import { summarizeNodes } from '@keelson/shared/web'
 import type { RefObject } from 'preact'
@@ -12,18 +12,18 @@ import { COLOURINGS, type Colouring, heat, lookOf } from './colours.ts'
 
 /** More racks are drawn smaller. */
 const MOST = { whole: 6, lines: 60 } as const
-/** A rack with more hosts has less room for each. */
+/** A rack with more nodes uses a denser layout. */
 const MOST_ROOMY = 14
-/** Hosts of the first frame, as many as most screens show; the others follow with the next. */
+/** Nodes rendered in the first frame, enough for most screens; the rest follow in the next. */
 const FIRST = 120
-/** Racks whose hosts are asked for together. */
+/** Number of racks whose nodes are fetched together. */
 const SHELF = 24
-/** Hosts are asked for before they come into sight. */
+/** Nodes are fetched before they scroll into view. */
 const AHEAD = '50%'
 
 type Size = 'whole' | 'lines' | 'cells'
 
-/** What the loss of a rack, and of a host, stops; both are empty while nobody knows. */
+/** The impact of each rack and node failure; both are empty while unknown. */
 export interface LossCounts {
   readonly racks: ReadonlyMap<string, number>
   readonly hosts: ReadonlyMap<string, number>
@@ -32,12 +32,12 @@ export interface LossCounts {
 /** What all racks have in common. */
 interface Picture {
   readonly by: Colouring
-  /** Name of the chosen host. */
+  /** The name of the selected node. */
   readonly chosen: string
   readonly losses: LossCounts
 }
 
-/** All racks. Those that came without their hosts ask for them when they are seen. */
+/** All racks. A rack that was loaded without its nodes fetches them when it becomes visible. */
 export function Elevation({
   of: racks,
   ...picture
@@ -110,7 +110,7 @@ function Shelf({
   const [asked, setAsked] = useState<readonly DomainSummary[]>()
   const lacksHosts = racks.some(({ nodeCount, nodes }) => nodes.length < nodeCount)
   const isAsking = lacksHosts && isSeen
-  // Hosts out of sight are let go.
+  // Off-screen nodes are released.
   const shown = (isAsking && asked) || racks
   let hostCount = 0
   return (
@@ -134,7 +134,7 @@ function Shelf({
   )
 }
 
-/** Nothing to see: asks for the hosts of some racks for as long as it is there. */
+/** Renders nothing: fetches the nodes of some racks while mounted. */
 function Asking({
   of: racks,
   onAnswer,
@@ -160,14 +160,14 @@ function Rack({
   shelf,
   size,
 }: Omit<ShelfProps, 'isFirst' | 'of'> & {
-  /** Whether its hosts follow with the next frame. */
+  /** Whether the rack's nodes are deferred to the next frame. */
   readonly isEmpty: boolean
   readonly of: DomainSummary
 }) {
   const { domain, nodeCount, nodes, powerWatts, use } = rack
   const rackLoss = losses.racks.get(domain)
   const hostLosses = by === COLOURINGS.loss ? losses.hosts : undefined
-  // Most racks stay as they are when something changes: of thousands of hosts few are compared.
+  // A change leaves most racks untouched, so only a few of thousands of nodes are diffed.
   return useMemo(() => {
     const name = domain || 'No rack'
     const isDense = nodes.length > MOST_ROOMY
@@ -225,7 +225,7 @@ interface UnitProps {
   readonly by: Colouring
   readonly host: NodeSummary
   readonly isChosen: boolean
-  /** Whether there is no room for more than one line. */
+  /** Whether only one line fits. */
   readonly isDense: boolean
   readonly lossCount: number | undefined
   readonly rack: string
@@ -273,7 +273,7 @@ function Unit({ by, host, isChosen, isDense, lossCount, rack, size }: UnitProps)
 /** Width of a bay with what is beside it, and height, in the units of the drawing. */
 const BAY = { width: 6.5, height: 18 } as const
 
-/** The front of a host: one cell for each bay, those inside first. One element draws all. */
+/** A node's front panel: one cell per bay, internal bays first. One element draws them all. */
 function Bays({ of: { bays } }: { readonly of: NodeSummary }) {
   const failing = bays.filter((bay) => bay.failing)
   const names = failing.map(({ slot }) => (slot === '' ? 'internal disk' : `bay ${slot}`))
@@ -309,7 +309,7 @@ export function openHost(name: string): void {
 
 const hostsDrawn = () => [...document.querySelectorAll<HTMLElement>('.elevation [data-host]')]
 
-/** Chooses the next host but `step`, over the ends of racks. */
+/** Moves the selection by `step` nodes, across rack boundaries. */
 export function stepHosts(step: number): void {
   const all = hostsDrawn()
   const at = all.findIndex((one) => one.ariaPressed === 'true')

@@ -1,4 +1,4 @@
-/** Racks as a picture: how hosts are coloured, where they stand, and the chosen one. */
+/** Components of the racks page: elevations, colouring and the selected node. */
 export * from './chosen.tsx'
 export * from './colours.ts'
 export * from './elevation.tsx'

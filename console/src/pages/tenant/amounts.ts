@@ -1,4 +1,4 @@
-/** What tenants use, resource by resource. */
+/** A tenant's quota and usage for each resource. */
 import type { Tenant, TenantResources } from '@keelson/shared/model'
 import { bytes, count } from '../../format.ts'
 
@@ -20,9 +20,9 @@ type Resource = readonly [
 ]
 
 const cpus = (millis: number) => count(Math.round(millis / 100) / 10)
-/** CPU of machines that run. */
+/** CPU of running VMs. */
 export const CPU: Resource = ['CPUs', cpus, ({ cpuMillis }) => cpuMillis]
-/** Memory of machines that run. */
+/** Memory of running VMs. */
 export const MEMORY: Resource = ['Memory', bytes, ({ memoryBytes }) => memoryBytes]
 /** Sizes of volumes. */
 export const STORAGE: Resource = ['Volumes', bytes, ({ storageBytes }) => storageBytes]

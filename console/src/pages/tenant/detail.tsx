@@ -1,3 +1,4 @@
+/** The detail panel of a tenant: quota, current usage and usage history. */
 import type { Tenant } from '@keelson/shared/model'
 import { getTenant } from '@keelson/shared/web'
 import { ActionButtons, TENANT_ACTIONS } from '../../actions/index.ts'

@@ -1,2 +1,2 @@
-/** Tenants: their tree, what the chosen one may use, and what it used day by day. */
+/** The tenant tree, and the detail panel with quota and daily usage. */
 export * from './tenants.tsx'

@@ -1,7 +1,8 @@
+/** Derives a tenant's status label. */
 import type { Tenant } from '@keelson/shared/model'
 import type { Said } from '../../words.ts'
 
-/** A tenant in a word. */
+/** A tenant's status label. */
 export function tenantSaid({ status }: Tenant): Said {
   const isOver = status.conditions.some(
     (one) => one.type === 'WithinQuota' && one.status === 'False',

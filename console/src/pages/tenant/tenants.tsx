@@ -1,3 +1,4 @@
+/** The definition of the tenant list, which forms a tree when sorted by name. */
 import type { Tenant } from '@keelson/shared/model'
 import { getTenant, type ListTenantsResponse, listTenants } from '@keelson/shared/web'
 import { CREATE_TENANT, TENANT_ACTIONS } from '../../actions/index.ts'

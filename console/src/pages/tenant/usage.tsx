@@ -1,4 +1,4 @@
-/** What a tenant used, day by day: for whoever writes bills, or wonders about one. */
+/** A tenant's daily resource usage, for billing. */
 import type { TenantUsage } from '@keelson/shared/model'
 import { listTenantUsage, serverNow } from '@keelson/shared/web'
 import { useAnswer } from '../../data/index.ts'

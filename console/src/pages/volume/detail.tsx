@@ -1,3 +1,4 @@
+/** The detail panel of a volume. */
 import type { Replica, Snapshot, Volume } from '@keelson/shared/model'
 import { getVolume, listSnapshots, listVirtualMachines } from '@keelson/shared/web'
 import { ActionButtons, SNAPSHOT_ACTIONS, VOLUME_ACTIONS } from '../../actions/index.ts'

@@ -1,2 +1,2 @@
-/** Volumes: what their list shows, and the chosen one. */
+/** The list and detail panel of volumes. */
 export * from './volumes.tsx'

@@ -1,10 +1,10 @@
-/** What is under way with a volume, what it lacks, and what that means. */
+/** Notices about a volume: resync progress, and why it is degraded. */
 import type { Volume } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
 import { bytes, duration, many, words } from '../../format.ts'
 import { readyCopies, useResync } from './state.tsx'
 
-/** What is being copied, and when it ends. */
+/** The running resync and its expected end. */
 export function Copied({ of: volume }: { readonly of: Volume }) {
   const resync = useResync(volume)
   const { move, replicas } = volume.status
@@ -31,7 +31,7 @@ export function Copied({ of: volume }: { readonly of: Volume }) {
   )
 }
 
-/** Why a volume is short of something, in the words of its hosts. */
+/** Why a volume is degraded, as its nodes report it. */
 export function Lacking({ of: volume }: { readonly of: Volume }) {
   const { phase, replicas } = volume.status
   if (phase !== 'Degraded' && phase !== 'Failed') return null

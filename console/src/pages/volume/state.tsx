@@ -1,4 +1,4 @@
-/** How a volume fares. */
+/** Derives a volume's status label, ready replicas and resync progress. */
 import { isDiskful, type Resync, type Volume } from '@keelson/shared/model'
 import { useResyncs } from '../../data/index.ts'
 import { percent } from '../../format.ts'
@@ -14,7 +14,7 @@ export const readyCopies = ({ status }: Volume) =>
       (one.replication === undefined || one.replication.disk === 'UpToDate'),
   )
 
-/** The most that any copy takes in its pool; undefined before a host has said so. */
+/** The largest pool allocation of any replica; undefined until a node reports one. */
 export function writtenBytes({ status }: Volume): number | undefined {
   const taken = status.replicas.filter(isDiskful).map(({ allocatedBytes }) => allocatedBytes)
   return Math.max(0, ...taken) || undefined
@@ -25,11 +25,11 @@ export function useResync({ meta }: Volume): Resync | undefined {
   return useResyncs().value?.resyncs.find(({ volume }) => volume === meta.name)
 }
 
-/** How much of a copy is there; the rest is what differs. */
+/** How much of a replica is in sync. */
 export const doneOf = ({ spec }: Volume, { remainingBytes }: Resync) =>
   Math.max(0, 1 - remainingBytes / spec.sizeBytes)
 
-/** A volume in a word. */
+/** A volume's status label. */
 export function volumeSaid(volume: Volume): Said {
   const { spec, status } = volume
   if (status.phase === 'Degraded' && readyCopies(volume).length >= spec.replicas)

@@ -1,4 +1,4 @@
-/** Where the copies of a volume are, and how they are connected. */
+/** A diagram of a volume's replicas and their DRBD connections. */
 import {
   isDiskful,
   RACK_LABEL,

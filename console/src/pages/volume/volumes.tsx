@@ -1,3 +1,4 @@
+/** The definition of the volume list. */
 import { isDiskful, type Resync, type Volume } from '@keelson/shared/model'
 import { type ListVolumesResponse, listVirtualMachines, listVolumes } from '@keelson/shared/web'
 import { useMemo } from 'preact/hooks'

@@ -1,4 +1,4 @@
-/** AgentService: the border between hosts and the coordinator. */
+/** AgentService: the gRPC sessions between node agents and the coordinator. */
 import { AgentServiceService, type CoordinatorServiceService } from '@keelson/shared/api'
 import { coordinatorMessageCodec } from '@keelson/shared/codec'
 import type { Server, ServiceHandlers } from '@keelson/shared/grpc'
@@ -19,10 +19,10 @@ export const AGENT_SERVICE = {
   },
 }
 
-/** What hosts said longer ago than this should have been heard. */
+/** Agent messages older than this should already have been processed. */
 const MOST_BEHIND_MS = 3_000
 
-/** Its sessions. */
+/** Handlers for direct agent sessions. */
 export function agentHandlers(
   options: AgentApiOptions,
   { behindMs, turn }: Pick<Server, 'behindMs' | 'turn'>,
@@ -59,7 +59,7 @@ export function agentHandlers(
   }
 }
 
-/** The sessions that hosts have with standbys. */
+/** Handlers for agent sessions that standby coordinators forward. */
 export function forwardedHandlers(
   { clock, current }: { readonly clock: Clock; readonly current: CurrentTerm },
   server: Pick<Server, 'adopt'>,

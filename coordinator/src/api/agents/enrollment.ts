@@ -74,7 +74,7 @@ export function enrollmentHandlers(
     async renewCertificate({ csrPem, machineKey }, context) {
       const node = callingNode(options, context)
       const { state } = current().pipeline
-      // Whoever has the old CA's key can forge a certificate, but not the machine key.
+      // An attacker with the old CA's key can forge a certificate, but not the node key.
       if (machineKey === undefined || !state.authority.get('ca')?.next)
         return issue(options, node, csrPem, 'server')
       checkMachineKey(state, node, machineKey)

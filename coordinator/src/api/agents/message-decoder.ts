@@ -1,16 +1,15 @@
 /**
- * The messages of one agent, decoded. Most of a host's readings are taken by tools that run once in
- * minutes, and come again with every heartbeat: what has the same bytes as before is not decoded
- * again, and leaves no garbage.
+ * Decodes one agent's messages, with a cache. Most metrics are collected minutes apart but resent
+ * with every heartbeat, so unchanged bytes are not decoded again and create no garbage.
  */
 import { BinaryReader } from '@bufbuild/protobuf/wire'
 import { HardwareReadings, Heartbeat, SessionRequest } from '@keelson/shared/api'
 import { agentMessageCodec, hardwareReadingsCodec, heartbeatCodec } from '@keelson/shared/codec'
 import type { AgentMessage, HardwareReadings as Readings } from '@keelson/shared/model'
 
-/** Numbers of `SessionRequest.heartbeat` and of `Heartbeat.readings`. */
+/** Field numbers of `SessionRequest.heartbeat` and `Heartbeat.readings`. */
 const [HEARTBEAT, READINGS] = [2, 1]
-/** The readings of tools, by their numbers. */
+/** Metrics from external tools, by field number. */
 const SLOW = [
   [10, 'disks'],
   [11, 'memoryModules'],

@@ -1,4 +1,6 @@
-/** All apps that somebody may see, as if they were records. */
+/**
+ * Holds the apps that a caller may see in a table, so that they can be listed like stored records.
+ */
 import { AppServiceService, ListAppsRequest } from '@keelson/shared/api'
 import { appCodec } from '@keelson/shared/codec'
 import type { CallContext } from '@keelson/shared/grpc'
@@ -24,9 +26,9 @@ interface Told {
 /** A console asks several questions about one list at once. */
 const FRESH_MS = 1_000
 
-/** Nothing is known yet. */
+/** Creates an empty list. */
 export function createAppList(clock: Clock): AppList {
-  /** By tenant; what another term was told does not count. */
+  /** By tenant; results from another term are ignored. */
   let known: { readonly layers: Term['layers']; readonly by: Map<string, Told> } | undefined
   return {
     read(term, context) {
@@ -46,7 +48,7 @@ export function createAppList(clock: Clock): AppList {
   }
 }
 
-/** Asks for page after page: a message has room for some thousand apps only. */
+/** Fetches page by page, because a message holds only a few thousand apps. */
 async function readAll(term: Term, context: CallContext): Promise<ReadonlyTable<App>> {
   const table = createTable<App>()
   let pageToken = ''

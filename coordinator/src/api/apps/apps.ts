@@ -1,6 +1,6 @@
 /**
- * AppService. Here is decided who may ask what; the Kubernetes layer answers, and what can be
- * ordered is for the API server of Kubernetes to say.
+ * AppService: authorizes requests and forwards them to the Kubernetes layer. The Kubernetes API
+ * server decides which apps can be created.
  */
 import { AppServiceService, type GetAppRequest } from '@keelson/shared/api'
 import { appCodec } from '@keelson/shared/codec'
@@ -16,7 +16,7 @@ import type { CurrentTerm } from '../term.ts'
 import { createAppList } from './app-list.ts'
 import { askLayer } from './kubernetes-layer.ts'
 
-/** A message has room for more than that; Kubernetes has not. */
+/** A message can hold more, but Kubernetes cannot. */
 const LARGEST_SPEC_CHARACTERS = 1_000_000
 
 type Service = ServiceHandlers<typeof AppServiceService>
@@ -101,7 +101,7 @@ function toldHandlers(
     async getAppSecret(request, context) {
       admin(context)
       const response = await askLayer(current(), AppServiceService.getAppSecret, request, context)
-      // Nobody sees a secret of which nobody could find out later.
+      // A secret is returned only after the access has been recorded.
       const message = `Secret ${request.secret} of ${nameIn(request)} was shown`
       await tell(context, request, 'AppSecretRead', message)
       return response

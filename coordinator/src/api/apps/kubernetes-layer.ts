@@ -1,4 +1,4 @@
-/** The Kubernetes layer: the call by which it answers, and questions to it. */
+/** LayerService: the stream over which the coordinator sends requests to the Kubernetes layer. */
 import type { LayerServiceService } from '@keelson/shared/api'
 import type { CallContext, ServiceHandlers, UnaryMethod } from '@keelson/shared/grpc'
 import { admin, nameOf } from '../access.ts'
@@ -25,7 +25,7 @@ export function layerHandlers(current: CurrentTerm): ServiceHandlers<typeof Laye
   }
 }
 
-/** Passes a call on; the layer is told which tenant limits whoever makes it. */
+/** Forwards a call, with the tenant that the caller is limited to. */
 export async function askLayer<Request, Response>(
   { layers }: Pick<Term, 'layers'>,
   method: UnaryMethod<Request, Response>,

@@ -1,4 +1,4 @@
-/** The entries of one call. */
+/** Builds the audit log entries of one API call. */
 import { CODES } from '@keelson/shared/errors'
 import { type AuditOutcome, localName } from '@keelson/shared/model'
 import type { Identity } from '@keelson/shared/pki'

@@ -1,4 +1,4 @@
-/** The one place that every call passes, whether it arrives as gRPC or as JSON. */
+/** Applies auditing and rate limiting to every call, whether it arrives as gRPC or as JSON. */
 import type { CallContext, Server } from '@keelson/shared/grpc'
 import { currentCall } from '../../audit/index.ts'
 import { nameOf } from '../access.ts'

@@ -1,4 +1,4 @@
-/** AuditService. */
+/** AuditService: lists audit log entries. */
 import type { AuditServiceService, ListAuditEntriesRequest } from '@keelson/shared/api'
 import { auditEntryCodec, auditOutcomeCodec, int64 } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -40,7 +40,7 @@ export function backupHandlers(
           }
         }
         const done = admission.plain('RecordBackup', actor, { revision: info.clusterRevision })
-        // The backup is good, also if nobody can write that down.
+        // The backup is valid even if recording it fails.
         await pipeline.submit({ ...done, stamp }).catch(() => undefined)
       } finally {
         await rm(directory, { recursive: true, force: true })

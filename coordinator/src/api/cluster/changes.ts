@@ -1,4 +1,4 @@
-/** Tells that something has changed, for those who then ask for what they show. */
+/** Streams change notifications, so that clients know when to reload their data. */
 import type { ClusterServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { type Clock, sleep } from '@keelson/shared/runtime'
@@ -6,7 +6,7 @@ import type { RecordKind } from '../../state/index.ts'
 import { reader } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 
-/** Changes that come closer together are one: nobody reads a list that moves faster. */
+/** Changes within this interval are coalesced, because faster list updates are unreadable. */
 const TOGETHER_MS = 250
 
 /** Kinds that are called otherwise in subjects of events. */
@@ -43,7 +43,7 @@ export function changeHandlers(
       await pipeline.settled()
       yield { resourceVersion: BigInt(revision), kinds: [] }
       const ended = collect().then(() => false)
-      // Whoever waits for news hears of it; nobody may be waiting at that moment.
+      // The error surfaces in the wait for changes, which may not be active at that moment.
       ended.catch(() => undefined)
       try {
         while (await Promise.race([news.promise, ended])) {

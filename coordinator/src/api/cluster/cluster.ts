@@ -1,3 +1,4 @@
+/** Assembles the gRPC handlers of ClusterService. */
 import type { ClusterServiceService } from '@keelson/shared/api'
 import { clusterStatusCodec, violationCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'

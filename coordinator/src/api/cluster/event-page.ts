@@ -1,4 +1,4 @@
-/** A page of events: which ones, from which end, and equal ones in a row as one. */
+/** Filters and paginates events in either direction, and collapses consecutive duplicates. */
 import type { Event } from '@keelson/shared/model'
 import { matchesSubject, ownedKindOf, splitSubject } from '../../kinds/index.ts'
 import { eventId, lowerBound, type StateView } from '../../state/index.ts'

@@ -1,3 +1,4 @@
+/** The gRPC handlers of EventService. */
 import type { EventServiceService } from '@keelson/shared/api'
 import { eventCodec, int64 } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,3 +1,4 @@
+/** The gRPC handlers of OperationService, for long-running operations. */
 import type { OperationServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { operations } from '../../kinds/index.ts'

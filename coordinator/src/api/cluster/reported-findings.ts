@@ -1,16 +1,16 @@
 /**
- * What other systems disagree with: they see what no record shows. It is kept in memory: each of
- * them tells it again soon, or has gone.
+ * Inconsistencies that other systems report and that no record shows. They are kept only in memory,
+ * because a live reporter soon repeats them.
  */
 import type { Violation } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 
-/** Longer silence than this means that nobody knows any more. */
+/** After this long without a report, the findings are stale. */
 const VALID_MS = 300_000
 /** More are of no use to a person. */
 const MOST = 1_000
 
-/** What is known from others. */
+/** The findings that other systems have reported. */
 export interface Reported {
   /** Replaces what the same system said before. */
   take(source: string, violations: readonly Violation[]): void

@@ -1,7 +1,7 @@
 /**
- * The part of ClusterService for browsers: who somebody is, and how a browser becomes them. A code
- * lives in this coordinator's memory alone; it is exchanged for a session token, which ends with
- * the token that asked for the code.
+ * The ClusterService methods for browser sign-in and the caller's identity. A sign-in code exists
+ * only in this coordinator's memory. It is exchanged for a session token, which ends with the token
+ * that requested the code.
  */
 
 import type { ClusterServiceService } from '@keelson/shared/api'

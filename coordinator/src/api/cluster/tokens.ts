@@ -1,4 +1,4 @@
-/** The part of ClusterService for tokens: of hosts that join, and of users. */
+/** The ClusterService methods for join tokens and user tokens. */
 import type { ClusterServiceService } from '@keelson/shared/api'
 import { joinTokenCodec, roleCodec, userTokenCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'

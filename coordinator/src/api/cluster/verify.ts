@@ -1,3 +1,4 @@
+/** Verifies that the store matches the in-memory state. */
 import type { Violation } from '@keelson/shared/model'
 import type { Pipeline } from '../../commit/index.ts'
 import {
@@ -33,7 +34,8 @@ export async function verifyStore(store: Store, pipeline: Pipeline): Promise<Sto
       revision = page.revision
       for (const { key, value } of page.records) stored.set(key, value)
     }
-    // Compared in one breath. What differs because it is under way is told of once it is durable.
+    // Compared synchronously. Differences from in-flight writes reach the feed once they are
+    // durable.
     violations.push(...compare(stored, pipeline))
     await pipeline.settled()
   } finally {

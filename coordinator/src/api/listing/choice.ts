@@ -1,4 +1,4 @@
-/** What a request for a list chooses by the fields of its items, and in which order. */
+/** Parses the field filters and sort order of a list request. */
 import { readerOf, type Value, type Writer } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import { fieldAt } from '@keelson/shared/fields'
@@ -19,7 +19,7 @@ export interface Choice<T> {
   readonly key?: string | undefined
 }
 
-/** What a field has to have. */
+/** A filter on one field. */
 export interface Condition<T> {
   readonly field: Field<T>
   readonly holds: (value: Value) => boolean
@@ -42,7 +42,7 @@ export interface Listed<T> {
   readonly isDerived: (path: string) => boolean
 }
 
-/** The choice of a request; INVALID_ARGUMENT names the field or value that there is not. */
+/** Raises INVALID_ARGUMENT for an unknown field or value. */
 export function choiceOf<T>(
   listed: Listed<T>,
   { orderBy, where }: { readonly orderBy: string; readonly where: readonly string[] },

@@ -1,4 +1,4 @@
-/** Lists and watches, the same for every kind: what is chosen, in which order, page by page. */
+/** Filtering, sorting, pagination and watches for all resource kinds. */
 export * from './choice.ts'
 export * from './page.ts'
 export * from './watch.ts'

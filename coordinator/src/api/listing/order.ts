@@ -1,16 +1,16 @@
-/** The part of a long list that somebody sees, in order of a value, without ordering all of it. */
+/** Finds one page of a sorted list without sorting the whole list. */
 
-/** What is ordered by; undefined comes last in both directions. */
+/** A value to sort by; undefined comes last in both directions. */
 export type Key = string | number | undefined
 
-/** Which part is wanted, and whether the greatest come first. */
+/** The wanted range, and the sort direction. */
 export interface Part {
   readonly skip: number
   readonly limit: number
   readonly isDescending: boolean
 }
 
-/** Indexes of the keys in that part of their order; equal ones stay as they are. */
+/** Returns the indexes of the keys in the window. The sort is stable. */
 export function partInOrder(keys: readonly Key[], { isDescending, limit, skip }: Part): number[] {
   const end = Math.min(skip + limit, keys.length)
   if (skip >= end) return []

@@ -1,4 +1,4 @@
-/** Pages of lists, the same for every kind. */
+/** Pagination and page tokens for all resource kinds. */
 import type { Value } from '@keelson/shared/codec'
 import type { ListRequest } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -12,7 +12,7 @@ import { type Field, type Rows, rowsOf } from './rows.ts'
 export interface Page<T> {
   readonly items: readonly T[]
   readonly nextPageToken: string
-  /** All that fit, on every page; absent if nobody asked. */
+  /** The number of matches across all pages; absent unless requested. */
   readonly totalSize?: number
 }
 

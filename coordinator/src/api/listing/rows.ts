@@ -1,7 +1,7 @@
 /**
- * Tables as columns. Reading a field of 100,000 records takes longer than answering from it, and a
- * console asks again whenever something has changed: what was read is kept, and only what has
- * changed is read again.
+ * Caches record fields as columns for list queries. Reading a field of 100,000 records takes longer
+ * than the query, and the console queries after every change, so only changed records are read
+ * again.
  */
 import type { Value } from '@keelson/shared/codec'
 import { lowerBound, type ReadonlyTable } from '../../state/index.ts'

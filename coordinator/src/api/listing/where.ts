@@ -1,4 +1,4 @@
-/** Conditions on fields, as people and consoles write them; `common.proto` says how. */
+/** Parses the field conditions of list requests. `common.proto` defines the syntax. */
 
 import type { Value } from '@keelson/shared/codec'
 import { KeelsonError, suggestion } from '@keelson/shared/errors'

@@ -1,3 +1,4 @@
+/** The gRPC handlers of DiskService, for the physical disks of nodes. */
 import { type DiskServiceService, DiskTaskPhase } from '@keelson/shared/api'
 import { diskCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -22,7 +23,7 @@ import { drainAnswer } from '../present.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 const DAY_SECONDS = 24 * 3_600
-/** A host that does not answer by then does not erase the disk any more. */
+/** A node that has not responded by then no longer wipes the disk. */
 const WIPE_MS = 120_000
 
 const PHASES = {
@@ -58,7 +59,7 @@ export function diskHandlers(
       const nodes = node === '' ? state.nodes.sortedIds() : [node]
       for (const name of nodes.filter((one) => one >= lastNode)) {
         const inside = [...disksIn(term, name, clock.now())]
-        // What was on the page before may be gone by now; then the host begins anew.
+        // If the previous page's last disk is gone, the listing restarts at its node's first disk.
         const at = inside.findIndex(({ disk }) => `${name}/${disk.uid}` === last)
         disks.push(...inside.slice(at + 1))
         if (disks.length > limit) break
@@ -100,7 +101,7 @@ export function diskHandlers(
   }
 }
 
-/** What the host does to a disk once. */
+/** Handlers for one-time disk tasks on a node. */
 function taskHandlers(
   current: CurrentTerm,
   shown: (term: Term, node: string, disk: PhysicalDisk) => ReturnType<typeof diskCodec.write>,
@@ -141,7 +142,7 @@ function taskHandlers(
   }
 }
 
-/** The one pool on a disk, by its name on the host; FAILED_PRECONDITION for none or several. */
+/** The node-local name of the only pool on a disk; FAILED_PRECONDITION for none or several. */
 function poolOf({ pipeline: { state } }: Term, node: string, asked: string): string {
   const disk = findDisk(state, node, asked)
   const pools = poolsOnDisk(state, node, disk)
@@ -153,7 +154,7 @@ function poolOf({ pipeline: { state } }: Term, node: string, asked: string): str
   })
 }
 
-/** The disks of a host with all that is known of them. */
+/** A node's disks, with all known details. */
 function* disksIn(
   { dispatcher, pipeline: { state } }: Term,
   node: string,

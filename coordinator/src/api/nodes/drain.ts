@@ -66,7 +66,7 @@ function timeOf({ pipeline }: Term, drain: DrainPlan | undefined, pace: DrainPac
   return durationMs > 0 && { durationMs: int64.write(durationMs), durationAssumed: isAssumed }
 }
 
-/** How a host would be emptied, as it was shown. */
+/** A node's drain plan, as shown to the user. */
 interface ShownDrain extends ApprovedPlan {
   readonly node: string
   /** Undefined for a full drain. */

@@ -1,3 +1,4 @@
+/** The gRPC handlers of HardwareProfileService. */
 import type { HardwareProfileServiceService } from '@keelson/shared/api'
 import { hardwareProfileCodec, int64 } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
@@ -76,7 +77,7 @@ export function hardwareProfileHandlers(
   }
 }
 
-/** A profile that nobody created: it has a name and no history. */
+/** A built-in profile, which has a name but no history. */
 function fromLibrary(library: ProfileLibrary, name: string): HardwareProfile | undefined {
   const spec = library.get(name)
   const meta = { name, uid: '', labels: {}, generation: 0, resourceVersion: 0, createdAt: 0 }

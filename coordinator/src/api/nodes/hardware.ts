@@ -1,4 +1,4 @@
-/** The part of NodeService that tells of hardware: what it is and was, and what it reads now. */
+/** The NodeService methods for hardware inventory, its history and current metrics. */
 import type { NodeServiceService } from '@keelson/shared/api'
 import {
   hardwareReadingsCodec,
@@ -61,7 +61,7 @@ export function hardwareHandlers(current: CurrentTerm): HardwareHandlers {
   }
 }
 
-/** Ids of a host's sections, or of some; NOT_FOUND if there is no such host. */
+/** IDs of all or some of a node's inventory sections; NOT_FOUND for an unknown node. */
 function sectionIds(state: StateView, node: string, names: readonly string[]): readonly string[] {
   findNode(state, node)
   const ids = state.inventory.idsWithPrefix(`${node}/`)

@@ -1,4 +1,4 @@
-/** Questions about maintenance that has not begun. */
+/** The PlanMaintenance handler, which simulates node maintenance. */
 
 import { setImmediate } from 'node:timers/promises'
 import type { NodeServiceService } from '@keelson/shared/api'
@@ -14,7 +14,7 @@ import type { CurrentTerm } from '../term.ts'
 
 type Handlers = Required<ServiceHandlers<typeof NodeServiceService>>
 
-/** Most hosts in one plan: more are another day's work. */
+/** Maximum nodes in one plan; more would exceed a day's work. */
 const MAXIMUM_HOSTS = 200
 
 /** PlanMaintenance. */
@@ -25,7 +25,7 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
       context,
     ) {
       reader(context)
-      // Never what was last known: somebody switches hosts off because of the answer.
+      // Never uses the last known state, because nodes are powered off based on the response.
       const { admission, pipeline } = current()
       const selected = labelSelector === '' ? [] : selectedBy(pipeline.state, labelSelector)
       const nodes = [...new Set([...names, ...selected])]
@@ -50,7 +50,7 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
       const steps = []
       for (const step of planMaintenance(pipeline.state, admission.stamp('reader'), wish)) {
         if (step) steps.push(shown(step))
-        // Hosts are heard meanwhile.
+        // Yields so that agent messages are processed.
         await setImmediate()
         context.signal.throwIfAborted()
       }

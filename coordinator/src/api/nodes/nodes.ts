@@ -1,3 +1,4 @@
+/** The gRPC handlers of NodeService. */
 import type { NodeServiceService } from '@keelson/shared/api'
 import { list, podUseCodec, taintCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
@@ -69,7 +70,7 @@ export function nodeHandlers(
 
     async checkReboot({ moveVms, name }, context) {
       reader(context)
-      // Never what was last known: somebody switches a host off because of the answer.
+      // Never uses the last known state, because a node is powered off based on the response.
       const plane = await readControlPlane(current())
       const { admission, pipeline } = current()
       const { state } = pipeline

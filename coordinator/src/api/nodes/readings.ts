@@ -1,4 +1,4 @@
-/** Readings over time: from memory as long as they are there, else from files. */
+/** Serves the metrics history, from memory if possible and otherwise from files. */
 import type {
   CoordinatorServiceService,
   NodeServiceService,
@@ -23,7 +23,7 @@ import type { StateView } from '../../state/index.ts'
 import { coordinator, reader } from '../access.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
-/** What answers about readings needs. */
+/** Dependencies of the metrics handlers. */
 export interface ReadingApiOptions {
   readonly current: CurrentTerm
   readonly clock: Clock
@@ -35,7 +35,7 @@ const DAY_SECONDS = 24 * HOUR_SECONDS
 /** How far each level reaches at any moment. */
 const REACH_SECONDS = [HOUR_SECONDS, 7 * DAY_SECONDS, 35 * DAY_SECONDS]
 
-/** Kinds with readings, by what users call them. */
+/** Kinds that have metrics, by user-facing name. */
 const FOUND: Readonly<Record<string, (state: StateView, name: string) => ObjectMeta>> = {
   node: (state, name) => findNode(state, name).meta,
   pool: (state, name) => found(state.pools.get(pools.find!(state, name, '')), 'pool', name).meta,
@@ -56,7 +56,7 @@ type ReadingHandlers = Required<
     Pick<ServiceHandlers<typeof ResourceServiceService>, 'getResourceReadings'>
 >
 
-/** What was measured of hosts, and of others. */
+/** Handlers for the metrics of nodes and other resources. */
 export function readingHandlers({ clock, current, readings }: ReadingApiOptions): ReadingHandlers {
   async function answer({ dispatcher, pipeline }: Term, wish: Wish) {
     const { kind, name, nameFilter } = wish
@@ -73,7 +73,7 @@ export function readingHandlers({ clock, current, readings }: ReadingApiOptions)
     const since = now - seconds * 1_000
     const stored = await readings.read(subject, since, now, level)
     const recent = READING_PERIODS.find(({ intervalMs }) => intervalMs === level.intervalMs)
-    // All readings of a host are there for a day; among those of weeks they would look cut off.
+    // A node's full metrics are kept for a day, and would look truncated in a range of weeks.
     const isRecent = kind === 'node' && recent !== undefined && seconds <= DAY_SECONDS
     const series = isRecent ? together(stored, dispatcher.readings.read(name, now, recent)) : stored
     return {

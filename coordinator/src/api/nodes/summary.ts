@@ -1,4 +1,4 @@
-/** Hosts by failure domain in a few numbers, for pictures of a whole fleet. */
+/** Summarizes nodes by failure domain, for cluster overviews. */
 import type { NodeServiceService } from '@keelson/shared/api'
 import { domainSummaryCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
@@ -19,10 +19,10 @@ import type { StateView } from '../../state/index.ts'
 import { reader } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 
-/** What a rack is told by; the first that any host has. */
+/** Labels that identify a rack; the first that any node has is used. */
 const RACKS = [RACK_LABEL, 'rack']
 
-/** The handler of NodeService that sums hosts up. */
+/** The handler of NodeService that sums nodes up. */
 export function summaryHandlers(
   current: CurrentTerm,
 ): Pick<ServiceHandlers<typeof NodeServiceService>, 'summarizeNodes'> {
@@ -59,7 +59,7 @@ function namelessLast(a: string, b: string): number {
   return a < b ? -1 : 1
 }
 
-/** A host with the amounts behind its parts, which domains add up. */
+/** A node's summary with the absolute amounts behind its ratios, which are summed per domain. */
 interface Summed extends NodeSummary {
   readonly amounts: Amounts
 }

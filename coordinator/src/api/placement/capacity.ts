@@ -1,4 +1,4 @@
-/** How many more of something fit. */
+/** The GetCapacity handler, which counts how many more VMs or volumes of a flavor fit. */
 import type { PlacementServiceService } from '@keelson/shared/api'
 import { flavorCapacityCodec, flavorCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** What can be said without the state about demands that nobody stores: questions to placement. */
+/** Validates the hypothetical volumes, VMs and flavors in placement queries. */
 import {
   checkName,
   checkScopedName,
@@ -37,7 +37,7 @@ export function admitVolumeDemand(demand: VolumeDemand, path: string): VolumeDem
   }
 }
 
-/** A machine that could be made; INVALID_ARGUMENT with the field's path. */
+/** A VM that could be made; INVALID_ARGUMENT with the field's path. */
 export function admitMachineDemand(
   demand: VirtualMachineDemand,
   path: string,

@@ -1,4 +1,6 @@
-/** Proofs that failure domains may be lost. */
+/**
+ * The VerifyGuarantees handler, which checks that the cluster survives the loss of failure domains.
+ */
 
 import type { PlacementServiceService } from '@keelson/shared/api'
 import { guaranteeCheckCodec, guaranteeCodec } from '@keelson/shared/codec'
@@ -53,7 +55,7 @@ export function guaranteeHandlers(
   }
 }
 
-/** A check with the first of its breaks. */
+/** Keeps only the first violations of a check. */
 export function cutCheck(check: GuaranteeCheck): GuaranteeCheck {
   return { ...check, breaks: check.breaks.slice(0, MOST_BREAKS) }
 }

@@ -1,4 +1,4 @@
-/** Policies of placement. */
+/** Handlers that get and set placement policies. */
 import type { PlacementServiceService } from '@keelson/shared/api'
 import { int64, placementPolicyCodec, policyScopeCodec, required } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -10,7 +10,9 @@ import { policyId, type StateView } from '../../state/index.ts'
 import { admin, reader } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 
-/** GetPolicy; and SetPolicy, but for the guarantees it breaks: those are for whoever serves it. */
+/**
+ * GetPolicy and SetPolicy. Reporting the guarantees that SetPolicy breaks is left to the caller.
+ */
 export function policyHandlers(
   current: CurrentTerm,
 ): Required<Pick<ServiceHandlers<typeof PlacementServiceService>, 'getPolicy' | 'setPolicy'>> {

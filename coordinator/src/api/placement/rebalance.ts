@@ -1,4 +1,4 @@
-/** Plans of moves, and how they are carried out. */
+/** Handlers that plan, apply, pause and resume a rebalance. */
 import type { PlacementServiceService } from '@keelson/shared/api'
 import {
   int64,
@@ -129,7 +129,7 @@ function presented(state: StateView, record: RebalanceRecord, now: number): Reba
   return { ...record, moves }
 }
 
-/** Thousandths of processors that machines keep busy, as their hosts have told last. */
+/** CPU usage of VMs in millicores, as last reported by their nodes. */
 function loadsOf({ dispatcher, pipeline: { state } }: Term): Record<string, number> {
   const loads = [...state.virtualMachines.values()].flatMap(({ meta, status }) => {
     const told = dispatcher.presence(status.node)?.readings?.machines?.machines

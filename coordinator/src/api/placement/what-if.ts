@@ -1,4 +1,4 @@
-/** What would happen if. */
+/** The WhatIf handler, which simulates failures and cluster changes. */
 import type { PlacementServiceService } from '@keelson/shared/api'
 import { whatIfResultCodec, whatIfStepCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -19,7 +19,7 @@ import { cutCheck } from './guarantees.ts'
 
 /** Most steps of one play. */
 const MOST_STEPS = 32
-/** Most hosts that the steps add, and things that they place. */
+/** Maximum number of nodes that the steps add, and of resources that they place. */
 const MOST_ADDED = 1_000
 const MOST_PLACED = 10_000
 /** Impacts and moves of a result unless all were asked for. */

@@ -1,3 +1,4 @@
+/** The gRPC handlers of BackupTargetService and BackupService. */
 import type { BackupServiceService, BackupTargetServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { backups, backupTargets, virtualMachines, volumes } from '../../kinds/index.ts'

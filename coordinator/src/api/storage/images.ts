@@ -1,4 +1,4 @@
-/** ImageService, and the files that it keeps for hosts. */
+/** ImageService, and the transfer of image files to nodes and other coordinators. */
 
 import type {
   AgentServiceService,

@@ -1,3 +1,4 @@
+/** The gRPC handlers of ReplicationService. */
 import type { ReplicationServiceService } from '@keelson/shared/api'
 import {
   int64,

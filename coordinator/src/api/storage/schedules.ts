@@ -1,3 +1,4 @@
+/** The gRPC handlers of ScheduleService. */
 import type { ScheduleServiceService } from '@keelson/shared/api'
 import { backupCoverageCodec, backupSummaryCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'

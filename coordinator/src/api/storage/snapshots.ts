@@ -1,3 +1,4 @@
+/** The gRPC handlers of SnapshotService, for volume snapshots. */
 import type { SnapshotServiceService } from '@keelson/shared/api'
 import { int64 } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'

@@ -1,3 +1,4 @@
+/** The gRPC handlers of VolumeService. */
 import type { CreateVolumeRequest, VolumeServiceService } from '@keelson/shared/api'
 import { int64, placementReportCodec, required, volumeSpecCodec } from '@keelson/shared/codec'
 import { CODES, KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** Requests about apps, held to the namespaces of a tenant and of those below it. */
+/** Restricts app requests to the namespaces of a tenant and its descendants. */
 import type { GetAppRequest } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, namespaceOfTenant, tenantOfNamespace } from '@keelson/shared/model'
@@ -7,21 +7,21 @@ import type { Hold, Reach } from './reach.ts'
 
 type Named = Pick<GetAppRequest, 'name' | 'namespace'>
 
-/** Unless told it is the tenant's own. */
+/** Defaults to the tenant's own. */
 function placed<Request extends Named>(request: Request, { tenant }: Reach): Request {
   return { ...request, namespace: request.namespace || namespaceOfTenant(tenant) }
 }
 
 const isOwn = (namespace: string, tenant: string) => isWithin(tenantOfNamespace(namespace), tenant)
 
-/** An app that exists. */
+/** For requests about an existing app. */
 export const ownApp: Hold<Named> = (request, reach) => {
   const own = placed(request, reach)
   found(isOwn(own.namespace, reach.tenant) || undefined, 'app', request.name)
   return own
 }
 
-/** An app to order or to change. */
+/** For requests that create or update an app. */
 export const newApp: Hold<Named> = (request, reach) => {
   const own = placed(request, reach)
   if (isOwn(own.namespace, reach.tenant)) return own

@@ -1,6 +1,6 @@
 /**
- * A coordinator in memory with two tenants, "shop" and "bank", that have things of every kind, and
- * the whole API before it.
+ * Test fixture: an in-memory coordinator with the full API and two tenants, "shop" and "bank", that
+ * own resources of every kind.
  */
 import { randomUUID } from 'node:crypto'
 import { tmpdir } from 'node:os'
@@ -29,7 +29,7 @@ import { nameOf } from '../access.ts'
 import { type Call, type Method, servedMethods } from '../fixture.ts'
 import type { Term } from '../term.ts'
 
-/** Who asks; without a tenant it is the operator. */
+/** The caller; an administrator if it has no tenant. */
 export interface Asker {
   readonly role?: 'admin' | 'operator' | 'viewer'
   readonly tenant?: string
@@ -54,11 +54,11 @@ export interface Cluster {
     asker: Asker,
     signal: AbortSignal,
   ): Promise<readonly object[]>
-  /** Every host reports that it has done what it was told. */
+  /** Makes every node report that it has applied its desired state. */
   report(): Promise<void>
 }
 
-/** A cluster of four hosts that replicate, with nothing on them and the root tenant. */
+/** A cluster of four nodes that replicate, with nothing on them and the root tenant. */
 export async function startCluster(form = RECORD_FORMS.newest): Promise<Cluster> {
   const state = createClusterState()
   const scene = { state, ...createStamps() }
@@ -92,7 +92,7 @@ export async function startCluster(form = RECORD_FORMS.newest): Promise<Cluster>
     },
   } as unknown as Term
   const options = { address: () => 'c1:7443', caExpiresAt: () => 1, startMs: () => 1, version: '1' }
-  // Tells of what it was asked about, which must be one's own.
+  // Echoes the requested subject, which must belong to the caller.
   const read = async (of: string) => [{ name: of, points: [] }]
   const readings = { read } as unknown as ReadingHistory
   const uploadDirectory = join(tmpdir(), `keelson-uploads-${randomUUID()}`)

@@ -1,4 +1,4 @@
-/** Handlers behind the rules for tenants: the tokens of others pass with one look. */
+/** Wraps API handlers in the tenancy rules. Tokens without a tenant pass after one check. */
 
 import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers, ServiceMethods } from '@keelson/shared/grpc'
@@ -18,8 +18,8 @@ type Answers = Promise<unknown> & AsyncIterable<unknown>
 type Patient = <H extends object>(handlers: H) => H
 
 /**
- * The same handlers, which hold a tenant's token to what it owns. Those that are `patient` hold the
- * request anew each time that they try: a name may be somebody else's by then.
+ * Restricts a tenant's token to its own resources. `patient` handlers check again on every retry,
+ * because a name may have changed owner.
  */
 export function heldToTenants<S extends ServiceMethods>(
   service: S,
@@ -63,7 +63,7 @@ function beyond({ identity, method }: CallContext, tenant: string): KeelsonError
 /** What a rule says of methods that are neither open nor closed. */
 type Passing = Exclude<Rule, string>
 
-/** Nobody changes what was only last known. */
+/** The last known state is never used for writes. */
 function termOf({ reach }: Passing, context: CallContext, current: CurrentTerm): Term {
   return reach === 'seen' ? current(context) : current()
 }
@@ -130,7 +130,7 @@ interface Results {
   readonly results: readonly { readonly code: number; readonly message: string }[]
 }
 
-/** A batch in which what reaches too far fails by itself, as everything else does. */
+/** Checks each item of a batch, so that a denied item fails alone. */
 export async function eachHeld(
   handle: Handler,
   hold: (request: unknown) => unknown,

@@ -1,4 +1,4 @@
-/** Tokens of tenants: what they may call, what they see, and what they are told. */
+/** Tenant isolation in the API: allowed methods, visible resources and redacted responses. */
 export { DECLARED_FIELDS, type FieldTable, mergeFields } from './declarations.ts'
 export { type Batch, eachHeld, heldToTenants } from './guard.ts'
 export type { Message } from './references.ts'

@@ -1,6 +1,7 @@
+/** Types for restricting a request to a tenant's scope. */
 import type { StateView } from '../../state/index.ts'
 
-/** How far a tenant's token reaches. */
+/** A tenant, with its view of the state and the full state. */
 export interface Reach {
   readonly tenant: string
   /** What it sees. */
@@ -8,5 +9,5 @@ export interface Reach {
   readonly whole: StateView
 }
 
-/** Makes of a request what is carried out; raises why it reaches too far. */
+/** Returns the request to execute, or raises if it exceeds the tenant's scope. */
 export type Hold<Request> = (request: Request, reach: Reach) => Request

@@ -1,7 +1,6 @@
 /**
- * What the token of a tenant may do with each method there is, and how its requests are held to
- * what the tenant owns. A method that is not here is refused, and a test names it. The fields of
- * each request are checked by `field-rules.ts`.
+ * The tenancy rule of every API method. A method without a rule is denied, and a test names it.
+ * `field-rules.ts` checks the fields of each request.
  */
 import { ClusterStatus, type GetClusterStatusResponse } from '@keelson/shared/api'
 import type { MethodAccess } from '../../kinds/index.ts'
@@ -31,7 +30,7 @@ interface Held {
   readonly itemMethod?: string
 }
 
-/** What a tenant's token may do: what anybody may without a token, nothing, or its own part. */
+/** A tenant's access to a method: public, denied, or limited to its own resources. */
 export type Rule = 'open' | 'closed' | Seen | Held
 
 const SEEN: Rule = { reach: 'seen' }
@@ -66,7 +65,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   ScanBackupTarget: 'closed',
   DeleteBackupTarget: 'closed',
 
-  // Apps in Kubernetes. The layer is told the tenant, too, and looks by itself.
+  // Apps in Kubernetes. The Kubernetes layer also receives the tenant, and checks it again.
   ListAppKinds: SEEN,
   GetAppKind: SEEN,
   ListApps: SEEN,
@@ -141,7 +140,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   SetOidcSettings: 'closed',
   DeleteOidcSettings: 'closed',
 
-  // Hosts, and what they are made of.
+  // Nodes and their hardware.
   ListNodes: 'closed',
   SummarizeNodes: 'closed',
   GetNode: 'closed',
@@ -189,7 +188,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   AdoptDisk: 'closed',
   GetDiskTask: 'closed',
 
-  // Placement and replication: reports name what stands on each host.
+  // Placement and replication: reports name the resources on each node.
   ExplainVolume: 'closed',
   ExplainVirtualMachine: 'closed',
   GetCapacity: 'closed',
@@ -214,7 +213,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   CheckSettings: 'closed',
   UpdateSettings: 'closed',
 
-  // What needs no token: a host that joins has one of its own, and the contract is public.
+  // Methods that need no token: an enrolling node has a join token, and the API schema is public.
   Enroll: 'open',
   RenewCertificate: 'closed',
   RenewExpiredCertificate: 'closed',

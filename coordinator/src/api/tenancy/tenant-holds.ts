@@ -1,4 +1,4 @@
-/** Requests about tenants, held to those below the token's own. */
+/** Restricts requests about tenants to the caller's subtree. */
 
 import type { CreateTenantRequest, ListTenantUsageRequest } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -6,7 +6,7 @@ import { isWithin } from '@keelson/shared/model'
 import { found } from '../../kinds/index.ts'
 import type { Hold } from './reach.ts'
 
-/** A tenant to make: below the own one, which its name tells. */
+/** The name of a new tenant must place it below the caller's. */
 export const newTenant: Hold<CreateTenantRequest> = (request, { tenant }) => {
   const { name } = request
   if (name !== tenant && isWithin(name, tenant)) return request
@@ -17,7 +17,7 @@ export const newTenant: Hold<CreateTenantRequest> = (request, { tenant }) => {
   )
 }
 
-/** A tenant below the own one. What bounds the own one is for those above it to change. */
+/** Allows only descendants, because a tenant may not change its own limits. */
 export const lowerTenant: Hold<{ readonly name: string }> = (request, { tenant }) => {
   const { name } = request
   found(isWithin(name, tenant) || undefined, 'tenant', name)
@@ -29,7 +29,7 @@ export const lowerTenant: Hold<{ readonly name: string }> = (request, { tenant }
   )
 }
 
-/** What the own tenant used, or one below it. */
+/** Allows the usage of the caller's tenant or a descendant. */
 export const ownUsage: Hold<ListTenantUsageRequest> = (request, reach) => {
   const tenant = request.tenant || reach.tenant
   found(isWithin(tenant, reach.tenant) || undefined, 'tenant', tenant)

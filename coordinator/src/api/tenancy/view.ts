@@ -1,6 +1,6 @@
 /**
- * The cluster as a tenant sees it: what it and those below it own, and the storage classes. Readers
- * are given this instead of the whole, so that none of them has to think of it.
+ * A tenant's view of the state: the resources of its subtree, and the storage classes. Read
+ * handlers get this view, so they need no tenancy checks of their own.
  */
 import type { CallContext } from '@keelson/shared/grpc'
 import { isWithin } from '@keelson/shared/model'
@@ -160,7 +160,7 @@ function partOfTerm(term: Term, tenant: string): Term {
   }
 }
 
-/** Finds the present term, and for who reads with the token of a tenant the tenant's part of it. */
+/** Finds the current term, whose state is the tenant's view if the reader has a tenant token. */
 export function asSeen(current: CurrentTerm): CurrentTerm {
   return (context) => {
     const term = current(context)

@@ -1,6 +1,6 @@
 /**
- * What is written for operators names whatever is in the way: hosts, and what others own. A tenant
- * is told the same without these names.
+ * Removes the names of nodes and of other tenants' resources from the errors and responses that a
+ * tenant receives.
  */
 import { CODES, type Code, KeelsonError } from '@keelson/shared/errors'
 import { isWithin, localName, scopeOf } from '@keelson/shared/model'
@@ -9,10 +9,10 @@ import type { RecordKind } from '../../state/index.ts'
 import { parseCondition } from '../listing/index.ts'
 import type { Reach } from './reach.ts'
 
-/** Stands for a name that is not told. */
+/** The placeholder for a redacted name. */
 const UNTOLD = '…'
 
-/** Kinds whose names are those of somebody, or of somebody's things. */
+/** Kinds whose names identify a tenant or a tenant's resources. */
 const THINGS: readonly RecordKind[] = ['volume', 'virtualMachine', 'snapshot', 'tenant']
 
 /** A name or qualified name, with its kind if there is one: `vm/shop/web`, `volume "data"`. */
@@ -31,15 +31,15 @@ const URL_QUERY = /(https?:\/\/[^\s?]{1,2000})\?\S*/g
 type Words = ReadonlySet<string>
 
 interface Telling {
-  /** Whether hosts are told; they are unless this is false. */
+  /** Whether node names are shown. Default true. */
   readonly hosts?: boolean
   /** Names that are no secret to who asks. */
   readonly said?: Words
 }
 
 /**
- * A text without the names of others and of what they own. A word of the language that somebody
- * took for a name goes, too: better a gap than a name.
+ * Removes the names of other tenants and their resources. To be safe, an ordinary word that equals
+ * such a name goes too.
  */
 export function discreet(
   text: string,
@@ -93,8 +93,8 @@ const ABOUT_REQUESTS: readonly number[] = [
 ]
 
 /**
- * Names that a refusal may repeat. One about something else may repeat only what the request is
- * about: others could be guesses, waiting to be told that they are right.
+ * Names that an error may echo. An error that is not about the request itself may echo only the
+ * request's subject, because other names could be guesses that it would confirm.
  */
 function saidIn(request: unknown, code: number): Words {
   const { name, snapshot, volume } = request as Readonly<Record<string, unknown>>
@@ -117,7 +117,7 @@ interface Refusal {
   readonly reason?: string | undefined
 }
 
-/** What a refusal says besides its code, as a tenant is told it. */
+/** Redacts the texts of a refusal for a tenant. */
 export function refusalTold(
   refusal: Refusal,
   reach: Reach,
@@ -148,9 +148,7 @@ type Lines = readonly string[]
 /** Faults of the coordinator: its log has to have them, and clients get a number to ask with. */
 const FAULTS: readonly Code[] = ['INTERNAL', 'UNKNOWN', 'DATA_LOSS']
 
-/**
- * A refusal without its report, and without its cause either: clients are told the whole chain.
- */
+/** Also drops the placement report and the cause, because clients receive the whole chain. */
 export function errorTold(error: unknown, reach: Reach, request: unknown): unknown {
   if (!(error instanceof KeelsonError)) return error
   const { code, details, message, reason } = error
@@ -185,7 +183,7 @@ interface Choosing {
   readonly orderBy?: string
 }
 
-/** Refuses to choose by what a tenant is not told: what is found would tell it. */
+/** Refuses queries on redacted fields, whose results would reveal the values. */
 export function checkChoosing({ orderBy = '', where = [] }: Choosing): void {
   for (const path of [
     ...where.map((text) => parseCondition(text).path),
@@ -213,7 +211,7 @@ function momentTold(moment: Moment | undefined, { part }: Reach): Moment | undef
   return { ...moment, snapshots, uid }
 }
 
-/** An answer as a tenant gets it. */
+/** Redacts a response for a tenant. */
 export function answerTold<T>(answer: T, reach: Reach): T {
   if (Array.isArray(answer)) return answer.map((one) => answerTold(one, reach)) as T
   if (typeof answer !== 'object' || answer === null || Object.getPrototypeOf(answer) !== PLAIN)

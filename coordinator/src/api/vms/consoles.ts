@@ -1,4 +1,4 @@
-/** ConsoleService. Whoever may change a machine may sit down at it. */
+/** The gRPC handlers of ConsoleService. A user who may change a VM may open its console. */
 import { randomUUID } from 'node:crypto'
 import type { ConsoleServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -82,7 +82,7 @@ export function consoleHandlers(
   }
 }
 
-/** The console of a machine on its host, and on each that it goes on to while it runs. */
+/** A VM's console on its node, and on each node to which it live-migrates. */
 async function* consolesOf(
   { dispatcher, pipeline }: Term,
   name: string,
@@ -103,7 +103,7 @@ async function* consolesOf(
   }
 }
 
-/** Where a machine runs on that has ended on a host; "" if it has stopped. */
+/** The node on which a VM continues after leaving a node; "" if it has stopped. */
 async function hostAfter(
   { feed, state }: Term['pipeline'],
   { name, node, uid }: { readonly name: string; readonly node: string; readonly uid: string },
@@ -113,7 +113,7 @@ async function hostAfter(
     const machine = state.virtualMachines.get(name)
     if (machine?.meta.uid !== uid || !ON_A_HOST.has(machine.status.phase)) return ''
     if (nodeOf(machine) !== node) return nodeOf(machine)
-    // On its way: the other host has not said yet that it is there.
+    // Still migrating: the target node has not reported the VM yet.
     return machine.status.targetNode === '' ? '' : undefined
   }
   const found = look()
@@ -127,7 +127,7 @@ async function hostAfter(
 
 const nodeOf = ({ status }: VirtualMachine) => status.engine?.node || status.node
 
-/** The host that has it; raises FAILED_PRECONDITION if none can have it now. */
+/** The VM's node; throws FAILED_PRECONDITION if no node can currently have it. */
 function hostOf(machine: VirtualMachine): string {
   const { meta, status } = machine
   if (status.engine?.name === 'KubeVirt')

@@ -1,3 +1,4 @@
+/** Limits the operator role's VM updates to starting and stopping. */
 import { isDeepStrictEqual } from 'node:util'
 import { RunPolicy, UpdateVirtualMachineRequest } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,3 +1,4 @@
+/** The gRPC handlers for VM snapshots, rollbacks and clones. */
 import type { VirtualMachineServiceService, VmSnapshotServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkLabels } from '@keelson/shared/model'

@@ -1,3 +1,4 @@
+/** The gRPC handlers of VirtualMachineService. */
 import type {
   BatchCreateVirtualMachineResult,
   CreateVirtualMachineRequest,
@@ -123,7 +124,7 @@ export function virtualMachineHandlers(
       const { meta, ...before } = findMachine(term.pipeline.state, name)
       const command = term.admission.plain('DeleteVirtualMachine', actor, request)
       const { outcome, record } = await term.pipeline.submit(command)
-      // One that nobody runs has no record any more.
+      // The record of a VM that no engine runs is already deleted.
       const deleting = record('virtualMachine', name) ?? {
         ...before,
         meta: { deletionRequestedAt: command.stamp.now, ...meta },
@@ -236,7 +237,7 @@ async function createPlanned(
   if (plan?.node === '') throw notPlaceable(plan.report)
   const committed = await term.pipeline.submit({ ...command, ...(plan && { plan }) })
   const { node } = committed.record('virtualMachine', command.name)?.status ?? {}
-  // The decision looked at the planned hosts only; the plan says why it was these.
+  // The decision considered only the planned nodes; the plan explains why they were chosen.
   const report = plan?.node === node ? plan?.report : committed.outcome.report
   return {
     virtualMachine: left(term, virtualMachines, command.name, committed),

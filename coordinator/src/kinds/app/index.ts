@@ -1,4 +1,4 @@
-/** Managed apps are in Kubernetes: what users do to them is an event here, and no record. */
+/** Records user actions on managed apps as events. The apps themselves are stored in Kubernetes. */
 
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
@@ -15,7 +15,7 @@ declare module '../common/command.ts' {
   }
 }
 
-/** The room. */
+/** The kind. */
 export const app = defineKind({ decisions: { RecordAppDeed: decideRecordAppDeed } })
 
 function decideRecordAppDeed(

@@ -1,3 +1,4 @@
+/** Defines the API resource for backup targets. */
 import { isValidLocation } from '@keelson/shared/backup-format'
 import { backupTargetCodec, backupTargetSpecCodec } from '@keelson/shared/codec'
 import type { BackupTargetSpec } from '@keelson/shared/model'

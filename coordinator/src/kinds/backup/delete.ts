@@ -1,3 +1,4 @@
+/** Starts the deletion of a backup. */
 import { endOperation, requireNoConflict, runningOperation } from '../../operations/index.ts'
 import { createDraft, type StateView } from '../../state/index.ts'
 import { endJobs } from '../backup-job/jobs.ts'

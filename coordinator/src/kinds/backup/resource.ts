@@ -1,3 +1,4 @@
+/** Defines the API resource and tenancy rules for backups. */
 import { backupCodec } from '@keelson/shared/codec'
 import { ref, type Tenancy } from '../common/tenancy.ts'
 import { defineResource, ofTenant } from '../kind.ts'

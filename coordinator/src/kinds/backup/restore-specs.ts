@@ -25,7 +25,7 @@ export function restoredLabels({ command }: RestoreContext, { labels }: Saved<un
   return checkLabels(Object.fromEntries(own))
 }
 
-/** The spec of the volume for one disk. It is placed anew, without the source's own rules. */
+/** The spec of the volume for one disk. It is placed again, without the source's own rules. */
 export function restoredVolumeSpec(context: RestoreContext, index: number): VolumeSpec {
   const { backup, command, draft, notes, tenant } = context
   const { state } = draft

@@ -1,4 +1,4 @@
-/** What can be said about a bridge's spec without the state. */
+/** Validates and normalizes the spec of a bridge. */
 
 import type { BridgeBond, BridgeSpec } from '@keelson/shared/model'
 import { INTERFACE_NAME } from '@keelson/shared/node-items'
@@ -9,7 +9,7 @@ const MOST = 64
 const MAX_PORTS = 1_024
 const PACKET_BYTES = { least: 1_280, most: 9_216 } as const
 
-/** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
+/** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitBridgeSpec(spec: BridgeSpec): BridgeSpec {
   const { accessVlans, bonds = [], mtuBytes } = spec
   checkLength('spec.ports', spec.ports, MAX_PORTS)

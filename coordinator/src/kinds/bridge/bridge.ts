@@ -115,7 +115,7 @@ function checkBridge(state: StateView, name: string, spec: BridgeSpec): void {
   }
 }
 
-/** The names that only one bridge of a host can have. */
+/** Names that must be unique among a node's bridges. */
 function holdings({ bonds = [], ports }: BridgeSpec) {
   return [
     ...[...ports, ...bonds.map(({ name }) => name)].map((device) => ({ device, bond: '' })),

@@ -1,4 +1,4 @@
-/** A bridge on its node. */
+/** Sends a bridge to its node and records the node's report. */
 import { type Bridge, sameData } from '@keelson/shared/model'
 import type { BridgePortSpec, ItemSpec } from '@keelson/shared/node-items'
 import type { DirectOnNodes } from '../common/on-nodes.ts'

@@ -1,3 +1,4 @@
+/** Defines the API resource for bridges. */
 import { bridgeCodec, bridgeSpecCodec } from '@keelson/shared/codec'
 import { findNode } from '../common/lookup.ts'
 import { defineResource } from '../kind.ts'

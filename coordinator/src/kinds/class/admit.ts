@@ -1,4 +1,4 @@
-/** What can be said about classes without the state. */
+/** Validates and normalizes the spec of a storage class. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import {
@@ -34,7 +34,7 @@ const OWN_OPTIONS: Readonly<Record<string, string>> = {
   'options.quorum': 'quorum',
 }
 
-/** How a class replicates, in one of the ways it can be written. Raises INVALID_ARGUMENT. */
+/** How a class replicates, in canonical form. Raises INVALID_ARGUMENT. */
 export function admitReplication(policy: ReplicationPolicy): ReplicationPolicy | undefined {
   const { always, onNoQuorum, options = {}, protocol, quorum, tieBreakerMode } = policy
   const names = Object.keys(options).sort()
@@ -65,7 +65,7 @@ function checkOption(name: string, value: string): void {
   if (!VALUE.test(value)) refuse(`cannot have the value ${JSON.stringify(value)}`)
 }
 
-/** The rules in one of the ways they can be written. Raises INVALID_ARGUMENT. */
+/** The rules in canonical form. Raises INVALID_ARGUMENT. */
 export function admitClassSpec({
   encrypted,
   replication: policy,

@@ -1,3 +1,4 @@
+/** Creates and deletes storage classes. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'

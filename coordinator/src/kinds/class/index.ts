@@ -14,7 +14,7 @@ declare module '../common/command.ts' {
   }
 }
 
-/** The room. */
+/** The kind. */
 export const storageClass = defineKind({
   resource: storageClasses,
   decisions: {

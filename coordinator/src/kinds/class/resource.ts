@@ -1,3 +1,4 @@
+/** Defines the API resource for storage classes. */
 import { classCodec, classSpecCodec } from '@keelson/shared/codec'
 import { defineResource } from '../kind.ts'
 import { admitClassSpec } from './admit.ts'

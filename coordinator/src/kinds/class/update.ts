@@ -1,4 +1,4 @@
-/** Another set of rules under the name of a class. */
+/** Updates the spec of a storage class. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { canonicalJson } from '@keelson/shared/hardware'
@@ -8,7 +8,9 @@ import type { CommandOf, Decision } from '../common/command.ts'
 import { checkVersion, found } from '../common/lookup.ts'
 import { forbid } from '../common/refuse.ts'
 
-/** Parts that hosts read from the class for volumes that exist: what has data keeps them. */
+/**
+ * Fields that nodes read from the class for existing volumes; they are fixed once there is data.
+ */
 const OF_ITS_VOLUMES = ['replication', 'filesystem'] as const
 
 /** Replaces the rules for all that is decided from then on. */

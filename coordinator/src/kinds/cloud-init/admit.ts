@@ -1,4 +1,4 @@
-/** What can be said of a guest's first boot without the state. */
+/** Validates a VM's cloud-init settings. */
 import {
   findFormatProblem,
   findKeyProblem,
@@ -15,7 +15,7 @@ const MAX_KEYS_BYTES = 64 * 1024
 /** An RSA key of 16384 bits needs 2800 characters. */
 const MOST_KEY_CHARACTERS = 8_192
 
-/** INVALID_ARGUMENT with the path of the field if no guest can be told this. */
+/** Raises INVALID_ARGUMENT with the path of an invalid field. */
 export function checkCloudInit({ sshKeys, userData }: CloudInit, path: string): void {
   checkLength(`${path}.ssh_keys`, sshKeys, MOST_KEYS)
   const keysBytes = Buffer.byteLength(sshKeys.join(''))

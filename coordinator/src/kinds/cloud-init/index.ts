@@ -1,4 +1,4 @@
-/** What guests are told when they boot for the first time. */
+/** Cloud-init data for a guest's first boot. */
 export * from './admit.ts'
 export * from './room.ts'
 export * from './seed.ts'

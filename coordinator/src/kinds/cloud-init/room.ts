@@ -1,4 +1,7 @@
-/** The cloud-init data of all VMs on a node is part of its desired state, which is one message. */
+/**
+ * Limits the total cloud-init data of a node's VMs, because its desired state must fit in one
+ * message.
+ */
 import { formatSize, type VirtualMachine, type VirtualMachineSpec } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { forbid } from '../common/refuse.ts'

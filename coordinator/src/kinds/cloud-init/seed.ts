@@ -1,6 +1,6 @@
 /**
- * What a guest reads at its first boot, as cloud-init's data source NoCloud has it. All but the
- * user's own text is JSON, which is YAML as well and needs no other quoting.
+ * Generates a VM's cloud-init NoCloud seed. Everything except the user's own text is JSON, which is
+ * valid YAML and needs no further quoting.
  */
 import {
   localName,
@@ -14,7 +14,7 @@ import { addressOf, networkOf, overlaps } from '../network/subnets.ts'
 /** Longest name that Linux gives to a link. */
 const LINK_CHARACTERS = 15
 
-/** The files by their names; undefined if the guest is to be told nothing. */
+/** The files by name; undefined if the VM has no cloud-init data. */
 export function seedOf(
   state: StateView,
   { meta, spec, status }: VirtualMachine,
@@ -22,7 +22,7 @@ export function seedOf(
   const { cloudInit } = spec
   if (!cloudInit) return undefined
   const metaData = {
-    // cloud-init begins anew when it changes.
+    // cloud-init runs again when this changes.
     'instance-id': meta.uid,
     'local-hostname': localName(meta.name),
     'public-keys': cloudInit.sshKeys,
@@ -46,7 +46,7 @@ function ethernetOf(
 ): object {
   // Not every distribution finds an interface again that keeps the kernel's name.
   const link = { match: { macaddress: macAddress }, 'set-name': name }
-  // Nobody but the network itself knows what its addresses belong to.
+  // The subnets of an unmanaged network are unknown, so DHCP is used.
   if (!network || portKey === undefined) return { ...link, dhcp4: true }
   const subnets = ipAddresses.flatMap((address) => {
     const own = addressOf(address)!

@@ -1,16 +1,16 @@
-/** What can be said about tokens without the state. Their secrets never come this far. */
+/** Validates requests for join tokens and user tokens. Their secrets never reach this code. */
 import { checkName, type Role } from '@keelson/shared/model'
 import { type Admission, admitOwner, type Owned } from '../common/admission.ts'
 import type { CommandOf } from '../common/command.ts'
 import { invalid } from '../common/refuse.ts'
 
-/** A token that was made, as far as it is kept. */
+/** The stored part of a new token. */
 export interface KeptToken {
   readonly id: string
   readonly secretHash: string
 }
 
-/** A token for hosts to join with. */
+/** A token for nodes to join with. */
 export function createJoinTokenCommand(
   { stamp }: Admission,
   actor: string,

@@ -1,8 +1,9 @@
+/** Records the time of the last cluster backup. */
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 
-/** Notes that a whole backup was handed out: whoever leads next knows how old it is. */
+/** Records that a complete backup was delivered, so that the next leader knows its age. */
 export function decideRecordBackup(
   state: StateView,
   { revision, stamp }: CommandOf<'RecordBackup'>,

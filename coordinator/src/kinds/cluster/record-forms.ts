@@ -1,8 +1,9 @@
+/** Changes the store's schema version and rewrites records in it. */
 import { createDraft, type StateView, storedForms } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { found } from '../common/lookup.ts'
 
-/** Begins to write another form, or notes that no older one is left. */
+/** Starts writing another schema version, or records that no older one is left. */
 export function decideSetRecordForms(
   state: StateView,
   { forms, stamp }: CommandOf<'SetRecordForms'>,

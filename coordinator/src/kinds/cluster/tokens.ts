@@ -1,3 +1,4 @@
+/** Initializes the cluster, creates and revokes tokens, and prunes history. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { UserToken } from '@keelson/shared/model'
 import {
@@ -25,7 +26,7 @@ export function decideInitializeCluster(
   return draft.decision({ name: clusterId })
 }
 
-/** Expired join tokens stay this long, so that a late host hears "expired", not "unknown". */
+/** Expired join tokens are kept this long, so that a late node gets "expired", not "unknown". */
 const KEEP_DEAD_TOKENS_MS = 24 * 3600 * 1000
 
 /** Makes a join token; the secret itself never comes here, only its hash. */
@@ -46,7 +47,7 @@ export function decideCreateJoinToken(
   return draft.decision({ name: id })
 }
 
-/** Revokes a join token; hosts that joined with it stay. */
+/** Revokes a join token; nodes that joined with it stay. */
 export function decideDeleteJoinToken(
   state: StateView,
   command: CommandOf<'DeleteJoinToken'>,
@@ -94,7 +95,7 @@ export function decideCreateUserToken(
   return draft.decision({ name: id })
 }
 
-/** Whoever is let in for less than that lets nobody in tomorrow. */
+/** A token that expires sooner does not count as a remaining admin token. */
 const LASTING_MS = 24 * 3600 * 1000
 
 function isStaticAdmin({ oidcEpoch, parentId, role, tenant }: UserToken): boolean {

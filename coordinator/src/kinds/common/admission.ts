@@ -10,7 +10,7 @@ import type { Origin } from './lookup.ts'
 /** What a command says besides its type and stamp. */
 export type Fields<T extends Command['type']> = Omit<CommandOf<T>, 'type' | 'stamp'>
 
-/** Time, identity and chance, which a decision may not get by itself. */
+/** Supplies the time, identity and randomness that a decision may not obtain itself. */
 export interface Admission {
   stamp(actor: string): Stamp
   /** A fresh one. */
@@ -19,14 +19,14 @@ export interface Admission {
   plain<T extends Command['type']>(type: T, actor: string, fields: Fields<T>): CommandOf<T>
 }
 
-/** What every resource request says about itself. */
+/** The fields common to all resource requests. */
 export interface Named {
   readonly name: string
   readonly labels: Labels
   readonly dryRun: boolean
 }
 
-/** What says whose a resource is, and what it is made for. */
+/** A request's tenant and Kubernetes object. */
 export interface Owned {
   /** Absent or empty for the operator. */
   readonly tenant?: string | undefined

@@ -1,7 +1,6 @@
 /**
- * A command is what admission makes of a request: validated, defaulted and stamped with everything
- * a decision may not get by itself (time, fresh ids, who asked). Deciding the same command on the
- * same state gives the same writes.
+ * Commands: requests that admission has validated, defaulted and stamped with the time, fresh IDs
+ * and actor. The same command on the same state always gives the same writes.
  */
 import type {
   HardwareProfileSpec,
@@ -24,20 +23,20 @@ export interface Decision {
 /** Labels of a new resource. */
 export type Labels = Readonly<Record<string, string>>
 
-/** Something new that is little more than a spec. */
+/** The fields of a command that creates a resource from a spec. */
 export interface Creation<Spec> {
   readonly name: string
   readonly labels: Labels
   readonly spec: Spec
 }
 
-/** The same of tenants. */
+/** The same for a tenant-owned resource. */
 export interface OwnedCreation<Spec> extends Creation<Spec> {
   /** Absent for the operator. */
   readonly tenant?: string
 }
 
-/** The whole new spec of something. */
+/** The fields of a command that replaces a spec. */
 export interface Replacement<Spec> {
   readonly name: string
   readonly spec: Spec
@@ -45,7 +44,7 @@ export interface Replacement<Spec> {
   readonly expectedResourceVersion: number
 }
 
-/** What commands say besides their type, time and actor: each kind declares its own in its room. */
+/** Command fields other than type, time and actor; each kind declares its own in its module. */
 // biome-ignore lint/suspicious/noEmptyInterface: the rooms fill it.
 export interface Commands {}
 
@@ -62,7 +61,7 @@ export interface AdoptedProfile {
   readonly uid: string
 }
 
-/** Places found for a machine when it was looked at together with others. */
+/** Places found for a VM when it was looked at together with others. */
 export interface MachinePlan {
   readonly node: string
   /** Empty if no guarantee asks for one. */
@@ -71,7 +70,7 @@ export interface MachinePlan {
   readonly volumes: readonly (readonly Place[])[]
 }
 
-/** How a host gets empty. */
+/** How a node gets empty. */
 export interface DrainPlan {
   readonly moves: readonly Move[]
   /** What cannot leave. */
@@ -79,24 +78,24 @@ export interface DrainPlan {
   readonly copiedBytes: number
 }
 
-/** A plan as it was shown to somebody, who wants this one and no other. */
+/** The exact plan that the user saw and approved. */
 export interface ApprovedPlan extends DrainPlan {
   readonly id: string
 }
 
-/** Volumes, by what the loss of a host means to them. */
+/** Volumes, grouped by how the loss of a node affects them. */
 export interface Losses {
-  /** Nobody else has their newest data. */
+  /** No other node has their latest data. */
   readonly lost: readonly string[]
   /** They have one copy less. */
   readonly degraded: readonly string[]
 }
 
-/** What was on a host that is off, by what becomes of it. */
+/** The workloads of a fenced node, grouped by what happens to them. */
 export interface Released {
   /** Volumes that others can use. */
   readonly volumes: readonly string[]
-  /** Volumes that have to wait: nobody else has their newest data. */
+  /** Volumes that must wait, because no other node has their latest data. */
   readonly waiting: readonly string[]
   readonly machines: readonly string[]
 }
@@ -118,7 +117,7 @@ export interface DiskPlan {
   readonly problem: string
 }
 
-/** What a decision says about the thing asked for. */
+/** The result that a decision returns to the caller. */
 export interface Outcome {
   /** Name or id of the thing. */
   readonly name: string
@@ -130,15 +129,15 @@ export interface Outcome {
   readonly migrationWarning?: string
   /** What making a pool does to disks. */
   readonly diskPlans?: readonly DiskPlan[]
-  /** Something to do to a disk that the host was told. */
+  /** The disk task that was sent to the node. */
   readonly diskTask?: string
-  /** Volumes that go with a machine. */
+  /** Volumes that are deleted with a VM, or detached from it. */
   readonly volumes?: readonly string[]
-  /** How a host or a pool gets empty. */
+  /** The plan for draining a node or pool. */
   readonly drain?: DrainPlan
-  /** What is lost with a host. */
+  /** The resources lost with a node. */
   readonly losses?: Losses
-  /** What was on a host that is off. */
+  /** The resources released from a node that is off. */
   readonly released?: Released
   /** Snapshots of one moment. */
   readonly snapshots?: readonly string[]

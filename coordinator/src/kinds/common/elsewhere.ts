@@ -1,6 +1,6 @@
 /**
- * What was made for an object of Kubernetes is changed there: a change made here would be undone by
- * the next look at the object, or fight with it.
+ * Refuses direct changes to resources that a Kubernetes object manages, because its next reconcile
+ * would undo them.
  */
 import type { KubernetesObject, ObjectMeta } from '@keelson/shared/model'
 import type { Stamp } from './command.ts'
@@ -34,8 +34,8 @@ export function admitKubernetesObject(object: KubernetesObject): KubernetesObjec
 }
 
 /**
- * FAILED_PRECONDITION, with the command that does it, if whoever asks has to `verb` the thing
- * where it comes from. `help` is what would do it here all the same.
+ * Raises FAILED_PRECONDITION, with the command to use, if the caller must `verb` the resource in
+ * Kubernetes. `help` says how to do it here anyway.
  */
 export function refuseElsewhere(
   noun: string,

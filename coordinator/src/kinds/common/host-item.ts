@@ -26,15 +26,15 @@ export interface Assignment extends Carried {
 export interface HostItem extends Assignment {
   /** Checksum of the items that the node was sent. */
   readonly told: string
-  /** Another host that may have it: it is not started here as long as that is so. */
+  /** Another node that may still have the item, which blocks starting it here. */
   readonly heldBy?: string
-  /** The host is silent and has ended it, or at least cannot write to its volumes. */
+  /** The node is unreachable and has stopped the VM, or at least cannot write to its volumes. */
   readonly isOutvoted?: true
   readonly phase: 'Pending' | 'Ready' | 'Failed'
   readonly message: string
 }
 
-/** Id of the record of a host that carries something. */
+/** The ID of a resource's assignment to a node. */
 export function hostItemId(node: string, { kind, name }: Carried): string {
   return `${node}/${kind}/${name}`
 }

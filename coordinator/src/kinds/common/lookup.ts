@@ -1,4 +1,4 @@
-/** Finding what a command names, or saying clearly that it is not there. */
+/** Looks up the records that a command names, and checks for name and version conflicts. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   isHidden,
@@ -22,17 +22,17 @@ export function found<T>(value: T | undefined, kind: string, name: string): T {
   throw new KeelsonError('NOT_FOUND', `${kind} "${name}" does not exist`)
 }
 
-/** The host of that name. */
+/** The node of that name. */
 export function findNode(state: StateView, name: string): Node {
   return found(state.nodes.get(name), 'node', name)
 }
 
-/** Whether the host is there at present. */
+/** Whether the node is online. */
 export function isOnline({ nodes }: StateView, name: string): boolean {
   return nodes.get(name)?.status.phase === 'Online'
 }
 
-/** Somebody's word that the host is off, as long as it counts: while that one absence lasts. */
+/** The confirmation that a node is off, if it applies to its current offline period. */
 export function offWord(node: Node | undefined): OffConfirmation | undefined {
   const { confirmedOff, offlineSince, phase } = node?.status ?? {}
   const isMeant = phase === 'Offline' && confirmedOff?.offlineSince === offlineSince
@@ -44,19 +44,19 @@ export function findVolume(state: StateView, name: string): Volume {
   return found(state.volumes.get(name), 'volume', name)
 }
 
-/** The snapshot of that name; those that are only there for a copy are nobody's business. */
+/** The snapshot of that name, unless it is a hidden one. */
 export function findSnapshot(state: StateView, name: string): Snapshot {
   return found(isHidden(name) ? undefined : state.snapshots.get(name), 'snapshot', name)
 }
 
-/** The machine of that name. */
+/** The VM of that name. */
 export function findMachine(state: StateView, name: string): VirtualMachine {
   return found(state.virtualMachines.get(name), 'VM', name)
 }
 
 /**
- * The pool of that name on that host; without a host, the only one of the name.
- * Raises NOT_FOUND, or INVALID_ARGUMENT listing the hosts when the name is ambiguous.
+ * The pool of that name on that node; without a node, the only one of the name. Raises NOT_FOUND,
+ * or INVALID_ARGUMENT listing the nodes when the name is ambiguous.
  */
 export function findPool(state: StateView, name: string, node: string): StoragePool {
   if (node !== '') {
@@ -73,7 +73,7 @@ export function findPool(state: StateView, name: string, node: string): StorageP
   )
 }
 
-/** Whose something new is, and what it is made for. */
+/** The tenant and Kubernetes object of a new resource. */
 export interface Origin {
   /** Absent or empty for the operator. */
   readonly tenant?: string
@@ -145,7 +145,7 @@ function show(value: unknown): string {
   return value === '' || value === undefined ? 'unset' : JSON.stringify(value)
 }
 
-/** Refuses a change of what somebody else has changed since it was read; 0 does not check. */
+/** Rejects an update if the resource has changed since it was read; 0 skips the check. */
 export function checkVersion(
   kind: string,
   name: string,

@@ -1,4 +1,4 @@
-/** Refusals, some of which begin with the volume they are about. */
+/** Helpers that raise the errors with which decisions refuse a command. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ObjectMeta, PlacementReport } from '@keelson/shared/model'
 
@@ -10,7 +10,7 @@ export function invalid(message: string): never {
   throw new KeelsonError('INVALID_ARGUMENT', message)
 }
 
-/** FAILED_PRECONDITION, with ways out as details. */
+/** Raises FAILED_PRECONDITION, with remedies as details. */
 export function forbid(message: string, ...details: string[]): never {
   throw new KeelsonError('FAILED_PRECONDITION', message, { details })
 }
@@ -20,7 +20,7 @@ export function occupied(message: string, ...details: string[]): never {
   throw new KeelsonError('FAILED_PRECONDITION', message, { reason: 'in-use', details })
 }
 
-/** FAILED_PRECONDITION: `volume "data" PROBLEM`, with ways out as details. */
+/** Raises FAILED_PRECONDITION, `volume "data" PROBLEM`, with remedies as details. */
 export function refuse({ meta }: Refused, problem: string, ...details: string[]): never {
   forbid(`volume "${meta.name}" ${problem}`, ...details)
 }
@@ -30,7 +30,7 @@ export function inUse({ meta }: Refused, problem: string, ...details: string[]):
   occupied(`volume "${meta.name}" ${problem}`, ...details)
 }
 
-/** A refusal with its report: what came nearest is named first. */
+/** A placement error with its report, which names the closest candidate first. */
 export function notPlaceable(report: PlacementReport): KeelsonError {
   const rejected = report.nodes.filter((verdict) => verdict.rejectedBy !== '')
   const all = (report.groups ?? []).reduce((sum, { count }) => sum + count, 0)

@@ -1,4 +1,4 @@
-/** What can be said about placement rules without the state. */
+/** Validates and normalizes placement rules, with helpers for field errors. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   type AffinityRule,
@@ -24,7 +24,7 @@ export function refuseField(path: string, problem: string): never {
   throw new KeelsonError('INVALID_ARGUMENT', `${path}: ${problem}`)
 }
 
-/** Runs a check of the model and puts the field's path before what it says. */
+/** Runs a check, and prefixes its error with the field's path. */
 export function at<T>(path: string, check: () => T): T {
   try {
     return check()
@@ -45,7 +45,7 @@ export function checkUnique(path: string, texts: readonly string[]): void {
   if (twice !== undefined) refuseField(path, `"${twice}" is listed twice`)
 }
 
-/** The rules with lists of names in order, so that equal wishes are equal; INVALID_ARGUMENT. */
+/** Sorts the lists of names, so that equivalent rules are equal. Raises INVALID_ARGUMENT. */
 export function admitRules(rules: PlacementRules, path: string): PlacementRules {
   at(`${path}.node_selector`, () => parseSelector(rules.nodeSelector))
   checkLength(`${path}.tolerations`, rules.tolerations, MOST_RULES)

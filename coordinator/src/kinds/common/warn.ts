@@ -1,8 +1,8 @@
-/** Guarantees that only warn let everything through, and it is told what that costs. */
+/** Reports placements that violate a warn-only guarantee. */
 import type { PlacementReport } from '@keelson/shared/model'
 import type { Draft } from '../../state/index.ts'
 
-/** Tells warnings as an event and in the report, which comes back; nothing if there are none. */
+/** Emits the warnings, if any, as an event, and returns the report with them. */
 export function tellWarnings(
   draft: Draft,
   subject: string,

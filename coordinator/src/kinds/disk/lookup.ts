@@ -1,4 +1,4 @@
-/** Disks of hosts as their last hardware reports have them, and the pools that lie on them. */
+/** Finds disks in a node's last inventory, and the pools that they back. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   type DiskFacts,
@@ -12,13 +12,13 @@ import {
 import type { StateView } from '../../state/index.ts'
 import { findNode } from '../common/lookup.ts'
 
-/** Disks of a host, in order of kernel name; undefined if it has not told them. */
+/** A node's disks, sorted by kernel name; undefined if not reported. */
 export function disksOf(state: StateView, node: string): readonly PhysicalDisk[] | undefined {
   const section = state.inventory.get(`${node}/disks`)
   return (section?.facts as DiskFacts | undefined)?.disks
 }
 
-/** Verdicts on the disks of a host, by uid. */
+/** Verdicts on the disks of a node, by uid. */
 export function diskHealthOf(state: StateView, node: string): ReadonlyMap<string, PartHealth> {
   const facts = state.inventory.get(`${node}/health`)?.facts as HealthFacts | undefined
   return new Map(facts?.disks.map((health) => [health.id, health]))
@@ -34,7 +34,7 @@ export function isCalled(disk: PhysicalDisk, text: string): boolean {
   )
 }
 
-/** The disk that somebody means, also by its bare kernel name; NOT_FOUND with those there are. */
+/** Resolves a disk reference, including a bare kernel name; NOT_FOUND lists the existing disks. */
 export function findDisk(state: StateView, node: string, text: string): PhysicalDisk {
   findNode(state, node)
   const known = disksOf(state, node)
@@ -64,8 +64,8 @@ export function poolsOnDisk(state: StateView, node: string, disk: PhysicalDisk):
 }
 
 /**
- * Whether a pool lies on a disk: it was made of it, its volume group is on it, or its directory is.
- * A zpool that was there before Keelson does not tell its disks.
+ * Whether the pool was created from the disk, or has its volume group or directory on it. The disks
+ * of a pre-existing zpool are unknown.
  */
 export function isBelow(
   disk: PhysicalDisk,

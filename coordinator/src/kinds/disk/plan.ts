@@ -1,6 +1,6 @@
 /**
- * What making a pool does to each disk it names, from the host's last report. The host checks again
- * before it writes anything; this is for saying no early, and for showing what will happen.
+ * Plans what creating a pool does to each disk, from the node's last inventory. This gives early
+ * errors and a preview; the agent checks again before it writes.
  */
 import {
   describeHealth,
@@ -53,7 +53,7 @@ export function stablePath({ kernelName, links }: PhysicalDisk): string {
   return links.find((link) => link.includes('/by-id/')) ?? `/dev/${kernelName}`
 }
 
-/** A pool of the host that was made of the disk. */
+/** A pool on the node that was created from the disk. */
 function otherPoolOf(
   state: StateView,
   disk: PhysicalDisk,
@@ -66,7 +66,7 @@ function otherPoolOf(
     .find((id) => id !== own && state.pools.get(id)?.spec.disks?.some((one) => isCalled(disk, one)))
 }
 
-/** Who uses a disk, as the end of a sentence about it; empty if nobody does. */
+/** A disk's current use, as the end of a sentence about it; empty if unused. */
 export function useOf({ holders, mountPoint, partitions, usage }: PhysicalDisk): string {
   if (mountPoint !== undefined) return `is mounted at ${mountPoint}`
   const mounted = partitions.find((partition) => partition.mountPoint !== undefined)
@@ -76,7 +76,7 @@ export function useOf({ holders, mountPoint, partitions, usage }: PhysicalDisk):
   return usage === 'OS' ? 'has the operating system on it' : ''
 }
 
-/** What is in use is never taken; what only carries old marks may be, if somebody says so. */
+/** A disk in use is always refused. One with only old signatures can be taken on request. */
 export function problemOf(disk: PhysicalDisk, wipe: boolean): string {
   const { partitions, readOnly, signature, usage, zoning } = disk
   const use = useOf(disk)

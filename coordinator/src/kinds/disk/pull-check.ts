@@ -1,4 +1,4 @@
-/** Whether a disk can be pulled out of its host now without harm. */
+/** Checks whether a disk can be removed from its node safely. */
 import { type PhysicalDisk, plural } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { thingsOn } from '../rebalance/emptied.ts'

@@ -1,6 +1,6 @@
 /**
- * What a host is asked to do to a disk, besides making pools of it. A task ends by itself: what the
- * host has not done in time it never does, however long it was away.
+ * Disk tasks, such as wipe and locate. A task expires: a node never runs it after its deadline,
+ * however long it was offline.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ObservedDiskTask, PhysicalDisk } from '@keelson/shared/model'
@@ -26,7 +26,7 @@ import { diskSubject, followWipe } from './wipe.ts'
 /** How long it is remembered how a task ended. */
 const REMEMBERED_MS = 10 * 60_000
 
-/** Tells the host to do something to a disk; FAILED_PRECONDITION if it would do harm. */
+/** Starts a disk task on the node; throws FAILED_PRECONDITION if it is unsafe. */
 export function decideStartDiskTask(
   state: StateView,
   { disk: asked, node, periodMs, stamp, task: type }: CommandOf<'StartDiskTask'>,
@@ -37,7 +37,7 @@ export function decideStartDiskTask(
   const before = tasksOf(state, node).find(
     (task) => task.diskUid === disk.uid && task.type === type && task.until > stamp.now,
   )
-  // The next period replaces the one before; a disk is erased once, however often somebody asks.
+  // A new period replaces the previous one; repeated requests wipe a disk only once.
   if (before && type === 'Wipe' && before.phase === 'Pending')
     return draft.decision({ name: node, diskTask: before.id })
   if (!before && periodMs === 0) return draft.decision({ name: node })
@@ -76,7 +76,7 @@ function refuseInUse(state: StateView, node: string, disk: PhysicalDisk): void {
   })
 }
 
-/** Tasks of a host's disks, in no order that means anything. */
+/** Tasks of a node's disks, in no order that means anything. */
 export function tasksOf(state: StateView, node: string): readonly DiskTask[] {
   return state.diskTasks.idsWithPrefix(`${node}/`).map((id) => state.diskTasks.get(id)!)
 }
@@ -99,14 +99,14 @@ export function recordDiskTask(draft: Draft, node: string, item: ObservedDiskTas
   followWipe(draft, task)
 }
 
-/** Ids of the tasks that nobody asks for any more. */
+/** The IDs of tasks that are old enough to remove. */
 export function forgettableTasks(state: StateView, now: number): readonly string[] {
   return state.diskTasks
     .sortedIds()
     .filter((id) => state.diskTasks.get(id)!.until + REMEMBERED_MS < now)
 }
 
-/** Forgets tasks; their hosts have ended them by themselves. */
+/** Forgets tasks; their nodes have ended them by themselves. */
 export function decideForgetDiskTasks(
   state: StateView,
   { stamp, tasks }: CommandOf<'ForgetDiskTasks'>,
@@ -122,7 +122,7 @@ export function decideForgetDiskTasks(
   return draft.decision({ name: '' })
 }
 
-/** Makes a free disk part of a pool; the host does it when it next looks. */
+/** Makes a free disk part of a pool; the node does it when it next looks. */
 export function decideAdoptDisk(
   state: StateView,
   { disk: asked, node, pool: name, stamp }: CommandOf<'AdoptDisk'>,

@@ -14,7 +14,9 @@ declare module '../common/command.ts' {
       readonly node: string
       readonly power: Partial<NodePower> | undefined
     }
-    /** Must be durable before a BMC is told to switch, so that only the leader can do that. */
+    /**
+     * Must be durable before the BMC gets a power command, so that only the leader can send one.
+     */
     readonly BeginPowerChange: {
       readonly node: string
       readonly action: NodePowerAction | 'Fence'

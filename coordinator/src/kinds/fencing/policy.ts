@@ -62,7 +62,7 @@ export function hasSurvivor(state: StateView, volume: Volume, node: string): boo
   })
 }
 
-/** A peer that was away while the node was Offline may have missed writes that nobody reported. */
+/** A peer that was down while the node was Offline may have missed unreported writes. */
 function stayedOnline({ nodes }: StateView, peer: string, node: string): boolean {
   const { offlineSince = Number.POSITIVE_INFINITY } = nodes.get(node)?.status ?? {}
   const ready = nodes.get(peer)?.status.conditions.find(({ type }) => type === 'Ready')

@@ -1,7 +1,7 @@
 /**
- * Each pool that needs an image gets one volume with it, from which others are cloned: that takes
- * neither time nor room where a pool can share blocks. These volumes are only a cache. They may
- * move, be lost or be deleted, and are made anew when they are needed.
+ * The image cache: each pool that needs an image gets one volume with it, from which others are
+ * cloned. A clone costs no time or space if the pool can share blocks. Cache volumes may move, be
+ * lost or be deleted, and are recreated on demand.
  */
 import {
   formatSize,
@@ -25,7 +25,7 @@ export { isImageCopy }
 /** The capability of agents that convert images unprivileged, and know all formats. */
 export const SANDBOX = 'image-sandbox'
 
-/** INVALID_ARGUMENT for a name that users cannot give: hosts write images to such volumes. */
+/** INVALID_ARGUMENT for a name that users cannot give: nodes write images to such volumes. */
 export function refuseCopyName(name: string): void {
   if (isImageCopy(localName(name))) invalid(`volume name "${name}" is reserved for cached images`)
 }
@@ -47,8 +47,8 @@ export function requireImage(state: StateView, name: string, sizeBytes: number):
 }
 
 /**
- * The spec of a new volume that is to begin with its image, whose copying begins with it; the same
- * without an image. RESOURCE_EXHAUSTED if the pool has no room for both.
+ * Returns the spec of a new volume and starts caching its image, if it has one. RESOURCE_EXHAUSTED
+ * if both do not fit in the pool.
  */
 export function beginWithImage(
   draft: Draft,
@@ -98,10 +98,7 @@ export function copyIn(state: StateView, { meta }: Image, { node, pool }: Place)
   return `image-${meta.uid.slice(0, 8)}-${uid.slice(0, 8)}`
 }
 
-/**
- * A volume is gone: if it was a copy, its image has one less. An image that is deleted goes with
- * the last one.
- */
+/** Removes a deleted cache volume from its image. A deleted image goes with its last one. */
 export function forgetCopy(draft: Draft, name: string): void {
   if (!isImageCopy(name)) return
   for (const id of draft.state.table('image').sortedIds()) {
@@ -117,7 +114,7 @@ export function forgetCopy(draft: Draft, name: string): void {
   }
 }
 
-/** Hosts that have to write the image to a volume, with those volumes. */
+/** Nodes that have to write the image to a volume, with those volumes. */
 export function unwrittenOn(state: StateView, { status }: Image, node: string): readonly Volume[] {
   return status.copies.flatMap(({ volume, written }) => {
     const record = state.volumes.get(volume)
@@ -126,10 +123,7 @@ export function unwrittenOn(state: StateView, { status }: Image, node: string): 
   })
 }
 
-/**
- * Whether a volume is a copy on a host or in a pool that is to be emptied: nobody needs it there
- * any more, and it would only be in the way.
- */
+/** Whether a volume is an image cache on a node or pool that is to be drained. */
 export function isCopyInTheWay(state: StateView, { meta, status }: Volume): boolean {
   const [replica] = status.replicas
   if (!isImageCopy(meta.name) || !replica || meta.deletionRequestedAt !== undefined) return false

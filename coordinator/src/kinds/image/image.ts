@@ -1,3 +1,4 @@
+/** Creates and deletes disk images. */
 import { formatSize, type Image, isHidden } from '@keelson/shared/model'
 import { requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
@@ -14,8 +15,8 @@ import { endExport, startExport } from '../volume-export/export.ts'
 const MAX_IMAGE_BYTES = 16 * 2 ** 40
 
 /**
- * Has a host get and check an image. The same name with the same parameters is the same image; if
- * its host is away, another one gets it.
+ * Has a node get and check an image. The same name with the same parameters is the same image; if
+ * its node is away, another one gets it.
  */
 export function decideCreateImage(state: StateView, command: CommandOf<'CreateImage'>): Decision {
   const { labels, name, spec, stamp, fileBytes, tenant = '' } = command
@@ -78,7 +79,7 @@ function createFromVolume(draft: Draft, command: CommandOf<'CreateImage'>, sourc
   draft.event('Normal', 'ImageCreated', `image/${name}`, `copying volume/${source}`)
 }
 
-/** The host that checks an image: the one that checks the fewest. */
+/** Selects the node to check an image: the one with the fewest checks. */
 function checkerOf(state: StateView, needsSandbox: boolean): string {
   const busy = [...state.table('image').values()].map(({ status }) => status.node)
   const able = state.nodes.sortedIds().filter((id) => {

@@ -1,4 +1,4 @@
-/** Images: disks of systems that volumes begin with. */
+/** Disk images from which volumes are created. */
 
 import type { Image, ImageSpec } from '@keelson/shared/model'
 import type { OwnedCreation } from '../common/command.ts'
@@ -24,7 +24,7 @@ declare module '../common/command.ts' {
   }
 }
 
-/** The room. */
+/** The kind. */
 export const image = defineKind({
   resource: images,
   tenancy,

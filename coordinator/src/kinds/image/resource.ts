@@ -1,3 +1,4 @@
+/** Defines the API resource for images and validates their spec. */
 import { imageCodec, imageSpecCodec } from '@keelson/shared/codec'
 import { checkScopedName, type ImageSpec } from '@keelson/shared/model'
 import { at, refuseField } from '../common/rules.ts'
@@ -13,7 +14,7 @@ export const images = defineResource({
   codec: imageCodec,
   selects: ofTenant,
   present(image, { isTenant }) {
-    // Tenants see no hosts, and neither where an image comes from nor where its copies are.
+    // Tenants see no nodes, and neither an image's source nor the locations of its copies.
     if (!isTenant) return image
     const isOwnFile = image.meta.tenant !== undefined && image.spec.url === ''
     const { volume: _, ...shared } = image.spec
@@ -29,7 +30,7 @@ export const images = defineResource({
   },
 })
 
-/** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
+/** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitImageSpec(spec: ImageSpec): ImageSpec {
   const { maxSizeBytes, volume } = spec
   return {
@@ -52,7 +53,7 @@ function admitSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
   const parsed = URL.canParse(url) ? new URL(url) : undefined
   if (!parsed || !/^https?:$/.test(parsed.protocol) || url.length > MOST_CHARACTERS)
     refuseField('spec.url', 'is not a URL such as "https://example.com/debian-13.qcow2"')
-  // Whoever may see the image would see them.
+  // The credentials would be visible to every user who can read the image.
   if (parsed.username !== '' || parsed.password !== '')
     refuseField(
       'spec.url',

@@ -1,3 +1,4 @@
+/** Tenancy rules for images. */
 import type { Image } from '@keelson/shared/model'
 import { ref, type Tenancy } from '../common/tenancy.ts'
 

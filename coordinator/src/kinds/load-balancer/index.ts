@@ -1,4 +1,4 @@
-/** Load balancers: one address for several machines. */
+/** Load balancers: one virtual IP for several backend VMs. */
 import type { LoadBalancerSpec } from '@keelson/shared/model'
 import type { OwnedCreation, Replacement } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
@@ -14,7 +14,7 @@ declare module '../common/command.ts' {
   }
 }
 
-/** The room. What hosts are told of them stands with their routers. */
+/** The kind. Nodes receive load balancers as part of their routers. */
 export const loadBalancer = defineKind({
   resource: loadBalancers,
   tenancy,

@@ -1,3 +1,4 @@
+/** Defines the API resource for load balancers and validates their spec. */
 import { loadBalancerCodec, loadBalancerSpecCodec } from '@keelson/shared/codec'
 import { checkScopedName, type LoadBalancerSpec, parseSelector } from '@keelson/shared/model'
 import { at, checkLength, refuseField } from '../common/rules.ts'
@@ -8,7 +9,7 @@ import { addressOf, plainAddress } from '../network/subnets.ts'
 const MOST_PORTS = 64
 const LAST_PORT = 65_535
 
-/** Load balancers in the API, with the machines behind them. */
+/** Load balancers in the API, with the VMs behind them. */
 export const loadBalancers = defineResource({
   message: 'LoadBalancer',
   kind: 'loadBalancer',
@@ -29,7 +30,7 @@ export const loadBalancers = defineResource({
   },
 })
 
-/** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
+/** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitLoadBalancerSpec(spec: LoadBalancerSpec): LoadBalancerSpec {
   const { address, machineSelector, network, ports, router } = spec
   at('spec.router', () => checkScopedName('router', router))

@@ -1,3 +1,4 @@
+/** Tenancy rules for load balancers. */
 import { ref, type Tenancy } from '../common/tenancy.ts'
 
 /** Tenant access to load balancers. A selector matches only VMs of the same owner. */

@@ -1,4 +1,4 @@
-/** What can be said about a network's spec without the state. */
+/** Validates and normalizes the spec of a network. */
 
 import { isIP } from 'node:net'
 import type { DhcpOptions, NetworkSpec, Subnet } from '@keelson/shared/model'
@@ -16,7 +16,7 @@ import {
   textOf,
 } from './subnets.ts'
 
-/** Most entries of lists: each host that has the network keeps all of it. */
+/** Maximum list length, because each of the network's nodes stores the whole spec. */
 const MOST = 64
 const LEASE_SECONDS = 3_600
 const PACKET_BYTES = { least: 1_280, most: 9_216 } as const
@@ -39,7 +39,7 @@ const RESERVED = Object.entries({
   'ff00::/8': 'multicast',
 }).map(([cidr, purpose]) => ({ cidr, purpose, range: networkOf(cidr)! }))
 
-/** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
+/** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
   const { bridgeMappings, kind, mtuBytes, physicalNetwork, subnets, vlanId, vni } = spec
   const isTunnel = kind === 'Geneve'
@@ -84,7 +84,7 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
   const families = admitted.map(({ cidr }) => networkOf(cidr)!.family)
   if (new Set(families).size !== families.length)
     refuseField('spec.subnets', 'at most one IPv4 and one IPv6 subnet are allowed')
-  // Absent as long as nobody wants it, as in records of older versions.
+  // Absent unless requested, as in records from older versions.
   const { domain = '', metadata, ...others } = spec
   const rest = { ...others, ...(metadata && { metadata }) }
   if (domain === '') return { ...rest, subnets: admitted }
@@ -140,7 +140,7 @@ function admitSubnet(subnet: Subnet, path: string): Subnet {
   return dhcp ? { ...admitted, dhcp: admitDhcp(dhcp, whole.family, `${path}.dhcp`) } : admitted
 }
 
-/** Who writes an address of a host for its network is told which one that is. */
+/** Suggests the network address when the user gives a host address. */
 function nearest(cidr: string): string {
   const [address = '', length = ''] = cidr.split('/')
   const known = addressOf(address)

@@ -1,4 +1,4 @@
-/** Which machines are behind a load balancer, and what hosts are told of it. */
+/** Selects the backend VMs of load balancers, and builds their desired state. */
 
 import { assert } from '@keelson/shared/errors'
 import type { LoadBalancerMachine } from '@keelson/shared/model'
@@ -25,7 +25,7 @@ interface Known {
 
 const known = new WeakMap<LoadBalancerRecord, Known>()
 
-/** Machines of a load balancer in order of name, with why some get nothing. */
+/** The backends in name order, with the reason why some get no traffic. */
 export function balancedMachines(
   state: StateView,
   balancer: LoadBalancerRecord,
@@ -61,12 +61,12 @@ function findMachines(
   return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-/** As hosts write it. */
+/** Formats an endpoint as nodes do. */
 function endOf(address: string, port: number): string {
   return `${address.includes(':') ? `[${address}]` : address}:${port}`
 }
 
-/** Load balancers of a router, as hosts are told of them. */
+/** The desired state of a router's load balancers. */
 export function balancersOf(
   state: StateView,
   router: RouterRecord,

@@ -1,4 +1,4 @@
-/** Networks and routers go when no host has them any more; that frees their numbers. */
+/** Removes a deleted network or router once no node has it, which frees its tunnel keys. */
 
 import type { Draft } from '../../state/index.ts'
 import { type Carried, hostItemId } from '../common/host-item.ts'
@@ -9,7 +9,7 @@ interface NetworkOrRouter extends Carried {
   readonly kind: 'network' | 'router'
 }
 
-/** Forgets what is being deleted once no host has it any more. */
+/** Removes the record once no node has the resource. */
 export function endDeletion(draft: Draft, one: NetworkOrRouter): void {
   const { kind, name } = one
   const record = draft.get(kind, name)

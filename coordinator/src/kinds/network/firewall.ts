@@ -1,4 +1,6 @@
-/** Security groups as hosts are told of them: rules with addresses, for ports by their ids. */
+/**
+ * Builds the desired state of security groups: rules with resolved addresses, applied to port IDs.
+ */
 
 import { parseSelector, type SecurityGroup } from '@keelson/shared/model'
 import type { GroupRuleSpec, PresentItem } from '@keelson/shared/node-items'
@@ -6,7 +8,7 @@ import type { Plugged, Port, StateView } from '../../state/index.ts'
 import type { NetworkRecord } from './records.ts'
 import { routedNetworks } from './routed-networks.ts'
 
-/** Security groups in one network, for all hosts that have it. */
+/** The security groups in one network, for all of its nodes. */
 interface Firewall {
   /** What it was made of: all of it is the same objects as long as nothing changes. */
   readonly basis: readonly unknown[]
@@ -15,19 +17,19 @@ interface Firewall {
 
 const firewalls = new WeakMap<Plugged, Firewall>()
 
-/** What chooses machines of its tenant by their labels. */
+/** A resource that selects its tenant's VMs by label. */
 type Choosing = Pick<SecurityGroup, 'meta'> & {
   readonly spec: Pick<SecurityGroup['spec'], 'machineSelector'>
 }
 
-/** Whether a group or load balancer is about a machine's port. */
+/** Whether a group or load balancer is about a VM's port. */
 export function memberOf({ meta, spec }: Choosing): (port: Port) => boolean {
   const hasLabels = parseSelector(spec.machineSelector)
   const owner = meta.tenant ?? ''
   return ({ labels, tenant }) => tenant === owner && hasLabels(labels)
 }
 
-/** What a host is told of the groups that its machines in a network are in. */
+/** The items for the security groups of a node's VMs in a network. */
 export function groupItems(
   state: StateView,
   network: NetworkRecord,

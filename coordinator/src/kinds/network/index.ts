@@ -1,4 +1,7 @@
-/** Networks of tenants: a layer 2 of its own for each, on every host that has a machine in it. */
+/**
+ * Tenant networks: each is a separate layer 2 segment, present on every node that has one of its
+ * VMs.
+ */
 
 import type { NetworkSpec } from '@keelson/shared/model'
 import type { OwnedCreation } from '../common/command.ts'
@@ -27,7 +30,7 @@ declare module '../common/command.ts' {
   }
 }
 
-/** The room. */
+/** The kind. */
 export const network = defineKind({
   resource: networks,
   tenancy,

@@ -1,6 +1,6 @@
 /**
- * Numbers that packets are told apart by. Networks and routers share them, and none is given out
- * again before every host that knew it has said that it is gone.
+ * Allocates OVN tunnel keys. Networks and routers share one range, and a key is reused only after
+ * every node has confirmed its removal.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { nodesWithUnmanaged, type StateView } from '../../state/index.ts'
@@ -10,7 +10,7 @@ const LAST_KEY = 2 ** 24 - 1
 /** OVN's numbers of ports end here. */
 const LAST_PORT_KEY = 32_767
 
-/** The lowest numbers that are free, or the one that is wished; ALREADY_EXISTS if that is taken. */
+/** The lowest free keys, or the requested one; ALREADY_EXISTS if that is taken. */
 export function freeKeys(state: StateView, count: number, wish = 0): readonly number[] {
   const taken = new Map<number, string>()
   for (const { key, meta } of state.table('network').values())

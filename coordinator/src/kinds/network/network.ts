@@ -19,7 +19,7 @@ const LAST_VLAN = 4_094
 const TUNNEL_BYTES = 1_442
 /** The same inside WireGuard. */
 const ENCRYPTED_TUNNEL_BYTES = 1_382
-/** What cannot change: hosts and guests hold on to it. */
+/** Immutable fields, on which nodes and guests depend. */
 const LASTING = ['kind', 'vni', 'vlanId', 'physicalNetwork'] as const
 
 /** Creates a network with a segment of its own. */
@@ -108,7 +108,7 @@ function followChange(draft: Draft, before: NetworkRecord): void {
   if (draft.get('router', router)?.probes) takeProbes(draft, router)
 }
 
-/** Deletes a network without machines; its segment is free when every host has let go of it. */
+/** Deletes a network without VMs; its segment is free when every node has let go of it. */
 export function decideDeleteNetwork(
   state: StateView,
   { name, stamp }: CommandOf<'DeleteNetwork'>,
@@ -146,7 +146,7 @@ function routersWith(state: StateView, network: string): readonly string[] {
   )
 }
 
-/** A name that machines use already is that of a bridge or a label of their hosts. */
+/** A name that VMs already use refers to a bridge or a label on their nodes. */
 function refuseUsedName(state: StateView, name: string): void {
   const users = [...state.virtualMachines.values()].filter(({ spec }) =>
     spec.interfaces.some(({ network }) => network === name),
@@ -163,7 +163,7 @@ function refuseUsedName(state: StateView, name: string): void {
   )
 }
 
-/** Tenants who may use both networks could not tell their addresses apart. */
+/** Tenants with access to both networks could not distinguish their addresses. */
 function refuseOverlaps(state: StateView, name: string, spec: NetworkSpec, tenant: string): void {
   for (const { meta, spec: there } of state.table('network').values()) {
     const owner = meta.tenant ?? ''

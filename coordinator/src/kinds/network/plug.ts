@@ -1,4 +1,4 @@
-/** Interfaces of machines get their place in a network: a number, a MAC, and addresses. */
+/** IPAM for VM interfaces: allocates a port key, a MAC address and IP addresses. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type {
   EngineReport,
@@ -20,7 +20,7 @@ import {
 
 /** Whose interfaces they are. */
 interface Owner {
-  /** Of the machine. */
+  /** The VM's UID. */
   readonly uid: string
   /** Empty for the operator. */
   readonly tenant: string
@@ -29,7 +29,7 @@ interface Owner {
 }
 
 /**
- * Interfaces with their addresses: those that they have already, or new ones. What only hosts know
+ * Interfaces with their addresses: those that they have already, or new ones. What only nodes know
  * as a network keeps the addresses of the spec. Raises NOT_FOUND for a network that the tenant may
  * not use, INVALID_ARGUMENT for addresses that are not in it, ALREADY_EXISTS for taken ones, and
  * RESOURCE_EXHAUSTED if none is left.
@@ -178,7 +178,7 @@ function chooseMac(
   throw new KeelsonError('ALREADY_EXISTS', `${macAddress} belongs to another interface`)
 }
 
-/** A local address made of the interface's name, or the next that nobody has. */
+/** A locally administered MAC address derived from the interface name, or the next free one. */
 function newMac(draft: Draft, id: string, taken: ReadonlySet<string>): string {
   let number = 0
   for (let i = 0; i < id.length; i++) number = (number * 31 + id.charCodeAt(i)) % 2 ** 40

@@ -1,4 +1,4 @@
-/** What a network's record does not have because it follows from others. */
+/** Adds the derived status to a network: its nodes and address usage. */
 import type { Condition, NetworkNode, NetworkSpec, SubnetUsage } from '@keelson/shared/model'
 import { bridgeTo, reachingHosts } from '../../placement/index.ts'
 import type { Plugged, StateView } from '../../state/index.ts'
@@ -7,7 +7,7 @@ import { type NetworkRecord, OWN_BRIDGE } from './records.ts'
 import { hostsOf } from './routing.ts'
 import { addressOf, freeRanges, networkOf, overlaps, sizeOf } from './subnets.ts'
 
-/** The network with its hosts and how much of it is used. */
+/** The network with its nodes and how much of it is used. */
 export function presentNetwork(state: StateView, network: NetworkRecord): NetworkRecord {
   const { meta, spec, status } = network
   const { ports } = state.plugged.of(meta.name)

@@ -1,4 +1,4 @@
-/** Whether machines answer their load balancers: where they are asked from, and what hosts say. */
+/** Load balancer health checks: their source addresses, and the failures that nodes report. */
 
 import { sameData } from '@keelson/shared/model'
 import type { Draft } from '../../state/index.ts'
@@ -40,7 +40,7 @@ function takeAddresses(
   })
 }
 
-/** Keeps which of its own machines a host got no answer from. */
+/** Records which of a node's own backends fail their health checks. */
 export function recordSilence(
   draft: Draft,
   { name, node }: HostItem,
@@ -62,7 +62,7 @@ export function recordSilence(
   if (recovered) draft.event('Normal', 'AnswersAgain', subject, `${recovered} on ${node}`)
 }
 
-/** Ends that no host may send anything to, but for the host that has found it out. */
+/** The backend endpoints that nodes other than `except` report as failed. */
 export function silentEnds({ silent = {} }: RouterRecord, except = ''): ReadonlySet<string> {
   return new Set(Object.entries(silent).flatMap(([node, ends]) => (node === except ? [] : ends)))
 }

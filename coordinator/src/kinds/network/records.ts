@@ -1,4 +1,4 @@
-/** What the store has of networks. */
+/** The stored records of networks, routers and load balancers. */
 import {
   isWithin,
   type LoadBalancer,
@@ -17,14 +17,14 @@ declare module '../../state/records.ts' {
   }
 }
 
-/** Bridge that tunnels of networks end in, on every host. */
+/** Bridge that tunnels of networks end in, on every node. */
 export const OWN_BRIDGE = 'br-keelson'
-/** Largest packet of a network that says nothing else. */
+/** The default MTU of a network. */
 export const ETHERNET_BYTES = 1_500
 
 /** A network; what its status adds up is not stored. */
 export interface NetworkRecord extends Network {
-  /** What packets are told apart by: nothing else in the cluster has it while a host may use it. */
+  /** The tunnel key, which stays unique in the cluster while any node may use it. */
   readonly key: number
   /** Given out last: numbers and addresses that come back rest until all others were used. */
   readonly last: {
@@ -34,7 +34,7 @@ export interface NetworkRecord extends Network {
   }
 }
 
-/** A router; whether hosts have it follows from theirs. */
+/** A router; whether nodes have it follows from theirs. */
 export interface RouterRecord extends Router {
   /** Its own, as a network has one. */
   readonly key: number
@@ -44,24 +44,27 @@ export interface RouterRecord extends Router {
   readonly deletedPeers?: readonly { readonly name: string; readonly tenant: string }[]
   /** Its numbers in its networks, by their names. */
   readonly ports: Readonly<Record<string, number>>
-  /** Where machines are asked from whether they answer, by network; absent if none is. */
+  /** Source addresses of VM health checks, by network; absent if there are no checks. */
   readonly probes?: Readonly<Record<string, readonly string[]>>
-  /** Ends that did not answer, such as "10.1.0.2:80", by the host that has asked. */
+  /** Endpoints that failed their health check, such as "10.1.0.2:80", by the checking node. */
   readonly silent?: Readonly<Record<string, readonly string[]>>
 }
 
-/** A load balancer; its machines follow from their labels. */
+/** A load balancer; its VMs follow from their labels. */
 export interface LoadBalancerRecord extends LoadBalancer {
   /** Network that its address is in. */
   readonly place: string
 }
 
-/** Whether what a tenant shares with its children reaches another; the operator is above all. */
+/**
+ * Whether a resource that a tenant shares with its descendants reaches another tenant. The
+ * administrator is above all tenants.
+ */
 export function isBelow(tenant: string, owner: string): boolean {
   return owner === '' || isWithin(tenant, owner)
 }
 
-/** Whether machines of a tenant may be plugged in; the operator's may always. */
+/** Whether a tenant's VMs may attach to the network. The administrator's always may. */
 export function mayUse(
   tenant: string,
   { meta, spec }: { readonly meta: ObjectMeta; readonly spec: Network['spec'] },

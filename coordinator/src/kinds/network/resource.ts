@@ -1,8 +1,9 @@
+/** Defines the API resource for networks. */
 import { networkCodec } from '@keelson/shared/codec'
 import { defineResource, ofTenant } from '../kind.ts'
 import { presentNetwork } from './present.ts'
 
-/** Networks in the API, each with its hosts and how much of it is used. */
+/** Networks in the API, each with its nodes and how much of it is used. */
 export const networks = defineResource({
   message: 'Network',
   kind: 'network',

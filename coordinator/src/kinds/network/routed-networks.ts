@@ -1,3 +1,4 @@
+/** Finds the networks that reach each other without NAT. */
 import type { StateView } from '../../state/index.ts'
 
 /**

@@ -1,4 +1,4 @@
-/** Routers as hosts are told of them, and which hosts that concerns. */
+/** Builds the desired state of routers, and finds the nodes that need each network or router. */
 
 import type {
   ExitSpec,
@@ -18,9 +18,9 @@ import { addressOf, networkOf } from './subnets.ts'
 const EXIT_PORT = 0xff_ff
 
 /**
- * Hosts that need a network or router. One that has a network of a router has them all, and
- * those of its peers: it routes for its own machines. The host of the exit is one of them as soon
- * as there is any.
+ * The nodes that need a network or router. Routing is distributed, so a node with one of a router's
+ * networks gets all of them, and those of its peers. The gateway node is included once there is any
+ * other.
  */
 export function hostsOf(state: StateView, { kind, name }: Carried): readonly string[] {
   const routerName = kind === 'router' ? name : state.plugged.of(name).router
@@ -37,7 +37,7 @@ export function hostsOf(state: StateView, { kind, name }: Carried): readonly str
   return [...nodes].sort()
 }
 
-/** What a host is told of a router. */
+/** The desired state of a router on a node. */
 export function routerItem(
   state: StateView,
   router: RouterRecord,
@@ -103,12 +103,12 @@ function exitOf(
   }
 }
 
-/** The IPv4 subnet with a gateway of a network that leads out. */
+/** The external network's IPv4 subnet that has a gateway. */
 export function subnetOutside({ spec }: Pick<NetworkRecord, 'spec'>) {
   return spec.subnets.find(({ cidr, gateway }) => gateway !== '' && networkOf(cidr)?.family === 4)
 }
 
-/** The first IPv4 address that a machine has in one of the networks. */
+/** The first IPv4 address that a VM has in one of the networks. */
 export function addressWithin(
   state: StateView,
   networks: readonly string[],
@@ -127,7 +127,7 @@ function withLength({ cidr, gateway }: NetworkRecord['spec']['subnets'][number])
   return gateway === '' ? [] : [`${gateway}/${lengthOf(cidr)}`]
 }
 
-/** A local address that no machine gets; the same on every host. */
+/** A locally administered MAC address that no VM gets; the same on every node. */
 function macOf(router: number, port: number): string {
   const digits = `06${router.toString(16).padStart(6, '0')}${port.toString(16).padStart(4, '0')}`
   return digits.match(/../g)!.join(':')

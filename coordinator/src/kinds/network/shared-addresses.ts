@@ -1,4 +1,4 @@
-/** Routers that reach each other's networks must be able to tell where an address is. */
+/** Refuses overlapping subnets among the networks that a router and its peers connect. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Draft } from '../../state/index.ts'
 import { networkOf, overlaps } from './subnets.ts'

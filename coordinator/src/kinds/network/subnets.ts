@@ -1,4 +1,4 @@
-/** Addresses as numbers: what a subnet has, and what of it may be given out. */
+/** IP address arithmetic: parses subnets and ranges, and finds assignable addresses. */
 import { isIP } from 'node:net'
 import type { Subnet } from '@keelson/shared/model'
 import ipaddr from 'ipaddr.js'
@@ -23,7 +23,7 @@ export function addressOf(text: string): Range | undefined {
   return { family, first: value, last: value }
 }
 
-/** The way every address is written here: "fd00::1", never "FD00:0::1". */
+/** The canonical text: "fd00::1", never "FD00:0::1". */
 export function textOf(family: 4 | 6, value: bigint): string {
   const length = Number(BITS[family]) / 8
   const byteAt = (index: number) => Number((value >> BigInt(8 * (length - 1 - index))) & 255n)
@@ -31,7 +31,7 @@ export function textOf(family: 4 | 6, value: bigint): string {
   return ipaddr.fromByteArray(bytes).toString()
 }
 
-/** An address in the one way that it is written here. */
+/** An address in canonical form. */
 export function plainAddress(address: string): string {
   const { family, first } = addressOf(address)!
   return textOf(family, first)
@@ -61,8 +61,7 @@ export function overlaps(a: Range, b: Range): boolean {
 }
 
 /**
- * What guests of a subnet may have, in order: neither the address of the network nor of all in it,
- * neither the gateway nor what was excluded.
+ * A subnet's addresses in order, without the network, broadcast, gateway and excluded addresses.
  */
 export function freeRanges({ cidr, excludedRanges, gateway }: Subnet): readonly Range[] {
   const { family, first, last } = networkOf(cidr)!

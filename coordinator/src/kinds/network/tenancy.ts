@@ -1,3 +1,4 @@
+/** Tenancy rules for networks. */
 import { ref, type Tenancy } from '../common/tenancy.ts'
 import { mayUse, type NetworkRecord } from './records.ts'
 

@@ -1,13 +1,13 @@
-/** What becomes of packets that are sent to a load balancer. */
+/** The load balancer step of a packet trace. */
 import type { TraceStep, TrafficProtocol } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { balancedMachines } from './balancing.ts'
 
-/** Packets that somebody asks about. */
+/** The packets to trace. */
 export interface Packets {
-  /** Machine that sends them. */
+  /** The source VM. */
   readonly from: string
-  /** Machine that they are for, or an IP address. */
+  /** The destination VM or IP address. */
   readonly to: string
   readonly protocol: TrafficProtocol
   /** The port they are sent to; 0 for one that no rule names. */

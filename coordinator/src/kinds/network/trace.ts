@@ -1,4 +1,4 @@
-/** Whether packets get from a machine to another, and what decides it. */
+/** Traces packets from a VM to a destination, and explains what forwards or drops them. */
 
 import type { SecurityGroup, SecurityRule, TraceStep } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
@@ -26,7 +26,7 @@ export interface Trace {
 
 type Packet = Pick<Packets, 'protocol' | 'port'>
 
-/** Follows packets. Raises NOT_FOUND for a machine that is not there. */
+/** Follows packets. Raises NOT_FOUND for a VM that is not there. */
 export function tracePackets(state: StateView, { from, port, protocol, to }: Packets): Trace {
   const packet = { port, protocol }
   const sources = endsOf(state, from)
@@ -47,7 +47,7 @@ export function tracePackets(state: StateView, { from, port, protocol, to }: Pac
       .filter((target) => source.address.includes(':') === target.address.includes(':'))
       .map((target) => follow(state, source, target, packet)),
   )
-  // People ask because something does not arrive: the way that gets farthest tells most.
+  // Users trace because traffic does not arrive, so the path that gets farthest is the most useful.
   const [best] = ways.sort(
     (a, b) => Number(b.arrives) - Number(a.arrives) || b.steps.length - a.steps.length,
   )
@@ -112,7 +112,7 @@ function follow(state: StateView, from: End, to: End, packet: Packet): Trace {
   return { arrives: true, steps }
 }
 
-/** Whether the host of an end has its network. */
+/** Whether an endpoint's node has its network. */
 function hostStep(state: StateView, { network, port }: End): TraceStep | undefined {
   if (!port) return undefined
   const { machine, node } = port

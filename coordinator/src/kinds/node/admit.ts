@@ -1,9 +1,9 @@
-/** What can be said about hosts without the state. */
+/** Validates a node's enrollment request. */
 import { checkLabels, checkName } from '@keelson/shared/model'
 import type { Admission, Fields } from '../common/admission.ts'
 import type { CommandOf } from '../common/command.ts'
 
-/** A host that wants to join. */
+/** A node that wants to join. */
 export function enrollNodeCommand(
   admission: Admission,
   request: Fields<'EnrollNode'>,

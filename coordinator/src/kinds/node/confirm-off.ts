@@ -1,7 +1,7 @@
 /**
- * Somebody who can tell says that a silent host is off. From here it looks like one that is cut off
- * and still writes, so that nobody else may use its volumes before. The word is about this one
- * absence: it is gone as soon as the agent is heard again.
+ * Manual fencing: records that an offline node is powered off. Without that it could be partitioned
+ * and still writing, so its volumes cannot be used elsewhere. The confirmation ends when the agent
+ * reconnects.
  */
 import type { Node } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../state/index.ts'
@@ -15,7 +15,7 @@ const MAXIMUM_REASON_LENGTH = 200
 /** Until its session has ended, and the last connection of DRBD. */
 const JUST_NOW = 'if it was switched off just now, try again in 15 s'
 
-/** Lets others use what the host used; FAILED_PRECONDITION if anybody still hears it. */
+/** Releases the node's workloads; FAILED_PRECONDITION if the node is still reachable. */
 export function decideConfirmNodeOff(
   state: StateView,
   { node: name, stamp, why }: CommandOf<'ConfirmNodeOff'>,

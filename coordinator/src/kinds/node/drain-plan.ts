@@ -1,7 +1,4 @@
-/**
- * What a drain would move and where to. Everything is tried in a trial of the state, by the
- * decisions that carry a drain out.
- */
+/** Plans the moves of a drain by running the real decisions on a trial copy of the state. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, isDiskful, type Move } from '@keelson/shared/model'
@@ -45,7 +42,9 @@ export function planDrain(
   return emptyTrial(emptyingTrial(state, emptied, isEvicted), stamp, emptied, busy)
 }
 
-/** A trial in which nothing new comes; FAILED_PRECONDITION if the host is not there. */
+/**
+ * A trial state that allows no new placements there; FAILED_PRECONDITION if the node is not online.
+ */
 export function emptyingTrial(
   state: StateView,
   emptied: Emptied,
@@ -95,7 +94,7 @@ export function whatChanged(
   return undefined
 }
 
-/** A volume as it is when the host has let go of it. */
+/** A volume's state after the node has released it. */
 function unusedOn(state: StateView, node: string): (name: string) => Write {
   return (name) => {
     const volume = withoutAttachment(state.volumes.get(name)!, node)
@@ -108,7 +107,7 @@ function unusedOn(state: StateView, node: string): (name: string) => Write {
   }
 }
 
-/** The same in a trial where nothing new comes to it; afterwards everything is where it goes. */
+/** Plans a drain on a trial state in which the target is cordoned, and applies the moves to it. */
 export function emptyTrial(
   trial: ClusterState,
   stamp: Stamp,
@@ -116,13 +115,13 @@ export function emptyTrial(
   busy: BusyVolumes = {},
 ): DrainPlan {
   const { node, pool, vmsOnly } = emptied
-  // A whole host is planned as one; out of a pool each volume finds its own way.
+  // A node drain is planned as one problem; in a pool drain, each volume is placed separately.
   const steps = pool === undefined && !vmsOnly ? [{ type: 'DrainNode', node } as const] : []
   const [played] = playSteps(worldOfView(fleetView(trial)), steps)
   const planned = new Map(played?.moves.map((move) => [move.subject, move]))
   const moves: Move[] = []
   const blockers: { subject: string; reason: string }[] = []
-  /** By volume the move of the machine that uses it, which comes first. */
+  /** For each volume, the move of the VM that uses it, which comes first. */
   const users = new Map<string, number>()
   for (const subject of thingsOn(trial, emptied)) {
     if (moves.length === MAXIMUM_MOVES) {
@@ -148,7 +147,7 @@ export function emptyTrial(
   return { moves, blockers, copiedBytes }
 }
 
-/** Volumes that a host uses for a machine alone, and not any more when that has left. */
+/** Volumes that the node uses only for this VM, and releases once the VM has left. */
 function letGo(trial: ClusterState, move: Move): readonly string[] {
   const disks = trial.virtualMachines.get(nameOf(move))?.status.disks ?? []
   const names = disks.flatMap(({ volume }) => {
@@ -162,7 +161,7 @@ function letGo(trial: ClusterState, move: Move): readonly string[] {
   return names
 }
 
-/** The host or the pool as it is while it is emptied: nothing new is placed there. */
+/** The node or pool as it is during a drain: cordoned. */
 export function closed(state: StateView, { node: name, pool }: Emptied): Write {
   if (pool !== undefined) {
     const found = findPool(state, pool, name)
@@ -174,7 +173,7 @@ export function closed(state: StateView, { node: name, pool }: Emptied): Write {
   return { kind: 'node', id: name, value: { ...node, spec } }
 }
 
-/** For what holds no data, and what the play knows no place for. */
+/** A move with an open destination, for subjects without data or without a simulated placement. */
 export function anywhere(subject: string, fromNode: string, copiedBytes: number): Move {
   return {
     number: 0,
@@ -191,7 +190,7 @@ export function anywhere(subject: string, fromNode: string, copiedBytes: number)
   }
 }
 
-/** Bytes that a volume has on a host; 0 for a machine, and for a vote or a use without data. */
+/** A volume's bytes on a node; 0 for a VM, a tiebreaker or a diskless client. */
 function dataOn(state: StateView, subject: string, node: string): number {
   const volume = subject.startsWith('vm/') ? undefined : state.volumes.get(nameOf({ subject }))
   const here = volume?.status.replicas.find((replica) => replica.node === node)

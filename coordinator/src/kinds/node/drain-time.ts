@@ -1,4 +1,4 @@
-/** How long the moves of a drain will take, by how long such moves took lately. */
+/** Estimates the duration of a drain from recent moves. */
 import type { Move, Operation } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { nameOf } from '../rebalance/next-moves.ts'
@@ -11,13 +11,13 @@ export interface DrainTime {
   readonly isAssumed: boolean
 }
 
-/** What limits a drain; 0 is the usual number of moves, and no limit of bandwidth. */
+/** 0 means the default concurrency, or unlimited bandwidth. */
 export interface DrainPace {
   readonly concurrency?: number
   readonly bandwidthBytesPerSecond?: number
 }
 
-/** Moves of a drain that are under way at once, unless told. */
+/** Moves of a drain that are under way at once, by default. */
 export const DEFAULT_CONCURRENCY = 2
 
 /** What a move costs whatever its size, in bytes that could be copied meanwhile. */
@@ -29,7 +29,7 @@ const SAMPLES = 20
 
 type Sort = keyof typeof FIXED_BYTES
 
-/** Plays the moves in their order, each as soon as there is a turn for it. */
+/** Simulates the moves in order, within the concurrency limit. */
 export function drainTime(state: StateView, moves: readonly Move[], pace: DrainPace): DrainTime {
   const rates = {
     VirtualMachineMove: rateOf(state, 'VirtualMachineMove'),

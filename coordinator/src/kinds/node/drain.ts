@@ -1,8 +1,7 @@
 /**
- * A host or a pool is emptied: no new work comes, and everything on it moves elsewhere, a few
- * things at a time. A drain is a rebalance with a plan of its own kind: it survives a coordinator,
- * follows its moves and stops beginning them when it is cancelled. What cannot leave is told at
- * once.
+ * Drains a node or pool: cordons it and moves its workloads away, a few at a time. A drain runs as
+ * a rebalance plan, so it survives a coordinator restart and starts no more moves once cancelled.
+ * Blockers are reported at once.
  */
 
 import {
@@ -37,10 +36,10 @@ import { anywhere, planDrain, whatChanged } from './drain-plan.ts'
 import { DEFAULT_CONCURRENCY } from './drain-time.ts'
 import { enterMaintenance, withoutMaintenance } from './maintenance-mode.ts'
 
-/** Moves in one domain are limited by those of its hosts. */
+/** Moves in a domain are bounded only by the per-node limits. */
 const NO_LIMIT = 1_000_000
 
-/** Takes a host out of scheduling and begins to empty it; one drain of a host at a time. */
+/** Takes a node out of scheduling and begins to empty it; one drain of a node at a time. */
 export function decideDrainNode(state: StateView, command: CommandOf<'DrainNode'>): Decision {
   const { maintenanceSeconds, node: name, stamp } = command
   const node = findNode(state, name)
@@ -95,7 +94,7 @@ function empty(
   const kind = emptied.pool === undefined ? 'NodeDrain' : 'PoolDrain'
   const running = state.runningOperation(kind, subject)
   const hasPods = emptied.pool === undefined && isEvicted(findNode(state, emptied.node))
-  // Somebody who approved a plan and heard no answer asks again.
+  // A client that approved a plan and got no response is retrying.
   if (running && approved && state.rebalances.get(running.meta.name)?.approved === approved.id)
     return { operation: running.meta.name, drain: approved }
   if (approved) requireNoConflict(state, subject, 'plan', 'cannot start this plan')
@@ -132,12 +131,12 @@ function empty(
 /** Where things go is planned when the pods have left. */
 const NOTHING_YET: DrainPlan = { blockers: [], copiedBytes: 0, moves: [] }
 
-/** Whether somebody evicts the pods of the host. */
+/** Whether the node's pods get evicted. */
 export function isEvicted({ meta }: Node): boolean {
   return EVICTS_LABEL in meta.labels
 }
 
-/** The pods of a host that is drained leave; with the last one the moves begin. */
+/** The pods of a node that is drained leave; with the last one the moves begin. */
 export function decideReportEviction(
   state: StateView,
   { message, node: name, podsLeft, stamp }: CommandOf<'ReportEviction'>,
@@ -197,7 +196,7 @@ function movesOf(
   }
 }
 
-/** Takes a host back into scheduling; a drain begins no further move. */
+/** Takes a node back into scheduling; a drain begins no further move. */
 export function decideRestoreNode(
   state: StateView,
   { node: name, stamp }: CommandOf<'RestoreNode'>,

@@ -1,7 +1,7 @@
 /**
- * A host that is gone for good is forgotten with everything on it. That can be too much for one
- * transaction: the first one marks the host, so that it is let in no more, and says what is lost;
- * each further one takes some of what stands there away, and the last one the host itself.
+ * Removes a permanently lost node and everything on it, in several transactions. The first marks
+ * the node, which bars it from connecting, and reports the losses. Later ones remove its resources
+ * in batches, and the last removes the node.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -40,7 +40,7 @@ import { putReported } from '../volume/report.ts'
 import { markDeleting } from '../volume/volume.ts'
 import { forgetHardware } from './hardware.ts'
 
-/** What goes with a host that does not come back. */
+/** What is lost if the node never returns. */
 export function lossesWith(state: StateView, node: string): Losses {
   const lost: string[] = []
   const degraded: string[] = []
@@ -85,7 +85,9 @@ export function snapshotsLostWith(
   })
 }
 
-/** Begins to forget a host; FAILED_PRECONDITION if data is lost with it and nobody accepts that. */
+/**
+ * Starts forgetting a node; FAILED_PRECONDITION if that loses data and the loss was not accepted.
+ */
 export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>): Decision {
   const { acceptDataLoss, node: name, stamp } = command
   const node = findNode(state, name)
@@ -124,7 +126,7 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
   return draft.decision({ name, losses })
 }
 
-/** A machine cannot do without its disks, so somebody has to decide what becomes of it. */
+/** A VM cannot run without its disks, so an administrator must decide what happens to it. */
 function refuseMachines(state: StateView, node: string): void {
   for (const name of [...state.hosts.volumesOn(node)].sort()) {
     const isAlone = !keepsCopy(state, name, node)
@@ -143,10 +145,10 @@ function someOf(names: readonly string[]): string {
   return `${names.slice(0, 10).join(', ')}${more}`
 }
 
-/** Things taken away in one transaction; a volume concerns up to a dozen hosts. */
+/** Resources removed per transaction; one volume affects up to a dozen nodes. */
 const THINGS_PER_STEP = 6
 
-/** Takes some of what stands on a lost host away, and in the end the host. */
+/** Takes some of what stands on a lost node away, and in the end the node. */
 export function decideForgetNode(
   state: StateView,
   { node: name, stamp }: CommandOf<'ForgetNode'>,
@@ -166,18 +168,19 @@ export function decideForgetNode(
       'removed from the cluster state with its contents',
     )
   } else if (draft.decision({ name }).writes.length > 0) {
-    // Nobody reads its document any more, but a number stands for one document only.
+    // Its desired state is no longer read, but a generation must identify exactly one desired
+    // state.
     draft.touchNode(name)
   }
   return draft.decision({ name })
 }
 
-/** Takes some of what stands on the host away; true if nothing did. */
+/** Removes some of the node's resources; true if it had none. */
 function forgetSome(draft: Draft, name: string): boolean {
   const { state } = draft
   const { machinesOn, snapshotsOn, volumesOn } = state.hosts
   const some = (names: ReadonlySet<string>) => [...names].sort().slice(0, THINGS_PER_STEP)
-  // Machines one by one: each has to see the room that the one before it has taken.
+  // One VM at a time: each placement must see the capacity that the previous one took.
   const [machine] = some(machinesOn(name))
   if (machine !== undefined) {
     displace(draft, state.virtualMachines.get(machine)!, name)
@@ -199,7 +202,7 @@ function keepsCopy(state: StateView, name: string, node: string): boolean {
   return copies.some((copy) => copy.node !== node)
 }
 
-/** The machine gets another place, and has none if there is no room. It is on its way no more. */
+/** Places the VM elsewhere, or leaves it unplaced if there is no capacity. Any migration ends. */
 function displace(draft: Draft, before: VirtualMachine, lost: string): void {
   const { state, stamp } = draft
   const { name } = before.meta
@@ -222,7 +225,7 @@ function displace(draft: Draft, before: VirtualMachine, lost: string): void {
   draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, message)
 }
 
-/** What other hosts have of a snapshot stays one; a moment that is being taken is given up. */
+/** Copies on other nodes remain usable. A consistency group in progress is aborted. */
 export function forgetSnapshot(draft: Draft, before: Snapshot, node: string): void {
   const { name } = before.meta
   notifyNodeDeleted(
@@ -293,7 +296,7 @@ function awaitsFirstSync(state: StateView, volume: Volume): boolean {
   return isBeingEmptied(volume) || (!status.initialized && !!(status.rollback ?? restore))
 }
 
-/** Asks every host to drop what it has of the volume's snapshots; whether there are any. */
+/** Asks every node to drop what it has of the volume's snapshots; whether there are any. */
 export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
   const { state } = draft
   const names = [...state.hosts.snapshotsOf(volume.meta.name)]
@@ -317,7 +320,7 @@ export function withoutHost(volume: Volume, node: string): Volume {
 
 function loseVolume(draft: Draft, volume: Volume, node: string): void {
   const subject = `volume/${volume.meta.name}`
-  // Hosts without data still have to let go of it.
+  // Diskless nodes still have to release the volume.
   if (volume.status.replicas.length > 0) return markDeleting(draft, volume)
   failOperations(draft, subject, `${node} is lost, and the volume with it`)
   draft.remove('volume', volume.meta.name)

@@ -1,10 +1,10 @@
-/** What hosts report of their hardware, and what changed in it. */
+/** Stores the hardware inventory that nodes report, and its change history. */
 import { type HardwareSection, nextHistory, sameData } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
 
-/** Removes what is known of a host's hardware, and what was. */
+/** Removes a node's inventory and its history. */
 export function forgetHardware(draft: Draft, node: string): void {
   for (const kind of ['inventory', 'hardwareHistory', 'diskTask'] as const)
     for (const id of draft.state.table(kind).idsWithPrefix(`${node}/`)) draft.remove(kind, id)

@@ -1,4 +1,4 @@
-/** What maintenance of several hosts would be, asked before it begins: nothing is changed. */
+/** Simulates rolling maintenance of several nodes, without changing anything. */
 
 import { isDiskful, type Replica } from '@keelson/shared/model'
 import { prepareView } from '../../placement/index.ts'
@@ -14,18 +14,18 @@ import { copyState } from './state-copy.ts'
 
 /** What is planned. */
 export interface MaintenanceWish {
-  /** Names of hosts, in the order wanted; NOT_FOUND for one that is not there. */
+  /** Node names in the requested order; NOT_FOUND for an unknown one. */
   readonly nodes: readonly string[]
-  /** Hosts are emptied and stay so; else they are away for a while with what is on them. */
+  /** Nodes are drained and stay empty; otherwise they go down temporarily with their workloads. */
   readonly isDrain: boolean
-  /** Most hosts away at once. */
+  /** Maximum number of nodes down at once. */
   readonly maximumAway: number
   /** Without a drain: each node first enters maintenance mode. */
   readonly moveVms?: boolean
   readonly controlPlane?: ControlPlane
 }
 
-/** Hosts that have their turn together. */
+/** Nodes that have their turn together. */
 export interface MaintenanceStep {
   readonly nodes: readonly string[]
   /** What keeps them from it, one sentence each. */
@@ -74,11 +74,11 @@ export function whyNotRebootInMaintenance(
 
 /** How such things went lately; what is not known is undefined. */
 interface History {
-  /** For how long a host was away when it rebooted. */
+  /** A node's downtime during a reboot. */
   readonly awayMs: (node: string) => number | undefined
 }
 
-/** None of the hosts takes what leaves another. */
+/** None of these nodes receives workloads drained from another. */
 function* planDrains(
   trial: ClusterState,
   stamp: Stamp,
@@ -157,7 +157,7 @@ function absence(
   return { ...NOTHING, nodes, exposedVolumes, ...known }
 }
 
-/** How long a host was away when it rebooted last, or else others. */
+/** A node's downtime in its last reboot, or else the median of other nodes. */
 function absences(state: StateView): History['awayMs'] {
   const since = new Map<string, number>()
   const took = new Map<string, number>()
@@ -165,7 +165,7 @@ function absences(state: StateView): History['awayMs'] {
     if (reason === 'NodeOffline') since.set(subject, time)
     const left = since.get(subject)
     if (reason === 'NodeRebooted' && left !== undefined) took.set(subject, time - left)
-    // It was back in between: a later reboot that nobody missed it for is another one.
+    // The node came back online, so a later reboot is not part of this outage.
     if (reason === 'NodeOnline') since.delete(subject)
   }
   const usual = median([...took.values()])

@@ -1,3 +1,4 @@
+/** Enrolls, updates and deletes nodes, and records their sessions and liveness. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   certificateRevoked,
@@ -23,16 +24,16 @@ import { forgetHardware } from './hardware.ts'
 import { withoutMaintenance } from './maintenance-mode.ts'
 import { isRevoked, readmitNode } from './revocation.ts'
 
-/** Lets a host in for a join token. The certificate is signed only after this is durable. */
+/** Lets a node in for a join token. The certificate is signed only after this is durable. */
 export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNode'>): Decision {
   const { node: name, stamp } = command
   const draft = createDraft(state, stamp)
   const known = state.nodes.has(name)
   const same = state.hostKeys.get(name)?.machineKeySha256 === command.machineKeySha256
-  // A host whose first answer was lost asks again, and that is one use of the token, not two.
+  // A node retries if the first response was lost; that counts as one use of the token, not two.
   const again = known && same
   const token = usableToken(state, command, again)
-  // A token for any node may have leaked together with the machine key.
+  // A token valid for any node may have leaked together with the node key.
   if (state.hostKeys.get(name)?.certificateGeneration && token.node !== name)
     throw certificateRevoked(name)
   if (isRevoked(state, name)) return readmitNode(state, command, token)
@@ -97,7 +98,7 @@ function newNode({ node, labels, stamp }: CommandOf<'EnrollNode'>): Node {
   }
 }
 
-/** An agent has opened a session: its host is online. */
+/** An agent has opened a session: its node is online. */
 export function decideRecordHello(state: StateView, command: CommandOf<'RecordHello'>): Decision {
   const { hello, address, stamp } = command
   const node = state.nodes.get(hello.node)
@@ -124,7 +125,7 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
   return draft.decision({ name: hello.node })
 }
 
-/** Tells that a second agent has the identity of a host; nothing else comes of it. */
+/** Reports that a second agent uses a node's identity; has no other effect. */
 export function decideReportClone(
   state: StateView,
   { addresses: [stays, refused], node, stamp }: CommandOf<'ReportClone'>,
@@ -141,8 +142,8 @@ export function decideReportClone(
 }
 
 /**
- * After a restore from a backup a host may have stored a newer document than this state knows of.
- * Its number is passed, never reused, or the host would refuse everything from here.
+ * After a restore from backup, a node may hold a newer desired state than the coordinator knows.
+ * Its generation is skipped, never reused, or the node would reject all further updates.
  */
 function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
   const known = draft.state.generations.get(node)?.generation ?? 0
@@ -184,15 +185,14 @@ function withHello(node: Node, hello: Hello, address: string): Node {
 }
 
 /**
- * Whether a host says other things of its replication than before. Its own document and those of
- * its peers change with it; these may be too many for one transaction and follow after it, by
- * RefreshDocuments.
+ * Whether a node reports different replication details than before. That changes its peers' desired
+ * states too, which may exceed one transaction and so follow by RefreshDocuments.
  */
 export function replicatesOtherwise({ status }: Node, { replication }: Hello): boolean {
   return !sameData(status.replication, replication)
 }
 
-/** Gives hosts a new number for documents that changed because of others. */
+/** Increments the generation of nodes whose desired state changed because of a peer. */
 export function decideRefreshDocuments(
   state: StateView,
   command: CommandOf<'RefreshDocuments'>,
@@ -277,7 +277,7 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
   return draft.decision({ name })
 }
 
-/** The profile the host is to have; NOT_FOUND if there is none of that name. */
+/** The hardware profile to assign to the node; NOT_FOUND if none has that name. */
 function namedProfile(
   draft: Draft,
   { spec }: Node,
@@ -301,7 +301,7 @@ function changedTaints(
   return checkTaints([...all.keys()].sort().map((key) => all.get(key)!))
 }
 
-/** Forgets a host that carries nothing. Its generation number stays, so that it never goes back. */
+/** Forgets a node that carries nothing. Its generation number stays, so that it never goes back. */
 export function decideDeleteNode(state: StateView, command: CommandOf<'DeleteNode'>): Decision {
   const { node: name, stamp } = command
   const node = findNode(state, name)

@@ -1,4 +1,4 @@
-/** What pods of Kubernetes have on a host is not there for machines. */
+/** Records the resources that Kubernetes pods take on a node, which are unavailable to VMs. */
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'

@@ -1,6 +1,6 @@
 /**
- * Whether a host can be rebooted now without harm: every volume stays usable, nothing that goes on
- * breaks off, and nobody loses the only data that is up to date.
+ * Checks whether a node can reboot safely: every volume stays usable, no running work is
+ * interrupted, and no sole up-to-date replica goes offline.
  */
 
 import {
@@ -20,12 +20,12 @@ import { transfersOn } from '../replica/transfer.ts'
 /** What a reboot would do to a volume: words before and after its name. */
 type Harm = readonly [problem: string, help: string]
 
-/** Machines that are off need no host. */
+/** Stopped VMs need no node. */
 const RUNNING: ReadonlySet<string> = new Set(['Starting', 'Running', 'Migrating', 'Stopping'])
 /** Names in one sentence. */
 const NAMES = 10
 
-/** Reasons against a reboot of the host, one sentence each; none if it does no harm. */
+/** Reasons against a reboot of the node, one sentence each; none if it does no harm. */
 export function whyNotReboot(state: StateView, name: string): readonly string[] {
   const { phase } = findNode(state, name).status
   if (phase === 'Offline')

@@ -1,8 +1,9 @@
+/** Defines the API resource for nodes. */
 import { nodeCodec } from '@keelson/shared/codec'
 import { offWord } from '../common/lookup.ts'
 import { defineResource } from '../kind.ts'
 
-/** Hosts in the API, each with its generations, last heartbeat and the size of its pools. */
+/** Nodes in the API, each with its generations, last heartbeat and the size of its pools. */
 export const nodes = defineResource({
   message: 'Node',
   kind: 'node',

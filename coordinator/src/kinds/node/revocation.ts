@@ -30,7 +30,7 @@ export function decideRevokeNodeCertificate(
   return draft.decision({ name: node })
 }
 
-/** Readmits a revoked node. It may bring a new machine key, in case the old one has leaked. */
+/** Readmits a revoked node. It may present a new node key, in case the old one has leaked. */
 export function readmitNode(
   state: StateView,
   { machineKeySha256, node, stamp }: CommandOf<'EnrollNode'>,

@@ -1,4 +1,4 @@
-/** A copy of a state that holds while the state goes on, as a trial does not. */
+/** Copies the cluster state. Unlike a trial, the copy stays valid when the original changes. */
 import {
   type ClusterState,
   createClusterState,

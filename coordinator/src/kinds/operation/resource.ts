@@ -1,3 +1,4 @@
+/** Defines the API resource for operations. */
 import { operationCodec } from '@keelson/shared/codec'
 import type { Operation } from '@keelson/shared/model'
 import { matchesSubject } from '../common/ids.ts'

@@ -1,4 +1,7 @@
-/** Holds operations to their tables: for tests, the simulation, and whoever starts with --check. */
+/**
+ * Checks that operations follow their transition tables, in tests, in the simulation and with
+ * --check.
+ */
 
 import { stageOfOperation } from '../../operations/index.ts'
 import type { StateView } from '../../state/index.ts'
@@ -6,8 +9,8 @@ import type { Command } from '../common/command.ts'
 import { OPERATION_TYPES } from './types.ts'
 
 /**
- * Looks at operations before a command; what it returns names, after it, those that went on or
- * ended otherwise than their tables say. What is lost ends them at any stage.
+ * Call before a command. Afterwards, the returned function names the operations that made an
+ * undeclared transition. A lost subject may end one at any stage.
  */
 export function watchOperations(state: StateView, { type }: Command): () => readonly string[] {
   const running = state.runningOperations()

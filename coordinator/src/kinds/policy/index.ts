@@ -1,4 +1,4 @@
-/** Policies of placement, version by version. */
+/** Versioned placement policies. */
 import type { PlacementPolicy } from '@keelson/shared/model'
 import { defineKind } from '../kind.ts'
 import { decideSetPolicy } from './policy.ts'
@@ -14,7 +14,7 @@ declare module '../common/command.ts' {
   }
 }
 
-/** The room. */
+/** The kind. */
 export const policy = defineKind({
   decisions: {
     SetPolicy: decideSetPolicy,

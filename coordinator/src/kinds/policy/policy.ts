@@ -1,3 +1,4 @@
+/** Stores a new version of a placement policy. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { canonicalJson } from '@keelson/shared/hardware'
 import type { PlacementPolicy } from '@keelson/shared/model'

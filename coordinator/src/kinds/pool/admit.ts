@@ -1,4 +1,4 @@
-/** What can be said about a pool's spec without the state. */
+/** Validates and normalizes the spec of a storage pool. */
 import { isAbsolute, normalize } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { StoragePoolKind, StoragePoolSpec } from '@keelson/shared/model'
@@ -12,8 +12,8 @@ const MAXIMUM_OVERCOMMIT_PERCENT = 10_000
 const MOST_DISKS = 256
 
 /**
- * The spec of a pool to make, in one of the ways it can be written: its place is named after the
- * pool unless told otherwise. Raises INVALID_ARGUMENT.
+ * The canonical spec of a new pool; its location is named after the pool by default. Raises
+ * INVALID_ARGUMENT.
  */
 export function admitPoolSpec(name: string, spec: StoragePoolSpec): StoragePoolSpec {
   const { kind, node, wipe } = spec

@@ -1,4 +1,4 @@
-/** Which pools are emptied by themselves because a disk of theirs is about to fail. */
+/** Selects the pools to drain automatically because a disk is failing. */
 import { DISK_FAILING, isLocked, type StoragePool } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { thingsOn } from '../rebalance/emptied.ts'
@@ -12,8 +12,8 @@ import { soundness } from './judge.ts'
 const AT_ONCE = 2
 
 /**
- * The next pools to empty. A pool that is closed has been begun with, by us or by an operator: what
- * could not leave then needs a person, not another try.
+ * The next pools to drain. Cordoned pools are skipped: their drain has been tried, and what remains
+ * needs an administrator.
  */
 export function poolsToLeave(state: StateView): readonly StoragePool[] {
   if (!replicationSettings(state).evacuateFailingDisks) return []

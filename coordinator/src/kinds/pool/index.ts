@@ -1,4 +1,4 @@
-/** Storage pools: made, watched, given up. */
+/** Storage pools: creation, health and deletion. */
 import type { StoragePoolSpec } from '@keelson/shared/model'
 import type { Creation } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
@@ -27,7 +27,7 @@ declare module '../common/command.ts' {
   }
 }
 
-/** The room. */
+/** The kind. */
 export const pool = defineKind({
   resource: pools,
   decisions: {

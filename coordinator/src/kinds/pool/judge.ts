@@ -1,6 +1,6 @@
 /**
- * Whether the disks below pools are sound. A pool with one that is about to fail, or is gone, gets
- * nothing new; what is in it stays until it is moved.
+ * Maintains the Sound condition of pools. A pool with a failing or missing disk gets no new
+ * volumes; its data stays until it is moved.
  */
 import {
   type Condition,
@@ -17,7 +17,7 @@ import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { diskHealthOf, disksOf, isBelow, isCalled } from '../disk/lookup.ts'
 
-/** Puts down how the disks of pools are, and tells where that changed. */
+/** Updates the pools' conditions, with an event for each change. */
 export function decideJudgePools(
   state: StateView,
   { pools, stamp }: CommandOf<'JudgePools'>,
@@ -35,13 +35,13 @@ export function decideJudgePools(
   return draft.decision({ name: '' })
 }
 
-/** Whether a pool's condition is not what a look at its disks says now. */
+/** Whether the pool's condition differs from its disks' current health. */
 export function isPoolMisjudged(state: StateView, id: string): boolean {
   const pool = state.pools.get(id)
   return pool !== undefined && judged(state, pool, 0) !== pool
 }
 
-/** What is known of a pool's disks; undefined as long as nothing ever spoke against one. */
+/** Undefined as long as no disk has ever had a problem. */
 export function soundness({ status }: StoragePool): Condition | undefined {
   return status.conditions.find(({ type }) => type === SOUND)
 }
@@ -55,7 +55,7 @@ function judged(state: StateView, pool: StoragePool, now: number): StoragePool {
   return { ...pool, status: { ...pool.status, conditions } }
 }
 
-/** Undefined while the host does not tell its disks: what was known of them stays. */
+/** Undefined while the node does not report its disks, so the last verdict stays. */
 function verdictOn(
   state: StateView,
   pool: StoragePool,

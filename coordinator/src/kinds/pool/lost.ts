@@ -1,7 +1,7 @@
 /**
- * A pool that is gone for good, on a host that is there. What was in it has no data any more, so
- * its host is only told to let go of what it still has of it: devices, not disks. That can be too
- * much for one transaction: the first marks the pool, further ones take what is noted in it away.
+ * Removes a permanently lost pool from a node that still exists. The data is gone, so the node only
+ * releases the remaining devices and leaves the disks alone. The first transaction marks the pool,
+ * and later ones remove its contents in batches.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -31,10 +31,10 @@ import { machineBesideIt } from '../replica/busy.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { markDeleting } from '../volume/volume.ts'
 
-/** Replicas or snapshots taken away in one transaction; a volume concerns up to a dozen hosts. */
+/** Replicas or snapshots removed per transaction; one volume affects up to a dozen nodes. */
 const THINGS_PER_STEP = 6
 
-/** FAILED_PRECONDITION unless the pool is lost, and nothing with it that nobody gave up. */
+/** FAILED_PRECONDITION unless the pool is lost and any data loss has been accepted. */
 export function requireLost(
   state: StateView,
   pool: StoragePool,
@@ -130,8 +130,8 @@ export function decideForgetPool(
 }
 
 /**
- * What is left of the replica on its host has no data and no pool. With its last copy the volume
- * goes, after its snapshots.
+ * Leaves the replica on its node without data or a pool. If it was the last copy, the volume is
+ * deleted after its snapshots.
  */
 function emptyReplica(draft: Draft, before: Volume, replica: Replica): void {
   const { node, pool } = replica

@@ -1,3 +1,4 @@
+/** Creates and deletes storage pools. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   isFile,
@@ -19,7 +20,7 @@ import { planDisks } from '../disk/plan.ts'
 import { requireEncryptionSupport } from './encryption.ts'
 import { requireLost } from './lost.ts'
 
-/** Creates a pool on a host; the host prepares it when it next looks. */
+/** Creates a pool on a node; the node prepares it when it next looks. */
 export function decideCreatePool(state: StateView, command: CommandOf<'CreatePool'>): Decision {
   const { name, labels, stamp } = command
   findNode(state, command.spec.node)
@@ -59,7 +60,7 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   return draft.decision({ name: id, diskPlans })
 }
 
-/** The names that disks keep over reboots, so that their host finds the same ones again. */
+/** Uses disk paths that are stable across reboots, so that the node finds the same disks again. */
 function withStablePaths(spec: StoragePoolSpec, plans: readonly DiskPlan[]): StoragePoolSpec {
   return spec.disks ? { ...spec, disks: plans.map(({ path }) => path) } : spec
 }

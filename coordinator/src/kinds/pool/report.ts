@@ -1,4 +1,4 @@
-/** What a host says of its pools. */
+/** Records the pool status that a node reports. */
 import {
   formatSize,
   type ItemPhase,
@@ -19,7 +19,7 @@ const AGENT_TOO_OLD = {
   message: 'the agent does not support encrypted pools; upgrade it',
 } as const
 
-/** Records how a pool of the host fares; one on its way out is gone when its host says so. */
+/** Records how a pool of the node fares; one on its way out is gone when its node says so. */
 export function recordPool(draft: Draft, node: string, item: ObservedPool): void {
   const id = [...draft.state.hosts.poolsOn(node)].find(
     (candidate) => draft.state.pools.get(candidate)?.meta.uid === item.uid,

@@ -1,3 +1,4 @@
+/** Defines the API resource for storage pools. */
 import { poolCodec } from '@keelson/shared/codec'
 import { closureOf } from '@keelson/shared/model'
 import { promisableBytes } from '../../placement/index.ts'
@@ -5,7 +6,7 @@ import { poolId } from '../../state/index.ts'
 import { findNode, findPool } from '../common/lookup.ts'
 import { defineResource } from '../kind.ts'
 
-/** Pools in the API, each with what is promised in it, and why it is closed. */
+/** Pools in the API, each with its provisioned size and why it is unschedulable. */
 export const pools = defineResource({
   message: 'StoragePool',
   kind: 'pool',

@@ -1,7 +1,4 @@
-/**
- * Whether writes to the volumes of a thin pool will find space. Such a pool promises more than it
- * has, so it can run full under volumes that work, and their users see errors. This tells before.
- */
+/** Warns before an overprovisioned thin pool fills up and writes to its volumes fail. */
 import {
   type Condition,
   formatSize,
@@ -13,20 +10,22 @@ import {
 } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../state/index.ts'
 
-/** Free space in percent below which it is told, and above which it is over. */
+/** Free space in percent below which the warning is raised, and above which it clears. */
 const LOW_PERCENT = 10
 const ENOUGH_PERCENT = 15
-/** With less than this somebody's next write may fail. */
+/** Below this, the next write may fail. */
 const FULL_PERCENT = 1
 /** How many of the largest volumes are named. */
 const NAMED = 3
 
 /** Free space is written down so often, and two times are kept. */
 const SAMPLE_MS = 30 * 60_000
-/** A shorter time tells no rate. */
+/** A shorter interval gives no reliable rate. */
 const LEAST_SAMPLE_MS = 10 * 60_000
 const HOUR_MS = 3_600_000
-/** It is told when a pool that is half full will be full so soon, and over when it will last. */
+/**
+ * A half-full pool warns if it will fill up this soon; the warning clears once its space will last.
+ */
 const SOON_MS = 6 * HOUR_MS
 const LASTS_MS = 12 * HOUR_MS
 const HALF_PERCENT = 50
@@ -58,7 +57,7 @@ function withSample(pool: StoragePool, now: number): StoragePool {
   return { ...pool, status: { ...pool.status, earlierSpace: samples } }
 }
 
-/** How long the free space lasts if it goes on as in the last hour; undefined if nobody can say. */
+/** How long the free space lasts at the last hour's rate; undefined if unknown. */
 function remainingMs({ earlierSpace = [], freeBytes }: StoragePool['status'], now: number) {
   const [first] = earlierSpace
   if (!first || now - first.time < LEAST_SAMPLE_MS || first.freeBytes <= freeBytes) return undefined

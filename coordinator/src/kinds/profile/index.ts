@@ -1,4 +1,4 @@
-/** Hardware profiles: what hosts should be, and whether they are. */
+/** Hardware profiles: the expected hardware of nodes, and conformance to it. */
 import type { HardwareProfileSpec } from '@keelson/shared/model'
 import type { AdoptedProfile, Labels } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
@@ -29,12 +29,12 @@ declare module '../common/command.ts' {
       readonly expectedResourceVersion: number
     }
     readonly DeleteHardwareProfile: { readonly name: string }
-    /** Compares hosts with their profiles; at most 50. */
+    /** Compares up to 50 nodes with their hardware profiles. */
     readonly JudgeHardware: { readonly nodes: readonly string[] }
   }
 }
 
-/** The room. */
+/** The kind. */
 export const profile = defineKind({
   resource: hardwareProfiles,
   decisions: {

@@ -1,4 +1,4 @@
-/** Whether hosts are what their profiles say, and what these leave for machines. */
+/** Checks nodes against their hardware profiles, and derives the resources allocatable to VMs. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import {
   BLOCKED,
@@ -21,10 +21,10 @@ import { judge, type ResolvedProfile, resolveProfile } from '@keelson/shared/pro
 import { type Change, createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 
-/** Deviations told in one sentence; `profile explain` lists all. */
+/** Maximum deviations in one message; `profile explain` lists all. */
 const TOLD = 5
 
-/** Puts down what is found of hosts, and tells where it changed. */
+/** Updates the nodes' conformance, with an event for each change. */
 export function decideJudgeHardware(
   state: StateView,
   { nodes, stamp }: CommandOf<'JudgeHardware'>,
@@ -55,13 +55,13 @@ function tell(
   if (now.status === 'True') draft.event('Normal', reasons[1], subject, now.message)
 }
 
-/** Whether a host's condition is not what a look at it says now. */
+/** Whether the node's condition differs from a fresh check. */
 export function isMisjudged(state: StateView, name: string): boolean {
   const node = state.nodes.get(name)
   return node !== undefined && judged(state, node, 0) !== node
 }
 
-/** Hosts that a change may have made more or less conformant; all of them for a profile. */
+/** Nodes that a change may have made more or less conformant; all of them for a profile. */
 export function changedHosts(state: StateView, { id, kind }: Change): readonly string[] {
   if (kind === 'hardwareProfile') return state.nodes.sortedIds()
   if (kind === 'inventory') return [id.slice(0, id.indexOf('/'))]
@@ -72,14 +72,12 @@ function conditionOf({ status }: Node, wanted: string): Condition | undefined {
   return status.conditions.find(({ type }) => type === wanted)
 }
 
-/** The host as it should be recorded; the same object if nothing is to change. */
+/** The node record to store; the same object if nothing changes. */
 function judged(state: StateView, node: Node, now: number): Node {
   return compared(state, withSoundness(state, node, now), now)
 }
 
-/**
- * With what its memory modules say; a host that nothing ever spoke against has no such condition.
- */
+/** Adds the health of the memory modules; a node that never had a fault lacks this condition. */
 function withSoundness(state: StateView, node: Node, now: number): Node {
   const { conditions } = node.status
   const health = state.inventory.get(`${node.meta.name}/health`)?.facts as HealthFacts | undefined
@@ -154,7 +152,7 @@ function verdict(profile: ResolvedProfile, sections: readonly HardwareSection[])
   }
 }
 
-/** What machines get; reserved huge pages are counted by themselves. */
+/** The capacity left for VMs; reserved huge pages are counted separately. */
 function leftFor(
   { status: { capacity } }: Node,
   { cpus, memory }: HostReserve,

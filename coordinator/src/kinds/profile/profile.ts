@@ -1,3 +1,4 @@
+/** Creates, updates and deletes hardware profiles. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { canonicalJson } from '@keelson/shared/hardware'
 import type { HardwareProfile } from '@keelson/shared/model'

@@ -1,3 +1,4 @@
+/** Defines the API resource for hardware profiles. */
 import { hardwareProfileCodec } from '@keelson/shared/codec'
 import { defineResource } from '../kind.ts'
 

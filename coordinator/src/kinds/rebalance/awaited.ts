@@ -1,4 +1,4 @@
-/** Which drains a schedule has to give way to. */
+/** Finds the drains that take priority over a schedule's work. */
 import { createSelection, type RebalanceRecord, type StateView } from '../../state/index.ts'
 import { emptiedBy, nameOfEmptied } from './emptied.ts'
 

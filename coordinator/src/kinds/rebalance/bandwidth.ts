@@ -1,7 +1,7 @@
 /**
- * How much a rebalance may copy, as a debt: a move that begins owes its bytes at once, and time
- * pays them off at the bandwidth of the hour. The next one begins when nothing is owed. So the
- * average is kept, whatever the speed of a single copy is.
+ * Limits a rebalance's average bandwidth with a leaky bucket. Starting a move adds its bytes as
+ * debt, which shrinks at the current time window's rate. The next move starts when the debt is
+ * zero, whatever the speed of each copy.
  */
 import type { RebalanceLimits } from '@keelson/shared/model'
 import type { RebalanceRecord } from '../../state/index.ts'

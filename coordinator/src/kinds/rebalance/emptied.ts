@@ -1,4 +1,4 @@
-/** What is left of a host or a pool that is emptied, and how its drain ends. */
+/** Identifies the node or pool that a drain empties, and reports what remains on it. */
 
 import { isDiskful, isExpendable, isHidden } from '@keelson/shared/model'
 import { poolId, type RebalanceRecord, type StateView } from '../../state/index.ts'
@@ -6,10 +6,10 @@ import { isScratchVolume } from '../common/scratch-volume.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
 
-/** What is emptied: a whole host, or one of its pools. */
+/** What is emptied: a whole node, or one of its pools. */
 export interface Emptied {
   readonly node: string
-  /** Absent for the whole host. */
+  /** Absent for the whole node. */
   readonly pool?: string | undefined
   /** Maintenance mode: the replicas stay. */
   readonly vmsOnly?: boolean
@@ -18,7 +18,7 @@ export interface Emptied {
 const PREFIX = 'drain/'
 const MAINTENANCE_PREFIX = 'maintenance/'
 
-/** Id of the plan that empties something; tells a drain from other rebalances. */
+/** ID of a drain's plan; distinguishes a drain from other rebalances. */
 export function drainPlanId(emptied: Emptied): string {
   return `${emptied.vmsOnly ? MAINTENANCE_PREFIX : PREFIX}${nameOfEmptied(emptied)}`
 }
@@ -38,9 +38,9 @@ export function nameOfEmptied({ node, pool }: Emptied): string {
 }
 
 /**
- * Machines and volumes on a host, or on their way there, machines first: volumes may have to stay
- * beside them. Of a pool the volumes with data there. A volume also counts if only snapshots of it
- * are there. Cached images and scratch volumes do not: they are deleted when their node or pool is
+ * VMs and volumes on a node, or on their way there, VMs first: volumes may have to stay beside
+ * them. Of a pool the volumes with data there. A volume also counts if only snapshots of it are
+ * there. Cached images and scratch volumes do not: they are deleted when their node or pool is
  * cordoned.
  */
 export function thingsOn(state: StateView, { node, pool, vmsOnly }: Emptied): readonly string[] {

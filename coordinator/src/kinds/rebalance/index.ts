@@ -1,4 +1,4 @@
-/** Moves that make the cluster better or a host empty, in their order and within their limits. */
+/** Executes rebalance and drain plans in order and within their limits. */
 import type { RebalanceLimits, RebalancePlan } from '@keelson/shared/model'
 import type { StandbyChange } from '../../placement/index.ts'
 import { defineKind } from '../kind.ts'
@@ -21,7 +21,7 @@ declare module '../common/command.ts' {
   }
 }
 
-/** The room. */
+/** The kind. */
 export const rebalance = defineKind({
   decisions: {
     AssignStandbys: decideAssignStandbys,

@@ -1,4 +1,4 @@
-/** From the first move of a plan to the last: it makes the cluster better, or empties something. */
+/** The state machine of rebalance and drain operations. */
 import type { MoveStatus, OperationEnd } from '@keelson/shared/model'
 import {
   claimsOn,

@@ -1,6 +1,6 @@
 /**
- * Which moves of a rebalance may begin by now. Pure, and about order, limits and sense only:
- * whether a move still keeps every rule is asked of the decision that makes it, when it is made.
+ * Selects the moves of a rebalance that may start now, by order, limits and relevance. Pure.
+ * Placement rules are checked by the decision that starts each move.
  */
 
 import {
@@ -19,7 +19,7 @@ import { hasOnlySnapshotsOn } from '../replica/move-start.ts'
 import { isOff, isUsedOn } from '../replica/silent-host.ts'
 import { bandwidthAt, payOff } from './bandwidth.ts'
 
-/** A move with what holds it. */
+/** A move with the reason why it cannot start. */
 export interface HeldMove {
   readonly number: number
   /** One sentence with numbers. */
@@ -71,7 +71,7 @@ function whyBefore({ after }: Move, statuses: ReadonlyMap<number, MoveStatus>): 
   return `waits for move${open.length > 1 ? 's' : ''} ${open.slice(0, 5).join(', ')}`
 }
 
-/** A machine, or one replica of a volume, moves at a time, whoever asked for it. */
+/** A VM or volume has only one move at a time, regardless of how it was started. */
 function whyUnderWay(state: StateView, move: Move): string | undefined {
   if (move.kind !== 'Replica') {
     const conflict = findConflict(state, move.subject, 'migrate')
@@ -107,7 +107,7 @@ function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): 
     if (hasOnlySnapshotsOn(state, volume, fromNode)) return undefined
     const on = (node: string) => volume.status.replicas.some((replica) => replica.node === node)
     if (!on(fromNode)) return `${subject} has no replica on ${fromNode} any more`
-    // On the host of a tie-breaker the copy takes its place.
+    // On a tiebreaker's node, the new replica replaces the tiebreaker.
     const there = volume.status.replicas.find((replica) => replica.node === toNode)
     if (there && there.role !== 'TieBreaker') return `${subject} already has a replica on ${toNode}`
     // A move changes the votes, which a failover needs as proof that the node has lost quorum.
@@ -126,8 +126,8 @@ function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): 
 }
 
 /**
- * A move from a host to one that is fuller by now makes them less equal. Where room is kept for
- * standbys it may still be of use, so there the plan is trusted.
+ * A move to a node that is now fuller than the source worsens the balance. Where failover capacity
+ * is reserved it may still help, so there the plan is trusted.
  */
 function whyNoGain(state: StateView, { fromNode, kind, toNode }: Move): string | undefined {
   const { fleet } = fleetView(state)
@@ -209,7 +209,7 @@ function createLimits(state: StateView, { limits, owed }: RebalanceRecord, now: 
   }
 }
 
-/** Whether a move copies volumes; what a machine takes along is its memory. */
+/** Whether a move copies volumes; a VM migration copies only memory. */
 function copies({ kind }: Move): boolean {
   return kind === 'Replica'
 }

@@ -1,4 +1,4 @@
-/** What a rebalance says about itself: how far it is, in numbers. */
+/** Computes and records the progress of a rebalance. */
 import { formatSize, type Move, type MoveStatus, plural } from '@keelson/shared/model'
 import type { Draft, RebalanceRecord } from '../../state/index.ts'
 import { emptiedBy } from './emptied.ts'
@@ -20,7 +20,7 @@ export function putRebalance(draft: Draft, record: RebalanceRecord): void {
   tellProgress(draft, record)
 }
 
-/** Puts into the operation of a rebalance, while it runs, how far it is by now. */
+/** Updates the progress of the running operation. */
 export function tellProgress(draft: Draft, record: RebalanceRecord): void {
   const operation = draft.get('operation', record.operation)
   if (operation?.phase !== 'Running') return
@@ -29,9 +29,9 @@ export function tellProgress(draft: Draft, record: RebalanceRecord): void {
   const told = record.eviction
     ? evictionText(record.eviction)
     : `${record.phase}: ${summaryOf(record)}`
-  // The bytes that are left are told anew with each percent, not with each report.
+  // The remaining bytes are updated once per percent, not on every report.
   if (operation.progressPercent === progressPercent && operation.message.startsWith(told)) return
-  // Whoever waits for something to get empty wants to know how long.
+  // A user waiting for a drain wants to know how long it will take.
   const copies = emptiedBy(record) && !record.eviction
   const message = copies ? `${told}; ${formatSize(leftBytes)} left to copy` : told
   draft.put('operation', operation.meta.name, { ...operation, progressPercent, message })

@@ -1,7 +1,7 @@
 /**
- * A rebalance is a plan being carried out. Its record has everything: what has begun begins in the
- * same transaction that writes it down, so that nothing is ever begun twice, whenever a coordinator
- * stops. `AdvanceRebalance` is submitted again and again; it writes what is new, or nothing.
+ * Starts, pauses and resumes a rebalance. Each move starts in the transaction that records it, so
+ * none starts twice after a coordinator restart. `AdvanceRebalance` is submitted repeatedly and
+ * writes only changes.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { MoveStatus, RebalanceLimits } from '@keelson/shared/model'
@@ -15,7 +15,7 @@ import { nextMoves } from './next-moves.ts'
 import { openMoves, putRebalance } from './progress.ts'
 import { beginMove } from './step.ts'
 
-/** Most moves of a plan: all of them are in one record, which every step writes anew. */
+/** Most moves of a plan: all of them are in one record, which every step writes again. */
 export const MAXIMUM_MOVES = 1000
 
 const SUBJECT = 'cluster'

@@ -1,3 +1,4 @@
+/** Assigns the failover nodes (standbys) of VMs, and reassigns them after a replica moves. */
 import { type Move, sameData, setCondition, type VirtualMachine } from '@keelson/shared/model'
 import {
   isCovered,
@@ -12,12 +13,12 @@ import { nameOf } from './next-moves.ts'
 
 export { hasStandbys } from '../../placement/index.ts'
 
-/** Machines whose standby follows one replica, at most: all are in one transaction. */
+/** Maximum VMs whose failover node follows one replica: all change in one transaction. */
 const MACHINES_OF_A_VOLUME = 4
 
 /**
- * After a replica has moved: machines whose standby was beside it get one beside the data again,
- * on the host they are on. One that finds none keeps its record as it is.
+ * After a replica has moved: VMs whose standby was beside it get one beside the data again, on the
+ * node they are on. One that finds none keeps its record as it is.
  */
 export function moveStandbys(draft: Draft, { fromNode, ...move }: Move): void {
   const { stamp, state } = draft
@@ -31,12 +32,12 @@ export function moveStandbys(draft: Draft, { fromNode, ...move }: Move): void {
   }
 }
 
-/** Machines without a standby that an event names, at most. */
+/** Maximum VMs without a failover node that an event lists. */
 const MOST_NAMED = 10
 
 /**
- * Gives machines the standbys that were found for them, as far as they still keep every rule, and
- * takes away what is of no use. Those for which there is no room are told, each once.
+ * Assigns the planned failover nodes that still satisfy every rule, and removes useless ones. Each
+ * VM without failover capacity is reported once.
  */
 export function decideAssignStandbys(
   state: StateView,
@@ -66,7 +67,7 @@ export function decideAssignStandbys(
   return draft.decision({ name: '' })
 }
 
-/** Whether it was told already that a machine has no standby. */
+/** Whether the VM was already reported as having no failover node. */
 function isBroken({ status }: VirtualMachine): boolean {
   return status.conditions.some(
     ({ status: truth, type }) => type === GUARANTEED && truth === 'False',
@@ -85,8 +86,8 @@ function withoutStandby(machine: VirtualMachine, now: number): VirtualMachine {
 }
 
 /**
- * What brings the standbys in order, without what was told already and cannot be helped. The plan
- * may be of an earlier state.
+ * The pending failover node changes, without shortages that were already reported and cannot be
+ * fixed. The plan may be based on an earlier state.
  */
 export function pendingStandbys(
   state: StateView,

@@ -1,4 +1,4 @@
-/** One step of carrying a rebalance out: what has ended is noted, what may begin begins. */
+/** One step of a rebalance: records finished moves and starts the next one. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   isDiskful,
@@ -81,7 +81,7 @@ function endOf(state: StateView, move: Move): End | undefined {
   return { phase, copiedBytes: 0, message }
 }
 
-/** The source node may already have the volume's new tie-breaker. */
+/** The source node may already have the volume's new tiebreaker. */
 function hasArrived(replicas: readonly Replica[], { fromNode, toNode }: Move): boolean {
   const [source, target] = [fromNode, toNode].map((node) =>
     replicas.find((replica) => replica.node === node && replica.phase !== 'Deleting'),
@@ -126,7 +126,7 @@ function beginNext(draft: Draft, record: RebalanceRecord): RebalanceRecord {
     }
     const toNode = wayOf(draft, move)
     if (toNode !== undefined && toNode !== move.toNode) plan = withPlace(plan, move, toNode)
-    // A machine that nobody runs has moved as soon as its record says so.
+    // A VM that no engine runs has moved as soon as its record is updated.
     const phase = toNode === undefined ? 'Done' : 'Running'
     const copiedBytes = phase === 'Done' ? move.copiedBytes : 0
     changes.set(move.number, { phase, copiedBytes })
@@ -149,8 +149,8 @@ function wayOf(draft: Draft, move: Move): string | undefined {
 }
 
 /**
- * What is emptied asks for any place: that something leaves matters more than where to, unless
- * somebody has approved where to.
+ * A drain falls back to any target, because leaving matters more than the destination, unless a
+ * user approved the planned targets.
  */
 function beginPlanned(draft: Draft, record: RebalanceRecord, move: Move): string | undefined {
   const empties = emptiedBy(record) !== undefined
@@ -170,9 +170,9 @@ const ATTEMPTS_PER_STEP = 10
 
 /** How a move begins. */
 export interface Beginning {
-  /** Says also what comes nearest, and what would make room. */
+  /** Also reports the closest fit, and how to free capacity. */
   readonly explain?: boolean
-  /** The host is emptied: machines leave as their eviction policies say. */
+  /** The node is being drained: VMs leave according to their eviction policies. */
   readonly empties?: boolean
 }
 
@@ -198,7 +198,7 @@ export function beginMove(
   }
 }
 
-/** Whether a machine may be stopped to get away from a host that is emptied. */
+/** Whether a VM may be stopped to move it off a draining node. */
 function isRestarted({ state }: Draft, name: string): boolean {
   const policy = state.virtualMachines.get(name)?.spec.evictionPolicy
   return policy === 'Restart' || policy === 'MigrateOrRestart'

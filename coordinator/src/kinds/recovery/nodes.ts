@@ -41,7 +41,7 @@ export function decideBeginRecovery(
   return draft.decision({ name })
 }
 
-/** Records that a node has an item. The carriers controller then updates or removes it. */
+/** Records that a node has an item. The assignment controller then updates or removes it. */
 export function recordOnNode(
   draft: Draft,
   item: Pick<HostItem, 'kind' | 'name' | 'node' | 'uid' | 'isLeaving'>,

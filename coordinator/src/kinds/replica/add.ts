@@ -54,13 +54,13 @@ const MAXIMUM_COPIES = 8
 /** Marks an add that replaces a missing replica, and so has not raised `spec.replicas`. */
 const REPLACEMENT_LABEL = 'keelson.io/replacement'
 
-/** Adds a replica; the operation ends when it is equal. */
+/** Adds a replica; the operation ends when it is in sync. */
 export function decideAddReplica(state: StateView, command: CommandOf<'AddReplica'>): Decision {
   const draft = createDraft(state, command.stamp)
   return draft.decision({ name: command.volume, ...addReplica(draft, command) })
 }
 
-/** The same within a greater decision; a refusal comes before the first write. */
+/** The same within a larger decision; a refusal comes before the first write. */
 export function addReplica(
   draft: Draft,
   command: Omit<CommandOf<'AddReplica'>, 'type'>,
@@ -102,7 +102,7 @@ export function addReplica(
   return { operation, report: tellWarnings(draft, `volume/${name}`, report, warnings) }
 }
 
-/** Puts a volume that is to have so many copies, and tells all its hosts. */
+/** Stores a volume with this desired replica count, and notifies all its nodes. */
 function putWanted(draft: Draft, volume: Volume, replicas: number): void {
   const meta = { ...volume.meta, generation: volume.meta.generation + 1 }
   putVolume(draft, { ...volume, meta, spec: { ...volume.spec, replicas } })
@@ -214,7 +214,7 @@ export function decideRemoveReplica(
   if (leaving.phase === 'Deleting') return draft.decision({ name })
   refuseRemoval(state, volume, leaving)
   const fewer = retireReplica(draft, volume, leaving)
-  // Whoever takes the vote away wants none.
+  // Removing the tiebreaker means that the user wants none.
   const next = isDiskful(leaving)
     ? withParity(draft, fewer)
     : { ...fewer, spec: { ...fewer.spec, tieBreakerMode: 'Never' as const } }

@@ -1,4 +1,4 @@
-/** What can be said about a volume's spec without the state. */
+/** Validates and normalizes the spec of a volume. */
 import type { VolumeSpec } from '@keelson/shared/model'
 import { alignUp, formatSize, VOLUME_ALIGNMENT_BYTES } from '@keelson/shared/model'
 import { invalid } from '../common/refuse.ts'
@@ -10,10 +10,7 @@ const MINIMUM_VOLUME_BYTES = 1024 * 1024
 const MAXIMUM_VOLUME_BYTES = 2 ** 50
 const MAXIMUM_REPLICAS = 8
 
-/**
- * The spec of a volume to make, aligned and in one of the ways it can be written: equal wishes are
- * equal specs. Raises INVALID_ARGUMENT.
- */
+/** The aligned, canonical spec, so that equivalent requests are equal. Raises INVALID_ARGUMENT. */
 export function admitVolumeSpec(spec: VolumeSpec, path = 'spec'): VolumeSpec {
   if (spec.sourceSnapshot !== '')
     invalid('source_snapshot is set by RestoreSnapshot, not by CreateVolume')

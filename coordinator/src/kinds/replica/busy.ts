@@ -32,8 +32,8 @@ export function refuseWithSnapshots(state: StateView, name: string): void {
 }
 
 /**
- * FAILED_PRECONDITION while the volume is used on a host, or is just being detached there: without
- * the data of the others its last writes would never end. A host that is offline cannot hinder it:
+ * FAILED_PRECONDITION while the volume is used on a node, or is just being detached there: without
+ * the data of the others its last writes would never end. A node that is offline cannot hinder it:
  * it lets go when it is back.
  */
 export function refuseAttached(state: StateView, volume: Volume): void {
@@ -51,7 +51,7 @@ export function refuseAttached(state: StateView, volume: Volume): void {
     )
 }
 
-/** FAILED_PRECONDITION while machines use a volume. */
+/** FAILED_PRECONDITION while VMs use a volume. */
 export function refuseInUse(state: StateView, name: string): void {
   const told = toldOf(state.hosts.machinesOf(name), 'VM')
   const remedy = 'delete the VMs or detach the disk from them first'
@@ -64,7 +64,7 @@ function toldOf(names: ReadonlySet<string>, noun: string): string {
   return `${names.size} ${noun}${names.size > 1 ? 's' : ''}: ${[...names].sort().slice(0, 5).join(', ')}`
 }
 
-/** A machine that runs on the host, or is on its way there, and must have the data beside it. */
+/** A VM that runs on or migrates to the node and needs a local replica. */
 export function machineBesideIt(
   state: StateView,
   { meta }: Volume,

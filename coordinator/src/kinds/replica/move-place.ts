@@ -1,4 +1,4 @@
-/** Where a replica moves: a place beside the replicas that stay. */
+/** Chooses the pool for a moved or added replica, given the replicas that stay. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   isDiskful,
@@ -45,7 +45,7 @@ export interface NewPlace {
 
 /**
  * A place for a replica that keeps the rules beside the ones that stay: RESOURCE_EXHAUSTED if there
- * is none. A tie-breaker needs no pool.
+ * is none. A tiebreaker needs no pool.
  */
 export function placeMoved(
   state: StateView,
@@ -82,7 +82,7 @@ function placeVote(
   const rules = {
     ...demand.rules,
     nodes: toNode === '' ? nodes : [toNode],
-    // Hosts that use the volume without data are known to it already.
+    // Diskless nodes are already members of the volume.
     excludedNodes: [...excludedNodes, ...replicas.filter((one) => !isDiskful(one)).map(nodeOf)],
   }
   const copies = replicas.filter(isDiskful).map(nodeOf)
@@ -150,7 +150,8 @@ function findPlace(
   }
   const rules = domainRules(state, volume)
   const binding = rules.filter(({ mode }) => mode !== 'PreferDifferent')
-  // Beside two copies a tie-breaker is the third vote; beside more it takes no majority with one.
+  // With two replicas, the tiebreaker is the third vote; with more, losing it and one replica keeps
+  // quorum.
   const voting = copies.length === 1 ? stays : copies
   const guaranteed = new Set(hostsBeside(state, voting, guaranteesOf(state, volume)))
   const beside = (others: readonly Replica[], kept: readonly ReplicaRule[]) =>
@@ -164,7 +165,7 @@ function findPlace(
     placed = placeAmong(state, volume, command, hosts)
     if (placed?.places[0]) return placed
   }
-  // Where no other host is left, data is worth more than a vote.
+  // If no other node is left, a diskful replica takes priority over a tiebreaker.
   const votes = stays.filter(({ role }) => role === 'TieBreaker').map(nodeOf)
   const voters = allowed.filter((host) => votes.includes(host))
   const instead = placeAmong(state, withStatus(volume, { replicas: copies }), command, voters)
@@ -173,7 +174,7 @@ function findPlace(
   throw nowhere(whyNowhere(state, volume, stays, toNode, problemOn))
 }
 
-/** Why no host, or not the one asked for, can have a replica beside these. */
+/** Why no node, or not the requested one, can hold a replica in addition to these. */
 function whyNowhere(
   state: StateView,
   volume: Volume,
@@ -200,7 +201,7 @@ function whyNowhere(
   const taken = holders.length > 1 ? 'have one each already' : 'has one already'
   const reasons = [
     ...(holders.length > 0 ? [`${holders.join(', ')} ${taken}`] : []),
-    // Many hosts have the same reason.
+    // Many nodes have the same reason.
     ...[...new Set(problems)].slice(0, 2),
   ]
   const why = problems.includes(undefined) ? rule : `${only}${reasons.join('; ')}`
@@ -208,7 +209,9 @@ function whyNowhere(
   return `${who} have a replica of volume "${meta.name}": ${why}`
 }
 
-/** The best place on one of these hosts; undefined if the volume's own rules leave none of them. */
+/**
+ * The best placement on one of these nodes; undefined if the volume's own rules exclude them all.
+ */
 function placeAmong(
   state: StateView,
   volume: Volume,
@@ -261,8 +264,8 @@ function guaranteesOf(state: StateView, { meta, spec }: Volume): readonly Replic
 }
 
 /**
- * Hosts that can replicate and keep every one of the rules beside replicas that stay. A tie-breaker
- * among them keeps its domain to itself, but need not be together with copies.
+ * Nodes that support replication and satisfy every rule, given the remaining replicas. A tiebreaker
+ * among those occupies its failure domain, but need not be colocated with diskful replicas.
  */
 function hostsBeside(
   state: StateView,
@@ -284,7 +287,7 @@ function hostsBeside(
     .filter((name) => joinProblem(state, stays, name) === undefined && keeps(name))
 }
 
-/** Why the replication on a host does not go with that on the hosts that stay. */
+/** Why the replication on a node does not go with that on the nodes that stay. */
 export function joinProblem(
   state: StateView,
   stays: readonly Replica[],

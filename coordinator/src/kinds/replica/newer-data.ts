@@ -1,10 +1,10 @@
-/** Which replicas may have what another one lacks, from the last words of every host. */
+/** Determines which replicas may have newer data than others, from each node's last report. */
 import { formatSize, isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
 import { connectedReplicas, type StateView } from '../../state/index.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
 import { outvotes } from './reported-quorum.ts'
 
-/** A replica that went on without another one. */
+/** A replica that may have been written while disconnected from another. */
 export interface Newer {
   readonly node: string
   /** What is known of the difference, as a part of a sentence. */
@@ -12,9 +12,8 @@ export interface Newer {
 }
 
 /**
- * Replicas that were written, or could be, while they were not connected with the one on this host.
- * What an offline host said last counts: nobody knows better. So it does for one that is back and
- * cannot tell yet.
+ * Replicas that were or could have been written while disconnected from the one on this node. For
+ * an offline node, or one that is back but cannot report yet, the last report is the best evidence.
  */
 export function newerThan(state: StateView, volume: Volume, own: Replica): readonly Newer[] {
   return connectedReplicas(state, volume).flatMap((now) => {
@@ -26,7 +25,8 @@ export function newerThan(state: StateView, volume: Volume, own: Replica): reado
     if (!isLeftBehind(own) && wereConnected(own, other)) return []
     const { node, replication, reportedAt = 0 } = other
     if (replication?.disk !== 'UpToDate' || isConnected(other, own.node)) return []
-    // A host that does not speak of this one has had another partner, and keeps no account of it.
+    // A node that does not list this peer had a different one, and tracks no out-of-sync data for
+    // it.
     const isCounted = replication.peers.some((peer) => peer.node === own.node)
     const differs = outOfSyncBytes(other, own.node)
     const isSame = isCounted && replication.role !== 'Primary' && differs === 0
@@ -37,7 +37,7 @@ export function newerThan(state: StateView, volume: Volume, own: Replica): reado
   })
 }
 
-/** Whether another host has everything that this one has, as far as anybody knows. */
+/** Whether another node has everything that this one has, as far as anybody knows. */
 export function hasNewest(state: StateView, volume: Volume, leaving: Replica): boolean {
   return volume.status.replicas.some((other) => {
     if (other === leaving || !isDiskful(other) || other.phase === 'Deleting') return false
@@ -58,8 +58,8 @@ export function isLeftBehind({ replication }: Replica): boolean {
 }
 
 /**
- * Two copies that are not connected as far as either host says, so that they may differ; undefined
- * if there are none. Hosts that say nothing of replication are taken at their word.
+ * Two copies that are not connected as far as either node says, so that they may differ; undefined
+ * if there are none. Nodes that say nothing of replication are taken at their word.
  */
 export function partedCopies({ status }: Volume): readonly [string, string] | undefined {
   const copies = status.replicas.filter(
@@ -85,20 +85,20 @@ export function partedFromWriter(
 }
 
 /**
- * Whether two hosts were connected by the later word of the two: one that has crashed since has not
- * said that it lost the other.
+ * Whether two nodes were connected according to the later of their reports: a node that crashed
+ * never reported the disconnect.
  */
 function wereConnected(one: Replica, other: Replica): boolean {
   const isLater = (one.reportedAt ?? 0) >= (other.reportedAt ?? 0)
   return isLater ? isConnected(one, other.node) : isConnected(other, one.node)
 }
 
-/** Whether the host of the replica exchanges data with another, as it says. */
+/** Whether the node of the replica exchanges data with another, as it says. */
 export function isConnected({ replication }: Replica, node: string): boolean {
   return replication?.peers.some((peer) => peer.node === node && isLinked(peer)) ?? false
 }
 
-/** Bytes that differ from another replica, as the host of this one knows. */
+/** Bytes that differ from another replica, as the node of this one knows. */
 export function outOfSyncBytes({ replication }: Replica, node: string): number {
   return replication?.peers.find((peer) => peer.node === node)?.outOfSyncBytes ?? 0
 }

@@ -1,11 +1,14 @@
-/** Replicas of a volume as they begin, and room for what grows or is copied in a pool. */
+/**
+ * Builds new replica records, allocates their DRBD minors, ports and node IDs, and checks pool
+ * capacity.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Replica, Snapshot, VolumeSpec } from '@keelson/shared/model'
 import { formatSize, hasSnapshotCopy, isDiskful } from '@keelson/shared/model'
 import { promisableBytes } from '../../placement/index.ts'
 import { type HostIndex, poolId, type StateView } from '../../state/index.ts'
 
-/** A pool of a host. */
+/** A pool of a node. */
 export interface Place {
   readonly node: string
   readonly pool: string
@@ -16,7 +19,7 @@ const FIRST_MINOR = 1000
 /** Lowest DRBD port handed out. */
 const FIRST_PORT = 7000
 
-/** Where DRBD's numbers that are taken are known. */
+/** Looks up the DRBD numbers in use. */
 export interface TakenNumbers {
   readonly hosts: Pick<HostIndex, 'minorsOn' | 'portsOn'>
 }
@@ -42,7 +45,7 @@ export function alwaysReplicates(
 }
 
 /**
- * Diskful replicas in these places, not made yet, and a tie-breaker if a host is named for it; with
+ * Diskful replicas in these places, not made yet, and a tiebreaker if a node is named for it; with
  * DRBD's numbers if there are several, or if one alone is to have them too.
  */
 export function newReplicas(
@@ -58,12 +61,12 @@ export function newReplicas(
     : [...replicas, newTieBreaker(state, tieBreaker, places.length)]
 }
 
-/** A vote on this host, without a pool, not there yet. */
+/** The record of a new tiebreaker on this node. */
 export function newTieBreaker(state: TakenNumbers, node: string, drbdNodeId: number): Replica {
   return { ...newReplica(state, { node, pool: '' }, drbdNodeId), role: 'TieBreaker' }
 }
 
-/** "n1/p, n2/p, tie-breaker on n3". */
+/** "n1/p, n2/p, tiebreaker on n3". */
 export function whereAre(replicas: readonly Replica[]): string {
   return replicas
     .map((replica) =>
@@ -96,8 +99,8 @@ export function newReplica(state: TakenNumbers, place: Place, drbdNodeId?: numbe
 }
 
 /**
- * The replicas with a new one with data at the end. On the host of a tie-breaker it takes its place
- * and its numbers: the host knows the volume already.
+ * The replicas with a new one with data at the end. On the node of a tiebreaker it takes its place
+ * and its numbers: the node knows the volume already.
  */
 export function withNewCopy(
   state: TakenNumbers,
@@ -134,7 +137,7 @@ export function withSnapshotHoldersFirst(
   })
 }
 
-/** The number that DRBD may know one more replica by. */
+/** An unused DRBD node ID for one more replica. */
 export function freeNodeId(replicas: readonly Replica[]): number {
   return firstFree(new Set(replicas.flatMap(({ drbdNodeId }) => drbdNodeId ?? [])), 0)
 }
@@ -146,7 +149,7 @@ export function firstFree(taken: ReadonlySet<number>, from: number): number {
   return number
 }
 
-/** Room for a whole copy of `sizeBytes` in the pool; RESOURCE_EXHAUSTED with numbers if not. */
+/** RESOURCE_EXHAUSTED, with figures, unless `sizeBytes` fit in the pool. */
 export function requireRoom(state: StateView, place: Place, sizeBytes: number): void {
   requirePromise(
     state,
@@ -157,7 +160,7 @@ export function requireRoom(state: StateView, place: Place, sizeBytes: number): 
   )
 }
 
-/** Room for a replica in the pool to grow; RESOURCE_EXHAUSTED with numbers if not. */
+/** RESOURCE_EXHAUSTED, with figures, unless the replica can grow in its pool. */
 export function requireGrowth(state: StateView, place: Place, growthBytes: number): void {
   const needs = `${formatSize(growthBytes)} more`
   requirePromise(state, place, growthBytes, 'cannot grow the replica', needs)

@@ -1,4 +1,4 @@
-/** A tie-breaker comes and goes with the number of copies: an even number wants one. */
+/** Adds or removes a volume's tiebreaker, which an even number of data replicas needs. */
 import type { Replica, Volume } from '@keelson/shared/model'
 import { claimsOn } from '../../operations/index.ts'
 import { betterTieBreaker, demandOfVolume, placeTieBreaker } from '../../placement/index.ts'
@@ -8,7 +8,7 @@ import { isUsedOn } from './silent-host.ts'
 import { copiesOf } from './stable.ts'
 import { volumeSubject, withStatus } from './volume.ts'
 
-/** The volume with a tie-breaker where its copies want one and there is a host, else without. */
+/** The volume with a tiebreaker where its copies want one and there is a node, else without. */
 export function withParity(draft: Draft, volume: Volume): Volume {
   const { replicas } = volume.status
   const beside = copiesOf(volume).map(({ node }) => node)
@@ -38,8 +38,8 @@ export function withParity(draft: Draft, volume: Volume): Volume {
 }
 
 /**
- * A tie-breaker that shares a failure domain with copies though another host would not, and that
- * may go there now; undefined if it stands well.
+ * A tiebreaker that shares a failure domain with copies though another node would not, and that may
+ * go there now; undefined if it stands well.
  */
 export function voteToMove(
   state: StateView,

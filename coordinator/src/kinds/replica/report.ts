@@ -1,4 +1,4 @@
-/** What a host says of its replica: its phase, a sentence, and what follows for the volume. */
+/** Applies a node's replica report to the replica's phase and message, and to the volume. */
 import {
   type ItemPhase,
   isDiskful,
@@ -15,7 +15,7 @@ import {
 import { type Draft, firstReplica } from '../../state/index.ts'
 import { withStatus } from './volume.ts'
 
-/** The replica with a report of its host. */
+/** The replica with a report of its node. */
 export function replicaWithReport(replica: Replica, item: ObservedReplica, now: number): Replica {
   const { lastWords: _, replication: __, ...before } = replica
   const lastWords = knowsData(item) ? undefined : lastWordsOf(replica)
@@ -25,7 +25,7 @@ export function replicaWithReport(replica: Replica, item: ObservedReplica, now: 
     ...(item.replication && { replication: item.replication }),
     ...(lastWords && { lastWords }),
   }
-  // A tie-breaker has a usable device only while the volume is attached there.
+  // A tiebreaker has a usable device only while the volume is attached there.
   if (replica.role === 'TieBreaker' && item.replication?.role !== 'Primary')
     return { ...before, ...seen, devicePath: '', kernelDevice: '' }
   const reached = {
@@ -43,7 +43,9 @@ export function replicaWithReport(replica: Replica, item: ObservedReplica, now: 
   }
 }
 
-/** Whether the host can tell how its data is: not before the device is up, nor without its disk. */
+/**
+ * Whether the node knows the state of its data: not before the device is up, nor without its disk.
+ */
 function knowsData({ replication }: Pick<Replica, 'replication'>): boolean {
   return /^(UpToDate|Outdated|Inconsistent)$/.test(replication?.disk ?? '')
 }
@@ -54,14 +56,14 @@ function lastWordsOf(replica: Replica): Replica['lastWords'] {
 }
 
 /**
- * A replicated device that is there is usable only once its data is up to date, or once it reaches
- * somebody's data if it has none.
+ * An existing replicated device is usable only once its data is up to date or, if diskless, once it
+ * reaches a peer's data.
  */
 function phaseOf(replica: Replica, item: ObservedReplica): Pick<Replica, 'phase' | 'message'> {
   const { message, replication } = item
   const phase = replicaPhase(item.phase)
   if (!replication) return { phase, message }
-  // A tie-breaker that is to get a disk may report once more before it has learned of that.
+  // A tiebreaker that is becoming diskful may report once more before it receives that change.
   const awaitsDisk = isDiskful(replica) && !wasMade(replica) && replication.disk === 'Diskless'
   if (awaitsDisk && phase !== 'Failed') return { phase: 'Pending', message: 'being set up' }
   const judged = isDiskful(replica)
@@ -103,9 +105,9 @@ function apartWords({ connection, node }: PeerState): string {
 }
 
 /**
- * What a host says of the volume as a whole. Once there is data that counts, nobody begins the
- * volume anew, and once there is a file system, nobody makes one: the host that was told to is told
- * so. Changes to give up are given up once their host exchanges data with the others.
+ * Records that the volume is initialized or has a file system, so that neither step is repeated,
+ * and updates the node that was to do it. A pending discard ends once its node is connected to its
+ * peers.
  */
 export function learnFrom(
   draft: Draft,
@@ -119,7 +121,7 @@ export function learnFrom(
   const gaveUp = discardingNode === seen.node && isInTouch(volume, seen)
   if (!began && !made && !gaveUp) return volume
   if (began || made) draft.touchNode(firstReplica(volume)?.node ?? seen.node)
-  // Whoever is not made yet gets the data from now on, not what the volume began as.
+  // Replicas not yet provisioned now get the current data, not the volume's original source.
   if (began && sourceOf(volume) !== '')
     for (const one of volume.status.replicas)
       if (isDiskful(one) && !wasMade(one)) draft.touchNode(one.node)

@@ -1,10 +1,7 @@
 /**
- * Copies from replica to replica take turns, so that hosts have enough left for their users. Hosts
- * report what they copy and begin by themselves; the queue says who goes on, and the others are
- * told to wait by way of their volume's record (`resyncWaitingNodes`).
- *
- * Of two copies goes first, in this order: what an operator has put first, what has fewer whole
- * replicas, what is going on already, what is done sooner.
+ * Queues DRBD resyncs, so that nodes keep bandwidth for their workloads. Nodes start and report
+ * resyncs themselves; those that must wait are listed in the volume's `resyncWaitingNodes`. The
+ * order is: administrator priority, fewest complete replicas, already running, soonest finished.
  */
 import { isDiskful, type Replica, type Resync, sameData, type Volume } from '@keelson/shared/model'
 import { createDraft, createSelection, type StateView } from '../../state/index.ts'
@@ -15,11 +12,11 @@ import { replicationSettings } from '../replication/settings.ts'
 import { copiesOf } from './stable.ts'
 import { putVolume, touchHosts, withStatus } from './volume.ts'
 
-/** A copy in the queue; how fast it goes is for others to know. */
+/** A resync in the queue, without its speed. */
 export interface QueuedCopy extends Omit<Resync, 'expectedAt' | 'rateBytes'> {
-  /** Whether it may go on, whatever its host does at the moment. */
+  /** Whether the resync may proceed, regardless of its current state on the node. */
   readonly hasTurn: boolean
-  /** When the host said how much remains. */
+  /** When the node reported the remaining amount. */
   readonly reportedAt: number
 }
 
@@ -30,7 +27,9 @@ interface Copy extends Omit<QueuedCopy, 'hasTurn' | 'state' | 'volume'> {
   readonly wholeReplicas: number
 }
 
-/** Volumes changed by one command; each writes itself and the documents of up to seven hosts. */
+/**
+ * Volumes changed per command; each writes its record and the desired state of up to seven nodes.
+ */
 const VOLUMES_PER_COMMAND = 12
 
 /** What is being copied or waits for that, in the order in which it goes. */
@@ -59,7 +58,7 @@ const behind = createSelection(({ status }: Volume) =>
 )
 const withWaiting = createSelection(({ status }: Volume) => !!status.resyncWaitingNodes?.length)
 
-/** What hosts say they copy into their replicas; an offline one cannot be told to wait. */
+/** The incoming resyncs that nodes report; an offline node cannot be told to pause. */
 function copiesInto(state: StateView, volume: Volume): readonly Copy[] {
   const { resyncPriority: priority = 0, resyncWaitingNodes = [] } = volume.status
   const copies = volume.status.replicas.flatMap((replica): Copy[] => {
@@ -88,7 +87,7 @@ function copiesInto(state: StateView, volume: Volume): readonly Copy[] {
   return copies.map((copy) => ({ ...copy, wholeReplicas }))
 }
 
-/** The host that gives its data; of several the one that does at the moment. */
+/** The node that is the sync source; of several, the active one. */
 function sourceFor({ replication }: Replica) {
   const peers = replication?.peers ?? []
   return (
@@ -107,7 +106,7 @@ function compare(a: Copy, b: Copy): number {
   )
 }
 
-/** Volumes whose record does not say what the queue does, with the hosts that are to wait. */
+/** Volumes whose record does not say what the queue does, with the nodes that are to wait. */
 export function staleTurns(state: StateView): ReadonlyMap<string, readonly string[]> {
   const waiting = new Map<string, string[]>()
   for (const { hasTurn, toNode, volume } of resyncQueue(state)) {

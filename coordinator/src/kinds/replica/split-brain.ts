@@ -1,7 +1,7 @@
 /**
- * Replicas that were both written while they were not connected do not connect again by themselves:
- * somebody has to say whose changes are given up. The condition SplitBrain says that it is so, and
- * what each side has.
+ * Detects and resolves DRBD split brain. Replicas that were both written while disconnected stay
+ * apart until an administrator chooses whose changes to discard. The SplitBrain condition describes
+ * each side.
  */
 import {
   formatSize,
@@ -23,7 +23,7 @@ import { putVolume, requireAvailable, touchHosts, volumeSubject, withStatus } fr
 
 const CONDITION = 'SplitBrain'
 
-/** Gives up what one host has written since the replicas went apart. */
+/** Discards one node's writes since the split. */
 export function decideResolveSplitBrain(
   state: StateView,
   { discardNode, stamp, volume: name }: CommandOf<'ResolveSplitBrain'>,
@@ -40,7 +40,7 @@ export function decideResolveSplitBrain(
       `has no data on ${discardNode}`,
       `its replicas are on ${copies.map(({ node }) => node).join(', ')}`,
     )
-  // Hosts try again now and then, and do not stand alone for that moment.
+  // Nodes retry periodically, and are briefly not StandAlone while they do.
   const isKnown = hasSplitBrain(volume)
   const winners = copies.filter(
     (one) => one !== loser && (areApart(one, loser) || (isKnown && !isConnected(one, loser.node))),
@@ -82,7 +82,7 @@ function hasSplitBrain({ status }: Volume): boolean {
   return status.conditions.some(({ status: is, type }) => type === CONDITION && is === 'True')
 }
 
-/** Whether two hosts have stopped to try and connect, as far as either says. */
+/** Whether either of two nodes reports that they have stopped trying to connect. */
 function areApart(one: Replica, other: Replica): boolean {
   if (isConnected(one, other.node) || isConnected(other, one.node)) return false
   return standsAlone(one, other.node) || standsAlone(other, one.node)
@@ -124,11 +124,11 @@ function sidesOf(replicas: readonly Replica[]): string {
     .join('; ')
 }
 
-/** After a report: the condition follows what hosts say, with an event when it becomes true. */
+/** After a report: the condition follows what nodes say, with an event when it becomes true. */
 export function followSplitBrain(draft: Draft, volume: Volume, seen: Replica): Volume {
   const { discardingNode, initialized, move } = volume.status
-  // Before the first data there is nothing that one side could have and the other lack, and the
-  // hosts of a move are parted on purpose.
+  // Replicas cannot diverge before the volume is initialized, and the nodes of a move are
+  // disconnected on purpose.
   if (!initialized || move) return volume
   const isKnown = hasSplitBrain(volume)
   const others = copiesOf(volume).filter(({ node }) => node !== seen.node)

@@ -12,7 +12,7 @@ export function requireInitialized(volume: Volume, problem: string): void {
     refuse(volume, `${problem}: the changes made on ${status.discardingNode} are being discarded`)
 }
 
-/** Whether hosts have begun the volume, and none has said that its data counts. */
+/** Whether nodes have begun the volume, and none has said that its data counts. */
 export function isBeforeFirstSync({ status }: Volume): boolean {
   return !status.initialized && status.replicas.some(({ replication }) => replication !== undefined)
 }

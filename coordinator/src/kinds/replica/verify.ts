@@ -1,6 +1,6 @@
 /**
- * All copies of a volume are compared block by block. The name of the operation is the token that
- * hosts are given and give back when they are done; nothing is changed on any of them.
+ * Online verification: compares a volume's replicas block by block, without changing them. Nodes
+ * receive the operation's name as a token and report it when they finish.
  */
 import { formatSize, type ObservedReplica, type Volume } from '@keelson/shared/model'
 import {
@@ -106,7 +106,7 @@ function failIfReplicasChanged(draft: Draft, volume: Volume): StepResult<Volume>
     : undefined
 }
 
-/** The volume with what a host has found. */
+/** The volume with what a node has found. */
 export function noteCompared(volume: Volume, node: string, item: ObservedReplica): Volume {
   const { verification } = volume.status
   if (!verification || verification.finishedAt !== undefined) return volume

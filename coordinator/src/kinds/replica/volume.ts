@@ -1,4 +1,4 @@
-/** Records of volumes: what a spec is completed with, and how their status is made. */
+/** Helpers that complete a volume's spec, derive its status and store its record. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkNewVolumeName,
@@ -24,7 +24,7 @@ import {
 import type { Draft, StateView } from '../../state/index.ts'
 import { found, stillDeleting } from '../common/lookup.ts'
 
-/** Where operations on volumes find them: nothing goes on with one that is being deleted. */
+/** Record access for operations on volumes. None advances on a volume that is being deleted. */
 export const ON_VOLUME: Pick<OperationType<Volume>, 'find' | 'put'> = {
   find(draft, operation) {
     const volume = draft.get('volume', subjectName(operation))
@@ -78,7 +78,7 @@ export function withStatus(
   return { ...volume, status: status as unknown as VolumeStatus }
 }
 
-/** The volume without leave to use it on that host. */
+/** The volume without its attachment on that node. */
 export function withoutAttachment(volume: Volume, node: string): Volume {
   const left = volume.status.attachments?.filter((one) => one.node !== node) ?? []
   return withStatus(volume, { attachments: left.length > 0 ? left : undefined })
@@ -102,7 +102,7 @@ export function withActualSize(volume: Volume): Volume {
   return isNews ? withStatus(volume, { actualSizeBytes }) : volume
 }
 
-/** The documents of all hosts that know of the volume change. */
+/** Increments the desired state generation of all nodes of the volume. */
 export function touchHosts(draft: Draft, { status }: Volume): void {
   for (const { node } of status.replicas) draft.touchNode(node)
   // The source of a transfer may have snapshots only.

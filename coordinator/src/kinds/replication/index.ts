@@ -12,7 +12,7 @@ declare module '../common/command.ts' {
   }
 }
 
-/** The room. */
+/** The kind. */
 export const replication = defineKind({
   decisions: {
     UpdateReplicationSettings: decideUpdateReplicationSettings,

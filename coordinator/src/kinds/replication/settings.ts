@@ -1,3 +1,4 @@
+/** Reads and updates the cluster's settings for healing and resyncs. */
 import { DEFAULT_REPLICATION_SETTINGS, type ReplicationSettings } from '@keelson/shared/model'
 import { createDraft, type Draft, REPLICATION_SETTINGS, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'

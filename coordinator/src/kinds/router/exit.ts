@@ -1,4 +1,4 @@
-/** Which host carries the way out of a router. Only one does, and another when that is gone. */
+/** Chooses the single NAT gateway node of a router, and replaces it when it goes offline. */
 import { reachingHosts } from '../../placement/index.ts'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
@@ -6,8 +6,8 @@ import { isOnline } from '../common/lookup.ts'
 import type { RouterRecord } from '../network/records.ts'
 
 /**
- * The host for a way out through a network: the one that has it as long as it can, then the one
- * with the fewest. Empty if no host that is there reaches the network.
+ * Keeps the current node if possible, or else picks the one with the fewest gateways. Empty if no
+ * online node reaches the external network.
  */
 export function exitNodeFor(state: StateView, network: string, before = ''): string {
   const online = reachingHosts(state, network).filter((node) => isOnline(state, node))
@@ -21,14 +21,14 @@ export function exitNodeFor(state: StateView, network: string, before = ''): str
   return able.sort((a, b) => loadOf(a) - loadOf(b) || (a < b ? -1 : 1))[0] ?? ''
 }
 
-/** Routers whose way out has to go to another host, and can. */
+/** Routers whose gateway must move to another node, and can. */
 export function lostExits(state: StateView): readonly string[] {
   return [...state.table('router').values()].flatMap((router) =>
     nextExitNode(state, router) === undefined ? [] : router.meta.name,
   )
 }
 
-/** Has other hosts carry ways out whose host is gone. */
+/** Fails over the gateways of lost nodes. */
 export function decideMoveExits(
   state: StateView,
   { routers, stamp }: CommandOf<'MoveRouterExits'>,

@@ -1,4 +1,4 @@
-/** Routers between networks, and out of the cluster by one host each. */
+/** Routers between networks, each with at most one NAT gateway node. */
 
 import type { RouterSpec } from '@keelson/shared/model'
 import type { OwnedCreation, Replacement } from '../common/command.ts'
@@ -14,12 +14,12 @@ declare module '../common/command.ts' {
     readonly CreateRouter: OwnedCreation<RouterSpec>
     readonly UpdateRouter: Replacement<RouterSpec>
     readonly DeleteRouter: { readonly name: string }
-    /** Ways out of hosts that are not there go to others. */
+    /** Moves NAT gateways from offline nodes to other nodes. */
     readonly MoveRouterExits: { readonly routers: readonly string[] }
   }
 }
 
-/** The room. */
+/** The kind. */
 export const router = defineKind({
   resource: routers,
   tenancy,

@@ -1,4 +1,4 @@
-/** Routers that name each other: the records of both say so, and their networks do not overlap. */
+/** Router peering. Both routers must name each other, and their networks must not overlap. */
 
 import { localName, qualifiedName, sameData, scopeOf } from '@keelson/shared/model'
 import type { Draft } from '../../state/index.ts'

@@ -1,3 +1,4 @@
+/** Defines the API resource for routers and validates their spec. */
 import { routerCodec, routerSpecCodec } from '@keelson/shared/codec'
 import { checkScopedName, type RouterSpec } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
@@ -9,12 +10,12 @@ import { hostsOf } from '../network/routing.ts'
 import { addressOf, plainAddress } from '../network/subnets.ts'
 
 const MOST_NETWORKS = 64
-/** Of hosts that have said nothing. */
+/** For nodes that have not reported. */
 const NOT_YET = 'not yet'
 const MOST_ADDRESSES = 1_000
 const MOST_PEERS = 16
 
-/** Routers in the API, with what their hosts say. */
+/** Routers in the API, with what their nodes say. */
 export const routers = defineResource({
   message: 'Router',
   kind: 'router',
@@ -32,7 +33,7 @@ export const routers = defineResource({
   },
 })
 
-/** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
+/** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitRouterSpec({ exit, networks, peers = [] }: RouterSpec): RouterSpec {
   checkLength('spec.networks', networks, MOST_NETWORKS)
   for (const [index, name] of networks.entries())

@@ -31,7 +31,7 @@ export function decideCreateRouter(state: StateView, command: CommandOf<'CreateR
   return draft.decision({ name })
 }
 
-/** Replaces the spec; networks that stay keep their port, machines their addresses outside. */
+/** Replaces the spec; networks that stay keep their port, VMs their addresses outside. */
 export function decideUpdateRouter(state: StateView, command: CommandOf<'UpdateRouter'>): Decision {
   const { expectedResourceVersion, name, spec, stamp } = command
   const before = found(state.table('router').get(name), 'router', name)
@@ -49,7 +49,7 @@ export function decideUpdateRouter(state: StateView, command: CommandOf<'UpdateR
   return draft.decision({ name })
 }
 
-/** Deletes a router; its numbers are free when every host has let go of it. */
+/** Deletes a router; its numbers are free when every node has let go of it. */
 export function decideDeleteRouter(
   state: StateView,
   { name, stamp }: CommandOf<'DeleteRouter'>,
@@ -59,7 +59,7 @@ export function decideDeleteRouter(
   if (before.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
   refuseStranded(state, name)
   const meta = { ...before.meta, deletionRequestedAt: stamp.now }
-  // Its networks are free for another one at once; the numbers that hosts know are not.
+  // Its networks are free for another router at once; the numeric IDs that nodes know are not.
   const gone = { exitNode: '', exitAddress: '', floatingAddresses: [], message: '' }
   const status = { ...gone, phase: 'Deleting' } as const
   draft.put('router', name, { ...before, meta, ports: {}, status })
@@ -147,7 +147,7 @@ function takePort(draft: Draft, name: string): number {
   return portKey
 }
 
-/** The host and the addresses of a way out. */
+/** The node and addresses of a NAT gateway. */
 function openExit(
   draft: Draft,
   owner: Owner,
@@ -186,7 +186,7 @@ function openExit(
   })
   const exitAddress = keptExit || choose('')
   const floatingAddresses = fixed.map((one) => ({ ...one, address: one.address || choose('') }))
-  // A host that is gone for a while is better than none.
+  // A temporarily offline node is better than none.
   const exitNode = exitNodeFor(state, exit.network, had?.exitNode) || (had?.exitNode ?? '')
   return { exitNode, exitAddress, floatingAddresses }
 }

@@ -1,3 +1,4 @@
+/** Tenancy rules for routers. */
 import { ref, type Tenancy } from '../common/tenancy.ts'
 
 /** Tenant access to routers. */

@@ -1,3 +1,4 @@
+/** Defines the API resource for schedules. */
 import { scheduleCodec, scheduleSpecCodec } from '@keelson/shared/codec'
 import type { ScheduleFailure, ScheduleRun, ScheduleStatus } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'

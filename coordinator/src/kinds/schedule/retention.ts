@@ -12,7 +12,7 @@ export type Retention = Pick<ScheduleSpec, KeepRule | 'timeZone'>
 /** A snapshot or backup. */
 export interface RecoveryPoint {
   readonly createdAt: number
-  /** A Damaged point never expires: it keeps the alert on until somebody repairs the damage. */
+  /** A Damaged point never expires: it keeps the alert firing until the damage is repaired. */
   readonly health: 'Pending' | 'Good' | 'Damaged' | 'Failed'
 }
 

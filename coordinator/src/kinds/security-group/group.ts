@@ -64,7 +64,7 @@ export function decideDeleteGroup(
 
 const describe = ({ rules }: SecurityGroupSpec) => plural(rules.length, 'rule')
 
-/** A rule can name the group itself: its machines reach each other then. */
+/** A rule can name its own group, which lets the group's VMs reach each other. */
 function checkGroups(
   state: StateView,
   tenant: string,

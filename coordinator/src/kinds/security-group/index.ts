@@ -1,4 +1,4 @@
-/** Security groups: what may reach machines, and what they may reach. */
+/** Security groups: ingress and egress firewall rules for VMs. */
 import type { SecurityGroupSpec } from '@keelson/shared/model'
 import type { OwnedCreation, Replacement } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
@@ -14,7 +14,7 @@ declare module '../common/command.ts' {
   }
 }
 
-/** The room. What hosts are told of them stands with their networks. */
+/** The kind. Nodes receive security groups with their networks. */
 export const securityGroup = defineKind({
   resource: securityGroups,
   tenancy,

@@ -1,3 +1,4 @@
+/** Defines the API resource for security groups and validates their spec. */
 import { securityGroupCodec, securityGroupSpecCodec } from '@keelson/shared/codec'
 import {
   checkScopedName,
@@ -11,11 +12,11 @@ import { defineResource, ofTenant } from '../kind.ts'
 import { memberOf } from '../network/firewall.ts'
 import { networkOf } from '../network/subnets.ts'
 
-/** Most entries of lists: hosts make rules of each. */
+/** Maximum list length: nodes generate rules for each entry. */
 const MOST = 64
 const LAST_PORT = 65_535
 
-/** Security groups in the API, with how many machines they hold for. */
+/** Security groups in the API, with how many VMs they hold for. */
 export const securityGroups = defineResource({
   message: 'SecurityGroup',
   kind: 'securityGroup',
@@ -33,7 +34,7 @@ export const securityGroups = defineResource({
   },
 })
 
-/** The spec in one of the ways it can be written; INVALID_ARGUMENT with the path of the field. */
+/** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitSecurityGroupSpec({ machineSelector, rules }: SecurityGroupSpec) {
   at('spec.machine_selector', () => parseSelector(machineSelector))
   checkLength('spec.rules', rules, MOST)

@@ -1,3 +1,4 @@
+/** Tenancy rules for security groups. */
 import { ref, type Tenancy } from '../common/tenancy.ts'
 
 /** Tenant access to security groups. Selectors and rules match only objects of the same owner. */

@@ -1,4 +1,4 @@
-/** What can be said about snapshots without the state. */
+/** Validates snapshot requests and builds their commands. */
 import { checkLabels, checkName, checkScopedName, isHidden, localName } from '@keelson/shared/model'
 import {
   type Admission,
@@ -25,7 +25,7 @@ export function createSnapshotCommand(
   return admission.plain('CreateSnapshot', actor, { ...admitNamed(named), volume })
 }
 
-/** Snapshots of one moment to take. */
+/** The command for a consistent snapshot of several volumes. */
 export function createSnapshotGroupCommand(
   admission: Admission,
   actor: string,

@@ -45,15 +45,15 @@ import { volumeClaim } from '../replica/volume.ts'
 import { provesEquality } from './equality.ts'
 import { markSnapshotDeleting, putSnapshot } from './records.ts'
 
-/** After this long writes go on by themselves, whatever becomes of the coordinator. */
+/** I/O resumes after this time, even without a coordinator. */
 export const HOLD_LEASE_MS = 10_000
 /** A moment with writes held back that is not over by then is given up. */
 const MOMENT_TIMEOUT_MS = 3 * HOLD_LEASE_MS
 
-/** So long a moment without writers waits for a host that is offline or keeps failing. */
+/** How long a snapshot without writers waits for a node that is offline or keeps failing. */
 const QUIET_TIMEOUT_MS = 600_000
 
-/** Hosts where the volume may be written, so that they have to hold writes back. */
+/** The nodes that may write to the volume, and so must suspend I/O. */
 export function hostsOfWriters({ status }: Volume): readonly string[] {
   return (status.attachments ?? []).map(({ node }) => node)
 }
@@ -71,7 +71,7 @@ export function holdersOf(
 interface Taking {
   readonly moment: SnapshotMoment
   readonly snapshots: readonly Snapshot[]
-  /** Hosts that have to hold writes back. */
+  /** Nodes that must suspend writes. */
   readonly holders: readonly string[]
 }
 
@@ -91,7 +91,7 @@ function openMoment(draft: Draft, snapshot: Snapshot | undefined): Taking | unde
   return { moment, snapshots, holders: [...new Set(holders)] }
 }
 
-/** Notes what a host says about the writes it holds back. */
+/** Records a node's report on its suspended I/O. */
 export function recordHold(draft: Draft, node: string, item: ObservedHold): void {
   const first = draft.state.hosts.snapshotByUid(item.uid)
   const taking = openMoment(draft, first === undefined ? undefined : draft.get('snapshot', first))
@@ -111,7 +111,7 @@ export function recordHold(draft: Draft, node: string, item: ObservedHold): void
   })
 }
 
-/** Where nobody writes it begins with Taking, and ends there; so does a snapshot without moment. */
+/** Without writers, or without a `moment`, a snapshot starts and ends in Taking. */
 export const snapshotCreate: OperationType<Snapshot, SnapshotStage> = {
   kind: 'SnapshotCreate',
   find: (draft, operation) => draft.get('snapshot', subjectName(operation)),
@@ -213,7 +213,7 @@ function allTaken(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   return [snapshot]
 }
 
-/** All are taken, and whoever held writes back has let them go on only when told to. */
+/** All snapshots are taken, and no node resumed writes before it was told to. */
 function isOver(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const taking = openMoment(draft, snapshot)
   const { holders, moment, snapshots } = taking ?? { holders: [], snapshots: [snapshot] }
@@ -310,14 +310,14 @@ function giveUpMoment(draft: Draft, taking: Taking, why: string): void {
   dropMoment(draft, taking)
 }
 
-/** Deletes a snapshot, and with it all others of a moment that is still being taken. */
+/** Deletes a snapshot, and the rest of its consistency group if that is still being taken. */
 export function dropSnapshots(draft: Draft, snapshot: Snapshot): void {
   const taking = openMoment(draft, snapshot)
   if (taking) dropMoment(draft, taking)
   else markSnapshotDeleting(draft, snapshot)
 }
 
-/** The same with the operation that takes it: whoever gave it up needs no event about that. */
+/** Also ends the operation that takes it, without an event. */
 export function giveUpSnapshot(draft: Draft, snapshot: Snapshot, why: string): void {
   dropSnapshots(draft, snapshot)
   const taking = runningOperation(draft, 'SnapshotCreate', `snapshot/${snapshot.meta.name}`)
@@ -334,7 +334,7 @@ function dropMoment(draft: Draft, { holders, moment, snapshots }: Taking): void 
   for (const node of holders) draft.touchNode(node)
 }
 
-/** With a snapshot that was given up the documents of hosts that held writes back change too. */
+/** Updates the desired state of the nodes that suspended I/O for an aborted snapshot. */
 export function touchHolders(draft: Draft, { spec, status }: Snapshot): void {
   if (!status.moment || status.moment.stage === 'Taken') return
   const volume = draft.get('volume', spec.volume)

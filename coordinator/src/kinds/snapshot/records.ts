@@ -1,4 +1,4 @@
-/** Writing snapshots, for every decision about them. */
+/** Helpers that write snapshot records. */
 import { isHidden, type Snapshot, snapshotPhase } from '@keelson/shared/model'
 import type { Draft } from '../../state/index.ts'
 
@@ -10,7 +10,7 @@ export function putSnapshot(draft: Draft, snapshot: Snapshot): void {
   draft.put('snapshot', name, { ...snapshot, status: { ...snapshot.status, phase } })
 }
 
-/** Hosts hear of a copy when there is something to copy. */
+/** Nodes are notified of a copy once its source data exists. */
 function touchCopy(draft: Draft, source: string): void {
   for (const { kind, phase, subject } of draft.state.operations.values()) {
     if (kind !== 'VolumeClone' || phase !== 'Running') continue
@@ -20,7 +20,7 @@ function touchCopy(draft: Draft, source: string): void {
   }
 }
 
-/** Puts the snapshot with every replica Deleting, and tells its hosts. */
+/** Stores the snapshot with every replica Deleting, and notifies its nodes. */
 export function markSnapshotDeleting(draft: Draft, snapshot: Snapshot): void {
   const replicas = snapshot.status.replicas.map((replica) => ({
     ...replica,

@@ -1,4 +1,4 @@
-/** What a host says of its parts of snapshots. */
+/** Records the snapshot status that a node reports. */
 
 import {
   type ObservedSnapshot,
@@ -13,7 +13,7 @@ import { isUnwantedCopy } from '../replica/snapshot-copies.ts'
 import { snapshotCreate, touchHolders } from './moment.ts'
 import { putSnapshot } from './records.ts'
 
-/** Records how the host's part of a snapshot fares. */
+/** Records how the node's part of a snapshot fares. */
 export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapshot): void {
   const name = draft.state.hosts.snapshotByUid(item.uid)
   const snapshot = name === undefined ? undefined : draft.get('snapshot', name)
@@ -55,13 +55,13 @@ function snapshotWithReport(replica: SnapshotReplica, item: ObservedSnapshot): S
   }
 }
 
-/** Moves the snapshot's operation along with the slowest host. */
+/** Advances the snapshot's operation at the pace of the slowest node. */
 function followSnapshot(draft: Draft, snapshot: Snapshot): void {
   const { moment, replicas, sizeBytes } = snapshot.status
   const operation = runningOperation(draft, 'SnapshotCreate', `snapshot/${snapshot.meta.name}`)
   if (!operation) return
   if (replicas.every(({ phase }) => phase === 'Ready')) {
-    // Whether it is of one moment is not for one report to tell.
+    // A single report cannot establish point-in-time consistency.
     if (!moment) takeStep(draft, snapshotCreate, operation, snapshot)
     return
   }

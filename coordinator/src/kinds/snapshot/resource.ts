@@ -1,9 +1,10 @@
+/** Defines the API resource for volume snapshots. */
 import { snapshotCodec } from '@keelson/shared/codec'
 import { isHidden } from '@keelson/shared/model'
 import { findVolume } from '../common/lookup.ts'
 import { defineResource } from '../kind.ts'
 
-/** Snapshots in the API; those that are only there for a copy are nobody's business. */
+/** Snapshots in the API, without the hidden ones. */
 export const snapshots = defineResource({
   message: 'Snapshot',
   kind: 'snapshot',

@@ -1,8 +1,7 @@
 /**
- * A volume returns to a snapshot of it, in the same places and with the same numbers. Its new
- * content has a uid of its own. Only by that do hosts tell old from new: it gives replicas their
- * names on disk and their secret, so that one that comes back late can neither be taken for the new
- * one nor join it.
+ * Rolls a volume back to a snapshot, keeping its pools and DRBD numbers. The new content gets its
+ * own UID, which determines the replicas' on-disk names and shared secret. An old replica that
+ * returns late can therefore neither pass for a new one nor connect to it.
  */
 
 import {
@@ -245,7 +244,7 @@ export function refuseRollback(
   )
 }
 
-/** A host where the volume is used, or was and has not let go of it yet. */
+/** A node where the volume is used, or was and has not let go of it yet. */
 export function hostInUse(state: StateView, { status }: Volume): string | undefined {
   const primary = status.replicas.find(
     ({ node, phase, replication }) =>
@@ -255,8 +254,8 @@ export function hostInUse(state: StateView, { status }: Volume): string | undefi
 }
 
 /**
- * After a host has let go of its replica; the last one begins the new content. One that only used
- * the data of others, or has lost its own with its pool, was leaving anyway and is not made again.
+ * Records that a node has removed its replica; the last one starts the recreation. Diskless clients
+ * and replicas in lost pools are not recreated.
  */
 export function emptyReplica(draft: Draft, volume: Volume, node: string): void {
   const replicas = volume.status.replicas.flatMap((one) => {

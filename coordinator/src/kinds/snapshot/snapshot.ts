@@ -1,4 +1,4 @@
-/** Snapshots are taken, alone or several at one moment, and deleted. */
+/** Creates snapshots, singly or as a consistency group, and deletes them. */
 
 import {
   formatSize,
@@ -29,7 +29,7 @@ import { copiesOf } from '../replica/stable.ts'
 import { requireAvailable } from '../replica/volume.ts'
 import { giveUpSnapshot, hostsOfWriters } from './moment.ts'
 
-/** Takes a snapshot on every host with data of the volume. */
+/** Takes a snapshot on every node with data of the volume. */
 export function decideCreateSnapshot(
   state: StateView,
   command: CommandOf<'CreateSnapshot'>,
@@ -122,7 +122,7 @@ function ownerOf({ meta: { tenant } }: Volume) {
   return tenant === undefined ? {} : { tenant }
 }
 
-/** Hosts that one moment may concern, so that each of its steps fits one transaction. */
+/** Maximum nodes in one consistent snapshot, so that each step fits in one transaction. */
 const MAXIMUM_HOSTS = MAXIMUM_WRITES - 24
 
 /**
@@ -175,7 +175,10 @@ export function takeSnapshots(
   return startOperation(draft, 'SnapshotCreate', `snapshot/${first.name}`, message, first.uid)
 }
 
-/** Writes can wait for one moment at a time, not for a copy, and only where hosts can be asked. */
+/**
+ * Writes can be suspended for one snapshot at a time, only on online nodes, and not for a full
+ * copy.
+ */
 function requireHold(state: StateView, items: readonly Wanted[]): void {
   for (const { sources, volume } of items) {
     const { name } = volume.meta

@@ -1,3 +1,4 @@
+/** Tenancy rules for volume snapshots. */
 import { isHidden, type Snapshot } from '@keelson/shared/model'
 import { ref, type Tenancy } from '../common/tenancy.ts'
 

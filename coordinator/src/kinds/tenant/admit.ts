@@ -1,4 +1,4 @@
-/** What can be said about tenants without the state. */
+/** Validates the name and spec of a tenant. */
 
 import {
   checkName,

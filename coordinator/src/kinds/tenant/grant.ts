@@ -1,8 +1,7 @@
 /**
- * Room that Kubernetes hands out by itself. A ResourceQuota in the namespace of a tenant lets pods
- * and claims in up to an amount, and that amount is taken out of the tenant's quota before it is
- * written there. It comes back only when the ResourceQuota in force allows less: until then
- * somebody may still use it.
+ * Grants part of a tenant's quota to its Kubernetes namespace, where a ResourceQuota enforces it.
+ * The amount is deducted before the ResourceQuota is written, and is returned only once a lower
+ * ResourceQuota is in force.
  */
 import type { KubernetesGrant, Tenant } from '@keelson/shared/model'
 import {
@@ -88,8 +87,8 @@ interface Sharing {
 }
 
 /**
- * What a namespace may have beyond what it uses. Those that share a quota get equal parts of what
- * nobody uses, and what somebody waits for is left out.
+ * A namespace's allowance beyond its usage. Namespaces that share a quota get equal parts of the
+ * unused amount, minus the amount held back for waiting requests.
  */
 function shareOf(state: StateView, { key, left, now, owner, tenant }: Sharing): number {
   const others = idleUnder(state, owner, key) - idleIn(state.tenancy.standing(tenant), key)
@@ -105,7 +104,7 @@ function heldBack(state: StateView, owner: string, key: string, now: number): nu
   return held && held.until > now ? (amountsOf(held.amounts).get(key) ?? 0) : 0
 }
 
-/** Has namespaces give back room that somebody waits for. */
+/** Makes namespaces return quota that a request is waiting for. */
 export function decideHoldBack(state: StateView, command: CommandOf<'HoldBackQuota'>): Decision {
   const { amount, forMs, key, stamp } = command
   const tenant = findTenant(state, command.tenant)

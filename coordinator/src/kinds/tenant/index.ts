@@ -39,7 +39,7 @@ declare module '../common/command.ts' {
       /** Also if Kubernetes manages it. */
       readonly force: boolean
     }
-    /** For names that volumes and machines carry, and the root. */
+    /** Creates the root tenant and the tenants that volumes and VMs name. */
     readonly MakeTenants: {
       readonly tenants: readonly { readonly name: string; readonly uid: string }[]
     }

@@ -18,7 +18,7 @@ import {
 } from '../../state/index.ts'
 import { boundKeys, boundOf, nameOf, say } from './quota.ts'
 
-/** Nothing of anything, and no bound. */
+/** All zero: no usage, or no limit. */
 export const NO_AMOUNTS: TenantResources = { classStorageBytes: {}, devices: {}, extended: {} }
 
 /** The status that is stored; what it lacks is derived. */

@@ -1,7 +1,4 @@
-/**
- * Quotas hold because each decision is weighed as a whole before it is taken: whatever makes a
- * tenant use more is found in what is to be written, not in who asked.
- */
+/** Enforces tenant quotas on the writes of each decision, whatever the command or caller. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, lineOfTenant } from '@keelson/shared/model'
@@ -26,10 +23,10 @@ export interface Shortage {
   readonly amount: number
 }
 
-/** A refusal that Kubernetes could help out of: it holds room that it does not use. */
+/** Quota errors that Kubernetes could resolve by returning its unused grant. */
 const SHORTAGES = new WeakMap<KeelsonError, Shortage>()
 
-/** What a refusal lacks that Kubernetes has and does not use; undefined if that does not help. */
+/** The missing quota that Kubernetes holds unused; undefined if reclaiming would not help. */
 export function shortageOf(error: unknown): Shortage | undefined {
   return error instanceof KeelsonError ? SHORTAGES.get(error) : undefined
 }
@@ -109,7 +106,7 @@ export function boundOf(state: StateView, tenant: string, key: string) {
   return undefined
 }
 
-/** Sorts that its own quota bounds for a tenant, or one above it. */
+/** The resources that the quota of a tenant or an ancestor limits. */
 export function boundKeys(state: StateView, tenant: string): ReadonlySet<string> {
   const line = lineOfTenant(tenant)
   return new Set(line.flatMap((name) => [...state.tenancy.standing(name).quota.keys()]))

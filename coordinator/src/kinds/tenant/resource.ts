@@ -1,3 +1,4 @@
+/** Defines the API resource for tenants. */
 import { tenantCodec } from '@keelson/shared/codec'
 import { isWithin } from '@keelson/shared/model'
 import { defineResource } from '../kind.ts'

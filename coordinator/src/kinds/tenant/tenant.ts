@@ -1,3 +1,4 @@
+/** Creates, updates and deletes tenants. */
 import {
   checkLabels,
   lineOfTenant,
@@ -57,7 +58,7 @@ function put(draft: Draft, tenant: Tenant): void {
   draft.put('tenant', tenant.meta.name, tenant)
 }
 
-/** Refuses a quota that the ancestors have no room for. */
+/** Rejects a quota that does not fit in the ancestors' quotas. */
 function checkQuota(state: StateView, name: string, before: Amounts, after: Amounts): void {
   const parent = parentTenant(name)
   if (parent === '') return
@@ -81,7 +82,7 @@ function checkClasses(state: StateView, { allowedStorageClasses, parent }: Tenan
 export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateTenant'>): Decision {
   const { kubernetes, name, removeLabels, setLabels, stamp } = command
   const before = findTenant(state, name)
-  // Whoever names the object takes the tenant over, as the layer does.
+  // A caller that names the Kubernetes object takes over the tenant, as the Kubernetes layer does.
   if (command.spec && !kubernetes) refuseElsewhere('tenant', before.meta, stamp, 'edit')
   checkVersion('tenant', name, before.meta, command.expectedResourceVersion)
   const labels: Record<string, string> = { ...before.meta.labels, ...setLabels }
@@ -136,7 +137,7 @@ function listed(names: readonly string[]): string {
   return `${names.slice(0, MOST_NAMED).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
 }
 
-/** Names that have no record: the root, whoever owns something, and all above them, those first. */
+/** Tenants without a record: the root, resource owners and their ancestors, ancestors first. */
 export function missingTenants(state: StateView): readonly string[] {
   const missing = new Set<string>()
   const table = state.table('tenant')

@@ -1,3 +1,4 @@
+/** Defines the API resource for VM snapshots. */
 import { vmSnapshotCodec } from '@keelson/shared/codec'
 import { findMachine } from '../common/lookup.ts'
 import { defineResource } from '../kind.ts'

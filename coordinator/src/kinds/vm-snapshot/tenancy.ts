@@ -1,3 +1,4 @@
+/** Tenancy rules for VM snapshots. */
 import { ref, type Tenancy } from '../common/tenancy.ts'
 
 /** Tenant access to VM snapshots. Snapshots and clones belong to the owner of their VM. */

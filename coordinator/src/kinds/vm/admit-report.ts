@@ -1,4 +1,4 @@
-/** What can be said about the report of an engine, and about its objects, without the state. */
+/** Validates an engine's status report for a VM. */
 import { isIP } from 'node:net'
 import {
   type EngineReport,
@@ -23,7 +23,7 @@ const MOST_INTERFACES = 64
 /** Addresses of one interface that are kept. */
 const MOST_ADDRESSES = 32
 
-/** What an engine says of a machine; without a report it has nothing of it any more. */
+/** What an engine says of a VM; without a report it has nothing of it any more. */
 export function reportVirtualMachineCommand(
   admission: Admission,
   actor: string,

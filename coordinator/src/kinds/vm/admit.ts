@@ -1,4 +1,4 @@
-/** What can be said about a machine's spec without the state. */
+/** Validates and normalizes the spec of a VM. */
 
 import { isIP } from 'node:net'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -35,9 +35,9 @@ const MOST_MEMORY_BYTES = 2 ** 46
 const HUGEPAGE_SIZES: readonly number[] = [0, 2 * MIB, 1024 * MIB]
 const MOST_DEVICES = 64
 const MOST_FEATURES = 64
-/** Most disks of one machine. */
+/** Most disks of one VM. */
 export const MOST_DISKS = 64
-/** Machine and new volumes are made in one transaction, with the documents of all their hosts. */
+/** A VM, its new volumes and the generations of all their nodes must fit in one transaction. */
 export const MOST_NEW_VOLUMES = 8
 const MOST_INTERFACES = 32
 
@@ -47,8 +47,8 @@ const WORD = /^[A-Za-z0-9][-A-Za-z0-9_.]{0,62}$/
 const MAC = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/
 
 /**
- * The spec of a machine with the names of its new volumes filled in. Raises INVALID_ARGUMENT with
- * the path of the field.
+ * The spec of a VM with the names of its new volumes filled in. Raises INVALID_ARGUMENT with the
+ * path of the field.
  */
 export function admitMachineSpec(name: string, spec: VirtualMachineSpec): VirtualMachineSpec {
   checkCompute(spec.compute, 'spec.compute')
@@ -85,7 +85,7 @@ export function admitMachineSpec(name: string, spec: VirtualMachineSpec): Virtua
   }
 }
 
-/** INVALID_ARGUMENT with the path of the field if no machine can be like this. */
+/** INVALID_ARGUMENT with the path of the field if no VM can be like this. */
 export function checkCompute(compute: ComputeDemand, path: string): void {
   const { cpuFeatures, cpuPolicy, devices, hugepageSizeBytes, memoryBytes, vcpus } = compute
   if (vcpus < 1 || vcpus > MOST_VCPUS)
@@ -202,7 +202,7 @@ function checkInterface(item: VirtualMachineInterface, path: string): void {
     refuseField(`${path}.ip_addresses`, 'at most one address of each family is possible')
 }
 
-/** A machine to make, with its volumes. */
+/** A VM to make, with its volumes. */
 export function createVirtualMachineCommand(
   admission: Admission,
   actor: string,
@@ -220,7 +220,7 @@ export function createVirtualMachineCommand(
   })
 }
 
-/** A machine to change. */
+/** A VM to change. */
 export function updateVirtualMachineCommand(
   admission: Admission,
   actor: string,

@@ -4,10 +4,10 @@ import { engineOf, needsLibvirt, type StateView, vmEngineStatus } from '../../st
 import { forbid } from '../common/refuse.ts'
 import { LIBVIRT } from './libvirt.ts'
 
-/** What agents call it when they can run machines. */
+/** The capability of agents that can run VMs. */
 const CAPABILITY = 'machine'
 
-/** FAILED_PRECONDITION for what the engine that would run a new machine does not do. */
+/** FAILED_PRECONDITION for what the engine that would run a new VM does not do. */
 export function checkEngine(state: StateView, spec: VirtualMachineSpec): void {
   if (needsLibvirt(spec) && vmEngineStatus(state).engine !== LIBVIRT)
     forbid(
@@ -16,7 +16,7 @@ export function checkEngine(state: StateView, spec: VirtualMachineSpec): void {
     )
 }
 
-/** Whether agents run the machines that are made from now on. */
+/** Whether agents run the VMs that are made from now on. */
 export function isAgentEngine(state: StateView): boolean {
   const canRun = ({ status }: Node) => status.capabilities.includes(CAPABILITY)
   return vmEngineStatus(state).engine === LIBVIRT && [...state.nodes.values()].some(canRun)

@@ -1,3 +1,4 @@
+/** Updates the spec of a VM, and refreshes its phase and conditions. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkLabels,
@@ -30,8 +31,8 @@ import { refuseUnsupported } from './unsupported.ts'
 import { checkAttachable, completeDisks, diskStatuses } from './volumes.ts'
 
 /**
- * Labels and spec. A machine that is stopped gives its room back, one that is started gets some
- * again, on its last host if it can be; one that has a place keeps it, and has to fit there.
+ * Updates labels and spec. Stopping releases the VM's reservation. Starting places it again, on its
+ * last node if possible. A placed VM keeps its node and must fit there.
  */
 export function decideUpdateVirtualMachine(
   state: StateView,
@@ -102,7 +103,7 @@ function interfaceOwner({ meta, status }: VirtualMachine): Parameters<typeof plu
   return { uid: meta.uid, tenant: meta.tenant ?? '', isKubeVirt }
 }
 
-/** Where the machine is changed from now on; refused if that is elsewhere, or if it goes. */
+/** Where the VM is managed from now on; rejected if it is managed elsewhere or being deleted. */
 function changedOrigin(
   { meta }: VirtualMachine,
   { kubernetes, runPolicy, spec, stamp }: CommandOf<'UpdateVirtualMachine'>,
@@ -157,7 +158,7 @@ function needsNoVolume({ spec }: VirtualMachine, disk: VirtualMachineDisk): bool
   )
 }
 
-/** Volumes are made with a machine, not later: then one exists, and is named. */
+/** New volumes are created only with the VM; a disk added later must name an existing volume. */
 function refuseMaking(machine: VirtualMachine, disk: VirtualMachineDisk): void {
   if (needsNoVolume(machine, disk)) return
   throw new KeelsonError(
@@ -167,7 +168,7 @@ function refuseMaking(machine: VirtualMachine, disk: VirtualMachineDisk): void {
   )
 }
 
-/** Where the changed machine goes; undefined if it stays as it is, or gives its place up. */
+/** The changed VM's placement; undefined if it keeps or releases its current one. */
 function placementFor(
   state: StateView,
   before: VirtualMachine,
@@ -205,14 +206,14 @@ function sayChange(draft: Draft, before: VirtualMachine, after: VirtualMachine):
   draft.event('Normal', 'VirtualMachineUpdated', subject, `generation ${after.meta.generation}`)
 }
 
-/** Says that a host does not keep room for a machine any more. */
+/** Reports that a VM's reservation was released. */
 export function sayHalted(draft: Draft, subject: string, node: string): void {
   draft.event('Normal', 'VirtualMachineHalted', subject, `its reservation on ${node} is released`)
 }
 
 /**
- * Gives machines the phases and conditions that their hosts and rules give them now. One that was
- * only waiting for its volumes goes; one at a time, as each concerns many hosts.
+ * Gives VMs the phases and conditions that their nodes and rules give them now. One that was only
+ * waiting for its volumes goes; one at a time, as each concerns many nodes.
  */
 export function decideRefreshVirtualMachines(
   state: StateView,
@@ -237,7 +238,7 @@ function isOver(state: StateView, machine: VirtualMachine | undefined): boolean 
   return machine !== undefined && canGo(state, machine)
 }
 
-/** Whether a machine is not as its hosts would have it; quick, unlike judging its rules. */
+/** Whether a VM is not as its nodes would have it; quick, unlike judging its rules. */
 export function hasStalePhase(state: StateView, name: string): boolean {
   const machine = state.virtualMachines.get(name)
   if (!machine) return false

@@ -1,4 +1,4 @@
-/** What a machine gets that nobody has written into its spec, by what the cluster is. */
+/** Fills in the defaults of a VM's spec that depend on the cluster. */
 import {
   localName,
   type VirtualMachineDisk,
@@ -16,9 +16,9 @@ const FIRMWARE_BYTES = 2 ** 22
 const LONGEST_NAME = 63
 
 /**
- * The spec with a CPU model for "baseline", and with a disk for TPM and UEFI state. A machine
- * that is there keeps what it got, so that a request can be repeated. FAILED_PRECONDITION where
- * there is no such model, or no such disk can be had.
+ * The spec with a CPU model for "baseline", and with a disk for TPM and UEFI state. A VM that is
+ * there keeps what it got, so that a request can be repeated. FAILED_PRECONDITION where there is no
+ * such model, or no such disk can be had.
  */
 export function completeMachineSpec(
   state: StateView,
@@ -82,7 +82,7 @@ function withDisk(spec: VirtualMachineSpec, disk: VirtualMachineDisk): VirtualMa
   return { ...spec, disks: [...spec.disks, disk] }
 }
 
-/** It is kept as its first disk is: the machine can start wherever that can be used. */
+/** Stored like the first disk, so the VM can start wherever that disk is usable. */
 function firmwareDisk(
   state: StateView,
   vm: string,

@@ -1,7 +1,6 @@
 /**
- * A machine goes with the volumes that were made with it. One that an engine knows is stopped
- * first: its record stays until the engine has nothing of it any more, and its hosts have let go of
- * its volumes.
+ * Deletes a VM and the volumes created with it. A VM that an engine knows is stopped first; its
+ * record stays until the engine has removed it and its volumes are detached.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'
@@ -20,7 +19,7 @@ import { detachRemovedDisks } from './hotplug.ts'
 import { withTruth } from './place.ts'
 import { newVolumesOf } from './volumes.ts'
 
-/** Deletes a machine, or has its engine stop it first; the volumes that go with it are told. */
+/** Deletes a VM, or has its engine stop it first; reports the volumes that are deleted with it. */
 export function decideDeleteVirtualMachine(
   state: StateView,
   command: CommandOf<'DeleteVirtualMachine'>,
@@ -70,7 +69,7 @@ function removeMachine(draft: Draft, machine: VirtualMachine, volumes: readonly 
   draft.event('Normal', 'VirtualMachineDeleted', subject, 'deletion requested')
 }
 
-/** The machine with what is to become of its volumes in its spec: later nobody asks again. */
+/** Records in the VM's spec whether its volumes are kept, because that is not asked again later. */
 function asGoing(machine: VirtualMachine, keepVolumes: boolean, now: number): VirtualMachine {
   const { meta, spec } = machine
   const deletionRequestedAt = meta.deletionRequestedAt ?? now
@@ -82,7 +81,7 @@ function asGoing(machine: VirtualMachine, keepVolumes: boolean, now: number): Vi
   return { ...machine, meta: { ...meta, deletionRequestedAt }, spec: { ...spec, disks } }
 }
 
-/** Whether a machine that is being deleted can go: no engine has it, no host its volumes. */
+/** Whether no engine has the VM, and no node has its volumes attached. */
 export function canGo(state: StateView, machine: VirtualMachine): boolean {
   const { meta, status } = machine
   if (meta.deletionRequestedAt === undefined || status.engine) return false
@@ -94,7 +93,7 @@ export function canGo(state: StateView, machine: VirtualMachine): boolean {
   })
 }
 
-/** Ends the deletion of a machine that can go. A volume that others need by now stays. */
+/** Ends the deletion of a VM that can go. A volume that others need by now stays. */
 export function endDeletion(draft: Draft, machine: VirtualMachine): void {
   const { state } = draft
   const isFree = (volume: string) =>

@@ -14,7 +14,7 @@ import { diskLimitsOf } from './unsupported.ts'
 /** How long a guest may take to shut down before it is switched off. */
 const STOP_SECONDS = 120
 
-/** The disk with what the guest is told at its first boot. */
+/** The cloud-init seed disk for the guest's first boot. */
 const SEED = { name: 'cloud-init', bus: 'Scsi', isReadOnly: true } as const
 
 const RESTARTS: Readonly<Record<RunPolicy, ItemSpec<'machine'>['restarts']>> = {

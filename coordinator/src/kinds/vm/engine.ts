@@ -1,4 +1,4 @@
-/** What a machine's record shows of its engine. */
+/** Derives a VM's conditions from its engine's report. */
 import type {
   Condition,
   EngineReport,
@@ -13,10 +13,10 @@ import { OUTVOTED_MS, whyNotOutvoted } from './outvoted.ts'
 
 type Found = Omit<Condition, 'lastTransitionAt'>
 
-/** Conditions that only machines with an engine have. */
+/** Conditions that only VMs with an engine have. */
 export const OF_ENGINES: readonly string[] = ['Ready', 'LiveMigratable']
 
-/** What an engine's report says about a machine in that phase; nothing where there is none. */
+/** What an engine's report says about a VM in that phase; nothing where there is none. */
 export function engineConditions(
   state: StateView,
   machine: VirtualMachine,
@@ -37,7 +37,7 @@ export function engineConditions(
 
 const READY: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
 
-/** Says what a machine waits for whose host is silent, where that is up to Keelson. */
+/** Explains what a VM on an unreachable node is waiting for, if Keelson controls its failover. */
 function unknown(state: StateView, machine: VirtualMachine): Found {
   const { engine, node } = machine.status
   const isOpen = engine?.name === LIBVIRT && offWord(state.nodes.get(node)) === undefined

@@ -1,2 +1,4 @@
-/** What runs machines on hosts without Kubernetes, as reports call it. */
+/** The name of the libvirt engine in VM reports. */
+
+/** The engine that runs VMs on nodes without Kubernetes, as named in reports. */
 export const LIBVIRT = 'libvirt'

@@ -1,7 +1,7 @@
 /**
- * Machines that agents take to other hosts while they run. Both hosts are told: the old one to send
- * the guest, the new one to let it in. Neither starts it anew meanwhile, and afterwards none does
- * before all others have let go of it or are off for certain.
+ * Coordinates libvirt live migration: the source node sends the guest and the target receives it.
+ * Neither restarts the VM meanwhile. Afterwards no node starts it until all others have released it
+ * or are confirmed off.
  */
 
 import type { VirtualMachine } from '@keelson/shared/model'
@@ -46,7 +46,7 @@ export function orderFor(
   return { isRunning: true, move: { role: 'Leaves', peer: placeOf(to), id } }
 }
 
-/** When the first volume is taken from the new host, unless it gets more time. */
+/** When the first volume attachment on the target node expires, unless it is extended. */
 function sharedUntil(
   { volumes }: StateView,
   { status }: VirtualMachine,
@@ -59,7 +59,7 @@ function sharedUntil(
   return ends.length === 0 ? undefined : Math.min(...ends)
 }
 
-/** Another host that may have the machine; undefined if none has. */
+/** Another node that may hold the VM; undefined if there is none. */
 function holderOf(
   state: StateView,
   { name, node }: Pick<HostItem, 'name' | 'node'>,
@@ -73,7 +73,7 @@ function findHolder(state: StateView, { name, node }: HostItem): string | undefi
   return state.nodes.sortedIds().find((other) => other !== node && holds(state, name, other))
 }
 
-/** Whether a host was told of a machine, has not let go of it, and may be on. */
+/** Whether a node was assigned a VM, has not released it, and may be powered on. */
 function holds(state: StateView, name: string, node: string): boolean {
   const item = state.table('hostItem').get(hostItemId(node, { kind: 'machine', name }))
   return item !== undefined && !item.isOutvoted && offWord(state.nodes.get(node)) === undefined
@@ -94,8 +94,8 @@ export function rememberHolder(draft: Draft, { kind, name, node }: HostItem): vo
 }
 
 /**
- * The host on which a guest has arrived by what another host than its own says, or its own of
- * another. A host that comes back may still tell of one that runs elsewhere by now.
+ * The node to which a VM has migrated, as reported by that node or by the VM's own. A returning
+ * node may still report a VM that now runs elsewhere.
  */
 export function arrivedOn(
   draft: Draft,
@@ -110,12 +110,15 @@ export function arrivedOn(
     const isThere = movedTo !== undefined && movedTo !== node && holds(draft.state, name, movedTo)
     return isThere ? movedTo : undefined
   }
-  // Its own host will say where it is, if it can.
+  // The VM's own node reports its location, if it can.
   const isSent = holderOf(draft.state, { name, node: own }) === node && !isOnline(draft.state, own)
   return state === 'Running' && (targetNode === node || isSent) ? node : undefined
 }
 
-/** Two moves may fail with the same words, so that these do not tell that the second one has. */
+/**
+ * Two migrations may fail with the same message, so the message alone does not show a second
+ * failure.
+ */
 export function noteFailure(
   draft: Draft,
   { name, node }: HostItem,
@@ -128,18 +131,18 @@ export function noteFailure(
   draft.put('virtualMachine', name, endMove(draft, machine, 'Failed', message))
 }
 
-/** Machines whose host waits until another one has let go of them. */
+/** VMs whose node waits until another one has let go of them. */
 export function waitingMachines(state: StateView): readonly string[] {
   const items = [...state.table('hostItem').values()]
   return items.flatMap(({ heldBy, name }) => (heldBy === undefined ? [] : name))
 }
 
-/** How long two hosts may use a volume unless that is said again, in milliseconds. */
+/** How long a dual-primary attachment lasts unless it is renewed. */
 export const SHARED_MS = 600_000
 
 /**
- * Volumes that the host of an item is to use beside another one, so that a guest can get there;
- * again when half of the time is over.
+ * The volumes to attach on a migration's target. They are listed again at half their attachment's
+ * lifetime.
  */
 export function volumesToShare(
   state: StateView,

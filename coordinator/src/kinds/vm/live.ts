@@ -1,4 +1,4 @@
-/** Whether a running guest can get to another host without being shut down. */
+/** Checks whether a running VM can be live-migrated, and to which nodes. */
 
 import type { VirtualMachine } from '@keelson/shared/model'
 import { bridgeNamed } from '../../placement/index.ts'
@@ -11,16 +11,16 @@ import { LIBVIRT } from './libvirt.ts'
 import { wantsPlace } from './phase.ts'
 import { whyAgentTooOld } from './unsupported.ts'
 
-/** What agents call it when they can move machines that run. */
+/** The capability of agents that support live migration. */
 const CAPABILITY = 'machine-move'
 
-/** One word for programs, and a sentence about the machine. */
+/** A reason code and a message. */
 export interface Obstacle {
   readonly reason: string
   readonly message: string
 }
 
-/** What keeps a machine from being migrated live; undefined if nothing is known to. */
+/** What keeps a VM from being migrated live; undefined if nothing is known to. */
 export function whyNotLive(
   state: StateView,
   { binding, spec, status }: VmRecord,
@@ -58,8 +58,8 @@ function canMove(state: StateView, node: string): boolean {
 }
 
 /**
- * Why a guest that agents run cannot go on at that host, which could start it; undefined if it can.
- * Says the same as long as the hosts are what they are, so that nobody thinks better of it midway.
+ * Why a libvirt guest cannot migrate to a node that could start it; undefined if it can. The result
+ * is stable while the nodes are unchanged, so it does not flip during a migration.
  */
 export function whyNotTo(state: StateView, vm: VirtualMachine, to: string): string | undefined {
   if (!canMove(state, to)) return 'its agent does not support live migration'
@@ -74,7 +74,7 @@ export function whyNotTo(state: StateView, vm: VirtualMachine, to: string): stri
   return differs && `network ${differs.network} uses a different bridge there`
 }
 
-/** Hosts that cannot take a guest which agents run, as it runs now, with the reason. */
+/** Nodes that cannot take a guest which agents run, as it runs now, with the reason. */
 export function unfitHosts(state: StateView, machine: VirtualMachine): ReadonlyMap<string, string> {
   if (machine.status.engine?.name !== LIBVIRT) return new Map()
   const unfit = new Map<string, string>()
@@ -91,7 +91,7 @@ export function unfitHosts(state: StateView, machine: VirtualMachine): ReadonlyM
   return unfit
 }
 
-/** The host to which agents take a machine while it runs; undefined if it goes to none. */
+/** The node to which agents take a VM while it runs; undefined if it goes to none. */
 export function liveTarget(state: StateView, machine: VirtualMachine): string | undefined {
   const { meta, spec, status } = machine
   const { engine, targetNode } = status

@@ -1,3 +1,4 @@
+/** Places and creates VMs, singly or in a batch. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData, type VirtualMachine, type VirtualMachineSpec } from '@keelson/shared/model'
 import { VM_HARDWARE_VERSION } from '@keelson/shared/node-items'
@@ -32,9 +33,9 @@ import {
 } from './volumes.ts'
 
 /**
- * Places and creates a machine with its new volumes: one decision, one transaction. The same name
- * with the same parameters is the same machine. One that is halted gets its volumes where it could
- * run, and no place.
+ * Places and creates a VM with its new volumes: one decision, one transaction. The same name with
+ * the same parameters is the same VM. One that is halted gets its volumes where it could run, and
+ * no place.
  */
 export function decideCreateVirtualMachine(
   state: StateView,
@@ -141,8 +142,8 @@ function checkNames(state: StateView, name: string, spec: VirtualMachineSpec): v
 }
 
 /**
- * Places for machines that are to be created together, found as one problem; undefined for those
- * that exist or are refused whatever the places are: their own decision says so.
+ * Places for VMs that are to be created together, found as one problem; undefined for those that
+ * exist or are refused whatever the places are: their own decision says so.
  */
 export function planVirtualMachines(
   state: StateView,

@@ -1,7 +1,7 @@
 /**
- * A machine gets to another host. Where no guest runs only its record goes, and at once. One that
- * runs is taken there by its engine, which is told by `status.targetNode`; until it has arrived it
- * has room on both hosts, and an operation.
+ * Migrates or fails over a VM to another node. Without a running guest, only the record changes, at
+ * once. Otherwise `status.targetNode` instructs the engine, and an operation runs with capacity
+ * reserved on both nodes until the guest arrives.
  */
 import {
   type EngineReport,
@@ -33,7 +33,7 @@ import { hasGuest, isRunThere, wantsPlace } from './phase.ts'
 import { placeAgain, placeThere, refuseMachine, withPlace, withTruth } from './place.ts'
 import { roomWithGuest } from './room.ts'
 
-/** Moves a machine, or has its engine do it; the one under way if it goes there already. */
+/** Moves a VM, or has its engine do it; the one under way if it goes there already. */
 export function decideMoveVirtualMachine(
   state: StateView,
   command: CommandOf<'MoveVirtualMachine'>,
@@ -50,8 +50,8 @@ export function decideMoveVirtualMachine(
 }
 
 /**
- * Machines that an engine is to start on another host: theirs is off for certain, or had to be
- * forgotten when there was no room. What has the highest priority comes first.
+ * VMs to restart elsewhere, highest priority first: their node is confirmed off, or was removed
+ * while no other had capacity.
  */
 export function strandedMachines(state: StateView): readonly string[] {
   const onOffHosts = off(state.nodes).flatMap(({ meta: { name: node } }) =>
@@ -62,7 +62,7 @@ export function strandedMachines(state: StateView): readonly string[] {
   return movable([...hostless(state.virtualMachines), ...onOffHosts])
 }
 
-/** Machines whose silent host is outvoted at this moment, in the same order. */
+/** VMs whose unreachable node currently lacks quorum, in the same order. */
 export function outvotedMachines(state: StateView): readonly string[] {
   const silent = unknown(state.virtualMachines).filter(mayMove)
   return movable(silent.filter((machine) => !whyNotOutvoted(state, machine)))
@@ -91,7 +91,7 @@ function movable(machines: readonly VirtualMachine[]): string[] {
 
 type Asked = Omit<CommandOf<'MoveVirtualMachine'>, 'type'>
 
-/** The same within a greater decision; a refusal comes before the first write. */
+/** The same within a larger decision; a refusal comes before the first write. */
 export function moveMachine(
   draft: Draft,
   asked: Asked,
@@ -125,7 +125,7 @@ export function moveMachine(
   return { operation, report: tellCosts(draft, machine, placement) }
 }
 
-/** Its next host does not wait until this one has let go. */
+/** The VM's next node does not wait for this one to release it. */
 function noteOutvoted(draft: Draft, { meta: { name }, status: { node } }: VirtualMachine): void {
   const id = hostItemId(node, { kind: 'machine', name })
   const item = draft.get('hostItem', id)
@@ -144,7 +144,7 @@ function refuseLive(name: string, why: string): never {
   )
 }
 
-/** A place on another host: one that can take the guest as it runs, if there is any. */
+/** A placement on another node, preferably one that allows live migration. */
 function placeElsewhere(
   state: StateView,
   machine: VirtualMachine,
@@ -154,7 +154,7 @@ function placeElsewhere(
     toNode,
     unfit,
   }: Required<Pick<Asked, 'allowRestart' | 'dryRun' | 'toNode'>> & {
-    /** Hosts that cannot, with the reason. */
+    /** Nodes that cannot accept the live migration, with the reason. */
     readonly unfit: ReadonlyMap<string, string>
   },
 ): MachinePlacement {
@@ -173,7 +173,7 @@ function placeElsewhere(
   return any
 }
 
-/** Tells what a place costs others, beside the report about it. */
+/** Reports the guarantees that a placement weakens, along with its report. */
 export function tellCosts(
   draft: Draft,
   machine: VirtualMachine,
@@ -211,7 +211,10 @@ function refuseToMove(
     refuse(`is restricted to ${nodes.join(', ')} and cannot run on ${toNode}`)
 }
 
-/** The machine with room on the host it goes to. It keeps its standby, unless it goes there. */
+/**
+ * The VM with a reservation on the target node. It keeps its failover node, unless that is the
+ * target.
+ */
 function withTarget(
   state: StateView,
   machine: VirtualMachine,
@@ -229,7 +232,7 @@ function withTarget(
   )
 }
 
-/** The machine without room on the host it was going to; says how that has ended. */
+/** Releases the reservation on the target, and records how the migration ended. */
 export function endMove(
   draft: Draft,
   machine: VirtualMachine,
@@ -247,8 +250,8 @@ function withoutTarget(machine: VirtualMachine): VirtualMachine {
 }
 
 /**
- * A machine as the newest report of its engine leaves its move. A guest that has stopped on the way
- * has nothing to be copied: it starts where it was going.
+ * Updates a migration from the engine's latest report. A guest that has stopped meanwhile starts on
+ * the target.
  */
 export function followMove(
   draft: Draft,
@@ -278,7 +281,7 @@ function whyFailed(
   return isNew && message !== '' ? message : undefined
 }
 
-/** The machine in its new place. */
+/** The VM on its new node. */
 function arrived(draft: Draft, machine: VirtualMachine): VirtualMachine {
   const { stamp, state } = draft
   const { node: from, targetNode: to } = machine.status
@@ -290,7 +293,7 @@ function arrived(draft: Draft, machine: VirtualMachine): VirtualMachine {
   return withPlace(state, there, { node: to, reserved, standbyNode }, stamp.now)
 }
 
-/** A machine that is on its way with the room that is kept for it where it goes; others as is. */
+/** A migrating VM with its reservation on the target; other VMs are unchanged. */
 export function asArrived(machine: VirtualMachine): VirtualMachine {
   const { targetNode, targetReserved, ...status } = machine.status
   if (targetNode === '' || !targetReserved) return machine

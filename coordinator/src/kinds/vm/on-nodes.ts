@@ -106,7 +106,7 @@ function observed(draft: Draft, assignment: HostItem, report: Report<'machine'>)
   })
 }
 
-/** Volumes that a host has to be given before a machine can run there. */
+/** Volumes that a node has to be given before a VM can run there. */
 export function volumesToAttach(
   state: StateView,
   { isLeaving, kind, name, node }: HostItem,

@@ -1,6 +1,6 @@
 /**
- * Machines on a silent host that can start elsewhere without a word from anybody: the host lacks
- * the majority of every volume that they write to, and its agent ends such guests by itself.
+ * Decides when a VM on an unreachable node can fail over without confirmation: the node lacks
+ * quorum on every volume that the VM writes to, and its agent self-fences such guests.
  */
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
@@ -11,7 +11,7 @@ import { LIBVIRT } from './libvirt.ts'
 /** What agents call it when they end guests that have lost their majority. */
 const CAPABILITY = 'machine-watchdog'
 
-/** So long it has to be outvoted: twice the time after which its host ends it. */
+/** How long the node must lack quorum: twice its self-fencing timeout. */
 export const OUTVOTED_MS = 60_000
 
 /** Whether the VM's agent stops it when its volumes lose quorum. */
@@ -20,7 +20,9 @@ export function hasSelfFencing(state: StateView, { status }: VirtualMachine): bo
   return status.engine?.name === LIBVIRT && capabilities.includes(CAPABILITY)
 }
 
-/** Why its silent host may go on running it; undefined if that is outvoted at this moment. */
+/**
+ * Why the unreachable node may keep running the VM; undefined if loss of quorum rules that out now.
+ */
 export function whyNotOutvoted(state: StateView, vm: VirtualMachine): string | undefined {
   const { node } = vm.status
   if (!hasSelfFencing(state, vm)) return `${node} does not support self-fencing`

@@ -1,4 +1,4 @@
-/** Whether a machine is to run, whether it does, and the phase that shows it. */
+/** Derives a VM's phase from its run policy, its node and its engine's report. */
 import type {
   EngineReport,
   VirtualMachine,
@@ -8,12 +8,12 @@ import type {
 import type { StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
 
-/** Whether a machine is to have a place. */
+/** Whether a VM is to have a place. */
 export function wantsPlace({ runPolicy }: Pick<VirtualMachineSpec, 'runPolicy'>): boolean {
   return runPolicy !== 'Halted'
 }
 
-/** Phases in which an engine has a machine on a host. */
+/** Phases in which an engine has a VM on a node. */
 export const ON_A_HOST: ReadonlySet<VirtualMachinePhase> = new Set([
   'Starting',
   'Running',
@@ -21,24 +21,24 @@ export const ON_A_HOST: ReadonlySet<VirtualMachinePhase> = new Set([
   'Stopping',
 ])
 
-/** Whether an engine has something of the machine on a host, so that its room there is taken. */
+/** Whether an engine has something of the VM on a node, so that its capacity there is taken. */
 export function isOnHost({ status }: VirtualMachine): boolean {
   return status.engine !== undefined && ON_A_HOST.has(status.engine.phase)
 }
 
-/** Whether a guest runs, or is about to where an engine has put it: another host has to get it. */
+/** Whether a guest runs, or is about to where an engine has put it: another node has to get it. */
 export function hasGuest(machine: VirtualMachine): boolean {
   const { engine } = machine.status
   return isOnHost(machine) && !(engine?.phase === 'Starting' && engine.node === '')
 }
 
-/** Whether its guest is on the host that the machine has, as far as anybody knows. */
+/** Whether its guest is on the node that the VM has, as far as anybody knows. */
 export function isRunThere(machine: VirtualMachine): boolean {
   const { engine, node } = machine.status
   return hasGuest(machine) && node !== '' && (engine?.node || node) === node
 }
 
-/** The phase that follows from what is wanted, from the host, and from what an engine says. */
+/** The phase that follows from what is wanted, from the node, and from what an engine says. */
 export function machinePhase(state: StateView, machine: VirtualMachine): VirtualMachinePhase {
   const { meta, spec, status } = machine
   const { engine, node } = status
@@ -55,7 +55,7 @@ function enginePhase(
   { spec, status }: VirtualMachine,
   { node, phase }: EngineReport,
 ): VirtualMachinePhase {
-  // Its host was lost, and the engine has still to start it in its new place.
+  // Its node was lost, and the engine has yet to start it on the new node.
   if (phase === 'Running' && node !== '' && node !== status.node) return 'Starting'
   if (phase === 'Running' && status.targetNode !== '') return 'Migrating'
   return phase === 'Stopped' && spec.runPolicy === 'Always' ? 'Starting' : phase

@@ -1,4 +1,4 @@
-/** Where a machine goes, and what its record says about it. */
+/** Calls the scheduler for a VM, and writes the placement to its record. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import {
@@ -29,7 +29,7 @@ import { machinePhase, wantsPlace } from './phase.ts'
 import { unsupportedSettings, whyAgentTooOld } from './unsupported.ts'
 import { newVolumesOf } from './volumes.ts'
 
-/** What a machine that does not exist yet demands. */
+/** What a VM that does not exist yet demands. */
 export function demandOf(spec: VirtualMachineSpec, tenant: string): VirtualMachineDemand {
   return {
     compute: spec.compute,
@@ -45,7 +45,7 @@ export function demandOf(spec: VirtualMachineSpec, tenant: string): VirtualMachi
   }
 }
 
-/** A place for a machine and its new volumes: the planned one if it still keeps every rule. */
+/** A place for a VM and its new volumes: the planned one if it still keeps every rule. */
 export function placeNew(
   state: StateView,
   { dryRun, kubernetes, labels, name, plan, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
@@ -88,7 +88,9 @@ function avoidFullNodes(
   return next.node !== '' && hasRoom(next.node) ? next : first
 }
 
-/** Only the planned hosts; machine and standby may change places, which breaks no rule either. */
+/**
+ * Allows only the planned nodes; the VM's node and failover node may swap, which breaks no rule.
+ */
 function asPlanned(demand: VirtualMachineDemand, plan: MachinePlan): VirtualMachineDemand {
   const hosts = [plan.node, plan.standbyNode].filter((node) => node !== '')
   return {
@@ -102,8 +104,8 @@ function asPlanned(demand: VirtualMachineDemand, plan: MachinePlan): VirtualMach
 }
 
 /**
- * A place for a machine that exists, on one of `nodes` if some are given. Taints keep newcomers
- * away, not what stays where it is.
+ * A place for a VM that exists, on one of `nodes` if some are given. Taints keep newcomers away,
+ * not what stays where it is.
  */
 export function placeAgain(
   state: StateView,
@@ -128,7 +130,7 @@ export function placeAgain(
     volumes: status.disks.map(({ volume }) => volume),
     newVolumes: [],
   }
-  // Its standby may be elsewhere, so one host alone is no rule of the machine.
+  // The failover node may be elsewhere, so the single node is not made a placement rule of the VM.
   if (only !== undefined) return placeMachineOn(state, meta, demand, only, { explain })
   return avoidFullNodes(
     demand,
@@ -141,8 +143,8 @@ export function placeAgain(
 }
 
 /**
- * The same for a machine whose guest runs on that host already; undefined if it does not fit or
- * breaks a rule there, which does not take it away.
+ * The same for a VM whose guest runs on that node already; undefined if it does not fit or breaks a
+ * rule there, which does not take it away.
  */
 export function placeThere(
   state: StateView,
@@ -158,7 +160,7 @@ export function placeThere(
   }
 }
 
-/** The machine in its place, or without one if placement names none. */
+/** The VM in its place, or without one if placement names none. */
 export function withPlace(
   state: StateView,
   machine: VirtualMachine,
@@ -170,7 +172,7 @@ export function withPlace(
   return withTruth(state, { ...machine, status: placed }, now)
 }
 
-/** The machine without its place, which it gets again if it can. */
+/** The VM without its place, which it gets again if it can. */
 export function withoutPlace(state: StateView, machine: VirtualMachine, now: number) {
   const { node } = machine.status
   const lastNode = node === '' ? {} : { lastNode: node }
@@ -180,7 +182,7 @@ export function withoutPlace(state: StateView, machine: VirtualMachine, now: num
 /** No place. */
 export const NOWHERE = { node: '', standbyNode: '', reserved: undefined } as const
 
-/** The machine with the phase and the conditions that follow from its place and its host. */
+/** The VM with the phase and the conditions that follow from its place and its node. */
 export function withTruth(state: StateView, machine: VirtualMachine, now: number): VirtualMachine {
   const phase = machinePhase(state, machine)
   const engine = engineConditions(state, machine, phase)
@@ -195,10 +197,10 @@ export function withTruth(state: StateView, machine: VirtualMachine, now: number
   return { ...machine, status: { ...machine.status, phase, conditions } }
 }
 
-/** Condition of machines that an enforced guarantee covers: whether a standby keeps room. */
+/** Condition of VMs that an enforced guarantee covers: whether a standby reserves capacity. */
 export const GUARANTEED = 'Guaranteed'
 
-/** Whoever finds that there is no room for a standby says so; here it is only taken back. */
+/** Missing failover capacity is reported where it is detected; this only clears that report. */
 function withGuarantee(
   state: StateView,
   machine: VirtualMachine,
@@ -241,7 +243,7 @@ function compliantCondition(state: StateView, machine: VirtualMachine) {
   return condition('False', 'RulesBroken', broken.join('; '))
 }
 
-/** FAILED_PRECONDITION about a machine. */
+/** FAILED_PRECONDITION about a VM. */
 export function refuseMachine(name: string, problem: string, ...details: string[]): never {
   throw new KeelsonError('FAILED_PRECONDITION', `VM "${name}" ${problem}`, { details })
 }

@@ -1,4 +1,4 @@
-/** Guests that are started, stopped and restarted while their machines keep place and policy. */
+/** Starts, stops and restarts guests, without changing the VM's placement or run policy. */
 import type { VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
 import { requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type StateView } from '../../state/index.ts'
@@ -11,7 +11,7 @@ import { refuseMachine, withTruth } from './place.ts'
 
 type Asked = CommandOf<'PowerVirtualMachine'>
 
-/** Tells its engine; writes nothing for what is so already. */
+/** Notifies the VM's engine; writes nothing if the power state already matches. */
 export function decidePowerVirtualMachine(state: StateView, command: Asked): Decision {
   const { action, name, seenStarts, stamp } = command
   const machine = findMachine(state, name)
@@ -51,8 +51,8 @@ function refusePower({ meta, spec, status }: VirtualMachine, { action, stamp }: 
 }
 
 /**
- * The status of a machine that gets another spec. A stop and a start may reach its host as one
- * document, so the start is counted; a guest that is left to people from now on goes on.
+ * The VM's status for a new spec. Starts are counted, because a stop and a start may reach the node
+ * in one desired state. A guest that changes to manual control keeps running.
  */
 export function withPower(
   before: VirtualMachine,

@@ -1,4 +1,4 @@
-/** What an engine says about a machine becomes its record: where it runs, and how it fares. */
+/** Records an engine's report on a VM: its node and status. */
 
 import { type EngineReport, sameData, type VirtualMachine } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
@@ -27,7 +27,7 @@ export function decideReportVirtualMachine(
   return draft.decision({ name })
 }
 
-/** The same within a greater decision; a machine that is not there is nobody's business. */
+/** The same within a larger decision. Ignores unknown VMs. */
 export function recordReport(draft: Draft, name: string, report: EngineReport | undefined): void {
   const { state } = draft
   const before = draft.get('virtualMachine', name)
@@ -54,7 +54,7 @@ function withReport(machine: VirtualMachine, report: EngineReport | undefined): 
   }
 }
 
-/** The machine in the place that it has by now: room is given back when nothing runs there. */
+/** The VM with its current placement: a reservation is released once nothing runs there. */
 function settled(
   draft: Draft,
   told: VirtualMachine,
@@ -73,7 +73,10 @@ function settled(
   return isAnew ? withOwnRoom(state, machine, stamp.now) : withTruth(state, machine, stamp.now)
 }
 
-/** The machine on a host that nobody chose here: it takes room there, whether it fits or not. */
+/**
+ * The VM on a node that the scheduler did not choose: it reserves capacity there even if it does
+ * not fit.
+ */
 function foundOn(
   state: StateView,
   machine: VirtualMachine,

@@ -1,8 +1,9 @@
+/** Defines the API resource for VMs. */
 import { virtualMachineCodec } from '@keelson/shared/codec'
 import { findNode } from '../common/lookup.ts'
 import { defineResource } from '../kind.ts'
 
-/** Machines in the API, each with how its disks fare on its host. */
+/** VMs in the API, each with how its disks fare on its node. */
 export const virtualMachines = defineResource({
   message: 'VirtualMachine',
   kind: 'virtualMachine',

@@ -1,6 +1,6 @@
 /**
- * What a machine is to have holds from its next start. Until then its guest has what it began with,
- * so its host keeps room for both.
+ * The reservation of a resized VM. The guest keeps its old resources until its next start, so the
+ * node reserves enough for either size.
  */
 import {
   type ComputeDemand,
@@ -13,7 +13,7 @@ import { heldCompute, type StateView } from '../../state/index.ts'
 import { isOnHost } from './phase.ts'
 import { placeThere, withPlace, withTruth } from './place.ts'
 
-/** Room for what a guest has and for what it gets, where one runs. */
+/** A reservation that covers both the running guest, if any, and the new spec. */
 export function roomWithGuest(
   before: VirtualMachine,
   gets: HostReservation | undefined,
@@ -31,13 +31,13 @@ export function roomWithGuest(
   }
 }
 
-/** What a host sets aside for a machine by its spec, wherever on the host that is. */
+/** What a node sets aside for a VM by its spec, wherever on the node that is. */
 export function plainRoom(state: StateView, { meta, spec }: VirtualMachine): HostReservation {
   const { cpuOvercommitPercent } = effectivePolicy(state, { tenant: meta.tenant ?? '' })
   return reservationFor(spec.compute, cpuOvercommitPercent)
 }
 
-/** The machine with room for what it is to have and no more: the guest from before has ended. */
+/** Shrinks the reservation to the spec, after the previous guest has stopped. */
 export function withOwnRoom(state: StateView, before: VirtualMachine, now: number): VirtualMachine {
   const machine = withoutHeldCompute(before)
   const { node, reserved, standbyNode } = machine.status

@@ -1,3 +1,4 @@
+/** Tenancy rules for VMs. */
 import { ref, type Tenancy } from '../common/tenancy.ts'
 
 /** Tenant access to VMs and their consoles. */

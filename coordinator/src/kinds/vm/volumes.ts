@@ -1,4 +1,4 @@
-/** The volumes of a machine: those it names, and those that are made with it. */
+/** Checks the existing volumes that a VM names, and creates its new ones. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   formatSize,
@@ -36,8 +36,8 @@ export function completeDisks(state: StateView, spec: VirtualMachineSpec): Virtu
 }
 
 /**
- * Whether a machine may use these volumes: they exist, stay, and nobody else writes to one that
- * it writes to, or reads what it writes. Raises NOT_FOUND and FAILED_PRECONDITION.
+ * Checks that a VM may use these volumes: they exist, are not being deleted, and no other user
+ * reads or writes one that it writes. Raises NOT_FOUND and FAILED_PRECONDITION.
  */
 export function checkAttachable(
   state: StateView,
@@ -98,17 +98,17 @@ export function checkNewNames(state: StateView, spec: VirtualMachineSpec): void 
 /** How new volumes are made. */
 export interface VolumesToMake {
   readonly spec: VirtualMachineSpec
-  /** That of the machine. */
+  /** The VM's origin. */
   readonly origin: Origin
   /** One for each. */
   readonly uids: readonly string[]
   /** For each the places of its replicas. */
   readonly places: readonly (readonly Place[])[]
-  /** For each the host of its tie-breaker; empty for none. */
+  /** The tiebreaker node of each volume; empty for none. */
   readonly tieBreakers: readonly string[]
 }
 
-/** Makes the volumes of a machine. Together they get DRBD numbers as one after the other would. */
+/** Makes the volumes of a VM. Together they get DRBD numbers as one after the other would. */
 export function makeVolumes(draft: Draft, volumes: VolumesToMake): void {
   const { origin, places, spec, tieBreakers, uids } = volumes
   const made: Replica[] = []

@@ -1,4 +1,4 @@
-/** What can be said about volumes without the state. */
+/** Validates volume requests and builds their commands. */
 import { checkLabels, checkScopedName, type VolumeSpec } from '@keelson/shared/model'
 import {
   type Admission,
@@ -13,7 +13,7 @@ import { invalid } from '../common/refuse.ts'
 import { refuseCopyName } from '../image-copy/index.ts'
 import { admitVolumeSpec, checkSize } from '../replica/admit.ts'
 
-/** Longest time for which two hosts may use a volume: a machine has moved by then, or never. */
+/** Maximum time that two nodes may share a volume: a live migration finishes by then or never. */
 const MAXIMUM_SHARED_MS = 3_600_000
 
 /** A volume to make. */
@@ -52,7 +52,7 @@ export function cloneVolumeCommand(
   return admission.plain('CloneVolume', actor, { ...request, ...owner, sizeBytes, snapshotUid })
 }
 
-/** How long two hosts may use a volume; raises INVALID_ARGUMENT. */
+/** How long two nodes may use a volume; raises INVALID_ARGUMENT. */
 export function checkSharedMs(sharedMs: number): number {
   if (sharedMs <= MAXIMUM_SHARED_MS) return sharedMs
   invalid(`shared_ms ${sharedMs} exceeds the dual-primary time limit of ${MAXIMUM_SHARED_MS}`)

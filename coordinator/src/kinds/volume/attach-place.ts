@@ -1,4 +1,4 @@
-/** Whether a host can use a replicated volume, with a replica of its own or without data. */
+/** Checks whether a node can attach a replicated volume, with a local or a diskless replica. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Attachment, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { type Draft, parkedNode, replicationOf, type StateView } from '../../state/index.ts'
@@ -10,13 +10,12 @@ import { freeNodeId, newReplica } from '../replica/numbers.ts'
 import { copiesOf } from '../replica/stable.ts'
 import { withStatus } from '../replica/volume.ts'
 
-/** Hosts that know of one volume, those included that have not let go yet. */
+/** Maximum nodes per volume, including those that have not released it yet. */
 const MAXIMUM_HOSTS = 12
 
 /**
- * The volume with a replica on the host that may be used there: its data is up to date, or it
- * reaches somebody's. Hosts whose later changes are given up are noted, so that they give them up
- * when they come back.
+ * The volume with a usable replica on the node: one that is up to date or reaches a peer's data.
+ * Nodes whose newer changes are discarded are recorded, so that they discard them when they return.
  */
 export function usableReplica(
   draft: Draft,
@@ -67,8 +66,8 @@ export function usableReplica(
 }
 
 /**
- * A host without data reads what any copy has that it reaches: none of them may lack what another
- * one has, but for what is given up.
+ * A diskless node reads from any replica that it reaches, so none may lack data that another has,
+ * except for discarded changes.
  */
 function refuseOldSource(state: StateView, volume: Volume, node: string): void {
   const { discardingNode, replicas } = volume.status
@@ -109,7 +108,7 @@ function forceHint(
   ]
 }
 
-/** Whether its host was to let go of it and has it open: it can have its leave back. */
+/** Whether the node still has the device open after a detach; it can then be reattached. */
 function isInUse({ replication }: Replica): boolean {
   return replication?.role === 'Primary' && replication.disk === 'UpToDate'
 }
@@ -146,10 +145,7 @@ function addClient(state: StateView, volume: Volume, node: string): Volume {
   return withStatus(volume, { replicas: [...replicas, { ...client, role: 'Diskless' }] })
 }
 
-/**
- * FAILED_PRECONDITION unless a second host may use the volume for a while: every write has to be on
- * both before it counts, and the two have to see each other.
- */
+/** FAILED_PRECONDITION unless replication is synchronous and the two nodes are connected. */
 export function refuseSharing(
   state: StateView,
   volume: Volume,

@@ -1,9 +1,7 @@
 /**
- * Where a replicated volume may be used. One host has leave at a time, and the next gets it only
- * when the last one has said that it is not primary any more, so that no two ever write by mistake.
- * A second host gets leave for a limited time, so that a running machine can move.
- *
- * A volume without replication is used where it is, and has no attachments.
+ * Attaches and detaches replicated volumes. One node is attached at a time, and the next only after
+ * the previous one reports that it is no longer primary. A time-limited second attachment allows
+ * live migration. Unreplicated volumes are used on their own node and have no attachments.
  */
 import { type Attachment, DETACHING_FROM, type Replica, type Volume } from '@keelson/shared/model'
 import { findConflict, requireNoConflict } from '../../operations/index.ts'
@@ -23,7 +21,7 @@ import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
 import { isStopped, refuseSilent, requireUnused } from './users.ts'
 import { writerElsewhere } from './writers.ts'
 
-/** Gives a host leave to use a volume. */
+/** Attaches a volume to a node. */
 export function decideAttachVolume(state: StateView, command: CommandOf<'AttachVolume'>): Decision {
   const { node, sharedMs, stamp } = command
   const volume = findVolume(state, command.volume)
@@ -90,8 +88,8 @@ function requireLocal(volume: Volume, node: string): void {
 }
 
 /**
- * Puts a volume with these attachments. Who has leave is the business of that host alone; all have
- * to know when two may write, when hosts come and go, and whose changes are given up.
+ * Stores a volume with these attachments. An attachment concerns only its own node; all nodes are
+ * notified of dual-primary mode, membership changes and discarded changes.
  */
 function putAttachments(draft: Draft, volume: Volume, wanted: readonly Attachment[]): void {
   const before = draft.state.volumes.get(volume.meta.name)!.status
@@ -104,7 +102,7 @@ function putAttachments(draft: Draft, volume: Volume, wanted: readonly Attachmen
   for (const { node } of isWide ? replicas : [...had, ...wanted]) draft.touchNode(node)
 }
 
-/** Ends the use of a volume on one host, or on all. */
+/** Ends the use of a volume on one node, or on all. */
 export function decideDetachVolume(
   state: StateView,
   { node, stamp, volume: name }: CommandOf<'DetachVolume'>,
@@ -125,7 +123,7 @@ export function decideDetachVolume(
   return draft.decision({ name })
 }
 
-/** Ends the use of a volume on a host that says it has closed it; not while a snapshot is taken. */
+/** Ends the use of a volume on a node that says it has closed it; not while a snapshot is taken. */
 export function detachFrom(draft: Draft, name: string, node: string): void {
   const volume = draft.get('volume', name)
   const isAttached = volume?.status.attachments?.some((one) => one.node === node)
@@ -152,7 +150,7 @@ function detach(
   isMeant: (one: { readonly node: string }) => boolean,
 ): void {
   const { attachments = [] } = volume.status
-  // Whoever is left is alone, and its leave does not end by itself any more.
+  // A sole remaining attachment no longer expires.
   const others = attachments.filter((one) => !isMeant(one))
   const isAlone = others.length === 1
   const left = isAlone ? others.map(({ attachedAt, node }) => ({ node, attachedAt })) : others

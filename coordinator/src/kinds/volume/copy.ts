@@ -1,10 +1,8 @@
 /**
- * A new volume is made of a snapshot; until it is there, the way back is to delete it.
- *
- * A volume is copied by way of a snapshot that nobody else sees: it is taken, the new volume is
- * made of it, and it is deleted. Both are there from the start, so that their room is kept and
- * nothing but records is needed to go on; hosts hear of the new volume when there is something to
- * copy. A volume that begins with an image is a copy of the volume that has it in the same pool.
+ * Creates volumes from snapshots, volumes and images; cancelling deletes the new volume. A clone
+ * takes a hidden snapshot, restores it and deletes it. Both records exist from the start, which
+ * reserves their space and makes the operation resumable; nodes get the volume once the snapshot is
+ * ready. A volume from an image is a clone of the image's cache volume in the same pool.
  */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
@@ -64,7 +62,7 @@ import { sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
 import { prepareSource } from './image-source.ts'
 import { markDeleting } from './volume.ts'
 
-/** Makes a volume of a snapshot, on the hosts that have the snapshot. */
+/** Makes a volume of a snapshot, on the nodes that have the snapshot. */
 export function decideRestoreSnapshot(
   state: StateView,
   command: CommandOf<'RestoreSnapshot'>,
@@ -242,7 +240,7 @@ function isRestored(_: Draft, volume: Volume): StepResult<Volume> {
   return [volume, `restored ${formatSize(volume.status.actualSizeBytes)}`]
 }
 
-/** Whether all that a volume is to begin with is copied. */
+/** Whether all initial data of the volume is copied. */
 export function isMade(volume: Volume): boolean {
   const copies = copiesOf(volume)
   return copies.length > 0 && copies.every(({ phase }) => phase === 'Ready')
@@ -265,8 +263,8 @@ interface Fallbacks {
 }
 
 /**
- * Puts a new volume in the places where its snapshot is, if each has room for so much. Copies that
- * are wanted besides go where the rules let them, and get their data from the first.
+ * Places a new volume in its snapshot's pools, if each has enough free space. Additional replicas
+ * are placed by the rules and sync from the first.
  */
 function makeOf(
   draft: Draft,
@@ -315,7 +313,7 @@ function makeOf(
   for (const { node } of replicas) draft.touchNode(node)
 }
 
-/** What a snapshot without replication is on may be a host that knows none. */
+/** An unreplicated snapshot may be on a node that does not support replication. */
 function requireReplication(state: StateView, node: string, name: string): void {
   const problem = joinProblem(state, [], node)
   if (problem === undefined) return
@@ -323,8 +321,8 @@ function requireReplication(state: StateView, node: string, name: string): void 
 }
 
 /**
- * The rules of a volume that is made of another. A choice of hosts holds for as many copies as it
- * was made for.
+ * The spec of a volume created from another. The node list is kept only if the replica count does
+ * not grow.
  */
 function copiedSpec(
   state: StateView,

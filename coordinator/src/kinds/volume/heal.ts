@@ -1,7 +1,6 @@
 /**
- * What was on hosts that are gone is made anew elsewhere, of what others have. A host is gone when
- * it has been silent for long; if many are, it is rather the network or the coordinator that has
- * failed, and nothing is copied around.
+ * Rebuilds the replicas of long-offline nodes elsewhere, from the surviving replicas. If many nodes
+ * are offline, a network or coordinator failure is more likely, so healing pauses.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Node, plural, setCondition, type Volume } from '@keelson/shared/model'
@@ -35,7 +34,7 @@ import {
 } from '../replica/volume.ts'
 import { replicationSettings } from '../replication/settings.ts'
 
-/** Hosts that have been silent for so long that what was on them is replaced. */
+/** Nodes that have been silent for so long that what was on them is replaced. */
 export function lostNodes(state: StateView, now: number): readonly Node[] {
   if (!replicationSettings(state).heal) return []
   return offline(state.nodes).filter(
@@ -68,13 +67,13 @@ export const NODE_LOSS_POLICY: NodeLossPolicy = {
   isConfirmedOff: (state, node) => offWord(state.nodes.get(node)) !== undefined,
 }
 
-/** Whether the host has not been told yet what is done about it. */
+/** Whether the node's `REPLACED` condition is missing or out of date. */
 export function isUnjudged(state: StateView, node: Node): boolean {
   const reason = node.status.conditions.find(({ type }) => type === REPLACED)?.reason
   return reason !== (whyNotHealing(state) === undefined ? 'HostGone' : 'ManyOffline')
 }
 
-/** Notes at a silent host whether what was on it is replaced, with an event. */
+/** Notes at an unreachable node whether what was on it is replaced, with an event. */
 export function decideJudgeLostNode(
   state: StateView,
   { node: name, stamp }: CommandOf<'JudgeLostNode'>,
@@ -100,7 +99,7 @@ export function decideJudgeLostNode(
   return draft.decision({ name })
 }
 
-/** "to be made anew elsewhere: 12 replicas; without another copy: a, b, c". */
+/** "to be rebuilt elsewhere: 12 replicas; without another replica: a, b, c". */
 function countsOf(state: StateView, node: string): string {
   const replaced = replaceableVolumes(state, node).length
   const alone = [...state.hosts.volumesOn(node)].sort().filter((name) => {
@@ -134,8 +133,8 @@ function replaceableVolumes(state: StateView, node: string): readonly string[] {
 }
 
 /**
- * Volumes that have fewer copies than they should, because a host was forgotten, or no tie-breaker
- * beside an even number, because a copy has taken its place or no host was there for it.
+ * Volumes that have fewer copies than they should, because a node was forgotten, or no tiebreaker
+ * beside an even number, because a copy has taken its place or no node was there for it.
  */
 export function shortVolumes(state: StateView): readonly string[] {
   return short(state.volumes)
@@ -163,7 +162,7 @@ function lacksVote(volume: Volume): boolean {
   return !isThere && isEven && copies.every(({ phase }) => phase === 'Ready')
 }
 
-/** Begins to make a lost or missing replica anew, or notes at the volume why it cannot be. */
+/** Begins to make a lost or missing replica again, or notes at the volume why it cannot be. */
 export function decideHealVolume(
   state: StateView,
   { node, stamp, volume: name }: CommandOf<'HealVolume'>,
@@ -187,7 +186,7 @@ export function decideHealVolume(
   }
 }
 
-/** A vote needs no copying; where no host can have one, the volume goes without. */
+/** A tiebreaker needs no sync; if no node can hold one, the volume goes without. */
 function addVote(draft: Draft, volume: Volume): Decision {
   const { name } = volume.meta
   const next = findConflict(draft.state, volumeSubject(volume), 'add-tiebreaker')
@@ -223,7 +222,8 @@ function replace(draft: Draft, volume: Volume, node: string): string {
   requireLost(state, volume, node)
   requireRemovable(state, volume, own)
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
-  // One that takes no part while it is replaced can have no leave; a host that is off needs none.
+  // A replica that is parked while it is replaced cannot be attached; a node that is off needs no
+  // attachment.
   const freed = isOff(state, volume, node) ? withoutAttachment(volume, node) : volume
   const { operation } = beginMove(draft, freed, own, request)
   preemptOperations(
@@ -252,5 +252,5 @@ function noteWhyNot(
   return draft.decision({ name })
 }
 
-/** Condition of a silent host: whether what was on it is replaced. */
+/** Condition of an unreachable node: whether what was on it is replaced. */
 export const REPLACED = 'Replaced'

@@ -1,4 +1,4 @@
-/** Where a volume that begins with an image gets it from: the copy in its pool. */
+/** Prepares the source of a volume that is created from an image: the cache volume in its pool. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp, type Image, VOLUME_ALIGNMENT_BYTES, type Volume } from '@keelson/shared/model'
 import { type Draft, firstReplica } from '../../state/index.ts'
@@ -30,7 +30,7 @@ export function prepareSource(draft: Draft, volume: Volume, imageName: string): 
     takeSnapshots(draft, [wanted], {}, false)
     return `copying image ${imageName}`
   } catch (error) {
-    // Room, a host that is away: all of it passes.
+    // Errors such as missing capacity or an offline node are transient.
     return KeelsonError.from(error).message
   }
 }

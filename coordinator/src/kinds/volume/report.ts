@@ -1,4 +1,4 @@
-/** What a host says of its replicas, and the operations that a report completes. */
+/** Records a node's replica reports, and advances the operations that wait for them. */
 
 import {
   contentUidOf,
@@ -25,7 +25,7 @@ import { emptyReplica } from '../snapshot/rollback.ts'
 import { snapshotRestore } from './copy.ts'
 import { volumeResize } from './resize.ts'
 
-/** Records how a replica on the host fares. */
+/** Records how a replica on the node fares. */
 export function recordReplica(draft: Draft, node: string, report: ObservedReplica): void {
   const name = draft.state.hosts.volumeByUid(report.volumeUid)
   const volume = name === undefined ? undefined : draft.get('volume', name)
@@ -55,7 +55,7 @@ export function recordReplica(draft: Draft, node: string, report: ObservedReplic
   if (next.phase === 'Ready') draft.event('Normal', 'ReplicaReady', subject, readyWords(next))
 }
 
-/** Why a host does not let go of its replica yet: whoever waits can do something about it. */
+/** Reports why a node has not released its replica yet, so that the waiting user can act. */
 function tellDelay(draft: Draft, volume: Volume, replica: Replica, item: ObservedReplica): void {
   const message = item.phase === 'Failed' ? item.message : ''
   if (message === replica.message) return
@@ -78,12 +78,12 @@ function sameReport(a: Replica, b: Replica): boolean {
   return sameData({ ...a, reportedAt: 0 }, { ...b, reportedAt: 0 })
 }
 
-/** Operations that go on with what hosts say of replicas, in this order. */
+/** Operations that advance on the nodes' replica reports, in this order. */
 const FOLLOWING = [volumeMove, replicaAdd, volumeResize, snapshotRestore]
 
 /** Puts a volume with new replica reports, and takes the steps that they make due. */
 export function putReported(draft: Draft, volume: Volume, replicas: readonly Replica[]): void {
-  // A cancelled growth may have reached a host before the cancellation: what has grown stays grown.
+  // A cancelled resize may have reached a node first, and a grown replica does not shrink.
   const sizeBytes = Math.max(volume.spec.sizeBytes, ...replicas.map((replica) => replica.sizeBytes))
   const reported = withStatus({ ...volume, spec: { ...volume.spec, sizeBytes } }, { replicas })
   const goOn = (one: Volume, type: OperationType<Volume>) =>
@@ -92,7 +92,7 @@ export function putReported(draft: Draft, volume: Volume, replicas: readonly Rep
   if (sizeBytes > volume.spec.sizeBytes) touchHosts(draft, reported)
 }
 
-/** A host has let go of its replica; the last one takes the volume's record with it. */
+/** A node has released its replica; the last release also removes the volume's record. */
 function dropReplica(draft: Draft, volume: Volume, node: string): void {
   const { name } = volume.meta
   const replicas = volume.status.replicas.filter((replica) => replica.node !== node)
@@ -121,8 +121,8 @@ export function removeVolume(draft: Draft, name: string): void {
 }
 
 /**
- * Gives a replica another port than the one that a program of its host has: nobody can know that
- * before the host says it.
+ * Gives a replica a new port if a process on its node uses the current one, which only the node's
+ * report can reveal.
  */
 function changePort(draft: Draft, volume: Volume, replica: Replica): void {
   const { drbdPort = 0, node } = replica

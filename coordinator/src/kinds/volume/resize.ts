@@ -1,4 +1,4 @@
-/** A volume grows on all its hosts; that can be taken back until the first has grown. */
+/** Grows a volume on all its nodes. It can be cancelled until the first replica has grown. */
 import { formatSize, isDiskful, type Volume } from '@keelson/shared/model'
 import {
   type NodeLoss,

@@ -1,3 +1,4 @@
+/** Defines the API resource for volumes. */
 import { volumeCodec } from '@keelson/shared/codec'
 import { findNode } from '../common/lookup.ts'
 import { defineResource } from '../kind.ts'

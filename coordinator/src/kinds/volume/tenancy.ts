@@ -1,3 +1,4 @@
+/** Tenancy rules for volumes. */
 import { ref, type Tenancy } from '../common/tenancy.ts'
 
 /** Tenant access to volumes. Attachments and replica placement are for administrators. */

@@ -1,4 +1,4 @@
-/** What the records of volumes say of them, brought in line with their hosts and rules. */
+/** Refreshes the status of volumes from node liveness and placement rules. */
 import {
   COMPLIANT,
   isDiskful,
@@ -15,8 +15,8 @@ import { putVolume, withStatus } from '../replica/volume.ts'
 import { markDeleting } from './volume.ts'
 
 /**
- * Gives replicas on hosts that went offline the phase Unknown, and says whether rules are kept.
- * Copies of images leave hosts that are emptied.
+ * Gives replicas on nodes that went offline the phase Unknown, and says whether rules are kept.
+ * Copies of images leave nodes that are emptied.
  */
 export function decideRefreshVolumes(
   state: StateView,
@@ -51,7 +51,7 @@ function isLost(state: StateView, replica: Replica): boolean {
   return state.nodes.get(replica.node)?.status.phase !== 'Online'
 }
 
-/** Whether a volume has a replica on a host that is gone, and its record does not say so. */
+/** Whether a volume has a replica on a node that is gone, and its record does not say so. */
 export function needsRefresh(state: StateView, name: string): boolean {
   return state.volumes.get(name)?.status.replicas.some((replica) => isLost(state, replica)) ?? false
 }

@@ -1,4 +1,7 @@
-/** Who uses a volume, or might: others get it only once they have let go or are stopped. */
+/**
+ * Ensures that a volume is attached elsewhere only after every possible writer has detached or is
+ * fenced.
+ */
 import type { Volume } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
@@ -6,8 +9,8 @@ import { inUse } from '../common/refuse.ts'
 import { isOff, lacksMajority, witnessOf } from '../replica/silent-host.ts'
 
 /**
- * Nobody else uses the volume, or might. Returns the hosts that did, cannot be asked, and may have
- * written what nobody else has: they are off for certain, as somebody has said.
+ * Requires that no other node uses or might use the volume. Returns the unreachable nodes that used
+ * it and may have unreplicated writes; a user has confirmed that they are off.
  */
 export function requireUnused(
   state: StateView,
@@ -41,13 +44,13 @@ function refuseUsed(volume: Volume, user: string, isAttached: boolean): never {
   return inUse(volume, `is still primary on ${user}, being detached${why ? `: ${why}` : ''}`)
 }
 
-/** Whether a host that cannot be asked writes no more for certain. */
+/** Whether an unreachable node has certainly stopped writing. */
 export function isStopped(state: StateView, volume: Volume, node: string): boolean {
   return isOff(state, volume, node) || hasWrittenAll(state, volume, node)
 }
 
 /**
- * Whether a lost host cannot write, and others have all that it has: it lacks a majority, and no
+ * Whether a lost node cannot write, and others have all that it has: it lacks a majority, and no
  * write counted before it was there.
  */
 export function hasWrittenAll(state: StateView, volume: Volume, node: string): boolean {
@@ -55,7 +58,7 @@ export function hasWrittenAll(state: StateView, volume: Volume, node: string): b
   return policy?.protocol !== 'A' && lacksMajority(state, volume, node)
 }
 
-/** FAILED_PRECONDITION, reason `in-use`: nobody knows what the host does. */
+/** FAILED_PRECONDITION, reason `in-use`: the node's state is unknown. */
 export function refuseSilent(
   state: StateView,
   volume: Volume,

@@ -1,3 +1,4 @@
+/** Creates and deletes volumes. */
 import { formatSize, isHidden, type Volume } from '@keelson/shared/model'
 import { endOperation, runningOperation } from '../../operations/index.ts'
 import { demandOfVolume, findVolumePlaces, volumeWarnings } from '../../placement/index.ts'
@@ -63,12 +64,12 @@ function comparable({ meta, spec }: Pick<Volume, 'meta' | 'spec'>) {
     tieBreakerMode: undefined,
     image: undefined,
   }
-  // Nobody asks for the snapshot by way of which an image came.
+  // The snapshot through which an image was copied is not part of the request.
   const own = spec.image === undefined ? {} : { sourceSnapshot: '' }
   return { meta, spec: { tenant: meta.tenant ?? '', ...absent, ...spec, ...own } }
 }
 
-/** Marks a volume for deletion; its record goes when every host has let go of its replica. */
+/** Marks a volume for deletion; its record goes when every node has let go of its replica. */
 export function decideDeleteVolume(state: StateView, command: CommandOf<'DeleteVolume'>): Decision {
   const { name, stamp } = command
   const volume = findVolume(state, name)
@@ -83,15 +84,13 @@ export function decideDeleteVolume(state: StateView, command: CommandOf<'DeleteV
   return draft.decision({ name })
 }
 
-/**
- * Marks every replica of a volume Deleting, and tells its hosts; a move or a rollback ends with it.
- */
+/** Marks every replica of a volume Deleting and notifies its nodes; ends any move or rollback. */
 export function markDeleting(draft: Draft, volume: Volume): void {
   for (const kind of ['VolumeMove', 'VolumeRollback'] as const) {
     const operation = runningOperation(draft, kind, `volume/${volume.meta.name}`)
     if (operation) endOperation(draft, operation, 'Failed', 'the volume is being deleted')
   }
-  // Nobody but the copy uses the snapshot that it is made of.
+  // A clone is the only user of its source snapshot.
   const { sourceSnapshot } = volume.spec
   const source = isHidden(sourceSnapshot) && draft.get('snapshot', sourceSnapshot)
   if (source && source.meta.deletionRequestedAt === undefined)

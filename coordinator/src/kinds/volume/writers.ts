@@ -1,4 +1,4 @@
-/** Machines that write to a volume. */
+/** Finds the VMs that write to a volume. */
 import type { VirtualMachine, VirtualMachineDisk } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 
@@ -7,7 +7,7 @@ export function volumeOf({ source }: VirtualMachineDisk): string {
   return source.type === 'Volume' ? source.volume : source.newVolume.name
 }
 
-/** A machine that writes to the volume, and is neither on `node` nor on its way there. */
+/** A VM that writes to the volume, and is neither on `node` nor on its way there. */
 export function writerElsewhere(
   state: StateView,
   volume: string,

@@ -1,2 +1,5 @@
-/** Rebalancing the cluster's records: what may move, towards what, and the plan in words. */
+/**
+ * Plans a rebalance from the cluster's records: derives the constraints and objective, and
+ * describes the moves.
+ */
 export * from './plan-moves.ts'

@@ -1,4 +1,4 @@
-/** What the search for moves asks about each machine and volume, read from their records. */
+/** Derives the rebalance constraints of each VM and volume from its record. */
 import {
   isDiskful,
   isPersistentVolume,
@@ -102,7 +102,7 @@ function canMoveOffline(state: StateView, volume: Volume, node: string): boolean
   return !isClaimed && state.nodes.get(node)?.status.transferAddress !== undefined
 }
 
-/** Whether a machine may go elsewhere without being stopped for it. */
+/** Whether a VM can move without being stopped. */
 function canMoveMachine({ spec, status }: VirtualMachine): boolean {
   const { conditions, phase } = status
   if (spec.evictionPolicy === 'Block' || phase === 'Unknown' || phase === 'Stopping') return false

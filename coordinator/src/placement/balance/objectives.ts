@@ -1,15 +1,16 @@
+/** Translates a requested rebalance objective into the function that the search minimizes. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RebalanceObjective } from '@keelson/shared/model'
 import { CPU, type Fleet } from '../fleet/index.ts'
 import { capacityObjective, loadObjective, type Objective, SPREAD } from '../rebalance/index.ts'
 import type { FleetView } from '../view/index.ts'
 
-/** Processors that machines keep busy, in thousandths, by name. */
+/** CPU usage in millicores, by VM name. */
 export type Loads = ReadonlyMap<string, number>
 
 /**
- * What an objective means for this cluster. Hosts that take nothing new do not count. Raises
- * FAILED_PRECONDITION for what nobody measures.
+ * Resolves an objective for this cluster, excluding unschedulable nodes. Raises FAILED_PRECONDITION
+ * if its metrics are not collected.
  */
 export function objectiveOf(
   view: FleetView,
@@ -39,7 +40,7 @@ function unmeasured(message: string): KeelsonError {
   })
 }
 
-/** What one more of the usual sort needs: the mean machine, or the mean volume if there is none. */
+/** The needs of a typical workload: the mean VM, or the mean volume if there are no VMs. */
 function usualNeeds(fleet: Fleet): Parameters<typeof capacityObjective>[0] {
   const { machines, volumes } = fleet
   const bytes = volumes.values().reduce((sum, volume) => sum + volume.sizeBytes, 0)

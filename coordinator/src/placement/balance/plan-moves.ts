@@ -1,3 +1,7 @@
+/**
+ * Plans a rebalance: first the moves that fix rule violations, then those that improve the
+ * objective.
+ */
 import {
   formatSize,
   type Move,
@@ -20,25 +24,25 @@ export interface PlanRequest {
   readonly budgetBytes: number
   /** At least 1. */
   readonly maximumMoves: number
-  /** Kubernetes selector of the hosts that take part; empty for all. */
+  /** Kubernetes label selector of the participating nodes; empty for all. */
   readonly labelSelector: string
   readonly seed: number
-  /** For the objective Load: thousandths of processors that machines keep busy, by name. */
+  /** For the Load objective: CPU usage in millicores, by VM name. */
   readonly loads?: Readonly<Record<string, number>>
 }
 
-/** Places the search looks at for each machine and volume. */
+/** Placements that the search evaluates per VM and volume. */
 const EVALUATIONS_EACH = 3_000
 /** At most in all, and at least where there is much: a plan costs at most about two seconds. */
 const EVALUATIONS = 400_000
 const LEAST_EVALUATIONS = 100_000
-/** What reading the rules of a machine or volume costs, in places looked at. */
+/** The cost of reading a VM's or volume's rules, in evaluations. */
 const COST_OF_RULES = 6
 
 /**
- * Plans moves for the state as it is: first those by which volumes keep their rules again. Raises
- * INVALID_ARGUMENT for a selector that cannot be read, FAILED_PRECONDITION for an objective that
- * needs what nobody measures.
+ * Plans moves for the current state, starting with those that make volumes compliant again. Raises
+ * INVALID_ARGUMENT for an invalid selector, FAILED_PRECONDITION for an objective whose metrics are
+ * not collected.
  */
 export function planMoves(state: StateView, request: PlanRequest): Omit<RebalancePlan, 'id'> {
   const view = fleetView(state)
@@ -81,13 +85,13 @@ function repairsText(count: number): string {
   return count === 1 ? '1 move fixes a rule violation' : `${count} moves fix rule violations`
 }
 
-/** Places to look at, so that nobody is held up for longer than hosts may be silent. */
+/** The evaluation budget, so that planning never blocks for longer than the heartbeat timeout. */
 function evaluationsFor(workloads: number): number {
   const most = Math.max(LEAST_EVALUATIONS, EVALUATIONS - COST_OF_RULES * workloads)
   return Math.min(most, EVALUATIONS_EACH * workloads)
 }
 
-/** Hosts that are there and selected: moves come from and go to these alone. */
+/** The selected online nodes: the only sources and targets of moves. */
 function hostsTakingPart(view: FleetView, labelSelector: string): Uint8Array {
   const selects = parseSelector(labelSelector)
   return Uint8Array.from(view.nodes, (node) =>
@@ -95,7 +99,10 @@ function hostsTakingPart(view: FleetView, labelSelector: string): Uint8Array {
   )
 }
 
-/** The moves by name, with reasons. Standbys have none: they follow the data and the machine. */
+/**
+ * The moves by name, with reasons. Failover node changes are omitted: they follow the data and the
+ * VM.
+ */
 function tellMoves(
   view: FleetView,
   fleet: Fleet,
@@ -179,8 +186,8 @@ function memoryShare({ columns }: Fleet): (host: number) => number {
 }
 
 /**
- * Numbers of the earlier moves that must end first: those that make room on the host it goes to,
- * and those of the same thing, or of a machine and its data.
+ * Numbers of the earlier moves that must finish first: those that free capacity on the target node,
+ * and those of the same resource, or of a VM and its data.
  */
 function requirements(
   state: StateView,

@@ -1,4 +1,4 @@
-/** Moves of copies that stand where their rules do not want them, found before any other. */
+/** Plans moves for replicas that violate their placement rules. They precede all other moves. */
 import { COMPLIANT, isDiskful, type Volume } from '@keelson/shared/model'
 import type { Fleet } from '../fleet/index.ts'
 import { brokenVolumeRules } from '../judge-volume.ts'
@@ -16,7 +16,7 @@ export interface Repair extends PlannedMove {
 export interface RepairLimits {
   readonly budgetBytes: number
   readonly maximumMoves: number
-  /** 1 for hosts that take part. */
+  /** 1 for participating nodes. */
   readonly hosts: Uint8Array
 }
 
@@ -51,7 +51,7 @@ function createRepairer(view: FleetView, fleet: Fleet, hosts: Uint8Array) {
     if (!volume || volume.pinned) return undefined
     const [broken] = brokenVolumeRules(view.state, record)
     if (!broken) return undefined
-    // One that is written moves last: its host is where the data is wanted.
+    // An attached replica moves last: its node is where the data is needed.
     const isUsed = (node: string) => status.attachments?.some((one) => one.node === node) ?? false
     const leaving = status.replicas
       .filter((one) => isDiskful(one) && broken.nodes.includes(one.node))

@@ -1,4 +1,4 @@
-/** Many different requests as one problem. */
+/** Places a batch of different VMs as one optimization problem. */
 
 import { createChance } from '../chance.ts'
 import type { ChooseWeights } from '../choose/index.ts'
@@ -34,12 +34,12 @@ const NODES = 1000
 const BRANCHES = 4
 
 /**
- * Places requests together: the hardest first, one by one. If not all find a place, the easiest
- * first and the given order are tried too; then what found no place may push others of the batch to
- * other places, never anything that stands on the fleet. A request that fits nowhere takes nothing
- * from the others. As many are placed as in the given order, or more. Of two batches with as many
- * placed, the one that places the first request in which they differ is preferred: whoever asks
- * puts what matters more first. The fleet stays as it is.
+ * Places requests together, one by one, hardest first. If some do not fit, easiest first and the
+ * given order are tried too; unplaced requests may then displace others of the batch, but never
+ * existing workloads. A request that fits nowhere takes nothing from the others. At least as many
+ * are placed as in the given order. Of two results that place equally many, the one that places the
+ * first request in which they differ wins, because callers list important requests first. The fleet
+ * is not modified.
  */
 export function placeBatch(
   fleet: Fleet,

@@ -1,3 +1,4 @@
+/** A scratch copy of the fleet on which the batch search places and removes requests. */
 import { applyChoice, type Chooser, type ChooseWeights, createChooser } from '../choose/index.ts'
 import type { Choice, Fleet, MachineRequest } from '../fleet/index.ts'
 
@@ -13,8 +14,8 @@ export interface Board {
   /** Adds a request without a place; its index. */
   add(request: MachineRequest): number
   /**
-   * Chooses a place for a request that has none. `taste` is what speaks for or against hosts in
-   * this choice besides what the request says.
+   * Places an unplaced request. `taste` biases this choice for or against nodes, on top of the
+   * request's preferences.
    */
   place(index: number, taste?: Float64Array): boolean
   /** Puts a request where it is known to fit. */
@@ -22,17 +23,17 @@ export interface Board {
   take(index: number): void
 }
 
-/** How a board chooses. */
+/** How a workspace chooses placements. */
 export interface BoardOptions {
   readonly weights?: ChooseWeights | undefined
-  /** 1 for the hosts that machines may run on; room may be kept on others too. */
+  /** 1 for nodes that VMs may run on; failover capacity may also be reserved on others. */
   readonly within?: Uint8Array | undefined
 }
 
-/** Keeps machines out of hosts as long as there is any other. */
+/** Keeps VMs off a node as long as any other is available. */
 const REPELLENT = 1e6
 
-/** A board over a clone of a fleet. */
+/** Creates a workspace on a clone of the fleet. */
 export function createBoard(
   original: Fleet,
   wanted: readonly MachineRequest[],
@@ -45,7 +46,7 @@ export function createBoard(
   const preferences = new Map<Float64Array | undefined, Float64Array>()
   let count = 0
 
-  /** Names of the fleet cannot be in the way: none of them has this form. */
+  /** These names cannot collide with the fleet's: none of those has this form. */
   function renamed(request: MachineRequest, index: number): MachineRequest {
     const name = `/${index}`
     const volumes = request.volumes.map((volume, row) => ({ ...volume, name: `${name}/${row}` }))

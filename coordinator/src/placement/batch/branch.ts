@@ -1,21 +1,21 @@
-/** Every way to place a few requests, as far as a budget goes. */
+/** Backtracking search over the placements of a few requests, within a budget. */
 import type { Choice } from '../fleet/index.ts'
 import type { Board } from './board.ts'
 
-/** What a host that was tried already costs more than others. */
+/** The extra cost of a node that was already tried. */
 const AVERSION = 1e4
 
 /** A branching search. */
 export interface BranchOptions {
   /** Choices that may be tried. */
   readonly nodes: number
-  /** Other hosts that are tried for each request before it is left out. */
+  /** Alternative nodes tried for each request before it is skipped. */
   readonly branches: number
 }
 
 /**
  * Places as many of `indexes` as possible, none of which has a place now. Each request tries its
- * best hosts in turn, and then none, and the requests after it all that follows from that. Stops at
+ * best nodes in turn, and then none, and the requests after it all that follows from that. Stops at
  * once when all are placed.
  */
 export function placeByBranching(
@@ -49,7 +49,7 @@ export function placeByBranching(
       search(depth + 1, count + 1)
       board.take(index)
       if (bestCount === indexes.length) return
-      // The host is not forbidden but made unattractive, so that another is chosen if there is one.
+      // The node is penalized, not forbidden, so that another is chosen if there is one.
       taste = taste?.slice() ?? new Float64Array(board.fleet.hostCount)
       taste[host] = -AVERSION
     }

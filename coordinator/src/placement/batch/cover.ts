@@ -1,10 +1,13 @@
-/** The most backups for machines that run where they run: a maximum flow from groups to hosts. */
+/**
+ * Gives as many placed VMs as possible a failover node, as a maximum flow from failure groups to
+ * nodes.
+ */
 import type { PairPlan, PairProblem } from './pairs.ts'
 
-/** Backs up as many of the running machines of a plan as possible. */
+/** Assigns failover nodes to as many VMs of a plan as possible. */
 export type Cover = (plan: PairPlan) => void
 
-/** A cover for plans of a problem. */
+/** Creates the solver for the plans of one problem. */
 export function createCover(problem: PairProblem): Cover {
   const chain = createChain(problem)
   return (plan) => {
@@ -13,7 +16,10 @@ export function createCover(problem: PairProblem): Cover {
   }
 }
 
-/** Backs up what fits directly, spread thinly, so that groups and hosts stay open to each other. */
+/**
+ * Assigns the failover slots that fit directly, spread thinly to keep options open for all groups
+ * and nodes.
+ */
 function coverPlainly(problem: PairProblem, plan: PairPlan): void {
   const { covered, wanted } = plan
   for (let more = true; more; ) {
@@ -28,7 +34,7 @@ function coverPlainly(problem: PairProblem, plan: PairPlan): void {
   }
 }
 
-/** The host with most spare replicas of those that can back up one machine more; -1 if none. */
+/** Of the nodes that can cover one more VM, the one with most spare replicas; -1 if none. */
 function emptiest(problem: PairProblem, plan: PairPlan, group: number): number {
   const { groupCount, hostCount, replicas, room } = problem
   const { backups, held, running } = plan
@@ -48,13 +54,18 @@ function emptiest(problem: PairProblem, plan: PairPlan, group: number): number {
 const UNSEEN = -2
 const START = -1
 
-/** Backs up one machine more by moving backups of others along a shortest chain; false if none. */
+/**
+ * Covers one more VM by moving other failover slots along a shortest chain; false if there is none.
+ */
 function createChain({ groupCount, hostCount, replicas, room }: PairProblem): Improve {
   const hostFrom = new Int32Array(hostCount)
   const groupFrom = new Int32Array(groupCount)
   const queue = new Int32Array(groupCount)
 
-  /** Goes from groups that lack backups to those they could push out, up to a host with room. */
+  /**
+   * Walks from groups that lack failover slots to those they could displace, up to a node with
+   * capacity.
+   */
   function search({ backups, covered, held, running, wanted }: PairPlan): number {
     hostFrom.fill(UNSEEN)
     groupFrom.fill(UNSEEN)

@@ -1,4 +1,4 @@
-/** A square matrix that stretches space, for descent along a narrow valley. */
+/** The space dilation matrix that speeds up subgradient descent along a narrow valley. */
 
 /** Stretches directions; at first it stretches none. */
 export interface Dilation {

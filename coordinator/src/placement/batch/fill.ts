@@ -1,4 +1,4 @@
-/** As many copies of one request as fit. */
+/** Places as many identical VMs as fit. */
 import { assert } from '@keelson/shared/errors'
 import { createChance } from '../chance.ts'
 import type { ChooseWeights } from '../choose/index.ts'
@@ -15,23 +15,23 @@ export interface FillOptions {
   readonly limit?: number
   /** Equal seeds give equal answers. */
   readonly seed: number
-  /** 1 for the hosts that machines may run on; room may be kept on others too. */
+  /** 1 for nodes that VMs may run on; failover capacity may also be reserved on others. */
   readonly within?: Uint8Array | undefined
   readonly weights?: ChooseWeights | undefined
   /** Part of the usual effort, for one of many fillings; left out: 1. */
   readonly effort?: number
 }
 
-/** A filling. */
+/** The result of filling a fleet. */
 export interface Filling {
   readonly choices: readonly Choice[]
   /** No more than this many fit, if that is known; the limit is not part of it. */
   readonly bound: number | undefined
 }
 
-/** Largest product of hosts and groups in which pairs are searched as a whole. */
+/** Maximum of nodes times groups for a global pair search. */
 const MOST_CELLS = 2e5
-/** Attempts of the repair for each copy, and most of them times hosts. */
+/** Repair attempts per copy, and the maximum of attempts times nodes. */
 const ATTEMPTS_EACH = 10
 const MOST_WORK = 1e5
 const MOST_ATTEMPTS = 1000
@@ -51,8 +51,8 @@ export function fillIdentical(
 
 /**
  * `fillIdentical` with what is known about the most that fit. If a limit is within reach, copies
- * stand as they would if they came one by one, with room left for others; otherwise they stand as
- * densely as possible.
+ * stand as they would if they came one by one, with capacity left for others; otherwise they stand
+ * as densely as possible.
  */
 export function fill(fleet: Fleet, request: MachineRequest, options: FillOptions): Filling {
   const { effort = 1, limit = Infinity, seed, within } = options
@@ -82,7 +82,7 @@ export function fill(fleet: Fleet, request: MachineRequest, options: FillOptions
   }
 }
 
-/** Blocks of the first size that stand for all copies; few lie well on few hosts. */
+/** Number of initial-size blocks that represent all copies; few blocks pack well on few nodes. */
 const MANY_BLOCKS = 2048
 const FEW_BLOCKS = 16
 const FEW_HOSTS = 100
@@ -90,7 +90,7 @@ const FEW_HOSTS = 100
 /**
  * How many copies of a request were found to fit, up to `most`, where they are too many to be
  * placed one by one: blocks of many copies are placed as one that takes as much, then ever smaller
- * ones into what is left. Copies of a block share their hosts, which breaks no rule.
+ * ones into what is left. Copies of a block share their nodes, which breaks no rule.
  */
 export function countInBlocks(
   fleet: Fleet,

@@ -1,4 +1,6 @@
-/** Small random fleets and requests, and a check of all rules that is none of placement's own. */
+/**
+ * Test fixture: small random fleets and requests, and an independent check of all placement rules.
+ */
 
 import { createChance } from '../chance.ts'
 import { applyChoice, createChooser } from '../choose/index.ts'
@@ -31,7 +33,7 @@ export function chanceOf(seed: number): Chance {
   }
 }
 
-/** A fleet of a few hosts, racks and pools, with a little on it. */
+/** A fleet of a few nodes, racks and pools, with a little on it. */
 export function randomFleet(chance: Chance, mostHosts: number, mostUnits: number): Fleet {
   const racks = chance.below(2) === 0 ? '' : 'rack'
   const hosts = Array.from(
@@ -65,7 +67,7 @@ export function randomFleet(chance: Chance, mostHosts: number, mostUnits: number
   return fleet
 }
 
-/** A pair: one volume with two replicas, on the host and on its standby. */
+/** A pair: one volume with two replicas, on the node and on its standby. */
 export function randomPair(chance: Chance, fleet: Fleet, name: string): MachineRequest {
   const request = randomRequest(chance, fleet, name)
   const volume = { ...randomVolume(chance, fleet, `${name}-data`), replicas: 2 }
@@ -180,7 +182,7 @@ function brokenByOne(fleet: Fleet, request: MachineRequest, choice: Choice): str
   return broken
 }
 
-/** Everything is counted anew, from the machines. */
+/** Recounts everything from the VMs. */
 function overfullHosts(fleet: Fleet, placed: readonly Placed[]): string[] {
   const machines = [
     ...fleet.machines.values(),

@@ -1,4 +1,4 @@
-/** Many machines placed as one problem: copies of one, or a batch of different ones. */
+/** Batch placement: many identical or different VMs as one problem. */
 export * from './batch.ts'
 export * from './fill.ts'
 export * from './pair-shape.ts'

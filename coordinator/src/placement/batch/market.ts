@@ -1,20 +1,21 @@
+/** Solves each node's subproblem of the Lagrangian relaxation in `prices.ts`. */
 import type { PairProblem } from './pairs.ts'
 
 /** Earnings that count as equal. */
 const TOLERANCE = 1e-9
 
-/** All hosts deciding for themselves at given prices; see `prices.ts`. */
+/** The optimal choice of each node at given prices. */
 export interface Market {
   readonly prices: Float64Array
-  /** What hosts decided to run. */
+  /** The number of VMs that each node chose to run. */
   readonly running: Int32Array
-  /** Machines backed up less machines run, by group: the slope of the bound. */
+  /** Covered VMs minus running VMs, by group: the slope of the bound. */
   readonly excess: Float64Array
-  /** Lets hosts decide; they cannot earn more together than this. */
+  /** Lets each node decide; returns an upper bound on their total earnings. */
   open(): number
 }
 
-/** The hosts of a problem; at first everything is free. */
+/** All prices start at zero. */
 export function createMarket({
   groupCount,
   groupOf,
@@ -28,11 +29,14 @@ export function createMarket({
   const excess = new Float64Array(groupCount)
   const order = Int32Array.from(prices.keys())
   const largest = new Float64Array(groupCount)
-  /** For each machine a host may have let go of earnings that count as nothing. */
+  /** For each VM, a node may have forgone earnings below the tolerance. */
   const missed = TOLERANCE * primaries.reduce((sum, count) => sum + count, 0)
   for (let host = 0; host < hostCount; host++) largest[groupOf[host]!]! += primaries[host]!
 
-  /** What a host earns if it runs `count`: it backs up the dearest groups it has room for. */
+  /**
+   * A node's earnings if it runs `count` VMs and covers the highest-priced groups it has capacity
+   * for.
+   */
   function earned(host: number, count: number, tally: 0 | 1): number {
     let left = replicas[host]! - count
     let sum = (1 - prices[groupOf[host]!]!) * count
@@ -48,7 +52,9 @@ export function createMarket({
     }
     return sum
   }
-  /** The first count that one more does not improve. What a host earns is concave in it. */
+  /**
+   * The first count that one more VM does not improve. A node's earnings are concave in the count.
+   */
   function decide(host: number): number {
     let low = 0
     let high = primaries[host]!

@@ -2,8 +2,8 @@
 import type { Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
 
 /**
- * Indexes of requests, the hardest first: those that want the largest share of what their own
- * hosts and pools have free. Large ones and ones with few hosts are both hard by this measure.
+ * Indexes of requests, the hardest first: those that want the largest share of what their own nodes
+ * and pools have free. Large ones and ones with few nodes are both hard by this measure.
  */
 export function hardestFirst(fleet: Fleet, requests: readonly MachineRequest[]): number[] {
   const shares = requests.map((request) => dominantShare(fleet, request))

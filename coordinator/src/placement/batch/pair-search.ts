@@ -1,4 +1,7 @@
-/** As many pairs as possible: prices say where they run, a flow finds backups, a search repairs. */
+/**
+ * Maximizes the number of pairs (see `pairs.ts`): prices choose the primary nodes, a maximum flow
+ * the failover nodes, and local search repairs the plan.
+ */
 import { type Cover, createCover } from './cover.ts'
 import { createPairPlan, type PairPlan, type PairProblem } from './pairs.ts'
 import { createPrices } from './prices.ts'
@@ -6,7 +9,7 @@ import { createPrices } from './prices.ts'
 /** What was found. */
 export interface PairsFound {
   readonly plan: PairPlan
-  /** No plan has more machines than this. */
+  /** Upper bound on the VMs in any plan. */
   readonly bound: number
 }
 
@@ -17,12 +20,12 @@ const REFINEMENTS = 25
 const TRIALS_BETWEEN = 200
 const MOST_TRIALS = 20_000
 const MOST_CELLS = 2e8
-/** Most hosts that a trial changes. */
+/** Maximum nodes that a trial changes. */
 const MOST_CHANGES = 3
 
 /** How pairs are searched. */
 export interface PairSearch {
-  /** Machines to run on each host that are not to be undercut; left out: none. */
+  /** VMs to run on each node, as a baseline that the result must reach; none by default. */
   readonly start?: ArrayLike<number>
   /** Part of the usual effort. */
   readonly effort: number
@@ -60,9 +63,9 @@ export function searchPairs(
 }
 
 /**
- * Completes a trial and makes it the plan if it is not worse, so that a search also wanders between
- * plans that are equally full. The flow puts backups that lost their room elsewhere; machines that
- * stay without are given up.
+ * Completes a trial and adopts it unless it is worse, so that the search also moves between equally
+ * full plans. The flow reassigns failover slots that lost their capacity; VMs left without one are
+ * dropped.
  */
 function adopt(plan: PairPlan, trial: PairPlan, cover: Cover): void {
   cover(trial)
@@ -70,7 +73,7 @@ function adopt(plan: PairPlan, trial: PairPlan, cover: Cover): void {
   if (trial.total >= plan.total) plan.copyFrom(trial)
 }
 
-/** Runs one machine more on some host, and perhaps one more or less on others. */
+/** Runs one more VM on some node, and perhaps one more or fewer on others. */
 function changeSome(problem: PairProblem, trial: PairPlan, random: () => number): void {
   const { hostCount, primaries } = problem
   for (let changes = 1 + Math.floor(random() * MOST_CHANGES); changes > 0; changes--) {

@@ -1,18 +1,18 @@
-/** Which requests are pairs, as numbers of a problem, and a plan as choices. */
+/** Converts a VM request to a pair problem (see `pairs.ts`), and a solution back to placements. */
 import type { Amount, Choice, Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
 import type { PairPlan, PairProblem } from './pairs.ts'
 
-/** More than any host can take. */
+/** More than any node can hold. */
 const UNLIMITED = 2 ** 30
-/** Largest product of hosts and groups that is looked at as a whole. */
+/** Maximum of nodes times groups that is treated as one problem. */
 const MOST_CELLS = 4e6
 
 /**
- * The problem of copies of a request; undefined if they are not pairs. Pairs are machines with one
- * volume of two replicas that run on the one and keep room on the other or nowhere, and machines
- * without volumes that keep room somewhere. What is only preferred is not looked at. `within` has 1
- * for the hosts that machines may run on, while room may be kept on others too. `mostCells` is the
- * largest product of hosts and groups.
+ * The problem of copies of a request; undefined if they are not pairs. Pairs are VMs with one
+ * volume of two replicas that run on the one and reserve capacity on the other or nowhere, and VMs
+ * without volumes that reserve capacity somewhere. What is only preferred is not looked at.
+ * `within` has 1 for the nodes that VMs may run on, while capacity may be kept on others too.
+ * `mostCells` is the largest product of nodes and groups.
  */
 export function pairProblemOf(
   fleet: Fleet,
@@ -70,14 +70,14 @@ export function isPair({
   )
 }
 
-/** Rules that forbid pairs of hosts. */
+/** Rules that forbid pairs of nodes. */
 function strictRules(volume: VolumeRequest | undefined): VolumeRequest['spread'] {
   return (volume?.spread ?? []).filter(({ mode }) => mode !== 'PreferDifferent')
 }
 
 /**
- * Group of each host; undefined if hosts that are lost together differ in other rules: what one
- * keeps for the other could then not be counted group by group.
+ * Each node's group; undefined if nodes that fail together differ under other rules, because
+ * failover capacity could then not be counted per group.
  */
 function groupsOf(
   fleet: Fleet,
@@ -100,14 +100,14 @@ function groupsOf(
   return groupOf
 }
 
-/** One host of each group: to those who back it up they are the same. */
+/** One node of each group: its members are equivalent to their failover nodes. */
 function membersOf(groupOf: Int32Array, groupCount: number): Int32Array {
   const members = new Int32Array(groupCount)
   for (let host = groupOf.length - 1; host >= 0; host--) members[groupOf[host]!] = host
   return members
 }
 
-/** What rules say about single hosts and pairs of hosts. */
+/** Evaluates the rules for single nodes and pairs of nodes. */
 function createMay(
   { columns, hostCount, lossDomains }: Fleet,
   { amounts, hosts, standby }: MachineRequest,
@@ -138,7 +138,7 @@ function createMay(
   }
 }
 
-/** Replicas that the pools of a host can take. */
+/** The number of replicas that a node's pools can hold. */
 function spaceOn(fleet: Fleet, volume: VolumeRequest, host: number): number {
   let count = 0
   for (const pool of fleet.poolsOf(host)) count += spaceIn(fleet, volume, pool)
@@ -152,7 +152,7 @@ function spaceIn(fleet: Fleet, { pools, sizeBytes }: VolumeRequest, pool: number
   return sizeBytes > 0 ? Math.min(UNLIMITED, Math.floor(free / sizeBytes)) : UNLIMITED
 }
 
-/** Machines that may run on a host, by its columns. */
+/** The number of VMs that a node can run, according to its columns. */
 function mostOn(
   { columns }: Fleet,
   amounts: readonly Amount[],
@@ -168,7 +168,7 @@ function mostOn(
   return Math.max(0, most)
 }
 
-/** Machines that a host has room for, its own and those of the domain of `member` together. */
+/** The number of VMs that fit on a node: its own plus those from the domain of `member`. */
 function roomFor(
   { columns, lossDomains }: Fleet,
   { amounts }: MachineRequest,

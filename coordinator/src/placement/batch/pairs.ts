@@ -1,46 +1,49 @@
 /**
- * Copies of one machine whose data lies on two hosts: it runs on the one, the other keeps room for
- * it. This shape is common, and it has a structure that makes the best filling nearly computable:
- * a host that runs x of them and backs up k from a group of hosts that fail together needs room for
- * x + k, and room for x + y replicas if it backs up y in all.
+ * The pair problem: identical VMs with data on two nodes, one that runs the VM and one that
+ * reserves failover capacity. This common case can be solved almost exactly. A node that runs x VMs
+ * and backs up k from one failure group needs capacity for x + k VMs, and for x + y replicas if it
+ * backs up y in all.
  */
 
-/** How many pairs hosts can take, in whole machines. */
+/** How many pairs nodes can take, in whole VMs. */
 export interface PairProblem {
   readonly hostCount: number
   readonly groupCount: number
-  /** Hosts of one group are the same for whoever backs them up: they fail together. By host. */
+  /**
+   * Each node's group. A group's nodes fail together, so they are equivalent to their failover
+   * nodes.
+   */
   readonly groupOf: Int32Array
-  /** Most machines that may run on a host. */
+  /** Maximum VMs that may run on a node. */
   readonly primaries: Int32Array
-  /** Most replicas that a host may hold. */
+  /** Maximum replicas that a node may hold. */
   readonly replicas: Int32Array
   /**
-   * Most machines that may run on a host and be backed up there from one group, together; at least
-   * `primaries`, or 0 if the group may not be backed up there. By `host * groupCount + group`.
+   * Maximum of a node's running VMs plus its failover slots for one group; at least `primaries`, or
+   * 0 if the group may not fail over there. By `host * groupCount + group`.
    */
   readonly room: Int32Array
 }
 
 /** Pairs that obey a problem, and changes to them. */
 export interface PairPlan {
-  /** Machines that run on each host, of which not all need have a backup. */
+  /** VMs running on each node, with or without a failover slot. */
   readonly running: Int32Array
-  /** Machines backed up, by `host * groupCount + group`. */
+  /** Failover slots, by `host * groupCount + group`. */
   readonly backups: Int32Array
-  /** Machines with a backup, by group of the host they run on. */
+  /** VMs with a failover slot, by the group of the node they run on. */
   readonly covered: Int32Array
-  /** Machines backed up, by host. */
+  /** Failover slots, by node. */
   readonly held: Int32Array
-  /** Machines that run, by group. */
+  /** Running VMs, by group. */
   readonly wanted: Int32Array
-  /** Machines with a backup. */
+  /** VMs with a failover slot. */
   readonly total: number
-  /** Lets a host back up more machines of a group, or fewer, whether it has room or not. */
+  /** Adds or removes a node's failover slots for a group, without checking capacity. */
   back(host: number, group: number, more: number): void
-  /** Lets a host run this many; backups for which no room is left are dropped. */
+  /** Sets the number of VMs on a node; failover slots that no longer fit are dropped. */
   run(host: number, count: number): void
-  /** Running machines without backup are given up. */
+  /** Drops running VMs that have no failover slot. */
   trim(): void
   /** Becomes equal to a plan of the same problem. */
   copyFrom(plan: PairPlan): void
@@ -96,7 +99,7 @@ export function createPairPlan(problem: PairProblem): PairPlan {
   return plan
 }
 
-/** Drops what a host has no room to back up. */
+/** Drops the failover slots that exceed a node's capacity. */
 function dropFrom({ groupCount, replicas, room }: PairProblem, plan: PairPlan, host: number): void {
   const { backups, held, running } = plan
   const row = host * groupCount
@@ -111,7 +114,7 @@ function dropFrom({ groupCount, replicas, room }: PairProblem, plan: PairPlan, h
   }
 }
 
-/** Drops backups of machines of a group that no longer run. */
+/** Drops the failover slots of a group's VMs that no longer run. */
 function dropOf({ groupCount, hostCount }: PairProblem, plan: PairPlan, group: number): void {
   const { backups, covered, wanted } = plan
   for (let host = 0; host < hostCount; host++) {

@@ -1,14 +1,10 @@
 /**
- * An upper bound for the pairs of a problem, and where its machines would run.
- *
- * Let every group have a price. A machine is worth 1: the host it runs on earns 1 less the price
- * of the group, the host that backs it up earns the price. So the number of machines is the sum of
- * what all hosts earn, and no host earns more than it would if it alone decided what it runs and
- * which groups it backs up, within its own room. That is found host by host, so every list of
- * prices gives a bound. What hosts decide says which prices are wrong: if a group is backed up more
- * often than it runs, it is too dear. The bound is convex in the prices, and its least value is the
- * optimum of the whole problem in fractions of machines, because what one host may decide has whole
- * corners.
+ * An upper bound for the pair problem by Lagrangian relaxation, which also suggests where VMs run.
+ * Each failure group has a price. A VM is worth 1: its failover node earns the price, and its own
+ * node the rest. No node earns more than if it chose alone within its capacity, so any prices give
+ * a bound, computed node by node. A group that is backed up more often than it runs is overpriced.
+ * The bound is convex in the prices, and its minimum is the fractional optimum, because each node's
+ * polytope has integer vertices.
  */
 import { createDilation, type Dilation } from './dilation.ts'
 import { createMarket } from './market.ts'
@@ -17,11 +13,11 @@ import type { PairProblem } from './pairs.ts'
 /** Prices of a problem. */
 export interface Prices {
   /**
-   * No more machines than this are possible: the least bound seen, rounded down, with a margin for
-   * the errors of sums.
+   * Upper bound on the number of VMs: the lowest bound seen, rounded down, with a margin for
+   * rounding errors.
    */
   readonly bound: number
-  /** Machines that hosts would run, at the prices of the least bound. */
+  /** The VMs that nodes would run at the prices of the lowest bound. */
   readonly best: Int32Array
   /** The same on average over the last evaluations. */
   readonly average: Float64Array
@@ -31,7 +27,7 @@ export interface Prices {
   refine(evaluations: number, target: number): void
 }
 
-/** Halvings that find the price for all: more say nothing in whole machines. */
+/** Bisection steps to find the uniform price; more would not change the count of whole VMs. */
 const LEVELS = 24
 /** What the last evaluation counts in the average. */
 const FORGET = 0.05

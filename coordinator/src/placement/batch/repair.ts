@@ -1,6 +1,6 @@
 /**
- * Makes room for requests that found no place: takes a few that stand close to each other away and
- * puts them back in other places, the homeless one first. What is not worse is kept.
+ * Local search for unplaced requests: removes a few nearby placements and places them again, the
+ * unplaced request first. Keeps any result that is no worse.
  */
 import type { Choice } from '../fleet/index.ts'
 import type { Board } from './board.ts'
@@ -39,7 +39,7 @@ export function repair(board: Board, options: RepairOptions): void {
   }
 }
 
-/** A few placed requests that share hosts, as far as such are found by looking around. */
+/** A few placed requests that share nodes, as far as a quick search finds any. */
 function neighbours(board: Board, placed: readonly number[], random: () => number): number[] {
   const draw = () => placed[Math.floor(random() * placed.length)]!
   const taken = new Set([draw()])
@@ -57,7 +57,7 @@ function hostsOf({ fleet }: Board, { host, pools, standby }: Choice): number[] {
   return [host, standby, ...pools.flat().map((pool) => fleet.poolHost[pool]!)]
 }
 
-/** Places `indexes` anew, with a random taste; back to how it was if that is worse. */
+/** Places `indexes` again with a random bias; reverts if the result is worse. */
 function tryOther(
   board: Board,
   indexes: readonly number[],

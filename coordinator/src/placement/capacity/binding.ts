@@ -1,12 +1,12 @@
-/** Which resource stands in the way of more copies. */
+/** Finds the resources that limit how many more VMs fit. */
 import type { Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
 import { upperBound } from './bound.ts'
 
 /** Something that limits how many copies fit. */
 export interface BindingResource {
   /**
-   * Name of a column; "storage"; "standby" for room that is kept; "domains" for how replicas stand
-   * to failure domains; "rules" for everything that keeps hosts and pools out.
+   * A column name; "storage"; "standby" for failover capacity; "domains" for the spread of replicas
+   * over failure domains; "rules" for all node and pool filters.
    */
   readonly name: string
   /** Bound of the copies if only this limited them; Infinity where that says nothing. */

@@ -18,7 +18,7 @@ import type { DomainRule, Fleet, MachineRequest, VolumeRequest } from '../fleet/
 
 /** What a bound is about. */
 export interface BoundOptions {
-  /** 1 for the hosts that machines may run on; room may be kept on others too. */
+  /** 1 for nodes that VMs may run on; failover capacity may also be reserved on others. */
   readonly within?: Uint8Array | undefined
   /** Part of the usual effort, for one of many bounds; left out: 1. Less is no less true. */
   readonly effort?: number
@@ -45,7 +45,7 @@ export function upperBound(
   return least
 }
 
-/** Machines that hosts can take, each by itself. */
+/** The number of VMs that fit when each node is considered separately. */
 function hostBound(
   fleet: Fleet,
   { amounts, attached, hosts, locality }: MachineRequest,
@@ -88,10 +88,10 @@ export function spaceBound(fleet: Fleet, volume: VolumeRequest): number {
   return least
 }
 
-/** More than anything has room for. */
+/** More than any capacity. */
 const HUGE = 2 ** 40
 
-/** Replicas that each host can take. */
+/** The number of replicas that each node can hold. */
 function placesOf(fleet: Fleet, { pools, sizeBytes }: VolumeRequest): number[] {
   const places = new Array<number>(fleet.hostCount).fill(0)
   for (let pool = 0; pool < fleet.poolCount; pool++) {
@@ -143,7 +143,7 @@ function* relaxedToPairs(fleet: Fleet, request: MachineRequest): Iterable<Machin
   if (merged) yield { ...rest, volumes: [merged] }
 }
 
-/** Volumes that lie on the same two hosts as one, where a host has no choice between pools. */
+/** Merges volumes that share the same two nodes into one, if no node has several pools. */
 function mergedVolume(fleet: Fleet, volumes: readonly VolumeRequest[]): VolumeRequest | undefined {
   const pools = new Uint8Array(fleet.poolCount)
   for (let host = 0; host < fleet.hostCount; host++) {

@@ -1,4 +1,4 @@
-/** How many more machines of a kind a fleet has room for, and what they run out of first. */
+/** Counts how many more VMs of one size fit, and which resource runs out first. */
 import { countInBlocks, type FillOptions, fill, isPair } from '../batch/index.ts'
 import type { ChooseWeights } from '../choose/index.ts'
 import type { Fleet, MachineRequest } from '../fleet/index.ts'
@@ -14,7 +14,7 @@ export interface CapacityOptions {
   readonly effort?: number
 }
 
-/** What a fleet has room for. */
+/** The remaining capacity of a fleet. */
 export interface Capacity {
   /**
    * Copies that were found to fit, with everything that stands left where it is; Infinity if one
@@ -66,7 +66,7 @@ function countWithin(
   const { effort = 1 } = options
   if (bound > Math.max(FEW, effort * (isPair(request) ? MOST_PAIRS : MOST_SINGLES)))
     return { count: countInBlocks(fleet, request, bound, options), upperBound: bound }
-  // Pairs know their own bound; what is filled one by one is told when it may stop.
+  // The pair search computes its own bound; a one-by-one fill is given a limit.
   const limited = isPair(request) ? options : { ...options, limit: bound }
   const filling = fill(fleet, request, limited)
   return {
@@ -75,7 +75,7 @@ function countWithin(
   }
 }
 
-/** Room of one domain. */
+/** The remaining capacity of one failure domain. */
 export interface DomainCapacity {
   /** Value of the label. */
   readonly domain: string
@@ -86,7 +86,7 @@ export interface DomainCapacity {
 
 /**
  * How many more copies fit into each domain of a node label, each domain by itself, in the order of
- * hosts. Hosts without the label are left out.
+ * nodes. Nodes without the label are left out.
  */
 export function countByDomain(
   fleet: Fleet,

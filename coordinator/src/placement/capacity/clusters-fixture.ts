@@ -1,19 +1,19 @@
 /**
- * Seeded clusters with replicated disks, for which the most machines that fit are known from an
- * exact solver. Sizes are MiB; a host may use all but one of what is free, because the peer that
- * these numbers compare with counts that way.
+ * Seeded clusters with replicated disks, whose maximum VM count is known from an exact solver.
+ * Sizes are MiB. A node may use all but one unit of its free capacity, to match the tool that the
+ * numbers are compared with.
  */
 import { createFleet, type Fleet, type MachineRequest } from '../fleet/index.ts'
 
 const MIB = 1024 ** 2
 const CPU_RATIO = 4
 
-/** Memory, what the host's own system takes of it, disk, and cores. */
+/** Memory, the host system's part of it, disk, and cores. */
 type Shape = readonly [memory: number, system: number, disk: number, cores: number]
-/** Memory, disk and cores of a machine. */
+/** Memory, disk and cores of a VM. */
 export type Size = readonly [memory: number, disk: number, cores: number]
 
-/** Two hosts of five have the first shape, two the second, one the third. */
+/** Of every five nodes, two have the first shape, two the second and one the third. */
 const SHAPES = {
   memory: [[65536, 1500, 4194304, 32]],
   disk: [[262144, 3000, 2097152, 32]],
@@ -30,10 +30,10 @@ const SHAPES = {
   ],
 } as const satisfies Record<string, readonly Shape[]>
 
-/** Kinds of clusters: all hosts alike, of three sizes, or of three shapes that conflict. */
+/** Kinds of clusters: all nodes alike, of three sizes, or of three shapes that conflict. */
 export type ClusterKind = keyof typeof SHAPES
 
-/** The machine that is counted in each kind of cluster. */
+/** The VM that is counted in each kind of cluster. */
 export const STANDARD: Record<ClusterKind, Size> = {
   memory: [4096, 51200, 2],
   disk: [8192, 102400, 2],
@@ -68,11 +68,11 @@ export interface ClusterOptions {
   readonly seed?: number
   /** Share of all memory that is taken at random before; 0 if not given. */
   readonly filled?: number
-  /** Number of racks that are lost as a whole; without it, hosts are lost one by one. */
+  /** Number of racks that fail as a unit; without it, nodes fail individually. */
   readonly racks?: number
 }
 
-/** A cluster of so many hosts with one pool each. */
+/** A cluster of so many nodes with one pool each. */
 export function createCluster(options: ClusterOptions): Fleet {
   const { count, filled = 0, kind, racks, seed = 1 } = options
   const shapes: readonly Shape[] = SHAPES[kind]
@@ -100,7 +100,7 @@ export function createCluster(options: ClusterOptions): Fleet {
   return fleet
 }
 
-/** Puts machines of mixed sizes on random pairs of hosts, until they take so many bytes. */
+/** Places VMs of mixed sizes on random node pairs until they use this many bytes. */
 function scatter(fleet: Fleet, random: () => number, bytes: number): void {
   const [memory, cpu] = fleet.columns
   const { reserve } = memory!.standby!
@@ -136,7 +136,7 @@ function draw(random: () => number): Size {
   return [32768, 327680, 8]
 }
 
-/** A machine of this size with its disk on two hosts, the other of which keeps room for it. */
+/** A VM of this size with its disk on two nodes, the other of which reserves capacity for it. */
 export function pairOf([memory, disk, cores]: Size, name = 'new'): MachineRequest {
   const sizeBytes = disk * MIB
   return {

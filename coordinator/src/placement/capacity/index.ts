@@ -1,4 +1,4 @@
-/** Counting what fits: how many more machines, what limits them, and proof that no more can. */
+/** Capacity planning: how many more VMs fit, the limiting resource, and a proven upper bound. */
 export * from './binding.ts'
 export * from './bound.ts'
 export * from './capacity.ts'

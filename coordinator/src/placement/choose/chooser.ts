@@ -1,3 +1,4 @@
+/** Chooses the lowest-cost placement for a VM or volume, and applies it to the fleet. */
 import type { Choice, Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
 import { createCosts, fromSteps } from './cost.ts'
 import { poolsFound } from './replicas.ts'
@@ -6,13 +7,13 @@ import { createShapeCache } from './shape.ts'
 import { type ChooseWeights, weightsAlone } from './weights.ts'
 
 /**
- * Chooses places in a fleet. It sees the fleet as it is at each call. Masks, domains and
- * preferences of requests are recognised by identity: whoever changes one makes a new array.
+ * Chooses placements in a fleet, using its current state on each call. The masks, domains and
+ * preferences of requests are compared by identity: to change one, create a new array.
  */
 export interface Chooser {
   /**
-   * The best place for a machine with its new volumes, or null if no place keeps the rules. Fit
-   * into NUMA cells is not counted here: hosts without a fitting cell are left out by the mask.
+   * The best placement for a VM and its new volumes, or null if none satisfies the rules. NUMA fit
+   * is not checked here: the mask excludes nodes without a fitting cell.
    */
   choose(request: MachineRequest): Choice | null
   /** The best pools for a volume alone, or null. The seed breaks ties. */
@@ -21,7 +22,7 @@ export interface Chooser {
 
 /** How a chooser works. */
 export interface ChooserOptions {
-  /** Sorts of requests whose costs are kept; 0 prices every host anew for every decision. */
+  /** Number of request shapes whose costs are cached; 0 reprices every node for every decision. */
   readonly shapes: number
 }
 
@@ -49,7 +50,7 @@ export function createChooser(
   }
 }
 
-/** A volume as the only thing of a machine that needs nothing. */
+/** Wraps a volume in a VM request that needs no other resources. */
 function alone(volume: VolumeRequest, seed: number): MachineRequest {
   return {
     name: volume.name,
@@ -66,8 +67,8 @@ function alone(volume: VolumeRequest, seed: number): MachineRequest {
 }
 
 /**
- * Puts a choice on the fleet: the new volumes and the machine that uses them. Volumes that existed
- * before are not known by name here; whoever attaches them puts the machine with all names.
+ * Applies a choice to the fleet: the new volumes and their VM. The names of existing volumes are
+ * unknown here; a caller that attaches them must put the VM with all names.
  */
 export function applyChoice(fleet: Fleet, request: MachineRequest, choice: Choice): void {
   const { amounts, name, volumes } = request

@@ -1,7 +1,7 @@
 /**
- * What a place costs. The cost of a decision is a sum: the host's, that of each replica, the
- * standby's. That it is a sum is what makes an exact search quick. Every cost follows from the
- * numbers of one host and its pools, which is what lets costs be kept while those do not change.
+ * The placement cost function: the sum of the costs of the node, each replica and the failover
+ * node. Being a sum makes exact search fast. Each term depends on one node and its pools only, so
+ * it can be cached until they change.
  */
 import type { ScorePart } from '@keelson/shared/model'
 import {
@@ -30,7 +30,7 @@ function toSteps(cost: number): number {
   return Math.round(cost * STEPS)
 }
 
-/** A cost as it is told. */
+/** Converts a cost from internal steps to its reported value. */
 export function fromSteps(steps: number): number {
   return steps / STEPS
 }
@@ -39,9 +39,12 @@ export function fromSteps(steps: number): number {
 export interface Costs {
   machine(request: MachineRequest, host: number): number
   replica(request: VolumeRequest, pool: number): number
-  /** Of keeping room on `standby` for a machine in `domain`; -1 is a domain that brings nothing. */
+  /**
+   * Cost of reserving failover capacity on `standby` for a VM in `domain`; -1 is a domain with no
+   * failover load.
+   */
   standby(amounts: readonly Amount[], standby: number, domain: number): number
-  /** Of one volume without data on the machine's host. */
+  /** Cost of one volume without a replica on the VM's node. */
   readonly locality: number
   /** Of one replica too many in a domain. */
   readonly spread: number
@@ -96,8 +99,8 @@ export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
 }
 
 /**
- * What it costs not to take the host preferred most. Counting from there rather than from zero
- * keeps every cost positive, which the search relies on when it leaves a branch.
+ * The cost of not choosing the most preferred node. Measuring from that node instead of zero keeps
+ * every cost positive, which the search relies on to prune branches.
  */
 function createDisfavour(
   weight: number,
@@ -137,7 +140,7 @@ function holes(stock: readonly Stock[], amounts: readonly Amount[], host: number
   return sum
 }
 
-/** Free shares of what the machine does not want and few hosts have. */
+/** Free shares of the resources that the VM does not need and few nodes have. */
 function rare(stock: readonly Stock[], amounts: readonly Amount[], host: number): number {
   let sum = 0
   for (let column = 0; column < stock.length; column++) {
@@ -150,9 +153,9 @@ function rare(stock: readonly Stock[], amounts: readonly Amount[], host: number)
 }
 
 /**
- * Free shares of the host's pools, each by how few hosts have its sort, times what the machine
- * takes: a host filled with machines that do not need its pools leaves them unused, for most data
- * wants its machine beside it. What pools are worth falls as they fill up.
+ * Free shares of the node's pools, weighted by the rarity of their type, times the VM's demand.
+ * Filling a node with VMs that do not need its pools strands them, because most volumes want their
+ * VM on the same node. Pools lose value as they fill.
  */
 function blockedPools(
   fleet: Fleet,
@@ -190,9 +193,9 @@ function space(
 const MOST_BOUND = 4
 
 /**
- * What a replica takes, times the free memory of its host for each byte of free space: where space
- * runs out first, memory is left that no machine with data can use. Memory is measured in usual
- * hosts, space in usual pools.
+ * A replica's size times its node's free memory per byte of free space: if space runs out first,
+ * the remaining memory is unusable for VMs with volumes. Memory is measured in typical nodes, space
+ * in typical pools.
  */
 function bind(
   fleet: Fleet,
@@ -226,8 +229,8 @@ function addedReserve(
 }
 
 /**
- * What speaks for a host, as the search sees it. Parts are the higher the better: their sum is
- * minus the cost of the host, but for a constant that is the same for all hosts.
+ * What speaks for a node, as the search sees it. Parts are the higher the better: their sum is
+ * minus the cost of the node, but for a constant that is the same for all nodes.
  */
 export function machineScoreParts(
   fleet: Fleet,
@@ -246,7 +249,7 @@ export function machineScoreParts(
   })
 }
 
-/** What speaks for a pool, as for a host. */
+/** What speaks for a pool, as for a node. */
 export function volumeScoreParts(
   fleet: Fleet,
   { preference, sizeBytes }: VolumeRequest,

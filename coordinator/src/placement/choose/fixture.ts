@@ -26,7 +26,7 @@ export function chanceOf(seed: number): Chance {
 const below = (chance: Chance, limit: number) => Math.floor(chance() * limit)
 const pick = <T>(chance: Chance, from: readonly T[]): T => from[below(chance, from.length)]!
 
-/** A fleet of a few hosts in racks and zones, some without labels or pools, some with several. */
+/** A fleet of a few nodes in racks and zones, some without labels or pools, some with several. */
 export function randomFleet(chance: Chance, mostHosts: number): Fleet {
   const hostCount = 2 + below(chance, mostHosts - 1)
   const racks = 1 + below(chance, 4)
@@ -80,7 +80,7 @@ export function randomVolume(chance: Chance, fleet: Fleet, name: string): Volume
   }
 }
 
-/** A machine for the fleet. */
+/** A VM for the fleet. */
 export function randomMachine(chance: Chance, fleet: Fleet, name: string): MachineRequest {
   const count = pick(chance, [0, 1, 1, 2])
   const rows = Array.from({ length: fleet.hostCount }, (_, row) => row)
@@ -103,7 +103,7 @@ export function randomMachine(chance: Chance, fleet: Fleet, name: string): Machi
   }
 }
 
-/** Every way to choose pools for a volume, each on a host of its own, whatever the rules say. */
+/** Every choice of pools on distinct nodes for a volume, ignoring the rules. */
 function* poolSets(fleet: Fleet, replicas: number, from = 0): Generator<readonly number[]> {
   if (replicas === 0) return yield []
   for (let pool = from; pool < fleet.poolCount; pool++)

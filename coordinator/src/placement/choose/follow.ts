@@ -1,6 +1,7 @@
+/** Caching helpers for placement costs: incremental updates for changed nodes, and an LRU cache. */
 import type { Fleet } from '../fleet/index.ts'
 
-/** A function that brings something up to date: `update` gets the hosts that changed meanwhile. */
+/** A function that brings something up to date: `update` gets the nodes that changed meanwhile. */
 export function createFollower({ changes }: Fleet, update: (hosts: Int32Array) => void) {
   let seen = -1
   return (): void => {
@@ -10,7 +11,7 @@ export function createFollower({ changes }: Fleet, update: (hosts: Int32Array) =
   }
 }
 
-/** A cache of the things used last. */
+/** A cache of the most recently used entries. */
 export interface Recent<T> {
   /** The thing of this key, made if there is none. */
   get(key: string, make: () => T): T

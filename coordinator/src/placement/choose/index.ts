@@ -1,4 +1,4 @@
-/** Where one machine or volume goes, decided at once and for good: exact, by one sum of costs. */
+/** Exact lowest-cost placement of one VM or volume. */
 export * from './chooser.ts'
 export * from './cost.ts'
 export * from './obstacle.ts'

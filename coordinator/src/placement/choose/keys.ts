@@ -1,3 +1,4 @@
+/** Cache keys that are equal for requests with the same placement costs. */
 import type { MachineRequest, VolumeRequest } from '../fleet/index.ts'
 
 /**

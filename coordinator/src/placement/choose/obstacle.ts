@@ -1,4 +1,4 @@
-/** Why a host or a pool is out of question, by the numbers; the search asks the same functions. */
+/** Capacity checks that rule out a node or pool. The search and the explanations share them. */
 import {
   type Amount,
   type Fleet,
@@ -7,7 +7,7 @@ import {
   type VolumeRequest,
 } from '../fleet/index.ts'
 
-/** A number that is too small. */
+/** An insufficient resource. */
 export interface Obstacle {
   /** Name of the column, "space", "locality" or "standby". */
   readonly rule: string
@@ -17,17 +17,17 @@ export interface Obstacle {
   readonly has: number
   /** Volume it is about, for "space". */
   readonly volume?: string
-  /** Column of which nobody else keeps enough, for "standby"; absent for memory. */
+  /** For "standby", the column of which no other node can reserve enough; absent for memory. */
   readonly column?: string
 }
 
-/** What a host has left of a column beside its machines and the room it keeps. */
+/** A node's capacity in a column, minus its VMs and its failover reservation. */
 export function remaining({ columns }: Fleet, host: number, column: number): number {
   const { capacity, standby, used } = columns[column]!
   return capacity[host]! - used[host]! - (standby ? standby.reserve[host]! : 0)
 }
 
-/** Index of the first amount that a host does not have; -1 if it has all. */
+/** Index of the first amount that a node does not have; -1 if it has all. */
 export function firstShort(fleet: Fleet, amounts: readonly Amount[], host: number): number {
   for (let i = 0; i < amounts.length; i++)
     if (remaining(fleet, host, amounts[i]!.column) < amounts[i]!.amount) return i
@@ -35,7 +35,7 @@ export function firstShort(fleet: Fleet, amounts: readonly Amount[], host: numbe
 }
 
 /**
- * What `standby` has left of a column if it also has to be ready for the machines that the loss of
+ * What `standby` has left of a column if it also has to be ready for the VMs that the loss of
  * `domain` brings, not counting the one in question.
  */
 export function remainingAsStandby(
@@ -48,7 +48,7 @@ export function remainingAsStandby(
   return capacity[standby]! - used[standby]! - (book ? book.inbound(standby, domain) : 0)
 }
 
-/** Whether a host can keep room for a machine that stands in `domain`. */
+/** Whether a node can reserve capacity for a VM that stands in `domain`. */
 export function canStandBy(
   fleet: Fleet,
   amounts: readonly Amount[],
@@ -65,7 +65,7 @@ export function canStandBy(
   return true
 }
 
-/** The first number that keeps a machine from a host; null if nothing does. */
+/** The first number that keeps a VM from a node; null if nothing does. */
 export function machineObstacle(
   fleet: Fleet,
   request: MachineRequest,

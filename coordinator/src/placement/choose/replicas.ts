@@ -1,18 +1,17 @@
 /**
- * The cheapest replicas of one volume. Each host offers its cheapest pool. Hosts of one sort, those
- * that look the same to every spread rule, can stand in for each other, so only the cheapest few
- * of each sort are looked at; among those the search is exhaustive and leaves a branch as soon as
- * it cannot get cheaper. What goes best with a host depends on its sort: it is searched once each.
+ * Finds the cheapest replica set for a volume. Each node offers its cheapest pool. Nodes that are
+ * equivalent under all spread rules form a class, of which only the cheapest few enter a
+ * branch-and-bound search. The best partners of a node are searched once per class.
  */
 import type { DomainRule, VolumeRequest } from '../fleet/index.ts'
 import { createRanking, type Ranking } from './ranking.ts'
 import type { SpreadRules } from './spread.ts'
 
-/** What one volume would cost, host by host. */
+/** What one volume would cost, node by node. */
 export interface VolumeView {
   readonly request: VolumeRequest
   readonly spread: SpreadRules
-  /** Cost of a replica on each host, in the cheapest of its pools. */
+  /** Cost of a replica on each node, in its cheapest pool. */
   readonly hosts: Ranking
   /** That pool. */
   readonly pools: Int32Array
@@ -25,14 +24,14 @@ export interface VolumeView {
   /** The least that so many replicas could cost. */
   floor(replicas: number): number
   /**
-   * The cheapest hosts for all replicas, the forced ones among them, if they cost less than
-   * `limit`; otherwise Infinity. They are then in `found`.
+   * Finds the cheapest nodes for all replicas, including the forced ones, and stores them in
+   * `found`. Returns Infinity unless they cost less than `limit`.
    */
   complete(forced: readonly number[], limit: number): number
   readonly found: Int32Array
 }
 
-/** The pools of the hosts that a view has found last. */
+/** The pools of the nodes that a view has found last. */
 export function poolsFound({ found, pools }: VolumeView): number[] {
   const rows: number[] = []
   for (let i = 0; i < found.length; i++) rows.push(pools[found[i]!]!)
@@ -44,7 +43,7 @@ export interface SoftCosts {
   readonly spread: number
 }
 
-/** A view of a volume whose hosts are priced by others. */
+/** A view of a volume whose nodes are priced by others. */
 export function createVolumeView(
   request: VolumeRequest,
   spread: SpreadRules,
@@ -63,9 +62,9 @@ interface ViewContents {
   readonly without: ReadonlySet<number> | undefined
 }
 
-/** What goes best with forced hosts, whatever hosts of their sorts they are. */
+/** The best partners for forced nodes, valid for any nodes of the same classes. */
 interface Company {
-  /** Beside the forced hosts; penalties included. */
+  /** Excludes the forced nodes; includes penalties. */
   readonly cost: number
   readonly rows: readonly number[]
 }
@@ -157,7 +156,7 @@ function viewOf(contents: ViewContents): VolumeView {
   }
 }
 
-/** What a host costs beside those chosen by the rules alone; Infinity if one keeps it out. */
+/** The rule penalty for adding a node to those chosen; Infinity if a rule excludes it. */
 function joining(
   rules: readonly DomainRule[],
   chosen: Int32Array,

@@ -1,7 +1,6 @@
 /**
- * The search: every host, every standby, every set of replicas, best first. A host, a standby and
- * a set have floors, the least that a choice with them can cost; what cannot beat the best choice
- * so far is not looked at, so the result is that of looking at everything.
+ * Best-first branch-and-bound search over nodes, failover nodes and replica sets. Lower bounds
+ * prune only what cannot beat the best choice so far, so the result is optimal.
  */
 import type { Choice, Fleet, MachineRequest } from '../fleet/index.ts'
 import type { Costs } from './cost.ts'
@@ -37,13 +36,13 @@ interface Search {
   readonly context: SearchContext
   readonly request: MachineRequest
   readonly shape: Shape
-  /** Hosts by the least that a choice with them can cost, but for `floor`. */
+  /** Nodes ranked by the lower bound on the cost of choosing them, excluding `floor`. */
   readonly hosts: Ranking
   readonly standbys: Ranking
-  /** The least that replicas beside those on the host and the standby can cost. */
+  /** Lower bound on the cost of replicas other than those on the VM's node and failover node. */
   readonly floor: number
   readonly budget: { splits: number }
-  /** Hosts that look like one for which no standby was found need not be tried. */
+  /** Nodes equivalent to one for which no failover node was found can be skipped. */
   readonly hopeless: Set<string>
 }
 
@@ -68,7 +67,7 @@ export function search(
   return bestHost({ context, request, shape, hosts, standbys, floor, budget, hopeless: new Set() })
 }
 
-/** Hosts in the order of their floors. */
+/** Nodes ordered by their lower bounds. */
 function hostOrder(
   { costs, scratch }: SearchContext,
   { attached, locality, standby }: MachineRequest,
@@ -78,7 +77,7 @@ function hostOrder(
   const kept = Number(standby === 'Replica')
   const margins = volumes.map(({ floor, request: { replicas } }) => ({
     all: floor(Math.max(0, replicas - kept)),
-    // The standby's replica may be the only one: none is left for the host.
+    // The failover node's replica may be the only one, leaving none for the VM's node.
     others: replicas > kept ? floor(replicas - kept - 1) : Infinity,
   }))
   scratch.hosts.fill((host) => {
@@ -125,12 +124,12 @@ function bestHost(search: Search): Choice | null {
   }
 }
 
-/** Whether a volume has no place whatever the host is. */
+/** Whether a volume cannot be placed, regardless of the VM's node. */
 function hasNoPlace(view: VolumeView): boolean {
   return view.complete([], Infinity) === Infinity
 }
 
-/** The cheapest choice with a host that costs less than `limit`. */
+/** The cheapest choice on a node, if it costs less than `limit`. */
 function withHost(search: Search, host: number, limit: number): Choice | null {
   const { context, floor, hosts, request, shape, standbys } = search
   const { costs, fleet } = context
@@ -163,7 +162,7 @@ function withHost(search: Search, host: number, limit: number): Choice | null {
   }
 }
 
-/** The least that the machine on its host and all volumes can cost, whatever the standby. */
+/** Lower bound on the cost of the VM on its node and all volumes, for any failover node. */
 function nearCost({ request, shape }: Search, host: number, own: number): number {
   let sum = own
   const forced = request.locality === 'Required' ? [host] : []
@@ -188,7 +187,7 @@ function standbyAnywhere(
   }
 }
 
-/** The cheapest replicas for a machine on `host` with this standby. */
+/** The cheapest replicas for a VM on `host` with this failover node. */
 function withPlaces(
   search: Search,
   host: number,
@@ -227,7 +226,7 @@ function placeVolumes(
   return splitVolumes(search, views, host, standby, limit, { overfull, pools })
 }
 
-/** Cost of one volume, by the locality that is asked for. Its hosts are in `view.found`. */
+/** Cost of one volume under the requested locality. Its nodes are in `view.found`. */
 function placeVolume(
   { context, request }: Search,
   view: VolumeView,

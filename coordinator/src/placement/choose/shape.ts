@@ -1,7 +1,6 @@
 /**
- * Costs that are kept from one decision to the next. What is priced alike is priced once: machines
- * of equal amounts, volumes of equal size, masks and preferences. Only hosts that changed are
- * priced again. What the search sees is what pricing everything anew would show.
+ * Caches placement costs between decisions by request shape: equal resources, sizes, masks and
+ * preferences. Only changed nodes are priced again, and the result equals a full recomputation.
  */
 import type { Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
 import type { Costs } from './cost.ts'
@@ -11,28 +10,31 @@ import { createRanking, type Ranking } from './ranking.ts'
 import { createVolumeView, type VolumeView } from './replicas.ts'
 import { createSpreadRules, type SpreadRules } from './spread.ts'
 
-/** The priced hosts of one shape of request. */
+/** The priced nodes of one shape of request. */
 export interface Shape {
-  /** Cost of running the machine, by host. */
+  /** Cost of running the VM, by node. */
   readonly machine: Float64Array
   readonly volumes: readonly VolumeView[]
-  /** Hosts by the cost of the machine with a replica of every volume. */
+  /** Nodes ranked by the cost of the VM plus a replica of every volume. */
   readonly together: Ranking
-  /** Hosts by the least cost of keeping room, with a replica of every volume if they need one. */
+  /**
+   * Nodes ranked by the minimum cost of failover capacity, plus a replica of every volume if
+   * required.
+   */
   readonly standbys: Ranking
   /** Brings it up to date. */
   refresh(): void
 }
 
-/** Costs of a machine of certain amounts, by host. */
+/** Costs of a VM of a given size, by node. */
 interface MachinePart {
   readonly running: Float64Array
-  /** Of keeping room for it, if its domain brings nothing else. */
+  /** Cost of its failover capacity, if its domain has no other failover load. */
   readonly keeping: Float64Array
   refresh(): void
 }
 
-/** Costs of a replica of a volume of a certain size, by host. */
+/** Costs of a replica of a given size, by node. */
 interface VolumePart {
   readonly hosts: Ranking
   readonly pools: Int32Array
@@ -65,7 +67,7 @@ function createVolumePart(fleet: Fleet, costs: Costs, request: VolumeRequest): V
   return { hosts, pools, refresh }
 }
 
-/** Cost of the cheapest pool of a host that is not left out, which is noted. */
+/** Records a node's cheapest eligible pool and returns its cost. */
 function priceReplica(
   fleet: Fleet,
   costs: Costs,
@@ -116,7 +118,7 @@ function createShape(
 
   function update(ranking: Ranking, terms: readonly Float64Array[], changed: Int32Array): void {
     ranking.setSums(terms, changed)
-    // With two volumes or more, a host may have room for each and not for all.
+    // With two or more volumes, a node may have space for each but not for all.
     if (terms.length < 3) return
     for (const host of changed)
       if (!holdsAll(fleet, request.volumes, host)) ranking.set(host, Infinity)
@@ -130,7 +132,7 @@ function createShape(
   return { machine: machine.running, volumes, together, standbys, refresh }
 }
 
-/** Whether the pools of a host have room for one replica of every volume at once, all in all. */
+/** Whether a node's pools have enough total space for one replica of every volume. */
 function holdsAll(fleet: Fleet, volumes: readonly VolumeRequest[], host: number): boolean {
   let free = 0
   for (const pool of fleet.poolsOf(host))

@@ -1,16 +1,19 @@
-/** Spread rules made ready for the search: which hosts look the same to all of them. */
+/**
+ * Prepares spread rules for the search, by grouping the nodes that are equivalent under all of
+ * them.
+ */
 import type { DomainRule } from '../fleet/index.ts'
 
 /** The rules of one volume that say something. */
 export interface SpreadRules {
   readonly rules: readonly DomainRule[]
   /**
-   * Number of the sort of each host: hosts of one sort are in the same domains of every rule. -1
-   * for hosts that lack a label which a rule insists on.
+   * Each node's class: nodes of one class share their domains under every rule. -1 for nodes that
+   * lack a label that a rule requires.
    */
   readonly sorts: Int32Array
   readonly sortCount: number
-  /** Most replicas on hosts of one sort. */
+  /** Maximum replicas on nodes of one class. */
   readonly quota: number
 }
 

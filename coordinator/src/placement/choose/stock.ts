@@ -1,17 +1,17 @@
-/** What a fleet was built with: the scale on which costs are measured. */
+/** The capacities that a fleet was built with, which set the scale of placement costs. */
 import { type Fleet, LINK_COLUMN, MEMORY, UNLIMITED } from '../fleet/index.ts'
 
 /** One column of a fleet, ready for pricing. */
 export interface Stock {
   readonly capacity: Float64Array
   readonly used: Float64Array
-  /** Zeros if no room is kept. */
+  /** Zeros if no failover capacity is reserved. */
   readonly reserve: Float64Array
-  /** Capacity of a usual host that has the resource. */
+  /** Capacity of a typical node that has the resource. */
   readonly usual: number
-  /** Largest capacity, if room for large machines is worth something; 0 if not. */
+  /** The largest capacity, if headroom for large VMs is valued; otherwise 0. */
   readonly largest: number
-  /** Share of the hosts that do not have it. */
+  /** Fraction of nodes that lack the resource. */
   readonly rarity: number
 }
 
@@ -41,8 +41,8 @@ type Scale = Pick<Stock, 'usual' | 'largest' | 'rarity'>
 const knownScales = new WeakMap<Fleet['hosts'], Map<string, Scale>>()
 
 /**
- * Scales are those that the hosts were described with, and are found once for a fleet and its
- * clones: a failure or a cordon sets capacities to zero for a while, which must not change prices.
+ * Scales come from the nodes' declared capacities, and are computed once for a fleet and its
+ * clones: a failure or cordon temporarily zeroes capacities, which must not change prices.
  */
 function scalesOf({ columns, hosts }: Fleet): readonly Scale[] {
   const known = knownScales.get(hosts) ?? new Map<string, Scale>()
@@ -58,7 +58,7 @@ function scaleOf(hosts: Fleet['hosts'], name: string, hasHoles: boolean): Scale 
   const amounts = hosts
     .map((host) => host.capacity[name] ?? 0)
     .filter((one) => one > 0 && one < UNLIMITED)
-  // Every host has some link: one whose speed nobody tells is not worth more or less for it.
+  // Every node has a link: an unreported speed does not change the node's value.
   const isRare = hosts.length > 0 && !name.startsWith(LINK_COLUMN)
   return {
     usual: meanOf(amounts),
@@ -71,7 +71,7 @@ function scaleOf(hosts: Fleet['hosts'], name: string, hasHoles: boolean): Scale 
 export interface PoolStock {
   /** Capacity of a usual pool, bytes. */
   readonly usual: number
-  /** Share of the hosts that have no pool of the same sort, by pool row. */
+  /** Fraction of nodes without a pool of the same type, by pool row. */
   readonly rarity: Float64Array
 }
 
@@ -89,8 +89,8 @@ export function poolStockOf({ hostCount, pools }: Fleet): PoolStock {
 }
 
 /**
- * Pools of one name are of one sort. Those whose name no other host has are one sort together: that
- * is how clusters look whose pools are named after their hosts, and there none is rare.
+ * Pools with the same name are one type. All pools with unique names form one more type, so that
+ * none is rare in clusters that name pools after their nodes.
  */
 function poolRarity(pools: Fleet['pools'], hostCount: number): Float64Array {
   const named = new Map<string, Set<number>>()
@@ -114,23 +114,23 @@ function meanOf(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length
 }
 
-/** Share of a host that would be in use or kept if `amount` more were. */
+/** The share of a node that is used or reserved after adding `amount`. */
 export function filling({ capacity, reserve, used }: Stock, host: number, amount: number): number {
   const taken = used[host]! + reserve[host]! + amount
   return taken > 0 ? taken / capacity[host]! : 0
 }
 
-/** What a host has left, less than nothing if it was taken too much of. */
+/** A node's free capacity; negative if it is overcommitted. */
 export function free({ capacity, reserve, used }: Stock, host: number): number {
   return capacity[host]! - used[host]! - reserve[host]!
 }
 
 /**
- * Room for large machines that `amount` breaks up, as a share of the largest host. Holes are
- * counted by the size of the largest host, its half, its quarter and so on, and by one size between
- * each two, down to the amount: if the largest host has 128 GiB, one with 100 GiB free has a hole
- * of 90.5 GiB, one of 64 GiB, two of 45 GiB, three of 32 GiB; taking 12 GiB breaks the first, one
- * of 45 GiB, one of 32 GiB and so on. With halves alone, hosts that differ much would look alike.
+ * Capacity for large VMs that `amount` breaks up, as a share of the largest node. Holes are counted
+ * by the size of the largest node, its half, its quarter and so on, and by one size between each
+ * two, down to the amount: if the largest node has 128 GiB, one with 100 GiB free has a hole of
+ * 90.5 GiB, one of 64 GiB, two of 45 GiB, three of 32 GiB; taking 12 GiB breaks the first, one of
+ * 45 GiB, one of 32 GiB and so on. With halves alone, nodes that differ much would look alike.
  */
 export function brokenHoles(stock: Stock, host: number, amount: number): number {
   const { largest } = stock

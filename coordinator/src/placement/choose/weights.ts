@@ -1,9 +1,11 @@
+/** The weights of the terms of the placement cost. */
+
 /** How much each part of a cost counts, by the name of the part. */
 export interface ChooseWeights {
   readonly [part: string]: number
 }
 
-/** Names of the parts. */
+/** The names of the cost terms. */
 export type Part =
   | 'headroom'
   | 'scarcity'
@@ -50,8 +52,8 @@ export const DEFAULT_WEIGHTS: Readonly<Record<Part, number>> = {
 }
 
 /**
- * The weights for a volume by itself. It comes with no machine whose memory it would have to lie
- * beside; small volumes would all go to the hosts with the least memory for their space.
+ * The weights for a volume by itself. It comes with no VM whose memory it would have to lie beside;
+ * small volumes would all go to the nodes with the least memory for their space.
  */
 export function weightsAlone(weights: ChooseWeights | undefined): ChooseWeights {
   return { ...weights, bind: 0 }

@@ -1,4 +1,4 @@
-/** Reports: why something is where it is, or nowhere, with numbers that add up. */
+/** Placement reports: why each candidate was chosen or rejected, with its scores. */
 export * from './judge.ts'
 export * from './machine-report.ts'
 export * from './report.ts'

@@ -1,4 +1,6 @@
-/** What is said about each candidate: the same rules and numbers that chose, in words. */
+/**
+ * Evaluates each candidate for a placement report, with the same rules and costs as the scheduler.
+ */
 import { inOneUnit } from '@keelson/shared/bit-rate'
 import { formatSize, type ScorePart } from '@keelson/shared/model'
 import {
@@ -18,17 +20,17 @@ import { amountOf } from '../guarantee/index.ts'
 import { type CompiledMachine, type CompiledVolume, preferencePart } from '../rules/index.ts'
 import type { RawScores } from './scores.ts'
 
-/** Judges the candidates of one demand; rows are hosts or pools. */
+/** Evaluates the candidates of one demand; rows are nodes or pools. */
 export interface Judge {
   readonly rowCount: number
   /** Names of the rules and then of the numbers that can fail, in the order they are checked. */
   readonly steps: readonly string[]
   /** How many of them are rules. */
   readonly ruleCount: number
-  /** Row of the host of a candidate. */
+  /** A candidate's node row. */
   hostOf(row: number): number
   node(row: number): string
-  /** Empty if hosts are the candidates. */
+  /** Empty if the candidates are nodes. */
   pool(row: number): string
   /** For each candidate the index of the step it fails first; -1 if it passes all. */
   stages(): Int32Array
@@ -44,7 +46,7 @@ export interface Judge {
   scores(row: number): RawScores
 }
 
-/** Judges the pools for a volume in a fleet. */
+/** Evaluates the pools for a volume. */
 export function judgeVolume(fleet: Fleet, volume: CompiledVolume): Judge {
   const { mask, policy, preferences, request, rules } = volume
   const { poolCapacity, poolHost, poolPromised } = fleet
@@ -92,7 +94,7 @@ function spaceReason({ has, needs }: Obstacle): string {
   return `needs ${formatSize(needs)}, ${formatSize(has)} can be provisioned`
 }
 
-/** Judges the hosts for a machine in a fleet. */
+/** Evaluates the nodes for a VM. */
 export function judgeMachine(fleet: Fleet, machine: CompiledMachine): Judge {
   const { mask, policy, preferences, request, rules } = machine
   const { weights } = policy
@@ -148,7 +150,7 @@ function stepOf(number: string): string {
   return number.startsWith(LINK_COLUMN) ? 'link' : number
 }
 
-/** Names of the numbers that can keep a machine from a host, in the order they are checked. */
+/** Names of the quantities that can exclude a node for a VM, in the order they are checked. */
 function numbersOf({ columns }: Fleet, request: MachineRequest): string[] {
   const { amounts, locality, standby, volumes } = request
   return [
@@ -160,8 +162,8 @@ function numbersOf({ columns }: Fleet, request: MachineRequest): string[] {
 }
 
 /**
- * Whether somebody can keep room for the machine on a host. Asked of every host, so those that
- * could keep it for nobody are left out first.
+ * Whether the VM would have a failover node if placed on a given node. Called for every node, so
+ * nodes that could never be its failover node are filtered out first.
  */
 function coverage(fleet: Fleet, request: MachineRequest): (host: number) => boolean {
   const { amounts, hosts, standby } = request
@@ -238,7 +240,7 @@ function cpus(millis: number): string {
   return `${(millis / 1000).toFixed(millis % 1000 === 0 ? 0 : 2)}`
 }
 
-/** Preferred rules are told by how many of them are kept. */
+/** Preferred rules are reported by how many are satisfied. */
 function withoutPreference(parts: readonly ScorePart[]): ScorePart[] {
   return parts.filter(({ name, weight }) => name !== 'preference' && weight > 0)
 }

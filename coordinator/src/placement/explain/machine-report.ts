@@ -1,3 +1,4 @@
+/** Builds the placement report for a VM and its new volumes. */
 import { formatSize, type PlacementReport } from '@keelson/shared/model'
 import { createChooser } from '../choose/index.ts'
 import type { PlaceOptions } from '../contract.ts'
@@ -9,19 +10,19 @@ import { MOST_VERDICTS, nearby, nearest, type ReportFrame, reportOf } from './re
 import { machineFits, machineToMove, opened } from './trial.ts'
 import { volumeReport } from './volume-report.ts'
 
-/** What a machine asks for, in words: "4 vCPUs, 16 GiB". */
+/** What a VM asks for, in words: "4 vCPUs, 16 GiB". */
 export interface MachineWords {
   readonly vcpus: number
   readonly memoryBytes: number
 }
 
-/** What the report of a machine says besides. */
+/** What the report of a VM says besides. */
 export interface MachineExtra extends Pick<ReportFrame, 'also' | 'remark'> {
   /** For each new volume a sentence after its summary. */
   readonly ofVolumes?: readonly string[]
 }
 
-/** The report of a machine with its new volumes that went to these places, or nowhere. */
+/** The report of a VM with its new volumes that went to these places, or nowhere. */
 export function machineReport(
   view: FleetView,
   fleet: Fleet,
@@ -35,7 +36,7 @@ export function machineReport(
   const { contradictions, subject, volumes, warnings } = machine
   const most = Math.floor(MOST_VERDICTS / (1 + volumes.length))
   const parts = volumes.map((volume, index) => {
-    // Of a machine without a place it is told where each volume would go by itself.
+    // For an unplaced VM, report where each volume would go on its own.
     const rows = choice
       ? choice.pools[index]!
       : createChooser(fleet, volume.policy.weights).chooseVolume(volume.request, volume.seed)

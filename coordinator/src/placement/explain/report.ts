@@ -1,3 +1,4 @@
+/** Builds a placement report from the verdicts on its candidates. */
 import {
   type FunnelStep,
   formatSize,
@@ -9,9 +10,9 @@ import type { PlaceOptions } from '../contract.ts'
 import type { Judge } from './judge.ts'
 import { toldScores, totalOf } from './scores.ts'
 
-/** Verdicts of a report that is not full: it has to fit the trailer of a refusal. */
+/** The limit for a short report, which must fit in a gRPC error trailer. */
 export const MOST_VERDICTS = 50
-/** Hosts that a group of verdicts names. */
+/** Maximum nodes listed in a group of verdicts. */
 const MOST_NODES_OF_A_GROUP = 10
 /** Candidates in which a suggestion is looked for. */
 const MOST_NEARBY = 4
@@ -32,7 +33,7 @@ export interface ReportFrame {
   readonly resourceVersion: number
   /** Rows that were chosen; empty if it does not fit. */
   readonly chosen: readonly number[]
-  /** Rows whose verdicts are told besides. */
+  /** Additional rows whose verdicts are reported. */
   readonly also?: readonly number[] | undefined
   /** Verdicts it may have if it is not full; a report with many parts shares them out. */
   readonly most?: number | undefined
@@ -160,7 +161,9 @@ function cut(reason: string): string {
   return reason.length > LONGEST_REASON ? `${reason.slice(0, LONGEST_REASON - 1)}…` : reason
 }
 
-/** Rows whose verdicts are told, those that came furthest first if not all are. */
+/**
+ * Rows whose verdicts are reported; if not all are, those that passed the most checks come first.
+ */
 function shownRows(
   judge: Judge,
   stages: Int32Array,

@@ -1,7 +1,7 @@
-/** Scores as reports tell them: every part from 0 (worst) to 1 (best). */
+/** Normalizes costs to the scores in reports, from 0 (worst) to 1 (best). */
 import type { ScorePart } from '@keelson/shared/model'
 
-/** What speaks for a candidate, before it is told. */
+/** A candidate's scores before normalization. */
 export interface RawScores {
   /** What taking it costs, as the search counts: 0 and below, with no end. */
   readonly costs: readonly ScorePart[]
@@ -10,9 +10,8 @@ export interface RawScores {
 }
 
 /**
- * A cost becomes what is left of 1, which stands for a whole usual host or pool, or of the power of
- * two that the largest cost calls for. Sums move by the same amount for all candidates, so that
- * differences and the order stay what they were.
+ * A score is 1 minus the cost, where 1 stands for a typical node or pool, or the power of two that
+ * the largest cost needs. All totals shift equally, which preserves differences and order.
  */
 export function toldScores(all: readonly RawScores[]): ScorePart[][] {
   const scales = new Map<string, number>()

@@ -1,4 +1,4 @@
-/** Trying a change before it is suggested. */
+/** Tests a fix for a failed placement before the report suggests it. */
 import { formatBitRate } from '@keelson/shared/bit-rate'
 import { formatSize } from '@keelson/shared/model'
 import { createChooser } from '../choose/index.ts'
@@ -31,7 +31,7 @@ export function volumeFits(fleet: Fleet, volume: CompiledVolume, request: Volume
   return chooserOf(fleet, volume.policy.weights).chooseVolume(request, volume.seed) !== null
 }
 
-/** Whether a machine would find a place on hosts that are open. */
+/** Whether a VM would find a place on nodes that are open. */
 export function machineFits(fleet: Fleet, machine: CompiledMachine, hosts: Uint8Array): boolean {
   const { policy, request } = machine
   return chooserOf(fleet, policy.weights).choose({ ...request, hosts }) !== null
@@ -46,7 +46,7 @@ export function opened(mask: Uint8Array, judge: Judge, row: number, step: string
   return open
 }
 
-/** A volume that could leave the pool and so make room, as a sentence; empty if none would do. */
+/** A sentence naming a volume that could leave the pool to free space; empty if none would help. */
 export function volumeToMove(
   view: FleetView,
   fleet: Fleet,
@@ -103,7 +103,7 @@ function keepsSpread({ spread }: VolumeRequest, hosts: readonly number[]): boole
   })
 }
 
-/** A machine that could leave the host and so make room, as a sentence; empty if none would do. */
+/** A sentence naming a VM that could leave the node to free capacity; empty if none would help. */
 export function machineToMove(
   view: FleetView,
   fleet: Fleet,
@@ -134,7 +134,7 @@ function amountText(column: string, amount: number): string {
   return column.startsWith('device/') ? `${amount}` : formatSize(amount)
 }
 
-/** Whether a machine finds another host once the new one has taken its place. */
+/** Whether a VM fits on another node once the new VM has displaced it. */
 function otherHost(
   view: FleetView,
   trial: Fleet,

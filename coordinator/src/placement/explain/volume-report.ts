@@ -1,3 +1,4 @@
+/** Builds the placement report for a volume. */
 import { formatSize, type PlacementReport } from '@keelson/shared/model'
 import type { PlaceOptions } from '../contract.ts'
 import type { Fleet, VolumeRequest } from '../fleet/index.ts'
@@ -39,7 +40,7 @@ export function volumeReport(
   return reportOf(judge, frame, options)
 }
 
-/** What the hosts that fit are too few for. */
+/** Describes the requirement for which too few nodes fit. */
 function shortageOf(view: FleetView, fleet: Fleet, { replicas, request }: CompiledVolume): string {
   if (replicas < 2) return ''
   const hosts = new Set<number>()
@@ -110,7 +111,7 @@ function fixOfPool(
   return step === 'taint' ? `tolerate the taint of node ${node}` : ''
 }
 
-/** What makes room in one of the pools that lack least. */
+/** A fix that frees space in one of the pools with the smallest shortfall. */
 function roomFix(
   view: FleetView,
   fleet: Fleet,
@@ -129,7 +130,7 @@ function roomFix(
   return `add ${missing} to pool ${judge.node(row)}/${judge.pool(row)}`
 }
 
-/** A label that puts the host into a domain of its own. */
+/** A label that puts the node in its own failure domain. */
 function labelFix(
   fleet: Fleet,
   volume: CompiledVolume,

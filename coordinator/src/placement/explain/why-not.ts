@@ -1,8 +1,8 @@
-/** Why a host was not chosen, rule by rule. */
+/** Explains rule by rule why a node was not chosen. */
 import type { NodeVerdict, PlacementReport, ScorePart } from '@keelson/shared/model'
 import type { Judge } from './judge.ts'
 
-/** What one filter says of one host. */
+/** What one filter says of one node. */
 export interface FilterResult {
   readonly filter: string
   readonly passed: boolean
@@ -10,7 +10,7 @@ export interface FilterResult {
   readonly reason: string
 }
 
-/** Everything about one host. */
+/** Everything about one node. */
 export interface WhyNot {
   readonly verdict: NodeVerdict
   /** Every filter, also those after the first that rejected it. */
@@ -20,8 +20,8 @@ export interface WhyNot {
 }
 
 /**
- * Why `node` was not chosen. `rows` are its candidates: itself, or its pools, of which the one that
- * came furthest is told. The report has to have the verdicts of all of them.
+ * Why `node` was not chosen. `rows` are its candidates: the node or its pools, of which the one
+ * that passed the most checks is reported. The report must include all their verdicts.
  */
 export function whyNot(
   judge: Judge,
@@ -81,7 +81,7 @@ function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict):
   if (behind === 0)
     return `${where} fits and scores as much as ${other}; the tie was broken at random`
   const more = `${where} fits and scores ${shown(-behind)} more than ${other}`
-  // Of pools several are chosen together; a host may have become the better one since.
+  // Pools are chosen as a set; a node may have become the better choice since the placement.
   return pool === ''
     ? `${more} by itself, as things are now`
     : `${more}, but not together with the other chosen nodes`

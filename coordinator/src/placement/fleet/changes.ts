@@ -1,4 +1,6 @@
-/** Rows whose numbers changed, for whoever keeps something by host. */
+/** Tracks which node rows have changed, for per-node caches. */
+
+/** Rows whose values changed, for per-node caches. */
 export interface HostChanges {
   /** Changes so far. */
   readonly count: number

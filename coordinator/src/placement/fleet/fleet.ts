@@ -1,3 +1,4 @@
+/** The fleet: the scheduler's model of node and pool capacity and usage, in typed arrays. */
 import { assert } from '@keelson/shared/errors'
 import { createChanges, type HostChanges } from './changes.ts'
 import { layoutOf } from './layout.ts'
@@ -5,22 +6,22 @@ import type { Amount } from './request.ts'
 import { createRoster, type Roll, type Roster } from './roster.ts'
 import { createStandbyBook, type StandbyBook } from './standby.ts'
 
-/** One countable resource of all hosts. */
+/** One countable resource of all nodes. */
 export interface Column {
   /**
    * "memory" (bytes), "cpu" (millis), "hugepages-2Mi" (bytes), "device/<resource>" (count),
    * "link/<ways>" (bits per second), …
    */
   readonly name: string
-  /** What each host has for machines, by host row. */
+  /** Capacity for VMs, by node row. */
   readonly capacity: Float64Array
-  /** What its machines take, by host row. */
+  /** Amount used by VMs, by node row. */
   readonly used: Float64Array
-  /** Room kept for machines whose failure domain may be lost; undefined if none is kept. */
+  /** Failover capacity reserved for the loss of a failure domain; undefined if none is reserved. */
   readonly standby: StandbyBook | undefined
 }
 
-/** A host, described. */
+/** A node, described. */
 export interface HostInput {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
@@ -33,17 +34,17 @@ export interface HostInput {
 /** A storage pool, described. */
 export interface PoolInput {
   readonly name: string
-  /** Row of its host. */
+  /** Its node's row. */
   readonly host: number
   /** Most bytes it may promise; what is promised already is included. */
   readonly capacityBytes: number
 }
 
-/** A machine that has a place. */
+/** A VM that has a place. */
 export interface PlacedMachine {
   readonly name: string
   readonly host: number
-  /** -1 if no room is kept for it. */
+  /** -1 if it has no failover node. */
   readonly standby: number
   readonly amounts: readonly Amount[]
   /** Names of the volumes it uses. */
@@ -68,9 +69,9 @@ export interface FleetOptions {
   readonly pools: readonly PoolInput[]
   /** Names of the columns; "memory" and "cpu" always come first. */
   readonly columns?: readonly string[]
-  /** Columns in which room is kept for standbys. */
+  /** Columns in which failover capacity is reserved. */
   readonly standbyColumns: readonly string[]
-  /** Node label of the failure domain that may be lost; empty means single hosts. */
+  /** Node label of the failure domain that may be lost; empty means single nodes. */
   readonly lossLabel: string
 }
 
@@ -82,7 +83,7 @@ export interface NewRows {
 
 /** What the names of columns of links begin with. */
 export const LINK_COLUMN = 'link/'
-/** Capacity in such a column of a host that has no link of the kind: more than any link carries. */
+/** Capacity in such a column of a node that has no link of the kind: more than any link carries. */
 export const UNLIMITED = 1e15
 
 /** Index of the column "memory", which every fleet has. */
@@ -91,49 +92,53 @@ export const MEMORY = 0
 export const CPU = 1
 
 /**
- * The cluster as rows. Rows keep their number for the life of a fleet. Counting is all it does: it
- * lets anything be put anywhere; whether that is allowed is for whoever chooses.
+ * The cluster as rows, whose numbers are stable for the fleet's lifetime. It only does the
+ * accounting and accepts any placement; the caller enforces the rules.
  */
 export interface Fleet {
   readonly hostCount: number
   readonly hosts: readonly HostInput[]
-  /** Row of a host; -1 if there is none. */
+  /** A node's row; -1 if there is none. */
   hostRow(name: string): number
   readonly columns: readonly Column[]
   /** Index of a column; -1 if there is none. */
   columnRow(name: string): number
   readonly poolCount: number
   readonly pools: readonly PoolInput[]
-  /** Host of each pool row. */
+  /** The node of each pool row. */
   readonly poolHost: Int32Array
   /** Most bytes each pool may promise. */
   readonly poolCapacity: Float64Array
   /** Bytes it has promised. */
   readonly poolPromised: Float64Array
-  /** Rows of the pools of a host. */
+  /** The rows of a node's pools. */
   poolsOf(host: number): readonly number[]
-  /** The same of all hosts in a row, for loops that must be quick: a host's begin at its start. */
+  /**
+   * The pool rows of all nodes in one array, for hot loops; `poolStarts` has each node's offset.
+   */
   readonly poolRows: Int32Array
   readonly poolStarts: Int32Array
-  /** Domain of each host by a node label, -1 for hosts without it; "" makes every host its own. */
+  /**
+   * Each node's domain for a label, -1 for nodes without it; "" gives every node its own domain.
+   */
   domainsOf(label: string): Int32Array
-  /** Node label of the failure domains that room is kept for; empty for single hosts. */
+  /** Node label of the failure domains that failover capacity covers; empty for single nodes. */
   readonly lossLabel: string
-  /** Domain that each host is lost with; hosts without the label are lost together. */
+  /** Each node's failure domain; nodes without the label fail together. */
   readonly lossDomains: Int32Array
   readonly machines: Roll<PlacedMachine>
   readonly volumes: Roll<PlacedVolume>
-  /** Counts host rows whose numbers changed: equal numbers mean an unchanged row. */
+  /** A change counter per node row: an equal version means an unchanged row. */
   readonly hostVersion: Uint32Array
-  /** The rows that changed, one after another, for whoever keeps something by host. */
+  /** The log of changed rows, for per-node caches. */
   readonly changes: HostChanges
-  /** Adds a machine, or replaces the one of that name. */
+  /** Adds a VM, or replaces the one with that name. */
   putMachine(machine: PlacedMachine): void
   removeMachine(name: string): void
   /** Adds a volume, or replaces the one of that name. */
   putVolume(volume: PlacedVolume): void
   removeVolume(name: string): void
-  /** Sets what a host has; used for growth, failures (0) and cordons. */
+  /** Sets a node's capacity; used for growth, failures (0) and cordons. */
   setCapacity(host: number, column: number, capacity: number): void
   setPoolCapacity(pool: number, capacityBytes: number): void
   /**
@@ -144,13 +149,13 @@ export interface Fleet {
   /** A fleet of its own that begins as this one is. */
   clone(): Fleet
   /**
-   * Takes the place of this one, with all that is placed: the same rows and labels, described with
-   * other sizes. Whoever changes a description also sets the capacity.
+   * A fleet that replaces this one, with the same placements, rows and labels but different
+   * declared sizes. A caller that changes a description must also set the capacity.
    */
   describedAs(rows: Pick<FleetOptions, 'hosts' | 'pools'>): Fleet
 }
 
-/** A fleet with these hosts and pools and nothing placed. */
+/** A fleet with these nodes and pools and nothing placed. */
 export function createFleet(options: FleetOptions): Fleet {
   const names = ['memory', 'cpu', ...(options.columns ?? [])]
   const hostCount = options.hosts.length

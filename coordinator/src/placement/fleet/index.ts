@@ -1,4 +1,4 @@
-/** The cluster as placement counts it: hosts, pools, machines and volumes as rows of numbers. */
+/** The scheduler's numeric model of the cluster: nodes, pools, VMs and volumes as rows. */
 export type { HostChanges } from './changes.ts'
 export * from './fleet.ts'
 export * from './request.ts'

@@ -1,6 +1,6 @@
-/** What follows from the rows and labels of a fleet alone, and is the same for its clones. */
+/** Indexes derived from a fleet's rows and labels, which its clones share. */
 
-/** What is read of a host. */
+/** The node fields that the layout reads. */
 interface Host {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
@@ -13,7 +13,7 @@ interface Described {
   readonly lossLabel: string
 }
 
-/** Rows by name, pools by host, and domains; `Fleet` says what each is. */
+/** Rows by name, pools by node, and domains; `Fleet` says what each is. */
 export function layoutOf({ hosts, lossLabel, pools }: Described) {
   const hostRows = new Map(hosts.map(({ name }, row) => [name, row]))
   const poolHost = new Int32Array(pools.map(({ host }) => host))
@@ -28,7 +28,7 @@ export function layoutOf({ hosts, lossLabel, pools }: Described) {
   return { hostRows, poolHost, poolsByHost, poolStarts, poolRows, domains, lossDomains }
 }
 
-/** Numbers the values of a label in the order of hosts, once per label. */
+/** Numbers a label's values in node order, once per label. */
 function createDomains(hosts: readonly Host[]): (label: string) => Int32Array {
   const known = new Map<string, Int32Array>()
   return (label) => {
@@ -47,7 +47,9 @@ function createDomains(hosts: readonly Host[]): (label: string) => Int32Array {
   }
 }
 
-/** Nobody knows what a host without the label is lost with, so such hosts are lost together. */
+/**
+ * The failure domain of nodes without the label is unknown, so they are assumed to fail together.
+ */
 function lossDomainsOf(domains: Int32Array): Int32Array {
   const unknown = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
   return domains.map((domain) => (domain < 0 ? unknown : domain))

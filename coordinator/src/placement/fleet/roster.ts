@@ -1,6 +1,6 @@
 /**
- * Things by name, in the order in which they came. Copying a Map of 100,000 takes 40 ms; here
- * copies share the names, and only a list is made anew.
+ * An insertion-ordered map by name that is cheap to clone. Copying a Map of 100,000 entries takes
+ * 40 ms; these clones share the names and copy only a list.
  */
 
 /** What has a name. */
@@ -8,7 +8,7 @@ interface Named {
   readonly name: string
 }
 
-/** Things by name, for reading. */
+/** Read access to the map. */
 export interface Roll<T extends Named> {
   readonly size: number
   get(name: string): T | undefined
@@ -21,7 +21,7 @@ export interface Roll<T extends Named> {
   copy(change?: (thing: T) => T | undefined): Roster<T>
 }
 
-/** The same for who keeps them. */
+/** The writable map. */
 export interface Roster<T extends Named> extends Roll<T> {
   /** Adds it, or replaces the one of its name where that stands; returns that one. */
   put(thing: T): T | undefined
@@ -35,7 +35,7 @@ type Places = Map<string, number>
 /** Gaps and names of its own that a roster may have, however small it is. */
 const SLACK = 1_024
 
-/** An empty roster. */
+/** Creates an empty map. */
 export function createRoster<T extends Named>(): Roster<T> {
   return rosterOf<T>([], 0, new Map(), new Map())
 }

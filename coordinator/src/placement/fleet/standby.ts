@@ -1,28 +1,28 @@
 /**
- * The proof that any one failure domain can be lost: every machine that the guarantee covers has a
- * standby, a host in another domain that keeps room for it. Only one domain is lost at a time, so a
- * host keeps the largest sum that one domain would bring, not the sum of all. The same arithmetic
- * is Ganeti's N+1 rule when domains are single hosts and the standby is the second replica.
+ * N+1 accounting: every covered VM has a standby, a node in another failure domain that reserves
+ * capacity for it. Only one domain fails at a time, so a node reserves the maximum over domains,
+ * not their sum. This is Ganeti's N+1 rule when domains are single nodes and the standby has the
+ * second replica.
  */
 
-/** Room kept for standbys, of one column. */
+/** The failover capacity reserved in one column. */
 export interface StandbyBook {
-  /** Largest sum that the loss of one domain would bring, by host row. */
+  /** The largest failover load from any one domain, by node row. */
   readonly reserve: Float64Array
-  /** What the loss of `domain` would bring to `host`. */
+  /** The failover load on `host` if `domain` is lost. */
   inbound(host: number, domain: number): number
-  /** Everything that the loss of `domain` would bring, by host row. */
+  /** The failover load if `domain` is lost, by node row. */
   fromDomain(domain: number): ReadonlyMap<number, number>
-  /** Everything that losses would bring to `host`, by domain. */
+  /** The failover load on `host`, by lost domain. */
   toHost(host: number): ReadonlyMap<number, number>
-  /** Adds `amount` (negative takes away) for machines of `domain` whose standby is `host`. */
+  /** Adds `amount`, which may be negative, for VMs of `domain` whose failover node is `host`. */
   add(host: number, domain: number, amount: number): void
   clone(): StandbyBook
 }
 
 const NOTHING: ReadonlyMap<number, number> = new Map()
 
-/** A book for `hostCount` hosts in which nothing is kept. */
+/** Starts with nothing reserved on any node. */
 export function createStandbyBook(hostCount: number): StandbyBook {
   return bookOf(new Float64Array(hostCount), new Map(), new Map())
 }

@@ -1,21 +1,21 @@
-/** Whether putting a machine somewhere would break a guarantee. */
+/** Checks whether a placement would violate a failure-domain guarantee. */
 import type { Choice, Fleet, MachineRequest } from '../fleet/index.ts'
 import { amountOf, domainName } from './words.ts'
 
-/** What speaks against a choice. */
+/** A violation that a choice would cause. */
 export interface Breach {
-  /** Label of the guarantee that would no longer hold; empty for single hosts. */
+  /** Label of the guarantee that would no longer hold; empty for single nodes. */
   readonly label: string
   /** Why, with numbers. */
   readonly reason: string
 }
 
 /**
- * What a choice for a covered machine would break, under guarantees about the loss of one domain of
- * each of these labels; empty if nothing. The choice must not be in the fleet yet. A chooser that
- * was asked for a standby never breaks the fleet's own label, nor single hosts; other labels cut
- * across it and are counted here. It breaks nothing that is broken already, either: only the
- * choice's own hosts are looked at.
+ * What a choice for a covered VM would break, under guarantees about the loss of one domain of each
+ * of these labels; empty if nothing. The choice must not be in the fleet yet. A chooser that was
+ * asked for a standby never breaks the fleet's own label, nor single nodes; other labels cut across
+ * it and are counted here. It breaks nothing that is broken already, either: only the choice's own
+ * nodes are looked at.
  */
 export function wouldBreak(
   fleet: Fleet,
@@ -57,7 +57,7 @@ function nameOf({ hosts }: Fleet, label: string, row: number): string {
   return domainName(label, label === '' ? name : (labels[label] ?? ''))
 }
 
-/** How a machine that nothing is promised to takes room kept for others; null if it does not. */
+/** How an uncovered VM would take capacity that is reserved for failover; null if it would not. */
 export function takesKeptRoom(
   fleet: Fleet,
   { amounts }: Pick<MachineRequest, 'amounts'>,
@@ -67,7 +67,7 @@ export function takesKeptRoom(
   return overfull(fleet, { amounts, host, standby: -1 }, host, label)
 }
 
-/** What the loss of some domain brings a host and it has no room for, a machine being added. */
+/** Describes any domain's failover load that would exceed a node's capacity once a VM is added. */
 function overfull(
   fleet: Fleet,
   added: Pick<MachineRequest, 'amounts'> & Pick<Choice, 'host' | 'standby'>,
@@ -105,7 +105,7 @@ function amountIn({ amounts }: Pick<MachineRequest, 'amounts'>, wanted: number):
 }
 
 /**
- * Whether one domain takes the data of a volume with replicas on these host rows, or more than half
+ * Whether one domain takes the data of a volume with replicas on these node rows, or more than half
  * of them; one replica is promised nothing.
  */
 export function volumeBreach(
@@ -118,7 +118,7 @@ export function volumeBreach(
   const domains = fleet.domainsOf(label)
   for (const host of hosts) {
     const lost = hosts.filter((other) => domains[other] === domains[host]).length
-    // A tie is decided by the tie-breaker, which stands elsewhere.
+    // The tiebreaker, which is placed elsewhere, decides a tie.
     if (lost < hosts.length && lost * 2 <= hosts.length) continue
     return `volume/${name} has ${lost} of its ${hosts.length} replicas in ${nameOf(fleet, label, host)}`
   }

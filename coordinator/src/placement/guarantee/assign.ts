@@ -1,34 +1,34 @@
-/** Standbys for machines that have none: what turning a guarantee on begins with. */
+/** Assigns failover nodes (standbys) to VMs that lack one, as after enabling a guarantee. */
 import { canStandBy } from '../choose/index.ts'
 import type { Fleet, PlacedMachine } from '../fleet/index.ts'
 import { judgeLoss, nearOf } from './loss.ts'
 import { allows, type PlacedRules } from './rules.ts'
 import { hostsWithData } from './survival.ts'
 
-/** A machine and the host that is to keep room for it. */
+/** A VM and the node that is to reserve capacity for it. */
 export interface StandbyAssignment {
   readonly machine: string
-  /** Host row. */
+  /** Node row. */
   readonly standby: number
 }
 
 /** What could be assigned and what not. */
 export interface StandbyAssignments {
-  /** Machines that get another standby than they have. */
+  /** VMs whose failover node changes. */
   readonly assigned: readonly StandbyAssignment[]
-  /** Machines that a guarantee covers and no host can stand by for. */
+  /** VMs that a guarantee covers but that have no possible failover node. */
   readonly impossible: readonly string[]
 }
 
-/** Domains in which standbys are found anew, at most: each takes a search. */
+/** Maximum domains whose failover nodes are reassigned: each needs a search. */
 const MOST_REARRANGED = 16
 
 /**
- * Finds standbys for the covered machines of a fleet that have none, or one that is of no use. The
- * fleet keeps room in its columns with a book, for its own loss label; it is not changed. A standby
- * in another domain of a label also covers every label whose domains lie within those, single hosts
- * above all. Only one domain is lost at a time, so the standbys of one leave those of others their
- * room: where some find none, those of their domain are found anew, all together.
+ * Finds standbys for the covered VMs of a fleet that have none, or one that is of no use. The fleet
+ * reserves capacity in its columns with a book, for its own loss label; it is not changed. A
+ * standby in another domain of a label also covers every label whose domains lie within those,
+ * single nodes above all. Only one domain is lost at a time, so the standbys of one leave those of
+ * others their capacity: where some find none, those of their domain are found again, all together.
  */
 export function assignStandbys(fleet: Fleet, rules: PlacedRules): StandbyAssignments {
   const trial = fleet.clone()
@@ -50,7 +50,7 @@ export function assignStandbys(fleet: Fleet, rules: PlacedRules): StandbyAssignm
   return { assigned, impossible: left(trial).map(({ name }) => name) }
 }
 
-/** Whether a guarantee covers a machine: one that stays where it is starts nowhere else. */
+/** Whether a guarantee covers a VM: one that stays where it is starts nowhere else. */
 export function covers(
   rules: PlacedRules,
   { name, pinned }: Pick<PlacedMachine, 'name' | 'pinned'>,
@@ -59,8 +59,8 @@ export function covers(
 }
 
 /**
- * The covered machines whose standby would not do: there is none, it is lost with the machine, it
- * is away, may not be used, lacks the data, or has less room than it keeps.
+ * The covered VMs whose standby would not do: there is none, it is lost with the VM, it is away,
+ * may not be used, lacks the data, or has less capacity than it keeps.
  */
 export function uselessStandbys(fleet: Fleet, rules: PlacedRules): PlacedMachine[] {
   const short = new Map<string, boolean>()
@@ -76,7 +76,7 @@ export function uselessStandbys(fleet: Fleet, rules: PlacedRules): PlacedMachine
   })
 }
 
-/** Whether a host lacks the room for what the loss of a domain brings. */
+/** Whether a node lacks capacity for a domain's failover load. */
 function isShort({ columns }: Fleet, host: number, domain: number): boolean {
   return columns.some(
     ({ capacity, standby: book, used }) =>
@@ -86,7 +86,7 @@ function isShort({ columns }: Fleet, host: number, domain: number): boolean {
   )
 }
 
-/** Whether a host may stand by for a machine, its room aside. Data that is on its way counts. */
+/** Whether a node may stand by for a VM, its capacity aside. Data that is on its way counts. */
 export function mayStandBy(
   { lossDomains, poolHost, volumes }: Fleet,
   rules: PlacedRules,
@@ -103,7 +103,7 @@ export function mayStandBy(
   })
 }
 
-/** Finds the standbys of a domain anew if that leaves fewer machines without. */
+/** Reassigns a domain's failover nodes if that leaves fewer VMs without one. */
 function rearrange(trial: Fleet, rules: PlacedRules, domain: number): void {
   const { lossDomains } = trial
   const hosts = [...lossDomains.keys()].filter((host) => lossDomains[host] === domain)
@@ -130,12 +130,13 @@ function bySize({ columns }: Fleet, machines: PlacedMachine[]): PlacedMachine[] 
   return machines.sort((a, b) => sizes.get(b)! - sizes.get(a)! || (a.name < b.name ? -1 : 1))
 }
 
-/** Hosts that could stand by among which the best is taken; more would hardly be better. */
+/** Candidate failover nodes to compare; more would barely improve the result. */
 const ENOUGH = 64
 
 /**
- * The host whose reserve grows least, as a share of what it has; -1 if none can stand by. The
- * machine may have no standby in the fleet yet, and `lost` tells the hosts whose data is lost.
+ * The failover node whose reserve grows least relative to its capacity; -1 if none qualifies. The
+ * VM may have no failover node in the fleet yet, and `lost` identifies the nodes whose data is
+ * lost.
  */
 export function bestStandby(
   fleet: Fleet,
@@ -153,7 +154,7 @@ export function bestStandby(
   let least = Infinity
   let found = 0
   for (let turn = 0; turn < count && found < ENOUGH; turn++) {
-    // Beginning after the machine's own host spreads the standbys.
+    // Starting after the VM's own node spreads the failover nodes.
     const host = near ? near[turn]! : (machine.host + 1 + turn) % hostCount
     if (lossDomains[host] === domain || lost[host] === 1 || !allows(mask, host)) continue
     if (!canStandBy(fleet, machine.amounts, host, domain)) continue

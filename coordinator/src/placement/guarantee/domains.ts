@@ -1,10 +1,10 @@
-/** The failure domains of a label, with what stands in each. */
+/** Groups nodes and their workloads into the failure domains of a label. */
 import type { Fleet, PlacedMachine, PlacedVolume } from '../fleet/index.ts'
 import type { PlacedRules } from './rules.ts'
 
 /** One domain. */
 export interface Domain {
-  /** Value of the label, empty for hosts without it; the host's name if there is no label. */
+  /** The label's value, empty for nodes without it; the node's name if there is no label. */
   readonly value: string
   readonly hosts: readonly number[]
   readonly machines: readonly PlacedMachine[]
@@ -12,15 +12,15 @@ export interface Domain {
   readonly volumes: readonly PlacedVolume[]
 }
 
-/** The domains in order of their values, and the one of each host. */
+/** The domains in order of their values, and the one of each node. */
 export interface Domains {
   readonly label: string
   readonly list: readonly Domain[]
-  /** Index into `list`, by host row. */
+  /** Index into `list`, by node row. */
   readonly of: Int32Array
 }
 
-/** Finds them; hosts without the label are lost together, because nobody knows better. */
+/** Finds the failure domains; nodes without the label are assumed to fail together. */
 export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): Domains {
   const values = fleet.hosts.map(({ labels, name }) =>
     label === '' ? name : (labels[label] ?? ''),
@@ -47,7 +47,7 @@ export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): 
   return { label, list, of }
 }
 
-/** Volumes that a host votes on without their data. */
+/** Volumes that a node votes on without their data. */
 export function witnessedOn(fleet: Fleet, rules: PlacedRules, host: number): PlacedVolume[] {
   const found: PlacedVolume[] = []
   for (const name of rules.votesOn(host)) {

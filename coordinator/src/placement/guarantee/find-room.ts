@@ -1,4 +1,4 @@
-/** Room for machines that lost their hosts: where it is kept for them, or anywhere. */
+/** Finds capacity for the VMs of lost nodes: on their failover nodes, or else anywhere. */
 import type { Fleet } from '../fleet/index.ts'
 import {
   countedColumns,
@@ -13,14 +13,14 @@ import {
 import { allows } from './rules.ts'
 import { whyImpossible } from './short.ts'
 
-/** Where everybody goes, and what is left then. */
+/** The new nodes of the VMs, and the capacity that remains. */
 export interface FoundRoom {
   readonly refit: Refit
-  /** What a host has left of a counted column when all of them are in. */
+  /** A node's free capacity in a counted column once all the VMs are placed. */
   free(host: number, index: number): number
   /** All of it; absent where nothing had to be searched for. */
   readonly room: Room | undefined
-  /** Why not all of them can have room, whatever is tried; null if they have, or nobody knows. */
+  /** Why no assignment can fit all the VMs; null if they fit or it is unknown. */
   readonly proof: string | null
 }
 
@@ -47,7 +47,7 @@ function foundIn(room: Room, found: Refit, proof: string | null): FoundRoom {
   return { refit: found, room, proof, free: (host, index) => room.free[index]![host]! }
 }
 
-/** The usual case, which looks at the standbys alone: all have one and all standbys have room. */
+/** The common case, which checks only failover nodes: every VM has one, and all have capacity. */
 function allByStandbys(
   { columns: all }: Fleet,
   homeless: readonly Homeless[],
@@ -73,12 +73,12 @@ function allByStandbys(
   return { refit: { hosts, left: [], exhausted: false }, free, room: undefined, proof: null }
 }
 
-/** Whether a host is one its rules let it start on; its room is not looked at. */
+/** Whether the VM's rules let it start on a node, ignoring capacity. */
 function mayStart({ mask, near }: Homeless, host: number): boolean {
   return host >= 0 && allows(mask, host) && (near?.includes(host) ?? true)
 }
 
-/** Puts machines on their standbys, the most important first; the others are left. */
+/** Places VMs on their failover nodes, highest priority first; the rest remain unplaced. */
 function byStandbys(
   room: Room,
   homeless: readonly Homeless[],

@@ -1,4 +1,4 @@
-/** Small clusters that can be read, and random ones that can be tried in every way. */
+/** Test fixture: small readable clusters, and random ones that can be searched exhaustively. */
 import { type Amount, createFleet, type Fleet, MEMORY } from '../fleet/index.ts'
 import type { MachineRules, PlacedRules, VolumeRoom, VolumeVotes } from './rules.ts'
 
@@ -10,10 +10,10 @@ export type VolumeRules = VolumeRoom & VolumeVotes
 /** One GiB. */
 export const GIB = 2 ** 30
 
-/** A host: its memory in GiB and its rack. */
+/** A node: its memory in GiB and its rack. */
 export type HostLine = readonly [name: string, memoryGib: number, rack: string]
 
-/** Hosts with a pool "p" of 1 TiB each; room is kept in memory for the loss of `lossLabel`. */
+/** Nodes with a pool "p" of 1 TiB each; capacity is kept in memory for the loss of `lossLabel`. */
 export function fleetOf(
   hosts: readonly HostLine[],
   lossLabel = 'rack',
@@ -31,12 +31,12 @@ export function fleetOf(
   })
 }
 
-/** Memory of a machine. */
+/** Memory of a VM. */
 export function memory(gib: number): readonly Amount[] {
   return [{ column: MEMORY, amount: gib * GIB }]
 }
 
-/** Puts a machine on a host, with or without a standby. */
+/** Puts a VM on a node, with or without a standby. */
 export function putMachine(
   fleet: Fleet,
   name: string,
@@ -54,7 +54,7 @@ export function putMachine(
   })
 }
 
-/** Puts the replicas of a volume into the first pools of these hosts. */
+/** Puts the replicas of a volume into the first pools of these nodes. */
 export function putVolume(fleet: Fleet, name: string, gib: number, hosts: readonly string[]): void {
   const pools = hosts.map((host) => fleet.poolsOf(fleet.hostRow(host))[0]!)
   fleet.putVolume({ name, sizeBytes: gib * GIB, pools, pinned: false })

@@ -1,4 +1,7 @@
-/** Proofs that losing failure domains stops nothing for good, and what keeps them true. */
+/**
+ * N+1 guarantees: verifies and preserves the cluster's ability to survive the loss of failure
+ * domains.
+ */
 export * from './admit.ts'
 export * from './assign.ts'
 export * from './domains.ts'

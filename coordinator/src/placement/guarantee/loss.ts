@@ -1,4 +1,4 @@
-/** What becomes of machines and volumes when hosts are lost together. */
+/** Evaluates the effect on VMs and volumes of losing a set of nodes at once. */
 import { type Impact, plural, type Shortage } from '@keelson/shared/model'
 import type { Fleet, PlacedMachine, PlacedVolume } from '../fleet/index.ts'
 import { type FoundRoom, findRoom } from './find-room.ts'
@@ -9,13 +9,13 @@ import { whyStopped } from './stopped.ts'
 import { hostsWithData, type Survival, survivalOf } from './survival.ts'
 import { amountOf } from './words.ts'
 
-/** Hosts that are lost together, with what stands on them. */
+/** Nodes that are lost together, with what stands on them. */
 export interface Loss {
   /** Such as "rack=a". */
   readonly name: string
   readonly hosts: readonly number[]
   readonly machines: readonly PlacedMachine[]
-  /** Those with a replica or a vote on one of the hosts. */
+  /** Volumes with a replica or tiebreaker on one of the nodes. */
   readonly volumes: readonly PlacedVolume[]
 }
 
@@ -29,13 +29,13 @@ export interface LossVerdict {
   /** What stops for good, the worst first. */
   readonly breaks: readonly Impact[]
   readonly shortages: readonly Shortage[]
-  /** Where each machine would start again, by name. */
+  /** Where each VM would restart, by name. */
   readonly restarts: ReadonlyMap<string, number>
 }
 
 /**
  * Judges a loss. Only the losses of volumes with more than one replica count, and only what the
- * hosts that are gone already have not stopped before. `lost` is the mask of all of them.
+ * nodes that are gone already have not stopped before. `lost` is the mask of all of them.
  */
 export function judgeLoss(
   fleet: Fleet,
@@ -66,7 +66,7 @@ export function judgeLoss(
   }
 }
 
-/** A mask of these hosts and those that are gone. */
+/** A mask of these nodes and those that are gone. */
 export function lostWith(
   { hostCount }: Fleet,
   { gone }: PlacedRules,
@@ -120,7 +120,7 @@ export function lossText({ pools }: PlacedVolume, survival: Survival): string {
 
 interface Machines {
   readonly homeless: readonly Homeless[]
-  /** Machines that need a replicated volume that is lost, too. */
+  /** VMs that need a replicated volume that is also lost. */
   readonly cutOff: readonly Impact[]
   /** How many nothing is promised to: no guarantee covers them or their only replica is lost. */
   readonly uncovered: number
@@ -163,7 +163,7 @@ function sortMachines(
   return { homeless, cutOff, uncovered }
 }
 
-/** The hosts left with the data of all its volumes, if it has to be there; else undefined. */
+/** The nodes left with the data of all its volumes, if it has to be there; else undefined. */
 export function nearOf(
   fleet: Fleet,
   rules: PlacedRules,
@@ -203,7 +203,7 @@ function proofText({ fleet, found, loss, machines, volumes }: Told): string {
   return `${loss.name}: ${parts.length === 0 ? 'no VM or volume is affected' : parts.join('; ')}`
 }
 
-/** The host that has the smallest share left, of those that take something. */
+/** Of the nodes that receive VMs, the one with the smallest free share. */
 function tightest(fleet: Fleet, { free, refit: { hosts } }: FoundRoom): string {
   const columns = countedColumns(fleet)
   let best = { host: -1, index: 0, share: Infinity }

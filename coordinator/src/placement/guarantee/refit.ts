@@ -1,48 +1,48 @@
 /**
- * Finds room for machines that lost their hosts. Biggest first, each where the least is left over;
- * a handful that does not fit that way is tried in every way, so that the answer is a proof.
+ * Packs the VMs of lost nodes onto the remaining ones, by best fit decreasing. If a handful do not
+ * fit that way, an exhaustive search makes the answer a proof.
  */
 import type { Fleet, PlacedMachine } from '../fleet/index.ts'
 import { allowedRows } from './rules.ts'
 
-/** What is free on each host, column by column; only the columns that count. */
+/** What is free on each node, column by column; only the columns that count. */
 export interface Room {
   /** Indexes into `Fleet.columns`. */
   readonly columns: readonly number[]
-  /** By position in `columns`, then host row. */
+  /** By position in `columns`, then node row. */
   readonly free: readonly Float64Array[]
-  /** 1 for every host row that takes nothing. */
+  /** 1 for every node row that accepts no VMs. */
   readonly closed: Uint8Array
 }
 
-/** A machine that needs a host. */
+/** A VM that needs a node. */
 export interface Homeless {
   readonly machine: PlacedMachine
-  /** What it needs, by position in `Room.columns`. */
+  /** The VM's demand, by position in `Room.columns`. */
   readonly needs: readonly number[]
-  /** The only host rows it may go to; undefined leaves it to the mask. */
+  /** The only node rows it may go to; undefined leaves it to the mask. */
   readonly near: readonly number[] | undefined
   readonly mask: Uint8Array | undefined
   readonly priority: number
 }
 
-/** Where machines go. */
+/** Where VMs go. */
 export interface Refit {
-  /** Host row by machine name. */
+  /** Node row by VM name. */
   readonly hosts: ReadonlyMap<string, number>
   readonly left: readonly Homeless[]
   /** Whether every way was tried, so that not all of them fit anyhow. */
   readonly exhausted: boolean
 }
 
-/** Columns that decide about the room after a loss: those with standbys, or all without any. */
+/** Columns that decide about the capacity after a loss: those with standbys, or all without any. */
 export function countedColumns({ columns }: Fleet): number[] {
   const all = columns.map((_, index) => index)
   const kept = all.filter((index) => columns[index]!.standby !== undefined)
   return kept.length > 0 ? kept : all
 }
 
-/** What is free when the hosts of `lost` are gone. Room kept for standbys counts as free. */
+/** The free capacity without the nodes in `lost`. Failover reservations count as free. */
 export function roomWithout(
   { columns, hostCount }: Fleet,
   lost: Uint8Array,
@@ -57,7 +57,7 @@ export function roomWithout(
   return { columns: counted, free, closed: lost }
 }
 
-/** What a machine needs of the columns that count. */
+/** What a VM needs of the columns that count. */
 export function needsOf({ amounts }: PlacedMachine, columns: readonly number[]): number[] {
   return columns.map((column) => {
     let sum = 0
@@ -66,12 +66,12 @@ export function needsOf({ amounts }: PlacedMachine, columns: readonly number[]):
   })
 }
 
-/** Takes (or with -1 gives back) what a machine needs on a host. */
+/** Takes (or with -1 gives back) what a VM needs on a node. */
 export function take({ free }: Room, host: number, needs: readonly number[], sign: 1 | -1): void {
   for (let i = 0; i < needs.length; i++) free[i]![host]! -= sign * needs[i]!
 }
 
-/** Whether a host has what is needed. */
+/** Whether a node has what is needed. */
 export function hasRoom({ closed, free }: Room, host: number, needs: readonly number[]): boolean {
   if (closed[host] === 1) return false
   for (let i = 0; i < needs.length; i++)
@@ -79,11 +79,11 @@ export function hasRoom({ closed, free }: Room, host: number, needs: readonly nu
   return true
 }
 
-/** Most machines for which every way is tried, and most places looked at on the way. */
+/** Maximum VMs for an exhaustive search, and maximum placements that it evaluates. */
 const SMALL = 24
 const MOST_LOOKS = 400_000
 
-/** Places as many as it can, and takes what they need from `room`. */
+/** Places as many as it can, and takes what they need from `capacity`. */
 export function refit(room: Room, machines: readonly Homeless[]): Refit {
   const scale = room.free.map(mostOf)
   const bySize = [...machines].sort((a, b) => sizeOf(b, scale) - sizeOf(a, scale))
@@ -136,7 +136,7 @@ function placeAll(
   const left: Homeless[] = []
   let before: { homeless: Homeless; host: number } | undefined
   for (const homeless of machines) {
-    // The tightest host only gets tighter: it is the best for the next machine of the same kind.
+    // The best-fit node only gets tighter, so it is also the best for the next identical VM.
     const again = before && alike(before.homeless, homeless) ? before.host : -1
     const fits = again >= 0 && hasRoom(room, again, homeless.needs)
     const host = fits ? again : tightest(room, homeless, scale)
@@ -155,7 +155,7 @@ function alike(a: Homeless, b: Homeless): boolean {
   return a.needs.every((need, index) => need === b.needs[index])
 }
 
-/** The host that has the least to spare afterwards; -1 if none has room. */
+/** The node with the least free capacity afterward; -1 if the VM fits on none. */
 function tightest(room: Room, homeless: Homeless, scale: readonly number[]): number {
   let best = -1
   let least = Infinity
@@ -192,7 +192,7 @@ function tryAll(
     for (const host of near ?? (mask && allowedRows(mask)) ?? everywhere) {
       if (--looks < 0) return false
       if ((mask && mask[host] !== 1) || !hasRoom(room, host, needs)) continue
-      // If every machine may go anywhere, hosts with the same room left are the same to all.
+      // If every VM may go anywhere, nodes with equal free capacity are interchangeable.
       const sort = free ? room.free.map((row) => row[host]).join(' ') : String(host)
       if (tried.has(sort)) continue
       tried.add(sort)

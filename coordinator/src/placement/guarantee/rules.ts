@@ -1,25 +1,25 @@
 /**
- * What is to be known of things that have a place, besides their numbers. Masks and domains belong
- * to one fleet; a fleet with more hosts needs rules of its own.
+ * The constraints of placed VMs and volumes. Masks and domains belong to one fleet; a fleet with
+ * more nodes needs its own rules.
  */
 import type { DomainRule, Locality, StandbyMode } from '../fleet/index.ts'
 
-/** Where a machine may go when it has to leave its host. */
+/** Where a VM may go when it has to leave its node. */
 export interface MachineRules {
-  /** 1 for every host row it may run on; undefined allows all. */
+  /** 1 for every node row it may run on; undefined allows all. */
   readonly hosts: Uint8Array | undefined
   readonly locality: Locality
-  /** Where room is to be kept for it; 'None' if no guarantee covers it. */
+  /** Where to reserve its failover capacity; 'None' if no guarantee covers it. */
   readonly standby: StandbyMode
-  /** Who gets room first when not all can have it; higher goes first. */
+  /** When capacity is short, VMs with a higher priority get it first. */
   readonly priority: number
-  /** The first rule that keeps it from a host, in words; null if none does. Dear to ask for. */
+  /** Describes the first rule that excludes a node; null if none does. Expensive to call. */
   whyNot?(host: number): string | null
 }
 
-/** Who has a say about a volume. */
+/** The quorum voters of a volume. */
 export interface VolumeVotes {
-  /** Rows of hosts that vote on it without its data. */
+  /** Node rows of its tiebreakers. */
   readonly witnesses: readonly number[]
   /** Pool rows of replicas that lack the newest data. */
   readonly stale: readonly number[]
@@ -34,13 +34,13 @@ export interface VolumeRoom {
 
 /** The rules of everything that has a place, by name. */
 export interface PlacedRules {
-  /** 1 for every host row that is not there at present; undefined if all are. */
+  /** 1 for every node row that is offline; undefined if none is. */
   readonly gone: Uint8Array | undefined
   machine(name: string): MachineRules
   votes(name: string): VolumeVotes
   /** Dearer to ask for than the votes. */
   room(name: string): VolumeRoom
-  /** Names of volumes among which are all that a host votes on without their data. */
+  /** Volume names that include every volume with a tiebreaker on the node. */
   votesOn(host: number): Iterable<string>
 }
 

@@ -1,4 +1,6 @@
-/** What is missing where machines found no room, and whether that is proven. */
+/**
+ * Computes the missing capacity when displaced VMs do not fit, and whether the shortage is proven.
+ */
 import type { Shortage } from '@keelson/shared/model'
 import type { Fleet } from '../fleet/index.ts'
 import type { Homeless, Room } from './refit.ts'
@@ -6,9 +8,9 @@ import { allowedRows, allows } from './rules.ts'
 import { resourceOf } from './words.ts'
 
 /**
- * Why not all of the machines can have room, whatever is tried: one of them is bigger than every
- * host left, all together are bigger than what is left, or there are more big ones than slots for
- * them. Null if that is not certain. `room` is what is left before any of them is placed.
+ * Why not all of the VMs can have capacity, whatever is tried: one of them is bigger than every
+ * node left, all together are bigger than what is left, or there are more big ones than slots for
+ * them. Null if that is not certain. `capacity` is what is left before any of them is placed.
  */
 export function whyImpossible(
   fleet: Fleet,
@@ -38,7 +40,7 @@ function times(count: number): string {
   return count === 1 ? 'once' : `${count} times`
 }
 
-/** What all hosts have left of a column; with a size, how often that size fits. */
+/** A column's free capacity across all nodes; with a size, how many times that size fits. */
 function sumOf({ closed, free }: Room, index: number, size: number): number {
   let sum = 0
   for (let host = 0; host < closed.length; host++) {
@@ -48,7 +50,7 @@ function sumOf({ closed, free }: Room, index: number, size: number): number {
   return sum
 }
 
-/** Whether one of the hosts that a machine may go to is right. There may be very many: no lists. */
+/** Whether any of a VM's candidate nodes matches. Builds no list, since there may be very many. */
 function someCandidate(
   { closed }: Room,
   { mask, near }: Homeless,
@@ -68,8 +70,8 @@ function fits({ free }: Room, { needs }: Homeless, host: number): boolean {
 }
 
 /**
- * How much more there would have to be for those left over: each on the host that lacks least.
- * `room` is what is left after all others are placed; it is used up.
+ * How much more there would have to be for those left over: each on the node that lacks least.
+ * `capacity` is what is left after all others are placed; it is used up.
  */
 export function shortagesOf(
   fleet: Fleet,
@@ -92,7 +94,7 @@ export function shortagesOf(
   return [...missing].map(([resource, amount]) => ({ resource, where, missing: amount }))
 }
 
-/** The host that lacks the smallest share of its capacity. */
+/** The node with the smallest shortfall relative to its capacity. */
 function nearest(fleet: Fleet, room: Room, homeless: Homeless): number {
   let best = -1
   let least = Infinity

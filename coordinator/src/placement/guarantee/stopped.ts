@@ -1,11 +1,11 @@
-/** Why a machine cannot start again: what binds it, which need not be room. */
+/** Explains why a VM cannot restart after a loss, whether for capacity or another constraint. */
 import { plural } from '@keelson/shared/model'
 import type { Fleet, PlacedMachine } from '../fleet/index.ts'
 import type { Homeless } from './refit.ts'
 import { allowedRows, allows, type PlacedRules, rowsIn } from './rules.ts'
 import { amountOf } from './words.ts'
 
-/** One clause about a machine for which no host was found among those that are not `lost`. */
+/** One clause about a VM for which no node was found among those that are not `lost`. */
 export function whyStopped(
   fleet: Fleet,
   rules: PlacedRules,
@@ -16,7 +16,7 @@ export function whyStopped(
   const leftCount = fleet.hostCount - rowsIn(lost).length
   const allowed = mask ? allowedRows(mask).filter(isLeft).length : leftCount
   const beside = near?.filter((host) => isLeft(host) && allows(mask, host)).length ?? allowed
-  // A host with room that it may not use says more than one without.
+  // A forbidden node with free capacity is more informative than a full one.
   const forbidden = mask && firstForbidden(fleet, machine, mask, lost)
   const need = needText(fleet, machine)
   const rule = forbidden === undefined ? null : rules.machine(machine.name).whyNot?.(forbidden)
@@ -48,7 +48,7 @@ function hasRoom({ columns }: Fleet, { amounts }: PlacedMachine, host: number): 
   })
 }
 
-/** What a machine needs, in words. */
+/** What a VM needs, in words. */
 export function needText({ columns }: Fleet, { amounts }: PlacedMachine): string {
   return amounts
     .filter(({ amount }) => amount > 0)

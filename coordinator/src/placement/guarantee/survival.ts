@@ -1,10 +1,10 @@
-/** What is left of a volume when hosts are lost: its data, its votes, its replicas. */
+/** Computes the data, quorum votes and replicas that a volume keeps when nodes are lost. */
 import type { Fleet, PlacedVolume } from '../fleet/index.ts'
 import type { VolumeVotes } from './rules.ts'
 
 /** What is left of a volume. */
 export interface Survival {
-  /** Diskful replicas on hosts left. */
+  /** Diskful replicas on the surviving nodes. */
   readonly replicas: number
   /** Those of them with the newest data. */
   readonly upToDate: number
@@ -14,7 +14,7 @@ export interface Survival {
   readonly usable: boolean
 }
 
-/** Looks at a volume; `lost` has 1 for every host row that is lost. */
+/** Looks at a volume; `lost` has 1 for every node row that is lost. */
 export function survivalOf(
   { poolHost }: Fleet,
   volume: PlacedVolume,
@@ -36,7 +36,7 @@ export function survivalOf(
   return { replicas, upToDate, votes, allVotes, usable: upToDate > 0 && majority }
 }
 
-/** Rows of the hosts left that have the newest data of a volume. */
+/** Rows of the nodes left that have the newest data of a volume. */
 export function hostsWithData(
   { poolHost }: Fleet,
   { pools }: PlacedVolume,

@@ -7,7 +7,7 @@ import { domainName } from './words.ts'
 
 /** The verdict on one loss. */
 export interface LossCheck extends LossVerdict {
-  /** Values of the label of the domains that are lost together; names of hosts without a label. */
+  /** Label values of the domains that fail together; node names if there is no label. */
   readonly domains: readonly string[]
 }
 
@@ -27,7 +27,7 @@ export interface VerifyOptions {
 }
 
 /**
- * Judges the loss of every set of `losses` domains of a label; an empty label means single hosts.
+ * Judges the loss of every set of `losses` domains of a label; an empty label means single nodes.
  * Where there are too many sets, those of the domains with the most on them are judged.
  */
 export function verifyLoss(
@@ -60,7 +60,7 @@ export function verifyLoss(
 /** Most sets, however small, and what judging all of them may cost: about a second. */
 const MOST_SETS = 16_384
 const MOST_WORK = 750_000
-/** Part of the work of one machine or volume that a look at a host is. */
+/** The work of checking a node, relative to that of one VM or volume. */
 const HOST_WORK = 1 / 8
 
 /** How many sets can be judged; never less than every domain by itself. */
@@ -83,7 +83,7 @@ export function lossOf({ label }: Domains, lost: readonly Domain[]): Loss {
   }
 }
 
-/** Domains with the most machines, among equals with the most volumes; in their order. */
+/** The domains with the most VMs, with ties broken by volume count; in their original order. */
 function heaviestOf(list: readonly Domain[], count: number): number[] {
   const weight = (index: number) => list[index]!.machines.length * 1e6 + list[index]!.volumes.length
   return [...list.keys()]

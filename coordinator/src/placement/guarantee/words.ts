@@ -1,4 +1,4 @@
-/** Amounts and domains as people read them. */
+/** Formats resource amounts and failure domains for messages. */
 import { formatBitRate } from '@keelson/shared/bit-rate'
 import { formatSize, plural } from '@keelson/shared/model'
 import { LINK_COLUMN } from '../fleet/index.ts'
@@ -22,7 +22,7 @@ export function amountOf(column: string, amount: number): string {
   return `${amount} of ${resource}`
 }
 
-/** A domain: "n3" for a host, "rack=a" for "topology.kubernetes.io/rack", "no rack" without one. */
+/** A domain: "n3" for a node, "rack=a" for "topology.kubernetes.io/rack", "no rack" without one. */
 export function domainName(label: string, value: string): string {
   if (label === '') return value
   const short = label.slice(label.lastIndexOf('/') + 1)

@@ -1,3 +1,4 @@
+/** Validates placement policies, guarantees and rebalance limits. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkLabelKey,

@@ -1,4 +1,6 @@
-/** Which policy holds: the narrower scope wins, and what nobody says is filled with defaults. */
+/**
+ * Computes the effective placement policy: the narrower scope wins, and unset fields get defaults.
+ */
 import type { Guarantee, GuaranteeMode, PlacementPolicy, PolicyScope } from '@keelson/shared/model'
 import { policyId, type StateView } from '../../state/index.ts'
 import { DEFAULT_WEIGHTS } from '../choose/index.ts'

@@ -1,11 +1,11 @@
-/** Which guarantees hold for whom, and what they ask of replicas. */
+/** Finds the guarantees that apply to a workload, and the replica spread that they require. */
 import type { Guarantee, GuaranteeMode, ReplicaRule } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { type EffectivePolicy, effectivePolicy } from './effective.ts'
 
 type Guarantees = Pick<EffectivePolicy, 'guarantees'>
 
-/** Labels of the guarantees in this mode; empty stands for single hosts. */
+/** Labels of the guarantees in this mode; empty stands for single nodes. */
 export function guaranteedLabels({ guarantees }: Guarantees, wanted: GuaranteeMode): string[] {
   return guarantees.flatMap(({ failureDomain, mode }) => (mode === wanted ? failureDomain : []))
 }
@@ -16,8 +16,8 @@ export function isEnforced({ guarantees }: Guarantees): boolean {
 }
 
 /**
- * Every guarantee that covers machines, by tenant; the empty one stands for all machines. Policies
- * of classes are about volumes and not among them.
+ * Every guarantee that covers VMs, by tenant; the empty one stands for all VMs. Policies of classes
+ * are about volumes and not among them.
  */
 export function machineGuarantees(state: StateView): ReadonlyMap<string, readonly Guarantee[]> {
   const found = new Map([['', effectivePolicy(state).guarantees]])
@@ -28,7 +28,7 @@ export function machineGuarantees(state: StateView): ReadonlyMap<string, readonl
   return found
 }
 
-/** Labels of the domains whose loss some policy enforces to be survived by machines. */
+/** Labels of the domains whose loss some policy enforces to be survived by VMs. */
 export function enforcedForMachines(state: StateView): string[] {
   const guarantees = [...machineGuarantees(state).values()].flat()
   return guaranteedLabels({ guarantees }, 'Enforce')
@@ -36,7 +36,7 @@ export function enforcedForMachines(state: StateView): string[] {
 
 /**
  * Most replicas that one failure domain may hold so that what is left has the data and more than
- * half of the votes, whether a tie-breaker stands beside them or not.
+ * half of the votes, whether a tiebreaker stands beside them or not.
  */
 export function mostPerDomain(replicas: number): number {
   return Math.max(1, Math.floor((replicas - 1) / 2))
@@ -44,7 +44,7 @@ export function mostPerDomain(replicas: number): number {
 
 /**
  * What enforced guarantees ask of the replicas of a volume. One replica has no other to go on with:
- * no guarantee covers it. Replicas have hosts of their own anyway.
+ * no guarantee covers it. Replicas have nodes of their own anyway.
  */
 export function guaranteeRules(policy: Guarantees, replicas: number): ReplicaRule[] {
   if (replicas < 2) return []

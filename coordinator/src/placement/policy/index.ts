@@ -1,4 +1,4 @@
-/** Policies of placement: what is a valid one, and which holds for whom. */
+/** Validation and inheritance of placement policies. */
 export * from './check.ts'
 export * from './effective.ts'
 export * from './guarantees.ts'

@@ -1,7 +1,6 @@
 /**
- * The second part of a search. Where counts are even, every single step makes them uneven first,
- * so steps are tried alone and with a partner that goes the other way; a step that makes things
- * a little worse is taken now and then, ever more seldom.
+ * The second phase of the rebalance search: simulated annealing. Any single step unbalances even
+ * counts, so swaps are tried too. Slightly worse steps are accepted with decreasing probability.
  */
 import type { Chance } from '../chance.ts'
 import { bytesTo, costTo, type Game, partnerOn, randomTargets, wayOf } from './targets.ts'

@@ -1,6 +1,6 @@
 /**
- * The fleet as flat arrays, for looking at very many places in a row. One unit at a time is lifted
- * off the board; then any place can be probed for it: does it fit, and what would the score be.
+ * The fleet as flat arrays, for fast probing in the rebalance search. One unit at a time is lifted
+ * out; any placement can then be probed for fit and score.
  */
 import type { Fleet } from '../fleet/index.ts'
 import { type After, amountOf, createCounters } from './counters.ts'
@@ -9,7 +9,7 @@ import { createLoads } from './loads.ts'
 import type { Objective } from './objective.ts'
 import type { Place, Unit } from './units.ts'
 
-/** The board. */
+/** The mutable state of the search. */
 export interface Board {
   /** Where each unit is, or was before it was lifted. */
   readonly places: readonly Place[]
@@ -37,7 +37,7 @@ const STANDBY = 2
 /** Changes after which rounding errors are forgotten. */
 const REFRESH_AFTER = 4096
 
-/** A board that begins as the fleet is. */
+/** Starts from the fleet's current placements. */
 export function createBoard(
   fleet: Fleet,
   units: readonly Unit[],
@@ -57,7 +57,7 @@ export function createBoard(
   const roles = new Uint8Array(SLOTS)
   const bytes = new Float64Array(SLOTS)
   let lifted: Unit
-  /** Loss domain of the machine that is probed. */
+  /** Loss domain of the VM being probed. */
   let domain = -1
   let changes = 0
   let probes = 0
@@ -85,7 +85,7 @@ export function createBoard(
     for (let t = 0; t < counts.length; t++) touched.counts[t * SLOTS + slot] = counts[t]![host]!
     return slot
   }
-  /** Counts a place on the hosts it touches. */
+  /** Accounts for a placement on the nodes it affects. */
   function touch({ host, pools, standby }: Place, sign: 1 | -1): void {
     touched.count = 0
     if (host >= 0) {

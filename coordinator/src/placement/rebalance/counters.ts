@@ -1,27 +1,29 @@
-/** The measures of an objective, counted per host: what a unit adds to each where it stands. */
+/**
+ * Per-node counters for the terms of a rebalance objective, and each unit's contribution to them.
+ */
 import type { Fleet } from '../fleet/index.ts'
 import { SLOTS, type Touched } from './gauge.ts'
 import type { Measure, RoomNeeds, Term } from './objective.ts'
 import type { Unit } from './units.ts'
 
-/** How the hosts of a change are loaded after it, by slot. */
+/** How the nodes of a change are loaded after it, by slot. */
 export interface After {
   used(column: number, slot: number): number
   /** What is kept for standbys. */
   kept(column: number, slot: number): number
-  /** Bytes promised by the pools of the host. */
+  /** Provisioned bytes in the node's pools. */
   bytes(slot: number): number
 }
 
-/** Counts by term, then host. */
+/** Counts by term, then node. */
 export interface Counters {
   readonly counts: readonly Float64Array[]
-  /** What each term divides by, by host row. */
+  /** Each term's divisor, by node row. */
   readonly totals: readonly Float64Array[]
   addMachine(touched: Touched, slot: number, unit: number, sign: number): void
   addStandby(touched: Touched, slot: number, sign: number): void
   addBytes(touched: Touched, slot: number, bytes: number): void
-  /** Fills in what is no sum: what is kept for standbys, and the room that is left. */
+  /** Fills in the values that are not sums: failover reserves and remaining capacity. */
   finish(touched: Touched, after: After): void
 }
 
@@ -29,7 +31,7 @@ interface Row {
   readonly of: Measure['of']
   /** Column row of "column" and "reserve"; -1 otherwise. */
   readonly column: number
-  /** What the machine of each unit adds, by unit row. */
+  /** The contribution of each unit's VM, by unit row. */
   readonly byMachine: Float64Array | undefined
   /** What a standby adds. */
   readonly byStandby: number
@@ -102,13 +104,13 @@ function rowOf(fleet: Fleet, units: readonly Unit[], measure: Measure): Row {
   }
 }
 
-/** What a unit's machine takes of a column. */
+/** What a unit's VM takes of a column. */
 export function amountOf({ machine }: Unit, column: number): number {
   for (const taken of machine?.amounts ?? []) if (taken.column === column) return taken.amount
   return 0
 }
 
-/** Further machines that fit; growing steeper towards each whole one, so that holes unite. */
+/** How many more VMs fit; rises more steeply toward each whole VM, to defragment free capacity. */
 function roomOf(fleet: Fleet, { amounts, storageBytes }: RoomNeeds): NonNullable<Row['room']> {
   const needs = Object.entries(amounts).map(
     ([name, amount]) => [fleet.columnRow(name), amount] as const,
@@ -128,7 +130,7 @@ function roomOf(fleet: Fleet, { amounts, storageBytes }: RoomNeeds): NonNullable
   }
 }
 
-/** Bytes that the pools of each host may promise. */
+/** Bytes that each node's pools may provision. */
 function storageOf({ hostCount, poolCapacity, poolHost }: Fleet): Float64Array {
   const bytes = new Float64Array(hostCount)
   for (const [pool, host] of poolHost.entries()) bytes[host]! += poolCapacity[pool]!

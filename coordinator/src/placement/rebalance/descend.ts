@@ -1,4 +1,7 @@
-/** The first, quick part of a search: always the step that gains most per byte. */
+/**
+ * The first, fast phase of the rebalance search: greedily takes the step with the most gain per
+ * copied byte.
+ */
 import { createLazyQueue, type Offer } from './lazy-queue.ts'
 import { bytesTo, type Game, targetsOf } from './targets.ts'
 import type { Place, Unit } from './units.ts'

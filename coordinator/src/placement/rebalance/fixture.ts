@@ -1,4 +1,4 @@
-/** Fleets for the tests of this room, and a check of the rules that shares no code with it. */
+/** Test fixture: fleets to rebalance, and an independent check of the rules. */
 
 import { createChance } from '../chance.ts'
 import { createFleet, type Fleet } from '../fleet/index.ts'
@@ -20,17 +20,17 @@ export interface Shape {
   readonly seed: number
   readonly hosts: number
   readonly machines: number
-  /** Hosts in one rack; 0 gives no racks. */
+  /** Nodes per rack; 0 for no racks. */
   readonly rack?: number
   /** Replicas of each volume. */
   readonly replicas?: number
-  /** Volumes of each machine. */
+  /** Volumes per VM. */
   readonly volumes?: number
   /** Every how many workloads one is pinned. */
   readonly pinEvery?: number
 }
 
-/** A fleet whose last fifth of hosts is empty, and that keeps `STRICT`. */
+/** A fleet whose last fifth of nodes is empty, and that keeps `STRICT`. */
 export function randomFleet(shape: Shape): Fleet {
   const { hosts, machines, pinEvery = 0, rack = 0, replicas = 2, seed, volumes = 1 } = shape
   const chance = createChance(seed)
@@ -114,20 +114,20 @@ export function brokenRules(fleet: Fleet): string[] {
   return broken
 }
 
-/** Totals that Ganeti divides by, by host row. */
+/** Totals that Ganeti divides by, by node row. */
 export interface GanetiTotals {
-  /** All memory of a host, in the unit of the memory column, with that of its own system. */
+  /** A node's total memory, including the host system's, in the unit of the memory column. */
   readonly memory: Float64Array
   /** Memory of its own system. */
   readonly systemMemory: Float64Array
   readonly storageBytes: Float64Array
   /** Physical cores, in the unit of the cpu column. */
   readonly cpu: Float64Array
-  /** Most places (machines and standbys) a host may have. */
+  /** Maximum VMs plus failover reservations on a node. */
   readonly places: Float64Array
 }
 
-/** The score of Ganeti's balancer, for comparison: it also wants equal counts on every host. */
+/** The score of Ganeti's balancer, for comparison: it also wants equal counts on every node. */
 export function ganetiObjective(totals: GanetiTotals): Objective {
   const memory = { totals: totals.memory }
   return {

@@ -1,19 +1,19 @@
 /**
- * An objective counted on the fly. Each term has a count per host; what a change of a few hosts
- * would make of the score follows from the sums of the values and of their squares.
+ * Evaluates the rebalance objective incrementally. Each term has a count per node; the score after
+ * changing a few nodes follows from the sums of the values and of their squares.
  */
 import type { Term } from './objective.ts'
 
-/** The counts of the hosts that a change touches. */
+/** The counts of the nodes that a change touches. */
 export interface Touched {
   count: number
-  /** Host row of each slot. */
+  /** Node row of each slot. */
   readonly hosts: Int32Array
-  /** Count of term `t` on the host of slot `s` after the change, at `t * SLOTS + s`. */
+  /** Count of term `t` on the node of slot `s` after the change, at `t * SLOTS + s`. */
   readonly counts: Float64Array
 }
 
-/** Most hosts that one change may touch. */
+/** Most nodes that one change may touch. */
 export const SLOTS = 64
 
 /** The score of a fleet that changes. */
@@ -34,7 +34,7 @@ interface Row {
   readonly kind: Term['kind']
   readonly weight: number
   readonly members: number
-  /** 1 / total; 0 for hosts that do not take part. */
+  /** 1 / total; 0 for excluded nodes. */
   readonly factor: Float64Array
   readonly besides: Float64Array
   readonly values: Float64Array
@@ -44,7 +44,7 @@ interface Row {
   squares: number
 }
 
-/** A gauge over `counts` (by term, then host), which it reads when made and when refreshed. */
+/** Reads `counts` (by term, then node) on creation and on each refresh. */
 export function createGauge(
   terms: readonly Term[],
   totals: readonly Float64Array[],

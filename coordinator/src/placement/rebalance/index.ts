@@ -1,4 +1,7 @@
-/** Which machines and replicas to move, in which order, so that a fleet gets better. */
+/**
+ * The rebalance search: chooses and orders the VM migrations and replica moves that improve an
+ * objective.
+ */
 export { applyMove, type PlannedMove } from './moves.ts'
 export * from './objective.ts'
 export {

@@ -1,10 +1,10 @@
 /**
- * The best offer of many units, each of which is asked again only when it seems the best. Gains
- * mostly shrink as others move, so few have to be asked between two moves.
+ * A priority queue for lazy greedy search: a unit's gain is recomputed only when it reaches the
+ * top. Gains mostly shrink as other units move, so few are recomputed per move.
  */
 import type { Place, Unit } from './units.ts'
 
-/** What a unit has to offer. */
+/** A unit's best move. */
 export interface Offer {
   readonly unit: Unit
   readonly place: Place

@@ -1,15 +1,15 @@
-/** What hosts and pools carry, and whether they can carry more. */
+/** Tracks the load of nodes and pools during the rebalance search, and checks whether more fits. */
 import type { Fleet } from '../fleet/index.ts'
 import { createLossBook, type LossBook } from './loss-book.ts'
 import type { Place, Unit } from './units.ts'
 
-/** Loads of hosts and pools while one unit is lifted off them. */
+/** Loads of nodes and pools while one unit is lifted off them. */
 export interface Loads {
-  /** What machines take, by column, then host. */
+  /** Amount used by VMs, by column, then node. */
   readonly used: readonly Float64Array[]
   /** What is kept for standbys, by column. */
   readonly books: readonly (LossBook | undefined)[]
-  /** Bytes that the pools of each host have promised. */
+  /** Provisioned bytes in each node's pools. */
   readonly bytes: Float64Array
   /** Promised part of the capacity of a pool. */
   fullness(pool: number): number

@@ -1,11 +1,13 @@
-/** Room kept for standbys as one flat table: the same sums as `StandbyBook`, quicker to probe. */
+/**
+ * Failover reservations as one flat table: the same sums as `FailoverReserve`, but faster to probe.
+ */
 import type { StandbyBook } from '../fleet/index.ts'
 
-/** What the loss of each domain would bring to each host, of one column. */
+/** What the loss of each domain would bring to each node, of one column. */
 export interface LossBook {
-  /** The largest sum of one domain, by host row. */
+  /** The largest failover load from any one domain, by node row. */
   readonly reserve: Float64Array
-  /** The reserve of a host if `amount` more came from `domain`. */
+  /** A node's reserve if the failover load from `domain` grew by `amount`. */
   reserveWith(host: number, domain: number, amount: number): number
   add(host: number, domain: number, amount: number): void
 }
@@ -13,7 +15,7 @@ export interface LossBook {
 /** Cells of the largest flat table, 32 MiB; beyond it the sums stay as sparse as they are. */
 const LARGEST_TABLE = 4 * 2 ** 20
 
-/** A book with the sums of another. */
+/** Copies the sums of existing reservations. */
 export function createLossBook(lossDomains: Int32Array, from: StandbyBook): LossBook {
   const width = lossDomains.reduce((most, domain) => Math.max(most, domain), -1) + 1
   return lossDomains.length * width > LARGEST_TABLE

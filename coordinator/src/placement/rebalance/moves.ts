@@ -1,4 +1,4 @@
-/** Moves as they are told to those who carry them out. */
+/** Converts the steps of the search to the moves of a rebalance plan. */
 import { assert } from '@keelson/shared/errors'
 import { type Fleet, MEMORY } from '../fleet/index.ts'
 import { amountOf } from './counters.ts'
@@ -9,21 +9,21 @@ export interface PlannedMove {
   /** Counts from 1. */
   readonly number: number
   /**
-   * Counts from 1. Moves of one step belong together: the volumes of a machine that has to stay
-   * with all of them go in one step, which adds every new replica before it drops an old one.
+   * Starts at 1. The moves of one step belong together: if a VM must stay with all its volumes,
+   * they move in one step, which adds every new replica before it drops an old one.
    */
   readonly step: number
-  /** A machine goes to another host, a replica to another pool, or only a standby elsewhere. */
+  /** Moves a VM to another node or a replica to another pool, or changes only a failover node. */
   readonly kind: 'Migrate' | 'Replica' | 'Standby'
-  /** Name of the machine (Migrate, Standby) or the volume (Replica). */
+  /** Name of the VM (Migrate, Standby) or the volume (Replica). */
   readonly subject: string
-  /** Host rows; of the standby (-1: none) if only that changes. */
+  /** Node rows; those of the failover node (-1 for none) if only that changes. */
   readonly fromHost: number
   readonly toHost: number
   /** Pool rows of a replica. */
   readonly fromPool?: number
   readonly toPool?: number
-  /** A machine whose standby changes at the end of the move, and its new host row (-1: none). */
+  /** A VM whose failover node changes when the move ends, and the new node row (-1 for none). */
   readonly standby?: { readonly machine: string; readonly host: number }
   /** Bytes of volumes to copy. */
   readonly copiedBytes: number

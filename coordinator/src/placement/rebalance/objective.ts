@@ -1,26 +1,26 @@
 /**
- * What a rebalance tries to make small, as data: a weighted sum of terms, each of which measures
- * every host and looks at how far the hosts are apart, or at their sum.
+ * The objectives that a rebalance minimizes: weighted sums of terms, each the spread or the total
+ * of a per-node measure.
  */
 
-/** What is measured on a host. */
+/** What is measured on a node. */
 export type Measure =
-  /** What its machines take of a column. */
+  /** The amount of a column that its VMs use. */
   | { readonly of: 'column'; readonly column: string }
   /** What it keeps of a column for the loss of another failure domain. */
   | { readonly of: 'reserve'; readonly column: string }
   /** Bytes its pools have promised. */
   | { readonly of: 'storage' }
-  /** Machines it runs. */
+  /** The VMs it runs. */
   | { readonly of: 'machines' }
-  /** Machines it runs and machines it is the standby of. */
+  /** The VMs it runs plus those it is the failover node for. */
   | { readonly of: 'places' }
-  /** Measured load of its machines, by machine name; machines left out have none. */
+  /** Measured load of its VMs, by VM name; unlisted VMs have none. */
   | { readonly of: 'load'; readonly byMachine: ReadonlyMap<string, number> }
-  /** Machines of this size it still has room for, with all that it keeps for standbys. */
+  /** How many more VMs of this size fit, after its failover reserve. */
   | { readonly of: 'room'; readonly needs: RoomNeeds }
 
-/** A machine that is to fit as often as possible. */
+/** A VM that is to fit as often as possible. */
 export interface RoomNeeds {
   /** Amounts by column name. */
   readonly amounts: Readonly<Record<string, number>>
@@ -31,14 +31,14 @@ export interface RoomNeeds {
 export interface Term {
   readonly measure: Measure
   readonly weight: number
-  /** Population standard deviation over the hosts, their mean, or their sum. */
+  /** Population standard deviation, mean or sum over the nodes. */
   readonly kind: 'sd' | 'mean' | 'sum'
   /**
-   * What the measure of each host is divided by, by host row; left out: what the host has of it,
-   * or 1 for counts and loads. A host with 0 does not take part in the term.
+   * The divisor of each node's measure, by node row; defaults to the node's capacity, or 1 for
+   * counts and loads. A node with 0 is excluded from the term.
    */
   readonly totals?: Float64Array
-  /** Added to the measure before it is divided, by host row; left out: nothing. */
+  /** Added to the measure before the division, by node row; 0 by default. */
   readonly besides?: Float64Array
 }
 
@@ -46,11 +46,11 @@ export interface Term {
 export interface Objective {
   readonly name: string
   readonly terms: readonly Term[]
-  /** 1 for hosts that do not count, such as cordoned ones; by host row. */
+  /** 1 for excluded nodes, such as cordoned ones; by node row. */
   readonly excluded?: Uint8Array
 }
 
-/** Every host is used to the same part of what it has, and little is kept for standbys. */
+/** Every node is used to the same part of what it has, and little is kept for standbys. */
 export const SPREAD: Objective = {
   name: 'spread',
   terms: [
@@ -63,8 +63,8 @@ export const SPREAD: Objective = {
 }
 
 /**
- * Room for as many more machines of one size as possible. Hosts that are nearly empty become
- * empty and leftovers too small for a machine come together.
+ * Capacity for as many more VMs of one size as possible. Nodes that are nearly empty become empty
+ * and leftovers too small for a VM come together.
  */
 export function capacityObjective(needs: RoomNeeds): Objective {
   return {
@@ -76,7 +76,7 @@ export function capacityObjective(needs: RoomNeeds): Objective {
   }
 }
 
-/** Even measured load, by machine name, in parts of the cpu of a host (1000 = one core). */
+/** Even measured load, by VM name, in parts of the cpu of a node (1000 = one core). */
 export function loadObjective(
   byMachine: ReadonlyMap<string, number>,
   cpuMillis: Float64Array,

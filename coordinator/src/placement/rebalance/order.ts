@@ -1,6 +1,6 @@
 /**
- * The list of steps from what is to what a search found: every unit goes straight to its place,
- * the most gain per byte first, and no step breaks a rule on the way.
+ * Orders the steps from the current placement to the one that the search found. Each unit goes
+ * directly to its target, highest gain per byte first, and no step breaks a rule.
  */
 import type { Fleet } from '../fleet/index.ts'
 import { rankOf } from './descend.ts'
@@ -11,8 +11,8 @@ import { bytesTo, type Game } from './targets.ts'
 import { copiedBytes, inPosition, type Place, samePlace, type Unit } from './units.ts'
 
 /**
- * Takes at most `maximumMoves` moves on the board, which stands where the game began. What cannot
- * be reached stays where it is.
+ * Takes at most `maximumMoves` moves from the initial placement. Units whose target is unreachable
+ * stay.
  */
 export function takeSteps(
   game: Game,
@@ -55,14 +55,14 @@ export function takeSteps(
   return steps
 }
 
-/** Units by the hosts that they come from, go to or stop at. */
+/** Indexes units by their source, target and intermediate nodes. */
 function createNeighbours() {
   const byHost = new Map<number, Set<Unit>>()
   return {
     add(unit: Unit, hosts: readonly number[]): void {
       for (const host of hosts) byHost.set(host, (byHost.get(host) ?? new Set()).add(unit))
     },
-    /** Those of some hosts and some others, each once, in the order of their rows. */
+    /** The units of these nodes plus the others given, deduplicated and in row order. */
     of(hosts: readonly number[], others: Iterable<Unit>): readonly Unit[] {
       const found = new Set(others)
       for (const host of new Set(hosts)) for (const unit of byHost.get(host) ?? []) found.add(unit)

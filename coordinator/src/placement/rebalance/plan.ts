@@ -1,7 +1,7 @@
 /**
- * Moves that make a fleet better, in an order that never breaks a rule. The plan grows in stages:
- * each looks for places that are worth their bytes, strictly at first and then less so, and then
- * lists the moves that lead there straight. So the beginning of a plan is its best part.
+ * Plans a rebalance whose moves never break a rule. Each stage searches for placements worth their
+ * copied bytes, with a falling threshold, and appends the direct moves to them. The most valuable
+ * moves therefore come first.
  */
 
 import { createChance } from '../chance.ts'
@@ -23,7 +23,7 @@ export interface RebalanceOptions {
   readonly budgetBytes?: number
   /** Most moves; left out: no limit. */
   readonly maximumMoves?: number
-  /** 1 for hosts that machines and replicas may leave or reach; left out: all. */
+  /** 1 for nodes that VMs and replicas may move from or to; all by default. */
   readonly hosts?: Uint8Array
   /**
    * What copying has to be worth: copying all that the pools have promised would have to lower the
@@ -34,8 +34,8 @@ export interface RebalanceOptions {
   /** Equal fleets, rules and options give equal plans. */
   readonly seed: number
   /**
-   * About how many places to look at; left out: 150 for every workload on every host, and not
-   * more than ten million.
+   * Approximate number of placements to evaluate; by default 150 per workload per node, up to ten
+   * million.
    */
   readonly evaluations?: number
 }

@@ -1,33 +1,39 @@
-/** Which places a unit may have, as far as that does not depend on how full anything is. */
+/** The placements that the rules allow a unit, regardless of free capacity. */
 import type { DomainRule, Fleet } from '../fleet/index.ts'
 import type { MoveRules, Place, Unit } from './units.ts'
 
-/** Where the machine of a unit runs and has its standby. */
+/** Where the VM of a unit runs and has its standby. */
 export interface Seat {
   readonly host: number
   readonly standby: number
 }
 
-/** The reach of units. Masks that depend on others are read from the fleet it was made with. */
+/**
+ * The allowed placements of units. Masks that depend on other workloads come from the initial
+ * fleet.
+ */
 export interface Reach {
   /** Whether anything of a unit may move at all. */
   movable(unit: Unit): boolean
-  /** Hosts with a replica. */
+  /** Nodes with a replica. */
   sources(place: Place): readonly number[]
-  /** Whether there is a replica on a host. */
+  /** Whether a node has a replica. */
   stands(place: Place, host: number): boolean
   /**
-   * The replicas with those on `from` moved to `to`: all volumes of a machine whose volumes belong
-   * together, otherwise only the volume given. Undefined if a rule is against it.
+   * The replicas after moving those on `from` to `to`: for all of a VM's volumes if they belong
+   * together, otherwise only for the given volume. Undefined if a rule forbids it.
    */
   switched(unit: Unit, pools: Place['pools'], move: Switch): Place['pools'] | undefined
   /** Whether the replicas of a volume may go from some pools to others in one step. */
   allows(unit: Unit, volume: number, before: readonly number[], after: readonly number[]): boolean
-  /** Seats the machine may have with its replicas in `pools`, when it is at `place` now. */
+  /**
+   * The possible pairs of node and failover node for a VM now at `place`, with its replicas in
+   * `pools`.
+   */
   seats(unit: Unit, place: Place, pools: Place['pools']): readonly Seat[]
 }
 
-/** Replicas that leave a host for another. */
+/** Replicas that leave a node for another. */
 export interface Switch {
   readonly from: number
   readonly to: number
@@ -35,7 +41,7 @@ export interface Switch {
   readonly volume: number
 }
 
-/** What reach needs to know. */
+/** The inputs for computing allowed placements. */
 export interface ReachOptions {
   /** The fleet as it is at any time. */
   readonly fleet: Fleet
@@ -43,7 +49,7 @@ export interface ReachOptions {
   readonly units: readonly Unit[]
   /** Where each unit is at any time. */
   readonly places: readonly Place[]
-  /** 1 for hosts that take part; undefined: all. */
+  /** 1 for participating nodes; undefined for all. */
   readonly hosts: Uint8Array | undefined
   /** Promised part of the capacity of a pool. */
   readonly fullness: (pool: number) => number
@@ -51,7 +57,7 @@ export interface ReachOptions {
 
 const NO_SEAT: readonly Seat[] = [{ host: -1, standby: -1 }]
 
-/** The reach of the units of a fleet. */
+/** Computes them for the units of a fleet. */
 export function createReach(options: ReachOptions): Reach {
   const { fleet, fullness, hosts, places, rules, units } = options
   const { hostCount, lossDomains, poolHost } = fleet
@@ -76,7 +82,7 @@ export function createReach(options: ReachOptions): Reach {
     return fleet.poolsOf(host).filter((pool) => !mask || mask[pool] === 1)
   }
 
-  /** Hosts with a replica of every volume of the machine. */
+  /** Nodes with a replica of each of the VM's volumes. */
   function completeHosts(unit: Unit, pools: Place['pools']): readonly number[] {
     const all = [...pools, ...unit.shared.map((row) => places[row]!.pools[0]!)]
     const [first, ...others] = all
@@ -139,7 +145,7 @@ export function createReach(options: ReachOptions): Reach {
     return lossDomains[place.standby] === lossDomains[host] ? [place.host] : [place.standby]
   }
 
-  /** Machines that share a volume need it where they are. */
+  /** VMs that share a volume need it on their nodes. */
   function usersStay({ users }: Unit, pools: Place['pools']): boolean {
     const has = (host: number) => pools[0]!.some((pool) => poolHost[pool] === host)
     return users.every((row) => {

@@ -1,17 +1,17 @@
 /**
- * The way of one unit from place to place in steps that each keep every rule: its machine moves or
- * gets another standby, or replicas go from one host to another.
+ * Finds the steps that take a unit from one placement to another without breaking a rule: migrating
+ * its VM, changing its failover node or moving replicas.
  */
 import type { Board } from './board.ts'
 import type { Reach } from './reach.ts'
 import { inPosition, type Place, samePlace, type Unit } from './units.ts'
 
-/** Replicas that go from one host to another, with where they go. */
+/** Replicas that move from one node to another, with their targets. */
 interface Group {
   readonly changes: readonly { readonly volume: number; readonly index: number; pool: number }[]
 }
 
-/** Differences between the replicas of two places, grouped by the hosts they leave and reach. */
+/** Differences between the replicas of two places, grouped by the nodes they leave and reach. */
 export function groupsOf(poolHost: Int32Array, from: Place, to: Place): readonly Group[] {
   const groups = new Map<string, { volume: number; index: number; pool: number }[]>()
   const target = inPosition(from, to)
@@ -56,7 +56,7 @@ export function routeOf(
   leg: { readonly unit: Unit; readonly from: Place; readonly to: Place },
 ): readonly Place[] | undefined {
   const { from, to, unit } = leg
-  /** Hosts of the machine on the way: only those where it or its standby begins or ends. */
+  /** The VM passes only through its initial and final nodes and failover nodes. */
   const hosts = [from.host, from.standby, to.host, to.standby]
   const seen = new Set<string>()
   const stops: Stop[] = [{ place: from, gone: 0, before: undefined }]

@@ -1,4 +1,4 @@
-/** Places that are one step away from where a unit is. */
+/** Generates the placements that are one step from a unit's current one. */
 
 import type { Chance } from '../chance.ts'
 import { MEMORY } from '../fleet/index.ts'
@@ -28,13 +28,13 @@ export function bytesTo({ start }: Game, unit: Unit, place: Place): number {
   return copiedBytes(unit, start[unit.row]!, place)
 }
 
-/** Bytes that count for the price: those of volumes, and the memory of a machine that moves. */
+/** Bytes that count for the price: those of volumes, and the memory of a VM that moves. */
 export function costTo(game: Game, unit: Unit, place: Place): number {
   const moved = place.host !== game.start[unit.row]!.host
   return bytesTo(game, unit, place) + (moved ? amountOf(unit, MEMORY) : 0)
 }
 
-/** Volumes whose replicas on one host move together or not at all; -1 stands for all. */
+/** Volumes whose replicas on one node move together or not at all; -1 means all. */
 function movingVolumes({ locality, standbyMode, volumes }: Unit): readonly number[] {
   const together = volumes.length <= 1 || locality === 'Required' || standbyMode === 'Replica'
   return together ? [-1] : volumes.map((_, volume) => volume)
@@ -90,7 +90,7 @@ export interface Way {
   readonly to: number
 }
 
-/** The hosts between which replicas go from one place to another; undefined if none do. */
+/** The nodes between which replicas go from one place to another; undefined if none do. */
 export function wayOf({ reach }: Game, before: Place, after: Place): Way | undefined {
   if (before.pools === after.pools) return undefined
   const old = reach.sources(before)
@@ -100,7 +100,7 @@ export function wayOf({ reach }: Game, before: Place, after: Place): Way | undef
   return from === undefined || to === undefined ? undefined : { from, to }
 }
 
-/** Another unit that can go along a way, and the places that leads it to. */
+/** Another unit that can move in this direction, and its resulting placements. */
 export function partnerOn(
   game: Game,
   way: Way,

@@ -1,6 +1,6 @@
 /**
- * What moves, as rows: a machine with the volumes that only it uses is one unit, and so is every
- * other volume. A unit has a place; the rules say which places it may have.
+ * The units that a rebalance moves: a VM with the volumes that only it uses, or any other single
+ * volume. Each has a placement, and rules that limit it.
  */
 import { assert } from '@keelson/shared/errors'
 import type {
@@ -14,14 +14,14 @@ import type {
 
 /** What the placement of workloads has to keep, asked by name. */
 export interface MoveRules {
-  /** 1 for every host row the machine may run on or have its standby on; undefined allows all. */
+  /** 1 for every node row that the VM may run on or fail over to; undefined allows all. */
   machineHosts(machine: string, fleet: Fleet): Uint8Array | undefined
   /** 1 for every pool row the volume may use; undefined allows all. */
   volumePools(volume: string, fleet: Fleet): Uint8Array | undefined
   volumeSpread(volume: string): readonly DomainRule[]
   locality(machine: string): Locality
   standby(machine: string): StandbyMode
-  /** The masks of this machine or volume depend on where others are: ask again each time. */
+  /** Whether this VM's or volume's masks depend on other placements, and so cannot be cached. */
   dynamic(name: string): boolean
 }
 
@@ -42,17 +42,17 @@ export interface Unit {
   readonly standbyMode: StandbyMode
   readonly dynamic: boolean
   readonly volumes: readonly UnitVolume[]
-  /** Rows of the units of volumes that its machine shares with others. */
+  /** Unit rows of the volumes that its VM shares with other VMs. */
   readonly shared: readonly number[]
-  /** Rows of the units whose machines share its volume. */
+  /** Rows of the units whose VMs share its volume. */
   readonly users: readonly number[]
 }
 
 /** Where a unit is. */
 export interface Place {
-  /** Host row of the machine; -1 without a machine. */
+  /** The VM's node row; -1 without a VM. */
   readonly host: number
-  /** Host row of its standby; -1 without one. */
+  /** Row of its failover node; -1 without one. */
   readonly standby: number
   /** For each volume the pool rows of its replicas. */
   readonly pools: readonly (readonly number[])[]

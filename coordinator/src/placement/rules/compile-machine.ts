@@ -1,3 +1,4 @@
+/** Compiles a VM's demand to node masks and resource amounts. */
 import type { GuaranteeMode, VirtualMachineDemand } from '@keelson/shared/model'
 import { replicationOf } from '../../state/index.ts'
 import type { Subject } from '../contract.ts'
@@ -30,16 +31,16 @@ import { versionsOf } from './networks.ts'
 import { sharedVolumeRule, sharesVolume } from './shared-volumes.ts'
 import { machineIsolation, onItsHosts } from './tenant-rules.ts'
 
-/** The rules about hosts for a machine, in the order they are checked. */
+/** The rules about nodes for a VM, in the order they are checked. */
 export interface MachineRules {
-  /** Those that depend on the host alone. */
+  /** The rules that depend only on the node. */
   readonly standing: readonly Rule[]
   /** Those that depend on what stands where. */
   readonly moving: readonly Rule[]
   readonly preferences: readonly Preference[]
 }
 
-/** The rules of a machine without looking at any host. Raises what `compileVolume` raises. */
+/** The rules of a VM without looking at any node. Raises what `compileVolume` raises. */
 export function machineRules(
   view: FleetView,
   subject: Subject,
@@ -141,7 +142,7 @@ export function compileMachine(
   }
 }
 
-/** Replicated volumes are reached through DRBD, with or without a copy on the host. */
+/** Replicated volumes are accessed through DRBD, with or without a local replica. */
 function reachesReplicated({ nodes }: FleetView): Rule {
   return {
     name: 'volume-reach',
@@ -150,13 +151,13 @@ function reachesReplicated({ nodes }: FleetView): Rule {
   }
 }
 
-/** A resource that no host has. */
+/** A resource that no node has. */
 function unknownResource(column: string): Rule {
   const what = column.startsWith('device/') ? column.slice('device/'.length) : column
   return { name: column, check: () => `no node has any ${what} for VMs` }
 }
 
-/** How a machine stands to the data of its volumes. */
+/** A VM's data locality rules. */
 interface DataRules {
   readonly attached: readonly (readonly number[])[]
   readonly locality: MachineRequest['locality']
@@ -164,9 +165,9 @@ interface DataRules {
 }
 
 /**
- * A new volume in one copy is not replicated, so its machine has to be where it is, whatever the
- * demand says; so it has to as long as any host knows no replicas without data. What the demand
- * only prefers of other volumes then becomes a preference of hosts.
+ * A new single-replica volume is not replicated, so its VM must run on the same node, regardless of
+ * the demand. The same applies while any node lacks support for diskless replicas. Preferred
+ * locality for other volumes then becomes a node preference.
  */
 function dataRules(
   view: FleetView,
@@ -188,7 +189,7 @@ function dataRules(
   return { attached: [], locality: 'Required', preferences }
 }
 
-/** Rows of the hosts where the data of a volume is complete. */
+/** Rows of the nodes with an up-to-date replica of a volume. */
 function upToDateHosts({ fleet, state }: FleetView, volume: string): number[] {
   const replicas = state.volumes.get(volume)?.status.replicas ?? []
   return replicas.flatMap(({ node, phase, role }) => {
@@ -198,9 +199,9 @@ function upToDateHosts({ fleet, state }: FleetView, volume: string): number[] {
 }
 
 /**
- * Room is kept where a guarantee of its owner or of the cluster has this mode; beside the data if
- * the machine has to be there. None helps a machine that stays whatever happens, or whose data is
- * in one place. `newVolumes` are those of the demand.
+ * Capacity is kept where a guarantee of its owner or of the cluster has this mode; beside the data
+ * if the VM has to be there. None helps a VM that stays whatever happens, or whose data is in one
+ * place. `newVolumes` are those of the demand.
  */
 export function standbyMode(
   view: FleetView,

@@ -1,3 +1,4 @@
+/** Compiles a volume's demand and storage class to pool masks and sizes. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   closureOf,
@@ -162,13 +163,13 @@ function packedRules({ rules }: VolumeDemand): ReplicaRule[] {
   )
 }
 
-/** A rule about hosts as one about their pools. */
+/** Converts a node rule to a rule on the nodes' pools. */
 function onPools({ fleet }: FleetView, { check, name }: Rule): Rule {
   const { poolHost } = fleet
   return { name, check: (pool) => check(poolHost[pool]!) }
 }
 
-/** Every rule but room and neighbours, in the order they are checked: the plainest first. */
+/** Every rule except capacity and affinity, in the order they are checked: simplest first. */
 function standingRules(
   view: FleetView,
   wanted: Wanted,
@@ -272,7 +273,7 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
   ]
 }
 
-/** The host replicates, as replicas beside others have to, with as many as there are to be. */
+/** The node replicates, as replicas beside others have to, with as many as there are to be. */
 export function replicationRule(
   { nodes }: FleetView,
   { replicas, replication = {} }: Pick<Wanted, 'replicas' | 'replication'>,
@@ -291,13 +292,15 @@ export function replicationRule(
   }
 }
 
-/** DRBD 8.4 and 9 do not share a volume: all its hosts are of one kind, where there are both. */
+/**
+ * DRBD 8.4 and 9 cannot share a volume: in a mixed cluster, all its nodes need the same version.
+ */
 function moduleRule(view: FleetView, replicas: number): DomainRule[] {
   const domains = replicas > 1 ? view.modules() : undefined
   return domains ? [{ domains, mode: 'Same', maximumPerDomain: 1 }] : []
 }
 
-/** Hosts need the labels that binding rules about failure domains name. */
+/** Nodes must have the labels that required failure domain rules name. */
 function labelRules(view: FleetView, wanted: Wanted, policy: EffectivePolicy): Rule[] {
   if (wanted.replicas <= 1 || policy.missingLabelAction === 'Warn') return []
   const labels = wanted.replicaRules
@@ -315,13 +318,13 @@ function labelRules(view: FleetView, wanted: Wanted, policy: EffectivePolicy): R
   return [domain]
 }
 
-/** How replicas stand to failure domains, by host row. */
+/** How replicas stand to failure domains, by node row. */
 export function domainRule(view: FleetView, rule: ReplicaRule, shared: boolean): DomainRule {
   const { failureDomain, maximumPerDomain, mode } = rule
   return { domains: view.domains(failureDomain, shared), mode, maximumPerDomain }
 }
 
-/** Hosts that were let pass although nobody knows their failure domain. */
+/** Warnings for nodes that were accepted although their failure domain is unknown. */
 function labelWarnings(
   { fleet }: FleetView,
   rules: readonly ReplicaRule[],

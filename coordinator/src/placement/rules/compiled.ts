@@ -1,4 +1,4 @@
-/** A demand compiled against a view: its rules, and what they leave. */
+/** Types and helpers for compiled demands: their rules, and the candidates that pass them. */
 import type { ReplicaRule, ScorePart } from '@keelson/shared/model'
 import type { MachineRequest, VolumeRequest } from '../fleet/index.ts'
 import type { EffectivePolicy } from '../policy/index.ts'
@@ -10,23 +10,26 @@ import type { PlacedThing } from './neighbours.ts'
 export interface CompileOptions {
   /** Things that are not in the state yet. */
   readonly others?: readonly PlacedThing[]
-  /** Its replicas join others, so their hosts have to replicate even if it is only one. */
+  /**
+   * Its replicas join existing ones, so their nodes must support replication even if only one is
+   * placed.
+   */
   readonly replicated?: boolean | undefined
 }
 
-/** What is common to compiled volumes and machines. */
+/** What is common to compiled volumes and VMs. */
 export interface Compiled {
   /** Such as "volume/data". */
   readonly subject: string
   readonly policy: EffectivePolicy
-  /** Rules in the order they are checked, by row of what is chosen: pools or hosts. */
+  /** Rules in the order they are checked, by candidate row: pools or nodes. */
   readonly rules: readonly Rule[]
   readonly mask: Mask
   /** What makes it impossible whatever the cluster has, in sentences. */
   readonly contradictions: readonly string[]
   /** What was let pass, in sentences. */
   readonly warnings: readonly string[]
-  /** How well preferred rules are kept by each host; value 1 keeps all. Undefined without any. */
+  /** How well each node satisfies the preferred rules; 1 means all. Undefined if there are none. */
   readonly preferences: Preferences | undefined
 }
 
@@ -40,7 +43,7 @@ export interface CompiledVolume extends Compiled {
   readonly seed: number
 }
 
-/** A machine against a view; rows are hosts. */
+/** A VM against a view; rows are nodes. */
 export interface CompiledMachine extends Compiled {
   readonly request: MachineRequest
   readonly volumes: readonly CompiledVolume[]
@@ -50,7 +53,7 @@ export interface CompiledMachine extends Compiled {
 
 /** Preferred rules as numbers. */
 export interface Preferences {
-  /** Sum of the weights of the rules, as far as each host keeps them. */
+  /** Sum of the rule weights, scaled by how well each node satisfies them. */
   readonly byHost: Float64Array
   /** Sum of all weights. */
   readonly total: number
@@ -71,7 +74,7 @@ export function weighPreferences(
   return { byHost, total }
 }
 
-/** Score part of preferred rules for a host. */
+/** Score part of preferred rules for a node. */
 export function preferencePart(
   preferences: Preferences | undefined,
   weight: number,

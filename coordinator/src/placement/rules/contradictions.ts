@@ -1,4 +1,4 @@
-/** What cannot be kept whatever else the cluster has, in sentences. */
+/** Explains placement rules that no amount of free capacity could satisfy. */
 import { formatSize, type PlacementRules, type ReplicaRule } from '@keelson/shared/model'
 import type { FleetView } from '../view/index.ts'
 import type { CompiledVolume } from './compiled.ts'
@@ -53,7 +53,7 @@ function replicaContradictions(rules: readonly ReplicaRule[]): string[] {
   })
 }
 
-/** What hosts, domains and pools of the cluster cannot give, however empty they were. */
+/** What nodes, domains and pools of the cluster cannot give, however empty they were. */
 export function volumeContradictions(view: FleetView, volume: CompiledVolume): string[] {
   const { fleet } = view
   const { replicas, request } = volume

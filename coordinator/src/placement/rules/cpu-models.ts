@@ -31,7 +31,7 @@ const MODELS: Readonly<Record<string, CpuModel>> = {
   'EPYC-Genoa': { vendor: 'AuthenticAMD', flags: [...ZEN_3, 'avx512f', 'avx512_bf16'] },
 }
 
-/** What is known of a host's CPUs. */
+/** What is known of a node's CPUs. */
 export interface CpuKnowledge {
   readonly labels: Readonly<Record<string, string>>
   readonly vendor: string | undefined
@@ -48,7 +48,7 @@ export function cpuOf(view: FleetView, host: number, isLibvirt: boolean): CpuKno
   return isLibvirt && usableModels.length > 0 ? { ...cpu, usableModels } : cpu
 }
 
-/** Why a host cannot be the model; null if it can. */
+/** Why a node cannot be the model; null if it can. */
 export function modelObstacle(model: string, host: CpuKnowledge): string | null {
   if (model === '' || model === 'host-model' || model === 'host-passthrough') return null
   if (host.usableModels)
@@ -99,7 +99,7 @@ export function commonModel(hosts: readonly CpuKnowledge[]): string | undefined 
   return BASELINES.find((model) => hosts.every((host) => modelObstacle(model, host) === null))
 }
 
-/** Features of `wanted` the host lacks; undefined if its features are not known. */
+/** Features of `wanted` the node lacks; undefined if its features are not known. */
 export function missingFeatures(
   wanted: readonly string[],
   { flags, labels }: CpuKnowledge,

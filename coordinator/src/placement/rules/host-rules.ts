@@ -1,4 +1,4 @@
-/** Rules about hosts that volumes and machines share. */
+/** Node filters that VMs and volumes share: selectors, schedulability and taints. */
 import {
   BLOCKED,
   CONFORMANT,
@@ -13,7 +13,7 @@ import type { FleetView, Rule } from '../view/index.ts'
 /** A rule that is only preferred. */
 export interface Preference {
   readonly weight: number
-  /** How far the host keeps it: 1 in full, 0 not at all. */
+  /** How well the node satisfies it: 1 fully, 0 not at all. */
   readonly keeps: (host: number) => number
 }
 
@@ -48,7 +48,7 @@ export function selectionRules(view: FleetView, rules: PlacementRules): Rule[] {
   return found
 }
 
-/** Whether hosts take anything new at all. */
+/** Whether nodes take anything new at all. */
 export function hostRules({ nodes }: FleetView, tolerations: readonly Toleration[]): Rule[] {
   return [
     {
@@ -93,7 +93,7 @@ export function hostRules({ nodes }: FleetView, tolerations: readonly Toleration
   ]
 }
 
-/** Hosts without taints that ask, but do not demand, to be left alone. */
+/** Nodes without taints that ask, but do not demand, to be left alone. */
 export function taintPreferences(
   { nodes, tainted }: FleetView,
   tolerations: readonly Toleration[],

@@ -1,4 +1,6 @@
-/** Rules by name: what keeps a host or a pool out, in words and as masks, and what is preferred. */
+/**
+ * Named placement rules: the filters that exclude nodes and pools, their messages, and preferences.
+ */
 
 export { assignCpus, assignDevices, assignmentsOn } from './assignments.ts'
 export * from './compile-machine.ts'

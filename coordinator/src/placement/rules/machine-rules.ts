@@ -1,4 +1,4 @@
-/** Rules about one host and a machine, but for neighbours and countable resources. */
+/** Node filters for VMs, other than affinity and countable resources. */
 import type { ComputeDemand, ConfidentialMode, VirtualMachineDemand } from '@keelson/shared/model'
 import { addressBitsFor } from '@keelson/shared/node-items'
 import { replicationOf } from '../../state/index.ts'
@@ -11,7 +11,7 @@ import type { PlacedThing } from './neighbours.ts'
 import { linkRule, networkRule } from './networks.ts'
 import { fitNuma } from './numa.ts'
 
-/** Rules that depend on the record and inventory of the host alone. */
+/** Rules that depend on the record and inventory of the node alone. */
 export function standingMachineRules(
   view: FleetView,
   demand: VirtualMachineDemand,
@@ -41,7 +41,7 @@ function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: bool
     {
       name: 'architecture',
       check(host) {
-        // A host that has not reported yet is taken for what nearly all are.
+        // A node that has not reported yet is assumed to have the most common architecture.
         const { architecture = 'amd64' } = view.facts(host)
         const needed = wanted || 'amd64'
         return architecture === needed ? null : `node is ${architecture}, needs ${needed}`
@@ -99,7 +99,7 @@ function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): 
   return found
 }
 
-/** Rules that depend on what stands on the host. */
+/** Rules that depend on what stands on the node. */
 export function movingMachineRules(
   view: FleetView,
   name: string,

@@ -1,4 +1,4 @@
-/** Rules about what stands where: affinities in both directions, and groups. */
+/** Affinity and anti-affinity rules in both directions, and placement groups. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   type AffinityRule,
@@ -13,7 +13,7 @@ import type { ReadonlyTable } from '../../state/index.ts'
 import { bindsOthers, type FleetView, type Rule } from '../view/index.ts'
 import { listed, type Preference } from './host-rules.ts'
 
-/** A volume or a machine as others see it. */
+/** A volume or VM, as affinity rules match it. */
 export interface Thing {
   readonly kind: 'Volume' | 'VirtualMachine'
   readonly name: string
@@ -23,14 +23,14 @@ export interface Thing {
   readonly rules: PlacementRules
 }
 
-/** A thing with the rows of the hosts it stands on. */
+/** A subject with the rows of its nodes. */
 export interface PlacedThing extends Thing {
   readonly hosts: readonly number[]
-  /** What its host sets aside, of a machine that the state does not have yet. */
+  /** The reservation of a VM that is not in the state yet. */
   readonly reserved?: HostReservation
 }
 
-/** What neighbours make of the hosts. */
+/** The node rules that follow from affinities. */
 export interface NeighbourRules {
   readonly rules: readonly Rule[]
   readonly preferences: readonly Preference[]
@@ -57,8 +57,8 @@ export function idOf({ kind, name }: Pick<Thing, 'kind' | 'name'>): string {
 }
 
 /**
- * What the neighbours of something new say about hosts. `others` are things that the view does not
- * have yet. Raises FAILED_PRECONDITION if a group has members with a differing rule.
+ * The node rules for a new workload. `others` are workloads that the view does not have yet. Raises
+ * FAILED_PRECONDITION if members of a group have a different rule.
  */
 export function neighbourRules(
   view: FleetView,
@@ -106,7 +106,7 @@ function* placedBound(view: FleetView): Generator<PlacedThing> {
   }
 }
 
-/** A volume or machine of the view. */
+/** A volume or VM of the view. */
 export function findThing(
   { fleet, state }: FleetView,
   kind: Thing['kind'],
@@ -175,7 +175,7 @@ function targetsOf(
   return [...found.filter((thing) => isTarget(rule, thing)), ...more]
 }
 
-/** "rack=b", or the host's name. */
+/** "rack=b", or the node's name. */
 function domainName(view: FleetView, label: string, host: number): string {
   const { labels, name } = view.fleet.hosts[host]!
   return label === '' ? name : `${shortLabel(label)}=${labels[label] ?? ''}`

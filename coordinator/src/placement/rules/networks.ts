@@ -1,4 +1,4 @@
-/** Which hosts reach a network. */
+/** Node filters for network reachability and reserved bandwidth. */
 
 import type { NetworkReservation } from '@keelson/shared/model'
 import type { RecordTypes, StateView } from '../../state/index.ts'
@@ -14,14 +14,14 @@ import {
 } from '../view/index.ts'
 import { whyMtuTooLarge } from './mtu.ts'
 
-/** What agents call it when they can give machines a network of ours. */
+/** The capability of agents that can connect VMs to Keelson networks. */
 const CAPABILITY = 'network'
-/** Whose the Open vSwitch of a host is, as the Kubernetes layer finds out. */
+/** The node label for the owner of its Open vSwitch, set by the Kubernetes layer. */
 export const SWITCH_LABEL = 'csi.keelson.io/open-vswitch'
-/** Its value where somebody wants two on one switch. */
+/** The label value that allows two OVN instances on one switch. */
 export const SHARED = 'shared'
 
-/** What a mask of hosts has to be made anew for. */
+/** The versions whose change invalidates a cached node mask. */
 export function versionsOf(state: StateView, networks: readonly string[]): readonly string[] {
   return networks.map((name) => {
     const { meta } = state.table('network').get(name) ?? {}
@@ -29,7 +29,7 @@ export function versionsOf(state: StateView, networks: readonly string[]): reado
   })
 }
 
-/** Only hosts that reach the network. */
+/** Only nodes that reach the network. */
 export function networkRule(view: FleetView, name: string): Rule {
   const network = view.state.table('network').get(name)
   return {
@@ -38,7 +38,7 @@ export function networkRule(view: FleetView, name: string): Rule {
   }
 }
 
-/** Hosts that reach the network. */
+/** Nodes that reach the network. */
 export function reachingHosts(state: StateView, name: string): readonly string[] {
   const view = fleetView(state)
   const { check } = networkRule(view, name)
@@ -70,7 +70,7 @@ function missingFor(
   return `node does not reach "${spec.physicalNetwork}" (${why})`
 }
 
-/** A network that only the hosts know, by a label or a bridge. */
+/** Checks a network that is defined only on the nodes, by a label or a bridge. */
 function notKnown({ facts, fleet }: FleetView, name: string, host: number): string | null {
   const label = `${NETWORK_LABEL_PREFIX}${name}`
   const said = fleet.hosts[host]!.labels[label]
@@ -78,7 +78,7 @@ function notKnown({ facts, fleet }: FleetView, name: string, host: number): stri
   return `node does not reach network "${name}" (no label ${label}, no such bridge)`
 }
 
-/** Only hosts that say how fast the links are of which a part is to be kept. */
+/** Only nodes that say how fast the links are of which a part is to be kept. */
 export function linkRule(
   { fleet, links, state }: FleetView,
   { network }: NetworkReservation,

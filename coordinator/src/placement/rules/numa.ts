@@ -1,4 +1,4 @@
-/** Whether and where a machine lies on the NUMA nodes of a host. */
+/** Fits a VM onto the NUMA cells of a node. */
 
 import { type ComputeDemand, formatSize, type NumaReservation } from '@keelson/shared/model'
 import { cpuMillis, dedicatedCpus, type FleetView, overheadBytes } from '../view/index.ts'
@@ -8,7 +8,7 @@ import type { PlacedThing } from './neighbours.ts'
 /** What a NUMA node has left. */
 interface FreeCell {
   readonly id: number
-  /** Logical CPUs that nobody has to itself. */
+  /** Logical CPUs that are not dedicated to a VM. */
   readonly cpuIds: readonly number[]
   /** Memory, or hugepages of the size asked for. */
   readonly memoryBytes: number
@@ -20,8 +20,8 @@ interface FreeCell {
 export type NumaFit = { readonly cells: readonly NumaReservation[] } | { readonly reason: string }
 
 /**
- * Fits a machine with the policies Single or Spread to the cells of a host, beside all machines of
- * the state but `except`, and beside `others` that the state does not have yet.
+ * Fits a VM with the policies Single or Spread to the cells of a node, beside all VMs of the state
+ * but `except`, and beside `others` that the state does not have yet.
  */
 export function fitNuma(
   view: FleetView,

@@ -1,4 +1,4 @@
-/** What tenants ask of the hosts of all they own, whatever a demand says itself. */
+/** The node restrictions and isolation that a tenant imposes on all its VMs and volumes. */
 import { type IsolationLevel, lineOfTenant, type PlacementRules } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
@@ -10,7 +10,7 @@ interface Owned {
   readonly rules: PlacementRules
 }
 
-/** The demand, only for hosts that its tenant and all above it may use. */
+/** The demand, only for nodes that its tenant and all above it may use. */
 export function onItsHosts<T extends Owned>(state: StateView, demand: T): T {
   const { rules, tenant } = demand
   const selectors = lineOfTenant(tenant).flatMap(
@@ -39,8 +39,8 @@ function boundariesOf(state: StateView, tenant: string, kind: PlacedThing['kind'
 }
 
 /**
- * Keeps machines apart from those of other tenants on the same host, where one of them wants that.
- * `others` are machines that the state does not have yet.
+ * Keeps VMs apart from those of other tenants on the same node, where one of them wants that.
+ * `others` are VMs that the state does not have yet.
  */
 export function machineIsolation(
   { fleet, state }: FleetView,
@@ -96,7 +96,7 @@ export function volumeIsolation(
   ]
 }
 
-/** Nobody learns whose the others are. */
+/** Does not reveal which tenants own the other resources. */
 function refusal(count: number, place: string, noun: string): string | null {
   if (count === 0) return null
   return `tenant isolation: ${place} has ${count} ${noun}${count > 1 ? 's' : ''} of other tenants`

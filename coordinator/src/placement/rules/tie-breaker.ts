@@ -1,3 +1,4 @@
+/** Compiles the placement rules for a volume's tiebreaker. */
 import type { ReplicaRule, VolumeDemand } from '@keelson/shared/model'
 import { replicationProblem } from '../../state/index.ts'
 import type { DomainRule } from '../fleet/index.ts'
@@ -5,19 +6,22 @@ import type { FleetView, Mask, Rule } from '../view/index.ts'
 import { domainRule, withClass } from './compile-volume.ts'
 import { hostRules, selectionRules, taintPreferences } from './host-rules.ts'
 
-/** A tie-breaker against a view; rows are hosts. */
+/** A tiebreaker against a view; rows are nodes. */
 export interface TieBreakerRequest {
-  /** Hosts that may vote: the volume's own rules allow them, they take newcomers and replicate. */
+  /**
+   * Eligible tiebreaker nodes: allowed by the volume's own rules, schedulable and able to
+   * replicate.
+   */
   readonly mask: Mask
-  /** Hosts that would rather be left alone. */
+  /** Nodes to avoid if possible. */
   readonly dislikes: (host: number) => boolean
   /** How the volume stands to failure domains. */
   readonly spread: readonly (DomainRule & { readonly label: string })[]
-  /** Domains whose loss is to be survived by all means, by host row; -1 where nobody knows. */
+  /** Domains whose loss must be survived, by node row; -1 if unknown. */
   readonly guarded: readonly Int32Array[]
 }
 
-/** A host that only votes has to know what a vote is. */
+/** A tiebreaker's node must support quorum. */
 function votingRule({ nodes }: FleetView): Rule {
   return {
     name: 'replication',
@@ -26,7 +30,7 @@ function votingRule({ nodes }: FleetView): Rule {
 }
 
 /**
- * What a volume asks of its tie-breaker; undefined if none is wanted: its replicas are odd in
+ * What a volume asks of its tiebreaker; undefined if none is wanted: its replicas are odd in
  * number, or it wants to go without. Affinities say nothing of it, for it has no data. Raises
  * NOT_FOUND for a class that does not exist.
  */

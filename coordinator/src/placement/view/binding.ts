@@ -1,3 +1,4 @@
+/** Detects placement rules that constrain workloads placed later. */
 import type { PlacementRules } from '@keelson/shared/model'
 
 /** Whether rules bind what comes later: it may have to keep apart, or to state the same rule. */

@@ -1,4 +1,4 @@
-/** What exists already, as the demand that would make it. */
+/** Converts existing VMs and volumes to placement demands. */
 import {
   type NetworkReservation,
   NO_RULES,
@@ -32,7 +32,7 @@ export function demandOfVolume({
   }
 }
 
-/** Hosts named twice have to be named by both. */
+/** If there are two node lists, a node must be in both. */
 function withNodes(rules: PlacementRules, nodes: readonly string[]): PlacementRules {
   if (nodes.length === 0) return rules
   if (rules.nodes.length === 0) return { ...rules, nodes }
@@ -45,7 +45,7 @@ function withNodes(rules: PlacementRules, nodes: readonly string[]): PlacementRu
   }
 }
 
-/** The parts of links that interfaces ask for; empty for nearly all machines. */
+/** The parts of links that interfaces ask for; empty for nearly all VMs. */
 export function networkReservations(
   interfaces: readonly VirtualMachineInterface[],
 ): readonly NetworkReservation[] {
@@ -54,7 +54,7 @@ export function networkReservations(
   )
 }
 
-/** The demand behind a machine; its volumes exist, so all of them are attached. */
+/** The demand behind a VM; its volumes exist, so all of them are attached. */
 export function demandOfMachine({ meta, spec, status }: VirtualMachine): VirtualMachineDemand {
   return {
     compute: spec.compute,

@@ -1,4 +1,4 @@
-/** What hosts have for machines, read from their records and inventories. */
+/** Reads a node's resources for VMs from its record and inventory. */
 import { parseCpuList } from '@keelson/shared/hardware'
 import type {
   FactsBySection,
@@ -10,7 +10,7 @@ import type {
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 
-/** A NUMA node of a host. */
+/** A NUMA node of a node. */
 export interface NumaCell {
   readonly id: number
   readonly cpuIds: readonly number[]
@@ -19,7 +19,7 @@ export interface NumaCell {
   readonly hugepages: ReadonlyMap<number, number>
 }
 
-/** What is known of a host beside its record. Absent means not known. */
+/** What is known of a node beside its record. Absent means not known. */
 export interface HostFacts {
   /** As in kubernetes.io/arch. */
   readonly architecture: string | undefined
@@ -36,20 +36,20 @@ export interface HostFacts {
   readonly tpm: boolean
   /** Addresses of the devices that may be given to guests, by column name. */
   readonly devices: ReadonlyMap<string, readonly string[]>
-  /** Bytes of hugepages by page size, whole host. */
+  /** Bytes of hugepages by page size, for the whole node. */
   readonly hugepages: ReadonlyMap<number, number>
 }
 
-/** Node label that says how many devices of a resource a host has: "device.keelson.io/<name>". */
+/** Node label that says how many devices of a resource a node has: "device.keelson.io/<name>". */
 export const DEVICE_LABEL_PREFIX = 'device.keelson.io/'
-/** Node label that says a host reaches a network: "network.keelson.io/<name>". */
+/** Node label that says a node reaches a network: "network.keelson.io/<name>". */
 export const NETWORK_LABEL_PREFIX = 'network.keelson.io/'
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64' }
 /** Driver that holds devices for guests. */
 const PASSTHROUGH_DRIVER = 'vfio-pci'
 
-/** Column of hugepages of a size; undefined for sizes that machines cannot ask for. */
+/** Column of hugepages of a size; undefined for sizes that VMs cannot ask for. */
 export function hugepageColumn(pageBytes: number): string | undefined {
   if (pageBytes === 2 ** 21) return 'hugepages-2Mi'
   return pageBytes === 2 ** 30 ? 'hugepages-1Gi' : undefined
@@ -60,7 +60,7 @@ export function deviceColumn({ resource, pciId }: { resource: string; pciId: str
   return `device/${resource === '' ? pciId : resource.replace('/', '.')}`
 }
 
-/** Reads everything about one host. */
+/** Reads everything about one node. */
 export function readHostFacts(state: StateView, name: string): HostFacts {
   const node = state.nodes.get(name)
   const cpu = facts(state, name, 'cpu')
@@ -142,7 +142,7 @@ function hugepagesOf(
   return new Map(pages.map(({ pageBytes, total }) => [pageBytes, pageBytes * total]))
 }
 
-/** Devices the host keeps for guests, by PCI id; and those that labels speak of, by resource. */
+/** The node's passthrough devices by PCI ID, and the devices that labels declare, by resource. */
 function devicesOf(
   pci: FactsBySection['pci'] | undefined,
   labels: Readonly<Record<string, string>>,
@@ -167,9 +167,9 @@ const GIB = 2 ** 30
 const NO_PODS = { cpuMillis: 0, memoryBytes: 0 }
 
 /**
- * What a host has for machines, by column; undefined if it is not known. What it says itself counts
- * as it is; of a bare total the host keeps 1 GiB or 5 % of the memory, the larger, and the time of
- * one logical CPU. What pods have there is not free for machines.
+ * What a node has for VMs, by column; undefined if it is not known. What it says itself counts as
+ * it is; of a bare total the node keeps 1 GiB or 5 % of the memory, the larger, and the time of one
+ * logical CPU. What pods have there is not free for VMs.
  */
 export function machineCapacity(
   node: Node | undefined,

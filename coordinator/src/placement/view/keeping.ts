@@ -1,4 +1,4 @@
-/** How a view follows its state: one record at a time. */
+/** Updates a fleet view from the state, one record at a time. */
 import { type Node, sameData, type VirtualMachine } from '@keelson/shared/model'
 import type { Change, StateView } from '../../state/index.ts'
 import { poolId } from '../../state/index.ts'
@@ -14,7 +14,7 @@ import { promisableBytes } from './pool-space.ts'
 import { amountsOf, reservationFor } from './reservation.ts'
 import { hostOfSection, type Structure } from './structure.ts'
 
-/** What is kept for a view. */
+/** The derived data of a view. */
 export interface Kept extends Structure {
   readonly nodes: (Node | undefined)[]
   readonly hostChanges: RowChanges
@@ -28,7 +28,7 @@ export interface Kept extends Structure {
 /** Records taken in between two turns of others: some milliseconds. */
 const AT_ONCE = 2_000
 
-/** What is kept of a structure in which nothing is placed yet. */
+/** The data for a structure with nothing placed. */
 export function keepNothing(structure: Structure): Kept {
   const { hostNames, state } = structure
   const kept: Kept = {
@@ -127,12 +127,12 @@ function takeTaints({ nodes, tainted }: Kept, row: number): void {
   else tainted.delete(row)
 }
 
-/** Gives every pool its room, once all that is in it was taken in. */
+/** Sets each pool's capacity, after its contents are loaded. */
 export function takePools(kept: Kept): void {
   for (let row = 0; row < kept.pools.length; row++) takePool(kept, row)
 }
 
-/** Room such that what is left of it beside the volumes is what may be promised. */
+/** Sets the pool's capacity so that the part not used by volumes equals its provisionable space. */
 function takePool({ fleet, pools }: Kept, row: number): void {
   const capacityBytes = promisableBytes(pools[row]!) + fleet.poolPromised[row]!
   if (fleet.poolCapacity[row] !== capacityBytes) fleet.setPoolCapacity(row, capacityBytes)
@@ -152,7 +152,7 @@ function takeVolume(kept: Kept, name: string): void {
   }
   if (volume) {
     const pinned = rules?.pinned === true || volume.meta.deletionRequestedAt !== undefined
-    // A list that has grown has room for many more.
+    // An array that has grown holds memory for many more elements.
     const placed = { name, sizeBytes: volume.spec.sizeBytes, pools: pools.slice(), pinned }
     if (!sameData(before, placed)) fleet.putVolume(placed)
   } else fleet.removeVolume(name)
@@ -170,12 +170,12 @@ function takeSnapshot(kept: Kept, name: string): void {
   for (const row of [...before, ...rows]) takePool(kept, row)
 }
 
-/** Name in the fleet of the room a migrating machine has on the host it goes to. */
+/** Name in the fleet of the capacity a migrating VM has on the node it goes to. */
 export function migrationName(machine: string): string {
   return `${machine}/migration`
 }
 
-/** Takes a machine out of a fleet, with the room it has where it goes. */
+/** Takes a VM out of a fleet, with the capacity it has where it goes. */
 export function withoutMachine(fleet: Fleet, machine: string): void {
   for (const name of [machine, migrationName(machine)])
     if (fleet.machines.has(name)) fleet.removeMachine(name)
@@ -211,7 +211,7 @@ function placedMachine(kept: Kept, machine: VirtualMachine): PlacedMachine | und
   }
 }
 
-/** The room on the host it goes to. It has no volumes of its own and goes nowhere by itself. */
+/** The reservation on a migration's target node. It has no volumes and never moves on its own. */
 function placedMigration(kept: Kept, machine: VirtualMachine): PlacedMachine | undefined {
   const { meta, status } = machine
   const host = kept.fleet.hostRow(status.targetNode)

@@ -1,7 +1,7 @@
 /**
- * Links of hosts as columns of a fleet. What a machine takes of a column is the same on every host,
- * but which networks share a link is not. So there is a column for every set of ways that are
- * together on a link of some host; where they are not, nothing limits it.
+ * Models link bandwidth as fleet columns. A VM takes the same amount of a column on every node, but
+ * nodes differ in which networks share a link. So each set of egress paths that shares a link on
+ * some node gets a column, which is unlimited on other nodes.
  */
 import type {
   BridgeSpec,
@@ -16,15 +16,15 @@ import { kept, NETWORK_LABEL_PREFIX } from './host-facts.ts'
 import { bridgeTo, type Labels, type mappedWays, TUNNELS, type Way, wayOf } from './networks.ts'
 import { onlyUplink, type Uplink, uplinksOf, type Wiring } from './uplinks.ts'
 
-/** Node label that says which device tunnels use, for hosts with several links. */
+/** Node label that says which device tunnels use, for nodes with several links. */
 export const TUNNEL_LABEL = 'link.keelson.io/tunnels'
 
-/** By which links each way leaves a host; ways without a known link are left out. */
+/** The links of each egress path of a node. Paths without a known link are omitted. */
 export type HostWays = ReadonlyMap<Way, readonly Uplink[]>
 
-/** How the links of all hosts are counted. */
+/** How the links of all nodes are counted. */
 export interface LinkColumns {
-  /** By host row. */
+  /** By node row. */
   readonly hosts: readonly HostWays[]
   /** Names of the columns that a way takes from. */
   readonly ofWay: ReadonlyMap<Way, readonly string[]>
@@ -34,7 +34,7 @@ export interface LinkColumns {
   readonly ofNetwork: Map<string, Way>
 }
 
-/** Reads by which links what runs on a host reaches others. */
+/** Reads by which links what runs on a node reaches others. */
 export function readHostWays(
   state: StateView,
   node: string,
@@ -57,7 +57,7 @@ const NO_WAYS: HostWays = new Map()
 const NO_LABELS: Labels = {}
 const NOTHING: ReadonlyMap<string, never> = new Map<string, never>()
 
-/** Of hosts without bridges of ours, as long as report and labels stay as they are. */
+/** For nodes without Keelson bridges; cached until the report or labels change. */
 const plainWays = kept((facts: NicFacts) =>
   kept((labels: Labels) => {
     const known = new Map<string, HostWays>()
@@ -97,14 +97,14 @@ function waysOf(
   return ways
 }
 
-/** The columns of the links of all hosts. */
+/** The link columns of all nodes. */
 interface CountedLinks {
   readonly links: LinkColumns
-  /** What a host has, with a column for each link. */
+  /** A node's capacity, with a column for each link. */
   withLinks(row: number, own: HostInput['capacity']): Pick<HostInput, 'capacity' | 'links'>
 }
 
-/** Finds the columns for the ways of all hosts, by row. */
+/** Finds the columns for the egress paths of all nodes, by row. */
 export function countLinks(
   state: StateView,
   ways: readonly HostWays[],
@@ -138,8 +138,8 @@ export function countLinks(
 const MOST_WAYS = 64
 
 /**
- * The ways of hosts, or those that most hosts have: where each names its bridges after itself,
- * there would be a column for every host. What is not counted takes no machine that reserves.
+ * The nodes' egress paths, or only the most common: if each node names its bridges after itself,
+ * there would be a column per node. An uncounted path accepts no VM that reserves bandwidth.
  */
 function countedWays(hosts: readonly HostWays[]): readonly HostWays[] {
   const counts = new Map<Way, number>()
@@ -151,13 +151,13 @@ function countedWays(hosts: readonly HostWays[]): readonly HostWays[] {
   return hosts.map((ways) => new Map([...ways].filter(([way]) => kept.has(way))))
 }
 
-/** A link, and the ways that leave a host by it. */
+/** A link, and the node's egress paths that use it. */
 interface SharedLink {
   readonly uplink: Uplink
   readonly together: Way[]
 }
 
-/** The link behind each column of a host; the smallest, if several carry the same. */
+/** The link behind each of a node's columns; the slowest, if several carry the same paths. */
 const columnsOf = kept((ways: HostWays): ReadonlyMap<string, SharedLink> => {
   const links = new Map<string, SharedLink>()
   for (const [way, uplinks] of ways)

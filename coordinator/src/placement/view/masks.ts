@@ -1,6 +1,6 @@
 /**
- * Masks that are kept. A mask says for every row which rule it fails first. Rows change rarely, and
- * the same demand comes again and again, so a kept mask asks only about rows that changed since.
+ * Caches rule masks. A mask gives the first rule that each row fails. Rows rarely change and
+ * demands repeat, so only changed rows are evaluated again.
  */
 
 /** A rule about one row, with the name reports show. */
@@ -22,7 +22,7 @@ export interface Mask {
 export interface RowChanges {
   readonly position: number
   note(row: number): void
-  /** Rows noted from a position on; undefined if too many to tell. */
+  /** Rows recorded since a position; undefined if there are too many. */
   since(position: number): readonly number[] | undefined
 }
 
@@ -32,7 +32,7 @@ export interface MaskCache {
   get(key: string, rules: readonly Rule[]): Mask
 }
 
-/** Judges every row. */
+/** Evaluates the rules on every row. */
 export function judgeRows(rules: readonly Rule[], rowCount: number): Mask {
   const failed = new Uint8Array(rowCount)
   const open = new Uint8Array(rowCount)

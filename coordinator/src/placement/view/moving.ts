@@ -1,13 +1,13 @@
 /**
- * Hosts and pools come and go, and all others get new rows. What is placed on those is moved there
- * as it is: reading its records again takes several times as long.
+ * Remaps existing placements to new rows when nodes or pools are added or removed. Reading their
+ * records again would take several times as long.
  */
 import { sameData, type VirtualMachine } from '@keelson/shared/model'
 import { type Change, createSelection, type RecordKind } from '../../state/index.ts'
 import { type Kept, keepNothing, take, takePools } from './keeping.ts'
 import { hostOfSection, readStructure, type Structure } from './structure.ts'
 
-/** Kinds of records that are about one host, and named after it. */
+/** Record kinds that describe one node and are named after it. */
 const OF_HOSTS: ReadonlySet<RecordKind> = new Set(['node', 'inventory', 'pool', 'ovsBridge'])
 
 const isOfHost = ({ kind }: Change): boolean => OF_HOSTS.has(kind)
@@ -15,14 +15,14 @@ const isOfHost = ({ kind }: Change): boolean => OF_HOSTS.has(kind)
 /** Whether what is placed can be moved to the structure that a change makes. */
 export const isMovedBy = (change: Change): boolean => isOfHost(change) || change.kind === 'policy'
 
-/** Machines that take what policies say, since their records do not. */
+/** VMs whose reservation comes from policies, because their records have none. */
 const unreserved = createSelection(
   ({ status }: VirtualMachine) => status.node !== '' && status.reserved === undefined,
 )
 
 /**
- * What is kept after changes of which only those of hosts and policies make another structure.
- * Undefined if machines would take from other columns now.
+ * The view's data after changes in which only nodes and policies alter the structure. Undefined if
+ * VMs would now use other columns.
  */
 export function moved(before: Kept, changes: readonly Change[]): Kept | undefined {
   const { hosts, virtualMachines } = before.state

@@ -1,14 +1,14 @@
-/** How networks leave hosts: by which bridge, or by tunnels. */
+/** Determines a network's egress path on a node: a bridge, or tunnels. */
 import { parseSelector } from '@keelson/shared/model'
 import type { RecordTypes, StateView } from '../../state/index.ts'
 import { NETWORK_LABEL_PREFIX } from './host-facts.ts'
 
-/** Labels of a host. */
+/** Labels of a node. */
 export type Labels = Readonly<Record<string, string>>
 
 /**
- * Bridge that leads to the physical network of a VLAN or flat network on a host: the first mapping
- * that matches the host's labels, then what its own label says, then the one of that name.
+ * Bridge that leads to the physical network of a VLAN or flat network on a node: the first mapping
+ * that matches the node's labels, then what its own label says, then the one of that name.
  */
 export function bridgeTo(
   { bridgeMappings, physicalNetwork }: RecordTypes['network']['spec'],
@@ -20,18 +20,18 @@ export function bridgeTo(
   return said === 'false' ? undefined : said || physicalNetwork
 }
 
-/** Bridge of a host for a network that only hosts know: what its label says, or its name. */
+/** Bridge of a node for a network that only nodes know: what its label says, or its name. */
 export function bridgeNamed(state: StateView, node: string, network: string): string {
   return state.nodes.get(node)?.meta.labels[`${NETWORK_LABEL_PREFIX}${network}`] || network
 }
 
-/** A way out that networks share: one name for all that leave every host by the same bridge. */
+/** One name for all networks that leave every node by the same bridge. */
 export type Way = string
 
-/** The way of all networks in tunnels. */
+/** The egress path of all overlay networks. */
 export const TUNNELS: Way = '(tunnels)'
 
-/** The way of a network, whether the cluster has a record of it or only hosts know it. */
+/** The egress path of a network, with or without a record. */
 export function wayOf(state: StateView, network: string): Way {
   const spec = state.table('network').get(network)?.spec
   if (!spec) return network
@@ -43,12 +43,12 @@ function mappedWay({ bridgeMappings }: RecordTypes['network']['spec']): Way {
   return bridgeMappings.map(({ bridge, nodeSelector }) => `${bridge}@${nodeSelector}`).join('|')
 }
 
-/** Whether mappings describe the way: labels of hosts choose the bridge. */
+/** Whether bridge mappings choose the path's bridge by node labels. */
 export function isMapped(way: Way | undefined): boolean {
   return way?.includes('@') === true
 }
 
-/** Ways that mappings of networks describe, each with a network that has them. */
+/** The paths that bridge mappings define, each with one of its networks. */
 export function mappedWays(state: StateView): ReadonlyMap<Way, RecordTypes['network']['spec']> {
   const ways = new Map<Way, RecordTypes['network']['spec']>()
   for (const { spec } of state.table('network').values())

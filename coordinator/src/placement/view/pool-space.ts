@@ -1,7 +1,7 @@
-/** What a pool may promise. */
+/** Computes how much space can still be provisioned in a pool. */
 import type { Candidate } from '../../state/index.ts'
 
-/** What the arithmetic of promises reads of a pool. */
+/** The pool fields that the computation reads. */
 export type PoolSpace = Pick<
   Candidate,
   | 'thin'
@@ -14,9 +14,9 @@ export type PoolSpace = Pick<
 >
 
 /**
- * Bytes that may still be promised in a pool. Others may use the same file system, so a pool has
- * what is free plus what its own items take, not the file system's size. Thick pools also never
- * promise more than is free beside what they have promised and not made yet; thin ones multiply.
+ * The bytes that can still be provisioned. The file system may be shared, so a pool's size is the
+ * free space plus its own usage. Thick pools are also limited to the free space minus pending
+ * allocations; thin pools apply their overcommit ratio.
  */
 export function promisableBytes(pool: PoolSpace): number {
   const { allocatedBytes, freeBytes, overcommitPercent, promisedBytes, thin } = pool

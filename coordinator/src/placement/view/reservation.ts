@@ -1,4 +1,4 @@
-/** What a host sets aside for a machine. */
+/** Computes the resources that a node reserves for a VM, including hypervisor overhead. */
 import type { ComputeDemand, HostReservation } from '@keelson/shared/model'
 import type { Amount, Fleet } from '../fleet/index.ts'
 import { CPU, MEMORY } from '../fleet/index.ts'
@@ -26,7 +26,7 @@ export function overheadBytes(compute: ComputeDemand): number {
   )
 }
 
-/** Logical CPUs the machine has to itself. */
+/** Logical CPUs the VM has to itself. */
 export function dedicatedCpus({ cpuPolicy, isolateEmulatorThread, vcpus }: ComputeDemand): number {
   return cpuPolicy === 'Dedicated' ? vcpus + (isolateEmulatorThread ? 1 : 0) : 0
 }
@@ -38,7 +38,7 @@ export function cpuMillis(compute: ComputeDemand, overcommitPercent: number): nu
   return Math.ceil((compute.vcpus * 100_000) / overcommitPercent)
 }
 
-/** What a host would set aside; which NUMA nodes and devices depends on the host. */
+/** What a node would set aside; which NUMA nodes and devices depends on the node. */
 export function reservationFor(compute: ComputeDemand, overcommitPercent: number): HostReservation {
   const paged = compute.hugepageSizeBytes > 0
   const overhead = overheadBytes(compute)
@@ -55,7 +55,7 @@ export function reservationFor(compute: ComputeDemand, overcommitPercent: number
   }
 }
 
-/** The reservation by column. In `missing` are columns the fleet lacks: no host has any. */
+/** The reservation by column. In `missing` are columns the fleet lacks: no node has any. */
 export function amountsOf(
   fleet: Pick<Fleet, 'columnRow'>,
   compute: ComputeDemand,

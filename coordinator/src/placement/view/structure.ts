@@ -1,4 +1,4 @@
-/** What a view is built on: rows of hosts and pools, columns, labels, sizes. */
+/** The fixed structure of a fleet view: node and pool rows, columns, labels and sizes. */
 
 import { sameData } from '@keelson/shared/model'
 import type { Candidate, Change, StateView } from '../../state/index.ts'
@@ -17,26 +17,26 @@ export interface Structure {
   readonly pools: readonly Candidate[]
   /** Rows of pools by id. */
   readonly poolRows: ReadonlyMap<string, number>
-  /** By host row. */
+  /** By node row. */
   readonly facts: HostFacts[]
-  /** What each host has for machines but for its links, by row; undefined if it has not said. */
+  /** Each node's capacity for VMs, excluding links, by row; undefined if not reported. */
   readonly capacities: (Readonly<Record<string, number>> | undefined)[]
   readonly links: LinkColumns
 }
 
-/** Where the room for lost domains is counted, if a guarantee asks for it. */
+/** The failure domain level at which failover capacity is counted, if a guarantee requires it. */
 interface LossCover {
   readonly label: string
   readonly enforced: boolean
 }
 
-/** An earlier structure, which holds for all hosts but the changed ones if its columns still do. */
+/** An earlier structure, valid for all unchanged nodes if its columns still apply. */
 interface Known {
   readonly before: Structure
   readonly changed: ReadonlySet<string>
 }
 
-/** Rows of hosts and pools in the order of their names, whatever the order they came in. */
+/** Rows of nodes and pools in the order of their names, whatever the order they came in. */
 export function readStructure(state: StateView, known?: Known): Structure {
   const poolIds = state.pools.sortedIds()
   const pools = poolIds.map((id) => state.hosts.candidate(id)!)
@@ -47,7 +47,7 @@ export function readStructure(state: StateView, known?: Known): Structure {
   const rowsBefore = hostNames.map((name) =>
     before && !known.changed.has(name) ? before.fleet.hostRow(name) : -1,
   )
-  /** What was read of a host that has not changed. */
+  /** The cached value for an unchanged node. */
   const earlier = <T>(byRow: readonly T[] | undefined, row: number) =>
     rowsBefore[row]! < 0 ? undefined : byRow?.[rowsBefore[row]!]
   const facts = hostNames.map(
@@ -104,9 +104,9 @@ function rowsOf(names: readonly string[]): ReadonlyMap<string, number> {
 }
 
 /**
- * About what a pool could promise if nobody else used its space: choosing takes it for the pool's
- * size. Some kinds report another total whenever something is written, so it is rounded to an
- * eighth of a power of two.
+ * Roughly the size that a pool could provision if nothing else used its space; the scheduler treats
+ * it as the pool's size. Some kinds report a different total after every write, so it is rounded to
+ * an eighth of a power of two.
  */
 function nominalBytes({ overcommitPercent, thin, totalBytes }: Candidate): number {
   if (totalBytes <= 0) return 0
@@ -114,7 +114,7 @@ function nominalBytes({ overcommitPercent, thin, totalBytes }: Candidate): numbe
   return Math.round(2 ** (Math.round(Math.log2(bytes) * 8) / 8))
 }
 
-/** The coarsest failure domain whose loss some policy enforces to be survived by machines. */
+/** The coarsest failure domain whose loss VMs must survive under an enforced policy. */
 function lossCover(state: StateView, hosts: readonly HostInput[]): LossCover {
   const labels = enforcedForMachines(state)
   const domainCount = (label: string) =>
@@ -164,7 +164,7 @@ function capacityNow({ hostNames, state }: Structure, row: number) {
   return machineCapacity(state.nodes.get(name), readHostFacts(state, name))
 }
 
-/** A column that a host loses may be one that no other has. */
+/** A column that a node loses may exist on no other node. */
 function keepsColumns(structure: Structure, row: number): boolean {
   const [before = {}, now = {}] = [structure.capacities[row], capacityNow(structure, row)]
   return (
@@ -174,7 +174,7 @@ function keepsColumns(structure: Structure, row: number): boolean {
 }
 
 /**
- * The fleet with the sizes that hosts and pools have after changes that keep the structure; the
+ * The fleet with the sizes that nodes and pools have after changes that keep the structure; the
  * very same if none has another. Costs a look at every row, not at what is placed.
  */
 export function resized(structure: Structure, changes: readonly Change[]): Fleet {
@@ -208,7 +208,7 @@ function keepsLinks({ hostNames, links, state }: Structure, row: number): boolea
   return now === before || sameData([...now], [...before])
 }
 
-/** A network comes and goes without machines; what its mappings say, columns are made of. */
+/** A network has no VMs when it is created or deleted, but its mappings determine the columns. */
 function keepsWay({ links, state }: Structure, network: string): boolean {
   const before = links.ofNetwork.get(network)
   const now = state.table('network').has(network) ? wayOf(state, network) : undefined
@@ -216,7 +216,7 @@ function keepsWay({ links, state }: Structure, network: string): boolean {
   return (before === undefined || now === undefined) && !isMapped(before ?? now)
 }
 
-/** Host of an inventory section. */
+/** Node of an inventory section. */
 export function hostOfSection(id: string): string {
   return id.slice(0, id.indexOf('/'))
 }

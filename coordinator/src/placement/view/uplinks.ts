@@ -1,14 +1,14 @@
-/** The links by which a bridge of a host reaches others, and what they carry. */
+/** Finds the physical uplinks of a node's bridges, and their speeds. */
 import type { BridgeSpec, NetworkLink } from '@keelson/shared/model'
 
 /** A link, or a bond of several. */
 export interface Uplink {
   readonly name: string
-  /** What it carries now; 0 while it is down, undefined if nobody tells. */
+  /** The current speed; 0 while the link is down, undefined if not reported. */
   readonly bitsPerSecond: number | undefined
 }
 
-/** What is known of the links of a host. */
+/** What is known of the links of a node. */
 export interface Wiring {
   readonly links: ReadonlyMap<string, NetworkLink>
   /** What is wanted of the bridges of Open vSwitch that are kept by us. */
@@ -39,7 +39,7 @@ export function uplinksOf(wiring: Wiring, device: string, level = 0): readonly U
   return link && isPort(link) ? [{ name: device, bitsPerSecond: speedOf(link) }] : []
 }
 
-/** The only link by which a host reaches anybody; undefined if there are several. */
+/** The only link by which a node reaches anybody; undefined if there are several. */
 export function onlyUplink({ links }: Wiring): string | undefined {
   const inBond = new Set([...links.values()].flatMap(({ bond }) => bond?.slaves ?? []))
   const all = [...links.values()].filter(
@@ -61,7 +61,7 @@ interface SwitchPort {
   readonly balances: boolean
 }
 
-/** Ports that are links of the host, as they are wanted or, of bridges of others, reported. */
+/** Ports that are links of the node: as desired or, for unmanaged bridges, as reported. */
 function switchPorts({ bridges, links }: Wiring, name: string): readonly SwitchPort[] {
   const wanted = bridges.get(name)
   if (wanted)
@@ -79,7 +79,7 @@ function switchPorts({ bridges, links }: Wiring, name: string): readonly SwitchP
     const port = ovs.port ?? link
     ports.set(port, [...(ports.get(port) ?? []), link])
   }
-  // Reports do not tell how such a bond uses its links; unless told, Open vSwitch uses one.
+  // Reports omit the mode of such a bond; by default, Open vSwitch uses one link.
   return [...ports].map(([port, members]) => ({ name: port, links: members, balances: false }))
 }
 

@@ -1,3 +1,4 @@
+/** Builds and caches the fleet view: the scheduler's model of a cluster state. */
 import type { Node } from '@keelson/shared/model'
 import { type Candidate, originOf, replicationOf, type StateView } from '../../state/index.ts'
 import { type Chooser, createChooser } from '../choose/index.ts'
@@ -13,9 +14,9 @@ import { keepsStructure, readStructure, resized } from './structure.ts'
 /** The cluster as placement sees it. It follows its state; ask `fleetView` for it each time. */
 export interface FleetView {
   readonly state: StateView
-  /** Every host and every pool, whatever their condition. Not to be changed: clone it to try. */
+  /** Every node and pool, in any condition. Read-only: clone it for trials. */
   readonly fleet: Fleet
-  /** Record of each host row; undefined for a host that pools speak of and nobody knows. */
+  /** The record of each node row; undefined for an unknown node that pools refer to. */
   readonly nodes: readonly (Node | undefined)[]
   /** Pool of each pool row, always up to date. */
   readonly pools: readonly Candidate[]
@@ -23,21 +24,21 @@ export interface FleetView {
   poolRow(id: string): number
   facts(host: number): HostFacts
   readonly links: LinkColumns
-  /** Whether a host has said what it has for machines. */
+  /** Whether a node has reported its capacity for VMs. */
   capacityKnown(host: number): boolean
   policy(subject: PolicySubject): EffectivePolicy
-  /** Domains by a label; hosts without it share one if `shared`. The same array each time. */
+  /** Domains by label; nodes without it share one if `shared`. Always returns the same array. */
   domains(label: string, shared: boolean): Int32Array
   /**
-   * Number of the kind of DRBD on each host, -1 without any; undefined where all are alike. The
-   * same array as long as it says the same.
+   * A number for each node's DRBD version, -1 without DRBD; undefined if all match. Returns the
+   * same array while its contents are unchanged.
    */
   modules(): Int32Array | undefined
   /** Chooses in the fleet with these weights. */
   chooser(weights: EffectivePolicy['weights']): Chooser
   readonly hostMasks: MaskCache
   readonly poolMasks: MaskCache
-  /** Rows of the hosts that have taints. */
+  /** Rows of the nodes that have taints. */
   readonly tainted: ReadonlySet<number>
   /** "volume/<name>" and "vm/<name>" of everything that has affinities or groups. */
   readonly bound: ReadonlySet<string>
@@ -49,8 +50,8 @@ interface KeptView extends FleetView {
   /** Changes of the state that it has not taken in. */
   behind(): number
   /**
-   * Takes in what changed. Gives another view if hosts, pools, their sizes, labels or policies
-   * have, and none if columns are others now.
+   * Applies the changes. Returns a new view if nodes, pools, their sizes, labels or policies
+   * changed, and undefined if the columns changed.
    */
   catchUp(): KeptView | undefined
 }
@@ -88,7 +89,7 @@ export function* prepareView(state: StateView): Generator<undefined, void> {
   views.set(state, viewOf(yield* takeEverything(readStructure(state))))
 }
 
-/** Keeps the view from falling behind the journal, which would have it built anew. Builds none. */
+/** Keeps an existing view within the journal's range, which avoids a rebuild. Builds none. */
 export function followState(state: StateView): void {
   const known = views.get(state)
   if (!known || known.behind() < MOST_BEHIND) return

@@ -1,4 +1,4 @@
-/** Empties a host that is still there: machines migrate, replicas are copied before they go. */
+/** Simulates draining a node: VMs migrate, and replicas are copied before they are removed. */
 import { type Chooser, createChooser } from '../choose/index.ts'
 import type { MachineRequest, PlacedMachine, PlacedVolume, VolumeRequest } from '../fleet/index.ts'
 import { hostsWithData, needText } from '../guarantee/index.ts'
@@ -13,7 +13,7 @@ export interface Remains {
   readonly volumes: readonly PlacedVolume[]
 }
 
-/** Moves everything away that finds another place, and tells what does not. */
+/** Moves every workload that fits elsewhere, and reports the rest. */
 export function emptyHost(play: Play, host: number, notes: Notes): Remains {
   const { fleet } = play
   close(play, host)
@@ -26,7 +26,10 @@ export function emptyHost(play: Play, host: number, notes: Notes): Remains {
   return { machines, volumes }
 }
 
-/** With its standby if a guarantee asks for one and there is room for both; else without. */
+/**
+ * With a failover node if a guarantee requires one and there is capacity for both; otherwise
+ * without.
+ */
 function migrate(play: Play, chooser: Chooser, machine: PlacedMachine, notes: Notes): boolean {
   const { fleet, rules } = play
   const bare = { ...machine, standby: -1 }
@@ -71,7 +74,7 @@ function migrate(play: Play, chooser: Chooser, machine: PlacedMachine, notes: No
   return true
 }
 
-/** Volumes that have to come along: their only replica is on the host their machine leaves. */
+/** Volumes that must move too: their only replica is on the node that their VM leaves. */
 function loneVolumes(
   { fleet, rules }: Play,
   { host, name, volumes }: PlacedMachine,

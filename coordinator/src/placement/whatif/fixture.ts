@@ -1,4 +1,4 @@
-/** Worlds made of a fleet and rules by name, without any records. */
+/** Test fixture: cluster models built from a fleet and named rules, without records. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   type Flavor,
@@ -18,12 +18,12 @@ import { createFleet, type Fleet, MEMORY } from '../fleet/index.ts'
 import { type MachineRules, rulesOf, type VolumeRules } from '../guarantee/fixture.ts'
 import type { Wanted, World } from './world.ts'
 
-/** What is said of a world beside its fleet. */
+/** The settings of a model besides its fleet. */
 export interface WorldOptions {
   readonly machines?: Readonly<Record<string, Partial<MachineRules>>>
   readonly volumes?: Readonly<Record<string, Partial<VolumeRules>>>
   readonly guarantees?: readonly Guarantee[]
-  /** Names of hosts that are not there. */
+  /** Names of offline nodes. */
   readonly gone?: readonly string[]
 }
 
@@ -32,7 +32,7 @@ export function lossOfOne(failureDomain: string): Guarantee {
   return { failureDomain, losses: 1, mode: 'Enforce' }
 }
 
-/** A world; hosts that are added look like the first one. */
+/** Added nodes are copies of the first. */
 export function worldOf(fleet: Fleet, options: WorldOptions = {}): World {
   const gone = Uint8Array.from(fleet.hosts, ({ name }) => Number(options.gone?.includes(name)))
   return {
@@ -83,7 +83,7 @@ function withHosts(
   return bigger
 }
 
-/** A machine's memory or a volume's size, as flavors of a test. */
+/** A VM's memory or a volume's size, as flavors of a test. */
 export function flavorOf(name: string, memoryGib: number): Flavor {
   const demand: VirtualMachineDemand = {
     compute: {
@@ -142,14 +142,14 @@ function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): Wanted {
   }
 }
 
-/** A host of `stateOf`: its rack, its memory in GiB, and whether it is there. */
+/** A node of `stateOf`: its rack, its memory in GiB, and whether it is there. */
 export type NodeLine = readonly [name: string, rack: string, memoryGib: number, phase?: NodePhase]
 
-/** What stands in `stateOf`. */
+/** The workloads in `stateOf`. */
 export interface Standing {
-  /** Hosts of the replicas, by name of the volume; a host in brackets is a tie-breaker's. */
+  /** Replica nodes by volume name; a node in brackets is a tiebreaker. */
   readonly volumes?: Readonly<Record<string, readonly string[]>>
-  /** Host, memory in GiB, volumes and standby, by name of the machine. */
+  /** Node, memory in GiB, volumes and failover node, by VM name. */
   readonly machines?: Readonly<
     Record<
       string,
@@ -159,7 +159,7 @@ export interface Standing {
   readonly guarantees?: readonly Guarantee[]
 }
 
-/** Records of a small cluster: each host has a pool "p" of 1 TiB, each volume 10 GiB. */
+/** Records of a small cluster: each node has a pool "p" of 1 TiB, each volume 10 GiB. */
 export function stateOf(nodes: readonly NodeLine[], standing: Standing = {}): ClusterState {
   const state = createClusterState()
   const { guarantees, machines = {}, volumes = {} } = standing

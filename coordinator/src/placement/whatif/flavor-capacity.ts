@@ -1,4 +1,7 @@
-/** How many more of each flavor fit: as it is, and while a host or a failure domain may be lost. */
+/**
+ * Counts how many more of each flavor fit: now, and while tolerating the loss of a node or failure
+ * domain.
+ */
 import {
   type CapacityCount,
   type DomainCapacity,
@@ -28,7 +31,7 @@ import { compileFlavor, placedRules } from './state-world.ts'
 export interface CapacityQuestion {
   /** Node label of the domains. */
   readonly failureDomain: string
-  /** Only hosts with matching labels; empty counts all. */
+  /** Only nodes with matching labels; empty counts all. */
   readonly labelSelector: string
   /** Part of the usual effort for each flavor; left out: 1, which is a second or two. */
   readonly effort?: number
@@ -59,7 +62,7 @@ export function createFlavorCounter(
   }
 }
 
-/** Policies may forbid now what the loss of less would leave room for. */
+/** Current policies may forbid placements that a smaller loss would leave capacity for. */
 function atMost(now: CapacityCount, count: CapacityCount): CapacityCount {
   return count.count > now.upperBound ? now : count
 }
@@ -69,7 +72,7 @@ function selectedHosts({ fleet }: FleetView, labelSelector: string): Uint8Array 
   return Uint8Array.from(fleet.hosts, ({ labels }) => Number(selects(labels)))
 }
 
-/** A volume alone is a machine that needs nothing but to be beside its data. */
+/** A standalone volume is modeled as a VM that needs only data locality. */
 function requestOf(view: FleetView, flavor: Flavor): MachineRequest {
   const wanted = compileFlavor(view, flavor, flavor.name)
   const request: MachineRequest =
@@ -111,10 +114,10 @@ function restrict(
   }
 }
 
-/** A fleet in which room is kept for the loss of a domain, also for what stands already. */
+/** A fleet that reserves failover capacity for the loss of a domain, also for existing VMs. */
 interface LossFleet {
   readonly fleet: Fleet
-  /** Machines that nothing can stand by for. */
+  /** VMs with no possible failover node. */
   readonly unprotected: number
 }
 
@@ -153,7 +156,7 @@ function withLoss(
   const domains = fleet.domainsOf(label)
   const apart = { domains, mode: 'Different' as const }
   const volumes = request.volumes.map((volume) => {
-    // Of an even number half may be lost: the tie-breaker stands elsewhere.
+    // Half of an even replica count may be lost, because the tiebreaker is elsewhere.
     const maximumPerDomain = Math.floor(volume.replicas / 2)
     return { ...volume, spread: [...volume.spread, { ...apart, maximumPerDomain }] }
   })
@@ -212,7 +215,7 @@ function bindingOf(resources: readonly { readonly name: string }[]): string {
   return resources.length > 0 ? 'domains' : ''
 }
 
-/** Each domain by itself, by name; hosts without the label are the one without a name. */
+/** Each domain separately, by name; nodes without the label form the unnamed domain. */
 function domainsOf(
   fleet: Fleet,
   request: MachineRequest,

@@ -1,4 +1,4 @@
-/** Puts right what a failure broke: machines start elsewhere, replicas are made again. */
+/** Simulates recovery from a failure: restarts VMs elsewhere and rebuilds replicas. */
 import type { Impact, Shortage } from '@keelson/shared/model'
 import { type Chooser, createChooser } from '../choose/index.ts'
 import type { MachineRequest, PlacedMachine, PlacedVolume } from '../fleet/index.ts'
@@ -25,13 +25,13 @@ import { makeReplicas } from './remake.ts'
 
 /** What a change concerns. */
 export interface Affected {
-  /** Machines that need a host. */
+  /** VMs that need a node. */
   readonly machines: readonly PlacedMachine[]
-  /** Volumes with a replica or a vote on a host that is not there. */
+  /** Volumes with a replica or tiebreaker on a node that is down. */
   readonly volumes: readonly PlacedVolume[]
 }
 
-/** Everything that stands on hosts of the mask. */
+/** Everything that stands on nodes of the mask. */
 export function affectedBy({ fleet, rules }: Play, hosts: Uint8Array): Affected {
   const machines: PlacedMachine[] = []
   const volumes: PlacedVolume[] = []
@@ -47,7 +47,7 @@ export function affectedBy({ fleet, rules }: Play, hosts: Uint8Array): Affected 
   return { machines, volumes }
 }
 
-/** Starts machines again and makes replicas again, as far as there is room. */
+/** Restarts VMs and rebuilds replicas, as far as capacity allows. */
 export function heal(play: Play, affected: Affected, notes: Notes): void {
   const lost = unusableOf(play, affected.volumes)
   for (const { impact } of lost.values()) notes.impacts.push(impact)
@@ -82,7 +82,7 @@ function unusableOf(
   return lost
 }
 
-/** Starts the machines that can start somewhere; the important and big ones come first. */
+/** Starts the VMs that fit somewhere, high-priority and large ones first. */
 function restartAll(
   play: Play,
   machines: readonly PlacedMachine[],
@@ -118,9 +118,9 @@ interface RestartPlan {
 }
 
 /**
- * Finds hosts: those that keep room, then the best by every rule, then any with room, because
- * running counts more than keeping room for a further failure. If that leaves somebody out, all
- * are placed anew as tightly as can be. The fleet is as it was afterwards.
+ * Finds nodes: first the failover nodes, then the best under all rules, then any with capacity,
+ * because running matters more than reserving for another failure. If a VM is left over, all are
+ * repacked as tightly as possible. The fleet is restored afterward.
  */
 function planRestarts(play: Play, able: readonly Homeless[]): RestartPlan {
   const { down, fleet } = play
@@ -189,13 +189,13 @@ function standbyFits(
   })
 }
 
-/** A host that keeps every rule and leaves what is kept for others. */
+/** A node that satisfies every rule without using other VMs' failover capacity. */
 function chooseHost(play: Play, chooser: Chooser, { machine, mask, near }: Homeless): number {
   const choice = chooser.choose(requestFor(play, machine, near ? maskOf(play, near, mask) : mask))
   return choice ? choice.host : -1
 }
 
-/** A machine that has its volumes already, as a request for a host. */
+/** A VM that has its volumes already, as a request for a node. */
 export function requestFor(
   { down, fleet, rules }: Play,
   { amounts, name, volumes }: PlacedMachine,
@@ -256,7 +256,7 @@ function stop(play: Play, machine: PlacedMachine, reason: string, notes: Notes):
   notes.impacts.push({ subject: `vm/${machine.name}`, kind: 'Stops', reason })
 }
 
-/** Machines elsewhere stop as well when a volume of theirs cannot be used. */
+/** VMs on other nodes also stop when one of their volumes is unusable. */
 function stopUsersOf(play: Play, lost: Unusable, notes: Notes): void {
   if (lost.size === 0) return
   for (const machine of play.fleet.machines.values()) {
@@ -266,7 +266,7 @@ function stopUsersOf(play: Play, lost: Unusable, notes: Notes): void {
   }
 }
 
-/** Finds standbys for machines that lost theirs, or used them up. */
+/** Finds standbys for VMs that lost theirs, or used them up. */
 export function protect(play: Play): void {
   const { closed, down, fleet, machinesBefore, rules } = play
   if (!fleet.columns.some(({ standby }) => standby)) return

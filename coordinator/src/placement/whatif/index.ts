@@ -1,4 +1,4 @@
-/** What would happen if: failures and changes, played on a copy of the cluster. */
+/** What-if simulation of failures and changes on a copy of the cluster. */
 export * from './flavor-capacity.ts'
 export * from './play-steps.ts'
 export { LIKE, PROFILES } from './profiles.ts'

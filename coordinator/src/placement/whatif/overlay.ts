@@ -1,4 +1,4 @@
-/** A state with some records put over it: what would be. The state stays as it is. */
+/** Overlays hypothetical records on a state without changing it. */
 import type { HardwareSection, Node, StoragePool } from '@keelson/shared/model'
 import { isThin } from '@keelson/shared/model'
 import {

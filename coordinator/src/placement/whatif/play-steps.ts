@@ -1,4 +1,4 @@
-/** Plays steps one after the other and tells what each did. */
+/** Runs the steps of a what-if simulation in order, and reports the effect of each. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   formatSize,
@@ -19,8 +19,8 @@ import { playStep } from './steps.ts'
 import type { World } from './world.ts'
 
 /**
- * Plays the steps on a copy of the world; each starts from where the one before ended. Raises what
- * is wrong with a step, with its number.
+ * Runs the steps cumulatively on a copy of the model. The error for an invalid step includes its
+ * number.
  */
 export function playSteps(world: World, steps: readonly WhatIfStep[]): WhatIfResult[] {
   const play = createPlay(world)

@@ -1,34 +1,34 @@
-/** The state of a play: a fleet of its own, and who is not there. */
+/** The mutable state of a what-if simulation: a copy of the fleet, and the unavailable nodes. */
 import type { Impact, Move, Shortage } from '@keelson/shared/model'
 import type { Fleet, PlacedMachine, PlacedVolume } from '../fleet/index.ts'
 import type { PlacedRules } from '../guarantee/index.ts'
 import type { World } from './world.ts'
 
-/** A play under way; steps change it. */
+/** A running simulation, which steps modify. */
 export interface Play {
   world: World
-  /** The play's own. A host that is down, emptied or removed has no capacity in it. */
+  /** The simulation's own copy, in which down, drained and removed nodes have no capacity. */
   fleet: Fleet
-  /** The world's rules, with the hosts that are down now. */
+  /** The world's rules, with the nodes that are now down. */
   rules: PlacedRules
-  /** 1 for every host row that is not there. */
+  /** 1 for every node row that is down. */
   down: Uint8Array
-  /** 1 for every host row that takes nothing: down, emptied or removed. */
+  /** 1 for every node row that accepts no workloads: down, drained or removed. */
   closed: Uint8Array
-  /** 1 for every host row that was taken away. */
+  /** 1 for every node row that was removed. */
   removed: Uint8Array
   /** Where what failures moved was before, by name. */
   readonly machinesBefore: Map<string, PlacedMachine>
   readonly volumesBefore: Map<string, PlacedVolume>
-  /** Volumes whose witness was on a host that is down and has been made again elsewhere. */
+  /** Volumes whose tiebreaker was on a failed node and has been recreated elsewhere. */
   readonly revoted: Set<string>
-  /** Machines without a running host. */
+  /** VMs without a running node. */
   readonly stopped: Set<string>
   /** Names that were given to what was placed or added. */
   readonly counts: Map<string, number>
 }
 
-/** What a step writes down. */
+/** The recorded effects of a step. */
 export interface Notes {
   readonly impacts: Impact[]
   readonly shortages: Shortage[]
@@ -37,7 +37,7 @@ export interface Notes {
   copiedBytes: number
 }
 
-/** A play that begins as the world is. The world's own fleet is never changed. */
+/** Starts from the model, whose own fleet is never changed. */
 export function createPlay(world: World): Play {
   const fleet = world.fleet.clone()
   const down = new Uint8Array(fleet.hostCount)
@@ -60,7 +60,9 @@ export function createPlay(world: World): Play {
   return play
 }
 
-/** The world's rules with the hosts that are down now, and without the witnesses lost with them. */
+/**
+ * The world's rules with the nodes that are now down, and without the tiebreakers lost with them.
+ */
 function rulesOf({ down, revoted, world }: Play): PlacedRules {
   return {
     ...world.rules,
@@ -73,25 +75,25 @@ function rulesOf({ down, revoted, world }: Play): PlacedRules {
   }
 }
 
-/** Nothing written down yet. */
+/** Starts with no effects. */
 export function createNotes(): Notes {
   return { impacts: [], shortages: [], moves: [], copiedBytes: 0 }
 }
 
-/** Takes all capacity from a host, so that nothing goes there. */
+/** Takes all capacity from a node, so that nothing goes there. */
 export function close({ closed, fleet }: Play, host: number): void {
   closed[host] = 1
   for (const column of fleet.columns.keys()) fleet.setCapacity(host, column, 0)
   for (const pool of fleet.poolsOf(host)) fleet.setPoolCapacity(pool, 0)
 }
 
-/** The same for a host that is not there any more. */
+/** The same for a node that is not there any more. */
 export function fail(play: Play, host: number): void {
   close(play, host)
   play.down[host] = 1
 }
 
-/** Gives a host back what it has in the world. */
+/** Restores a node's capacity from the model. */
 export function open({ closed, down, fleet, world }: Play, host: number): void {
   closed[host] = 0
   down[host] = 0
@@ -113,7 +115,7 @@ export function addMove(
   return number
 }
 
-/** Goes on in another world: everything keeps its place, by name. */
+/** Continues with another model. Placements carry over by name. */
 export function moveTo(play: Play, world: World): void {
   const { fleet: from } = play
   const to = world.fleet.clone()
@@ -128,7 +130,7 @@ export function moveTo(play: Play, world: World): void {
     host: hostRows[placed.host]!,
     standby: placed.standby < 0 ? -1 : hostRows[placed.standby]!,
     amounts: placed.amounts.flatMap(({ amount, column }) => {
-      // Other hosts may have links that other networks share.
+      // With different nodes, links may be shared by different networks.
       const row = columns[column]!
       return row < 0 ? [] : { amount, column: row }
     }),

@@ -1,12 +1,12 @@
-/** Hosts that do not exist yet: by the name of their hardware, or like one that exists. */
+/** Builds hypothetical nodes, from a named hardware profile or as copies of an existing node. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { HardwareSection, Node, StoragePool } from '@keelson/shared/model'
 import { poolId, type StateView } from '../../state/index.ts'
 import type { Overlay } from './overlay.ts'
 
-/** A host as it is bought. */
+/** A node as it is bought. */
 export interface Profile {
-  /** Processor and disks, for people. */
+  /** A human-readable description of the CPU and disks. */
   readonly description: string
   readonly logicalCpus: number
   readonly memoryGib: number
@@ -47,20 +47,20 @@ export const PROFILES: Readonly<Record<string, Profile>> = {
   },
 }
 
-/** What in place of a profile's name means "like this host". */
+/** What in place of a profile's name means "like this node". */
 export const LIKE = 'like:'
 
-/** What new hosts are. */
+/** What new nodes are. */
 export interface NewHosts {
   readonly names: readonly string[]
-  /** A name of `PROFILES`, or "like:" and the name of a host. */
+  /** A name from `PROFILES`, or "like:" and a node name. */
   readonly profile: string
   readonly labels: Readonly<Record<string, string>>
 }
 
 /**
- * The records of new hosts, ready and empty. Raises INVALID_ARGUMENT for an unknown profile and
- * NOT_FOUND for an unknown host.
+ * The records of new nodes, ready and empty. Raises INVALID_ARGUMENT for an unknown profile and
+ * NOT_FOUND for an unknown node.
  */
 export function newHosts(state: StateView, { labels, names, profile }: NewHosts): Overlay {
   const model = profile.startsWith(LIKE)

@@ -1,4 +1,4 @@
-/** Replicas that are lost are made again, while their volume can still be read. */
+/** Simulates rebuilding the lost replicas of volumes that are still readable. */
 import type { Impact } from '@keelson/shared/model'
 import { formatSize } from '@keelson/shared/model'
 import type { Fleet, PlacedVolume } from '../fleet/index.ts'

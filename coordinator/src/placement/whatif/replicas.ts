@@ -1,7 +1,6 @@
 /**
- * The best pool for one more replica of a volume: the least full one of those its rules allow. All
- * pools stand in the order of their fullness, once per mask, so that thousands of replicas are
- * made again without looking at every pool for each.
+ * Finds the least full allowed pool for a new replica. Pools are sorted by usage once per mask, so
+ * rebuilding thousands of replicas does not scan every pool each time.
  */
 import { createRanking, type Ranking } from '../choose/ranking.ts'
 import type { DomainRule, Fleet, PlacedVolume } from '../fleet/index.ts'
@@ -9,27 +8,29 @@ import { allows, type VolumeRoom } from '../guarantee/index.ts'
 
 /** Finds pools in a fleet that only this finder's user changes. */
 export interface PoolFinder {
-  /** The pool for a replica beside those on `hosts`, and the witnesses; -1 if there is none. */
+  /**
+   * The pool for another replica, given those on `hosts` and the tiebreakers; -1 if there is none.
+   */
   find(
     volume: PlacedVolume,
     room: VolumeRoom,
     hosts: readonly number[],
     witnesses: readonly number[],
   ): number
-  /** Tells that what a pool has promised changed. */
+  /** Signals that a pool's provisioned size changed. */
   changed(pool: number): void
 }
 
 interface Order {
   readonly ranking: Ranking
-  /** Size from which on no pool of the mask has room, whatever the rules. */
+  /** The size at or above which no pool of the mask has space, regardless of the rules. */
   tooLargeBytes: number
 }
 
 /** A finder over all pools. */
 export function createPoolFinder(fleet: Fleet): PoolFinder {
   const { poolCapacity, poolCount, poolHost, poolPromised } = fleet
-  // Where room is kept for the loss of a domain, data had better not be lost with one either.
+  // If failover capacity is reserved for the loss of a domain, data should survive that loss too.
   const kept = fleet.columns.some(({ standby }) => standby)
   const apart: DomainRule = {
     domains: fleet.lossDomains,
@@ -79,7 +80,7 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   }
 }
 
-/** How a host stands to the rules about domains, beside other replicas. */
+/** How well a node satisfies the failure domain rules, given the other replicas. */
 function fitOf(
   spread: readonly DomainRule[],
   hosts: readonly number[],

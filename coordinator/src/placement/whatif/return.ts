@@ -1,11 +1,11 @@
-/** A failed host comes back: what its failure moved goes back to where it was. */
+/** Simulates the return of a failed node: the workloads that its failure displaced move back. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { MEMORY, type PlacedMachine } from '../fleet/index.ts'
 import { survivalOf } from '../guarantee/index.ts'
 import { affectedBy, heal } from './heal.ts'
 import { addMove, createNotes, moveTo, type Notes, open, type Play } from './play.ts'
 
-/** Plays the return of a host; FAILED_PRECONDITION if it has not failed. */
+/** FAILED_PRECONDITION if the node has not failed. */
 export function returnHost(play: Play, node: string, notes: Notes): void {
   if (play.world.rules.gone?.[play.world.fleet.hostRow(node)] === 1)
     moveTo(play, play.world.change({ type: 'ReturnNode', node }))
@@ -69,12 +69,12 @@ function migrateBack(
   })
 }
 
-/** Bytes that are copied when a machine migrates. */
+/** Bytes that are copied when a VM migrates. */
 export function memoryOf({ amounts }: PlacedMachine): number {
   return amounts.reduce((sum, { amount, column }) => (column === MEMORY ? sum + amount : sum), 0)
 }
 
-/** Machines that stood still only because their host or a volume was away run again. */
+/** Resumes VMs that stopped only because their node or a volume was unavailable. */
 function resume(play: Play, notes: Notes): void {
   const { down, fleet, rules, stopped } = play
   for (const name of [...stopped]) {
@@ -95,7 +95,7 @@ function resume(play: Play, notes: Notes): void {
   }
 }
 
-/** Tries once more what found no room before; tells only of what is better now. */
+/** Retries the workloads that did not fit, and reports only improvements. */
 export function retry(play: Play, notes: Notes): void {
   const again = createNotes()
   const offset = notes.moves.length

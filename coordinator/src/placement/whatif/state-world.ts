@@ -1,4 +1,4 @@
-/** The cluster's records as a world to play in. */
+/** Builds the cluster model for simulations from the stored records. */
 import type { Flavor, Node, PlacementPolicy, VirtualMachine, Volume } from '@keelson/shared/model'
 import { engineOf, policyId, poolId, type StateView } from '../../state/index.ts'
 import { machineReport, volumeReport } from '../explain/index.ts'
@@ -10,7 +10,7 @@ import { type Overlay, overlayState } from './overlay.ts'
 import { newHosts } from './profiles.ts'
 import type { Wanted, World, WorldChange } from './world.ts'
 
-/** The world of a view. The rules of what stands are read when they are asked for, then kept. */
+/** The model of a view. Workload rules are read lazily and cached. */
 export function worldOfView(view: FleetView): World {
   return {
     fleet: view.fleet,
@@ -66,7 +66,7 @@ export function placedRules(view: FleetView): PlacedRules {
   }
 }
 
-/** Room that is taken on a host for something that comes or goes; nothing is promised to it. */
+/** For capacity held on a node by an arriving or departing workload, which has no guarantee. */
 const NONE: MachineRules = { hosts: undefined, locality: 'Ignored', standby: 'None', priority: 0 }
 
 /** Compiles once for all that ask for the same. */
@@ -118,7 +118,7 @@ function machineRules(view: FleetView, record: VirtualMachine, share: MaskShare)
       return rules[mask.failed[host]! - 1]?.check(host) ?? null
     },
     locality: lone ? 'Required' : spec.volumeLocality,
-    // A machine on a volume with one replica stops with it, whatever room is kept.
+    // A VM on a single-replica volume stops with it, regardless of failover capacity.
     standby: lone ? 'None' : kept && spec.volumeLocality === 'Required' ? 'Replica' : 'Any',
     priority: spec.priority,
   }
@@ -132,7 +132,7 @@ function votesOf(view: FleetView, record: Volume | undefined): VolumeVotes {
   for (const { node, phase, pool, role } of record?.status.replicas ?? []) {
     const host = view.fleet.hostRow(node)
     if (role === 'TieBreaker' && host >= 0) witnesses = [...witnesses, host]
-    // Of a host that is away nobody knows; whether it is away is asked elsewhere.
+    // The replica state on an offline node is unknown; offline nodes are checked elsewhere.
     if (role !== 'Diskful' || phase === 'Ready' || phase === 'Unknown') continue
     const row = view.poolRow(poolId(node, pool))
     if (row >= 0) stale = [...stale, row]

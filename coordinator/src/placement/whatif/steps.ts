@@ -1,4 +1,4 @@
-/** Every kind of step: what it does to a play, and what is told about it. */
+/** Implements each type of what-if step and describes its result. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   type Flavor,
@@ -16,14 +16,14 @@ import { close, fail, moveTo, type Notes, type Play } from './play.ts'
 import { retry, returnHost } from './return.ts'
 import type { Wanted } from './world.ts'
 
-/** What a step tells besides its notes. */
+/** A step's result besides its recorded effects. */
 export interface Outcome {
   /** What happened, without what follows from the notes; empty says nothing more. */
   readonly headline: string
   readonly report?: PlacementReport
 }
 
-/** Plays one step; raises what is wrong with it. */
+/** Simulates one step; raises if it is invalid. */
 export function playStep(play: Play, step: WhatIfStep, notes: Notes): Outcome {
   switch (step.type) {
     case 'FailNode':
@@ -55,7 +55,7 @@ export function playStep(play: Play, step: WhatIfStep, notes: Notes): Outcome {
   }
 }
 
-/** Row of a host; NOT_FOUND if there is none. */
+/** A node's row; NOT_FOUND if there is none. */
 function rowOf({ fleet, removed }: Play, node: string): number {
   const row = fleet.hostRow(node)
   if (row < 0 || removed[row] === 1) throw new KeelsonError('NOT_FOUND', `node "${node}" not found`)
@@ -103,7 +103,7 @@ function staysText(play: Play, { machines, volumes }: Remains): string {
   return `, but ${parts.join(' and ')} ${find} no other place${why}`
 }
 
-/** What keeps a machine on a host that is emptied. */
+/** Why a VM stays on a draining node. */
 function whyStays({ closed, down, fleet, rules }: Play, machine: PlacedMachine): string {
   if (machine.pinned) return 'it is pinned to the node'
   const mask = rules.machine(machine.name).hosts
@@ -143,7 +143,7 @@ function standingOn(play: Play, host: number): Remains {
   }
 }
 
-/** What becomes of a volume whose replica goes with its host for good. */
+/** The effect on a volume when a replica is permanently removed with its node. */
 function leaveBehind(play: Play, volume: PlacedVolume, notes: Notes): void {
   const { down, fleet, removed, rules } = play
   const rule = rules.votes(volume.name)

@@ -1,4 +1,4 @@
-/** What a play needs to know of the cluster beside its numbers. */
+/** The immutable cluster model on which what-if simulations run. */
 import type { Flavor, Guarantee, PlacementPolicy, PlacementReport } from '@keelson/shared/model'
 import type { Choice, Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
 import type { PlacedRules } from '../guarantee/index.ts'
@@ -18,7 +18,7 @@ export type Wanted = {
 export type WorldChange =
   | {
       readonly type: 'AddNodes'
-      /** Names that no host has. */
+      /** Names that no node has. */
       readonly names: readonly string[]
       readonly profile: string
       readonly labels: Readonly<Record<string, string>>
@@ -26,9 +26,9 @@ export type WorldChange =
   | { readonly type: 'ReturnNode'; readonly node: string }
   | { readonly type: 'SetPolicy'; readonly policy: PlacementPolicy }
 
-/** A cluster at one time. Nothing in it ever changes; a change makes another world. */
+/** A cluster at one point in time. A change produces a new model. */
 export interface World {
-  /** As everything is placed; hosts that are not there still have their capacity. */
+  /** The current placements; offline nodes still have their capacity. */
   readonly fleet: Fleet
   readonly rules: PlacedRules
   readonly guarantees: readonly Guarantee[]

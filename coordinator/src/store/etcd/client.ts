@@ -1,4 +1,4 @@
-/** An etcd cluster as the store calls it: whom to call, as whom, and what its errors mean. */
+/** The etcd client: endpoint selection, authentication and error mapping. */
 import { isIP } from 'node:net'
 import { Client, credentials, Metadata } from '@grpc/grpc-js'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
@@ -15,11 +15,11 @@ import {
 import { createTlsCredentials, readSecret, type TlsFiles } from './credentials.ts'
 import { readQuota } from './quota.ts'
 
-/** Where an etcd cluster is, and who we are there. */
+/** The endpoints and credentials of an etcd cluster. */
 export interface EtcdOptions {
   /** "host:port" of its members, at least one. */
   readonly endpoints: readonly string[]
-  /** All our keys begin with it, and nobody else's may: "/keelson" unless told. */
+  /** The prefix of all Keelson keys, which no other application may use; "/keelson" by default. */
   readonly prefix?: string
   /** Without an authority the connection is not encrypted. */
   readonly tls?: TlsFiles
@@ -51,7 +51,7 @@ export interface EtcdClient {
     request: Req,
     timeoutMs?: number,
   ): Promise<readonly { readonly endpoint: string; readonly answer: Res | KeelsonError }[]>
-  /** Largest size of the file of an endpoint's member, if it tells; read now and then. */
+  /** The database size quota of an endpoint's member, if it reports one; refreshed periodically. */
   quotaOf(endpoint: string): Promise<number | undefined>
   close(): void
 }
@@ -64,7 +64,7 @@ const TIMEOUT_MS = 2_500
 /** An unreachable member must not cost the leader its lease. */
 const CONNECT_TIMEOUT_MS = 1_000
 
-/** It changes only when a member is started anew. */
+/** The quota changes only when a member restarts. */
 const QUOTA_MS = 600_000
 const INSECURE = credentials.createInsecure()
 const hostOf = (address: string) => address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '')
@@ -177,8 +177,7 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
 }
 
 /**
- * The same cluster, of which each member answers by itself what it knows: also without a majority,
- * and a little behind the others.
+ * A client whose reads any single member answers, even without quorum. They may be slightly stale.
  */
 export function letAlone(client: EtcdClient): EtcdClient {
   return {

@@ -1,4 +1,4 @@
-/** Which coordinators there are: each keeps a record in etcd that goes when it does. */
+/** The registry of running coordinators: each keeps a record in etcd that expires when it stops. */
 import { KVService, LeaseService } from '@keelson/shared/etcd-api'
 import type { CoordinatorMember } from '@keelson/shared/model'
 import { type Clock, sleep } from '@keelson/shared/runtime'
@@ -10,7 +10,7 @@ const LEASE_SECONDS = 10n
 
 const prefixOf = ({ prefix }: EtcdClient) => `${prefix}/coordinators/`
 
-/** Tells of a coordinator until `signal` aborts. What fails is tried again. */
+/** Keeps a coordinator registered until `signal` aborts, retrying failures. */
 export async function announce(
   client: EtcdClient,
   clock: Clock,

@@ -1,6 +1,6 @@
 /**
- * Certificates for the connections to etcd. Whoever renews them replaces the files: connections
- * that are made afterwards use the new ones, and those that are open live on.
+ * TLS credentials for etcd. When the files are replaced, new connections use the new certificates
+ * and open ones continue.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
@@ -35,7 +35,7 @@ export interface TlsContent {
   readonly key?: Buffer
 }
 
-/** A connection that breaks is made anew within this time at the earliest. */
+/** A broken connection is reopened no sooner than this. */
 const LOOK_MS = 500
 
 /** Reads the files. Raises INVALID_ARGUMENT for one that cannot be read, and for an odd pair. */
@@ -50,7 +50,7 @@ export async function createTlsCredentials(files: TlsFiles): Promise<TlsCredenti
     for (const listener of forOwn)
       listener(cert && key ? { certificate: cert, privateKey: key } : null)
   }
-  // The transport must have finished subscribing before it is told, or it forgets the news.
+  // The transport must finish subscribing before it is notified, or it loses the update.
   const add = <T>(listeners: Set<T>, listener: T) => {
     listeners.add(listener)
     process.nextTick(tell)

@@ -1,7 +1,7 @@
 /**
- * Who of several coordinators leads: the one whose record is in etcd. It goes with a lease that its
- * owner renews, so a coordinator that dies is replaced after that time. The election decides who
- * tries to write; that no two ever do is the store's own business (`transactions.ts`).
+ * Leader election on etcd. The leader's record has a lease, so a dead leader is replaced when that
+ * expires. The election only decides which coordinator tries to write; `transactions.ts` guarantees
+ * a single writer.
  */
 
 import { isCode, KeelsonError } from '@keelson/shared/errors'
@@ -20,13 +20,15 @@ export interface ElectionOptions {
   readonly name: string
   /** How long a leader that says nothing stays leader; etcd takes 2 s at least, and whole ones. */
   readonly leaseMs?: number
-  /** How a thread reaches etcd that renews the lease, too; there is none unless told. */
+  /**
+   * The etcd options for a thread that also renews the lease; by default there is no such thread.
+   */
   readonly etcd?: EtcdOptions
   /** Asked each time before it stands; what it raises ends the campaign. */
   readonly checkRight?: () => Promise<void>
-  /** Told whom this one waits for. */
+  /** Called with the leader that this candidate is waiting for. */
   readonly onWaiting?: (leader: string) => void
-  /** Told once when etcd cannot be asked; it is tried again until it can. */
+  /** Called once when etcd is unreachable; retries continue until it responds. */
   readonly onTrouble?: (error: unknown) => void
 }
 
@@ -76,13 +78,13 @@ export async function campaign(
 
 const keyOf = ({ prefix }: EtcdClient) => `${prefix}/leader`
 
-/** Who leads; undefined if nobody does. */
+/** The current leader; undefined if there is none. */
 export async function findLeader(client: EtcdClient): Promise<string | undefined> {
   const { kvs } = await client.call(KVService.range, rangeRequest(keyOf(client)))
   return kvs[0]?.value.toString('utf8')
 }
 
-/** Leads if nobody does; otherwise resolves to the name of who does. */
+/** Becomes the leader if there is none; otherwise resolves to the leader's name. */
 async function stand(
   client: EtcdClient,
   options: ElectionOptions,
@@ -160,8 +162,8 @@ function hold(
 }
 
 /**
- * Waits until the leader's record goes. Whoever watches is told at once, unless the member that was
- * to tell has died together with the leader; so somebody asks as well.
+ * Waits until the leader's record is deleted. A watch fires at once, unless its etcd member died
+ * with the leader, so this also polls.
  */
 async function untilVacant(client: EtcdClient, clock: Clock, signal: AbortSignal): Promise<void> {
   const done = new AbortController()

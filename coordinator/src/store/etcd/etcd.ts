@@ -1,7 +1,6 @@
 /**
- * The store of several coordinators: a few keys of an etcd cluster. Etcd keeps order, history and
- * snapshots; this side keeps the queue of commits and finds out what became of a request whose
- * answer was lost.
+ * The etcd store engine. etcd provides ordering, history and snapshots; this code queues commits
+ * and resolves requests whose response was lost.
  */
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { KVService, type RangeResponse, type TxnRequest } from '@keelson/shared/etcd-api'
@@ -32,11 +31,11 @@ import { watchEtcd } from './watch.ts'
 export interface EtcdStoreOptions {
   readonly clock: Clock
   readonly rng: Rng
-  /** How long a commit is tried while etcd has no leader, or is not reached; 15 s unless told. */
+  /** How long a commit is retried while etcd is leaderless or unreachable; 15 s by default. */
   readonly patienceMs?: number
-  /** Most records on a page of `range`; as many as have 4 MiB unless told. */
+  /** Maximum records per page of `range`; by default as many as fit in 4 MiB. */
   readonly pageRecords?: number
-  /** Whether nobody else may write from now on, even before the first commit. */
+  /** Whether to fence other writers at once, even before the first commit. */
   readonly takeOver?: boolean
 }
 
@@ -189,7 +188,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
       compactedRevision = revision
     },
     async status() {
-      // One that failed still tells why.
+      // A failed store still reports the cause.
       if (isClosed) assertOpen()
       const [{ count }, membership] = await Promise.all([
         rangeOf(layout.records, { rangeEnd: endOf(layout.records), countOnly: true }),

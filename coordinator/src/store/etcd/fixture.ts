@@ -1,4 +1,4 @@
-/** A real etcd for tests: one member on this machine, gone with its process. */
+/** Test fixture: a real, local single-member etcd that ends with its process. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** The store of a coordinator that is one of several: there as long as it leads. */
+/** Gives a coordinator the shared etcd store for as long as it is the leader. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { StoreMember } from '@keelson/shared/model'
@@ -18,9 +18,9 @@ export interface OwnedStore<T = unknown> {
   readonly store: Store
   /** All that it has, if that was at hand. */
   readonly copy: T | undefined
-  /** Aborts when somebody else may own the store from now on. */
+  /** Aborts once another coordinator may own the store. */
   readonly lost: AbortSignal
-  /** Whether nobody else can own it yet. */
+  /** Whether ownership is still guaranteed to be exclusive. */
   isHeld(): boolean
 }
 
@@ -29,17 +29,17 @@ export type LeadingOptions<T = unknown> = ElectionOptions & {
   /** Keeps a copy while another one leads; without it there is none. */
   readonly copier?: Copier<T>
   readonly version: string
-  /** Newest form of records that it can read and write; the first unless told. */
+  /** The newest schema version that it can read and write; the first by default. */
   readonly recordForm?: number
   /** Raises if this coordinator must not lead a store with such records. */
   readonly checkRecords?: (get: Store['get']) => Promise<void>
-  /** Told now and then of members of etcd that are not well. */
+  /** Called periodically for unhealthy etcd members. */
   readonly onUnwell?: (member: StoreMember) => void
   /** Whether a store is opened, too, in which a restore was interrupted: to restore it again. */
   readonly restores?: boolean
 }
 
-/** Etcd keeps every change until it is told to let go; so long it can be asked for. */
+/** Etcd keeps every change until it is compacted; history stays available for this long. */
 const HISTORY_MS = 300_000
 
 /** A store that several coordinators share, as one of them has it. */
@@ -51,7 +51,7 @@ export interface SharedStore<T = unknown> {
   lead(signal: AbortSignal): Promise<OwnedStore<T>>
   /** All records as they were last heard of, while this coordinator does not lead. */
   recall(): T | undefined
-  /** Facts about the store as the members tell them that can be reached. */
+  /** The store's status, as reported by the reachable members. */
   status(): Promise<StoreStatus>
 }
 

@@ -1,4 +1,6 @@
-/** Renews the lease of a coordinator for as long as it gives signs of life: see `lease.ts`. */
+/**
+ * The worker thread that renews the leader lease while the main thread is alive; see `lease.ts`.
+ */
 import { setTimeout as delay } from 'node:timers/promises'
 import { workerData } from 'node:worker_threads'
 import { createEtcdClient } from './client.ts'

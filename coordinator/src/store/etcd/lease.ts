@@ -1,4 +1,6 @@
-/** Renewing the lease to lead: once, and on a thread that nothing in the coordinator holds up. */
+/**
+ * Renews the leader lease: directly, and from a worker thread that a busy coordinator cannot delay.
+ */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import { LeaseService } from '@keelson/shared/etcd-api'
 import type { EtcdClient, EtcdOptions } from './client.ts'
@@ -25,7 +27,7 @@ export async function isRenewed(
 }
 
 /**
- * After a busy time, as when thousands of hosts come back at once, timers fire before what has
+ * After a busy time, as when thousands of nodes come back at once, timers fire before what has
  * arrived meanwhile is read. An answer that is there must not count as late.
  */
 export async function untilRead(): Promise<void> {
@@ -41,7 +43,10 @@ export interface LeaseOrder {
   readonly port: MessagePort
 }
 
-/** By two clocks, in milliseconds: one can be set back, the other stands while a machine sleeps. */
+/**
+ * Milliseconds on two clocks: the wall clock can be set back, and the monotonic one stops during
+ * suspend.
+ */
 export type Moment = readonly [wall: number, steady: number]
 
 /** Now. */

@@ -1,6 +1,6 @@
 /**
- * What to ask etcd for, page after page. Pure. For every page etcd counts all keys up to the end of
- * what is asked for, so within a kind of records that end is the kind's.
+ * Plans paginated range requests to etcd. Pure. For every page etcd counts all keys up to the
+ * range's end, so within a record kind the range ends with that kind.
  */
 import { endOf, type Layout } from './transactions.ts'
 

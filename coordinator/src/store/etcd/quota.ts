@@ -1,12 +1,9 @@
-/** The quota of a member of etcd, which only its metrics tell before version 3.6. */
+/** Reads an etcd member's database quota from its metrics, the only source before etcd 3.6. */
 import { get as getPlain } from 'node:http'
 import { get } from 'node:https'
 import type { TlsContent } from './credentials.ts'
 
-/**
- * Largest size that a member's file may have, in bytes, as its metrics tell it; undefined where
- * they cannot be read.
- */
+/** A member's database size quota in bytes, from its metrics; undefined if they cannot be read. */
 export async function readQuota(
   endpoint: string,
   tls: TlsContent | undefined,

@@ -1,6 +1,6 @@
 /**
- * A copy of all records of a store that another coordinator writes to, so that whoever takes over
- * has only the last moments to read.
+ * Keeps a standby's copy of the store up to date, so that it reads only the latest changes when it
+ * takes over.
  */
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import type { Change, Page } from '../store.ts'
@@ -9,10 +9,10 @@ import { openEtcdStore } from './etcd.ts'
 import { layoutOf } from './transactions.ts'
 import { followEtcd } from './watch.ts'
 
-/** What makes a copy of the records, in the form that its owner works with. */
+/** Builds a copy of the records in the representation that its owner uses. */
 export interface Copier<T> {
   load(pages: AsyncIterable<Page>): Promise<T>
-  /** Takes in what brought the store to `revision`. If it raises, the copy is made anew. */
+  /** Applies the changes that led to `revision`. If it raises, the copy is rebuilt. */
   follow(copy: T, changes: readonly Change[], revision: number): void
 }
 

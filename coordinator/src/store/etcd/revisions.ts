@@ -1,4 +1,4 @@
-/** Which revision of etcd shows one of the store: the writer's record knew it at the time. */
+/** Maps store revisions to etcd revisions, through the history of the writer record. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { KVService } from '@keelson/shared/etcd-api'
 import type { EtcdClient } from './client.ts'
@@ -39,8 +39,8 @@ export async function findMoment(
     if (moment !== undefined && moment.writer.revision >= revision) to = middle
     else from = middle
   }
-  // Only the moment before tells that nothing is missing. A member that is behind answers as if
-  // newer moments were gone, which leads the search past the one that is looked for.
+  // Only the preceding etcd revision proves that nothing is missing. A lagging member answers as if
+  // newer revisions were compacted, which makes the search overshoot.
   if (from > 0) {
     const before = await readWriter(client, layout, from).catch((cause) => {
       if (!isCode(cause, 'OUT_OF_RANGE')) throw cause

@@ -1,15 +1,11 @@
 /**
- * Transactions of the store as requests to etcd, and what is read back. Pure.
- *
- * Etcd makes some hundred requests a second durable, whatever their size, so transactions that wait
- * together travel as one. Every request also writes one record, the *writer*: its version counts
- * the requests, and each request demands the count it knows. So a request that was given up and
- * arrives late does nothing, one whose answer was lost is recognised by its mark, and whoever else
- * takes over the cluster ends this side's right to write, however long it slept.
- *
- * Revisions are the store's own, one for each transaction. Etcd's count others' writes, too, and
- * are the same for all that travelled together. They stand before each value, and in the writer's
- * record.
+ * Encodes store transactions as etcd requests, and decodes the results. Pure. etcd commits a few
+ * hundred requests per second whatever their size, so waiting transactions are batched. Every
+ * request also updates the *writer* record, conditional on its version. A late, abandoned request
+ * therefore does nothing, one whose response was lost is recognized by its mark, and a new leader
+ * fences the old one however long it was paused. The store has its own revisions, one per
+ * transaction, because etcd's count other clients' writes and are shared by a batch. They prefix
+ * each value, and are in the writer record.
  */
 import type {
   Compare,
@@ -69,7 +65,7 @@ export function needsLook({ guards, operations }: Transaction): boolean {
   return guards.length > 0 || !operations.some(({ type }) => type === 'put')
 }
 
-/** How many of the transactions can travel as one. */
+/** How many of the transactions can share one request. */
 export function countJoined(transactions: readonly Transaction[]): number {
   if (transactions.slice(0, 1).some(needsLook)) return 1
   const bytes = new Map<string, number>()
@@ -125,7 +121,7 @@ export function requestOf(
   return { request: fenced(layout, writer, next, steps), next }
 }
 
-/** Does the steps and writes the writer's record, if nobody else has written it. */
+/** Runs the steps and updates the writer record, unless another writer has changed it. */
 export function fenced(
   layout: Layout,
   writer: Writer,

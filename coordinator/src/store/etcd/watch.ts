@@ -1,4 +1,4 @@
-/** A watch over etcd that goes on by itself when its connection breaks. */
+/** An etcd watch that resumes when its connection breaks. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { type Event, WatchService } from '@keelson/shared/etcd-api'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'

@@ -1,7 +1,7 @@
 /**
- * How a record lies on disk: a format byte, a CRC-32, the revision, the text. The checksum covers
- * the key too, so a value that turns up under another key is damage as well. LMDB itself has no
- * checksums; without these a flipped bit would be read as a fact about somebody's volume.
+ * The on-disk record layout: a format byte, a CRC-32, the revision and the text. The checksum also
+ * covers the key, so a value under the wrong key counts as corruption. LMDB has no checksums;
+ * without these, a flipped bit would be read as valid data about a volume.
  */
 import { crc32 } from 'node:zlib'
 

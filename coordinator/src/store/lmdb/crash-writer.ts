@@ -1,6 +1,6 @@
 /**
- * The victim of `crash.test.ts`: commits as fast as it can, many at a time, and prints each
- * number once it is acknowledged, until somebody kills it. Numbers go on where the store left off.
+ * The victim of `crash.test.ts`: commits concurrently as fast as it can, and prints each number
+ * once it is acknowledged, until it is killed. Numbering continues where the store left off.
  */
 
 import type { Transaction } from '../store.ts'

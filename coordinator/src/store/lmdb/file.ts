@@ -1,6 +1,4 @@
-/**
- * The store's directory on disk: made once and as a whole, checked before every opening.
- */
+/** Creates the LMDB store's directory atomically, and verifies it before every open. */
 import {
   closeSync,
   existsSync,
@@ -198,7 +196,7 @@ function inspectStore(path: string): Header {
   })
 }
 
-// Codes of errno and of LMDB that say there is no room: ENOSPC, EDQUOT, EFBIG, MDB_MAP_FULL.
+// The errno and LMDB codes for out of space: ENOSPC, EDQUOT, EFBIG, MDB_MAP_FULL.
 const FULL = new Set<unknown>([28, 122, 27, -30792, 'ENOSPC', 'EDQUOT', 'EFBIG'])
 // MDB_PAGE_NOTFOUND, MDB_CORRUPTED, MDB_INVALID.
 const DAMAGED = new Set<unknown>([-30797, -30796, -30793])

@@ -1,6 +1,4 @@
-/**
- * The pages of an LMDB data file, read one by one and trusted in nothing. See `inspect.ts`.
- */
+/** Parses and validates the pages of an LMDB data file. See `inspect.ts`. */
 import { readSync } from 'node:fs'
 import { errorChain } from '@keelson/shared/errors'
 

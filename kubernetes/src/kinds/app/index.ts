@@ -15,7 +15,7 @@ export async function readApps(directory: URL): Promise<readonly ManagedApp[]> {
   return texts.map((text, index) => loadApp(decodeText(text), files[index]!))
 }
 
-/** The kind of an app, with who keeps its objects. */
+/** The kind of an app, with its controller. */
 export function managedApp(app: ManagedApp): App {
   const { description, kind, plural, schema, shortNames } = app
   const { default: whole, properties, 'x-kubernetes-validations': rules } = schema

@@ -1,3 +1,6 @@
+/**
+ * The controller of a managed app: renders, applies and prunes its objects, and reports its status.
+ */
 import {
   type App,
   type Instance,
@@ -46,7 +49,7 @@ const MESSAGE_CHARACTERS = 2_000
 /** Keeps the app until the objects that the garbage collector does not delete are gone. */
 const { hold, isHeld, letGo } = finalizerNamed('keelson.io/app')
 
-/** Makes the controller; its keys are those of the app's objects. */
+/** Creates the controller; its keys are those of the app's objects. */
 export function keepApp(app: App, world: World): Controller {
   const kind = appKind(app.kind, app.plural)
   const { objects } = world
@@ -164,7 +167,10 @@ export function keepApp(app: App, world: World): Controller {
   }
 }
 
-/** Until the next look at an app that waits: the longer it does, the more room has what is new. */
+/**
+ * The delay before a waiting app is reconciled again. It grows with the wait, which favours new
+ * apps.
+ */
 export function patienceMs({ metadata, status }: Pick<Order, 'metadata' | 'status'>, now: number) {
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')
   const since = Date.parse(ready?.lastTransitionTime ?? metadata.creationTimestamp ?? '')
@@ -211,7 +217,7 @@ function spareFacts(spare: readonly Named[]): readonly Fact[] {
   return [{ type: 'DisksSpare', status: 'True', reason: 'Kept', message }]
 }
 
-/** Fields that change nothing, so that nobody takes them for working. */
+/** Reports fields that have no effect, so that users do not assume they work. */
 function notesOn({ schema }: App, { spec }: Order): readonly Fact[] {
   const notes = [...unknownFields(spec, schema), ...idleFields(spec, schema)]
   if (notes.length === 0) return []

@@ -1,4 +1,4 @@
-/** What an app became, as the API server has it. */
+/** Accesses the live Kubernetes objects of apps. */
 import { APP_KIND, APP_NAME, type AppObject } from '@keelson/shared/apps'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { Mirror } from '../../mirror/index.ts'
@@ -23,9 +23,9 @@ const READ: Readonly<Record<string, ObjectKind>> = Object.fromEntries(
 /** Annotation with the namespace of the app, on objects of the whole cluster. */
 export const TENANT = 'apps.keelson.io/tenant'
 
-/** Objects that apps become. */
+/** Access to the objects that apps render. */
 export interface Live {
-  /** Where objects of a kind are; undefined if nobody has installed it. */
+  /** Resolves a kind's API location; undefined if it is not installed. */
   kindOf(object: Pick<AppObject, 'apiVersion' | 'kind'>): Promise<ObjectKind | undefined>
   /** The object as it is; of kinds that are watched only its metadata and status. */
   get(object: AppObject, namespace: string): Promise<KubeObject | undefined>
@@ -42,7 +42,7 @@ export function keyIn({ namespaced }: ObjectKind, namespace: string, name: strin
 
 const lives = new WeakMap<World, Live>()
 
-/** The same for all apps of a world. */
+/** One instance for all apps of a controller context. */
 export function liveIn(world: World): Live {
   const known = lives.get(world)
   if (known) return known

@@ -1,4 +1,4 @@
-/** Answers of the API server that all apps need: thousands of them ask once in a while together. */
+/** Briefly caches the API server responses that thousands of apps share. */
 import type { World } from '../world.ts'
 
 /** For so long an answer counts as new. */
@@ -11,7 +11,7 @@ interface Round {
 
 const rounds = new WeakMap<World['api'], Round>()
 
-/** What `ask` gives, or gave somebody else a moment ago who had the same question. */
+/** The result of `ask`, or a recent result of the same request. */
 export function askedOnce<T>(
   { api, now }: Pick<World, 'api' | 'now'>,
   question: string,
@@ -27,12 +27,12 @@ export function askedOnce<T>(
   if (known) return known
   const answer = ask()
   answers.set(question, answer)
-  // Whoever comes next tries again.
+  // The next caller retries.
   answer.catch(() => answers.delete(question))
   return answer
 }
 
-/** Kinds of a "group/version"; none if nobody has installed any. */
+/** The kinds of a "group/version"; empty if none are installed. */
 export function kindsIn(world: Pick<World, 'api' | 'now'>, apiVersion: string) {
   return askedOnce(world, `kinds ${apiVersion}`, () => world.api.kindsIn(apiVersion))
 }

@@ -1,4 +1,4 @@
-/** Apps that a cluster's operators add themselves: the file of one is in an object. */
+/** Custom app definitions, which administrators add as Kubernetes objects. */
 import { createHash } from 'node:crypto'
 import { type App, loadApp } from '@keelson/shared/apps'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -19,7 +19,7 @@ const KIND = kindOf('ManagedApp', 'managedapps')
 
 type ManagedApp = AppObject & { readonly spec: { readonly file: string } }
 
-/** What makes the API server know such objects. */
+/** The CustomResourceDefinition. */
 export const MANAGED_APPS: KubeObject & { readonly spec: object } = {
   metadata: { name: 'managedapps.keelson.io', labels: OURS },
   spec: {
@@ -89,7 +89,7 @@ export interface Known {
   keptBy(app: App): Kept
 }
 
-/** Makes the controller; what it makes known comes into the catalogue. */
+/** Creates the controller, which adds the apps to the catalogue. */
 export function keepOwnApps(
   world: World,
   version: string,

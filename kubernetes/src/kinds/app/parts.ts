@@ -30,7 +30,7 @@ const WATCH_TIMEOUT_MS = 30_000
 export type Named = Pick<Part, 'apiVersion' | 'kind'> & {
   readonly id: string
   readonly name: string
-  /** Tells whether the object is as it was rendered last. */
+  /** Shows whether the object matches its last rendering. */
   readonly hash?: string
 }
 
@@ -50,7 +50,7 @@ export interface Owner {
 /** Objects in the cluster by their ID in the app definition. */
 export type Found = Readonly<Record<string, KubeObject>>
 
-/** Whether it becomes something that belongs to the whole cluster. */
+/** Whether the app has a cluster-scoped object. */
 export async function hasWide(live: Live, { objects }: Rendered): Promise<boolean> {
   const kinds = await Promise.all([...objects.values()].map(live.kindOf))
   return kinds.some((kind) => kind && !kind.namespaced)

@@ -1,6 +1,6 @@
 /**
- * Passwords that were made for an app. They are kept in a Secret of their own before anything has
- * them, so that they are made once: also when the Secret that users see is deleted.
+ * The generated passwords of an app. They are stored in a separate Secret before first use, so they
+ * are generated once, even if the user-facing Secret is deleted.
  */
 import type { Rendered } from '@keelson/shared/apps'
 import { type KubeObject, type OwnerReference, SECRETS } from '../../api-server/index.ts'
@@ -16,7 +16,7 @@ type Secret = KubeObject & { readonly data?: Readonly<Record<string, string>> }
 export interface Keepsake {
   readonly known: Passwords
   readonly users: readonly string[]
-  /** Stores what has changed. ABORTED if somebody else did meanwhile. */
+  /** Stores the changes. ABORTED on a concurrent change. */
   keep(rendered: Pick<Rendered, 'passwords' | 'users'>, owner: OwnerReference): Promise<void>
 }
 
@@ -30,7 +30,7 @@ export async function passwordsOf(
   const [kept, credentials] = await Promise.all(
     [name, `${app}-credentials`].map((one) => api.get<Secret>(SECRETS, `${namespace}/${one}`)),
   )
-  // Whoever comes from Cozystack has them in the Secret for users.
+  // Apps migrated from Cozystack have their passwords in the Secret for users.
   const stored = decoded(kept)
   const storedUsers = kept?.metadata.annotations?.[USERS] ?? '[]'
   return {

@@ -1,10 +1,10 @@
-/** What holds for all apps: settings of the cluster, and services that run for a tenant. */
+/** The values that all app templates get: cluster settings and the tenant's services. */
 import { NAMESPACES } from '../../api-server/index.ts'
 import { readSettings } from '../settings/index.ts'
 import type { World } from '../world.ts'
 import { askedOnce, kindsIn } from './once.ts'
 
-/** Labels of a namespace that say where its tenant's services run, and what its host is. */
+/** Namespace labels that give the location of its tenant's services, and its DNS domain. */
 const SERVICE = 'namespace.cozystack.io/'
 /** Group of what collects metrics. */
 const METRICS = 'operator.victoriametrics.com/v1beta1'

@@ -1,10 +1,10 @@
-/** What makes the API server know a kind of the group. */
+/** Builds the CustomResourceDefinitions of the Cozystack-compatible API groups. */
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import { OURS } from '../published/index.ts'
 
-/** Group of what tenants order. */
+/** The API group of tenants' apps. */
 export const APPS_GROUP = 'apps.cozystack.io'
-/** Group of what they say about their networks. */
+/** The API group of tenants' network settings. */
 export const SDN_GROUP = 'sdn.cozystack.io'
 const VERSION = 'v1alpha1'
 

@@ -1,4 +1,4 @@
-/** Kinds that Cozystack has, too: same names, same fields, in the same group. */
+/** Common code for Cozystack-compatible kinds, which have the same API group, names and fields. */
 export * from './definition.ts'
 export * from './install.ts'
 export * from './policy.ts'

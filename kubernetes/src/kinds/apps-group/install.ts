@@ -1,4 +1,7 @@
-/** Installs kinds and lets their controllers work, unless somebody else serves their group. */
+/**
+ * Installs the kinds of an API group and runs their controllers, unless another server provides the
+ * group.
+ */
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { type Installed, install } from '../installed/index.ts'
@@ -17,7 +20,7 @@ export interface App {
   controllers(world: World): readonly Controller[]
 }
 
-/** All that has to be there for a kind. */
+/** The objects to install for a kind. */
 export function installedFor({ definition, objects = [] }: App): readonly Installed[] {
   return [{ kind: DEFINITIONS, object: definition }, ...objects, ...fieldWarnings(definition)]
 }
@@ -50,7 +53,7 @@ function installApps(
   serving: Serving,
 ): Controller {
   const parts = apps.flatMap(installedFor)
-  // Without the kinds nobody can order anything.
+  // Without the CRDs, no app can be created.
   const kinds = parts.filter(({ kind }) => kind === DEFINITIONS)
   const all = new Map(
     [...kinds, ...parts].map((one) => [`${one.kind.plural} ${one.object.metadata.name}`, one]),

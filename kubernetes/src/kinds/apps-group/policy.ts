@@ -1,4 +1,6 @@
-/** Rules by which the API server judges objects itself, whether the layer runs or not. */
+/**
+ * Builds ValidatingAdmissionPolicies, which the API server enforces even while the layer is down.
+ */
 import type { ObjectKind } from '../../api-server/index.ts'
 import type { Installed } from '../installed/index.ts'
 import { OURS } from '../published/index.ts'
@@ -15,7 +17,7 @@ const BINDINGS: ObjectKind = {
   plural: 'validatingadmissionpolicybindings',
 }
 
-/** A policy for the whole cluster, and what makes it count. */
+/** A cluster-wide policy and its binding. */
 export function admissionPolicy(
   name: string,
   action: 'Deny' | 'Warn',

@@ -1,6 +1,6 @@
 /**
- * Whether a group is Keelson's to serve. Cozystack serves it by an APIService, which wins over
- * definitions; what it shows is not to be touched, and removing it is the switch-over.
+ * Detects whether Keelson or Cozystack serves an API group. Cozystack's APIService takes precedence
+ * over CRDs, and its objects must not be touched. Removing it switches the group to Keelson.
  */
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { World } from '../world.ts'
@@ -21,7 +21,7 @@ export interface ApiService extends KubeObject {
   }
 }
 
-/** Who else serves the group, and where. */
+/** Another server of the group, and its location. */
 export interface Server {
   /** The object that says so. */
   readonly object: KubeObject
@@ -29,7 +29,7 @@ export interface Server {
   readonly service: string
 }
 
-/** Finds who else serves a group among all there are. */
+/** Finds another server of a group among all APIServices. */
 export function otherServer(services: Iterable<ApiService>, group: string): Server | undefined {
   for (const { metadata, spec } of services)
     if (spec.group === group && spec.service)
@@ -40,14 +40,14 @@ export function otherServer(services: Iterable<ApiService>, group: string): Serv
   return undefined
 }
 
-/** Who serves the group, as long as one watches. */
+/** The current server of a group. */
 export interface Serving {
   /** Undefined if the group is Keelson's. */
   other(): Promise<Server | undefined>
   onChange(listen: () => void): void
 }
 
-/** Watches who serves a group. */
+/** Watches which server provides a group. */
 export function servingOf({ objects }: Pick<World, 'objects'>, group: string): Serving {
   const services = objects<ApiService>(API_SERVICES)
   return {

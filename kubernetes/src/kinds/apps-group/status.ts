@@ -1,9 +1,9 @@
-/** What is told on an object of the group: facts with a reason, and when they began. */
+/** Writes the status and conditions of Cozystack-compatible objects. */
 import { sameData } from '@keelson/shared/model'
 import { type KubeObject, keyOf, type ObjectKind } from '../../api-server/index.ts'
 import type { World } from '../world.ts'
 
-/** A fact about an object. */
+/** A condition without its transition time. */
 export interface Fact {
   /** Name in CamelCase, such as "Ready". */
   readonly type: string
@@ -14,7 +14,7 @@ export interface Fact {
   readonly message: string
 }
 
-/** A fact as it stands on an object. */
+/** A condition as stored on an object. */
 export interface Condition extends Fact {
   readonly lastTransitionTime: string
   readonly observedGeneration?: number
@@ -29,7 +29,7 @@ export interface AppObject extends KubeObject {
   }
 }
 
-/** The status that an object should have: the time of a fact that still holds stays. */
+/** The status that an object should have. Unchanged conditions keep their transition time. */
 export function statusOf(
   { metadata, status = {} }: AppObject,
   facts: readonly Fact[],
@@ -47,10 +47,7 @@ export function statusOf(
   return { ...fields, conditions, observedGeneration }
 }
 
-/**
- * Tells facts and other fields of the status on an object; all conditions it has are replaced, and
- * a field that is null is removed.
- */
+/** Replaces all conditions and sets other status fields. A null field is removed. */
 export async function report(
   { api, now }: Pick<World, 'api' | 'now'>,
   kind: ObjectKind,

@@ -1,7 +1,7 @@
 /**
- * What kubectl says at once of fields that change nothing. The kinds keep such fields, so the API
- * server would be silent. It judges by itself, whether the layer runs or not, and refuses nothing:
- * a rule that cannot be computed is left out.
+ * Admission warnings for fields that have no effect. The CRDs preserve such fields, so kubectl
+ * would otherwise say nothing. The API server evaluates the rules without the layer and never
+ * refuses; a rule that cannot be evaluated is skipped.
  */
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Installed } from '../installed/index.ts'
@@ -95,8 +95,8 @@ function notesOn(schema: Schema, value: string, path: string, depth: number): re
 }
 
 /**
- * CEL that asks for the known name which is near. It cannot count letters that differ; but whoever
- * mistypes one leaves the first or the second half of a name as it is.
+ * CEL that suggests a similar known name. It cannot compute an edit distance, but a single typo
+ * leaves the first or second half of a name intact.
  */
 function suggestionFor(word: string, known: readonly string[]): string {
   const halves = known.map((name) => {

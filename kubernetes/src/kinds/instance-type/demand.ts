@@ -1,8 +1,8 @@
-/** What a machine of a type demands of its host. */
+/** Converts a KubeVirt instance type to a VM's compute demand. */
 import { type ComputeDemand, CpuPolicy, type DeepPartial, NumaPolicy } from '@keelson/shared/api'
 import { amountOf } from '../../api-server/index.ts'
 
-/** A type as KubeVirt's objects describe it, as far as it decides where a machine can live. */
+/** A type as KubeVirt's objects describe it, as far as it decides where a VM can live. */
 export interface TypeSpec {
   readonly cpu: {
     readonly guest: number

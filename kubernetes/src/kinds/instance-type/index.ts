@@ -1,4 +1,4 @@
-/** Instance types: how many CPUs and how much memory the names of sizes stand for. */
+/** Resolves the names of instance types to CPUs and memory. */
 import type { ApiServer, KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { TypeSpec } from './demand.ts'
 import { KNOWN_TYPES } from './table.ts'
@@ -16,7 +16,7 @@ const PREFERENCES: ObjectKind = {
   plural: 'virtualmachineclusterpreferences',
 }
 
-/** A type, and whether KubeVirt has an object of it that machines can refer to. */
+/** A type, and whether KubeVirt has an object of it that VMs can refer to. */
 export interface InstanceType {
   readonly spec: TypeSpec
   readonly isObject: boolean

@@ -43,7 +43,7 @@ const NETWORK = [
 
 interface Series {
   readonly sizes: readonly string[]
-  /** Whether each virtual CPU has one of the host to itself, and the emulator one more. */
+  /** Whether each vCPU is pinned to a dedicated host CPU, with one more for the emulator. */
   readonly dedicated?: true
   /** Whether the guest sees the NUMA nodes that it lies on. */
   readonly numa?: true

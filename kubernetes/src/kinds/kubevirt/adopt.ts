@@ -1,7 +1,7 @@
 /**
- * Machines that others make in KubeVirt, such as the nodes of tenants' clusters, take room and
- * quota like all others: each has a record. Kubernetes finds their first host, the coordinator any
- * other.
+ * Creates records for KubeVirt VMs made outside Keelson, such as the nodes of tenant clusters, so
+ * that they count against capacity and quota. Kubernetes chooses their first node, and the
+ * coordinator any later one.
  */
 import { type DeepPartial, VirtualMachineSpec } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
@@ -19,10 +19,10 @@ import { claimsOf, typeName, writtenSize } from './template.ts'
 
 /** The key for which it is looked whether there is an engine. */
 const FIND = 'engine'
-/** How often it is tried again to find room for one. */
+/** The retry interval for finding capacity for a VM. */
 const AGAIN_MS = 60_000
 
-/** Makes the controller; its keys are "namespace/name". */
+/** Creates the controller; its keys are "namespace/name". */
 export function adoptMachines(world: World): Controller {
   const { api, cluster, tell } = world
   const { virtualMachines } = cluster

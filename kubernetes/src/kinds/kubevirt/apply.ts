@@ -1,12 +1,12 @@
-/** Applies objects when something has changed, on either side. */
+/** Applies a Kubernetes object only if its desired or live version has changed. */
 import { digestOf, type KubeObject, keyOf, type ObjectKind } from '../../api-server/index.ts'
 import type { World } from '../world.ts'
 
-/** Even what nobody seems to have changed is written again after this time. */
+/** Even objects that seem unchanged are reapplied after this time. */
 const TRUSTED_MS = 600_000
 /**
- * On an object with a generation: "digest-generation" as it was written. Who starts anew need not
- * write all of them again, and sees whether somebody changed one meanwhile.
+ * Annotation on objects with a generation: "digest-generation" as written. After a restart, it
+ * avoids rewriting every object and reveals external changes.
  */
 const APPLIED = 'keelson.io/applied'
 

@@ -1,6 +1,6 @@
 /**
- * Claims for volumes that exist. The claim names its volume, and the labels of the volume name the
- * claim: from these the object between the two is made, now and whenever it is lost.
+ * Creates PersistentVolumeClaims for existing volumes. The claim names its volume and the volume's
+ * labels name the claim, so the PersistentVolume can be created, and recreated if it is lost.
  */
 import type { Volume } from '@keelson/shared/api'
 import { ifFound, isCode } from '@keelson/shared/errors'
@@ -32,7 +32,7 @@ export function claimObject(volume: Volume, claiming: Claiming): KubeObject & { 
     ...(owner && { ownerReferences: owner }),
   }
   const claim = {
-    // A machine that moves has its disks on two hosts for a moment; a single copy stays.
+    // A migrating VM briefly has its disks on two nodes; an unreplicated volume stays on one.
     accessModes: [isReplicated(volume) ? 'ReadWriteMany' : 'ReadWriteOnce'],
     resources: { requests: { storage: `${volume.spec!.sizeBytes / 1_024n}Ki` } },
     storageClassName: storageClass,
@@ -49,7 +49,7 @@ export function claimObject(volume: Volume, claiming: Claiming): KubeObject & { 
   return { metadata: { ...metadata, annotations }, spec: { source: fill, pvc: claim } }
 }
 
-/** Makes the function that gives a volume its claim; it tells what is in the way, if anything. */
+/** Creates the function that gives a volume its claim and returns the obstacle, if any. */
 export function createClaimer({ api, cluster, objects }: World) {
   const claims = objects<Claim>(CLAIMS)
   return async (volume: Volume, claiming: Claiming): Promise<string | undefined> => {

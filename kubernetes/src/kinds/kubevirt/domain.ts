@@ -1,4 +1,4 @@
-/** CPUs, memory and devices of a guest in KubeVirt's words. */
+/** Builds the CPUs, memory and devices of a KubeVirt domain spec. */
 import {
   type ComputeDemand,
   ConfidentialMode,
@@ -39,7 +39,7 @@ export const WINDOWS = {
   },
 } as const
 
-/** CPUs and memory, for a machine whose type KubeVirt does not know. */
+/** CPUs and memory, for a VM whose type KubeVirt does not know. */
 export function sizeOf(compute: ComputeDemand, sockets = 1) {
   const { cpuFeatures, cpuModel, hugepageSizeBytes, memoryBytes, vcpus } = compute
   const isDedicated = compute.cpuPolicy === CpuPolicy.CPU_POLICY_DEDICATED
@@ -78,7 +78,7 @@ const NOT_ASKED_FOR: ReadonlySet<ConfidentialMode> = new Set([
   ConfidentialMode.CONFIDENTIAL_MODE_TDX,
 ])
 
-/** Why KubeVirt cannot be asked for such a machine; undefined if it can. */
+/** Why KubeVirt cannot be asked for such a VM; undefined if it can. */
 export function askingProblem({ confidentialMode, devices }: ComputeDemand): string | undefined {
   if (NOT_ASKED_FOR.has(confidentialMode))
     return 'memory encryption with SEV-SNP or TDX is not supported with KubeVirt yet'

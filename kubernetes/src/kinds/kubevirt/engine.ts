@@ -1,4 +1,4 @@
-/** KubeVirt itself: whether a cluster has it, and its machines. */
+/** Detects whether KubeVirt is installed, and watches its VMs. */
 import { MACHINE, recordName } from '../../cluster/index.ts'
 import type { Mirror } from '../../mirror/index.ts'
 import { DEFINITIONS } from '../published/index.ts'
@@ -13,7 +13,7 @@ import {
   VIRTUAL_MACHINES,
 } from './objects.ts'
 
-/** Machines of KubeVirt, by "namespace/name". */
+/** VMs of KubeVirt, by "namespace/name". */
 export interface Engine {
   readonly machines: Mirror<EngineMachine>
   readonly instances: Mirror<Instance>
@@ -36,15 +36,15 @@ export function isInstalled({ api, now }: Pick<World, 'api' | 'now'>, definition
   }
 }
 
-/** Told of each object that changes: its key, and the name that its machine has in Keelson. */
+/** Called for each changed object, with its key and its VM's name in Keelson. */
 type Listener = (key: string, machine: string) => void
 
-/** Finds the engine. It is watched from when it is there: watching what is not fails for ever. */
+/** Starts watching once KubeVirt is installed, because a watch on a missing kind fails forever. */
 export function engineIn(world: World) {
   const isThere = isInstalled(world, `${VIRTUAL_MACHINES.plural}.kubevirt.io`)
   let engine: Engine | undefined
   let listen: Listener = () => undefined
-  /** Names of machines by the keys of their objects, which are gone when that is told. */
+  /** VM names by object key, because an object is already gone when its deletion is reported. */
   const names = new Map<string, string>()
   /** Keys of instances, by the keys of their open migrations. */
   const open = new Map<string, string>()

@@ -1,4 +1,5 @@
+/** The finalizer that keeps VMs and disks until their KubeVirt and CDI objects are gone. */
 import { finalizerNamed } from '../../api-server/index.ts'
 
-/** Machines and disks stay until what KubeVirt and CDI made for them is gone. */
+/** VMs and disks remain until their KubeVirt and CDI objects are gone. */
 export const { hold, isHeld, letGo } = finalizerNamed('keelson.io/cleanup')

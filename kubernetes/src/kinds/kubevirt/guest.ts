@@ -1,10 +1,10 @@
-/** What KubeVirt has to know of a machine besides its record. */
+/** The guest configuration that KubeVirt needs in addition to a VM's record. */
 import type { InterfaceModel } from '@keelson/shared/api'
 import type { OwnerReference } from '../../api-server/index.ts'
 
 /** A disk as the guest sees it. */
 export interface GuestDisk {
-  /** Unique within the machine. */
+  /** Unique within the VM. */
   readonly name: string
   /** PersistentVolumeClaim with its data. */
   readonly claim: string
@@ -42,14 +42,16 @@ export interface Guest {
   readonly preference?: string
   /** CPU model that was asked for besides the type. */
   readonly cpuModel?: string
-  /** Sockets that its CPUs are spread over; 1 unless told. */
+  /** Number of CPU sockets; 1 by default. */
   readonly sockets?: number
-  /** What its firmware calls it: cloud-init begins anew when that changes. */
+  /** The firmware UUID; cloud-init runs again when it changes. */
   readonly uuid: string
   /** What boots it, in KubeVirt's words. */
   readonly bootloader?: { readonly bios: object } | { readonly efi: { secureBoot: boolean } }
   readonly disks: readonly GuestDisk[]
-  /** Resources of its host devices, each as often as it gets one, without those of its type. */
+  /**
+   * Resource names of its host devices, one entry per device, excluding those of its instance type.
+   */
   readonly devices: readonly string[]
   /** Besides the network of pods, or instead of it if one is called "default". */
   readonly networks: readonly GuestNetwork[]

@@ -1,4 +1,4 @@
-/** KubeVirt runs the machines that Keelson places: its objects, and what it reports. */
+/** The KubeVirt engine: runs the VMs that Keelson places, and reports their status. */
 export * from './adopt.ts'
 export * from './apply.ts'
 export * from './claims.ts'

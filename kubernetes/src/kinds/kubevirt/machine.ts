@@ -1,4 +1,7 @@
-/** A machine of Keelson as KubeVirt runs it: bound to the hosts that keep room for it. */
+/**
+ * Builds the KubeVirt VirtualMachine for a Keelson VM, pinned to the nodes that reserve capacity
+ * for it.
+ */
 import { GuestOs, type VirtualMachine } from '@keelson/shared/api'
 import { MACHINE } from '../../cluster/index.ts'
 import { OURS } from '../published/index.ts'
@@ -7,10 +10,10 @@ import type { Guest } from './guest.ts'
 import type { EngineMachine, Instance } from './objects.ts'
 import { runStrategyOf } from './strategy.ts'
 
-/** Annotation that an instance has from its machine: which start it is of. */
+/** Annotation that an instance inherits from its VM: the start that it belongs to. */
 const STARTS = 'keelson.io/starts'
 
-/** Whether a restart was asked for since an instance was made, which the next one would be of. */
+/** Whether a restart was requested after the instance was created. */
 export function isOfEarlierStart({ metadata }: Instance, { spec }: EngineMachine): boolean {
   const startsOf = (annotations?: Readonly<Record<string, string>>) =>
     Number(annotations?.[STARTS] ?? 0)
@@ -46,7 +49,7 @@ export function engineMachine(
         metadata: {
           labels,
           annotations: {
-            // A machine on the network of pods moves, too; there it gets another address.
+            // A VM on the pod network can migrate too, but gets a new address.
             'kubevirt.io/allow-pod-bridge-network-live-migration': 'true',
             ...(status?.starts && { [STARTS]: String(status.starts) }),
           },
@@ -55,7 +58,7 @@ export function engineMachine(
           ...(nodes.length > 0 && { affinity: { nodeAffinity: affinityTo(nodes) } }),
           ...(architecture && { architecture }),
           ...(hostname && tenant === meta!.tenant && { hostname }),
-          // Who drains a node waits while Keelson moves the machine to where there is room.
+          // A node drain waits while Keelson migrates the VM to a node with capacity.
           evictionStrategy: 'External',
           terminationGracePeriodSeconds: 30,
           domain: {

@@ -1,4 +1,4 @@
-/** Machines that run and go to another host: live, when the coordinator says so. */
+/** Drives the KubeVirt live migrations that the coordinator requests. */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isOurs, OURS } from '../published/index.ts'
@@ -7,12 +7,12 @@ import { HOSTNAME, isReplaceable } from './foreign-migration.ts'
 import { hasEnded, type Instance, MIGRATIONS, type Migration } from './objects.ts'
 import { admits, type Places, type Target } from './places.ts'
 
-/** Label by which KubeVirt finds the migrations of a machine. */
+/** Label by which KubeVirt finds a VM's migrations. */
 const OF_INSTANCE = 'kubevirt.io/vmi-name'
 /** How long a migration may wait for the ResourceQuota to admit its target pod. */
 const QUOTA_WAIT_MS = 120_000
 
-/** What is to be done about the way of a machine. */
+/** The next action for a VM's migration. */
 export interface Move {
   readonly begin?: Migration
   /** Ways that lead where it does not go any more, and those that have failed. */
@@ -21,7 +21,7 @@ export interface Move {
   readonly trouble: string
 }
 
-/** Plans the way to a node; without a target the machine is to stay where it is. */
+/** Plans the migration to a node. Without a target, the VM stays. */
 export function planMove(
   { metadata, status }: Instance,
   there: readonly Migration[],
@@ -72,18 +72,18 @@ function isEvicted({ spec, status }: Instance): boolean {
   return isLeaving && !String(spec.evictionStrategy).startsWith('LiveMigrate')
 }
 
-/** KubeVirt takes a new place over to a running machine within this time, if it ever does. */
+/** KubeVirt propagates a new placement to a running VM within this time, if at all. */
 const TAKEN_OVER_MS = 30_000
 
 /**
- * Makes the function that follows what the coordinator, or who drains a node, wants of a running
- * machine. It tells what hinders it; a trouble that is told ends the move.
+ * Returns a function that carries out a migration requested by the coordinator or a node drain.
+ * That returns any obstacle; reporting one ends the migration.
  */
 export function createMover(
   { api, cluster, now }: Pick<World, 'api' | 'cluster' | 'now'>,
   places: Pick<Places, 'hostNamed' | 'target'>,
 ) {
-  /** Since when machines wait for KubeVirt to know their new place. */
+  /** When each VM began waiting for KubeVirt to pick up its new placement. */
   const waiting = new Map<string, number>()
 
   /** Asks the coordinator for the move that Kubernetes wants, if any; returns its refusal. */

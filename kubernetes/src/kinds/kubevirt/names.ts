@@ -1,4 +1,4 @@
-/** Which object of KubeVirt runs which machine. */
+/** Maps Keelson VMs to their KubeVirt objects. */
 import type { KubernetesObject, VirtualMachine } from '@keelson/shared/api'
 import { machineNamespace } from '../../cluster/index.ts'
 import { VIRTUAL_MACHINES } from './objects.ts'
@@ -6,7 +6,7 @@ import { VIRTUAL_MACHINES } from './objects.ts'
 /** What stands before the names of objects that are made for a VMInstance, as in Cozystack. */
 export const INSTANCE_PREFIX = 'vm-instance-'
 
-/** Key of the VirtualMachine of KubeVirt that runs a machine: "namespace/name". */
+/** Key of the VirtualMachine of KubeVirt that runs a VM: "namespace/name". */
 export function engineKey({ meta }: VirtualMachine): string {
   const { kubernetes, name, tenant } = meta!
   if (!kubernetes) return `${machineNamespace(tenant)}/${name}`
@@ -14,7 +14,7 @@ export function engineKey({ meta }: VirtualMachine): string {
   return `${kubernetes.namespace}/${prefix}${kubernetes.name}`
 }
 
-/** Whether a machine is run by an object of KubeVirt that somebody else made. */
+/** Whether a VM is run by a KubeVirt object that Keelson did not create. */
 export function isTheirs(object: KubernetesObject | undefined): boolean {
   return object?.kind === VIRTUAL_MACHINES.kind
 }

@@ -1,4 +1,4 @@
-/** Objects of KubeVirt, and of CDI, which fills volumes for it, as far as they are used here. */
+/** The kinds and types of the KubeVirt and CDI objects that the layer uses. */
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 
 const kubevirt = (kind: string, plural: string): ObjectKind => ({
@@ -8,16 +8,16 @@ const kubevirt = (kind: string, plural: string): ObjectKind => ({
   namespaced: true,
 })
 
-/** Machines as they should be. */
+/** KubeVirt's VirtualMachines. */
 export const VIRTUAL_MACHINES = kubevirt('VirtualMachine', 'virtualmachines')
-/** Machines that run. */
+/** KubeVirt's VirtualMachineInstances. */
 export const INSTANCES = kubevirt('VirtualMachineInstance', 'virtualmachineinstances')
-/** Machines on their way to other hosts. */
+/** KubeVirt's VirtualMachineInstanceMigrations. */
 export const MIGRATIONS = kubevirt(
   'VirtualMachineInstanceMigration',
   'virtualmachineinstancemigrations',
 )
-/** Claims that are filled with something. */
+/** CDI's DataVolumes. */
 export const DATA_VOLUMES: ObjectKind = {
   apiVersion: 'cdi.kubevirt.io/v1beta1',
   kind: 'DataVolume',
@@ -33,7 +33,7 @@ export interface EngineCondition {
   readonly message?: string
 }
 
-/** A machine as it should be. */
+/** A KubeVirt VirtualMachine. */
 export interface EngineMachine extends KubeObject {
   readonly spec: {
     readonly runStrategy?: string
@@ -63,13 +63,13 @@ interface InstanceSpec {
   readonly [field: string]: unknown
 }
 
-/** A machine that runs. */
+/** A VirtualMachineInstance: a running VM. */
 export interface Instance extends KubeObject {
   readonly spec: InstanceSpec
   readonly status?: {
     readonly phase?: string
     readonly nodeName?: string
-    /** Node that it has to leave, because somebody drains it. */
+    /** The node that it must leave because of a drain. */
     readonly evacuationNodeName?: string
     readonly conditions?: readonly EngineCondition[]
     readonly interfaces?: readonly {
@@ -89,7 +89,7 @@ export interface Instance extends KubeObject {
   }
 }
 
-/** The way of a machine to another host. */
+/** A VirtualMachineInstanceMigration. */
 export interface Migration extends KubeObject {
   readonly spec: {
     readonly vmiName: string
@@ -110,7 +110,7 @@ export function hasEnded({ status }: Migration): boolean {
   return status?.phase === 'Succeeded' || status?.phase === 'Failed'
 }
 
-/** A claim that is filled with something. */
+/** A CDI DataVolume: a claim with initial content. */
 export interface DataVolume extends KubeObject {
   readonly status?: {
     readonly phase?: string

@@ -1,26 +1,26 @@
-/** The hosts of a machine as nodes of Kubernetes. */
+/** Translates the Keelson nodes of a VM to Kubernetes nodes. */
 import { ConditionStatus, type VirtualMachine } from '@keelson/shared/api'
 import { nodesIn } from '../node/index.ts'
 import type { World } from '../world.ts'
 import { HOSTNAME } from './foreign-migration.ts'
 import type { Instance } from './objects.ts'
 
-/** A node that a machine is to go to. */
+/** A node that a VM is to go to. */
 export interface Target {
   readonly node: string
   /** What its label `kubernetes.io/hostname` says. */
   readonly hostname: string
 }
 
-/** Where machines may run. */
+/** Where VMs may run. */
 export interface Places {
   readonly listed: Promise<void>
   hostOf(node: string): string
   /** The Keelson node with this label `kubernetes.io/hostname`. */
   hostNamed(hostname: string): string
   /**
-   * Nodes where a machine may run, its own first. None if it has no place, and while it is stopped
-   * to start elsewhere.
+   * The nodes where a VM may run, its own first. Empty if it is unplaced, or stopped to restart
+   * elsewhere.
    */
   of(machine: VirtualMachine): readonly string[]
   /** Whether it is to be stopped, and to start elsewhere. */
@@ -31,7 +31,7 @@ export interface Places {
   problem(machine: VirtualMachine): string | undefined
 }
 
-/** Watches which node is which host. */
+/** Watches the mapping between Kubernetes and Keelson nodes. */
 export function placesIn(world: World): Places {
   const { all, hostOf, listed } = nodesIn(world)
   const nodesOf = (host: string) => [...all().keys()].filter((node) => hostOf(node) === host)
@@ -73,7 +73,7 @@ function mustStop({ status }: VirtualMachine): boolean {
   return targetNode !== '' && live?.status === ConditionStatus.CONDITION_STATUS_FALSE
 }
 
-/** Whether a running machine is allowed on a node: its affinity is what it was started with. */
+/** Whether a running VM is allowed on a node: its affinity is what it was started with. */
 export function admits({ spec }: Instance, node: string): boolean {
   const rule = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution
   const terms = rule?.nodeSelectorTerms ?? []

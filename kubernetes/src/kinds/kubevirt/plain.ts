@@ -1,4 +1,6 @@
-/** Guests of machines that were made without Kubernetes, as by `keelson vm create`. */
+/**
+ * Builds the guest configuration of VMs created through Keelson's API, as by `keelson vm create`.
+ */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import { claimOf, machineNamespace } from '../../cluster/index.ts'

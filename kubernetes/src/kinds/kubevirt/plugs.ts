@@ -1,7 +1,7 @@
 /**
- * Machines in networks of Keelson. The plugin "ovs" of Multus puts a device into the bridge of the
- * host and writes the name of its port on it, by which OVN knows it. A port is one machine's, so
- * each has a NetworkAttachmentDefinition of its own.
+ * Connects KubeVirt VMs to Keelson networks. Multus's "ovs" plugin adds an interface to the node's
+ * bridge and tags it with its OVN port name. A port belongs to one VM, so each has its own
+ * NetworkAttachmentDefinition.
  */
 import type { VirtualMachine, VirtualMachineInterfaceStatus } from '@keelson/shared/api'
 import { type KubeObject, keyOf, type ObjectKind } from '../../api-server/index.ts'
@@ -12,17 +12,17 @@ import { createApplier } from './apply.ts'
 import { isInstalled } from './engine.ts'
 import type { Guest, GuestNetwork } from './guest.ts'
 
-/** What Multus reads. */
+/** Multus's NetworkAttachmentDefinitions. */
 export const ATTACHMENTS: ObjectKind = {
   apiVersion: 'k8s.cni.cncf.io/v1',
   kind: 'NetworkAttachmentDefinition',
   plural: 'network-attachment-definitions',
   namespaced: true,
 }
-/** Bridge of each host that has networks of Keelson. */
+/** The bridge on every node with Keelson networks. */
 const BRIDGE = 'br-keelson'
 
-/** Interfaces that are in networks of Keelson, and not in those that only hosts know. */
+/** Interfaces that are in networks of Keelson, and not in those that only nodes know. */
 export function portsOf({ status }: VirtualMachine): readonly VirtualMachineInterfaceStatus[] {
   return status!.interfaces.filter(({ portKey }) => portKey !== undefined)
 }
@@ -51,7 +51,7 @@ export function createPlugs(world: World) {
   const { api, cluster } = world
   const apply = createApplier(world)
   const hasMultus = isInstalled(world, `${ATTACHMENTS.plural}.k8s.cni.cncf.io`)
-  /** Names of ports, which stay: by machine and interface. */
+  /** Port names, which never change, by VM and interface. */
   const known = new Map<string, string>()
 
   async function portId({ meta, status }: VirtualMachine, nic: string, network: string) {
@@ -76,7 +76,7 @@ export function createPlugs(world: World) {
       const networks: GuestNetwork[] = []
       for (const network of guest.networks) {
         const port = ports.get(network.name)
-        // Somebody may lead into a network of this name by a definition of his own.
+        // A user may have their own attachment definition for a network of this name.
         const theirs = port && (await api.get(ATTACHMENTS, `${guest.namespace}/${network.network}`))
         if (!port || theirs) {
           networks.push(network)
@@ -94,7 +94,7 @@ export function createPlugs(world: World) {
       }
       return { ...guest, networks }
     },
-    /** Takes away what was made for a machine in a namespace. */
+    /** Removes the objects created for a VM in a namespace. */
     async unplug(machine: VirtualMachine, namespace: string): Promise<void> {
       if (portsOf(machine).length === 0 || !(await hasMultus())) return
       const query = { labelSelector: `${MACHINE}=${machine.meta!.name}` }

@@ -1,4 +1,4 @@
-/** What KubeVirt says of a machine, in the coordinator's words. */
+/** Converts a VM's KubeVirt status to an engine report for the coordinator. */
 import { type EngineReport, VirtualMachinePhase as Phase } from '@keelson/shared/api'
 import { sameData } from '@keelson/shared/model'
 import type { EngineCondition, EngineMachine, Instance } from './objects.ts'
@@ -6,14 +6,14 @@ import type { EngineCondition, EngineMachine, Instance } from './objects.ts'
 /** Name of the engine in reports. */
 export const ENGINE = 'KubeVirt'
 
-/** Phases of a running machine that mean that it does not run yet. */
+/** Instance phases in which the VM is not running yet. */
 const BEFORE_RUNNING = ['Pending', 'Scheduling', 'Scheduled', 'WaitingForSync', undefined, '']
-/** What a machine without an instance may say that ends nothing by itself. */
+/** Statuses of a VM without an instance that do not resolve on their own. */
 const BROKEN = ['CrashLoopBackOff']
 
 /**
- * The report about a machine from its two objects. Undefined while KubeVirt itself does not know:
- * its last word stays.
+ * The report about a VM from its two objects. Undefined while KubeVirt itself does not know: its
+ * last word stays.
  */
 export function engineReport(
   machine: EngineMachine | undefined,
@@ -63,7 +63,7 @@ function phaseOf(
     : Phase.VIRTUAL_MACHINE_PHASE_RUNNING
 }
 
-/** Conditions that hinder a machine while they do not hold. */
+/** Conditions that block a VM while they do not hold. */
 const NEEDED = ['PodScheduled', 'Synchronized', 'DataVolumesReady']
 
 function troubleOf(conditions: readonly EngineCondition[]): string {

@@ -1,4 +1,4 @@
-/** Machines that Keelson has placed are run by KubeVirt, and it is told how they fare. */
+/** The controller that runs placed VMs on KubeVirt and reports their status to the coordinator. */
 
 import type { KubernetesObject, VirtualMachine } from '@keelson/shared/api'
 import type { KubeObject } from '../../api-server/index.ts'
@@ -19,15 +19,15 @@ import { createPlugs } from './plugs.ts'
 import { ENGINE, engineReport, isKnown } from './report.ts'
 import { isForKubeVirt } from './selection.ts'
 
-/** What an object says of its machine's guest, or what it waits for as a sentence. */
+/** What an object says of its VM's guest, or what it waits for as a sentence. */
 export type GuestOf = (machine: VirtualMachine, object: KubernetesObject) => Promise<Guest | string>
 
 /** How often it is looked whether what was missing is there. */
 const AGAIN_MS = 15_000
-/** How often a machine on its way is looked at. */
+/** How often a VM in transition is checked. */
 const SOON_MS = 5_000
 
-/** A machine with its objects, as they are now. */
+/** A VM with its current objects. */
 interface Scene {
   readonly machine: VirtualMachine
   readonly seen: EngineMachine | undefined
@@ -35,8 +35,8 @@ interface Scene {
 }
 
 /**
- * Makes the controller; its keys are names of machines. `guests` tells of each kind of object that
- * machines are made for how to find the guest.
+ * Creates the controller; its keys are VM names. `guests` says how to find the guest for each kind
+ * of object that VMs are created for.
  */
 export function runMachines(world: World, guests: Readonly<Record<string, GuestOf>>): Controller {
   const { virtualMachines } = world.cluster
@@ -57,7 +57,7 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
       : `no controller handles objects of kind ${kubernetes.kind}`
   }
 
-  /** Leads a machine where it is to run, and tells how it fares. */
+  /** Steers a VM to its assigned node, and reports its status. */
   async function lead({ instance, machine, seen }: Scene): Promise<number | undefined> {
     const isMigrating = (await engine.find())?.hasOpenMigration(engineKey(machine)) ?? false
     const trouble = instance ? await move(machine, instance, isMigrating) : ''
@@ -92,7 +92,7 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
       return AGAIN_MS
     }
     const wanted = engineMachine(machine, guest, places.of(machine))
-    // Said before it is true: from then on the machine is not forgotten before KubeVirt lets go.
+    // Reported in advance, so that the VM's record stays until KubeVirt releases it.
     if (!machine.status!.engine) await tell({ ...scene, seen: wanted }, '')
     await apply(VIRTUAL_MACHINES, wanted, seen)
     const { instance } = scene
@@ -107,7 +107,7 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
     return machine.status!.engine && lead({ ...scene, seen: seen ?? wanted })
   }
 
-  /** Takes the machine away from KubeVirt; says so when nothing of it is left. */
+  /** Removes the VM from KubeVirt, and reports when nothing is left of it. */
   async function end({ instance, machine, seen }: Scene): Promise<undefined> {
     if (seen && isOurs(seen)) {
       if (!seen.metadata.deletionTimestamp) await world.api.remove(VIRTUAL_MACHINES, seen)
@@ -144,7 +144,10 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
   }
 }
 
-/** Hosts keep machines that they ran before there was a layer: two guests would share a disk. */
+/**
+ * Agents keep the VMs they ran before the Kubernetes layer existed, or two guests would share a
+ * disk.
+ */
 function isRunElsewhere({ status }: VirtualMachine): boolean {
   return status?.engine !== undefined && status.engine.name !== ENGINE
 }

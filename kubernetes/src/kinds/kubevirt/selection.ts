@@ -9,7 +9,7 @@ import { ENGINE } from './report.ts'
 
 const REPORT_INTERVAL_MS = 10_000
 
-/** Makes the controller that tells the coordinator whether KubeVirt is installed. */
+/** Creates the controller that tells the coordinator whether KubeVirt is installed. */
 export function reportKubeVirt({ api, cluster }: World): Controller {
   return {
     name: 'kubevirt',

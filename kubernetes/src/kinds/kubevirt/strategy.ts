@@ -1,3 +1,4 @@
+/** Converts between KubeVirt run strategies and Keelson run policies. */
 import { RunPolicy } from '@keelson/shared/api'
 
 const POLICIES: Readonly<Record<string, RunPolicy>> = {
@@ -8,7 +9,7 @@ const POLICIES: Readonly<Record<string, RunPolicy>> = {
   Once: RunPolicy.RUN_POLICY_ONCE,
 }
 
-/** When a machine runs by its object; older ones say whether. */
+/** The run policy of an object. Older objects only have a boolean. */
 export function runPolicyOf(spec: {
   readonly runStrategy?: string
   readonly running?: boolean

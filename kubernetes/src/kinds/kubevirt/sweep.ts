@@ -1,4 +1,4 @@
-/** Claims that were made here go when their volumes have gone. */
+/** Deletes the claims that the layer created, once their volumes are gone. */
 import type { Controller } from '../../controllers/index.ts'
 import {
   CLAIMS,
@@ -10,7 +10,7 @@ import {
 import { isOurs } from '../published/index.ts'
 import type { World } from '../world.ts'
 
-/** Makes the controller; its keys are names of volumes, which their objects share. */
+/** Creates the controller; its keys are names of volumes, which their objects share. */
 export function sweepClaims({ api, cluster, objects }: World): Controller {
   const claims = objects<Claim>(CLAIMS)
   const there = objects<PersistentVolume>(PERSISTENT_VOLUMES)

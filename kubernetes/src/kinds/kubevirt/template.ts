@@ -1,4 +1,4 @@
-/** What a VirtualMachine of KubeVirt that somebody else made demands, and which claims it uses. */
+/** Reads the size and claims of a KubeVirt VirtualMachine created outside Keelson. */
 import type { TypeSpec } from '../instance-type/index.ts'
 import type { EngineMachine } from './objects.ts'
 

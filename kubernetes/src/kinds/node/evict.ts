@@ -1,6 +1,6 @@
 /**
- * A host that Keelson drains is left by its pods first: they hold the volumes that are to move.
- * They are evicted rather than deleted, so that PodDisruptionBudgets hold.
+ * Evicts the pods of a node that Keelson drains, because they hold the volumes that must move.
+ * Eviction, unlike deletion, respects PodDisruptionBudgets.
  */
 import type { VirtualMachine, VirtualMachineDiskStatus } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
@@ -34,7 +34,7 @@ export interface Attachment extends KubeObject {
   }
 }
 
-/** Whether a pod has to leave a host that is emptied: not what belongs to the host itself. */
+/** Whether a pod must leave a draining node; pods that belong to the node itself stay. */
 export function hasToLeave({ metadata, status }: RunningPod): boolean {
   const isOfHost =
     (metadata.ownerReferences ?? []).some(({ kind }) => kind === 'DaemonSet') ||
@@ -43,7 +43,7 @@ export function hasToLeave({ metadata, status }: RunningPod): boolean {
 }
 
 /**
- * What has to leave before the rest is moved. Machines that the coordinator knows are a part of the
+ * What has to leave before the rest is moved. VMs that the coordinator knows are a part of the
  * rest: it migrates them, or has them stopped, as their eviction policies say.
  */
 export function leavingFirst(
@@ -61,7 +61,7 @@ export function leavingFirst(
 
 const volumeOf = ({ volume }: VirtualMachineDiskStatus) => volume
 
-/** Makes the controller; its keys are names of nodes. */
+/** Creates the controller; its keys are names of nodes. */
 export function evictPods(world: World): Controller {
   const { api, cluster } = world
   const nodes = nodesIn(world)

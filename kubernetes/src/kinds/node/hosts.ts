@@ -1,4 +1,7 @@
-/** Which node of Kubernetes is which host of Keelson. */
+/**
+ * Maps Kubernetes nodes to Keelson nodes. This module calls the latter hosts, after their Host
+ * objects.
+ */
 import { DRIVER } from '@keelson/shared/csi'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { World } from '../world.ts'
@@ -20,30 +23,30 @@ export interface CsiNode extends KubeObject {
 }
 
 /**
- * Name of the host that a node is: what its agent told the kubelet, which knows it whatever the
- * node is called; without that the host of the same name.
+ * The Keelson node name of a Kubernetes node: the name that its agent registered with the kubelet,
+ * which may differ; otherwise the same name.
  */
 export function hostOf(node: string, csiNodes: ReadonlyMap<string, CsiNode>): string {
   const drivers = csiNodes.get(node)?.spec.drivers ?? []
   return drivers.find(({ name }) => name === DRIVER)?.nodeID ?? node
 }
 
-/** The nodes of a cluster, and the hosts they are. */
+/** The Kubernetes nodes and their Keelson nodes. */
 export interface Nodes {
   all(): ReadonlyMap<string, KubeNode>
   hostOf(node: string): string
-  /** Calls `look` with every node, and again whenever it or its host has changed. */
+  /** Calls `look` for every Kubernetes node, and again whenever it or its Keelson node changes. */
   follow(look: (node: string) => void): void
-  /** Resolves when it is known which host each node is. */
+  /** Resolves once every Kubernetes node is mapped to its Keelson node. */
   readonly listed: Promise<void>
 }
 
-/** Watches which node is which host. */
+/** Watches the mapping of Kubernetes nodes to Keelson nodes. */
 export function nodesIn({ cluster, objects }: World): Nodes {
   const nodes = objects<KubeNode>(NODES, ({ metadata, spec: { taints }, status }) => ({
     metadata,
     spec: taints ? { taints } : {},
-    // A node tells much more, such as all images that it has.
+    // A node's full status has much more, such as all its images.
     status: {
       conditions: (status?.conditions ?? []).map(({ status, type }) => ({ status, type })),
     },
@@ -55,7 +58,7 @@ export function nodesIn({ cluster, objects }: World): Nodes {
     hostOf: hostNow,
     follow(look) {
       const hosts = new Map<string, string>()
-      /** Nodes by their hosts: to go through all nodes for each host takes long with thousands. */
+      /** Kubernetes nodes by Keelson node: a full scan for each is slow with thousands of nodes. */
       const byHost = new Map<string, Set<string>>()
       const change = (node: string) => {
         const host = hostNow(node)

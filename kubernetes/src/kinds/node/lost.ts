@@ -1,20 +1,20 @@
-/** Hosts that are not heard: whether they are dead, and whom to tell what is waited for. */
+/** Decides whether an unreachable node is safely fenced, and explains the wait in pod events. */
 import { type Node, NodePhase, ReplicaRole, type Volume } from '@keelson/shared/api'
 import { type Cluster, usersOf } from '../../cluster/index.ts'
 
-/** Volumes that a host may still write to. */
+/** Volumes that a node may still write to. */
 export function usedOn(volumes: Iterable<Volume>, host: string): readonly Volume[] {
   return [...volumes].filter((volume) => usersOf(volume).includes(host))
 }
 
-/** Whether a host is not heard any more. */
+/** Whether the Keelson node is unreachable. */
 export function isSilent(host: Node | undefined): boolean {
   return host?.status?.phase === NodePhase.NODE_PHASE_OFFLINE
 }
 
 /**
- * Whether nothing on a silent host writes any more to what others could use: somebody who can tell
- * said so, or for each volume that was used there DRBD's majority proves it.
+ * Whether an unreachable node has stopped writing to shared data: it is confirmed off, or DRBD
+ * quorum proves it for each volume used there.
  */
 export async function isDead(
   { api }: Cluster,
@@ -41,7 +41,7 @@ async function isFree(attached: Promise<unknown>): Promise<boolean> {
   )
 }
 
-/** What a pod's events say while it waits for a silent host. */
+/** The event message for a pod that waits for an unreachable node. */
 export function waitingFor(host: Node, volumes: readonly string[]): string {
   const { name } = host.meta!
   const since = host.status?.offlineSince?.toISOString().slice(0, 19)

@@ -1,4 +1,4 @@
-/** What a node of Kubernetes says of the host it is. */
+/** Computes the labels and taints of a Kubernetes node from its Keelson node (host). */
 import { ConditionStatus, type Node } from '@keelson/shared/api'
 import { RACK_LABEL, SOUND } from '@keelson/shared/model'
 import type { KubeObject } from '../../api-server/index.ts'
@@ -34,8 +34,8 @@ export function isReady({ status }: KubeNode): boolean {
 }
 
 /**
- * The change that makes a node say what is known of its host, for a merge patch; undefined if it
- * says so. Labels of failure domains that somebody else set stay. `isOut`: its host is dead.
+ * The merge patch that syncs a Kubernetes node with its Keelson node; undefined if it is in sync.
+ * Failure domain labels set by others stay. `isOut`: the Keelson node is dead.
  */
 export function nodeChange(
   node: KubeNode,

@@ -1,6 +1,6 @@
 /**
- * Whose the Open vSwitch of a host is. Kube-OVN and OVN-Kubernetes run an OVN on it, and OVN's
- * manual calls a second one there highly experimental: it must not begin by accident.
+ * Labels nodes whose Open vSwitch is used by Kube-OVN or OVN-Kubernetes. OVN's manual calls a
+ * second instance on one switch highly experimental, so Keelson's must not start there by accident.
  */
 import type { VirtualMachine } from '@keelson/shared/api'
 import type { KubeObject } from '../../api-server/index.ts'
@@ -8,9 +8,9 @@ import type { Controller } from '../../controllers/index.ts'
 import type { World } from '../world.ts'
 import { nodesIn } from './hosts.ts'
 
-/** On a host: the network that has its switch, or SHARED. */
+/** Keelson node label: the CNI plugin that owns the node's Open vSwitch, or SHARED. */
 export const SWITCH_LABEL = 'csi.keelson.io/open-vswitch'
-/** Says that networks of Keelson are there all the same, because somebody knows what he does. */
+/** An administrator's override that allows Keelson networks on the node anyway. */
 const SHARED = 'shared'
 
 /** Annotations by which networks keep what they know of a node. */
@@ -20,8 +20,8 @@ const OWNERS: Readonly<Record<string, string>> = {
 }
 
 /**
- * The label that a host is to get, null for none, undefined if it stays as it is. A host that has
- * networks of Keelson already goes on with both.
+ * The label to set on a Keelson node: null for none, undefined for no change. A node that already
+ * has Keelson networks keeps running both.
  */
 export function switchChange(
   { metadata }: KubeObject,
@@ -36,7 +36,7 @@ export function switchChange(
   return owner ?? null
 }
 
-/** Makes the controller; its keys are names of nodes. */
+/** Creates the controller; its keys are names of nodes. */
 export function markSwitches(world: World): Controller {
   const { nodes: hosts, virtualMachines } = world.cluster
   const nodes = nodesIn(world)

@@ -1,15 +1,15 @@
-/** What Kubernetes knows of storage: claims of pods, and the volumes they get. */
+/** The kinds and types of PersistentVolumes and their claims. */
 import { DRIVER } from '@keelson/shared/csi'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 
-/** What pods ask for storage with. */
+/** PersistentVolumeClaims. */
 export const CLAIMS: ObjectKind = {
   apiVersion: 'v1',
   kind: 'PersistentVolumeClaim',
   plural: 'persistentvolumeclaims',
   namespaced: true,
 }
-/** What they get. */
+/** PersistentVolumes. */
 export const PERSISTENT_VOLUMES: ObjectKind = {
   apiVersion: 'v1',
   kind: 'PersistentVolume',

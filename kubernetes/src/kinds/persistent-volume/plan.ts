@@ -1,6 +1,6 @@
 /**
- * A volume keeps in its labels what Kubernetes knew of it, so that its object can be made again
- * when the API server has lost it, say because it was restored from last week's backup.
+ * Saves a PersistentVolume's settings in its Keelson volume's labels, so that it can be recreated
+ * if the API server loses it, as after restoring an old backup.
  */
 import type { Volume } from '@keelson/shared/api'
 import { DRIVER, NODE_SEGMENT } from '@keelson/shared/csi'
@@ -77,9 +77,9 @@ function isLabel(label: string, value: string | undefined): boolean {
 const PROVISIONING_MS = 120_000
 
 /**
- * The object for a volume that has none, or how long it is too early to say in milliseconds. It
- * belongs to the claim that the volume was made for, so that nobody else gets the data, and the
- * volume stays when that claim is deleted. Undefined if no claim ever had the volume.
+ * The PersistentVolume for a volume that has none, or the milliseconds to wait before deciding. It
+ * is bound to the volume's original claim, so that no other claim gets the data, and the volume is
+ * retained when that claim is deleted. Undefined if the volume never had a claim.
  */
 export function lostObject(
   volume: Volume,
@@ -89,7 +89,7 @@ export function lostObject(
   const [namespace, name] = claimOf(volume)?.split('/') ?? []
   const { createdAt, deletionRequestedAt, labels, name: handle } = volume.meta!
   if (!namespace || !name || deletionRequestedAt) return undefined
-  // Whoever made the volume for this very claim is about to make the object.
+  // The provisioner that created the volume for this claim is about to create the object.
   const isBeingMade = !claim?.spec.volumeName && (!claim || handle === `pvc-${claim.metadata.uid}`)
   const earlyMs = (createdAt?.getTime() ?? 0) + PROVISIONING_MS - now
   if (isBeingMade && earlyMs > 0) return earlyMs
@@ -103,7 +103,8 @@ export function lostObject(
       annotations: { 'pv.kubernetes.io/provisioned-by': DRIVER },
     },
     spec: {
-      // A device may be shared while a machine moves, and its claim may have asked for that.
+      // A block device may be shared during a live migration, and its claim may have requested
+      // that.
       accessModes: ['ReadWriteOnce', ...(labels[MODE] === 'Block' ? ['ReadWriteMany'] : [])],
       // Sizes are whole blocks; a plain number would be shown as one.
       capacity: { storage: `${volume.spec!.sizeBytes / 1_024n}Ki` },

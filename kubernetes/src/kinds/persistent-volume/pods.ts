@@ -1,4 +1,4 @@
-/** Which volumes of Keelson a pod uses. */
+/** Finds the Keelson volumes that a pod uses. */
 import type { Volume } from '@keelson/shared/api'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { World } from '../world.ts'

@@ -1,17 +1,17 @@
-/** What pods ask for, as the scheduler of Kubernetes counts it. */
+/** Computes the resource requests of pods as kube-scheduler does. */
 import { amountOf, type KubeObject } from '../../api-server/index.ts'
 import { machineOfPod } from '../../cluster/index.ts'
 
-/** What a pod, or all of a host, has. */
+/** The requests of a pod, or of all pods on a node. */
 export interface Use {
   readonly cpuMillis: number
   readonly memoryBytes: number
 }
 
-/** A pod, as far as it takes room on its node. */
+/** A pod, as far as it takes capacity on its node. */
 export interface PlacedPod extends KubeObject {
   readonly node: string | undefined
-  /** Name that the machine in it has in Keelson; undefined if it is no machine's. */
+  /** The Keelson name of the pod's VM; undefined if it runs none. */
   readonly machine: string | undefined
   readonly use: Use
 }
@@ -22,7 +22,7 @@ interface Container {
 }
 type Requests = Readonly<Record<string, string>>
 
-/** A pod as the API server tells it. */
+/** A pod as the API server returns it. */
 export interface FullPod extends KubeObject {
   readonly spec: {
     readonly nodeName?: string
@@ -73,7 +73,7 @@ function requested(
   return (whole ? amountOf(whole) : Math.max(most, together)) + amountOf(overhead?.[what])
 }
 
-/** Steps in which it is told: each change of a host's room is work for the coordinator. */
+/** Reporting granularity: every change in a node's capacity is work for the coordinator. */
 const STEPS = { cpuMillis: 100, memoryBytes: 64 * 2 ** 20 }
 
 /** All of them together, in whole steps; undefined for no pods. */

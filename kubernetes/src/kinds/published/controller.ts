@@ -1,4 +1,4 @@
-/** Keeps an object for each record of a kind, and none for those that are gone. */
+/** The controller that maintains one Kubernetes object for each coordinator record of a kind. */
 import { sameData } from '@keelson/shared/model'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'

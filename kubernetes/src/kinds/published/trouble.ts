@@ -1,4 +1,4 @@
-/** What speaks against a record. */
+/** Summarizes the failing conditions of a record. */
 import { type Condition, ConditionStatus } from '@keelson/shared/api'
 
 /** The messages of all conditions that do not hold, as one text; empty if all do. */

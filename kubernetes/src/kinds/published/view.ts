@@ -1,10 +1,13 @@
-/** How records of the coordinator look as objects: what `kubectl get` and `explain` say of them. */
+/**
+ * Defines how a coordinator record appears as a Kubernetes object: its CRD, fields and kubectl
+ * columns.
+ */
 import { formatSize } from '@keelson/shared/model'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { Cluster } from '../../cluster/index.ts'
 import type { Mirror, Resource } from '../../mirror/index.ts'
 
-/** One thing that is told of each record. */
+/** One published field of each record. */
 export interface Field {
   readonly type: 'integer' | 'string'
   /** For `kubectl explain`. */
@@ -24,7 +27,7 @@ export interface View<T extends Resource, Name extends string = string> {
   recordsOf(cluster: Cluster): Mirror<T>
   /** Name of the object for the record of this key. */
   nameFor(key: string): string
-  /** What is told of a record; empty texts are left out. */
+  /** A record's published fields; empty strings are omitted. */
   show(record: T): Readonly<Record<Name, number | string>>
 }
 
@@ -46,7 +49,7 @@ export const DEFINITIONS: ObjectKind = {
 /** The label that says an object is ours to change and to remove. */
 export const OURS = { 'app.kubernetes.io/managed-by': 'keelson' }
 
-/** What makes the API server know the kind. */
+/** The kind's CustomResourceDefinition. */
 export function definitionOf<T extends Resource, Name extends string>(
   view: View<T, Name>,
 ): KubeObject {

@@ -1,4 +1,4 @@
-/** Which app a pod belongs to: that of its labels, or the one that its owners lead to. */
+/** Finds the app that a pod belongs to, from its labels or owner references. */
 import { ifFound, isCode } from '@keelson/shared/errors'
 import type { KubeObject, OwnerReference } from '../../api-server/index.ts'
 import { kindsIn } from '../app/index.ts'
@@ -15,7 +15,7 @@ const MOST = 10_000
 /** Makes the function that finds it; undefined for pods that are no app's. */
 export function appFinder(world: World) {
   const { api } = world
-  /** By the uid of an owner. Nobody gets another owner. */
+  /** By owner UID. An object's owner never changes. */
   const known = new Map<string, AppReference | undefined>()
 
   async function follow(owner: OwnerReference, namespace: string, way: number) {

@@ -1,4 +1,4 @@
-/** What `kubectl explain securitygroups` says. */
+/** The CustomResourceDefinition and types of SecurityGroup. */
 import {
   type AppObject,
   appDefinition,
@@ -14,7 +14,7 @@ export const KIND = appKind('SecurityGroup', 'securitygroups', SDN_GROUP)
 
 /** An app, whose pods are meant. */
 export interface AppReference {
-  /** That of apps unless told. */
+  /** Defaults to the API group of apps. */
   readonly apiGroup?: string
   readonly kind: string
   readonly name: string
@@ -31,7 +31,7 @@ export interface Domain {
   readonly matchPattern?: string
 }
 
-/** Who is let in. */
+/** Allowed inbound traffic. */
 export interface IngressRule {
   readonly fromApp?: readonly AppReference[]
   readonly fromSG?: readonly string[]
@@ -39,7 +39,7 @@ export interface IngressRule {
   readonly toPorts?: readonly PortRule[]
 }
 
-/** Who is reached. */
+/** Allowed outbound traffic. */
 export interface EgressRule {
   readonly toApp?: readonly AppReference[]
   readonly toSG?: readonly string[]

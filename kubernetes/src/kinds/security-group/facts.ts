@@ -1,4 +1,4 @@
-/** What is told on a SecurityGroup. */
+/** The status conditions of a SecurityGroup. */
 import type { Fact } from '../apps-group/index.ts'
 import type { AppReference, SecurityGroup } from './definition.ts'
 import { limitsOf } from './rules.ts'
@@ -7,7 +7,7 @@ function not(type: string, reason: string, message: string): Fact {
   return { type, status: 'False', reason, message }
 }
 
-/** It holds for some pods. */
+/** The group applies to some pods. */
 export function held(group: SecurityGroup, members: number): Fact {
   const limits = limitsOf(group)
   const does = limits.length > 0 ? `limits ${limits.join(' and ')}` : 'limits nothing itself'
@@ -16,7 +16,7 @@ export function held(group: SecurityGroup, members: number): Fact {
   return { type: 'Ready', status: 'True', reason: 'Enforced', message }
 }
 
-/** Without the walls of a tenant the platform itself would be kept out. */
+/** Without a tenant's network policies, the group would block the platform itself. */
 export function lacksTenant(namespace: string): Fact {
   return not(
     'Ready',
@@ -25,7 +25,7 @@ export function lacksTenant(namespace: string): Fact {
   )
 }
 
-/** Somebody else has a policy of this name. */
+/** A policy with this name already exists and has another owner. */
 export function nameTaken(name: string): Fact {
   const message =
     `CiliumNetworkPolicy ${name} is not managed by Keelson, so the rules are not enforced: ` +

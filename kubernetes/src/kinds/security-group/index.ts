@@ -1,4 +1,4 @@
-/** Security groups: who reaches the pods of which apps, and whom those reach. */
+/** SecurityGroups: ingress and egress rules for the pods of apps. */
 import type { App } from '../apps-group/index.ts'
 import { DEFINITION } from './definition.ts'
 import { keepSecurityGroups } from './keep.ts'

@@ -1,4 +1,4 @@
-/** Makes policies of security groups, in the words of the network that the cluster has. */
+/** The controller that turns SecurityGroups into network policies for the cluster's CNI. */
 import {
   finalizerNamed,
   type KubeObject,
@@ -25,13 +25,13 @@ import { asNetwork, limitsOf, memberLabel, namedBy } from './rules.ts'
 
 /** Keeps a group until its members have lost its labels: without policies they would be closed. */
 const { hold, isHeld, letGo } = finalizerNamed('keelson.io/security-group')
-/** Pods come and go by the second; their number need not be told each time. */
+/** Pods change every second; their count need not be reported each time. */
 const REST_MS = 5_000
 /** For members that lose their labels. */
 const STEP_MS = 500
 /** How often it is looked whether what a group names is there. */
 const AGAIN_MS = 15_000
-/** How often it is looked whether somebody changed a policy. */
+/** How often policies are checked for external changes. */
 const PERIOD_MS = 60_000
 
 const ENDPOINTS: ObjectKind = {
@@ -41,7 +41,7 @@ const ENDPOINTS: ObjectKind = {
   namespaced: true,
 }
 
-/** Makes the controller; its keys are those of SecurityGroups. */
+/** Creates the controller; its keys are those of SecurityGroups. */
 export function keepSecurityGroups(world: World): Controller {
   const { api, cluster, now, objects } = world
   const groups = objects<SecurityGroup>(KIND)
@@ -125,7 +125,7 @@ export function keepSecurityGroups(world: World): Controller {
         for (const key of groups.all().keys()) if (spaceOf(key) === namespace) look(key)
       }
       groups.onChange((key) => {
-        // Whoever names it hears that it has come or gone.
+        // Groups that refer to this one must see its creation or deletion.
         lookIn(spaceOf(key))
         look(key)
       })

@@ -1,4 +1,4 @@
-/** Labels by which policies find pods. Nobody else sets or removes those of groups. */
+/** Labels by which policies select pods. Only Keelson sets or removes the group labels. */
 import { type Direction, limitLabel } from '../tenant/index.ts'
 import type { AppReference, SecurityGroup } from './definition.ts'
 import { APP_PREFIX, appLabels, type Labels, MEMBER_PREFIX, memberLabel } from './rules.ts'

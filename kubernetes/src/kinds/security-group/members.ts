@@ -8,7 +8,7 @@ import { appFinder } from './app-of.ts'
 import { KIND, type SecurityGroup } from './definition.ts'
 import { labelChange } from './labels.ts'
 
-/** Makes the controller; its keys are those of pods in namespaces that have groups. */
+/** Creates the controller; its keys are those of pods in namespaces that have groups. */
 export function keepMembers(world: World): Controller {
   const { api, objects } = world
   const groups = objects<SecurityGroup>(KIND)

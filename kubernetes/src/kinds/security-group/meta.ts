@@ -1,4 +1,4 @@
-/** What tells the policies of a group from those of others. */
+/** The metadata that marks a network policy as belonging to a SecurityGroup. */
 import { type KubeMeta, type KubeObject, ownerReference } from '../../api-server/index.ts'
 import { isOurs, OURS } from '../published/index.ts'
 import { KIND, type SecurityGroup } from './definition.ts'
@@ -19,7 +19,7 @@ export function metaFor(group: SecurityGroup, name: string): KubeMeta {
   }
 }
 
-/** Whether a policy with the name of one of ours was made by somebody else, for something else. */
+/** Whether a policy with one of our names has another owner and purpose. */
 export function isForeign(seen: KubeObject): boolean {
   const { labels = {} } = seen.metadata
   return !isOurs(seen) && !Object.entries(MARK).every(([name, value]) => labels[name] === value)

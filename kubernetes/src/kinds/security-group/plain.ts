@@ -1,6 +1,6 @@
 /**
- * Security groups for networks that know no more than Kubernetes itself. What they cannot say lets
- * nobody through, and is told.
+ * Translates SecurityGroups to standard NetworkPolicies. Rules that these cannot express allow no
+ * traffic, and are reported.
  */
 import { digestOf, type KubeObject } from '../../api-server/index.ts'
 import { type Direction, servedPeers, TO_API_SERVER } from '../tenant/index.ts'
@@ -77,7 +77,7 @@ export function plainPolicies(group: SecurityGroup, around: Surroundings): reado
   ]
 }
 
-/** What of a group nobody but Cilium can say, by the way to each field. */
+/** The paths of the fields that only Cilium can enforce. */
 export function unsaid({ spec: { egress = [] } }: SecurityGroup): readonly string[] {
   return egress.flatMap(({ toFQDNs = [] }, index) =>
     toFQDNs.length > 0 ? [`spec.egress[${index}].toFQDNs`] : [],
@@ -86,7 +86,7 @@ export function unsaid({ spec: { egress = [] } }: SecurityGroup): readonly strin
 
 function rulesFor(direction: Direction, { cidrs, domains, pods, ports }: Allowed): object[] {
   const peers = [...pods.map(podsWith), ...cidrs.map(network)]
-  // A rule that nobody is left of would be for everybody.
+  // A rule with no peers left would match all peers.
   const isEmpty = peers.length === 0 && (domains.length > 0 || ports.length === 0)
   if (isEmpty) return []
   return [

@@ -1,4 +1,4 @@
-/** What the rules of a group say, in words that both kinds of policies are made of. */
+/** Normalizes SecurityGroup rules, for both Cilium and standard network policies. */
 import { APPS_GROUP } from '../apps-group/index.ts'
 import type { Direction } from '../tenant/index.ts'
 import type {
@@ -26,7 +26,7 @@ export function memberLabel(group: string): Labels {
 /** The labels of an app's pods. */
 export function appLabels({ apiGroup, kind, name }: AppReference): Labels {
   const group = apiGroup || APPS_GROUP
-  // A machine with one disk becomes one of this kind and of its name.
+  // A single-disk VirtualMachine becomes a VMInstance of the same name.
   const known = group === APPS_GROUP && kind === 'VirtualMachine' ? 'VMInstance' : kind
   return {
     [`${APP_PREFIX}group`]: group,
@@ -41,7 +41,7 @@ export interface Port {
   readonly protocol: string
 }
 
-/** Whom a rule names, and on which ports. Without anybody it names everybody. */
+/** A rule's peers and ports. No peers means all. */
 export interface Allowed {
   /** Pods of the namespace. */
   readonly pods: readonly Labels[]
@@ -51,12 +51,12 @@ export interface Allowed {
   readonly ports: readonly (readonly Port[])[]
 }
 
-/** Whom a rule lets in. */
+/** The traffic that an ingress rule allows. */
 export function allowedIn({ fromApp, fromCIDR, fromSG, toPorts }: IngressRule): Allowed {
   return allowed([fromApp, fromSG, fromCIDR], toPorts)
 }
 
-/** Whom a rule lets members reach. */
+/** The traffic that an egress rule allows. */
 export function allowedOut({ toApp, toCIDR, toFQDNs, toPorts, toSG }: EgressRule): Allowed {
   return { ...allowed([toApp, toSG, toCIDR], toPorts), domains: toFQDNs ?? [] }
 }

@@ -1,4 +1,4 @@
-/** Classes for claims: one for each class of Keelson, and two that are there from the start. */
+/** Maintains a StorageClass for each Keelson storage class, and two built-in ones. */
 
 import type { StorageClass } from '@keelson/shared/api'
 import { DRIVER } from '@keelson/shared/csi'
@@ -15,7 +15,7 @@ export const KIND: ObjectKind = {
   plural: 'storageclasses',
 }
 
-/** The part of a class of Kubernetes that nobody can change. */
+/** The immutable part of a Kubernetes StorageClass. */
 interface Rules {
   readonly provisioner: string
   readonly parameters: Readonly<Record<string, string>>
@@ -59,7 +59,7 @@ export function classFor(
   }
 }
 
-/** Makes the controller; its keys are names of classes. */
+/** Creates the controller; its keys are names of classes. */
 export function keepStorageClasses({ api, cluster, objects, tell }: World): Controller {
   const there = objects<KubeClass>(KIND)
   return {

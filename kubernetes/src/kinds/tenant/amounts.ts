@@ -1,6 +1,6 @@
 /**
- * What tenants may use, in three words for the same: the flat `resourceQuotas` of a Tenant, amounts
- * of the coordinator, and the `hard` and `used` of a ResourceQuota.
+ * Converts quotas between a Tenant's `resourceQuotas`, the coordinator's amounts, and the `hard`
+ * and `used` of a ResourceQuota.
  */
 import { type DeepPartial, TenantResources } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -18,8 +18,8 @@ const COUNTED = {
 } as const
 
 /**
- * Pods ask for less than they may take: a host has many that rarely work at once. What they ask for
- * is bounded by such a part of the limit.
+ * Pods request less than their limits, because a node's many pods are rarely busy at once. Requests
+ * are capped at the limit divided by this factor.
  */
 const PART: Readonly<Record<string, bigint>> = { cpu: 10n, memory: 1n, 'ephemeral-storage': 40n }
 
@@ -49,7 +49,7 @@ export function quotasOf(resources: TenantResources): Amounts {
   return Object.fromEntries(plain)
 }
 
-/** Whether it is a device of hosts, such as "nvidia.com/gpu". */
+/** Whether it is a node device, such as "nvidia.com/gpu". */
 function isDevice(name: string): boolean {
   return name.includes('/') && !name.startsWith('count/') && !name.endsWith(CLASS_STORAGE)
 }

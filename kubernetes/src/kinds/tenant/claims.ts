@@ -1,6 +1,6 @@
 /**
- * Room that the claims of a namespace ask for. When a ResourceQuota changes, Kubernetes counts
- * anew, and may miss a claim that it let in at that moment; it counts again after minutes.
+ * Sums the storage that a namespace's claims request. When a ResourceQuota changes, Kubernetes
+ * recounts it and may miss a claim admitted at that moment, until the next recount minutes later.
  */
 import type { KubeObject } from '../../api-server/index.ts'
 import { type Amounts, CLASS_STORAGE } from './amounts.ts'

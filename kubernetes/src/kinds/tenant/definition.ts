@@ -1,4 +1,4 @@
-/** What `kubectl explain tenants` says. */
+/** The CustomResourceDefinition of Tenant. */
 import { appDefinition, appKind, readyPath, type Schema } from '../apps-group/index.ts'
 import { ISOLATION_LEVELS } from './spec.ts'
 

@@ -1,4 +1,4 @@
-/** What is told on a Tenant. */
+/** The status conditions of a Tenant. */
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { keyFor } from '../../cluster/index.ts'
 import type { Fact } from '../apps-group/index.ts'
@@ -31,7 +31,7 @@ export function lacksParent({ metadata }: Tenant): Fact {
   )
 }
 
-/** Somebody made a namespace of this name. */
+/** A namespace with this name already exists. */
 export function namespaceTaken(namespace: string): Fact {
   return notReady(
     'NamespaceTaken',
@@ -40,7 +40,7 @@ export function namespaceTaken(namespace: string): Fact {
   )
 }
 
-/** Somebody else answers for its host. */
+/** Another tenant already has this domain. */
 export function hostTaken(host: string, { host: other, namespace }: Clash): Fact {
   const how = host === other ? 'is that of' : `overlaps with ${other} of`
   return notReady(

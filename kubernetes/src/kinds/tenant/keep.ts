@@ -1,4 +1,4 @@
-/** Keeps tenants as their objects say. */
+/** The controller that reconciles Tenant objects. */
 import { finalizerNamed, NAMESPACES } from '../../api-server/index.ts'
 import { keyFor, ROOT, recordOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
@@ -22,7 +22,7 @@ const SOON_MS = 5_000
 /** For the next step of taking it away. */
 const STEP_MS = 1_000
 
-/** Makes the controller; its keys are those of Tenants. */
+/** Creates the controller; its keys are those of Tenants. */
 export function keepTenants(world: World, grant: Grant): Controller {
   const { api, cluster, objects } = world
   const tenants = objects<Tenant>(KIND)

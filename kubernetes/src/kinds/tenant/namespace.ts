@@ -1,4 +1,4 @@
-/** The namespace of a tenant, whose labels tell others whose it is. */
+/** Builds a tenant's Namespace, whose labels identify its owner. */
 import { recordOf } from '../../cluster/index.ts'
 import { OURS } from '../published/index.ts'
 import { GUARDED } from './policies.ts'
@@ -21,7 +21,7 @@ export function namespaceLabels(seat: Seat): Readonly<Record<string, string>> {
     // A label holds no more.
     ...(host.length <= 63 && of('host', host)),
     ...(schedulingClass && { 'scheduler.cozystack.io/scheduling-class': schedulingClass }),
-    // Without a limit a machine's pod would be refused by the quota.
+    // Without a limit, the quota would reject a VM's pod.
     'alpha.kubevirt.io/auto-memory-limits-ratio': '1.0',
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Who reaches the pods of a tenant: itself, its ancestors, the platform and the world; siblings do
- * not. Those below it reach the services that it runs for them. Pods that a security group limits
- * are left to its rules: of all these only ancestors and the platform still reach them.
+ * The network policies of a tenant. Its pods accept traffic from the tenant, its ancestors, the
+ * platform and outside the cluster, but not from siblings. Descendants reach the services that it
+ * runs for them. Pods restricted by a security group follow its rules, and otherwise accept only
+ * ancestors and the platform.
  */
 import type { ObjectKind } from '../../api-server/index.ts'
 import { ROOT } from '../../cluster/index.ts'
@@ -60,7 +61,7 @@ const MONITORING: Selector = { matchLabels: { 'app.kubernetes.io/name': 'vminser
 /** Pods that publish what is for everybody. */
 const INGRESS: Selector = { matchLabels: { 'cozystack.io/service': 'ingress' } }
 
-/** The walls around a tenant, as every network of Kubernetes knows them. */
+/** The standard NetworkPolicies that isolate a tenant. */
 export function networkPolicies({ ancestors, namespace }: Seat): readonly Installed[] {
   const named = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ancestors }
   const platform = { key: tenantLabel(ROOT), operator: 'DoesNotExist' }
@@ -102,7 +103,7 @@ export function servedPeers({ ancestors }: Pick<Seat, 'ancestors'>): readonly ob
 const POD_NAMESPACE = 'k8s:io.kubernetes.pod.namespace'
 
 /**
- * What only Cilium can say: it knows hosts and the world from pods, whatever their addresses are.
+ * What only Cilium can say: it knows nodes and the world from pods, whatever their addresses are.
  * So pods of a tenant do not even reach for what is none of theirs.
  */
 export function ciliumRules({ ancestors, namespace }: Seat): { readonly specs: readonly object[] } {

@@ -1,4 +1,4 @@
-/** What a tenant has in its namespace: rights, and walls around it. */
+/** Builds the RBAC objects and network policies in a tenant's namespace. */
 import { NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
 import { appKind } from '../apps-group/index.ts'
 import type { Installed } from '../installed/index.ts'

@@ -1,4 +1,4 @@
-/** What the API server refuses by itself, whether the layer runs or not. */
+/** Admission policies for tenants, which the API server enforces even while the layer is down. */
 import { ROOT } from '../../cluster/index.ts'
 import { APPS_GROUP, admissionPolicy } from '../apps-group/index.ts'
 import type { Installed } from '../installed/index.ts'
@@ -35,7 +35,7 @@ const NAMESPACE =
   `(object.metadata.namespace == '${ROOT}' ? 'tenant' : object.metadata.namespace)` +
   " + '-' + object.metadata.name"
 
-/** A dash stands for none: no host ends with it. */
+/** A dash means none: no host name ends with one. */
 const PARENT_HOST = "namespaceObject.metadata.?labels[?'namespace.cozystack.io/host'].orValue('-')"
 
 const GUARDS: readonly Guard[] = [
@@ -62,7 +62,7 @@ const GUARDS: readonly Guard[] = [
     resource: 'tenants',
     operations: ['CREATE', 'UPDATE'],
     only: "has(object.spec.host) && object.spec.host != ''",
-    // Whoever may make namespaces runs the cluster, and knows whose domains are whose.
+    // A user who may create namespaces is a cluster administrator, and knows each domain's owner.
     holds:
       '(oldObject != null && has(oldObject.spec.host) && oldObject.spec.host == object.spec.host)' +
       ` || object.spec.host.endsWith('.' + ${PARENT_HOST})` +

@@ -1,4 +1,4 @@
-/** Amounts of Kubernetes as whole numbers and back, without losing a byte. */
+/** Converts Kubernetes quantities to and from exact integers. */
 import { KeelsonError } from '@keelson/shared/errors'
 
 /** Powers of ten, and of 1024. */

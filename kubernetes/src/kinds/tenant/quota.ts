@@ -32,9 +32,9 @@ const RANGES: ObjectKind = {
 const NAME = 'tenant-quota'
 /** Annotation with the part of `spec.hard` that is an allowance for VMs, as JSON. */
 const ALLOWANCE = 'keelson.io/vm-allowance'
-/** What nobody tells goes unseen no longer than that. */
+/** Changes that trigger no event are noticed within this time. */
 const PERIOD_MS = 30_000
-/** The same where there is no quota, which its record would tell. */
+/** The same for a tenant without a quota; a new quota would show in its record. */
 const UNBOUNDED_MS = 600_000
 
 interface Quota extends KubeObject {
@@ -42,12 +42,12 @@ interface Quota extends KubeObject {
   readonly status?: { readonly hard?: Amounts; readonly used?: Amounts }
 }
 
-/** Gives a namespace what its tenant has for it, and tells the coordinator what it uses. */
+/** Grants a namespace its share of the tenant's quota, and reports its usage to the coordinator. */
 export type Grant = (namespace: string) => Promise<void>
 
 /**
- * Grants for one namespace follow each other: an answer that is written late would allow what was
- * given to somebody else meanwhile.
+ * Grants for one namespace are serialized: a response applied late would allow quota that has since
+ * been granted elsewhere.
  */
 export function createGrant(
   world: Pick<World, 'api' | 'cluster'>,
@@ -89,7 +89,7 @@ async function grant(
   const written = quota?.metadata.annotations?.[ALLOWANCE] ?? '{}'
   const { limits: most } = await cluster.api.tenants.grantQuota({
     tenant,
-    // What the API server was told to allow, it may allow at any moment.
+    // A limit sent to the API server may take effect at any moment.
     enforced: amountsOf(shifted(highestOf(asked, hard), JSON.parse(written), -1n)),
     used: amountsOf(highestOf(chargedOf(used, allowance, lastUsed), storageOf(claims, hard))),
   })
@@ -100,7 +100,7 @@ async function grant(
   if (isSameHard(wanted, asked) && annotation === written) return
   const metadata = { name: NAME, namespace, labels: OURS }
   const limits = defaultsFor(wanted)
-  // Somebody may wait for what is given back: nothing else is done first.
+  // A request may be waiting for the returned quota, so nothing else is done first.
   if (!sameData(limits, defaultsFor(asked))) await api.apply(RANGES, { metadata, spec: { limits } })
   const annotations = { [ALLOWANCE]: annotation }
   await api.apply(QUOTAS, { metadata: { ...metadata, annotations }, spec: { hard: wanted } })
@@ -133,7 +133,7 @@ function defaultsFor(hard: Amounts): readonly object[] {
   return [{ type: 'Container', default: each('limit'), defaultRequest: each('request') }]
 }
 
-/** Makes the controller; its keys are namespaces. */
+/** Creates the controller; its keys are namespaces. */
 export function keepQuotas({ cluster, objects }: World, grant: Grant): Controller {
   // That one has changed is all that is asked here.
   const quotas = objects(QUOTAS, ({ metadata: { name, namespace = '' } }) => ({

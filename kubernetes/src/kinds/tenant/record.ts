@@ -1,4 +1,4 @@
-/** The record of a tenant in the coordinator, which counts what the tenant uses. */
+/** Synchronizes a Tenant object to the coordinator's tenant record, which tracks its usage. */
 import type { KubernetesObject, Tenant as Record } from '@keelson/shared/api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
@@ -15,8 +15,8 @@ function referenceTo({ metadata }: Tenant): KubernetesObject {
 }
 
 /**
- * Makes the coordinator know a tenant as its object says. Raises what the coordinator refuses, and
- * ALREADY_EXISTS if somebody made one of this name there.
+ * Syncs a Tenant object to the coordinator. Raises the coordinator's errors, and ALREADY_EXISTS if
+ * a tenant of this name was created there directly.
  */
 export async function keepRecord({ api }: Cluster, tenant: Tenant): Promise<void> {
   const namespace = namespaceOfTenant(tenant)

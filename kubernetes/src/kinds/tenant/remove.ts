@@ -1,7 +1,6 @@
 /**
- * Takes a tenant away from the leaves to the root: tenants below it, machines, their disks, then
- * the namespace with whatever else is in it, and the record at last. What was made in Keelson is
- * never deleted by that; it is waited for.
+ * Deletes a tenant bottom-up: child tenants, VMs, their disks, the namespace with its contents, and
+ * finally the record. It waits for resources created directly in Keelson, and never deletes them.
  */
 import { ifFound } from '@keelson/shared/errors'
 import { type KubeObject, NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
@@ -26,7 +25,7 @@ export async function takeAway(
   const namespace = namespaceOfTenant(tenant)
   const name = recordOf(namespace)
   const { tenant: record } = (await ifFound(cluster.api.tenants.getTenant({ name }))) ?? {}
-  // Somebody else's tenant had the name first.
+  // Another tenant had the name first.
   if (record && !isKeptBy(record, tenant)) return undefined
   return (
     (await childrenOf(world, namespace, tenants)) ??
@@ -111,7 +110,7 @@ async function removeAll(
   return objects.length === 0 ? undefined : listOf(kind.kind, objects.map(nameOf))
 }
 
-/** Most names that are told; whoever has more knows how to list them. */
+/** Maximum names in the message; users can list the rest. */
 const TOLD = 5
 
 function listOf(what: string, names: readonly string[]): string {

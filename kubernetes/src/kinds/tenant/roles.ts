@@ -1,6 +1,6 @@
 /**
- * What people may do in the namespaces of tenants, in four levels. Each includes the ones before.
- * Roles that carry a label of Cozystack's, such as those of operators, count here, too.
+ * The RBAC roles for tenant namespaces, in four cumulative levels. They include roles with
+ * Cozystack's aggregation labels, such as those of operators.
  */
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import { APPS_GROUP, SDN_GROUP } from '../apps-group/index.ts'

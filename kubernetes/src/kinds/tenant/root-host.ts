@@ -6,7 +6,7 @@ import type { World } from '../world.ts'
 import { KIND } from './definition.ts'
 import type { Tenant } from './seat.ts'
 
-/** The host that was last copied from the settings. Any other host is the administrator's. */
+/** The DNS domain last copied from the settings. Any other value is the administrator's. */
 const FROM_SETTINGS = 'keelson.io/host-from-settings'
 
 /** Creates the controller; its only key is the root Tenant's. */

@@ -1,4 +1,7 @@
-/** What a tenant has of its place in the tree: its namespace, its host, and whose services. */
+/**
+ * Resolves what a tenant gets from its position in the tree: its namespace, DNS domain (`host`) and
+ * inherited services.
+ */
 
 import {
   ancestorsOf,
@@ -25,12 +28,12 @@ export interface Tenant extends AppObject {
     }
 }
 
-/** Where a tenant is. */
+/** A tenant's position in the tree, and what it inherits. */
 export interface Seat {
   readonly namespace: string
   /** Namespaces of its ancestors, the root first. */
   readonly ancestors: readonly string[]
-  /** Domain below which its services are reached; empty if nobody above has one. */
+  /** The DNS domain of its services; empty if no ancestor has one. */
   readonly host: string
   /** Namespaces of those whose services it uses. */
   readonly services: Readonly<Partial<Record<Service, string>>>
@@ -45,7 +48,7 @@ export function namespaceOfTenant({ metadata }: Tenant): string {
   return namespaceFor(metadata.namespace!, metadata.name)
 }
 
-/** Finds the seat of a tenant; undefined while an ancestor is missing. */
+/** Undefined while an ancestor is missing. */
 export function seatOf(tenant: Tenant, tenants: Tenants): Seat | undefined {
   const namespace = namespaceOfTenant(tenant)
   if (!isTenantNamespace(namespace)) return undefined
@@ -66,15 +69,15 @@ export function seatOf(tenant: Tenant, tenants: Tenants): Seat | undefined {
   }
 }
 
-/** A tenant whose host is the same as another's, or one is within the other. */
+/** A tenant whose domain equals or overlaps another's. */
 export interface Clash {
   readonly host: string
   readonly namespace: string
 }
 
 /**
- * The tenant that had a host like this first. Ancestors give a part of theirs away; anybody else
- * would answer for a neighbour.
+ * The tenant that had an overlapping domain first. Ancestors do not count, because they delegate
+ * subdomains.
  */
 export function clashOf(tenant: Tenant, seat: Seat, tenants: Tenants): Clash | undefined {
   if (seat.host === '') return undefined
@@ -94,7 +97,7 @@ export function clashOf(tenant: Tenant, seat: Seat, tenants: Tenants): Clash | u
   return undefined
 }
 
-/** Host of the tenant that has a namespace; empty for none. */
+/** The DNS domain of the tenant that owns a namespace; empty for none. */
 function hostIn(namespace: string, tenants: Tenants): string {
   const tenant = isTenantNamespace(namespace) && tenants.get(keyFor(namespace))
   return (tenant && seatOf(tenant, tenants)?.host) || ''

@@ -1,4 +1,4 @@
-/** Makes what a tenant has in Kubernetes, and puts back what was taken away. */
+/** Creates a tenant's Kubernetes objects, and restores deleted ones. */
 import { ifFound } from '@keelson/shared/errors'
 import { digestOf, type KubeObject, NAMESPACES } from '../../api-server/index.ts'
 import type { Fact } from '../apps-group/index.ts'
@@ -12,12 +12,17 @@ import type { Seat } from './seat.ts'
 
 /** How often it is looked whether something was taken away. */
 const PERIOD_MS = 600_000
-/** On a namespace when all is there: who starts anew need not make it again for every tenant. */
+/**
+ * Marks a namespace as fully set up, so that a restart need not repeat the setup for every tenant.
+ */
 const SETTLED = 'keelson.io/settled'
 
 /** Remembers what was made, so that a change of a status does not make all of it again. */
 export interface Settler {
-  /** Says what speaks against it; undefined if all is there. `moved` is told of another seat. */
+  /**
+   * Returns the obstacle, or undefined if the setup is complete. Calls `moved` if the `Seat`
+   * changed.
+   */
   settle(seat: Seat, moved: () => void): Promise<Fact | undefined>
   /** When it is to be looked at again, in milliseconds. */
   dueMs(namespace: string): number
@@ -45,7 +50,7 @@ export function createSettler({ api, now }: Pick<World, 'api' | 'now'>, grant: G
         return undefined
       }
       const { metadata } = await api.apply<KubeObject>(NAMESPACES, namespaceObject(seat))
-      // Nobody gets a right before there is a quota.
+      // No permissions are granted before the quota exists.
       await grant(namespace)
       for (const { isOptional, kind, object } of ownedBy(seat, metadata.uid!)) {
         const applied = api.apply(kind, object)

@@ -1,4 +1,7 @@
-/** Tenants that were made in Keelson, as objects that can be read, and built upon. */
+/**
+ * Publishes tenants created in Keelson as read-only Tenant objects, on which other objects can
+ * build.
+ */
 import { ifFound } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
 import { NAMESPACES } from '../../api-server/index.ts'
@@ -19,7 +22,7 @@ export function isReadOnly({ metadata }: Tenant): boolean {
   return metadata.labels?.[READ_ONLY] !== undefined
 }
 
-/** Makes the controller; its keys are namespaces of tenants. */
+/** Creates the controller; its keys are namespaces of tenants. */
 export function showTenants({ api, cluster, objects, tell }: World): Controller {
   const tenants = objects<Tenant>(KIND)
   return {

@@ -1,4 +1,4 @@
-/** What is wanted of a tenant, as its object says it and as the coordinator takes it. */
+/** Converts between the spec of a Tenant object and the coordinator's tenant spec. */
 import {
   type DeepPartial,
   IsolationLevel,
@@ -15,7 +15,7 @@ const INHERITED = 'Inherited'
 /** Words for what a tenant shares with others, the least strict first. */
 export const ISOLATION_LEVELS = [INHERITED, 'None', 'Network', 'Host', 'Storage']
 
-/** The part of an object that the coordinator holds tenants to. */
+/** The fields that the coordinator enforces. */
 export interface HeldSpec {
   readonly allowedStorageClasses?: readonly string[]
   readonly isolationLevel?: string
@@ -24,7 +24,7 @@ export interface HeldSpec {
   readonly resourceQuotas?: Amounts
 }
 
-/** What the coordinator is told; what an object does not say stays. Raises INVALID_ARGUMENT. */
+/** Fields that the object omits keep their values. Raises INVALID_ARGUMENT. */
 export function wantedOf(spec: HeldSpec): DeepPartial<TenantSpec> {
   const { allowedStorageClasses, isolationLevel, nodeSelector, resourceQuotas = {} } = spec
   return {
@@ -41,7 +41,7 @@ function levelOf(text: string): IsolationLevel {
   return isolationLevelFromJSON(`${PREFIX}${text.toUpperCase()}`)
 }
 
-/** An object that says all of it. */
+/** The coordinator's spec as a Tenant object states it. */
 export function shownOf(spec: TenantSpec): HeldSpec {
   const { allowedStorageClasses, isolationLevel, nodeSelector, quota } = spec
   return {

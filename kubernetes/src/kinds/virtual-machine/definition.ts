@@ -1,13 +1,15 @@
-/** VirtualMachine: a machine with one disk, as older versions of Cozystack have it. */
+/**
+ * The CustomResourceDefinition of VirtualMachine, the single-disk VM of older Cozystack versions.
+ */
 import { type AppObject, appDefinition, appKind, readyPath } from '../apps-group/index.ts'
 import { INSTANCE_PREFIX } from '../kubevirt/index.ts'
 import { nameRule, QUANTITY } from '../vm-disk/index.ts'
 import { COMMON, SIZE, SIZE_RULES, type VmInstance } from '../vm-instance/index.ts'
 
-/** Machines with one disk. */
+/** VMs with one disk. */
 export const SIMPLE_MACHINES = appKind('VirtualMachine', 'virtualmachines')
 
-/** A machine with one disk. */
+/** A VM with one disk. */
 export interface SimpleMachine extends AppObject {
   readonly spec: VmInstance['spec'] & {
     readonly systemDisk: {
@@ -18,7 +20,7 @@ export interface SimpleMachine extends AppObject {
   }
 }
 
-/** What makes the API server know them. */
+/** The CustomResourceDefinition. */
 export const SIMPLE_MACHINE_DEFINITION = appDefinition({
   kind: SIMPLE_MACHINES,
   description:

@@ -1,4 +1,4 @@
-/** Machines with one disk, as older versions of Cozystack have them. */
+/** Reconciles VirtualMachine, the single-disk VM of older Cozystack versions. */
 import type { Controller } from '../../controllers/index.ts'
 import { type App, report } from '../apps-group/index.ts'
 import { claimedIn } from '../persistent-volume/index.ts'

@@ -1,4 +1,4 @@
-/** The two objects that a machine with one disk becomes. */
+/** Splits a single-disk VirtualMachine into a VMDisk and a VMInstance. */
 import { ownerReference } from '../../api-server/index.ts'
 import { VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
 import type { VmInstance } from '../vm-instance/index.ts'
@@ -29,7 +29,7 @@ export function diskOf(machine: SimpleMachine, hasImage: boolean): VmDisk {
   return { ...VM_DISKS, metadata: metaOf(machine), spec: { source, storage, storageClass } }
 }
 
-/** The machine without its disk, which it names. */
+/** The VM without its disk, which it names. */
 export function instanceOf(machine: SimpleMachine): VmInstance {
   const { systemDisk: _, ...spec } = machine.spec
   const { name } = machine.metadata

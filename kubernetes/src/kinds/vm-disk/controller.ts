@@ -1,4 +1,4 @@
-/** Keeps a volume and a claim for each disk. */
+/** The controller that maintains a volume and a claim for each VMDisk. */
 
 import type { Volume } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -25,14 +25,14 @@ import { CLASSES, type DiskClass, findClass } from './storage-class.ts'
 import { type DiskUser, isAwaited, makerOf, VM_INSTANCES } from './users.ts'
 import { newVolumeOf, volumeName } from './volume.ts'
 
-/** A machine that uses a new disk is often applied with it, before or after. */
+/** A VM that uses a new disk is often applied just before or after it. */
 const TOGETHER_MS = 5_000
 /** How often it is looked whether what was missing is there. */
 const AGAIN_MS = 10_000
 /** The same for what is on its way. */
 const SOON_MS = 3_000
 
-/** Makes the controller; its keys are "namespace/name". */
+/** Creates the controller; its keys are "namespace/name". */
 export function keepDisks(world: World): Controller {
   const { api, cluster, now, objects } = world
   const disks = objects<VmDisk>(VM_DISKS)
@@ -53,7 +53,7 @@ export function keepDisks(world: World): Controller {
     return againMs
   }
 
-  /** Makes the volume, unless it is made with a machine. */
+  /** Creates the volume, unless it is created with a VM. */
   async function make(disk: VmDisk, beginning: Beginning): Promise<number | undefined> {
     const found = findClass(disk.spec.storageClass, classes.all())
     if (typeof found === 'string') return wait(disk, { reason: 'NoClass', message: found })
@@ -85,7 +85,7 @@ export function keepDisks(world: World): Controller {
     return undefined
   }
 
-  /** Gives the volume its claim and its size, and tells how it fares. */
+  /** Reconciles the volume's claim and size, and reports its status. */
   async function tend(disk: VmDisk, volume: Volume, beginning: Beginning) {
     const { name, namespace = '' } = disk.metadata
     const isFilled = beginning.as !== 'Fill'

@@ -1,4 +1,4 @@
-/** VMDisk: what people write, and what is refused before it is stored. */
+/** The CustomResourceDefinition of VMDisk, with its validation rules. */
 import {
   type AppObject,
   appDefinition,
@@ -7,10 +7,10 @@ import {
   type Schema,
 } from '../apps-group/index.ts'
 
-/** Disks of machines. */
+/** Disks of VMs. */
 export const VM_DISKS = appKind('VMDisk', 'vmdisks')
 
-/** A disk of machines. */
+/** A disk of VMs. */
 export interface VmDisk extends AppObject {
   readonly spec: {
     /** What it begins with; nothing for a blank one. */
@@ -85,7 +85,7 @@ const RULES = [
   },
 ]
 
-/** What makes the API server know them. */
+/** The CustomResourceDefinition. */
 export const VM_DISK_DEFINITION = appDefinition({
   kind: VM_DISKS,
   description: 'A virtual machine disk. It is placed together with the VM that uses it.',

@@ -1,4 +1,4 @@
-/** A disk that is deleted takes its claim and its volume with it, once no machine uses it. */
+/** Deletes the claim and volume of a deleted VMDisk, once no VM uses it. */
 import type { Volume } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { report } from '../apps-group/index.ts'
@@ -15,7 +15,7 @@ import { DISK_PREFIX, VM_DISKS, type VmDisk } from './definition.ts'
 import { machinesWith } from './users.ts'
 import { volumeName } from './volume.ts'
 
-/** Until Kubernetes and the hosts have let go. */
+/** The retry interval until Kubernetes and the nodes have released the volume. */
 const SOON_MS = 1_000
 
 /** Makes the function that takes the next step; a number asks for another after so long. */

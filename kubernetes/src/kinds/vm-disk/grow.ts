@@ -1,4 +1,4 @@
-/** Volumes grow when more is asked of their disks, and their claims say so. */
+/** Expands the volume of a VMDisk and updates its claim. */
 import type { Volume } from '@keelson/shared/api'
 import { formatSize } from '@keelson/shared/model'
 import { amountOf } from '../../api-server/index.ts'
@@ -14,7 +14,7 @@ interface SizedClaim extends Claim {
   readonly status?: { readonly phase?: string }
 }
 
-/** Makes the function that grows the volume of a disk; it tells what it waits for, if anything. */
+/** Creates the function that grows a disk's volume and returns the reason for any wait. */
 export function createGrower({ api, cluster, objects }: World) {
   const claims = objects<SizedClaim>(CLAIMS)
   return async (disk: VmDisk, volume: Volume): Promise<string | undefined> => {

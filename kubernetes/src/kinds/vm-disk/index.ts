@@ -1,6 +1,6 @@
 /**
- * Disks of machines. Their volumes are made with the machine that uses them, in one decision about
- * where all of it has room; alone only if no machine asks for them.
+ * VMDisks. A disk's volume is created and placed together with the VM that uses it, or alone if no
+ * VM refers to it.
  */
 import type { App } from '../apps-group/index.ts'
 import { keepDisks } from './controller.ts'

@@ -1,4 +1,4 @@
-/** What a disk begins with: nothing, a copy that Keelson makes, or what CDI puts there. */
+/** Resolves a VMDisk's initial content: empty, a Keelson clone or a CDI import. */
 import type { Volume } from '@keelson/shared/api'
 import { type Claimed, handleOf } from '../persistent-volume/index.ts'
 import { DISK_PREFIX, type VmDisk } from './definition.ts'

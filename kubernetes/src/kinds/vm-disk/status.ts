@@ -1,4 +1,4 @@
-/** What people see of a disk. */
+/** Computes the status of a VMDisk. */
 import { ReplicaRole, type Volume, VolumePhase } from '@keelson/shared/api'
 import type { Fact } from '../apps-group/index.ts'
 import type { DataVolume } from '../kubevirt/index.ts'

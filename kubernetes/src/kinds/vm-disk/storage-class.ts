@@ -1,4 +1,4 @@
-/** What a StorageClass of Kubernetes asks of the volumes of disks. */
+/** Finds a VMDisk's StorageClass and converts it to volume settings. */
 import { DRIVER } from '@keelson/shared/csi'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 
@@ -17,7 +17,7 @@ export interface DiskClass extends KubeObject {
 
 const DEFAULT = 'storageclass.kubernetes.io/is-default-class'
 
-/** Finds a class by its name, or the default one; tells why there is none. */
+/** Finds the named or default storage class, or explains why there is none. */
 export function findClass(
   name: string,
   classes: ReadonlyMap<string, DiskClass>,

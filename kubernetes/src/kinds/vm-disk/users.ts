@@ -1,4 +1,4 @@
-/** Machines that use disks: a disk is made together with the first. */
+/** Finds the VMs that use a VMDisk. Its volume is created with the first one. */
 
 import type { VirtualMachine } from '@keelson/shared/api'
 import { recordName } from '../../cluster/index.ts'
@@ -6,23 +6,23 @@ import { type AppObject, appKind } from '../apps-group/index.ts'
 
 import type { VmDisk } from './definition.ts'
 
-/** Machines with disks. */
+/** VMs with disks. */
 export const VM_INSTANCES = appKind('VMInstance', 'vminstances')
 
-/** A machine, as far as its disks go. */
+/** A VM, as far as its disks go. */
 export interface DiskUser extends AppObject {
   readonly spec: { readonly disks?: readonly { readonly name: string }[] }
 }
 
-/** So many volumes the coordinator makes together with a machine. */
+/** Maximum volumes that the coordinator creates together with a VM. */
 const MOST_TOGETHER = 8
 
-/** Whether the volume of a disk is made with a machine, which is to have it in this place. */
+/** Whether the volume of a disk is made with a VM, which is to have it in this place. */
 export function isMadeTogether(index: number): boolean {
   return index < MOST_TOGETHER
 }
 
-/** Whether another disk waits to begin as a copy of this one: then it cannot wait for a machine. */
+/** Whether another disk waits to begin as a copy of this one: then it cannot wait for a VM. */
 export function isAwaited({ metadata }: VmDisk, disks: Iterable<VmDisk>): boolean {
   return [...disks].some(
     (other) =>
@@ -31,7 +31,7 @@ export function isAwaited({ metadata }: VmDisk, disks: Iterable<VmDisk>): boolea
   )
 }
 
-/** The machine that a new disk is going to be made with; undefined if none is. */
+/** The VM that a new disk is going to be made with; undefined if none is. */
 export function makerOf(
   { metadata }: VmDisk,
   users: Iterable<DiskUser>,
@@ -47,7 +47,7 @@ export function makerOf(
   return undefined
 }
 
-/** Names of the machines of Keelson that have a volume. */
+/** Names of the VMs of Keelson that have a volume. */
 export function machinesWith(volume: string, machines: Iterable<VirtualMachine>): string[] {
   return [...machines].flatMap(({ meta, status }) =>
     status!.disks.some((disk) => disk.volume === volume) ? [meta!.name] : [],

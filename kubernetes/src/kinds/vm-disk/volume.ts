@@ -1,4 +1,4 @@
-/** The volume of a disk, as it is asked of the coordinator. */
+/** Builds the coordinator's volume request for a VMDisk. */
 
 import { amountOf } from '../../api-server/index.ts'
 import { recordName } from '../../cluster/index.ts'
@@ -21,7 +21,7 @@ export function sizeBytesOf({ spec }: VmDisk): bigint {
   return BigInt(Math.ceil(asked / BLOCK_BYTES) * BLOCK_BYTES)
 }
 
-/** What is asked of a volume that is made for a disk, alone or with a machine. */
+/** What is asked of a volume that is made for a disk, alone or with a VM. */
 export function newVolumeOf(disk: VmDisk, found: DiskClass) {
   return { name: volumeName(disk), spec: { ...wishOf(found), sizeBytes: sizeBytesOf(disk) } }
 }

@@ -1,4 +1,4 @@
-/** Secrets and Service of a machine, as they should be. */
+/** Reconciles the Secrets and the Service of a VMInstance. */
 
 import { isCode } from '@keelson/shared/errors'
 import { type ObjectKind, SECRETS, SERVICES } from '../../api-server/index.ts'
@@ -51,7 +51,8 @@ export function createCompanion(world: Pick<World, 'api' | 'now' | 'tell'>) {
       await apply(SERVICES, service)
     } catch (error) {
       if (!isCode(error, 'INVALID_ARGUMENT')) throw error
-      // A name within the cluster cannot become an address outside, nor back: it is made anew.
+      // A Service cannot change between an in-cluster name and an external address, so it is
+      // recreated.
       const { name, namespace } = service.metadata
       const seen = await api.get<Service>(SERVICES, `${namespace}/${name}`)
       if (!seen || !isOurs(seen) || seen.spec.type === service.spec.type) throw error

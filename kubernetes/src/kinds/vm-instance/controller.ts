@@ -1,4 +1,4 @@
-/** Keeps a machine of Keelson for each object. */
+/** The controller that maintains a Keelson VM for each VMInstance. */
 
 import type { VirtualMachine } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -19,10 +19,10 @@ import { factsOf, fieldsOf } from './status.ts'
 
 /** How often it is looked whether what was missing is there. */
 const AGAIN_MS = 15_000
-/** Until a machine with its name is gone. */
+/** The retry interval until a VM with the same name is gone. */
 const SOON_MS = 2_000
 
-/** Makes the controller; its keys are "namespace/name". */
+/** Creates the controller; its keys are "namespace/name". */
 export function keepInstances(world: World): Controller {
   const { api, cluster, objects } = world
   const instances = objects<VmInstance>(VM_INSTANCES)
@@ -32,7 +32,7 @@ export function keepInstances(world: World): Controller {
   const companion = createCompanion(world)
   const ownNetworks = ownNetworksIn(world)
   const hasEngine = isInstalled(world, 'virtualmachines.kubevirt.io')
-  /** Keys of objects by the names of their machines. */
+  /** Object keys by VM name. */
   const keys = new Map<string, string>()
 
   const tell = async (instance: VmInstance, facts: readonly Fact[], machine?: VirtualMachine) => {
@@ -40,7 +40,7 @@ export function keepInstances(world: World): Controller {
     await report(world, VM_INSTANCES, instance, facts, fields)
   }
 
-  /** Without a machine nothing is ready; with one it is only not as it is wanted by now. */
+  /** Without a VM, the instance is not ready; with one, it is only out of sync with its spec. */
   async function refuse(
     instance: VmInstance,
     machine: VirtualMachine | undefined,
@@ -71,7 +71,7 @@ export function keepInstances(world: World): Controller {
     return SOON_MS
   }
 
-  /** Makes the machine, or changes it into what is wanted. */
+  /** Creates the VM, or updates it to the desired spec. */
   async function follow(
     instance: VmInstance,
     machine: VirtualMachine | undefined,
@@ -92,7 +92,7 @@ export function keepInstances(world: World): Controller {
       return
     }
     const spec = changedSpec(machine, instance, size, found, networks)
-    // One that was lost with its API server and made again takes its machine over.
+    // An object that was lost with its API server and recreated adopts its VM.
     const isOther = machine.meta!.kubernetes?.uid !== uid
     if (!spec && !isOther) return
     await calls.updateVirtualMachine({
@@ -157,7 +157,7 @@ export function keepInstances(world: World): Controller {
         const reason = code === 'RESOURCE_EXHAUSTED' ? 'NoRoom' : 'Refused'
         return refuse(instance, machine, reason, [message, ...details].join('; '))
       }
-      // What was made or changed is told when the coordinator says how it is.
+      // The status of a created or changed VM is written once the coordinator reports it.
       if (machine) await tell(instance, factsOf(machine, await hasEngine()), machine)
       return undefined
     },

@@ -1,9 +1,9 @@
-/** VMInstance: what people write, and what is refused before it is stored. */
+/** The CustomResourceDefinition of VMInstance, with its validation rules. */
 import { type AppObject, appDefinition, readyPath, type Schema } from '../apps-group/index.ts'
 import { INSTANCE_PREFIX } from '../kubevirt/index.ts'
 import { nameRule, VM_INSTANCES } from '../vm-disk/index.ts'
 
-/** A machine as people ask for it. */
+/** A VM as people ask for it. */
 export interface VmInstance extends AppObject {
   readonly spec: {
     readonly external?: boolean
@@ -54,7 +54,7 @@ function named(description: string, more: Readonly<Record<string, Schema>> = {})
   }
 }
 
-/** Fields that decide how large a machine is, and what they have to be together. */
+/** Fields that decide how large a VM is, and what they have to be together. */
 export const SIZE: Readonly<Record<string, Schema>> = {
   instanceType: {
     type: 'string',
@@ -100,7 +100,7 @@ export const SIZE_RULES = [
   },
 ]
 
-/** Fields that machines of both kinds have besides. */
+/** Fields that VMs of both kinds have besides. */
 export const COMMON: Readonly<Record<string, Schema>> = {
   external: {
     type: 'boolean',
@@ -161,7 +161,7 @@ export const COMMON: Readonly<Record<string, Schema>> = {
   },
 }
 
-/** What makes the API server know them. */
+/** The CustomResourceDefinition. */
 export const VM_INSTANCE_DEFINITION = appDefinition({
   kind: VM_INSTANCES,
   description: 'A virtual machine. Keelson places it together with its disks.',

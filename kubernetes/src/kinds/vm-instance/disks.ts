@@ -1,4 +1,4 @@
-/** The disks of a machine: those that are there, and those that are made with it. */
+/** Resolves the disks of a VMInstance: existing volumes, and those to create with the VM. */
 import type { Claimed } from '../persistent-volume/index.ts'
 import {
   beginningOf,
@@ -19,8 +19,8 @@ export interface Known extends Claimed {
 }
 
 /**
- * Finds the disks of a machine, or tells what it waits for. `isNew` says that the machine does not
- * exist, so that volumes can be made with it.
+ * Finds a VM's disks, or returns the reason to wait. `isNew` means that the VM does not exist, so
+ * volumes can be created with it.
  */
 export function disksOf(
   { metadata, spec }: VmInstance,

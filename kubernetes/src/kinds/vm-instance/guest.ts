@@ -1,4 +1,4 @@
-/** What KubeVirt has to know of the machine of an object. */
+/** Builds the KubeVirt guest configuration of a VMInstance. */
 import { ownerReference } from '../../api-server/index.ts'
 import { hasPreference } from '../instance-type/index.ts'
 import type { GuestOf } from '../kubevirt/index.ts'

@@ -1,4 +1,4 @@
-/** Machines that people ask for with kubectl, as in Cozystack. */
+/** VMInstances: Cozystack-compatible VMs that users create with kubectl. */
 import type { App } from '../apps-group/index.ts'
 import { keepInstances } from './controller.ts'
 import { VM_INSTANCE_DEFINITION } from './definition.ts'

@@ -1,4 +1,4 @@
-/** Which networks of a machine are Keelson's: only those have a port there. */
+/** Finds which networks of a VMInstance are Keelson's, and so need a port. */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import { isWithin, lineOfTenant, qualifiedName } from '@keelson/shared/model'
@@ -12,7 +12,7 @@ export function networksOf({ networks = [], subnets = [] }: VmInstance['spec']):
   return (networks.length > 0 ? networks : subnets).map(({ name }) => name)
 }
 
-/** Makes the function that finds those of Keelson. One that a machine is in stays one. */
+/** Makes the function that finds those of Keelson. One that a VM is in stays one. */
 export function ownNetworksIn({ api, cluster }: Pick<World, 'api' | 'cluster'>) {
   return async (
     { metadata: { namespace }, spec }: VmInstance,

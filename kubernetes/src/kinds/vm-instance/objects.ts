@@ -1,4 +1,4 @@
-/** What a machine has in Kubernetes besides its VirtualMachine, called and made as in Cozystack. */
+/** Builds the Secrets, Service and firmware UUID of a VMInstance, named as in Cozystack. */
 import { createHash } from 'node:crypto'
 import { type KubeMeta, type KubeObject, ownerReference } from '../../api-server/index.ts'
 import { INSTANCE_PREFIX } from '../kubevirt/index.ts'
@@ -6,7 +6,7 @@ import { OURS } from '../published/index.ts'
 import { VM_INSTANCES } from '../vm-disk/index.ts'
 import type { VmInstance } from './definition.ts'
 
-/** Name of what is made for a machine. */
+/** Name of what is made for a VM. */
 export function fullName({ metadata }: VmInstance): string {
   return `${INSTANCE_PREFIX}${metadata.name}`
 }
@@ -64,7 +64,7 @@ export function secretsOf(instance: VmInstance): readonly Secret[] {
   ]
 }
 
-/** A port that nobody uses: a Service has to have one. */
+/** An unused port: a Service must have at least one. */
 const NO_PORT = 65_535
 
 /** A Service. */
@@ -112,7 +112,7 @@ export function serviceOf(instance: VmInstance, hasProxy = true): Service {
 
 /**
  * What its firmware calls it: the same for the same name and seed, and the same as in Cozystack, so
- * that cloud-init does not begin anew in a machine that comes from there.
+ * that cloud-init does not begin again in a VM that comes from there.
  */
 export function uuidOf(instance: VmInstance): string {
   const { cloudInitSeed = '' } = instance.spec

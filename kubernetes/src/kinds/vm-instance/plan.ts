@@ -1,4 +1,4 @@
-/** What is asked of the coordinator for a machine, and what has to change of one that is there. */
+/** Builds the coordinator requests that create or update the VM of a VMInstance. */
 import {
   type DeepPartial,
   type NewVolume,
@@ -10,18 +10,18 @@ import { runPolicyOf } from '../kubevirt/index.ts'
 import type { VmInstance } from './definition.ts'
 import type { Size } from './size.ts'
 
-/** A disk that the machine is to have. */
+/** A disk that the VM is to have. */
 export interface Disk {
   readonly name: string
   readonly volume: string
-  /** What to make it of, together with the machine; absent if it is there. */
+  /** The volume to create together with the VM; absent if it exists. */
   readonly make?: DeepPartial<NewVolume>
   readonly isReadOnly: boolean
 }
 
 /**
- * The machine to make, in these networks of Keelson. A disk outlives its machine: it belongs to an
- * object of its own.
+ * The VM to make, in these networks of Keelson. A disk outlives its VM: it belongs to an object of
+ * its own.
  */
 export function newMachine(
   { spec }: VmInstance,
@@ -45,7 +45,7 @@ export function newMachine(
   } satisfies DeepPartial<VirtualMachineSpec>
 }
 
-/** The changed spec of a machine that is there; undefined if it is as it should be. */
+/** The changed spec of a VM that is there; undefined if it is as it should be. */
 export function changedSpec(
   machine: VirtualMachine,
   instance: VmInstance,

@@ -1,4 +1,4 @@
-/** How large a machine is to be, from what its object says. */
+/** Resolves the CPUs and memory of a VMInstance. */
 import { suggestion } from '@keelson/shared/errors'
 import type { ApiServer } from '../../api-server/index.ts'
 import { countDevices, demandOf, findType, TYPE_NAMES } from '../instance-type/index.ts'
@@ -13,7 +13,7 @@ export interface Size {
   readonly instanceType?: string
 }
 
-/** Finds the size of a machine, or tells why there is none. */
+/** Finds a VM's size, or explains why there is none. */
 export async function sizeOf(api: ApiServer, { spec }: VmInstance): Promise<Size | string> {
   const { cpuModel, gpus = [], instanceType = '', resources = {} } = spec
   const { cpu, memory, sockets } = resources

@@ -1,4 +1,4 @@
-/** What people see of a machine where they asked for it. */
+/** Computes the status of a VMInstance from its VM's record. */
 import {
   ConditionStatus,
   type VirtualMachine,
@@ -12,7 +12,7 @@ const STATUS: Readonly<Partial<Record<ConditionStatus, Fact['status']>>> = {
   [ConditionStatus.CONDITION_STATUS_FALSE]: 'False',
 }
 
-/** What the coordinator says of a machine. `hasEngine` tells whether somebody can run it. */
+/** A VM's status according to the coordinator. `hasEngine` says whether an engine can run it. */
 export function factsOf({ status }: VirtualMachine, hasEngine: boolean): readonly Fact[] {
   const facts = status!.conditions.map(({ message, reason, status: truth, type }) => ({
     type,

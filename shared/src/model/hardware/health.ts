@@ -1,12 +1,12 @@
 /**
- * The section "health" of a hardware report: verdicts, which are facts. The numbers that lead to
- * them move by themselves and are readings.
+ * Helpers for the health verdicts in a hardware report. Verdicts are stored facts; the changing
+ * numbers behind them are metrics.
  */
 import type { PartHealth } from '../../gen/model/index.ts'
 
 /**
- * Condition of hosts and pools: whether their memory, or their disks, are sound. False keeps new
- * work away. It is absent as long as nothing ever spoke against them.
+ * Condition of nodes and pools: whether their memory or disks are healthy. False blocks new
+ * placements. It is absent until the first fault.
  */
 export const SOUND = 'Sound'
 
@@ -15,7 +15,7 @@ export function isFailing({ verdict }: Pick<PartHealth, 'verdict'>): boolean {
   return verdict === 'FAILING' || verdict === 'FAILED'
 }
 
-/** Whether something speaks against a part; one that tells nothing is no trouble. */
+/** Whether a component has a problem. Unknown health does not count. */
 export function isTrouble({ verdict }: PartHealth): boolean {
   return verdict === 'WARN' || verdict === 'FAILING' || verdict === 'FAILED'
 }

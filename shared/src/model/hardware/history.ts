@@ -1,6 +1,6 @@
 /**
- * What has become of a host's parts. A section's history keeps the parts that changed, not whole
- * sections: the present parts and the changes tell what the host was at any time between.
+ * The change history of a node's hardware. Only changed components are stored; with the current
+ * ones, they give the hardware at any time in the history.
  */
 import type { PartChange, SectionTimeline } from '../../gen/model/index.ts'
 import { NO_PART, type Parts, partDifferences, partsOf } from './parts.ts'
@@ -18,7 +18,7 @@ export interface SectionHistory {
   readonly unread: Readonly<Record<string, string>>
 }
 
-/** Changes kept of one section of a host; the oldest go first. */
+/** Changes retained per section of a node; the oldest are dropped first. */
 export const KEPT_PART_CHANGES = 100
 
 /** The parts of a section, with those that cannot be read at present. */

@@ -1,4 +1,4 @@
-/** Hardware reports, health, history, profiles and readings. */
+/** Hardware reports, health, history, profiles and metrics. */
 export { SOUND } from './health.ts'
 export * from './history.ts'
 export * from './parts.ts'

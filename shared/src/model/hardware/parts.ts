@@ -1,6 +1,6 @@
 /**
- * What a host is built of, as a list that can be compared with another host's: without serial
- * numbers, addresses and names, and with equal parts counted instead of listed.
+ * Flattens a node's hardware to a parts list that can be compared between nodes: no serial numbers,
+ * addresses or names, and identical parts counted.
  */
 import type {
   BmcFacts,
@@ -21,7 +21,7 @@ import type { HardwareSection } from './report.ts'
 /** A part, or a setting, and what it is: "memory slot A1" and "64GiB DDR5 4800MT/s". */
 export type Parts = ReadonlyMap<string, string>
 
-/** The part that says which machines should be alike. */
+/** The part that names the server model, by which nodes are grouped for comparison. */
 export const MACHINE = 'machine'
 
 /** A part that differs; "-" where there is none. */
@@ -35,8 +35,8 @@ export interface PartDifference {
 export const NO_PART = '-'
 
 /**
- * The sections as far as hosts can be alike in them: without verdicts on single parts, and without
- * the ports of switches, of which no two have a cable to the same.
+ * The parts of the sections that can match across nodes: without component health, and without
+ * switch ports, which no two nodes share.
  */
 export function comparable(sections: readonly HardwareSection[]): readonly HardwareSection[] {
   return sections
@@ -119,8 +119,8 @@ function memoryParts(facts: MemoryFacts): Part[] {
   const locators = [...dimms.map(({ locator }) => locator), ...emptySlots]
   const modules = dimms.map((dimm): Part => {
     const speed = dimm.configuredMts === undefined ? '' : `${dimm.configuredMts}MT/s`
-    // Some boards number the slots anew in every bank. Empty ones count, so that a slot keeps its
-    // name when the module in another goes.
+    // Some boards restart slot numbering in every bank. Empty slots count, so that a slot keeps its
+    // name when another module is removed.
     const isUnique = locators.filter((locator) => locator === dimm.locator).length === 1
     const slot = words(!isUnique && dimm.bank, dimm.locator)
     return [`memory slot ${slot}`, words(size(dimm.sizeBytes), dimm.type, speed)]
@@ -139,7 +139,7 @@ function bmcParts({ firmware, product, vendor }: BmcFacts): Part[] {
   ]
 }
 
-/** Of single parts, by their ids: a history tells which disk began to fail. */
+/** Health by component ID, so that the history shows which disk began to fail. */
 function healthParts({ bmc, disks, links, memoryModules, pciDevices }: HealthFacts): Part[] {
   const named = (kind: string, judged: readonly PartHealth[]) =>
     judged.map((one): Part => [`health of ${kind} ${one.id}`, describeHealth(one)])

@@ -1,6 +1,10 @@
+/**
+ * The types of hardware profiles: a server model's expected hardware, pools, bridges and reserved
+ * resources.
+ */
 import type { ObjectMeta, StoragePoolKind } from '../../gen/model/index.ts'
 
-/** How bad it is when a host is not as expected; `block` keeps new work away from it. */
+/** The severity of a node's deviation from its profile; `block` prevents new placements on it. */
 export type Severity = 'info' | 'warn' | 'block'
 
 /** One value of a fact: a number, a size such as "512GiB", a text with `*`, a truth. */
@@ -25,7 +29,7 @@ export interface Wish {
 /** What facts should be, by their path; a plain value is short for `is`. */
 export type Wishes = Readonly<Record<string, Wish | Scalar | readonly string[]>>
 
-/** A pool that hosts of a profile get. */
+/** A pool to create on the profile's nodes. */
 export interface ProfilePool {
   readonly kind: Exclude<StoragePoolKind, 'FILE' | 'FILE_THIN'>
   /** Role of the disks it is made of. */
@@ -35,14 +39,14 @@ export interface ProfilePool {
   readonly labels?: Readonly<Record<string, string>>
 }
 
-/** An Open vSwitch bridge that hosts of a profile get. */
+/** An Open vSwitch bridge to create on the profile's nodes. */
 export interface ProfileBridge {
   /** Role of the network ports in it. */
   readonly links: string
   readonly labels?: Readonly<Record<string, string>>
 }
 
-/** What a host keeps for itself; the rest is for machines. */
+/** Resources reserved for the host system; the rest is for VMs. */
 export interface HostReserve {
   /** Logical CPUs. */
   readonly cpus: number
@@ -50,7 +54,7 @@ export interface HostReserve {
   readonly memory: string
 }
 
-/** What hosts of one kind should be. Meanings are in the descriptions of the published schema. */
+/** The expected configuration of one type of node. The published schema describes the fields. */
 export interface HardwareProfileSpec {
   readonly description?: string
   readonly extends?: string
@@ -71,7 +75,7 @@ export interface HardwareProfile {
   readonly spec: HardwareProfileSpec
 }
 
-/** Condition of a host that names a profile: whether it is as declared. */
+/** Condition of a node with a profile: whether it matches the profile. */
 export const CONFORMANT = 'Conformant'
 
 /** Reason of the condition when a deviation keeps new work away. */

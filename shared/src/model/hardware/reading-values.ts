@@ -1,7 +1,7 @@
-/** Readings as plain numbers with names, for those who keep or draw them without knowing each. */
+/** Flattens a node's metrics to named numbers, for generic storage and charting. */
 import type { HardwareReadings } from '../../gen/model/index.ts'
 
-/** A number among the readings of a host. */
+/** One value of a node's metrics. */
 export interface ReadingValue {
   /** Fields from the top; the last one ends with the unit. */
   readonly path: readonly ReadingStep[]
@@ -15,10 +15,10 @@ export interface ReadingStep {
   readonly key?: string
 }
 
-/** Entries of a list that count; a host with more links has mostly those of its guests. */
+/** Maximum list entries used; on a node with more links, most belong to its VMs. */
 const MOST_ENTRIES = 64
 
-/** Every number of the readings; yes and no are 1 and 0. */
+/** Every value of the metrics; booleans are 1 and 0. */
 export function readingValues(readings: HardwareReadings): readonly ReadingValue[] {
   const values: ReadingValue[] = []
   walk<readonly ReadingStep[]>(readings, [], {
@@ -38,7 +38,7 @@ function nameBelow(above: string, field: string, key?: string): string {
   return key === undefined ? name : `${name}[${key}]`
 }
 
-/** How a way to a number is written down, and who is told of the number. */
+/** Builds the path to each value, and visits the value. */
 interface Walk<Path> {
   readonly step: (above: Path, field: string, key?: string) => Path
   readonly visit: (path: Path, value: number) => void

@@ -1,7 +1,10 @@
-/** The readings of a host: what moves by itself, sent with heartbeats and never stored. */
+/**
+ * Helpers for node metrics: changing values that travel with heartbeats and are not kept in the
+ * cluster store.
+ */
 import type { HardwareReadings } from '../../gen/model/index.ts'
 
-/** Readings of a host that tells nothing: what the lists of `HardwareReadings` begin with. */
+/** The metrics of a node that reports nothing: the initial lists of `HardwareReadings`. */
 export const NO_READINGS = {
   numa: [],
   links: [],

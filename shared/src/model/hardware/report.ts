@@ -1,9 +1,7 @@
 /**
- * What a host is made of, as the rest of the project sees it. An absent key always means "not
- * known"; where it should have been readable, the section carries a gap that says why. Facts are
- * hashed and stored; readings move by themselves and are neither.
- *
- * Meanings and units of the single fields stand in proto/keelson/v1/hardware.proto.
+ * The types of a node's hardware report. An absent key means unknown; if the value should have been
+ * readable, its section has a gap with the reason. Facts are hashed and stored, unlike metrics.
+ * Fields and units are documented in proto/keelson/v1/hardware.proto.
  */
 import type {
   BmcFacts,
@@ -60,7 +58,7 @@ export type HardwareSection = {
   }
 }[SectionName]
 
-/** The report of one host. */
+/** One node's hardware report. */
 export interface HardwareInventory {
   readonly node: string
   readonly collectedAt: number

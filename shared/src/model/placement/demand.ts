@@ -1,4 +1,4 @@
-/** What decides where a volume or a machine can live: the words of `placement_demand.proto`. */
+/** Defaults for the placement rules of VMs and volumes, which `placement_demand.proto` defines. */
 import type { PlacementRules } from '../../gen/model/index.ts'
 
 /** Rules that bind to nothing. */

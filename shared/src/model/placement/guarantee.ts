@@ -1,4 +1,4 @@
-/** What a loss does, what is short, and whether a guarantee holds. */
+/** The kinds of impact that a failure can have on a workload, by severity. */
 import type { ImpactKind } from '../../gen/model/index.ts'
 
 /** Every kind, from the most harmless to the worst. */

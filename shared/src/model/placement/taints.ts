@@ -7,7 +7,7 @@ import type { TaintEffect } from '../words.ts'
 
 const EFFECTS: readonly TaintEffect[] = ['NoSchedule', 'PreferNoSchedule', 'NoExecute']
 
-/** Most taints of a host. */
+/** Maximum taints per node. */
 const MOST_TAINTS = 32
 
 /** Checks keys and values, and that none is there twice; raises INVALID_ARGUMENT. */

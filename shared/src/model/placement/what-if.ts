@@ -1,4 +1,6 @@
-/** Failures and changes that are played on a copy of the state, and what they would do. */
+/**
+ * The steps of a what-if scenario: failures and changes simulated on a copy of the cluster state.
+ */
 import type { FailureDomain, Flavor, PlacementPolicy } from '../../gen/model/index.ts'
 
 /** One thing that happens. */
@@ -10,7 +12,7 @@ export type WhatIfStep =
   | { readonly type: 'RemoveNode'; readonly node: string }
   | {
       readonly type: 'AddNodes'
-      /** Name of a hardware profile, or "like:" and the name of a host to copy. */
+      /** Name of a hardware profile, or "like:" and the name of a node to copy. */
       readonly profile: string
       /** At least 1. */
       readonly count: number

@@ -1,3 +1,4 @@
+/** Conditions and predicates of storage pools: health, space, kind and encryption. */
 import type { PoolEncryption, StoragePool, StoragePoolKind } from '../../gen/model/index.ts'
 import { SOUND } from '../hardware/index.ts'
 
@@ -49,7 +50,7 @@ export function isLocked({ status }: StoragePool): boolean {
   return status.conditions.some(({ reason }) => reason === POOL_LOCKED)
 }
 
-/** Whether the pool has a recovery key that nobody has retrieved. */
+/** Whether the pool has a recovery key that has not been retrieved. */
 export function hasUnsavedKey({ spec, status }: StoragePool): boolean {
   const isShown = status.recoveryKeyShownAt !== undefined
   return spec.encryption !== undefined && status.phase === 'Ready' && !isShown

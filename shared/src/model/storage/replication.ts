@@ -1,4 +1,7 @@
-/** How replicas of one volume are kept equal. States are DRBD's own words, such as `UpToDate`. */
+/**
+ * Default replication settings and DRBD connection helpers. States use DRBD's names, such as
+ * `UpToDate`.
+ */
 import type { PeerState, ReplicationSettings } from '../../gen/model/index.ts'
 
 /** What holds until an operator says otherwise. */
@@ -12,8 +15,8 @@ export const DEFAULT_REPLICATION_SETTINGS: ReplicationSettings = {
 }
 
 /**
- * Whether two hosts exchange data. They are `Connected` a moment earlier, while they compare their
- * histories; hosts that went apart get that far again and again, and no further.
+ * Whether two nodes exchange data. They are `Connected` slightly earlier, while they compare their
+ * histories; nodes in split brain repeatedly get that far and no further.
  */
 export function isLinked(peer: Pick<PeerState, 'connection' | 'replication'>): boolean {
   return peer.connection === 'Connected' && peer.replication !== 'Off'

@@ -1,6 +1,7 @@
+/** Names, phases and predicates of volume snapshots. */
 import type { Snapshot, SnapshotPhase, SnapshotReplica } from '../../gen/model/index.ts'
 
-/** Whether a host has reported its snapshot taken at any time: it must never take it again. */
+/** Whether a node has ever reported its snapshot as taken: it must never take it again. */
 export function wasTaken(replica: SnapshotReplica): boolean {
   return replica.method !== undefined
 }
@@ -59,7 +60,7 @@ export function isVmDiskSnapshotName(name: string): boolean {
   return /-.+-vm[0-9a-f]{8}$/.test(name)
 }
 
-/** Whether a moment is still being taken, so that its volumes have to stay as they are. */
+/** Whether a group snapshot is still being taken, so its volumes must not change. */
 export function isMomentOpen({ meta, status }: Snapshot): boolean {
   if (meta.deletionRequestedAt !== undefined || !status.moment) return false
   return status.moment.stage !== 'Taken'

@@ -1,11 +1,12 @@
+/** The types of volumes and replicas, and the rules that derive a volume's phase. */
 import type { DesiredTransfer } from '../../gen/model/agent.ts'
 import type * as contract from '../../gen/model/volume.ts'
 
-/** One copy or witness of a volume on one host. */
+/** One copy or tiebreaker of a volume on one node. */
 export interface Replica extends contract.Replica {
   /**
-   * What its host said last of its data, while it cannot tell: after a boot, or without its disk.
-   * Only for decisions; users are not told.
+   * The last reported data state, kept while the node cannot report one: after a boot, or without
+   * its disk. Only for decisions; not shown to users.
    */
   readonly lastWords?: Pick<Replica, 'replication' | 'reportedAt'>
   /** The content that the node has to delete when it returns, because it missed a rollback. */
@@ -43,7 +44,7 @@ export function contentUidOf({ meta, status }: Volume): string {
   return status.contentUid ?? meta.uid
 }
 
-/** Whether a volume on its way back to a snapshot still has hosts that keep what is to go. */
+/** Whether nodes still hold content that the volume's rollback discards. */
 export function isBeingEmptied(volume: Volume): boolean {
   const { replicas, rollback } = volume.status
   if (!rollback || !replicas.some(({ phase }) => phase === 'Deleting')) return false
@@ -59,8 +60,8 @@ export function sourceOf({ spec, status }: Volume): string {
 export const VOLUME_ALIGNMENT_BYTES = 4096
 
 /**
- * Whether a host has reported the replica made at any time. It stays true: a replica that is not
- * there at present keeps its size, and its host must not make an empty one in its place.
+ * Whether the node has ever reported the replica as created. It stays true: a missing replica keeps
+ * its size, and must not be recreated empty.
  */
 export function wasMade(replica: Replica): boolean {
   return replica.sizeBytes > 0
@@ -95,7 +96,7 @@ export function countedReplicas(volume: Volume): readonly Replica[] {
   return volume.status.replicas.filter((replica) => !isJoining(volume, replica))
 }
 
-/** The phase of a volume. While a host still has changes to give up, its replica does not count. */
+/** A volume's phase. A replica does not count while its node still has changes to discard. */
 export function phaseOfVolume(volume: Volume): contract.VolumePhase {
   const { meta, spec, status } = volume
   const deleting = meta.deletionRequestedAt !== undefined
@@ -123,7 +124,7 @@ export function isDiskful({ role }: Pick<Replica, 'role'>): boolean {
   return role === 'Diskful'
 }
 
-/** Whether a replica is usable and, as far as its host knows, connected with all these others. */
+/** Whether a replica is usable and, as far as its node knows, connected to all these peers. */
 function isWhole({ phase, replication }: Replica, others: readonly Replica[]): boolean {
   if (phase !== 'Ready') return false
   // A device is there a moment before it knows of any connection.
@@ -137,11 +138,10 @@ function isWhole({ phase, replication }: Replica, others: readonly Replica[]): b
 }
 
 /**
- * The phase a volume has because of its replicas. One that lacks its tie-breaker is Degraded as if
- * it lacked a copy: the next loss may stop it. So is one whose replicas are not connected: what is
- * written to one is not in the others. A tie-breaker alone makes nothing usable, and a replica
- * without data is its host's business only. `wanted` is how many copies there should be: a host
- * that was forgotten leaves one fewer.
+ * A volume's phase, derived from its replicas. A missing tiebreaker makes it Degraded, like a
+ * missing replica: the next failure may stop it. So do disconnected replicas: writes to one do not
+ * reach the others. A tiebreaker alone does not make it usable, and a diskless replica affects only
+ * its own node. `wanted` is the desired replica count: a forgotten node leaves one replica missing.
  */
 export function volumePhase(
   deleting: boolean,
@@ -150,7 +150,7 @@ export function volumePhase(
 ): contract.VolumePhase {
   if (deleting) return 'Deleting'
   const kept = replicas.filter(({ phase, role }) => phase !== 'Deleting' && role !== 'Diskless')
-  // On its way back to a snapshot: all go, and all are made anew.
+  // During a rollback to a snapshot, all replicas are deleted and recreated.
   if (replicas.length > 0 && kept.length === 0) return 'Pending'
   const copies = kept.filter(isDiskful)
   const isComplete = kept.length > 0 && copies.length >= wanted

@@ -1,6 +1,6 @@
 /**
- * An agent's bridges as a process of its own among the links of a test. It can be killed, or kill
- * itself between two steps of a trial.
+ * Test process that runs the bridge driver in a network namespace. It can be killed, or kill
+ * itself, between the steps of bridging the management link.
  */
 import { readlinkSync } from 'node:fs'
 import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'

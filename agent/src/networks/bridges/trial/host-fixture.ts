@@ -1,6 +1,6 @@
 /**
- * A host whose only link leads to a coordinator, for tests: links, switch, agent and the server
- * that stands for the coordinator are all in network namespaces of their own.
+ * Test fixture: a node whose only link leads to a fake coordinator. Links, switch, agent and server
+ * run in their own network namespaces.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -19,15 +19,15 @@ export interface AgentOptions {
   readonly patienceMs: number
   /** It dies instead of taking this step; 0 for never. */
   readonly diesAt: number
-  /** Namespace of this machine's own links, where it must not run. */
+  /** The test computer's own network namespace, in which the agent must not run. */
   readonly forbiddenNamespace: string
 }
-/** What the agent is offered. */
+/** The desired state sent to the agent process. */
 export interface Offer {
   readonly number: number
   readonly items: readonly DesiredItem[]
 }
-/** What it tells of the offer with this number. */
+/** The agent's report on the input with this number. */
 export interface Told {
   readonly number: number
   readonly items: readonly ObservedItem[]
@@ -37,12 +37,12 @@ const COORDINATOR = '192.0.2.1'
 const PORT = 7443
 const LISTEN = `require('net').createServer((one) => one.end()).listen(${PORT}, '${COORDINATOR}', () => console.log('listening'))`
 
-/** A host on trial. */
+/** A test node for bridge trials. */
 export interface TrialHost {
   readonly vswitch: TestSwitch
   /** Starts the agent, which dies instead of taking step `diesAt`. */
   startAgent(diesAt?: number): void
-  /** With SIGKILL unless told; returns when it is gone. */
+  /** Sends SIGKILL by default, and resolves when the agent has exited. */
   endAgent(signal?: NodeJS.Signals): Promise<void>
   /** Whether the agent has ended by itself. */
   hasDied(): boolean
@@ -52,16 +52,16 @@ export interface TrialHost {
   /** Cuts the way to the coordinator somewhere behind the first switch, or mends it. */
   cut(): void
   mend(): void
-  /** Gives eth0 what the host's own configuration has for it. */
+  /** Applies the node's own network configuration to eth0. */
   configure(): void
   /** Addresses and routes of a link, in order. */
   carriedBy(link: string): readonly string[]
-  /** Whether a new connection from the host to the coordinator works. */
+  /** Whether the node can open a new connection to the coordinator. */
   reaches(): boolean
   stop(): Promise<void>
 }
 
-/** Starts host and coordinator; the agent does not run yet. */
+/** Starts the node and coordinator, but not the agent. */
 export async function createTrialHost(patienceMs: number): Promise<TrialHost> {
   const vswitch = await createTestSwitch()
   await vswitch.start('server')

@@ -1,4 +1,7 @@
-/** The way to the coordinator goes into a bridge on trial, and comes back by itself. */
+/**
+ * A trial moves the management link (the route to the coordinator) into a bridge, and rolls back
+ * automatically if connectivity is lost.
+ */
 export type { TrialNote } from './record.ts'
 export * from './state.ts'
 export * from './trials.ts'

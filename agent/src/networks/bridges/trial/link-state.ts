@@ -1,4 +1,4 @@
-/** Addresses and routes of a link, as they can be given to another one. */
+/** Reads a link's addresses and routes, so that they can be moved to another link. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 
@@ -18,7 +18,7 @@ export interface LinkRoute {
   readonly words: readonly string[]
 }
 
-/** What a link carries for its host. */
+/** The node's network configuration on a link. */
 export interface LinkState {
   readonly mac: string
   readonly addresses: readonly LinkAddress[]
@@ -80,7 +80,7 @@ export async function readLinkState(runner: CommandRunner, link: string): Promis
   }
 }
 
-/** Pure. Temporary addresses of IPv6 are made anew wherever there is a lasting one. */
+/** Pure. Temporary IPv6 addresses are regenerated on any link that has a stable one. */
 function readAddresses(shown: readonly ShownAddress[]): readonly LinkAddress[] {
   return shown
     .filter(({ scope, temporary }) => scope === 'global' && !temporary)
@@ -91,7 +91,7 @@ function readAddresses(shown: readonly ShownAddress[]): readonly LinkAddress[] {
         address: `${one.local}/${one.prefixlen}`,
         isIpv6,
         ...(one.broadcast && { broadcast: one.broadcast }),
-        // Routers go on announcing. Nobody would prolong the lease of an IPv4 address elsewhere.
+        // Router advertisements continue, but nothing would renew an IPv4 lease on another link.
         ...(isIpv6 && lifetime[0] < FOREVER && { lifetimeSeconds: lifetime }),
       }
     })

@@ -1,17 +1,17 @@
-/** Moves what a link carries to another link. Every command may be repeated. */
+/** Moves addresses and routes from one link to another, with idempotent commands. */
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { LinkAddress, LinkRoute, LinkState } from './link-state.ts'
 
 /** Arguments of `ip`. */
 type Words = readonly string[]
 
-/** What has to succeed, and what is to go from the link before, where it may be gone already. */
+/** Commands that must succeed, and removals from the old link that may already be done. */
 export interface Moves {
   readonly give: readonly Words[]
   readonly take: readonly Words[]
 }
 
-/** The commands, in their order: addresses are nowhere missing in between. */
+/** Orders the commands so that no address is ever missing. */
 export function movesOf({ addresses, routes }: LinkState, from: string, to: string): Moves {
   return {
     give: [
@@ -35,7 +35,7 @@ function addressWords(one: LinkAddress, to: string): Words {
     ...(broadcast ? ['broadcast', broadcast] : []),
     'dev',
     to,
-    // It was this host's until now.
+    // The node already had this address.
     ...(isIpv6 ? ['nodad'] : []),
     ...(lifetime ? ['valid_lft', `${lifetime[0]}`, 'preferred_lft', `${lifetime[1]}`] : []),
   ]
@@ -45,7 +45,7 @@ function routeWords({ isIpv6, words }: LinkRoute, verb: string, link: string): W
   return [isIpv6 ? '-6' : '-4', 'route', verb, ...words, 'dev', link]
 }
 
-/** Carries the moves out. Raises what the first one that has to succeed raises. */
+/** Runs the commands. Throws the first error of a required one. */
 export async function carryOut(runner: CommandRunner, { give, take }: Moves): Promise<void> {
   for (const args of give) await runner.run({ file: 'ip', args, timeoutMs: 10_000 })
   for (const args of take)

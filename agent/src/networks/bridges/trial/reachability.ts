@@ -1,4 +1,7 @@
-/** Whether a coordinator answers this host: a new connection, for old ones outlive a lost way. */
+/**
+ * Checks that a coordinator is reachable, with a new TCP connection because existing ones outlive a
+ * lost route.
+ */
 import { connect } from 'node:net'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { End } from '../host-links.ts'
@@ -7,8 +10,8 @@ const CONNECT_MS = 2_000
 const PAUSE_MS = 500
 
 /**
- * Tries until one answers, or `patienceMs` have passed, or `signal` is aborted; then false. They
- * are looked up each time: names that nobody can look up any more are a lost way, too.
+ * Retries until a coordinator answers; false after `patienceMs` or an abort. Names are resolved on
+ * each attempt, because losing DNS also counts as unreachable.
  */
 export async function hears(
   find: () => Promise<readonly End[]>,

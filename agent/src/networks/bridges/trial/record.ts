@@ -1,6 +1,6 @@
 /**
- * What this host writes down before it moves the way to its coordinator, so that whoever starts
- * next can put it back: on disk, and never half written.
+ * The rollback record, written atomically before the management link moves into a bridge, so that a
+ * restarted agent can undo the move.
  */
 import { readFile, unlink } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -9,7 +9,7 @@ import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 import type { PortSpec } from '../spec.ts'
 import type { LinkState } from './link-state.ts'
 
-/** A trial, and what there was before it. */
+/** A trial, and the configuration before it. */
 export interface TrialNote {
   /** Item of the bridge. */
   readonly uid: string
@@ -19,7 +19,7 @@ export interface TrialNote {
   /** Link of the port that had the addresses. */
   readonly link: string
   readonly carried: LinkState
-  /** "Trying" is put back by whoever finds it. */
+  /** Any agent that finds the state "Trying" rolls the change back. */
   readonly state: 'Trying' | 'Confirmed' | 'Undone'
   /** Why it was undone. */
   readonly why: string
@@ -29,7 +29,7 @@ export interface TrialNote {
   readonly failures: number
 }
 
-/** Keeps the one note of a host. */
+/** Stores the node's single record. */
 export interface NoteBook {
   /** Raises DATA_LOSS for one that cannot be read. */
   read(): Promise<TrialNote | undefined>
@@ -37,7 +37,7 @@ export interface NoteBook {
   forget(): Promise<void>
 }
 
-/** The note in a file. */
+/** Stores the record in a file. */
 export function openNoteBook(path: string): NoteBook {
   /** Undefined until the file was read. */
   let known: { readonly note: TrialNote | undefined } | undefined

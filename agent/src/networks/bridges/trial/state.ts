@@ -1,13 +1,13 @@
-/** How the trial of a host stands, for the plans of its bridges. */
+/** Reports to the bridge planner whether the management link is, or was, in a managed bridge. */
 import type { TrialNote } from './record.ts'
 
 /** The link to the coordinator that is, or was, in a bridge of ours. */
 export interface SeenTrial extends Pick<TrialNote, 'uid' | 'link' | 'state'> {
-  /** It has its addresses again, or nobody has: the host has booted, or a lease was renewed. */
+  /** The addresses are back on the link, or on no device, after a reboot or lease renewal. */
   readonly isAstray: boolean
 }
 
-/** Pure; `addresses` are those of the host by name of the link. */
+/** Pure; `addresses` has the node's addresses by link name. */
 export function seenTrial(
   { bridge, carried, link, state, uid }: TrialNote,
   addresses: ReadonlyMap<string, readonly string[]>,

@@ -1,6 +1,6 @@
 /**
- * Takes the link that leads to the coordinator into a bridge, and puts everything back unless a
- * coordinator answers afterwards. A trial that was interrupted is put back by the next agent.
+ * Moves the management link into a bridge as a trial, and rolls back unless a coordinator is
+ * reachable afterwards. An interrupted trial is rolled back at the next start.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
@@ -49,7 +49,7 @@ export interface Trial {
   readonly link: string
 }
 
-/** The trials of a host; there is one at a time. */
+/** Runs a node's trials, one at a time. */
 export interface Trials {
   /** The present one, or how the last one ended. */
   note(): Promise<TrialNote | undefined>
@@ -63,14 +63,14 @@ export interface Trials {
   stop(): Promise<void>
 }
 
-/** Trials in a row of what has worked once: a coordinator may boot more slowly than the host. */
+/** Consecutive trials of a change that once worked: a coordinator may boot slower than the node. */
 const MOST_FAILURES = 3
 /** Before a trial the answer has to come at once. */
 const BEFORE_MS = 3_000
 
 const INTERRUPTED = 'the agent was stopped during the trial'
 
-/** Trials with their note in a file; what was interrupted is put back at once. */
+/** Keeps its record in a file, and rolls back an interrupted trial at once. */
 export function createTrials(parts: TrialParts): Trials {
   const { bridges, clusterId, path, patienceMs, rng, runner, servers, transact } = parts
   const clock = createSteadyClock(parts.clock)
@@ -109,7 +109,7 @@ export function createTrials(parts: TrialParts): Trials {
     },
   })
 
-  /** What the link and the bridge have together; a host that boots may have it nowhere. */
+  /** The combined configuration of link and bridge; on a booting node, neither may have it. */
   async function carriedBy({ bridge, link }: Trial, before?: TrialNote): Promise<LinkState> {
     const own = await readLinkState(runner, link)
     if (before?.state !== 'Confirmed') return own
@@ -139,7 +139,7 @@ export function createTrials(parts: TrialParts): Trials {
     throw refusal(call.signal.aborted ? INTERRUPTED : problem)
   }
 
-  /** Coordinators on other hosts: this one hears itself whatever happens to its links. */
+  /** Coordinators on other hosts: a local one stays reachable whatever happens to the links. */
   async function findOthers({ addresses }: HostLinks): Promise<readonly End[]> {
     const own = new Set([...addresses.values()].flat())
     const ends = await endsOf(servers, clock)
@@ -185,7 +185,8 @@ export function createTrials(parts: TrialParts): Trials {
         throw new KeelsonError('UNAVAILABLE', 'ovs-vswitchd has not applied the configuration yet')
       const last = await book.read()
       const before = last?.uid === bridge.uid ? last : undefined
-      // A host that boots has it in the bridge already: nobody hears it until this has ended.
+      // On a booting node the link is already in the bridge, so the node is unreachable until this
+      // ends.
       const isIn =
         before?.state === 'Confirmed' && bridge.ports.some(({ name }) => name === port.name)
       if (isIn && (await tidies(trial).catch(() => false))) return
@@ -223,7 +224,7 @@ export function createTrials(parts: TrialParts): Trials {
           const there = await readLinkState(runner, note.bridge).catch(() => undefined)
           const { mac } = note.carried
           const carried = there?.addresses.length ? { ...there, mac } : note.carried
-          // From here on whoever comes next goes on with it.
+          // From here on, a restarted agent continues the rollback.
           await book.write({ ...note, carried, state: 'Trying' })
           await putBack({ ...note, carried })
         }

@@ -1,4 +1,4 @@
-/** What OVN answers guests that ask for their address. */
+/** Builds the OVN northbound rows for DHCP. */
 import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
 import type { DhcpSpec, SubnetSpec } from '@keelson/shared/node-items'
 import type { Network } from '../desired-state.ts'
@@ -12,10 +12,10 @@ const ON_LINK = '0.0.0.0'
 /** Who answers in a network without a gateway. */
 const SERVER_ADDRESS = '169.254.0.1'
 
-/** A row for each subnet whose guests are told their address. */
+/** One row for each subnet that uses DHCP. */
 export function dhcpRows({ spec, uid }: Network): readonly Row[] {
   const { key, mtuBytes, subnets } = spec
-  // The same on every host, for guests that move.
+  // The same on every node, because VMs migrate.
   const server = derivedMac('dhcp', key)
   return subnets.flatMap((subnet) => {
     const { cidr, dhcp } = subnet
@@ -55,7 +55,7 @@ function versionFourOptions(
       (address) => ({ destination: `${address}/32`, nextHop: ON_LINK }),
     ),
   ]
-  // Who is told routes takes no notice of the router.
+  // A client that receives static routes ignores the router option.
   const way = gateway && routes.length > 0 ? [{ destination: '0.0.0.0/0', nextHop: gateway }] : []
   const all = [...routes, ...way].flatMap(({ destination, nextHop }) => [destination, nextHop])
   return {

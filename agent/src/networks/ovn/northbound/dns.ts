@@ -1,22 +1,22 @@
-/** Names of guests as rows of OVN's northbound database: each host answers its own guests. */
+/** Builds the OVN northbound rows for VM DNS names. Each node answers its own guests. */
 import { isIPv4 } from 'node:net'
 import type { Network } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
 import { derivedMac } from './ports.ts'
 
 /**
- * Who is asked for names where no name server is known. Nobody has to be there: what guests send to
- * port 53 is answered on its way, but they want to know where to send it.
+ * The DNS server address if none is configured. No server has to exist there: queries to port 53
+ * are intercepted, but guests need an address to send them to.
  */
 export const NAME_SERVER = '169.254.0.53'
 
-/** A row with the names of a network that has a domain, and a port that they are asked at. */
+/** The DNS records of a network that has a domain, and the port that receives queries. */
 export function nameRows({ ports, spec, uid }: Network): readonly Row[] {
   const { domain, key } = spec
   if (domain === undefined) return []
   const records: Record<string, string> = {}
   for (const { spec: port } of ports) {
-    // Ports are called "machine/interface".
+    // Port names have the form "vm/interface".
     const { hostnames = [port.name.replace(/\/.*/, '')] } = port
     const names = hostnames.map((host) => `${host}.${domain}`.toLowerCase())
     if (port.addresses.length === 0) continue
@@ -33,12 +33,12 @@ export function nameRows({ ports, spec, uid }: Network): readonly Row[] {
   ]
 }
 
-/** Mark of the row with the names of a network. */
+/** The tag of a network's DNS row. */
 export function namesOf(network: string): string {
   return `${network}/names`
 }
 
-/** Mark of the port that names are asked at. */
+/** The tag of the port that receives DNS queries. */
 export function namePortOf(network: string): string {
   return `${network}/name-server`
 }

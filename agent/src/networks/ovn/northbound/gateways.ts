@@ -1,6 +1,6 @@
 /**
- * The way out of a router. One host has the exit, a router of its own that translates addresses;
- * from all others it is reached through the join, a network with nothing but the two routers.
+ * Builds the OVN northbound rows of a router's NAT gateway. One node has the gateway router; the
+ * others reach it over a transit network that contains only the two routers.
  */
 import { isIPv4 } from 'node:net'
 import type { ExitSpec } from '@keelson/shared/node-items'
@@ -18,7 +18,7 @@ import {
   withoutLength,
 } from './ports.ts'
 
-/** Both ends of every join: the router's and that of its exit. Nobody else sees them. */
+/** The router's and the NAT gateway's end of every transit network. Not visible elsewhere. */
 const ENDS = {
   inner: { key: 1, addresses: ['169.254.254.1/30', 'fd6b:6565:6c73::1/64'] },
   outer: { key: 2, addresses: ['169.254.254.2/30', 'fd6b:6565:6c73::2/64'] },
@@ -29,7 +29,7 @@ const EVERYWHERE = ['0.0.0.0/0', '::/0']
 /** An upstream router that is replaced without a gratuitous ARP is unreachable for this long. */
 const MAC_AGE_SECONDS = 300
 
-/** The port of router or exit in their join. */
+/** The port of the router or its gateway on their transit network. */
 export function joinEndRow(
   router: string,
   { joinKey }: ExitSpec,
@@ -40,17 +40,17 @@ export function joinEndRow(
   return routerPortRow(`${router}/${end}`, mac, ENDS[end].addresses, { options })
 }
 
-/** Routes of a router to its exit. */
+/** A router's routes to its gateway. */
 export function exitRoutes(router: string): readonly Row[] {
   return EVERYWHERE.flatMap((all) => routeRows(router, all, addressesOf('outer')))
 }
 
-/** Name of the exit's port in the join, wherever it is. */
+/** The name of the gateway's transit port, the same on all nodes. */
 export function exitPortOf(router: string): string {
   return `${router}/join/outer`
 }
 
-/** The join, as the host `node` has it. */
+/** The transit network on `node`. */
 export function joinRows(router: string, exit: ExitSpec, node: string): readonly Row[] {
   const uid = `${router}/join`
   const ports = [
@@ -75,7 +75,7 @@ function remoteExitRow(router: string, { joinKey, node }: ExitSpec): Row {
   return { table: 'Logical_Switch_Port', uid, columns }
 }
 
-/** The exit itself, on the host that has it. */
+/** The gateway router, on the gateway node. */
 export function exitRows(
   { interfaces, spec, uid: router }: Router,
   exit: ExitSpec,
@@ -85,7 +85,7 @@ export function exitRows(
   const subnets = interfaces.flatMap(({ network }) => network.spec.subnets.map(({ cidr }) => cidr))
   const mtuBytes = Math.min(65_535, ...interfaces.map(({ network }) => network.spec.mtuBytes))
   const ports = [
-    // Who sends larger packets is told, instead of waiting for answers.
+    // Senders of larger packets get an ICMP error instead of timing out.
     joinEndRow(router, exit, 'outer', { gateway_mtu: String(mtuBytes) }),
     routerPortRow(outside, exit.macAddress, exit.addresses),
   ]

@@ -1,4 +1,7 @@
-/** Guests that are kept from each other, and reach only what is outside of their network. */
+/**
+ * Builds the OVN northbound rows for port isolation: guests reach only addresses outside their
+ * network.
+ */
 import { isIPv4 } from 'node:net'
 import type { Network } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
@@ -7,7 +10,7 @@ import { marksOf } from './ports.ts'
 /** Above whatever security groups let pass. */
 const PRIORITY = 2_000
 
-/** Guests get nothing that another one sent, from whichever host, and not through a router. */
+/** Blocks all traffic between VMs, from any node and also through a router. */
 export function isolationRows({ ports, uid: network }: Network): readonly Row[] {
   const name = `isolated_${network.replaceAll(/\W/g, '_')}`
   const row = (table: string, part: string, columns: Row['columns'], links: Row['links'] = {}) => ({

@@ -1,6 +1,6 @@
 /**
- * Load balancers as rows of OVN's northbound database. Each host deals out what its own guests
- * send; what comes from outside is dealt out where the exit is.
+ * Builds the OVN northbound rows of load balancers. Each node balances its own guests' traffic, and
+ * the gateway node balances external traffic.
  */
 import { isIP, isIPv6 } from 'node:net'
 import type { BalancedPortSpec, BalancerSpec } from '@keelson/shared/node-items'
@@ -14,7 +14,7 @@ const CHECK = { interval: '2', timeout: '2', failure_count: '3', success_count: 
 /** A router with its ways into networks. */
 type Owner = Pick<Router, 'spec' | 'interfaces'>
 
-/** What a router deals out: a row for each protocol, and one for each port that is checked. */
+/** A router's load balancers: a row per protocol, and one per health-checked port. */
 export function balancerRows(router: Owner): readonly Row[] {
   return (router.spec.balancers ?? []).flatMap((balancer) =>
     (['Tcp', 'Udp'] as const).flatMap((protocol): readonly Row[] => {
@@ -28,7 +28,7 @@ export function balancerRows(router: Owner): readonly Row[] {
         protocol: [protocol.toLowerCase()],
         vips,
         ip_port_mappings: balancer.isChecked ? probesOf(router, ports) : {},
-        // Who finds nobody is told so at once.
+        // Rejects connections immediately if there is no backend.
         options: { reject: 'true' },
       }
       const links = { health_check: marksOf(checks) }
@@ -86,8 +86,8 @@ function checkRow(balancer: string, vip: string): Row {
 }
 
 /**
- * Where guests are asked from. Those of other hosts are asked there, but OVN leaves out whom it was
- * not told to ask.
+ * Source addresses of health checks. Remote VMs are checked on their own node, but OVN omits any
+ * backend that has no check configured.
  */
 function probesOf(
   { interfaces }: Owner,

@@ -1,4 +1,4 @@
-/** The port at which each host answers its own guests about themselves. */
+/** Builds the OVN port on which each node serves instance metadata to its own guests. */
 import type { Network } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
 import { derivedMac } from './ports.ts'
@@ -14,7 +14,7 @@ export function metadataPortOf(network: string): string {
 /** MAC address of that port in the network with this number. */
 export const metadataMacOf = (key: number): string => derivedMac('metadata', key)
 
-/** The same on every host, and packets to it never leave one. */
+/** The same on every node; metadata traffic never leaves the node. */
 export function metadataRows({ spec, uid }: Network): readonly Row[] {
   if (!spec.hasMetadata) return []
   const name = metadataPortOf(uid)

@@ -1,6 +1,6 @@
 /**
- * Networks as rows of OVN's northbound database. Each host has a database of its own, with the same
- * keys as on all others: a packet says by them where it belongs.
+ * Builds all rows of a node's OVN northbound database. Each node has its own database, with the
+ * same tunnel keys as all others, so packets are attributed correctly.
  */
 
 import { type OvsTables, textsByKey, UID_KEY } from '../../ovsdb/index.ts'
@@ -80,7 +80,7 @@ export const NORTHBOUND_COLUMNS = {
   ACL: ['direction', 'priority', 'match', 'action', 'external_ids'],
 } as const
 
-/** Everything that should be there on the host `node`. */
+/** All desired northbound rows on `node`. */
 export function northboundRows(wanted: Wanted, node: string): readonly Row[] {
   const { groups, networks, routers } = wanted
   return [
@@ -91,8 +91,8 @@ export function northboundRows(wanted: Wanted, node: string): readonly Row[] {
 }
 
 /**
- * Uids of the networks whose rows are to be as wanted. One that nobody names stays as it is until
- * its number is that of another: then each would get packets of the other.
+ * UIDs of the networks to reconcile. A network missing from the desired state is left unchanged
+ * until another gets its tunnel key, since each would then receive the other's packets.
  */
 export function changingNetworks(
   tables: OvsTables,

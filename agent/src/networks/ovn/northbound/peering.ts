@@ -1,12 +1,12 @@
 /**
- * Links between routers of one host that reach each other's networks. Nothing of them leaves the
- * host: packets go on in the network of the other router.
+ * Builds the OVN northbound rows for router peering. Peering links are local to each node: packets
+ * leave it on the other router's network.
  */
 import type { Router } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
 import { derivedMac, routeRows, routerPortRow, withoutLength } from './ports.ts'
 
-/** Both ends of every link, the lower number first. Nobody else sees them. */
+/** Both ends of every peering link, lower number first. Not visible elsewhere. */
 const ENDS = [
   ['169.254.253.1/30', 'fd6b:6565:6c73:1::1/64'],
   ['169.254.253.2/30', 'fd6b:6565:6c73:1::2/64'],
@@ -18,7 +18,7 @@ export interface PeerRows {
   readonly routes: readonly Row[]
 }
 
-/** Links of a router to its peers on this host. */
+/** A router's links to its peers on this node. */
 export function peerRows({ peers, spec, uid }: Router): PeerRows {
   const links = peers.map((peer) => {
     const isFirst = spec.key < peer.spec.key

@@ -1,8 +1,8 @@
-/** Rows that several things in OVN's northbound database are made of. */
+/** Shared builders for OVN northbound rows: switch ports, router ports and routes. */
 import { isIP } from 'node:net'
 import type { Row } from '../rows.ts'
 
-/** What answers under a MAC address that is made from a number, the same on every host. */
+/** Endpoints whose MAC address is derived from a number, and is the same on every node. */
 const ROLES = {
   dhcp: '00',
   inner: '01',
@@ -25,7 +25,7 @@ export function doorRow(uid: string, routerPort: string, key?: number): Row {
   return { table: 'Logical_Switch_Port', uid, columns }
 }
 
-/** The port of a switch that leads to a wire. */
+/** The switch port that leads to a physical network. */
 export function wireRow(
   uid: string,
   wire: { readonly bridge: string; readonly vlanId: number },

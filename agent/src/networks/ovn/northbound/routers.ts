@@ -1,4 +1,4 @@
-/** Routers as rows of OVN's northbound database: each host routes for its own guests. */
+/** Builds the OVN northbound rows of distributed routers: each node routes for its own guests. */
 
 import type { Interface, Router } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
@@ -10,7 +10,7 @@ import { doorRow, marksOf, routerPortRow } from './ports.ts'
 /** The longest that a running guest waits to learn of a new IPv6 router. */
 const ADVERTISEMENT_SECONDS = 15
 
-/** Everything that a router needs on the host `node`, besides its ports in networks. */
+/** All rows that a router needs on `node`, except its network ports. */
 export function routerRows(router: Router, node: string): readonly Row[] {
   const { interfaces, spec, uid } = router
   const { exit, key } = spec
@@ -52,7 +52,7 @@ export function doorRows(uid: string, routers: readonly Router[]): readonly Row[
 function interfaceRow(router: Router, { network, spec }: Interface): Row {
   const { macAddress } = spec
   const addresses = [...spec.addresses, ...balancedAddresses(router, network.uid)]
-  // Of a way out over IPv6 guests hear from nobody else. They are not to invent addresses.
+  // Guests learn their IPv6 default route only from these advertisements. SLAAC stays off.
   const ipv6_ra_configs = {
     address_mode: 'dhcpv6_stateful',
     mtu: String(network.spec.mtuBytes),

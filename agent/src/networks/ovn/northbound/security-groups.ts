@@ -22,9 +22,9 @@ const DHCP: Readonly<Record<Side, string>> = {
   Egress: '(udp.src == 68 && udp.dst == 67) || (udp.src == 546 && udp.dst == 547)',
 }
 
-/** All groups of a host, and what is closed because of them. */
+/** All security groups on a node, and the default-deny rules that they imply. */
 export function groupRows(groups: readonly Group[]): readonly Row[] {
-  // Where nobody has said what may leave, everything may.
+  // Without egress rules, all outbound traffic is allowed.
   const limiting = groups.filter(({ rules }) =>
     rules.some(({ direction }) => direction === 'Egress'),
   )

@@ -1,6 +1,6 @@
 /**
- * The agent's room for networks as a process of its own, which tests can kill. It takes documents
- * as messages, and tells in messages what it reports.
+ * Runs the OVN driver as a process that tests can kill. It receives desired state and sends reports
+ * as IPC messages.
  */
 
 import { createLocalRunner } from '@keelson/shared/exec'

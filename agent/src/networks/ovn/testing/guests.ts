@@ -1,4 +1,4 @@
-/** Guests: namespaces that are plugged into the bridge of a host. */
+/** Fake guests for OVN tests: network namespaces attached to a node's bridge. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestSwitch } from '../../bridges/switch-fixture.ts'
@@ -6,18 +6,18 @@ import { createNamespace } from './namespaces.ts'
 
 /** What is plugged in, and where. */
 export interface GuestOptions {
-  /** At most 15 characters; its link on the host has the same. */
+  /** At most 15 characters; also the name of its host-side link. */
   readonly name: string
   /** Uid of its port; absent for what is on a wire. */
   readonly port?: string
-  /** "br-keelson" unless told. */
+  /** Default: "br-keelson". */
   readonly bridge?: string
-  /** None unless told. */
+  /** Default: none. */
   readonly vlanId?: number
   readonly macAddress: string
   /** With the length of their prefixes. */
   readonly addresses: readonly string[]
-  /** Where it sends what is for other networks; over IPv6 routers tell it themselves. */
+  /** The default gateway; for IPv6 it comes from router advertisements. */
   readonly gateway?: string
 }
 
@@ -26,19 +26,21 @@ export interface Guest {
   readonly name: string
   /** Runs a tool in it; returns what it prints. */
   run(file: string, ...args: readonly string[]): Promise<string>
-  /** Who answers at an address on port 80 or 8080; "" if nobody does within a second. */
+  /**
+   * Identifies the server at an address on port 80 or 8080; "" if none responds within a second.
+   */
   ask(address: string, port?: 80 | 8080): Promise<string>
-  /** Which address whoever answers at `address` sees of it; "" if nobody does. */
+  /** The source address that the server at `address` sees; "" if none responds. */
   shownTo(address: string): Promise<string>
-  /** What it is told by DHCP, by the names of busybox: "ip", "router", "mtu", … */
+  /** The DHCP options received, by their busybox names: "ip", "router", "mtu", … */
   askDhcp(): Promise<Readonly<Record<string, string>>>
   unplug(): Promise<void>
 }
 
-/** Prints what udhcpc was told, and changes nothing. */
+/** Prints the options that udhcpc received, without applying them. */
 const DHCP_SCRIPT = '#!/bin/sh\n[ "$1" = bound ] && env\nexit 0\n'
 
-/** Tells who asks. */
+/** Responds with the client's address. */
 const CALLER_SCRIPT = '#!/bin/sh\nprintf "Content-Type: text/plain\\n\\n$REMOTE_ADDR"\n'
 
 /** Starts a guest and plugs it in; `directory` is its own. */

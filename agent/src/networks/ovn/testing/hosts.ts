@@ -1,4 +1,4 @@
-/** Hosts on one wire. */
+/** Test nodes on one L2 network, each with Open vSwitch and an agent process. */
 import { type ChildProcess, fork } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -10,21 +10,21 @@ import type { NetworksHost } from '../driver.ts'
 import { type Guest, type GuestOptions, plugGuest } from './guests.ts'
 import { createNamespace, endProcess, type Namespace } from './namespaces.ts'
 
-/** What an agent is told of its host. */
+/** The node settings of an agent process. */
 export type AgentHost = Pick<
   NetworksHost,
   'node' | 'stateDirectory' | 'runDirectory' | 'switchSocket'
 >
 
-/** What an agent is to carry out. */
+/** The desired state sent to an agent. */
 export interface Document {
   readonly number: number
   readonly items: readonly DesiredItem[]
 }
 
-/** What an agent tells. */
+/** An agent's report. */
 export interface Told {
-  /** Number of the newest document that it has. */
+  /** Number of the agent's latest desired state. */
   readonly document: number
   readonly observed: readonly ObservedItem[]
   readonly kinds: readonly string[]
@@ -33,13 +33,13 @@ export interface Told {
 const NOTHING: Told = { document: 0, observed: [], kinds: [] }
 const PATIENCE_MS = 300_000
 
-/** A host. */
+/** A test node. */
 export interface TestHost extends AgentHost {
   readonly tunnelAddress: string
   readonly vswitch: TestSwitch
   /** A directory with programs that its agent prefers; there are none yet. */
   readonly programs: string
-  /** Gives its agent a document, and starts it if it does not run. */
+  /** Sends the agent a desired state, starting the agent if necessary. */
   want(items: readonly DesiredItem[]): void
   /** Returns when its agent is done with everything that it should do. */
   settled(): Promise<void>
@@ -50,7 +50,7 @@ export interface TestHost extends AgentHost {
   plug(guest: GuestOptions): Promise<Guest>
   /** Processes of OVN that serve it, by the names of their pid files. */
   daemons(): ReadonlyMap<string, string>
-  /** How often OVN was told something new; only while its daemons run. */
+  /** The number of updates written to OVN; available only while its daemons run. */
   written(): Promise<string>
   /** Everything dies at once; what is in files stays. */
   crash(): Promise<void>
@@ -59,15 +59,15 @@ export interface TestHost extends AgentHost {
   stop(): Promise<void>
 }
 
-/** Hosts that reach each other. */
+/** Interconnected test nodes. */
 export interface TestHosts {
   readonly hosts: readonly TestHost[]
-  /** Gives each host a document; returns when all are done with it. */
+  /** Sends each node a desired state, and resolves when all have applied it. */
   want(itemsOf: (host: TestHost) => readonly DesiredItem[]): Promise<void>
   stop(): Promise<void>
 }
 
-/** Hosts h1, h2, … with Open vSwitch, and no agent yet. */
+/** Creates nodes h1, h2, … with Open vSwitch, but no agent yet. */
 export async function createTestHosts(count: number): Promise<TestHosts> {
   const wire = await createNamespace()
   await wire.run('ip', 'link', 'add', 'wire', 'mtu', '1600', 'type', 'bridge')
@@ -193,7 +193,7 @@ async function createTestHost(number: number, wire: Namespace): Promise<TestHost
   return host
 }
 
-/** Gives both hosts a bridge to the same street. */
+/** Gives both nodes a bridge to the same physical network. */
 export function connectBridges(one: TestHost, other: TestHost): void {
   const peer = ['peer', 'name', 'street', 'netns', String(other.vswitch.pid)]
   one.vswitch.ip('link', 'add', 'street', 'type', 'veth', ...peer)
@@ -215,7 +215,7 @@ export function connectBridges(one: TestHost, other: TestHost): void {
   }
 }
 
-/** A pid file that was left behind may name somebody else's process. */
+/** A stale PID file may name an unrelated process. */
 function daemonsIn(directory: string): ReadonlyMap<string, string> {
   const files = existsSync(directory) ? readdirSync(directory) : []
   return new Map(

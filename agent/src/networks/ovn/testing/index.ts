@@ -1,6 +1,6 @@
 /**
- * Hosts and guests for tests, with real daemons: each is a network namespace, and a host has an
- * Open vSwitch and an agent's room for networks of its own.
+ * Test nodes and guests with real OVN daemons. Each is a network namespace, and each node has its
+ * own Open vSwitch and OVN driver.
  */
 export * from './guests.ts'
 export * from './hosts.ts'

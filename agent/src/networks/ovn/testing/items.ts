@@ -1,4 +1,4 @@
-/** Items about more than one network. */
+/** Builds router and security group items for tests. */
 import type { DesiredItem } from '@keelson/shared/model'
 import type { ExitSpec, GroupRuleSpec, RouterSpec } from '@keelson/shared/node-items'
 import type { HostName } from './tenants.ts'
@@ -22,7 +22,7 @@ export function routerItem(
   return { kind: 'router', uid: `router-${key}`, intent: 'Present', spec }
 }
 
-/** The way out to 192.0.2.1 over the bridge "br-ext", for a router with one floating address. */
+/** A NAT gateway to 192.0.2.1 over the bridge "br-ext", with one floating IP. */
 export function exitBy({ node, tunnelAddress }: HostName, joinKey: number): ExitSpec {
   return {
     node,
@@ -37,7 +37,7 @@ export function exitBy({ node, tunnelAddress }: HostName, joinKey: number): Exit
   }
 }
 
-/** A security group; `number` tells it from others. */
+/** A security group, identified by `number`. */
 export function groupItem(
   number: number,
   ports: readonly { readonly uid: string }[],

@@ -1,10 +1,10 @@
-/** Items of tenants whose networks have the same addresses. */
+/** Builds the network items of test tenants with overlapping addresses. */
 import type { DesiredItem } from '@keelson/shared/model'
 import type { DhcpSpec, NetworkSpec, PortSpec } from '@keelson/shared/node-items'
 import type { Guest } from './guests.ts'
 import type { TestHost } from './hosts.ts'
 
-/** What items say of a host. */
+/** Identifies a node in items. */
 export type HostName = Pick<TestHost, 'node' | 'tunnelAddress'>
 
 /** A tenant with one network. */
@@ -12,9 +12,9 @@ export interface TestTenant {
   readonly name: string
   /** Uid of the network. */
   readonly uid: string
-  /** The network, for a host. */
+  /** The network item for a node. */
   network(host: HostName, rest?: Partial<NetworkSpec>): DesiredItem
-  /** The port with the address `number` of both subnets, which is on `host`. */
+  /** The port on `host` that has address `number` in both subnets. */
   port(number: number, host: HostName, rest?: Partial<PortSpec>): DesiredItem
   /** Plugs the guest of a port in; its addresses are set unless it has to ask for them. */
   plug(number: number, host: TestHost, asksForAddress?: boolean): Promise<Guest>

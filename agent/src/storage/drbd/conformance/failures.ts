@@ -1,4 +1,4 @@
-/** A replicated volume when hosts lose each other, go apart, or are replaced. */
+/** Replication conformance tests for partitions, split brain and node replacement. */
 import { isLinked } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { expectError } from '../../pools/conformance/harness.ts'
@@ -111,14 +111,14 @@ export function describeFailures(current: () => Pair): void {
   })
 }
 
-/** The first host uses the volume, and both replicas are equal. */
+/** The first node uses the volume, and both replicas are in sync. */
 async function startedPair(pair: Pair): Promise<Pair> {
   want(pair, 0, {}, { primary: true })
   await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
   return pair
 }
 
-/** Lets one host use the volume in place of the other. */
+/** Switches the volume's use from one node to the other. */
 async function moveTo(pair: Pair, host: 0 | 1): Promise<void> {
   const other = host === 0 ? 1 : 0
   want(pair, other, {}, { primary: false })

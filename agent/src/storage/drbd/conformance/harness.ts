@@ -1,27 +1,27 @@
 /**
- * What a test of a ReplicationDriver brings along for the suite: two hosts with disks and a network
- * that can be cut. Real hosts and simulated ones offer the same.
+ * The harness of the ReplicationDriver conformance suite: two real or simulated nodes with disks,
+ * and a network that can be partitioned.
  */
 import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver.ts'
 
-/** The hosts of one test, without any resource yet. */
+/** The nodes of one test, initially without resources. */
 export interface ReplicationHarness {
   readonly hosts: readonly [ReplicationHost, ReplicationHost]
-  /** Stops, or lets through again, everything between the two hosts. */
+  /** Blocks or restores all traffic between the two nodes. */
   setNetwork(connected: boolean): Promise<void>
   /**
-   * Lets a little time pass: real time for real hosts, virtual time for simulated ones. Waiting in
-   * the suite is calling this again and again.
+   * Waits briefly: in real time for real nodes, in virtual time for simulated ones. The suite waits
+   * by calling this repeatedly.
    */
   pause(): Promise<void>
-  /** The time of the hosts' drivers, epoch milliseconds. */
+  /** The drivers' clock, in epoch milliseconds. */
   now(): number
   /** How many times `pause` is called before a wait counts as failed. */
   readonly patience: number
   close(): Promise<void>
 }
 
-/** One host. */
+/** One node. */
 export interface ReplicationHost {
   readonly name: string
   /** Address for replication. */
@@ -31,7 +31,7 @@ export interface ReplicationHost {
   /** A new backing device of exactly `sizeBytes`, which reads as zeros. Returns its path. */
   createDisk(sizeBytes: number): Promise<string>
   growDisk(path: string, sizeBytes: number): Promise<void>
-  /** Stops the driver and makes one that knows nothing but what the host's disks tell. */
+  /** Replaces the driver with a new one that has only the node's on-disk state. */
   restartAgent(): Promise<void>
   /** Writes through the replicated device, and resolves when the write has ended. */
   write(resource: ResourceState, offsetBytes: number, text: string): Promise<void>
@@ -47,11 +47,11 @@ export const TEXT = 'the beam that ties the frame to the keel'
 /** What a test works with; new for each test. */
 export interface Pair {
   readonly h: ReplicationHarness
-  /** Configurations of the two hosts, as they were last wanted. */
+  /** The latest desired configurations of the two nodes. */
   readonly wanted: [ResourceConfig, ResourceConfig]
 }
 
-/** Changes what is wanted on one host. */
+/** Changes the desired configuration on one node. */
 export function want(
   pair: Pair,
   host: 0 | 1,
@@ -66,19 +66,19 @@ export function want(
   }
 }
 
-/** The state of the pair's resource on one host; fails when there is none. */
+/** The state of the pair's resource on one node; fails if there is none. */
 export function stateOf(pair: Pair, host: 0 | 1): ResourceState {
   const state = findState(pair, host)
   if (state === undefined) throw new Error(`${pair.h.hosts[host].name} has no resource`)
   return state
 }
 
-/** The state of the pair's resource on one host, or undefined. */
+/** The state of the pair's resource on one node, or undefined. */
 export function findState(pair: Pair, host: 0 | 1): ResourceState | undefined {
   return pair.h.hosts[host].driver.list()?.get(pair.wanted[host].uid)
 }
 
-/** Waits until `isTrue`; between two looks each host does what its resource lacks. */
+/** Waits until `isTrue`; each node reconciles its resource between checks. */
 export async function reconcileUntil(pair: Pair, what: string, isTrue: () => boolean) {
   let problem: unknown
   for (let turn = 0; turn < pair.h.patience; turn++) {
@@ -98,7 +98,7 @@ export async function reconcileUntil(pair: Pair, what: string, isTrue: () => boo
   )
 }
 
-/** Both hosts lack nothing, are connected, and their data is equal and usable. */
+/** Both nodes are reconciled and connected, and their data is in sync and usable. */
 export function isHealthy(pair: Pair): boolean {
   return ([0, 1] as const).every((host) => {
     const state = findState(pair, host)

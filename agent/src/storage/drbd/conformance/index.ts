@@ -1,6 +1,6 @@
 /**
- * What every ReplicationDriver does with a pair of hosts. Real kernels and the simulated ones run
- * the same suite, so whatever is tested over the simulation holds on a host. For tests only.
+ * The two-node conformance suite of ReplicationDriver. Real and simulated DRBD both run it, so
+ * tests on the simulation hold for real nodes.
  */
 import { afterEach, beforeEach, describe } from 'vitest'
 import type { ReplicationDriver, ResourceConfig } from '../driver.ts'
@@ -11,7 +11,7 @@ import { describeOrders } from './operations.ts'
 
 export type { ReplicationHarness, ReplicationHost } from './harness.ts'
 
-/** Runs the suite; `setup` makes the hosts of one test. */
+/** Runs the suite; `setup` creates the nodes for each test. */
 export function replicationDriverConformance(
   name: string,
   setup: () => Promise<ReplicationHarness>,
@@ -31,7 +31,7 @@ export function replicationDriverConformance(
   })
 }
 
-/** A new volume of 32 MiB on both hosts, which begin as equal; nobody uses it yet. */
+/** A new, unused 32 MiB volume whose two replicas start in sync. */
 export async function newVolume(h: ReplicationHarness): Promise<Pair['wanted']> {
   const sizeBytes = 32 * MIB
   const configs = h.hosts.map(async (host, index): Promise<ResourceConfig> => {
@@ -55,7 +55,7 @@ export async function newVolume(h: ReplicationHarness): Promise<Pair['wanted']> 
         protocol: 'C',
         quorum: false,
         onNoQuorum: 'SuspendIO',
-        // A host that is cut off is noticed in seconds.
+        // Detects a partitioned node within seconds.
         options: { 'net.timeout': '20', 'net.ping-int': '3', 'net.connect-int': '3' },
         ...(index === 0 ? { firstSync: 'Skip' as const } : {}),
         primary: false,

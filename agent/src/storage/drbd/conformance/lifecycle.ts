@@ -1,4 +1,4 @@
-/** A replicated volume while nothing fails. */
+/** Replication conformance tests for a volume's lifecycle without failures. */
 import { describe, expect, it } from 'vitest'
 import { expectError } from '../../pools/conformance/harness.ts'
 import {
@@ -12,7 +12,7 @@ import {
   want,
 } from './harness.ts'
 
-/** First sync, roles, size, end. */
+/** Initial sync, roles, resizing and removal. */
 export function describeLife(current: () => Pair): void {
   describe('a pair of replicas', () => {
     it('begins as equal without copying, and carries what is written to the other host', async () => {
@@ -148,7 +148,7 @@ export function describeLife(current: () => Pair): void {
   })
 }
 
-/** Gives both hosts larger disks, and wants the volume to be as large. */
+/** Grows the disks on both nodes, and sets the volume's desired size to match. */
 async function grow(pair: Pair, sizeBytes: number): Promise<void> {
   for (const index of [0, 1] as const) {
     await pair.h.hosts[index].growDisk(pair.wanted[index].disk ?? '', sizeBytes + MIB)
@@ -156,7 +156,7 @@ async function grow(pair: Pair, sizeBytes: number): Promise<void> {
   }
 }
 
-/** Both hosts offer the size that is wanted. */
+/** The device has the desired size on both nodes. */
 function isGrown(pair: Pair): boolean {
   return ([0, 1] as const).every((i) => stateOf(pair, i).sizeBytes === pair.wanted[i].sizeBytes)
 }

@@ -1,8 +1,11 @@
-/** Orders for a time or for once: two users, waiting with copies, comparing, an old replica. */
+/**
+ * Replication conformance tests for temporary and one-time requests: dual primary, paused resync,
+ * online verify and an outdated replica.
+ */
 import { describe, expect, it } from 'vitest'
 import { isHealthy, MIB, type Pair, reconcileUntil, stateOf, TEXT, want } from './harness.ts'
 
-/** What is asked of healthy replicas. */
+/** Operations on healthy replicas. */
 export function describeOrders(current: () => Pair): void {
   describe('a healthy pair of replicas', () => {
     it('may be used by two hosts for a while, and by one afterwards', async () => {
@@ -58,7 +61,7 @@ export function describeOrders(current: () => Pair): void {
       const isPrimary = (host: 0 | 1) => stateOf(pair, host).role === 'Primary'
       await reconcileUntil(pair, 'both primary', () => isPrimary(0) && isPrimary(1))
       const release = await pair.h.hosts[1].hold(stateOf(pair, 1))
-      // Nobody tells them anything new: the coordinator is away.
+      // The nodes get no new desired state, because the coordinator is down.
       await reconcileUntil(pair, 'one is left', () => !isPrimary(0) && isPrimary(1))
       expect(pair.h.now()).toBeGreaterThanOrEqual(shared.twoPrimariesUntil)
       await release()
@@ -101,7 +104,8 @@ export function describeOrders(current: () => Pair): void {
       const [former, latter] = [pair.wanted[1], pair.wanted[0].replication.peers]
       want(pair, 1, {}, { parked: true, peers: [] })
       await reconcileUntil(pair, 'parked', () => stateOf(pair, 1).disk === 'Unconfigured')
-      // Written while it counts as the copy of another host: the data never was without a partner.
+      // Written while the peer slot counts as another node's, so DRBD never saw the data without a
+      // peer.
       want(pair, 0, {}, { peers: [] })
       await reconcileUntil(pair, 'alone', () => stateOf(pair, 0).peers.length === 0)
       await first.write(stateOf(pair, 0), 0, TEXT)

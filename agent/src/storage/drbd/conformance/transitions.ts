@@ -133,7 +133,7 @@ function describeNode(run: Run, node: string): string {
   if (state === undefined) return `${node} down`
   const peers = state.peers.filter(isLinked).map((peer) => peer.node)
   const words = [node, state.role, state.disk]
-  // Not simulated: a tie-breaker denies itself quorum beside data older than it has seen.
+  // Not simulated: a tiebreaker denies itself quorum if its peers' data is older than it has seen.
   if (state.disk !== 'Diskless') words.push(`quorum:${state.quorum ? 'yes' : 'no'}`)
   words.push(`peers:${peers.join() || 'none'}`)
   if (run.writes.has(node)) words.push(`write:${run.writes.get(node)}`)

@@ -1,6 +1,6 @@
 /**
- * A ReplicationDriver over the kernel of a simulated host. It plans, refuses and reports with the
- * code of the real one; only the kernel below is simulated.
+ * The ReplicationDriver for simulated DRBD. It shares planning, validation and reporting with the
+ * real driver; only the kernel is simulated.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
@@ -28,7 +28,7 @@ export interface FakeReplicationCall {
 
 /** Settings of a driver; an agent that starts again makes another one. */
 export interface FakeReplicationOptions {
-  /** Told soon after the host's resources have changed. */
+  /** Called shortly after the node's resources change. */
   readonly onChange?: () => void
   /** Runs before each call; may wait, and fails the call by throwing. */
   readonly beforeCall?: (call: FakeReplicationCall) => Promise<void> | void
@@ -98,7 +98,7 @@ export function createFakeDriver(
   }
 }
 
-/** What a driver tells of the host's resources. */
+/** The node's resources as a driver reports them. */
 export function listOf(fabric: Fabric, kernel: Kernel): ReadonlyMap<string, ResourceState> {
   const records = [...kernel.records.values()]
   const uids = new Map(records.map(({ name, uid }) => [name, uid]))
@@ -180,7 +180,7 @@ function ensure(fabric: Fabric, kernel: Kernel, attempts: Attempts, config: Reso
   }
 }
 
-/** Holds back writes on this host; resolves when those under way are done. */
+/** Suspends writes on this node; resolves when in-flight writes have completed. */
 function hold(
   fabric: Fabric,
   kernel: Kernel,

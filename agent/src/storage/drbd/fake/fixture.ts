@@ -1,4 +1,4 @@
-/** Simulated hosts with disks, for tests of replication. */
+/** Simulated nodes with disks, for replication tests. */
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
 import {
@@ -20,23 +20,23 @@ import {
 const POOL: PoolConfig = { uid: 'p', name: 'p', kind: 'FILE_THIN', path: '/p', clusterId: 'c' }
 const NUL = '\0'
 
-/** A simulated host of a test. */
+/** A simulated test node. */
 export interface TestHost extends ReplicationHost {
   readonly kernel: FakeReplicationHost
-  /** What lies on a backing device, whoever may read it. */
+  /** The contents of a backing device, regardless of access restrictions. */
   contentOf(path: string): FakeContent
   /** A block of a backing device changes by itself. */
   damage(path: string, offsetBytes: number): void
 }
 
-/** Hosts of a test and their time. */
+/** A test's nodes and their clock. */
 export interface TestNetwork {
   readonly clock: FakeClock
   readonly network: FakeReplicationNetwork
   readonly hosts: readonly TestHost[]
 }
 
-/** `count` hosts called n1, n2, …, with empty disks. */
+/** Creates `count` nodes named n1, n2, …, with empty disks. */
 export async function createTestNetwork(
   count: number,
   options: Partial<FakeReplicationNetworkOptions> = {},
@@ -96,13 +96,13 @@ async function createTestHost(
 
 /** What a test can say of a volume. */
 export interface TestVolume {
-  /** Hosts without data, after those with data. */
+  /** Number of diskless nodes, which follow the diskful ones. */
   readonly witnesses?: number
   readonly sizeBytes?: number
   readonly replication?: Partial<ResourceConfig['replication']>
 }
 
-/** Configurations of a new volume on all hosts of a network; the first one begins. */
+/** Configurations of a new volume on all nodes of a network; the first starts the initial sync. */
 export function configureVolume(
   hosts: readonly ReplicationHost[],
   { witnesses = 0, sizeBytes = 2 ** 30, replication }: TestVolume = {},

@@ -1,6 +1,6 @@
 /**
- * The replicas of one volume as the kernels of their hosts see them, and what can be told from
- * that: who reaches whom, whether a majority is there, whether writes may go on.
+ * The data model of simulated DRBD: one volume's replicas and connections, with queries for
+ * reachability, quorum and suspended I/O.
  */
 import { assert } from '@keelson/shared/errors'
 import type { Clock, Rng, Timer } from '@keelson/shared/runtime'
@@ -10,7 +10,7 @@ import type { ResourceRecord } from '../records.ts'
 import type { Profile } from '../versions.ts'
 import { type FakeMetadata, readMetadata } from './metadata.ts'
 
-/** What all simulated hosts share. */
+/** State shared by all simulated nodes. */
 export interface Fabric {
   readonly clock: Clock
   readonly rng: Rng
@@ -18,35 +18,35 @@ export interface Fabric {
   readonly profile: Profile
   readonly kernels: Map<string, Kernel>
   readonly groups: Map<string, Group>
-  /** Pairs of hosts that do not reach each other. */
+  /** Pairs of nodes that are partitioned from each other. */
   readonly cuts: Set<string>
   writes: number
 }
 
-/** The kernel of one host. */
+/** The kernel of one node. */
 export interface Kernel {
   readonly node: string
   disk: FakeDisk
   powered: boolean
-  /** What the host remembers of its resources, by uid; kept on its disk. */
+  /** The node's on-disk resource records, by UID. */
   records: Map<string, ResourceRecord>
-  /** Told soon after the host's resources have changed. */
+  /** Called shortly after the node's resources change. */
   readonly watchers: Set<() => void>
-  /** Runs while there is something to tell. */
+  /** Runs while a notification is pending. */
   news: Timer | undefined
 }
 
 /** The replicas of one volume. */
 export interface Group {
   readonly uid: string
-  /** By host; a replica is here while its host's kernel knows it. */
+  /** By node; contains a replica while its node's kernel has it. */
   readonly members: Map<string, Member>
   readonly links: Set<Link>
   /** Not yet acknowledged, oldest first. */
   readonly writes: Set<Write>
 }
 
-/** One replicated device in the kernel of its host. */
+/** One replicated device in its node's kernel. */
 export interface Member {
   readonly kernel: Kernel
   config: ResourceConfig
@@ -55,9 +55,9 @@ export interface Member {
   /** Of a replica without data. */
   sizeBytes: number
   primary: boolean
-  /** Copying to and from here waits until it is told to go on. */
+  /** Resyncs to and from this replica are paused until resumed. */
   syncPaused: boolean
-  /** Somebody uses the device. */
+  /** The device is open. */
   open: boolean
   /** It was demoted while open, and fails all I/O until it is closed. */
   failsIo: boolean
@@ -65,11 +65,11 @@ export interface Member {
   /** Nodes that were reachable, directly or through others, after the last change. */
   reachable: ReadonlySet<string>
   lease: Lease | undefined
-  /** Hosts it has given up to connect to. */
+  /** Peers to which it no longer tries to connect. */
   readonly standAlone: Set<string>
-  /** Hosts whose data replaces its own at the next connection if they went apart. */
+  /** Peers whose data replaces the local data at the next connection, in case of split brain. */
   readonly discard: Set<string>
-  /** Absent hosts of which the present generation of the data knows. */
+  /** Disconnected peers for which a new data generation has already been started. */
   readonly missed: Set<string>
 }
 
@@ -80,7 +80,7 @@ export interface Lease {
   readonly drained: () => void
 }
 
-/** A connection between two hosts for one volume. */
+/** A connection between two nodes for one volume. */
 export interface Link {
   readonly ends: readonly [Member, Member]
   /** One way; the same for all messages, so that they arrive in order. */
@@ -93,7 +93,7 @@ export interface Link {
   verify: Timer | undefined
 }
 
-/** One replica being made equal to another. */
+/** A resync from one replica to another. */
 export interface Sync {
   readonly source: Member
   readonly target: Member
@@ -119,7 +119,7 @@ export interface Write {
   readonly settle: (error?: Error) => void
 }
 
-/** The replicas of a volume; none so far if no host has it up. */
+/** A volume's replicas; empty if it is not up on any node. */
 export function groupOf({ groups }: Fabric, uid: string): Group {
   return groups.get(uid) ?? { uid, members: new Map(), links: new Set(), writes: new Set() }
 }
@@ -129,7 +129,7 @@ export function dataOf(member: Member): FakeMetadata | undefined {
   return member.volume && readMetadata(member.volume)
 }
 
-/** Name of a member's host. */
+/** The name of a member's node. */
 export const nodeOf = ({ kernel }: Member): string => kernel.node
 
 /** The other end of a link. */
@@ -143,7 +143,7 @@ export function linksOf(group: Group, member: Member): Link[] {
   return [...group.links].filter(({ up, ends }) => up && ends.includes(member))
 }
 
-/** The link between two hosts, whether it is up or not. */
+/** The link between two nodes, whether up or down. */
 export function linkBetween(group: Group, member: Member, node: string): Link | undefined {
   for (const link of group.links)
     if (link.ends.includes(member) && nodeOf(peerOf(link, member)) === node) return link

@@ -1,3 +1,3 @@
-/** Simulated DRBD, for tests, simulations and simulated hosts. */
+/** Simulated DRBD, for tests and simulated nodes. */
 export type { FakeReplicationCall, FakeReplicationOptions } from './driver.ts'
 export * from './network.ts'

@@ -1,6 +1,6 @@
 /**
- * What a simulated replica keeps beside its data: which generation of the data it holds, and which
- * blocks may differ from each other replica. Plain maps and sets, so that it is kept with the disk.
+ * The metadata of a simulated DRBD replica: its data generation and an out-of-sync bitmap per peer.
+ * It uses plain maps and sets, so it is saved with the fake disk.
  */
 import type { FakeContent, FakeVolume } from '../../pools/index.ts'
 
@@ -25,11 +25,11 @@ export interface FakeMetadata {
   sizeBytes: number
   /** Number of the newest write in it. */
   newestWrite: number
-  /** By host. */
+  /** By node. */
   readonly dirt: Map<string, Dirt>
-  /** Hosts whose data counts for quorum: they were connected once. */
+  /** Nodes whose data counts toward quorum, because they have connected before. */
   readonly seen: Set<string>
-  /** Hosts that are known to have older data and to know it themselves. */
+  /** Nodes known to have marked their own data as outdated. */
   readonly outdated: Set<string>
 }
 

@@ -1,7 +1,6 @@
 /**
- * Simulated DRBD: the hosts of one network, whose replicas are on fake disks. It keeps to what
- * matters for data: generations, what may differ, who has a majority, when a write is acknowledged.
- * What is written lies in the backing devices, so snapshots of them have it.
+ * A network of simulated DRBD nodes on fake disks. It models data generations, out-of-sync blocks,
+ * quorum and write acknowledgement. Writes reach the backing devices, so snapshots contain them.
  */
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Rng } from '@keelson/shared/runtime'
@@ -23,20 +22,20 @@ export interface FakeReplicationNetworkOptions {
   readonly moduleVersion?: string
 }
 
-/** Hosts that replicate with each other. */
+/** Nodes that replicate to each other. */
 export interface FakeReplicationNetwork {
   /**
-   * The host called `node`; it has power when it is new. One that has lost its power may come back
-   * with its disk in another object.
+   * The node named `node`, initially powered on. After a power loss, it may return with a different
+   * object for its disk.
    */
   host(node: string, disk: FakeDisk): FakeReplicationHost
-  /** Cuts two hosts off from each other, or joins them again. */
+  /** Partitions two nodes from each other, or reconnects them. */
   setLink(a: string, b: string, connected: boolean): void
   /** Cuts all links of a node at once. Quorum may outlast cutting them one by one. */
   isolate(node: string): void
 }
 
-/** One host's replication, as its kernel has it: it outlives the agent. */
+/** One node's in-kernel replication state, which outlives the agent. */
 export interface FakeReplicationHost {
   /** A driver as a restarted agent makes it. */
   createDriver(options?: FakeReplicationOptions): ReplicationDriver
@@ -44,14 +43,14 @@ export interface FakeReplicationHost {
   powerOff(): void
   powerOn(): void
   /**
-   * Writes through the replicated device, and opens it if nobody has; resolves when the write is
-   * acknowledged, which can take until a majority is back. Raises FAILED_PRECONDITION when this
-   * host is not primary, UNAVAILABLE when the write failed or nobody will know what became of it.
+   * Writes through the replicated device, opening it if necessary. Resolves when the write is
+   * acknowledged, which may wait for quorum to return. Throws FAILED_PRECONDITION if this node is
+   * not primary, and UNAVAILABLE if the write failed or its outcome is unknown.
    */
   write(uid: string, offsetBytes: number, text: string): Promise<void>
   /** What is at an offset, read through the replicated device; undefined if nothing was written. */
   read(uid: string, offsetBytes: number): string | undefined
-  /** The host's resources, whether an agent runs or not. */
+  /** The node's resources, whether or not an agent is running. */
   list(): readonly ResourceState[]
   /** Keeps the device in use, or lets go of it. */
   setOpen(uid: string, open: boolean): void
@@ -59,7 +58,7 @@ export interface FakeReplicationHost {
 
 const TOOLS_VERSION = '9.34.0'
 
-/** A network without hosts. */
+/** Creates a network without nodes. */
 export function createFakeReplicationNetwork(
   options: FakeReplicationNetworkOptions,
 ): FakeReplicationNetwork {

@@ -48,7 +48,7 @@ function hasQuorum(group: Group, member: Member): boolean {
   const mayHaveRival = unknown > 0 || (departed > 0 && absent >= majorityOf(present + absent))
   const voters = mayHaveRival ? present + absent : present
   if (present >= majorityOf(voters)) return true
-  // A tie-breaker keeps quorum but never grants it: a rebooted node may have missed writes.
+  // A tiebreaker keeps quorum but never grants it: a rebooted node may have missed writes.
   const isTie = voters > 0 && present * 2 === voters
   return isTie && member.quorum && diskless > missingDiskless
 }

@@ -1,6 +1,6 @@
 /**
- * After anything has changed, what follows from it is derived anew in one place: who is connected,
- * whose data is outdated, where a majority is, what is copied, which writes go on.
+ * Recomputes a simulated DRBD volume after any change: connections, outdated data, quorum, resyncs
+ * and pending writes.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
@@ -25,13 +25,13 @@ import { updateQuorum } from './quorum.ts'
 import { compareEnds, stopSync, turnSyncs } from './sync.ts'
 import { advanceWrites, failWrites, outdateOthers } from './writes.ts'
 
-/** How long hosts take to find each other. */
+/** How long nodes take to connect. */
 const HANDSHAKE_MS = 200
 const EVENT_MS = 5
 /** One way over the network, at most. */
 const TRAVEL_MS = 2
 
-/** Name of a pair of hosts. */
+/** The key for a pair of nodes. */
 export const pairOf = (a: string, b: string): string => [a, b].sort().join('|')
 
 /** Derives everything that follows from the present state of a volume. */
@@ -68,7 +68,7 @@ function tell({ clock }: Fabric, kernel: Kernel): void {
 function mayConnect(fabric: Fabric, group: Group, a: Member, b: Member): boolean {
   const [toB, toA] = [peerConfig(a, b), peerConfig(b, a)]
   if (!toA || !toB || a.config.replication.secret !== b.config.replication.secret) return false
-  // Two hosts without data have nothing to tell each other.
+  // Two diskless nodes need no connection.
   if (toA.role !== 'Diskful' && toB.role !== 'Diskful') return false
   if (fabric.cuts.has(pairOf(nodeOf(a), nodeOf(b)))) return false
   if (a.standAlone.has(nodeOf(b)) || b.standAlone.has(nodeOf(a))) return false
@@ -167,14 +167,16 @@ export function dropLink(fabric: Fabric, group: Group, link: Link): void {
   }
 }
 
-/** Whoever is seen with the newest data again may vote again. */
+/** A peer that is seen up to date again regains its vote. */
 function noteRecovered(group: Group): void {
   for (const { ends, up } of group.links)
     for (const [one, other] of [ends, [...ends].reverse()] as const)
       if (up && one && other && isUpToDate(other)) dataOf(one)?.outdated.delete(nodeOf(other))
 }
 
-/** Takes a replica out of its kernel. In good order its peers learn that its data grows old. */
+/**
+ * Removes a replica from its kernel. After a clean shutdown, its peers know that it is outdated.
+ */
 export function leave(fabric: Fabric, group: Group, member: Member, orderly: boolean): void {
   const data = dataOf(member)
   const others = connectedTo(group, member)

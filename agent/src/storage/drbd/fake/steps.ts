@@ -1,7 +1,4 @@
-/**
- * What the tools of DRBD do to a real kernel, done to a simulated one. Which step is due is decided
- * by the plan of the real driver.
- */
+/** Performs the real DRBD planner's steps on a simulated kernel. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { FakeVolume } from '../../pools/index.ts'
 import type { ResourceConfig } from '../driver.ts'
@@ -26,7 +23,7 @@ import { beginGeneration, dirtBytes, dirtTowards, makeMetadata, readMetadata } f
 import { dropLink, forceSecondary, leave, settle } from './settle.ts'
 import { beginVerify, compareEnds } from './sync.ts'
 
-/** A resource while something is done to it. */
+/** One resource during a driver call. */
 export interface Place {
   readonly fabric: Fabric
   readonly kernel: Kernel
@@ -68,7 +65,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   verify,
 }
 
-/** Takes a resource out of its kernel. Raises `in-use` while somebody has it open. */
+/** Removes a resource from its kernel. Throws `in-use` while the device is open. */
 export function takeDown(place: Pick<Place, 'fabric' | 'group'>, member: Member): void {
   checkClosed(place.group, member)
   leave(place.fabric, place.group, member, true)
@@ -78,7 +75,7 @@ function memberOf({ group, kernel }: Place): Member {
   return group.members.get(kernel.node)!
 }
 
-/** Whoever waits for a write has the device open. */
+/** A pending write means that the device is open. */
 function checkClosed(group: Group, member: Member): void {
   if (!member.open && ![...group.writes].some(({ primary }) => primary === member)) return
   const problem = `volume ${member.config.name} is held open on ${nodeOf(member)}`
@@ -141,7 +138,7 @@ function configure(place: Place): boolean {
   if (isShared && !situation.twoPrimaries)
     throw new KeelsonError('FAILED_PRECONDITION', 'two primaries are not forbidden while there are')
   if (member.volume !== volume) {
-    // A disk that comes or goes is another state of the data: all connections begin anew.
+    // Attaching or detaching a disk changes the data state, so all connections restart.
     for (const link of linksOf(group, member)) dropLink(fabric, group, link)
     if (member.volume) member.volume.inUse = false
     if (volume) volume.inUse = true
@@ -162,8 +159,8 @@ function configure(place: Place): boolean {
 }
 
 /**
- * Hosts that are no peers any more have no vote. What is written without them is not noted either,
- * so one that comes back with its old data is copied as a whole.
+ * Former peers have no vote. Writes that they miss are not tracked either, so one that returns with
+ * old data gets a full resync.
  */
 function forgetPeers(member: Member): void {
   const nodes = new Set(member.config.replication.peers.map(({ node }) => node))
@@ -193,7 +190,7 @@ function setPrimary(place: Place, primary: boolean): boolean {
   member.primary = primary
   if (primary) member.discard.clear()
   member.missed.clear()
-  // Whoever was cut off from this primary alone can catch up with the others now.
+  // A peer that was partitioned only from this primary can now resync from the others.
   if (!primary) for (const link of group.links) if (link.up) compareEnds(group, link, false)
   settle(fabric, group)
   return true
@@ -221,7 +218,7 @@ function reconnect(place: Place, discards: boolean): boolean {
   return false
 }
 
-/** Makes this host's data the data of all; the plan has seen that none has any. */
+/** Makes this node the initial sync source; the plan has checked that no replica has data. */
 function firstSync(place: Place): boolean {
   const { fabric, group, config } = place
   const member = memberOf(place)
@@ -247,7 +244,7 @@ function repeatHandshake(place: Place): boolean {
   return false
 }
 
-/** The device grows on all hosts at once, when the disks below have. */
+/** The device grows on all nodes at once, after the backing disks have grown. */
 function resize(place: Place): boolean {
   const { fabric, group, config } = place
   const member = memberOf(place)

@@ -1,4 +1,4 @@
-/** How simulated replicas become equal: who copies from whom, what is copied, how long it takes. */
+/** Simulates DRBD resync: its direction, blocks and duration. */
 import {
   dataOf,
   type Fabric,
@@ -28,9 +28,9 @@ import {
 export type Verdict = 'connected' | 'refused'
 
 /**
- * Compares the data at both ends of a link and begins to copy where it differs. `fresh` is a link
- * that has just come up; on an older one, writes under way are no difference. Refused: both were
- * written without the other, and nobody said whose changes are given up.
+ * Compares the data at both ends of a link, and starts a resync if it differs. `fresh` means that
+ * the link has just come up; otherwise in-flight writes do not count as differences. Refused: split
+ * brain, with neither side set to discard its changes.
  */
 export function compareEnds(group: Group, link: Link, fresh: boolean): Verdict {
   const [a, b] = link.ends
@@ -50,7 +50,7 @@ export function compareEnds(group: Group, link: Link, fresh: boolean): Verdict {
     : undefined
   if (!source) return 'connected'
   const target = peerOf(link, source)
-  // What somebody works with cannot be replaced beneath him.
+  // Data in use on a primary cannot be overwritten by a resync.
   if (target.primary && isUpToDate(target)) return 'refused'
   beginSync(link, source, target)
   return 'connected'
@@ -86,7 +86,7 @@ function chooseSource(
   if (relation) return relation === 'newer' ? a : b
   if (isUpToDate(a) !== isUpToDate(b)) return isUpToDate(a) ? a : b
   if (a.primary !== b.primary) return a.primary ? a : b
-  // Of a write that was under way when its primary vanished, whoever has more has it all.
+  // If the primary failed with writes in flight, the replica with the newest write has them all.
   return dataB.newestWrite > dataA.newestWrite ? b : a
 }
 
@@ -100,7 +100,7 @@ function beginSync(link: Link, source: Member, target: Member): void {
   link.sync = { source, target, running: undefined }
 }
 
-/** Starts, pauses and ends copying as it has become possible. Whether anything ended. */
+/** Starts, pauses and completes resyncs. Returns whether any ended. */
 export function turnSyncs(fabric: Fabric, group: Group, changed: () => void): boolean {
   let ended = false
   for (const link of group.links) {
@@ -134,7 +134,7 @@ function copy(group: Group, { source, target }: Sync, dirt: Dirt): void {
   target.volume!.content = content
 }
 
-/** One copy into a replica at a time, from data that is whole, unless somebody paused it. */
+/** Allows one resync per target at a time, from a consistent source, unless paused. */
 function mayRun(group: Group, link: Link): boolean {
   const { source, target } = link.sync!
   if (dataOf(source)!.state === 'Inconsistent') return false

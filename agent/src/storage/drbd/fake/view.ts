@@ -1,4 +1,4 @@
-/** A simulated kernel as the driver sees a real one. */
+/** Converts simulated DRBD state to the kernel state that the driver reads. */
 import type { DesiredPeer } from '@keelson/shared/model'
 import type { KernelPeer, KernelResource } from '../kernel/index.ts'
 import { connectedPeers } from '../render.ts'
@@ -15,7 +15,7 @@ import {
 import { dirtBytes } from './metadata.ts'
 import { outOfSyncBytes } from './sync.ts'
 
-/** What the events of the kernel would tell of a resource. */
+/** The resource as kernel events would describe it. */
 export function viewOf(fabric: Fabric, group: Group, member: Member): KernelResource {
   const { config, quorum } = member
   const isFull = fabric.profile.kind === 'Full'

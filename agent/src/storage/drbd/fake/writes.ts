@@ -1,6 +1,6 @@
 /**
- * Writes to a simulated replicated device: done when every connected replica has them, held back
- * while there is no majority.
+ * Simulates writes to a DRBD device: they complete when all connected replicas have them, and are
+ * suspended without quorum.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
@@ -48,7 +48,7 @@ export function write(
   })
 }
 
-/** Fails what a host that is gone, or no longer primary, has not finished. */
+/** Fails the pending writes of a node that is down or no longer primary. */
 export function failWrites(group: Group, primary: Member, error: Error): void {
   for (const item of [...group.writes]) {
     if (item.primary !== primary) continue
@@ -82,7 +82,7 @@ export function advanceWrites(fabric: Fabric, group: Group, again: () => void): 
       continue
     }
     if (!item.sent && suspended.length === 0) send(fabric, group, item, again)
-    // What was sent before somebody asked to hold back is finished.
+    // Writes sent before the suspension still complete.
     if (item.sent && item.waiting.size === 0 && suspended.every((reason) => reason === 'user'))
       finish(item)
   }
@@ -119,8 +119,8 @@ function send(fabric: Fabric, group: Group, item: Write, again: () => void): voi
 }
 
 /**
- * Whoever a write passes by, and still can be told, knows from then on that its data is old: it
- * must not be taken for the newest when the others are gone.
+ * A reachable replica that misses a write is marked outdated, so that it is not considered up to
+ * date when the others are gone.
  */
 export function outdateOthers(group: Group, primary: Member, targets: ReadonlySet<Member>): void {
   const reachable = reachableFrom(group, primary)
@@ -162,7 +162,7 @@ function apply(item: Write, member: Member): void {
 function finish(item: Write): void {
   const { done, offset } = item
   if (![...done].some(isUpToDate)) {
-    // All who had it have gone: it is sent again to whoever has the data now.
+    // All replicas that had the write are gone, so it is resent to those that now have the data.
     item.sent = undefined
     return
   }

@@ -1,6 +1,6 @@
 /**
- * What DRBD tells of its state, line by line: `change device name:data volume:0 disk:UpToDate`.
- * Both generations of the tools speak the same grammar, the newer one with more fields. Pure.
+ * Parses `drbdsetup events2` lines, such as `change device name:data volume:0 disk:UpToDate`. DRBD
+ * 8.4 and 9 share the grammar; 9 has more fields. Pure.
  */
 
 /** Things a line can be about; others are left out. */

@@ -1,6 +1,6 @@
 /**
- * States that DRBD does not get out of by itself, told from those that only take their time by how
- * long they last. Pure: what was seen before comes in, and goes out for the next look.
+ * Detects stuck DRBD states, which differ from slow ones by how long they last. Pure: the caller
+ * passes the history from one check to the next.
  */
 import { hasIdleMarks, hasStaleMarks } from './agreement.ts'
 import type { KernelPeer, KernelResource } from './state.ts'
@@ -13,9 +13,9 @@ export interface HealthProblem {
   readonly resource: string
   /** In words that follow the resource's name. */
   readonly text: string
-  /** Absent when only other hosts or people can help. */
+  /** Absent if only other nodes or an administrator can fix the problem. */
   readonly remedy?: Remedy
-  /** Number of the host the connection leads to. */
+  /** DRBD node ID of the connection's peer. */
   readonly nodeId?: number
 }
 
@@ -41,7 +41,7 @@ const PASSING: ReadonlySet<string> = new Set([
   'Unconnected',
 ])
 
-/** Looks at all resources of a host; call it again with the history it returns. */
+/** Checks all resources on a node; pass the returned history to the next call. */
 export function findHealthProblems(
   resources: readonly KernelResource[],
   before: HealthHistory,
@@ -69,7 +69,7 @@ function suspicionsOf(resource: KernelResource, isSomethingCopied: boolean): Sus
     const text = `has suspended I/O (${reasons.join(', ')})`
     found.push({ resource: name, text, patienceMs: MINUTE_MS })
   }
-  // The errors were meant for whoever had it open when it lost its role.
+  // The I/O errors were meant for the process that had the device open when it was demoted.
   if (forcesIoFailures && role === 'Secondary')
     found.push({
       resource: name,

@@ -11,7 +11,7 @@ export interface KernelResource {
   readonly role: string
   /** Why writes are held back; empty if they are not. */
   readonly suspended: readonly string[]
-  /** It answers reads and writes with errors until nobody has it open any more. */
+  /** The device fails all reads and writes until its last opener closes it. */
   readonly forcesIoFailures: boolean
   readonly device: KernelDevice | undefined
   readonly peers: readonly KernelPeer[]
@@ -29,7 +29,7 @@ export interface KernelDevice {
   readonly upperPending: number
 }
 
-/** Another host, as far as it is known. */
+/** The known state of a peer node. */
 export interface KernelPeer {
   /** 0 for the one peer of 8.4, which has no numbers. */
   readonly nodeId: number
@@ -44,7 +44,7 @@ export interface KernelPeer {
   readonly outOfSyncBytes: number
   /** Writes on their way there, or not yet written there. */
   readonly inFlight: number
-  /** The peer is diskless on purpose: a client or a tie-breaker. */
+  /** The peer is intentionally diskless: a client or a tiebreaker. */
   readonly isClient?: boolean
   /** No online verify has run on this connection, so no out-of-sync block is the result of one. */
   readonly isUnverified?: boolean
@@ -60,8 +60,8 @@ export interface KernelState {
   /** Takes in one event. */
   apply(event: DrbdEvent): void
   /**
-   * Takes in only the numbers of an event that was read apart from the stream: a state in it may
-   * be older than what the stream has told.
+   * Applies only the counters of an event read outside the stream, because its states may be older
+   * than the stream's.
    */
   applyNumbers(event: DrbdEvent): void
   /** False until the first complete account. */
@@ -145,7 +145,7 @@ function applyTo(resources: Map<string, Objects>, event: StateEvent): void {
   resources.set(resource, objects)
 }
 
-/** The kernel does not tell why a block is out of sync, so this is derived from its events. */
+/** The kernel does not report why a block is out of sync, so this is derived from its events. */
 function verifyHistory({ kind, fields }: StateEvent): Fields {
   if (fields.replication?.startsWith('Verify')) return { unverified: 'no' }
   const isDrbd9 = (fields['conn-name'] ?? ONLY_PEER) !== ONLY_PEER
@@ -200,7 +200,7 @@ function buildDevice(device: Fields): KernelDevice {
 function buildPeer(connection: Fields, device: Fields): KernelPeer {
   return {
     nodeId: count(connection['peer-node-id']),
-    // The one peer of 8.4 is called so, and has no name while nobody talks to it.
+    // The name of the single peer in 8.4, which is unnamed while disconnected.
     name: connection['conn-name'] ?? ONLY_PEER,
     connection: connection.connection ?? 'StandAlone',
     role: connection.role ?? 'Unknown',

@@ -1,7 +1,6 @@
 /**
- * Follows the kernel: its events keep the state up to date, so asking for it costs nothing. When
- * the events end or cannot be understood, everything is read anew, and until then nothing is told.
- * Numbers that move while data is copied have no events; they are read every now and then.
+ * Keeps DRBD's state current from kernel events. If the stream ends or cannot be parsed, the state
+ * is unavailable until it is reloaded. Resync progress has no events and is polled.
  */
 import { errorChain, type KeelsonError } from '@keelson/shared/errors'
 import type { LineStream } from '@keelson/shared/exec'
@@ -34,15 +33,15 @@ export interface WatchOptions {
   readonly clock: Clock
   /** Starts the stream of events. */
   readonly follow: (onLine: (line: string) => void) => Promise<LineStream>
-  /** Told soon after events that changed something. */
+  /** Called shortly after events that changed the state. */
   readonly onChange: () => void
   readonly onHelper: (resource: string, helper: string) => void
-  /** Told each time the kernel has given a complete account, however long that took. */
+  /** Called each time the kernel has reported its full state, however long that took. */
   readonly onComplete: () => void
   readonly warn: (message: string) => void
 }
 
-/** Events within this time are told together. */
+/** Events within this interval cause a single notification. */
 const NEWS_MS = 50
 /** While events keep coming, the pause after each `onChange` is this many times its duration. */
 const PAUSE_FACTOR = 10
@@ -75,7 +74,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   let news: Timer | undefined
   let pauseUntil = 0
   const notify = () => {
-    // A host that boots has many events at once, and each look at them plans all volumes.
+    // A booting node has bursts of events, and each notification replans all volumes.
     const pauseMs = Math.min(LONGEST_PAUSE_MS, pauseUntil - clock.now())
     news ??= clock.after(Math.max(NEWS_MS, pauseMs), () => {
       news = undefined
@@ -192,7 +191,7 @@ function hasMovingCounters({ disk, outOfSyncBytes, replication }: KernelPeer): b
   return !isQuiet(replication) || (disk === 'UpToDate' && outOfSyncBytes > 0)
 }
 
-/** Whether nothing is being copied or compared. */
+/** Whether no resync or verify is running. */
 export function isQuiet(replication: string): boolean {
   return replication === 'Off' || replication === 'Established'
 }

@@ -1,4 +1,4 @@
-/** The agent's room for images as a process of its own, which tests can kill. */
+/** Runs the image driver as a process that tests can kill. */
 
 import { join } from 'node:path'
 import { createLocalRunner } from '@keelson/shared/exec'

@@ -1,4 +1,4 @@
-/** What a driver's tests bring along for the suite, and what the suite's parts share. */
+/** The harness interface and shared helpers of the StorageDriver conformance suite. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { expect } from 'vitest'
 import type { PoolConfig, StorageDriver, VolumeConfig, VolumeState } from '../driver.ts'
@@ -10,7 +10,7 @@ export interface StorageHarness {
   /** At least 256 MiB. */
   readonly capacityBytes: number
   readonly trashHoldMs: number
-  /** A driver as a restarted agent makes it: it knows nothing but what the disk tells. */
+  /** Creates a driver as after an agent restart, with only the on-disk state. */
   createDriver(): StorageDriver
   /** Lets the driver's clock go forward. */
   advance(durationMs: number): void
@@ -20,7 +20,7 @@ export interface StorageHarness {
   read(volume: VolumeState, offsetBytes: number, lengthBytes: number): Promise<string>
   /** Keeps the device in use, as a mount does, until the returned function is called. */
   hold(volume: VolumeState): Promise<() => Promise<void>>
-  /** What a host's reboot does to devices. */
+  /** Simulates the effect of a node reboot on devices. */
   reboot(): Promise<void>
   /** Takes the pool away as an absent mount does; the returned function brings it back. */
   hidePool(): Promise<() => Promise<void>>

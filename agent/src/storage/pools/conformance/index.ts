@@ -1,6 +1,6 @@
 /**
- * What every StorageDriver does, whatever it keeps its volumes on. Real drivers and the fake run
- * the same suite, so whatever is tested over the fake holds on a host. For tests only.
+ * The conformance suite of StorageDriver. The real drivers and the fake all run it, so tests on the
+ * fake hold for real nodes.
  */
 import { isThin, type StoragePoolKind } from '@keelson/shared/model'
 import { afterEach, beforeEach, describe } from 'vitest'

@@ -1,4 +1,4 @@
-/** Whole pools. */
+/** Storage conformance tests for preparing, listing and removing pools, and for missing pools. */
 import { describe, expect, it } from 'vitest'
 import { placeOf } from '../checks.ts'
 import { type Current, DATA, expectError, OTHER, SNAP, TEXT } from './harness.ts'

@@ -1,4 +1,4 @@
-/** Pools that take the space of a volume at once. */
+/** Storage conformance tests for thick provisioning. */
 import { describe, expect, it } from 'vitest'
 import { type Current, DATA, expectError, OTHER, OVERHEAD_BYTES } from './harness.ts'
 

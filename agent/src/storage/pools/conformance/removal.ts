@@ -1,4 +1,4 @@
-/** Volumes that are not wanted any more. */
+/** Storage conformance tests for volume removal and the trash. */
 import { describe, expect, it } from 'vitest'
 import { type Current, DATA, expectError, OTHER, TEXT } from './harness.ts'
 

@@ -1,4 +1,4 @@
-/** Snapshots and what becomes of them. */
+/** Storage conformance tests for taking and restoring snapshots. */
 import { describe, expect, it } from 'vitest'
 import { type Current, DATA, expectError, MIB, OTHER, SNAP, TEXT } from './harness.ts'
 

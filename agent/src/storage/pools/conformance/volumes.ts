@@ -1,4 +1,4 @@
-/** Volumes as long as they are wanted. */
+/** Storage conformance tests for volume devices, sizes and lost data. */
 import { dirname } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isThin } from '@keelson/shared/model'

@@ -1,4 +1,4 @@
-/** How much room a pool has, with everything in it looked up. */
+/** Lists a file pool's contents to compute its capacity. */
 import type { PoolConfig, PoolState } from '../driver.ts'
 import type { FileContext } from './context.ts'
 import type { PoolDirectory } from './pool-directory.ts'

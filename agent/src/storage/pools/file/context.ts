@@ -1,4 +1,4 @@
-/** What every part of the file driver works with. */
+/** Dependencies and settings shared within the file pool driver. */
 import type { DriverContext } from '../driver-base.ts'
 
 /** What a pool's file system can do, found out by trying. */

@@ -1,7 +1,7 @@
 /**
- * The FILE and FILE_THIN driver: a pool is a directory, a volume a file of it attached as a loop
- * device. It needs nothing but a file system, which makes it the driver of first steps, of small
- * hosts and of tests; it is no less careful with data than the others.
+ * The FILE and FILE_THIN driver: a pool is a directory, and a volume is a file attached as a loop
+ * device. It needs only a file system, which suits evaluation, small nodes and tests, and is as
+ * safe as the other drivers.
  */
 import type { CallOptions, PoolConfig, StorageDriver } from '../driver.ts'
 import { type DriverOptions, driverContext, driverOf } from '../driver-base.ts'
@@ -13,7 +13,7 @@ import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
 import { emptyTrash } from './trash.ts'
 import { ensureVolume, removeVolume } from './volumes.ts'
 
-/** A driver of this host's FILE and FILE_THIN pools. */
+/** Creates the driver for this node's FILE and FILE_THIN pools. */
 export function createFileDriver(options: DriverOptions): StorageDriver {
   const context: FileContext = {
     ...driverContext(options),

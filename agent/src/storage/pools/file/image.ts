@@ -1,7 +1,6 @@
 /**
- * Image files: the bytes behind a volume or a snapshot. A new one grows up in `incoming` under its
- * final name and is renamed into place when it is complete and on the disk, so whatever is seen in
- * `volumes` and `snapshots` is whole.
+ * Creates, grows and copies the backing files of volumes and snapshots. A new file is built in
+ * `incoming` and renamed once durable, so files in `volumes` and `snapshots` are always complete.
  */
 import { chmod, constants, copyFile, open, rename, stat, truncate, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -72,7 +71,7 @@ async function giveBackSurplus(path: string): Promise<void> {
   try {
     await truncate(path, (await stat(path)).size)
   } catch {
-    // The failure that brought us here tells more.
+    // The original error is more informative.
   }
 }
 

@@ -23,7 +23,9 @@ export interface LoopDevice {
   readonly backingDeleted: boolean
   readonly sizeBytes: number
   readonly directIo: boolean
-  /** Read-write over the whole file, as we attach it; others belong to somebody who looks in. */
+  /**
+   * Read-write over the whole file, as the agent attaches it; others are for external inspection.
+   */
   readonly regular: boolean
 }
 
@@ -31,7 +33,7 @@ const DELETED = ' (deleted)'
 const SECTOR_BYTES = 512
 const TOOL_LIMITS = { timeoutMs: 60_000, stallMs: 30_000 } as const
 
-/** Every attached loop device of the host whose backing file `isWanted`. */
+/** All attached loop devices on the node whose backing file satisfies `isWanted`. */
 export function findLoops(isWanted: (backingFile: string) => boolean): LoopDevice[] {
   const names = readdirSync('/sys/block').filter((name) => /^loop\d+$/.test(name))
   const wanted = names.filter((name) => {
@@ -130,8 +132,9 @@ export async function growLoop(
 }
 
 /**
- * Opens a device exclusively: as long as the handle is open nobody can mount it, build on it or
- * give it another file. `in-use` when somebody already did the former, `gone` the latter.
+ * Opens a device exclusively, so that it cannot be mounted, stacked on or given another backing
+ * file while the handle is open. `in-use` if it is already mounted or stacked on, `gone` if its
+ * file has changed.
  */
 export async function claimDevice(loop: LoopDevice): Promise<FileHandle | 'in-use' | 'gone'> {
   const claim = await openExclusively(loop.path)
@@ -151,9 +154,9 @@ async function openExclusively(path: string): Promise<FileHandle | undefined> {
 }
 
 /**
- * Detaches a claimed device and gives up the claim. The kernel marks an open device and lets go of
- * the file at its last close, so a mount cannot slip in between check and detach. Resolves to false
- * when somebody else still has the device open after two seconds, long enough for udev's probes.
+ * Detaches a claimed device and releases the claim. The kernel flags an open device and releases
+ * the file on last close, so a mount cannot race between check and detach. Resolves to false if
+ * another process still has the device open after two seconds, which is enough for udev's probes.
  */
 export async function detachLoop(
   runner: CommandRunner,
@@ -196,8 +199,8 @@ export interface WriteCounters {
 }
 
 /**
- * Has the kernel count the writes to a device of ours. Whoever had the device number before may
- * have switched counting off, and the switch outlives the attachment.
+ * Enables write accounting on one of the agent's devices. A previous user of the device number may
+ * have disabled it, and the setting outlives the attachment.
  */
 export async function countWrites(loop: LoopDevice): Promise<void> {
   const name = loop.path.slice('/dev/'.length)
@@ -224,7 +227,7 @@ export function parseWriteCounters(stat: string): WriteCounters {
   }
 }
 
-/** What happened to a device between two readings; empty when it was certainly not written. */
+/** Describes a device's activity between two samples; empty if it was certainly not written. */
 export function describeWrites(
   loop: Pick<LoopDevice, 'path'>,
   before: WriteCounters | undefined,

@@ -1,11 +1,8 @@
 /**
- * The directory of a pool, and how it is known to be ours.
- *
- * The marker in the directory says whose it is; the record in the agent's own state says that the
- * pool was prepared here. A record without a marker means that the pool's file system is not
- * mounted or was lost: then nothing may be created in its place, because an empty directory would
- * pass for a pool whose volumes are all gone. The marker is written last and removed last, so it
- * vouches for everything else.
+ * Creates, opens and removes a file pool's directory. A marker file identifies the pool, and the
+ * agent's own record says that it was prepared here. A record without a marker means an unmounted
+ * or lost file system: nothing is created then, because an empty directory would look like a pool
+ * without volumes. The marker is written last and removed last.
  */
 import { mkdir, readdir, realpath, rmdir, stat, unlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
@@ -122,7 +119,7 @@ export async function removePoolDirectory(
   await forgetPool(context.stateDirectory, pool)
 }
 
-/** Lists a subdirectory; a missing one means that somebody removed it by hand. */
+/** Lists a subdirectory; a missing one was removed manually. */
 export async function listPart(
   pool: PoolConfig,
   directory: PoolDirectory,

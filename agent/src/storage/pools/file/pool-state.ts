@@ -1,4 +1,4 @@
-/** How much room a pool has and what its file system can do. */
+/** Reads a file pool's capacity and probes the features of its file system. */
 import { constants, copyFile, open, stat, statfs, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PoolConfig, PoolState, SnapshotState } from '../driver.ts'
@@ -24,14 +24,14 @@ const FILESYSTEMS: ReadonlyMap<number, string> = new Map([
   [0x6969, 'nfs'],
 ])
 
-/** What is in a pool, as far as its room depends on it. */
+/** The contents of a pool that affect its capacity. */
 export interface PoolContents {
   readonly volumes: readonly ImageFacts[]
   readonly snapshots: readonly SnapshotState[]
   readonly trashBytes: number
 }
 
-/** Reads the pool's room, given what the caller found in it. */
+/** Reads the pool's capacity, given the contents that the caller found. */
 export async function readPoolState(
   context: FileContext,
   pool: PoolConfig,

@@ -1,4 +1,4 @@
-/** Whole pools: making one usable, listing it, taking it away. */
+/** Prepares, lists and removes file pools. */
 import { readdir } from 'node:fs/promises'
 import { relative } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** What snapshots a pool has. */
+/** Lists and finds the snapshot files of a file pool. */
 import { join } from 'node:path'
 import type { PoolConfig, SnapshotState } from '../driver.ts'
 import { readImage } from './image.ts'
@@ -34,7 +34,7 @@ export async function findSnapshot(
   return name && readSnapshot(directory, name)
 }
 
-/** Nobody writes a snapshot's file once it is made, so its modification time is its birth. */
+/** A snapshot's file is never modified, so its modification time is its creation time. */
 async function readSnapshot(
   directory: PoolDirectory,
   name: SnapshotName,

@@ -1,8 +1,7 @@
 /**
- * Snapshots. A reflink is a point in time because the kernel holds the file's lock over it. A copy
- * takes a while; it is a point in time only if nobody wrote meanwhile, which the write counters of
- * the loop device prove, because every write to the volume goes through that device. File systems
- * on it are written out before, and a writer that never rests has to wait for a short copy.
+ * Snapshots in file pools. A reflink is atomic, because the kernel locks the file. A copy is
+ * consistent only without concurrent writes, which the loop device's write counters prove. Mounted
+ * file systems are flushed first, and a continuous writer is blocked during a short copy.
  */
 import { chmod } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -77,7 +76,7 @@ async function makeSnapshot(
       for (const loop of loops) await flushDevice(loop)
       const still = await createStillRunner(context.runner, pathsOf(loops))
       await reflink(volume.path, path, still)
-      // What is shared takes no space until it is rewritten, which a FILE pool must have room for.
+      // Shared blocks use no space until overwritten, but a FILE pool must have capacity for that.
       const shared = pool.kind === 'FILE' ? ((await readImage(path))?.allocatedBytes ?? 0) : 0
       await makeRoom(context, pool, directory, { what, neededBytes: shared, state })
     })
@@ -90,7 +89,7 @@ async function makeSnapshot(
 
 const pathsOf = (loops: readonly LoopDevice[]) => loops.map(({ path }) => path)
 
-/** Copies a volume at a moment when nobody writes it, or says that there was no such moment. */
+/** Copies a volume during a period without writes, or reports that there was none. */
 async function copyUnwritten(
   context: FileContext,
   volume: VolumeImage,

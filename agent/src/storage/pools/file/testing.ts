@@ -1,6 +1,6 @@
 /**
- * Surroundings for tests on real file systems and real loop devices: an image file with a fresh
- * file system, mounted under the temporary directory, and a pool in it.
+ * Test fixtures for file pools: a fresh file system in an image file, mounted in the temporary
+ * directory, with real loop devices.
  */
 import { constants } from 'node:fs'
 import {

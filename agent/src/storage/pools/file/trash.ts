@@ -118,7 +118,7 @@ interface RoomRequest extends SpaceRequest {
   readonly state: PoolState
 }
 
-/** Refuses with numbers what cannot be had, and empties the trash for what can only be had so. */
+/** Empties the trash if that frees enough space, and otherwise throws an error with the sizes. */
 export async function makeRoom(
   context: FileContext,
   pool: PoolConfig,

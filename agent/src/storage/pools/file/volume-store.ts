@@ -1,4 +1,4 @@
-/** What volumes a pool has, and what is to be seen of each without changing anything. */
+/** Lists and inspects the volume files, loop devices and volume records of a file pool. */
 
 import { open, unlink } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -54,7 +54,7 @@ export async function readVolumeImage(
   return facts && { ...name, ...facts, path }
 }
 
-/** Loop devices over a volume's file, also after somebody removed the file under them. */
+/** Loop devices backed by a volume's file, even if the file has been deleted. */
 export function findVolumeLoops(
   { runner }: FileContext,
   directory: PoolDirectory,

@@ -1,4 +1,4 @@
-/** Bringing a volume about, and taking it away. Each step is repeatable from where a crash left. */
+/** Creates, updates and removes volumes in file pools. Each step can resume after a crash. */
 import { unlink } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'

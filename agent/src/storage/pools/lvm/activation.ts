@@ -1,4 +1,4 @@
-/** Gives logical volumes their devices, and takes them away. */
+/** Activates and deactivates logical volumes. */
 import { gatherCalls } from '../gather-calls.ts'
 import type { LvmContext } from './context.ts'
 import { devicePath } from './device.ts'
@@ -23,7 +23,7 @@ function activator(context: LvmContext, group: string): (path: string) => Promis
   })
 }
 
-/** Gives a snapshot a device as long as anybody reads from it. */
+/** Keeps a snapshot active while it has readers. */
 export async function whileReadable<T>(
   context: LvmContext,
   group: string,

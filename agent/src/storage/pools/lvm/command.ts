@@ -1,7 +1,6 @@
 /**
- * Runs LVM's tools. They exit with 5 whatever went wrong, so what they print is the only way to
- * tell a full group from an absent one; the runner sees to it that it is English. No tool is ever
- * told "yes" to a question we did not expect: stdin is closed, and that means "no".
+ * Runs LVM's tools. Every failure exits with 5, so errors are classified by their output, which the
+ * runner forces to English. Stdin is closed, so unexpected prompts are answered with "no".
  */
 import { type Code, type ErrorOptions, KeelsonError } from '@keelson/shared/errors'
 import type { Command, CommandRunner } from '@keelson/shared/exec'
@@ -18,8 +17,8 @@ const MEANINGS: readonly Meaning[] = [
 const UNKNOWN_MEANING: Meaning = [/^/, 'FAILED_PRECONDITION']
 const FAILED = 5
 /**
- * Lines that tell of something else than the failure. Our filter makes LVM say on every host with a
- * devices file that it does not look at filters there.
+ * Output lines unrelated to the failure. On nodes with a devices file, Keelson's filter makes LVM
+ * warn that it ignores filters.
  */
 const NOISE =
   /^(WARNING|File descriptor|Fix duplicate VG names|Please remove the lvm.conf|Devices file )/

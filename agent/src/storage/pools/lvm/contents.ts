@@ -1,4 +1,4 @@
-/** What a volume group holds for one pool. Pure. */
+/** Classifies a volume group's logical volumes as a pool's volumes, snapshots and trash. Pure. */
 import type { PoolConfig } from '../driver.ts'
 import { type ItemKind, parseItemName, parsePlace } from './names.ts'
 import type { LogicalVolume, VolumeGroup } from './report.ts'
@@ -18,7 +18,7 @@ export interface TrashItem {
   readonly volume: LogicalVolume
 }
 
-/** A pool's place, whether the pool is there or not. */
+/** The contents of a pool's location, whether or not the pool exists. */
 export interface Contents {
   readonly group: VolumeGroup
   /** For thin pools, once it is there. */

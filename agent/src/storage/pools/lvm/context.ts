@@ -1,4 +1,4 @@
-/** What every part of the LVM driver works with. */
+/** Dependencies and settings shared within the LVM driver. */
 
 import type { CallOptions } from '../driver.ts'
 import type { DriverContext } from '../driver-base.ts'
@@ -7,7 +7,7 @@ import type { LogicalVolume, VolumeGroup } from './report.ts'
 
 /** Dependencies and settings shared by the parts of one driver. */
 export interface LvmContext extends DriverContext {
-  /** The filter of the host's configuration; read once, and anew by `preparePool`. */
+  /** The filter from the host's configuration; cached, and reread by `preparePool`. */
   readonly hostFilter: (anew?: boolean) => Promise<HostFilter>
   /** Reads a volume group as it is now; callers that ask at once share one reading. */
   readonly readGroup: (name: string) => Promise<VolumeGroup | undefined>

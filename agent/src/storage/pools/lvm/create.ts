@@ -1,4 +1,4 @@
-/** Volumes that are not there yet. */
+/** Creates a volume in an LVM pool, empty or from a snapshot. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp } from '@keelson/shared/model'
 import { checkSource, lostVolume } from '../checks.ts'

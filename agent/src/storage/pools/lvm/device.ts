@@ -1,4 +1,7 @@
-/** The block devices of logical volumes: where they are, who uses them, what is written to them. */
+/**
+ * Locates, zeroes and copies the block devices of logical volumes, and checks whether they are in
+ * use.
+ */
 import { readFileSync } from 'node:fs'
 import { constants, open, realpath } from 'node:fs/promises'
 import { basename } from 'node:path'
@@ -24,7 +27,7 @@ export async function readKernelDevice(group: string, name: string): Promise<str
   return ifExists(realpath(devicePath(group, name)))
 }
 
-/** The error of a volume that somebody uses, with the holders in the details. */
+/** The error for a volume in use, with the holders in the details. */
 export async function deviceInUse(
   group: string,
   name: string,
@@ -94,7 +97,7 @@ async function fill(
   await context.runner.run({ file, args, ...LONG_LIMITS, failureCode: 'INTERNAL', signal })
 }
 
-/** Tells now and then how much has been written to a device that was not written before. */
+/** Periodically reports how much has been written to a previously unwritten device. */
 async function whileReporting(
   context: LvmContext,
   path: string,

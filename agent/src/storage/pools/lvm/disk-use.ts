@@ -1,6 +1,6 @@
 /**
- * Whether a disk is part of a volume group that somebody needs. The kernel holds a member only
- * while an active volume lies on that very disk, so LVM has to be asked about the others.
+ * Checks whether a disk belongs to a volume group in use. The kernel holds a physical volume only
+ * while an active LV lies on it, so LVM is queried.
  */
 import { ifFound } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'

@@ -1,7 +1,7 @@
 /**
- * Disks a pool is made of. LVM marks a disk before it makes a group of it, and leaves the mark when
- * the group goes. The note of which disks we are at work on, kept beside the pool's record, tells
- * marks that a crash left from those of somebody else.
+ * Creates and removes a pool's volume group and physical volumes. PV labels exist before the group
+ * and outlive it, so pending disks are recorded beside the pool's record, to tell labels left by a
+ * crash from foreign ones.
  */
 
 import { mkdir, unlink } from 'node:fs/promises'
@@ -21,7 +21,7 @@ interface DiskNote {
   readonly disks: readonly string[]
 }
 
-/** Makes a volume group of disks that nobody uses; the group is marked from its first moment on. */
+/** Creates a volume group from unused disks, tagging it in the same operation. */
 export async function makeGroup(
   context: LvmContext,
   pool: PoolConfig,
@@ -51,7 +51,7 @@ export async function removeGroup(
   context.step('volume group removed')
 }
 
-/** Takes LVM's mark off the disks we were at work on, unless they belong to a group. */
+/** Removes the PV labels of pending disks that belong to no group. */
 export async function takeBackDisks(context: LvmContext, pool: PoolConfig): Promise<void> {
   const note = await readJsonFile<DiskNote>(notePath(context, pool))
   const { group } = checkPlace(pool)
@@ -74,13 +74,13 @@ async function unlessRefused<T>(run: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** Forgets the disks we were at work on. */
+/** Deletes the record of pending disks. */
 export async function forgetDisks(context: LvmContext, pool: PoolConfig): Promise<void> {
   const gone = await ifExists(unlink(notePath(context, pool)).then(() => true))
   if (gone) await syncDirectory(context.stateDirectory)
 }
 
-/** Notes the disks we are about to work on. */
+/** Records the disks that are about to be changed. */
 export async function noteDisks(
   context: LvmContext,
   pool: PoolConfig,

@@ -1,7 +1,7 @@
 /**
- * Makes a pool larger by disks that were named for it after it was made. Only groups that were made
- * for their pool get more disks. While one is missing nothing is added: the disk in its place may
- * be the very one, with its label damaged and its data still there.
+ * Extends an LVM pool with disks added to its spec, if Keelson created the volume group. Nothing is
+ * added while a disk is missing: the new disk could be that one, with a damaged label and intact
+ * data.
  */
 import { checkDisksFree } from '../disk-check.ts'
 import type { CallOptions, PoolConfig } from '../driver.ts'

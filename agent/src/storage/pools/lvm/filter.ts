@@ -1,14 +1,13 @@
 /**
- * Which devices LVM may look into. What lies on a replicated device or a ZFS volume belongs to
- * whoever uses that device, mostly a guest: a host that takes up its volume groups corrupts them,
- * and opening a replicated device can make it Primary. The host's own patterns stay in force.
+ * Builds LVM's device filter, which adds DRBD devices and zvols to the host's own exclusions.
+ * Activating a guest's volume groups would corrupt them, and opening a DRBD device can promote it.
  */
 
-/** Never looked into, whatever the host's configuration says. */
+/** Never scanned, regardless of the host's configuration. */
 const REJECTED = ['r|^/dev/drbd.*|', 'r|^/dev/zd[0-9].*|', 'r|^/dev/zvol/.*|']
 const EXAMPLE = '/dev/drbd1000'
 
-/** Patterns of the host's configuration. */
+/** Filter patterns from the host's configuration. */
 export interface HostFilter {
   readonly globalFilter: readonly string[]
   readonly filter: readonly string[]
@@ -54,15 +53,15 @@ export function lvmConfiguration(host: HostFilter): string {
     (pattern) => `"${pattern.replace(/["\\]/g, (character) => `\\${character}`)}"`,
   )
   const devices = `devices { global_filter=[${quoted.join(',')}] scan_lvs=0 issue_discards=0 }`
-  // A write that waits for room in a thin pool blocks its machine; one that fails can be dealt
-  // with.
-  // LVM would archive its metadata before each change, for a month; the newest backup stays.
+  // A write that waits for space in a thin pool blocks its VM, whereas a failed write can be
+  // handled. LVM would archive its metadata for a month before each change; the latest backup is
+  // still kept.
   const others = 'activation { error_when_full=1 } backup { archive=0 }'
-  // LVM of Debian 13 puts its errors into its report, where nobody looks for them.
+  // LVM on Debian 13 would put errors in its report, where the agent does not look for them.
   return `${devices} ${others} log { report_command_log=0 }`
 }
 
-/** What an operator should know of a host's filter. */
+/** Warnings for the administrator about the host's filter. */
 export function filterWarnings(host: HostFilter): string[] {
   if (host.usesDevicesFile || !host.canReplicate) return []
   if (rejects(host.globalFilter) || rejects(host.filter)) return []

@@ -1,6 +1,6 @@
 /**
- * Readings of volume groups. One takes a moment, which a snapshot cannot wait for while writes are
- * held back, so the last one is kept until this driver changes the group.
+ * Caches the last report of each volume group until the driver changes it, because a snapshot
+ * cannot wait for LVM while I/O is suspended.
  */
 import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
 import { shareCalls } from '../share-calls.ts'
@@ -9,7 +9,7 @@ import type { LogicalVolume, VolumeGroup } from './report.ts'
 /** Longest age of a reading that is used again; pools are looked at more often than that. */
 const RECENT_MS = 30_000
 
-/** Readings of volume groups by name. */
+/** Cached reports by group name. */
 export interface GroupReadings {
   /** Reads a group as it is now; callers that ask at once share one reading. */
   read(name: string): Promise<VolumeGroup | undefined>
@@ -22,7 +22,7 @@ export interface GroupReadings {
   whileChanging<T>(name: string, change: () => Promise<T>, adds?: LogicalVolume): Promise<T>
 }
 
-/** Readings made by `read`. */
+/** Caches the results of `read`. */
 export function createGroupReadings(
   wall: Clock,
   read: (name: string) => Promise<VolumeGroup | undefined>,

@@ -1,4 +1,4 @@
-/** Reads volume groups, and the host's settings that matter for it. */
+/** Reads volume groups and the relevant host settings. */
 
 import { existsSync } from 'node:fs'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
@@ -30,7 +30,7 @@ function explainTwins(error: unknown, name: string): unknown {
   })
 }
 
-/** Reads the host's filter when it is first asked for, and when the caller wants it `anew`. */
+/** Reads the host's filter on first use, and again if the caller passes `anew`. */
 export function createFilterReader(runner: CommandRunner): (anew?: boolean) => Promise<HostFilter> {
   let known: Promise<HostFilter> | undefined
   const read = async () => {

@@ -1,4 +1,4 @@
-/** Makes volumes larger while they are used. */
+/** Grows logical volumes online. */
 import { assert } from '@keelson/shared/errors'
 import { alignUp, formatSize } from '@keelson/shared/model'
 import type { CallOptions, PoolConfig } from '../driver.ts'
@@ -38,7 +38,7 @@ export async function growVolume(
   return { ...item, marks: { ...marks, size }, volume: { ...volume, sizeBytes: deviceBytes } }
 }
 
-/** Changes one mark of a volume, or takes it away. */
+/** Sets or removes one tag of a volume. */
 export async function changeMark(
   context: LvmContext,
   { group }: Contents,

@@ -17,7 +17,7 @@ import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
 import { reclaim } from './trash.ts'
 import { ensureVolume, removeVolume } from './volumes.ts'
 
-/** A driver of this host's LVM and LVM_THIN pools: lvm2 2.03, and thin-provisioning-tools. */
+/** Creates the driver for LVM and LVM_THIN pools. Needs lvm2 2.03 and thin-provisioning-tools. */
 export function createLvmStorage(options: DriverOptions): StorageDriver {
   return driverOf(createContext(options), {
     preparePool,

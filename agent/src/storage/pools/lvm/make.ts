@@ -1,6 +1,6 @@
 /**
- * New logical volumes. Those that start with data, or owe their user zeros, grow up under another
- * name and get theirs when they are complete, so whatever is seen under a volume's name is whole.
+ * Allocates thick and thin logical volumes. One that must be filled or zeroed has a temporary name
+ * until it is complete.
  */
 import type { CallOptions, PoolConfig } from '../driver.ts'
 import type { Contents } from './contents.ts'
@@ -24,14 +24,14 @@ function identity({ name, marks }: Pick<NewVolume, 'name' | 'marks'>): string[] 
   return ['--name', name, ...addTags(marks)]
 }
 
-/** Makes a volume that owns its space; what was on the disk before shows in it. */
+/** Creates a thick volume without zeroing it. */
 export async function allocate(
   context: LvmContext,
   group: string,
   volume: NewVolume,
   options: CallOptions,
 ): Promise<void> {
-  // Old signatures would confuse whoever looks at the device next, so they go in any case.
+  // Old signatures would confuse the device's next user, so they are always wiped.
   const clean = ['--yes', '--wipesignatures', 'y', '--zero', 'y']
   const size = ['--size', `${volume.deviceBytes}b`]
   await context.change(group, ['lvcreate', ...clean, ...identity(volume), ...size, group], options)
@@ -97,7 +97,9 @@ export async function makeFilled(
   })
 }
 
-/** Works on an unfinished volume; what a crash left of it goes first, and what a failure leaves. */
+/**
+ * Works on an unfinished volume. Removes leftovers of a crash first, and cleans up after a failure.
+ */
 export async function workingOn<T>(
   context: LvmContext,
   pool: PoolConfig,

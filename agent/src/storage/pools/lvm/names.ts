@@ -75,7 +75,7 @@ export interface Place {
 
 const LVM_NAME = /^(?!-)(?!\.\.?$)[a-zA-Z0-9+_.-]{1,100}$/
 
-/** The place a pool's path names, or undefined when it names none. */
+/** The location in a pool's path; undefined if the path is invalid. */
 export function parsePlace(pool: Pick<PoolConfig, 'kind' | 'path'>): Place | undefined {
   const [group = '', thinPool, ...rest] = pool.path.split('/')
   if (!LVM_NAME.test(group) || rest.length > 0) return undefined

@@ -1,4 +1,4 @@
-/** Finds a pool and makes sure that it is the one that is meant. */
+/** Opens an LVM pool and verifies its ownership tags. */
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { checkUid, placeOf, vanishedPool } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
@@ -17,7 +17,7 @@ export function checkPlace(pool: PoolConfig): Place {
   throw new KeelsonError('INVALID_ARGUMENT', problem)
 }
 
-/** What is in a pool's place; undefined when there is no such volume group. */
+/** The contents of a pool's location; undefined if the volume group is missing. */
 export async function readPlace(
   context: LvmContext,
   pool: PoolConfig,
@@ -39,7 +39,7 @@ export async function openPool(
   return contents
 }
 
-/** Raises FAILED_PRECONDITION when a place is marked as another pool's. */
+/** Throws FAILED_PRECONDITION if the location is tagged for another pool. */
 export function checkMarks(pool: PoolConfig, { marks }: Contents): void {
   const refuse = (problem: string) => {
     throw new KeelsonError('FAILED_PRECONDITION', `${placeOf(pool.kind)} ${pool.path} ${problem}`)

@@ -1,4 +1,4 @@
-/** Whole pools: making one usable, listing it, taking it away. */
+/** Prepares, lists and removes LVM pools. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkPoolEmpty, vanishedPool } from '../checks.ts'
 import type {
@@ -42,7 +42,7 @@ export async function preparePool(
   }
   checkMarks(pool, contents)
   if (contents.thinPool !== undefined && contents.thinPool.dataShare === undefined) {
-    // Only an active thin pool tells how full it is.
+    // Only an active thin pool reports its usage.
     const path = `${place.group}/${place.thinPool}`
     await context.change(place.group, ['lvchange', '--activate', 'y', path], options)
     contents = await openPool(context, pool)

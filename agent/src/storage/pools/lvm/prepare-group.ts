@@ -1,4 +1,4 @@
-/** Makes a place into a pool: takes what is there, or makes it of disks. */
+/** Adopts an existing volume group or thin pool, or creates one from disks. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp } from '@keelson/shared/model'
 import type { CallOptions, PoolConfig } from '../driver.ts'
@@ -13,7 +13,7 @@ const KIB = 1024
 const MIB = 1024 * KIB
 const GIB = 1024 * MIB
 
-/** Marks the pool's place as ours, once it is there; continues what a crash interrupted. */
+/** Tags the pool's location once it exists. Resumes after a crash. */
 export async function makePlace(
   context: LvmContext,
   pool: PoolConfig,
@@ -91,7 +91,7 @@ export interface ThinPoolLayout {
 
 /** LVM's own limit is 15.81 GiB. */
 const MOST_METADATA_BYTES = 15.75 * GIB
-/** A chunk in use takes some 50 bytes of records; twice that leaves room for snapshots. */
+/** An allocated chunk needs about 50 bytes of metadata; twice that allows for snapshots. */
 const RECORD_BYTES = 128
 
 /**

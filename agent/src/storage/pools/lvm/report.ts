@@ -1,6 +1,6 @@
 /**
- * Reads what `lvm fullreport` says of one volume group: one process tells everything, where `vgs`,
- * `pvs` and `lvs` would be three that may disagree.
+ * Parses `lvm fullreport` for one volume group. It takes one process, whereas `vgs`, `pvs` and
+ * `lvs` could disagree.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 
@@ -61,7 +61,7 @@ export interface LogicalVolume {
   readonly poolName: string | undefined
   /** Name of the logical volume it is a snapshot of. */
   readonly origin: string | undefined
-  /** Part of the data room that is taken, 0 to 1; only the kernel knows, while it is active. */
+  /** Used fraction of the data space, 0 to 1; known only to the kernel, while the LV is active. */
   readonly dataShare: number | undefined
   /** The same of a thin pool's own records. */
   readonly metadataShare: number | undefined

@@ -1,4 +1,4 @@
-/** Sizes of what is in a pool, and how much room that leaves. Pure. */
+/** Computes the volume sizes and free space of an LVM pool. Pure. */
 import { alignUp } from '@keelson/shared/model'
 import type { PoolConfig, PoolState } from '../driver.ts'
 import type { Contents, StoredItem } from './contents.ts'
@@ -10,15 +10,15 @@ const DATA_ALARM = 0.8
 const METADATA_ALARM = 0.75
 
 /**
- * The size somebody asked for, which the device may exceed by less than an extent. A mark that does
- * not fit the device is older than the last growth.
+ * The requested size, which the device may exceed by less than an extent. A size tag that does not
+ * match the device predates the last resize.
  */
 export function sizeOf(group: VolumeGroup, { marks, volume }: StoredItem): number {
   const asked = Number(marks.size)
   return alignUp(asked, group.extentBytes) === volume.sizeBytes ? asked : volume.sizeBytes
 }
 
-/** The mark that a size needs: none when it is the device's own. */
+/** The tag for a requested size; none if it equals the device's size. */
 export function sizeMark(group: VolumeGroup, sizeBytes: number): string | undefined {
   return sizeBytes % group.extentBytes === 0 ? undefined : String(sizeBytes)
 }

@@ -1,7 +1,6 @@
 /**
- * Snapshots. Those of thin volumes share their blocks. Others are copies, made from a frozen view
- * of the volume that LVM keeps while it goes on being written; the view costs every write a second
- * one, so it goes as soon as the copy is complete.
+ * Snapshots in LVM pools. Thin snapshots share blocks. Thick ones are copied from a temporary
+ * copy-on-write snapshot, which doubles every write and is removed once the copy is complete.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp, formatSize } from '@keelson/shared/model'
@@ -33,8 +32,8 @@ export async function createSnapshot(
   options.signal?.throwIfAborted()
   checkSnapshot(snapshot)
   const isThin = pool.kind === 'LVM_THIN'
-  // Writes may be held back meanwhile. A thin snapshot needs no room, so nothing is counted on that
-  // could have changed.
+  // Writes may be suspended during this call. A thin snapshot needs no space, so it relies on
+  // nothing that could be stale.
   const contents = await openPool(context, pool, isThin ? context.recentGroup : context.readGroup)
   const existing = contents.snapshots.find((one) => one.uid === snapshot.uid)
   if (existing !== undefined) return sameSnapshot(describeSnapshot(contents, existing), snapshot)

@@ -1,12 +1,12 @@
 /**
- * Tags: how a volume group, a thin pool or a logical volume is known to be ours, and what its name
- * has no room for. `keelson` alone stands on everything, for people: `lvs @keelson`.
+ * LVM tags that mark volume groups, thin pools and logical volumes as Keelson's, and hold metadata
+ * that does not fit in names. All have the plain tag too: `lvs @keelson`.
  */
 import type { PoolConfig } from '../driver.ts'
 
 const GENERAL = 'keelson'
 
-/** What our tags say; all of it is optional because people can remove tags. */
+/** The parsed tags. All are optional, because administrators can remove them. */
 export interface Marks {
   /** Uid of the pool something belongs to. */
   readonly pool?: string | undefined
@@ -17,7 +17,7 @@ export interface Marks {
   readonly kind?: string | undefined
   /** Uid of the pool a volume group was made for; it goes with that pool. */
   readonly made?: string | undefined
-  /** Bytes somebody asked for, where whole extents are more. */
+  /** The requested size in bytes, if it was rounded up to whole extents. */
   readonly size?: string | undefined
   /** `yes` for a volume below a replicated device. */
   readonly backing?: string | undefined
@@ -63,7 +63,7 @@ export function deleteTags(tags: readonly string[]): string[] {
   return ours.flatMap((tag) => ['--deltag', tag])
 }
 
-/** What marks a place as a pool of ours. */
+/** The tags that identify a managed pool. */
 export function poolMarks(pool: PoolConfig): Marks {
   return { pool: pool.uid, cluster: pool.clusterId, name: pool.name, kind: pool.kind }
 }

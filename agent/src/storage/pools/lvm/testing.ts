@@ -1,6 +1,6 @@
 /**
- * Surroundings for tests on a kernel with device mapper: a volume group over loop devices of its
- * own, either made by the driver or there before it.
+ * Test harness for the LVM driver: a volume group on loop devices, created by the driver or
+ * beforehand. Needs device mapper.
  */
 import { constants, mkdtemp, open, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -13,7 +13,7 @@ import { openPool } from './open-pool.ts'
 import type { LogicalVolume } from './report.ts'
 import { freeBytes, takenBytes, trashBytes } from './sizes.ts'
 
-/** Names that fit into one command line with room to spare. */
+/** The number of names that safely fits on one command line. */
 const MOST_NAMES = 100
 
 /** See StorageDriver.reclaim. */
@@ -64,9 +64,8 @@ export async function emptyTrash(
 }
 
 /**
- * Destroys logical volumes of the pool by their names. LVM itself compares the pool's tag once
- * more, and keeps what is open or has snapshots that somebody else took, because nobody answers
- * "yes".
+ * Destroys the pool's logical volumes by name. LVM rechecks the pool's tag, and keeps volumes that
+ * are open or have foreign snapshots, because its prompts are never confirmed.
  */
 export async function destroy(
   context: LvmContext,

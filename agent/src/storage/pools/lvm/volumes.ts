@@ -1,4 +1,4 @@
-/** Bringing a volume about, and taking it away. Each step is repeatable from where a crash left. */
+/** Creates, updates and removes volumes in LVM pools. Each step can resume after a crash. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { checkUid, checkVolume } from '../checks.ts'
 import {

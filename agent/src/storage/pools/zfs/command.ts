@@ -1,6 +1,6 @@
 /**
- * Runs `zfs` and `zpool`. They exit with 1 whatever went wrong, so what they print is the only way
- * to tell a full pool from an absent one; the runner sees to it that it is English.
+ * Runs `zfs` and `zpool`. Every failure exits with 1, so errors are classified by their output,
+ * which the runner forces to English.
  */
 import { type Code, type ErrorOptions, KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'

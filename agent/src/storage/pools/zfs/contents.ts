@@ -1,4 +1,4 @@
-/** What is in a pool, sorted by whose it is and what becomes of it. Pure. */
+/** Classifies a ZFS pool's datasets as volumes, snapshots, trash or unmanaged. Pure. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { PoolConfig } from '../driver.ts'
 import type { Dataset } from './dataset.ts'
@@ -38,8 +38,8 @@ export interface Contents {
 }
 
 /**
- * Sorts the datasets of a pool, which include its own. Raises FAILED_PRECONDITION when that one is
- * another pool's; undefined when it is not there or nobody's.
+ * Classifies a pool's datasets, including its root. Throws FAILED_PRECONDITION if the root belongs
+ * to another pool; undefined if it is missing or unowned.
  */
 export function sortContents(pool: PoolConfig, datasets: readonly Dataset[]): Contents | undefined {
   const baseName = baseOf(pool)

@@ -1,4 +1,4 @@
-/** What every part of the ZFS driver works with. */
+/** Dependencies and settings shared within the ZFS driver. */
 
 import type { KeyedQueue } from '@keelson/shared/runtime'
 import type { DriverContext } from '../driver-base.ts'

@@ -1,4 +1,4 @@
-/** Making a volume that is not there: empty, or with the content of a snapshot. */
+/** Creates a zvol, empty or from a snapshot. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { isThin } from '@keelson/shared/model'
 import { checkSource, lostVolume } from '../checks.ts'
@@ -12,7 +12,7 @@ import { openPool } from './open-pool.ts'
 import { withSpace } from './trash.ts'
 import { BLOCK_BYTES, describeSnapshot, deviceBytes, reservationBytes } from './volume-state.ts'
 
-/** How often a source is looked for anew after it moved to another dataset meanwhile. */
+/** Number of attempts to find a source that has moved to another dataset in the meantime. */
 const SOURCE_TRIES = 3
 
 /** What an empty volume takes at most, for its records. */

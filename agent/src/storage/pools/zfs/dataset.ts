@@ -7,7 +7,7 @@ export interface Dataset {
   readonly name: string
   readonly type: string
   readonly guid: string
-  /** Grows with time within a zpool: tells the order of snapshots. */
+  /** Increases monotonically within a zpool, so it orders snapshots. */
   readonly createdTxg: number
   /** What can still be written, reservations of others aside. */
   readonly availableBytes: number

@@ -10,7 +10,7 @@ import { describeHolders, findOpeners } from '../holders.ts'
 import type { ZfsContext } from './context.ts'
 import type { Dataset } from './dataset.ts'
 
-/** Tells the dataset of a device; udev's rules of ZFS use the same program. */
+/** Prints a device's dataset; the ZFS udev rules use the same program. */
 const IDENTIFY = '/lib/udev/zvol_id'
 const POLL_MS = 20
 const NODE_TIMEOUT_MS = 120_000
@@ -72,7 +72,7 @@ async function isDeviceOf(context: ZfsContext, device: string, dataset: Dataset)
 }
 
 /**
- * Acts while nobody uses a volume, and nobody can mount it or build on it. Raises
+ * Runs an action on an unused volume, which cannot be mounted or stacked on meanwhile. Throws
  * FAILED_PRECONDITION, reason `in-use`, with the holders in the details.
  */
 export async function whileUnused<T>(

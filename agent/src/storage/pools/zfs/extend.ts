@@ -1,4 +1,4 @@
-/** Makes a zpool larger by disks that were named for its pool after it was made. */
+/** Extends a zpool with the disks that were added to its pool's spec. */
 import { realpath } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkDisksFree } from '../disk-check.ts'
@@ -16,8 +16,8 @@ import { redundantGroup } from './zpool-status.ts'
 const ADD_TIMEOUT_MS = 10 * 60_000
 
 /**
- * Disks that the pool lacks. None for a zpool that was not made for it, and none while anything is
- * wrong with one: the disk in the place of a lost one is for whoever replaces that.
+ * Disks to add to the pool. None for an adopted zpool or while there is any fault, because a disk
+ * in a failed disk's place is meant for its replacement.
  */
 export async function findLackingDisks(
   context: ZfsContext,

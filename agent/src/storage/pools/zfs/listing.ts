@@ -1,4 +1,4 @@
-/** Listings of datasets. One takes 50 ms and more, whatever it is asked, so they are shared. */
+/** Lists ZFS datasets. Any listing takes at least 50 ms, so concurrent callers share one. */
 import { ifFound } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { runZfsTool } from './command.ts'

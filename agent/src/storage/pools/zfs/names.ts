@@ -39,7 +39,7 @@ export const PROPERTIES = {
   backing: 'keelson:backing',
 } as const
 
-/** Leaves room for the longest names below it; ZFS allows 255 bytes in all. */
+/** Allows for the longest child names; the ZFS limit is 255 bytes in total. */
 const LONGEST_PATH = 80
 const PATH = /^[A-Za-z][A-Za-z0-9_.:-]*(\/[A-Za-z0-9_.:-]+)*$/
 
@@ -64,7 +64,7 @@ export function baseOf(pool: PoolConfig): string {
 /** Name of a volume, the same as for every kind whose devices carry a name of ours. */
 export { volumeDeviceName as volumeName } from '../device-owner.ts'
 
-/** Name of a volume that was removed; `guid` tells apart what had the same uid. */
+/** The name of a deleted volume; `guid` distinguishes volumes that had the same UID. */
 export function trashName(removedAt: number, guid: string, uid: string): string {
   return `trash.${removedAt}.${guid}.${uid}`
 }

@@ -1,4 +1,4 @@
-/** Opens a prepared pool: reads everything in it, and makes sure that it is the one meant. */
+/** Reads a prepared ZFS pool and verifies its ownership. */
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { checkUid, vanishedPool } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
@@ -8,8 +8,9 @@ import { baseOf, checkPath, zpoolOf } from './names.ts'
 import { readKernelState } from './zpool.ts'
 
 /**
- * Reads a pool. Raises FAILED_PRECONDITION when it is another pool's, or not there, UNAVAILABLE
- * when its zpool is suspended; an absent and a suspended zpool are told without starting a process.
+ * Reads a pool. Throws FAILED_PRECONDITION if it is missing or belongs to another pool, and
+ * UNAVAILABLE if its zpool is suspended. Detects a missing or suspended zpool without starting a
+ * process.
  */
 export async function openPool(context: ZfsContext, pool: PoolConfig): Promise<Contents> {
   const contents = await findPool(context, pool)

@@ -1,4 +1,4 @@
-/** How much room a pool has and how its zpool does. */
+/** Reads a ZFS pool's capacity and the health of its zpool. */
 import type { PoolConfig, PoolState } from '../driver.ts'
 import { describeAddedDisks } from '../pool-disks.ts'
 import type { Contents } from './contents.ts'

@@ -1,4 +1,4 @@
-/** Whole pools: making one usable, listing it, taking it away. */
+/** Prepares, lists and removes ZFS pools. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkPoolEmpty, vanishedPool } from '../checks.ts'
 import type {
@@ -67,7 +67,7 @@ async function bringBack(
   context.knownDevices.clear()
 }
 
-/** The same for a zpool that this host has had before; others are not looked for. */
+/** Imports the zpool only if this node has had it before. */
 async function bringBackKnown(
   context: ZfsContext,
   pool: PoolConfig,

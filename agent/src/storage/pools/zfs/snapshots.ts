@@ -1,4 +1,7 @@
-/** Snapshots: ZFS keeps the blocks of a moment, so one costs only what is rewritten later. */
+/**
+ * Creates, reads and removes ZFS snapshots, which take space only for blocks that are rewritten
+ * later.
+ */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { isThin } from '@keelson/shared/model'
 import { checkSnapshot, checkUid, missingSnapshot, sameSnapshot } from '../checks.ts'

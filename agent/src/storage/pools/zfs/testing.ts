@@ -1,6 +1,6 @@
 /**
- * Surroundings for tests on a kernel with ZFS: a zpool over a loop device of its own, either made
- * by the driver or there before it.
+ * Test harness for the ZFS driver: a zpool on a loop device, created by the driver or beforehand.
+ * Needs the ZFS module.
  */
 import { constants, mkdtemp, open, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

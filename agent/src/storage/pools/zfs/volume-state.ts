@@ -1,4 +1,4 @@
-/** What is to be seen of volumes and snapshots, given their datasets. */
+/** Derives the sizes and state of volumes and snapshots from their ZFS datasets. */
 import { alignUp, formatSize, isThin } from '@keelson/shared/model'
 import { devicePathOf, readDeviceLink } from '../device-link.ts'
 import type { PoolConfig, SnapshotState, VolumeState } from '../driver.ts'
@@ -20,7 +20,7 @@ export function reservationBytes(sizeBytes: number): number {
   return Math.ceil(deviceBytes(sizeBytes) * (1 + 1 / 64))
 }
 
-/** The size somebody asked for, which the device may exceed by less than a block. */
+/** The requested size, which the device may exceed by less than a block. */
 export function sizeOf(dataset: Dataset): number {
   const asked = Number(dataset.marks.size)
   return deviceBytes(asked) === dataset.volumeBytes ? asked : dataset.volumeBytes

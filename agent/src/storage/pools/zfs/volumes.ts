@@ -1,4 +1,4 @@
-/** Bringing a volume about, and taking it away. Each step is repeatable from where a crash left. */
+/** Creates, updates and removes volumes in ZFS pools. Each step can resume after a crash. */
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { formatSize, isThin } from '@keelson/shared/model'
 import { checkUid, checkVolume } from '../checks.ts'

@@ -15,7 +15,7 @@ import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
 import { emptyTrash } from './trash.ts'
 import { ensureVolume, removeVolume } from './volumes.ts'
 
-/** A driver of this host's ZFS and ZFS_THIN pools: OpenZFS 2.1 or later. */
+/** Creates the driver for ZFS and ZFS_THIN pools. Needs OpenZFS 2.1 or later. */
 export function createZfsStorage(options: DriverOptions): StorageDriver {
   const context: ZfsContext = {
     ...driverContext(options),

@@ -1,7 +1,7 @@
 /**
- * Gives back the disks of a zpool that is gone. ZFS makes two partitions on a whole disk; left
- * there, they would keep the disk from ever being called free again. Only what is certainly ZFS's
- * is removed, and a disk that cannot be cleaned, because it died or is in use again, is left.
+ * Frees the disks of a destroyed zpool, whose two ZFS partitions would otherwise keep them from
+ * counting as free. Only what is certainly ZFS's is removed, and failed or reused disks are
+ * skipped.
  */
 import { readdir, readFile, realpath } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'

@@ -1,7 +1,7 @@
 /**
- * What this host remembers of the zpool below a pool: its guid, by which it is found again, and the
- * disks it is being made of or taken off. ZFS puts partitions on them first and its own labels
- * last; after a crash in between only this record tells that the partitions are nobody's.
+ * Records a zpool's GUID, by which it is found again, and the disks being added or released. ZFS
+ * writes partitions before labels, so after a crash in between only this record shows that the
+ * partitions are unused.
  */
 import { mkdir, readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ import { attempt, ifExists } from '../errno.ts'
 import { readJsonFile } from '../pool-record.ts'
 import type { ZfsContext } from './context.ts'
 
-/** A zpool as this host knows it. */
+/** This node's record of a zpool. */
 export interface ZpoolRecord {
   readonly guid?: string
   /** Disks under work, by names that hold only in the boot `boot`. */

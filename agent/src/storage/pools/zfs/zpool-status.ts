@@ -1,4 +1,4 @@
-/** Reads what `zpool` prints about a whole zpool, and puts into words what is wrong. Pure. */
+/** Parses `zpool list` and `zpool status`, and derives health warnings. Pure. */
 import { KeelsonError } from '@keelson/shared/errors'
 
 /** One line of `zpool list`. */
@@ -35,7 +35,7 @@ export interface Vdev {
   readonly readErrors: number
   readonly writeErrors: number
   readonly checksumErrors: number
-  /** Made of others, which tell more. */
+  /** Consists of child vdevs, whose status is more specific. */
   readonly isGroup: boolean
   /** What of the zpool's data it keeps alone: "" for volumes, "special", "logs", "cache" … */
   readonly section: string

@@ -1,6 +1,6 @@
 /**
- * Whole zpools: finding one again, making one of disks, giving its disks back. A zpool that this
- * host did not make is never destroyed, and one that another host may be using is never taken.
+ * Imports, creates and destroys zpools. It never destroys one that this node did not create, or
+ * imports one that another system may be using.
  */
 import { existsSync } from 'node:fs'
 import { readdir, readFile, realpath } from 'node:fs/promises'
@@ -40,7 +40,7 @@ export interface Zpool {
   readonly status: ZpoolStatus
 }
 
-/** What `zpool list` and `zpool status` tell; undefined when it is not imported. */
+/** The results of `zpool list` and `zpool status`; undefined if the zpool is not imported. */
 export async function readZpool(context: ZfsContext, zpool: string): Promise<Zpool | undefined> {
   const [list, status] = await Promise.all([
     ifFound(runZfsTool(context.runner, 'zpool', ['list', '-Hp', '-o', ZPOOL_COLUMNS, zpool])),
@@ -51,9 +51,9 @@ export async function readZpool(context: ZfsContext, zpool: string): Promise<Zpo
 }
 
 /**
- * Imports a zpool by name or guid, without mounting anything. False when no disk has it. One that
- * was last used by a host of another name is refused: FAILED_PRECONDITION. One that `isOurs` and
- * was last used by a host of our name is taken although the host's id has changed.
+ * Imports a zpool by name or GUID, without mounting anything. False if no disk has it. Throws
+ * FAILED_PRECONDITION if it was last used under another hostname. If it `isOurs` and was last used
+ * under this hostname, it is imported even if the host ID has changed.
  */
 export async function importZpool(
   context: ZfsContext,
@@ -89,16 +89,16 @@ async function listDiskPaths(): Promise<string[]> {
   return paths
 }
 
-/** The host that a refused import names as the zpool's last user. */
+/** The hostname that a refused import reports as the zpool's last user. */
 export function parseLastHost(error: KeelsonError): string | undefined {
   const text = [error.message, ...error.details].join('\n')
   return /Last accessed by (\S+) \(hostid=/.exec(text)?.[1]
 }
 
 /**
- * Makes a zpool of disks that are free. Several disks are striped: each byte is on one of them and
- * the loss of one disk loses the pool, because redundancy comes from replicas on other hosts. The
- * zpool is entered in the host's cache file, from which the next boot imports it.
+ * Creates a zpool from free disks. Multiple disks are striped, so losing one loses the pool:
+ * redundancy comes from replicas on other nodes. The zpool is added to the host's cache file for
+ * import at the next boot.
  */
 export async function createZpool(
   context: ZfsContext,

@@ -1,4 +1,7 @@
-/** `keelson cluster adopt`: what of a cluster of Cozystack can be taken over, and how. */
+/**
+ * `keelson cluster adopt`: report which resources of a Cozystack cluster Keelson can take over, and
+ * how.
+ */
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'

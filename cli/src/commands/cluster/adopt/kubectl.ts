@@ -1,3 +1,4 @@
+/** Reads the objects of a Cozystack cluster with kubectl, for adoption. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Kubectl } from '../../../kubectl/index.ts'
 import type { Found } from './plan.ts'

@@ -1,6 +1,6 @@
 /**
- * What of a cluster of Cozystack can be taken over. There each tenant, machine and disk is a
- * HelmRelease with the user's fields as its values.
+ * Plans the adoption of a Cozystack cluster, in which each tenant, VM and disk is a HelmRelease
+ * with the user's fields as values.
  */
 
 /** An object as Kubernetes gives it; only the fields that are looked at. */
@@ -15,14 +15,14 @@ export interface KubeObject {
   readonly spec?: any
 }
 
-/** What there is. */
+/** The objects read from the cluster. */
 export interface Found {
   readonly releases: readonly KubeObject[]
   readonly claims: readonly KubeObject[]
   readonly volumes: readonly KubeObject[]
 }
 
-/** What becomes of one thing. */
+/** Whether and how one resource can be adopted. */
 export interface Verdict {
   readonly kind: string
   readonly namespace: string
@@ -35,7 +35,7 @@ export interface Verdict {
 }
 
 const GROUP = 'apps.cozystack.io'
-/** Releases of versions without labels are told by their names, the longest first. */
+/** Releases from versions without labels are identified by name prefix, longest first. */
 const PREFIXES = {
   'virtual-machine-': 'VirtualMachine',
   'vm-instance-': 'VMInstance',

@@ -1,3 +1,7 @@
+/**
+ * `keelson cluster ca status`: show the CA, and the nodes and clients that have not followed its
+ * rotation.
+ */
 import {
   type CaCertificate,
   CaStage,

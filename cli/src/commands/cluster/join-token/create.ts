@@ -1,3 +1,4 @@
+/** `keelson cluster join-token create`: create a join token for enrolling nodes. */
 import { ClusterServiceService, CreateJoinTokenResponse } from '@keelson/shared/api'
 import { count } from '../../../output/index.ts'
 import { outcomeView } from '../../../resource/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson cluster join-token delete`: revoke a join token. */
 import { ClusterServiceService, DeleteJoinTokenResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { deletionView } from '../../../resource/index.ts'

@@ -1,4 +1,4 @@
-/** `keelson cluster join-token`: which hosts may join. */
+/** `keelson cluster join-token`: manage the tokens with which nodes enroll. */
 import type { VerbGroup } from '../../../verb/index.ts'
 import { create } from './create.ts'
 import { remove } from './delete.ts'

@@ -1,3 +1,4 @@
+/** `keelson cluster join-token list`: list join tokens, without their secrets. */
 import { ClusterServiceService, type JoinToken, ListJoinTokensResponse } from '@keelson/shared/api'
 import { type Column, count, renderTable, until } from '../../../output/index.ts'
 import { listJson } from '../../../resource/index.ts'

@@ -1,4 +1,4 @@
-/** `keelson cluster replication`: how the cluster cares for replicas by itself. */
+/** `keelson cluster replication`: settings for automatic replica replacement and resync. */
 import type { VerbGroup } from '../../../verb/index.ts'
 import { set } from './set.ts'
 import { show } from './show.ts'

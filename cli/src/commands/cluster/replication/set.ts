@@ -1,3 +1,4 @@
+/** `keelson cluster replication set`: change the replica replacement and resync settings. */
 import { ReplicationServiceService, UpdateReplicationSettingsResponse } from '@keelson/shared/api'
 import { usageError } from '../../../errors/index.ts'
 import { present } from '../../../resource/index.ts'

@@ -1,3 +1,4 @@
+/** `keelson cluster replication show`: show the replica replacement and resync settings. */
 import { GetReplicationSettingsResponse, ReplicationServiceService } from '@keelson/shared/api'
 import { present } from '../../../resource/index.ts'
 import { defineVerb } from '../../../verb/index.ts'

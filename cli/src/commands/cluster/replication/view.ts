@@ -1,4 +1,4 @@
-/** How the cluster cares for replicas, for people. */
+/** Formats the cluster's replication settings. */
 import type { ReplicationSettings } from '@keelson/shared/api'
 import { describe, duration, type View } from '../../../output/index.ts'
 

@@ -1,3 +1,4 @@
+/** `keelson cluster token create`: create an API token for a user. */
 import { ClusterServiceService, CreateUserTokenResponse, Role } from '@keelson/shared/api'
 import { outcomeView } from '../../../resource/index.ts'
 import { choice, defineVerb, durationMs, mutating, required, text } from '../../../verb/index.ts'

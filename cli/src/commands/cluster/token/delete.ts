@@ -1,3 +1,4 @@
+/** `keelson cluster token delete`: revoke an API token immediately. */
 import { ClusterServiceService, DeleteUserTokenResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { deletionView } from '../../../resource/index.ts'

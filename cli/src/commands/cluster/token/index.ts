@@ -1,4 +1,4 @@
-/** `keelson cluster token`: who may use the cluster. */
+/** `keelson cluster token`: manage API tokens. */
 import type { VerbGroup } from '../../../verb/index.ts'
 import { create } from './create.ts'
 import { remove } from './delete.ts'

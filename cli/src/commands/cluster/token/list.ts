@@ -1,3 +1,4 @@
+/** `keelson cluster token list`: list API tokens, without their secrets. */
 import {
   ClusterServiceService,
   ListUserTokensResponse,

@@ -1,4 +1,4 @@
-/** Which of many hosts that should be alike is different. Pure. */
+/** Finds the nodes whose hardware differs from most nodes of the same model. Pure. */
 import type { HardwareInventory } from '@keelson/shared/api'
 import { hardwareInventoryCodec } from '@keelson/shared/codec'
 import {
@@ -9,12 +9,12 @@ import {
   type Parts,
 } from '@keelson/shared/model'
 
-/** What hosts can be compared in, in the words of the model. */
+/** The inventory sections that can be compared between nodes, as model types. */
 export function sectionsOf(report: HardwareInventory): readonly HardwareSection[] {
   return comparable(hardwareInventoryCodec.read(report, 'hardware').sections)
 }
 
-/** A part in which a host differs from most of its kind. */
+/** A component in which a node differs from most nodes of its model. */
 export interface Outlier {
   readonly node: string
   readonly machine: string
@@ -27,8 +27,8 @@ export interface Outlier {
 }
 
 /**
- * Hosts that differ from more than half of the hosts with the same machine. Two alone cannot say
- * which of them is the odd one.
+ * Nodes that differ from more than half of the nodes of the same server model. With only two,
+ * neither can be identified as the outlier.
  */
 export function outliers(hosts: ReadonlyMap<string, Parts>): readonly Outlier[] {
   const kinds = Map.groupBy([...hosts], ([, parts]) => parts.get(MACHINE) ?? 'an unknown model')

@@ -1,4 +1,4 @@
-/** Processors and NUMA nodes. */
+/** Formats the CPU and NUMA sections of a hardware report. */
 import {
   type CpuCache,
   type CpuFacts,
@@ -83,7 +83,7 @@ interface CacheGroup extends Pick<CpuCache, 'level' | 'kind' | 'sizeBytes'> {
   readonly count: number
 }
 
-/** A host has hundreds of equal caches; how many there are of each is enough. */
+/** A node has hundreds of identical caches, so a count per kind is enough. */
 function cachesByKind(caches: readonly CpuCache[]): readonly CacheGroup[] {
   const groups = Map.groupBy(
     caches,
@@ -99,7 +99,7 @@ const cacheColumns: readonly Column<CacheGroup>[] = [
   { title: 'COUNT', cell: (group) => count(group.count), right: true },
 ]
 
-/** Memory and processors by distance. */
+/** Memory and CPUs by NUMA node. */
 export function describeNuma(
   numa: NumaFacts,
   readings: HardwareReadings | undefined,

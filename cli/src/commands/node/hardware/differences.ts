@@ -1,4 +1,4 @@
-/** What is different between two hosts, or between a host and what it was. */
+/** Prints the hardware differences between two nodes, or between a node and its earlier state. */
 import { NodeServiceService } from '@keelson/shared/api'
 import { sectionTimelineCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
@@ -22,8 +22,8 @@ interface Comparison {
 }
 
 /**
- * Prints what differs between a host and `other`: a host, or a time such as "@yesterday". Serial
- * numbers, addresses and names differ always, and are left out.
+ * Prints the differences between a node and `other`: a node, or a time such as "@yesterday". Omits
+ * serial numbers, addresses and names, which always differ.
  */
 export async function printDifferences(
   session: Session,

@@ -1,4 +1,4 @@
-/** Disks, their partitions and what holds them. */
+/** Formats the disks, partitions and holders in a hardware report. */
 import {
   type ControllerDisk,
   type DiskFacts,
@@ -25,7 +25,7 @@ import {
   yesNo,
 } from '../../../output/index.ts'
 
-/** All disks, what they tell of themselves, then all partitions. */
+/** All disks, their health data, and then all partitions. */
 export function describeDisks(
   { controllerDisks, disks }: DiskFacts,
   readings: HardwareReadings | undefined,

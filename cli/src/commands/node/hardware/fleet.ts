@@ -1,4 +1,4 @@
-/** The reports of many hosts. */
+/** Fetches the hardware reports of all nodes that match a selector. */
 import { ListNodesRequest, type Node, NodeServiceService } from '@keelson/shared/api'
 import { hardwareInventoryCodec } from '@keelson/shared/codec'
 import { ifFound } from '@keelson/shared/errors'
@@ -8,13 +8,13 @@ import { type Client, listPages } from '../../../client/index.ts'
 /** Reports asked for at once. */
 const AT_ONCE = 16
 
-/** A host with what it reported. */
+/** A node with its reported inventory. */
 export interface ReportedHost {
   readonly node: Node
   readonly sections: readonly HardwareSection[]
 }
 
-/** Every host with matching labels that has reported its hardware, in order of name. */
+/** All nodes with matching labels that have reported their hardware, sorted by name. */
 export async function readFleet(
   client: Client,
   labelSelector: string,

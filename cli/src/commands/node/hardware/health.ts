@@ -1,4 +1,4 @@
-/** Verdicts on the parts of a host, and its management controller. */
+/** Formats the health and BMC sections of a hardware report. */
 import {
   type BmcFacts,
   type BmcReading,

@@ -1,4 +1,4 @@
-/** A host's hardware for people: its report, one file per group of sections, and its past. */
+/** Formats a node's hardware report and history, with one file per group of sections. */
 export * from './compare.ts'
 export * from './differences.ts'
 export * from './fleet.ts'

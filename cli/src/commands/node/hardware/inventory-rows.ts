@@ -1,4 +1,7 @@
-/** The parts of a host one by one, with what is needed to find, order or return them. Pure. */
+/**
+ * Lists a node's physical components, with the details needed to locate, order or return them.
+ * Pure.
+ */
 import type { HardwareSection } from '@keelson/shared/model'
 
 /** One part; what is not known is absent. */
@@ -19,7 +22,7 @@ export interface InventoryRow {
   readonly switchPort?: string | undefined
 }
 
-/** Every part of a host that could be held in a hand. */
+/** Every physical component of a node. */
 export function inventoryRows(
   node: string,
   sections: readonly HardwareSection[],

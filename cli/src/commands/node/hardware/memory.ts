@@ -1,4 +1,4 @@
-/** Memory and the modules it is made of. */
+/** Formats the memory section of a hardware report. */
 import type { Dimm, HardwareReadings, MemoryFacts, MemoryModuleReading } from '@keelson/shared/api'
 import { type Column, count, type Description, size, yesNo } from '../../../output/index.ts'
 import { hugePagesOf } from './cpu.ts'

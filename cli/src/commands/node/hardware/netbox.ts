@@ -1,7 +1,7 @@
 /**
- * Hosts in the columns that NetBox's import forms take. NetBox finds what a column refers to (site,
- * role, manufacturer, device type, rack) by its name and refuses a row if there is none, so only
- * the ones that it demands, and racks, are named. Pure.
+ * Formats node hardware for NetBox's import forms. NetBox resolves references (site, role,
+ * manufacturer, device type, rack) by name and rejects unknown ones, so only required references
+ * and racks are included. Pure.
  */
 
 import type { NetworkLink } from '@keelson/shared/model'
@@ -10,7 +10,7 @@ import type { CsvRow } from '../../../output/index.ts'
 import type { ReportedHost } from './fleet.ts'
 import { inventoryRows } from './inventory-rows.ts'
 
-/** What NetBox wants to know of a device and no host can tell. */
+/** Device fields that NetBox requires and a node cannot report. */
 export interface NetboxPlace {
   readonly site: string
   readonly role: string
@@ -84,7 +84,7 @@ function linksOf(sections: ReportedHost['sections']): readonly NetworkLink[] {
   return (facts?.links ?? []).filter(({ kind }) => kind === 'PHYSICAL' || kind === 'BOND')
 }
 
-/** A port that is down tells no speed, and none tells its plug: the usual one is taken. */
+/** Ports report no connector type, and no speed while down, so the usual type is assumed. */
 const TYPES: Readonly<Record<number, string>> = {
   100: '100base-tx',
   1000: '1000base-t',

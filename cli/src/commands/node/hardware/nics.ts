@@ -1,4 +1,4 @@
-/** Network links. */
+/** Formats the network interfaces in a hardware report. */
 import {
   LinkDuplex,
   type LinkNeighbour,

@@ -1,4 +1,4 @@
-/** PCI devices and accelerators. */
+/** Formats the PCI devices and accelerators in a hardware report. */
 import type { Gpu, PciDevice, PciFacts } from '@keelson/shared/api'
 import { pciLinkOf } from '@keelson/shared/model'
 import { type Column, count, type Description, size, yesNo } from '../../../output/index.ts'

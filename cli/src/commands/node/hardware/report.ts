@@ -1,4 +1,7 @@
-/** The report: its sections in a fixed order, each with its age and its gaps. */
+/**
+ * Formats a hardware report: its sections in a fixed order, each with its age and unreadable
+ * values.
+ */
 import {
   type HardwareInventory,
   type HardwareReadings,

@@ -1,4 +1,4 @@
-/** A host in one line. */
+/** Summarizes a node's hardware in one line. */
 
 import type { HardwareInventory } from '@keelson/shared/api'
 import { plural } from '@keelson/shared/model'

@@ -1,4 +1,4 @@
-/** The machine as its maker describes it, and the system that runs on it. */
+/** Formats the vendor, firmware and operating system data in a hardware report. */
 import {
   BootMode,
   type HardwareReadings,
@@ -49,7 +49,7 @@ function startedBy(mode: BootMode): string {
   return mode === BootMode.BOOT_MODE_BIOS ? 'BIOS' : ''
 }
 
-/** Kernel, clock, virtual machines, the modules that matter. */
+/** Kernel, clock, virtualization and relevant modules. */
 export function describeOs(
   os: OsFacts,
   readings: HardwareReadings | undefined,

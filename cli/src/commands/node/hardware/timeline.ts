@@ -1,4 +1,4 @@
-/** What changed in a host's hardware, and when. */
+/** Prints the history of a node's hardware changes. */
 import {
   GetHardwareHistoryResponse,
   NodeServiceService,
@@ -9,7 +9,7 @@ import type { Session } from '../../../verb/index.ts'
 
 type Row = PartChange & { readonly section: string }
 
-/** Prints the changes of a host, the oldest first. */
+/** Prints a node's hardware changes, oldest first. */
 export async function printTimeline(
   session: Session,
   sections: readonly string[],

@@ -1,4 +1,4 @@
-/** The hosts of a rolling reboot as the coordinator knows them. */
+/** Implements the cluster operations of a rolling reboot with the coordinator's API. */
 
 import {
   type Node,
@@ -26,13 +26,13 @@ import type { Fleet } from './run.ts'
 export interface FleetOptions {
   readonly client: Client
   readonly clock: Clock
-  /** Whether hosts are emptied before. */
+  /** Whether nodes are drained first. */
   readonly isDraining: boolean
   /** Whether nodes enter maintenance mode first, except those that were already cordoned. */
   readonly moveVms?: boolean
   /**
-   * Restarts the machine of a node if it runs that boot; does nothing if it runs another. Asks
-   * `whyNot` when everything is ready, and only returns the reasons if there are any.
+   * Reboots a node only if it still has that boot ID. Calls `whyNot` once everything is ready, and
+   * returns any reasons instead of rebooting.
    */
   restart(
     node: string,
@@ -41,13 +41,13 @@ export interface FleetOptions {
   ): Promise<readonly string[]>
 }
 
-/** Hosts for `rebootAll`. */
+/** The nodes for `rebootAll`. */
 export interface ClusterFleet extends Fleet {
-  /** Takes the marks of hosts away that are done, once no other command needs to know. */
+  /** Removes the markers of finished nodes, once no other command needs them. */
   forget(hosts: readonly string[]): Promise<void>
 }
 
-/** Makes one. It remembers which volumes were ready before, and which operations empty hosts. */
+/** Creates a fleet that tracks the previously ready volumes and the drain operations. */
 export function createFleet({
   client,
   clock,
@@ -96,7 +96,7 @@ export function createFleet({
   async function missing(name: string): Promise<string> {
     let watch = watches.get(name)
     if (!watch) {
-      // After an interruption nobody knows which were ready before: all have to be.
+      // After an interruption the previously ready volumes are unknown, so all must be ready.
       const all = async () =>
         new Map((await volumesOn(client, name)).map(({ meta }) => [meta?.name ?? '', 0]))
       const before = volumesBefore.get(name) ?? (await all())
@@ -129,7 +129,7 @@ export function createFleet({
       if (!isDraining && !keepReplicas) return
       const request = { name, concurrency: 0, dryRun: false, keepReplicas }
       const { blockers, operation } = await client.call(NodeServiceService.drainNode, request)
-      // What cannot leave is told by the end of an operation, too; one may run since a while.
+      // An operation also reports blockers when it ends, and one may already be running.
       if (operation === '' && blockers.length > 0)
         throw new KeelsonError(
           'FAILED_PRECONDITION',

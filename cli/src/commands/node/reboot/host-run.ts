@@ -1,7 +1,8 @@
+/** The progress of one node in a rolling reboot. */
 import type { KeelsonError } from '@keelson/shared/errors'
 import type { Stage } from './plan.ts'
 
-/** A host, and how far it is. */
+/** A node and its progress. */
 export interface HostRun {
   readonly name: string
   stage: Stage

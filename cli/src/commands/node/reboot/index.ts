@@ -1,4 +1,4 @@
-/** Rebooting hosts without harm: what speaks against it, what comes next, and doing it. */
+/** Rolling reboots: preflight checks, planning and execution. */
 export * from './fleet.ts'
 export type { HostRun } from './host-run.ts'
 export * from './plan.ts'

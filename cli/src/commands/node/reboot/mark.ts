@@ -1,25 +1,25 @@
 /**
- * What a host's reboot leaves on its node while it is under way: a label. A command that is broken
- * off, also by a power cut of the operator's own machine, is continued by the next one from it.
+ * Records a reboot in progress as a node label, so that an interrupted command can be resumed, even
+ * after the administrator's computer loses power.
  */
 
 /** The label's key. */
 export const REBOOT_LABEL = 'reboot.keelson.io/from'
 
-/** What the label tells. */
+/** The contents of the label. */
 export interface Mark {
-  /** Boot that the host is to leave. */
+  /** The node's boot ID before the reboot. */
   readonly bootId: string
   /** When its turn began, in epoch milliseconds. */
   readonly beganAt: number
   /**
-   * What is left to do with its scheduling: "uncordon", or "keep" where the host was cordoned
-   * before. A host that is "done" waits for the others of its command.
+   * The remaining scheduling step: "uncordon", or "keep" if the node was already cordoned. A node
+   * that is "done" waits for the command's other nodes.
    */
   readonly duty: 'uncordon' | 'keep' | 'done'
 }
 
-/** A command broken off longer ago is over: its hosts are to be rebooted again. */
+/** A command interrupted longer ago has expired, so its nodes are rebooted again. */
 const LIFE_MS = 86_400_000
 
 /** The label's value: "<boot id>.<seconds>.<duty>". */

@@ -1,7 +1,7 @@
-/** What a rolling reboot does next. Pure: it follows from how the hosts stand. */
+/** Chooses the next step of a rolling reboot from the state of the nodes. Pure. */
 import type { Mark } from './mark.ts'
 
-/** Where a host stands on its way, in this order. */
+/** The stages of a node's reboot, in order. */
 export type Stage =
   /** Its turn has not come. */
   | 'waiting'
@@ -9,7 +9,7 @@ export type Stage =
   | 'emptying'
   /** Nothing new comes. It reboots as soon as that does no harm. */
   | 'cordoned'
-  /** It was told to reboot, and the coordinator has not missed it yet. */
+  /** The reboot was requested, but the coordinator still considers the node online. */
   | 'leaving'
   /** It is offline. */
   | 'away'
@@ -19,7 +19,7 @@ export type Stage =
   | 'back'
   | 'done'
 
-/** What the coordinator knows of a host. */
+/** The coordinator's view of a node. */
 export interface Sight {
   readonly bootId: string
   readonly isOnline: boolean
@@ -28,16 +28,16 @@ export interface Sight {
   readonly pending: string
 }
 
-/** What this command has done with a host. */
+/** The actions that this command has taken on a node. */
 export interface Orders {
   readonly isBegun: boolean
   readonly isTold: boolean
 }
 
-/** Of a host that this command has not touched. */
+/** For a node that this command has not touched. */
 export const NO_ORDERS: Orders = { isBegun: false, isTold: false }
 
-/** Where a host stands. */
+/** A node's current stage. */
 export function stageOf(
   { bootId, isOnline, mark, pending }: Sight,
   { isBegun, isTold }: Orders,
@@ -51,7 +51,7 @@ export function stageOf(
   return pending === '' ? 'cordoned' : 'emptying'
 }
 
-/** A host for the planner. */
+/** A node as input to the planner. */
 export interface Standing {
   readonly name: string
   readonly stage: Stage
@@ -68,22 +68,22 @@ export type Step =
   | { readonly type: 'wait' }
   | { readonly type: 'end' }
 
-/** Whether a host is cordoned and still runs the boot it is to leave. */
+/** Whether a node is cordoned but has not rebooted yet. */
 export function isSpared(stage: Stage): boolean {
   return stage === 'emptying' || stage === 'cordoned'
 }
 
-/** Whether a host is neither before its turn nor after it. */
+/** Whether a node's turn has started and not yet finished. */
 export function isUnderWay(stage: Stage): boolean {
   return stage !== 'waiting' && stage !== 'done'
 }
 
-/** What the coordinator knows of such a host, and judges others by, is about to change. */
+/** Stages in which the coordinator's view of the node, used to check others, is about to change. */
 const CHANGING: ReadonlySet<Stage> = new Set(['leaving', 'returning'])
 
 /**
- * The next step. Once it `isStopping` no host begins or reboots: those that still can are spared,
- * the others are waited for.
+ * The next step. Once `isStopping` is set, no node begins or reboots: nodes are skipped if still
+ * possible, and awaited otherwise.
  */
 export function nextStep(
   hosts: readonly Standing[],

@@ -1,11 +1,11 @@
-/** What speaks against rebooting hosts, before anything is done to any of them. */
+/** Checks all nodes before a rolling reboot changes any of them. */
 import { PlanMaintenanceResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Column, describe, renderTable, type Tone, type View } from '../../../output/index.ts'
 import { describeSteps } from '../maintenance-view.ts'
 import { NO_ORDERS, type Sight, stageOf } from './plan.ts'
 
-/** What was found of a host. */
+/** The facts gathered about a node. */
 export interface Found {
   readonly name: string
   readonly sight: Sight
@@ -15,16 +15,16 @@ export interface Found {
   readonly reasons: readonly string[]
 }
 
-/** One thing about a host; what `fails` keeps all hosts from being rebooted. */
+/** One check of a node; a check that `fails` blocks the reboot of all nodes. */
 export interface RebootCheck {
   readonly node: string
   readonly result: 'ok' | 'waits' | 'fails' | 'done'
   readonly text: string
-  /** Whether volumes or machines would suffer. */
+  /** Whether volumes or VMs would be disrupted. */
   readonly isHarm: boolean
 }
 
-/** All checks, host by host. */
+/** All checks, node by node. */
 export function checkHosts(hosts: readonly Found[]): RebootCheck[] {
   const stages = hosts.map(({ sight }) => stageOf(sight, NO_ORDERS))
   // Moves and reboots that an earlier command began speak against others, until they are over.
@@ -59,7 +59,7 @@ export function refuseFailed(checks: readonly RebootCheck[]): void {
   })
 }
 
-/** The result of a dry run: the checks, and the order in which hosts would go, if it is known. */
+/** The result of a dry run: the checks, and the reboot order if known. */
 export function checksView(
   checks: readonly RebootCheck[],
   plan: PlanMaintenanceResponse | undefined,

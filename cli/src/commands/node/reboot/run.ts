@@ -1,4 +1,4 @@
-/** Carries a rolling reboot out: looks at the hosts and does the next step, again and again. */
+/** Runs a rolling reboot: a loop that observes the nodes and performs the next step. */
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import { duration, type Progress } from '../../../output/index.ts'
@@ -17,18 +17,18 @@ import { doneText, progressText, STAGE_TEXTS } from './texts.ts'
 /** What a rolling reboot needs of the world. Every call may be repeated. */
 export interface Fleet {
   look(host: string): Promise<Sight>
-  /** Cordons a host and, where that is wanted, begins to empty it. */
+  /** Cordons a node and, if requested, starts draining it. */
   begin(host: string): Promise<void>
-  /** Reboots a host, or returns why that would do harm now. */
+  /** Reboots a node, or returns why that is currently unsafe. */
   reboot(host: string): Promise<readonly string[]>
-  /** Lets a host be used as before. */
+  /** Restores a node's previous schedulability. */
   release(host: string): Promise<void>
 }
 
 /** How it is done. */
 export interface RunOptions {
   readonly maxUnavailable: number
-  /** Longest time in which nothing changes about a host that is under way. */
+  /** Maximum time without progress for a node whose turn has started. */
   readonly patienceMs: number
   readonly clock: Clock
   readonly signal: AbortSignal
@@ -45,8 +45,8 @@ interface Work {
 }
 
 /**
- * Reboots hosts and returns how far each is. All are "done", or one has a failure, after which no
- * other began. Ends at once when `signal` is aborted.
+ * Reboots nodes and returns the progress of each. Either all are "done", or one failed and no other
+ * began afterward. Stops immediately when `signal` is aborted.
  */
 export async function rebootAll(
   names: readonly string[],
@@ -65,7 +65,7 @@ export async function rebootAll(
     for (const run of moving) if (!run.isLeft) isSeen = (await look(run, work)) && isSeen
     const open = runs.filter(({ isLeft }) => !isLeft)
     const isStopping = runs.some(({ failure }) => failure !== undefined)
-    // Whoever is not seen may have changed: nothing is decided then.
+    // A node whose state could not be read may have changed, so no decision is made.
     const step = isSeen ? nextStep(open, { isStopping, maxUnavailable }) : { type: 'wait' as const }
     if (step.type === 'end') break
     await carryOut(step, work)
@@ -118,8 +118,8 @@ async function begin(run: HostRun, work: Work): Promise<void> {
 }
 
 /**
- * The first that can. What the coordinator says of the others has changed with it, also when nobody
- * knows whether it went.
+ * Reboots the first eligible node. That invalidates the coordinator's checks of the others, even if
+ * the outcome is unknown.
  */
 async function rebootOne(hosts: readonly HostRun[], { fleet, options }: Work): Promise<void> {
   for (const run of hosts) {
@@ -143,8 +143,8 @@ async function release(run: HostRun, { fleet, options, runs }: Work): Promise<vo
 }
 
 /**
- * Does something with a host; false if it did not succeed. What does not answer is tried again for
- * as long as there is patience: the coordinator may run on the very host that reboots.
+ * Runs an action on a node; false if it fails. Unanswered calls are retried until the timeout,
+ * because the coordinator may run on the rebooting node.
  */
 async function attempt(
   run: HostRun,

@@ -1,9 +1,9 @@
-/** What people read of a rolling reboot while it goes on, and when it has stopped. */
+/** The progress and summary messages of a rolling reboot. */
 import { duration } from '../../../output/index.ts'
 import type { HostRun } from './host-run.ts'
 import { isUnderWay, type Stage } from './plan.ts'
 
-/** A stage as the end of a sentence about the host. */
+/** Each stage as the end of a sentence about the node. */
 export const STAGE_TEXTS: Readonly<Record<Stage, string>> = {
   waiting: 'has not started',
   emptying: 'is being drained',
@@ -15,7 +15,7 @@ export const STAGE_TEXTS: Readonly<Record<Stage, string>> = {
   done: 'is done',
 }
 
-/** What to do about a host that was left in a stage. */
+/** Recovery advice for a node that was left in a stage. */
 const REMEDIES: Readonly<Partial<Record<Stage, (name: string) => string>>> = {
   emptying: (name) => `not rebooted, but cordoned; to undo: keelson node restore ${name}`,
   cordoned: (name) => `not rebooted, but cordoned; to undo: keelson node restore ${name}`,
@@ -31,7 +31,7 @@ export function progressText(runs: readonly HostRun[], maxUnavailable: number): 
   return [...texts, ...share(runs, maxUnavailable)].join('; ')
 }
 
-/** "is back after 2m10s; 1 of 4 done, about 7m left", for a host that is done. */
+/** "is back after 2m10s; 1 of 4 done, about 7m left", for a finished node. */
 export function doneText(run: HostRun, runs: readonly HostRun[], maxUnavailable: number): string {
   const took = run.beganAt === undefined ? '' : ` after ${duration(run.changedAt - run.beganAt)}`
   return [`is back${took}`, ...share(runs, maxUnavailable)].join('; ')

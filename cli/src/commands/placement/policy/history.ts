@@ -1,3 +1,6 @@
+/**
+ * `keelson placement policy history`: list the stored versions of a placement policy, newest first.
+ */
 import { PlacementPolicy, PlacementServiceService } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import { renderTable, timestamp } from '../../../output/index.ts'

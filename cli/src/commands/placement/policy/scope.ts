@@ -1,4 +1,6 @@
-/** Whose policy: the cluster's, a class's, a tenant's. */
+/**
+ * Selects the scope of a placement policy (cluster, storage class or tenant), and formats policies.
+ */
 import { type PlacementPolicy, PolicyScope } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../../../errors/index.ts'

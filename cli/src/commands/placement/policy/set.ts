@@ -1,3 +1,4 @@
+/** `keelson placement policy set`: replace a placement policy from a YAML file. */
 import {
   type GuaranteeCheck,
   PlacementPolicy,

@@ -1,3 +1,4 @@
+/** `keelson placement policy show`: show a placement policy. */
 import { PlacementPolicy, PlacementServiceService } from '@keelson/shared/api'
 import { present } from '../../../resource/index.ts'
 import { defineVerb, toggle, wholeNumber } from '../../../verb/index.ts'

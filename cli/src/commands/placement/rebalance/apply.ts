@@ -1,3 +1,4 @@
+/** `keelson placement rebalance apply`: run a saved rebalance plan, or plan and run in one step. */
 import {
   ApplyRebalanceResponse,
   PlacementServiceService,

@@ -1,4 +1,4 @@
-/** `keelson placement rebalance`: plan moves, carry them out, look, pause, resume. */
+/** `keelson placement rebalance`: plan, apply, show, pause and resume rebalances. */
 import type { VerbGroup } from '../../../verb/index.ts'
 import { apply } from './apply.ts'
 import { pause, resume } from './pause.ts'

@@ -1,3 +1,4 @@
+/** `keelson placement rebalance pause` and `resume`. */
 import {
   PauseRebalanceResponse,
   PlacementServiceService,

@@ -1,3 +1,4 @@
+/** `keelson placement rebalance plan`: plan a rebalance and show its moves and their cost. */
 import { RebalancePlan } from '@keelson/shared/api'
 import { defineVerb } from '../../../verb/index.ts'
 import { askForPlan, planFlags } from './planning.ts'

@@ -1,4 +1,4 @@
-/** Asking for a plan: the flags of `plan`, and of `apply` without a plan's id. */
+/** Requests a rebalance plan, with the flags that `plan` and `apply` share. */
 import {
   RebalanceObjective as Objective,
   PlacementServiceService,

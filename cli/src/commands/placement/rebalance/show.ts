@@ -1,3 +1,4 @@
+/** `keelson placement rebalance show`: show a rebalance's progress and why moves are waiting. */
 import { GetRebalanceResponse, PlacementServiceService } from '@keelson/shared/api'
 import { present } from '../../../resource/index.ts'
 import { defineVerb, optionalArgument } from '../../../verb/index.ts'

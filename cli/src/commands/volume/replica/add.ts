@@ -1,3 +1,4 @@
+/** `keelson volume replica add`: add a replica to a volume and synchronize it online. */
 import { AddReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
 import { present, rowView } from '../../../resource/index.ts'
 import { argument, defineVerb, mutating, text, waiting } from '../../../verb/index.ts'

@@ -1,4 +1,4 @@
-/** `keelson volume replica`: one copy more, one copy less. */
+/** `keelson volume replica`: add and remove replicas. */
 import type { VerbGroup } from '../../../verb/index.ts'
 import { add } from './add.ts'
 import { remove } from './remove.ts'

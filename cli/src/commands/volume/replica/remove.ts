@@ -1,3 +1,4 @@
+/** `keelson volume replica remove`: remove a replica from a volume. */
 import { RemoveReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
 import { outcomeView, present, rowView } from '../../../resource/index.ts'
 import { argument, defineVerb, mutating, required, text, waiting } from '../../../verb/index.ts'
