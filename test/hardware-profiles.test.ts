@@ -1,11 +1,11 @@
 /** The profiles that come with Keelson: each is valid, and speaks of its own kind of server. */
 import { readdir, readFile, writeFile } from 'node:fs/promises'
-import { inventHardware, SERVER_SHAPES } from '@keelson/agent/sim'
+import { simulateHardware, VENDOR_SERVER_MODELS } from '@keelson/agent/sim'
 import {
   checkProfileFile,
   FILE_SCHEMA,
-  judge,
-  matching,
+  findProfileDeviations,
+  matchingProfiles,
   type ProfileFile,
   type ResolvedProfile,
   resolveProfile,
@@ -15,8 +15,8 @@ import { parse } from 'yaml'
 
 const DIRECTORY = new URL('../hardware-profiles/', import.meta.url)
 const files = (await readdir(DIRECTORY)).filter((file) => file.endsWith('.yaml'))
-const SHAPES = Object.entries(SERVER_SHAPES).map(
-  ([name, shape]) => [name, inventHardware(name, 0, shape).inventory.sections] as const,
+const SHAPES = Object.entries(VENDOR_SERVER_MODELS).map(
+  ([name, shape]) => [name, simulateHardware(name, 0, shape).inventory.sections] as const,
 )
 
 let library: ReadonlyMap<string, ProfileFile>
@@ -37,12 +37,12 @@ describe('the profiles of the library', () => {
   })
 
   it.each(SHAPES)('know %s, and no other does', (name, sections) => {
-    expect(matching(profiles, sections).map((profile) => profile.name)).toEqual([name])
+    expect(matchingProfiles(profiles, sections).map((profile) => profile.name)).toEqual([name])
   })
 
   it.each(SHAPES)('find nothing wrong with %s', (name, sections) => {
     const profile = profiles.find((one) => one.name === name)!
-    expect(judge(profile, sections)).toEqual([])
+    expect(findProfileDeviations(profile, sections)).toEqual([])
   })
 
   it('are described by the schema beside them', async () => {

@@ -8,18 +8,18 @@ import { type DesiredItem, NO_RULES, type ObservedItem, sameData } from '@keelso
 import { decodeItem, specField } from '@keelson/shared/node-items'
 import { seededRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
-import type { Power } from '../agent/src/vms/libvirt/domain-state.ts'
-import { planMove } from '../agent/src/vms/migration/plan.ts'
-import type { Journey } from '../agent/src/vms/migration-state.ts'
-import type { MachinePlan, Situation } from '../agent/src/vms/plan-context.ts'
-import type { Notes } from '../agent/src/vms/records.ts'
+import type { DomainPowerState } from '../agent/src/vms/libvirt/domain-state.ts'
+import { planMigration } from '../agent/src/vms/migration/plan.ts'
+import type { OutgoingMigrationState } from '../agent/src/vms/migration-state.ts'
+import type { VmPlan, VmPlanInput } from '../agent/src/vms/plan-context.ts'
+import type { VmRunRecord } from '../agent/src/vms/records.ts'
 import { deriveDesiredState } from '../coordinator/src/dispatch/index.ts'
 import {
   createPopulatedWorld,
   helloOf,
-  machineSpec,
+  pendingAssignments,
   reportOf,
-  untoldCarriers,
+  vmSpec,
 } from '../coordinator/src/testing/index.ts'
 
 const SEEDS = Number(process.env.SEEDS ?? 60)
@@ -33,14 +33,19 @@ const SILENCE_MS = 120_000
 interface Host {
   readonly name: string
   item: DesiredItem | undefined
-  notes: Notes
+  notes: VmRunRecord
   /** `moment` is how far the guest had got when it was last seen to run. */
-  domain: { power: Power; moment: number } | undefined
+  domain: { power: DomainPowerState; moment: number } | undefined
   trip:
-    | { to: Host; id: string; stage: 'Asks' | 'Copies' | 'Speaks' | 'Over'; is: Journey['is'] }
+    | {
+        to: Host
+        id: string
+        stage: 'Asks' | 'Copies' | 'Speaks' | 'Over'
+        is: OutgoingMigrationState['is']
+      }
     | undefined
   quietSince: number
-  fate: MachinePlan | undefined
+  fate: VmPlan | undefined
 }
 
 function play(seed: number) {
@@ -65,7 +70,7 @@ function play(seed: number) {
     return { ...nothing, name, notes: {}, quietSince: 0 }
   })
   const rules = { ...NO_RULES, nodes: hosts.map(({ name }) => name) }
-  const spec = machineSpec({ rules })
+  const spec = vmSpec({ rules })
   world.run('CreateVirtualMachine', 'web', { name: 'web', labels: {}, spec, volumeUids: [] })
 
   const isOn = ({ domain }: Host) => domain?.power.is === 'Running'
@@ -78,13 +83,13 @@ function play(seed: number) {
     hosts.some(({ trip }) => trip?.to === host && ['Copies', 'Speaks'].includes(trip.stage)) ||
     world.now() < host.quietSince + WORD_MS
 
-  function planFor(host: Host): MachinePlan | undefined {
+  function planFor(host: Host): VmPlan | undefined {
     const { domain, item, notes, trip } = host
     const order = orderOf(host)
     const id = order?.role === 'Leaves' ? order.id : ''
     const isKnown = trip && (trip.id === id || trip.is === 'UnderWay')
     const seen = domain && { power: domain.power, mark: {} }
-    return planMove({
+    return planMigration({
       order,
       seen,
       notes,
@@ -92,7 +97,7 @@ function play(seed: number) {
       isComing: isComing(host),
       wanted: item?.intent === 'Present' ? {} : undefined,
       journey: isKnown ? { is: trip.is, message: 'a trip' } : undefined,
-    } as unknown as Situation)
+    } as unknown as VmPlanInput)
   }
 
   /** An agent looks, plans and acts once. */
@@ -127,7 +132,7 @@ function play(seed: number) {
     const { to } = trip
     const order = orderOf(to)
     const isLetIn = order?.role === 'Arrives' && order.peer.node === host.name
-    const end = (is: Journey['is']) => Object.assign(trip, { stage: 'Over', is })
+    const end = (is: OutgoingMigrationState['is']) => Object.assign(trip, { stage: 'Over', is })
     const own = orderOf(host)
     const isCalledBack = own?.role !== 'Leaves' || own.id !== trip.id
     if (isCalledBack && trip.stage === 'Asks') end('GivenUp')
@@ -173,7 +178,7 @@ function play(seed: number) {
   }
 
   const steps = {
-    tell: () => world.run('TellCarriers', 'hosts', { carriers: untoldCarriers(state) }),
+    tell: () => world.run('TellCarriers', 'hosts', { carriers: pendingAssignments(state) }),
     hear: (host: Host) => {
       const items = deriveDesiredState(state, host.name).items ?? []
       const item = items.find(({ kind }) => kind === 'machine')

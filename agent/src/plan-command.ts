@@ -8,19 +8,19 @@ import { createLocalRunner } from '@keelson/shared/exec'
 import type { DesiredItem, DesiredState } from '@keelson/shared/model'
 import { formatSize } from '@keelson/shared/model'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { openHostStorage } from './agent/index.ts'
+import { openNodeStorage } from './agent/index.ts'
 import type { PlanOptions } from './config/index.ts'
 import { readLedgerFile } from './ledger/index.ts'
 import { openBridgeDriver } from './networks/bridges/index.ts'
 import { type PlannedItem, planItems } from './reconcile/index.ts'
 import {
-  configOf,
-  createSurvey,
+  createPoolScanner,
   isStorageStep,
-  type Plan,
-  plan,
+  planStorage,
   type Step,
+  type StoragePlan,
   stepsOf,
+  toPoolConfig,
 } from './storage/volumes/index.ts'
 
 /** Prints the plan; changes nothing. Raises what reading the ledger raises. */
@@ -36,27 +36,27 @@ export async function runPlanCommand(
     return print(`the ledger is damaged (${reading.problem}): nothing would be touched\n`)
   const { desired } = reading
   const runner = createLocalRunner()
-  const { driver, poolKinds } = await openHostStorage({
+  const { driver, poolKinds } = await openNodeStorage({
     runner,
     clock: systemClock,
     dataDirectory,
     deviceDirectory,
   })
   const abilities = { poolKinds, replication: false }
-  const survey = createSurvey({ driver, clock: systemClock, onLateAnswer: () => undefined })
-  await survey.refresh(desired.pools.map((pool) => configOf(desired, pool)))
-  const host = { sysroot: '/', servers: [], runner, clusterId: () => desired.clusterId }
+  const survey = createPoolScanner({ driver, clock: systemClock, onLateAnswer: () => undefined })
+  await survey.refresh(desired.pools.map((pool) => toPoolConfig(desired, pool)))
+  const node = { sysroot: '/', servers: [], runner, clusterId: () => desired.clusterId }
   const context = { clock: systemClock, rng: systemRng, wake: () => undefined }
   const items = desired.items?.some(({ kind }) => kind === 'bridge')
-    ? await planItems(openBridgeDriver(host, context), desired.items)
+    ? await planItems(openBridgeDriver(node, context), desired.items)
     : []
-  print(formatPlan(desired, plan(desired, survey.view(), abilities), items))
+  print(formatPlan(desired, planStorage(desired, survey.view(), abilities), items))
 }
 
 /** A plan for a person. */
 export function formatPlan(
   desired: DesiredState,
-  planned: Plan,
+  planned: StoragePlan,
   items: readonly PlannedItem[] = [],
 ): string {
   const steps = [

@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { systemClock } from '@keelson/shared/runtime'
-import { recordHost } from './hardware/recording/index.ts'
+import { recordNode } from './hardware/recording/index.ts'
 
 const USAGE = `usage: keelson-agent record-fixture DIR [--redact] [--sysroot DIR]
 Records the files and tool output that "keelson-agent inventory" reads into DIR, which must be
@@ -29,7 +29,7 @@ export async function runRecordCommand(
     }
     const runner = sysroot === '/' ? createLocalRunner() : undefined
     const options = { sysroot, runner, clock: systemClock, directory, isRedacted }
-    const count = await recordHost(options)
+    const count = await recordNode(options)
     stdout(`${count} files; look at them with: keelson-agent inventory --sysroot ${directory}\n`)
     return 0
   } catch (error) {

@@ -2,7 +2,7 @@
 import { adoptTransportLog } from '@keelson/shared/grpc'
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
-import { AGENT_VERSION, startHostAgent } from './agent/index.ts'
+import { AGENT_VERSION, startNodeAgent } from './agent/index.ts'
 import type { RunOptions } from './config/index.ts'
 
 /** A stop that takes longer is stuck in the kernel. */
@@ -20,7 +20,7 @@ export async function runAgent(options: RunOptions): Promise<number> {
     log.fatal({ err: error }, 'the agent is exiting after an unhandled error')
     process.exit(1)
   })
-  const agent = await startHostAgent(options, { clock: systemClock, rng: systemRng, log })
+  const agent = await startNodeAgent(options, { clock: systemClock, rng: systemRng, log })
   const { dataDirectory: data, servers } = options
   log.info({ node: agent.status().node, version: AGENT_VERSION, data, servers }, 'serving')
   process.on('SIGUSR2', () => log.info({ status: agent.status() }, 'status'))

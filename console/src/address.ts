@@ -3,13 +3,13 @@ import { useLayoutEffect } from 'preact/hooks'
 import { useRedraw } from './redraw.ts'
 
 /** "#/volumes/db?q=x" as its parts. */
-export interface Address {
+export interface HashRoute {
   readonly path: readonly string[]
   readonly query: URLSearchParams
 }
 
 /** The current route. */
-export function currentAddress(): Address {
+export function currentRoute(): HashRoute {
   const [path = '', query] = location.hash.replace(/^#\/?/, '').split('?')
   return { path: path.split('/').map(decoded), query: new URLSearchParams(query) }
 }
@@ -24,26 +24,26 @@ function decoded(part: string): string {
 }
 
 /** A link to a page: `routeHref('volumes', 'db')`. */
-export function to(...path: readonly string[]): string {
+export function routeHref(...path: readonly string[]): string {
   return `#/${path.map(encodeURIComponent).join('/')}`
 }
 
 /** The current route; re-renders when it changes. */
-export function useAddress(): Address {
+export function useRoute(): HashRoute {
   const redraw = useRedraw()
   useLayoutEffect(() => {
     addEventListener('hashchange', redraw)
     return () => removeEventListener('hashchange', redraw)
   }, [redraw])
-  return currentAddress()
+  return currentRoute()
 }
 
 /** Changes parameters without a new entry in the history, for what is typed or switched. */
 export function setQuery(changes: Readonly<Record<string, string | undefined>>): void {
-  const { path, query } = currentAddress()
+  const { path, query } = currentRoute()
   for (const [key, value] of Object.entries(changes))
     if (value) query.set(key, value)
     else query.delete(key)
-  history.replaceState(null, '', `${to(...path)}${query.size > 0 ? `?${query}` : ''}`)
+  history.replaceState(null, '', `${routeHref(...path)}${query.size > 0 ? `?${query}` : ''}`)
   dispatchEvent(new Event('hashchange'))
 }

@@ -36,25 +36,26 @@ const NUMBERS = new Intl.NumberFormat('en')
 /** With commas. */
 export const count = (value: number) => NUMBERS.format(value)
 /** Three digits at most. */
-export const rough = (value: number) => count(Number(value.toPrecision(3)))
+export const roundedNumber = (value: number) => count(Number(value.toPrecision(3)))
 /** "volumes", "storage classes". */
 export const pluralOf = (noun: string): string => (noun.endsWith('s') ? `${noun}es` : `${noun}s`)
 /** "1 volume", "7 volumes". */
-export const many = (value: number, one: string, more = pluralOf(one)) =>
+export const countWithNoun = (value: number, one: string, more = pluralOf(one)) =>
   `${count(value)} ${value === 1 ? one : more}`
 /** Time of day in UTC. */
 export const clock = (time: number) => new Date(time).toISOString().slice(11, 19)
 /** With the date, for what is not of today. */
-export const moment = (time: number) => new Date(time).toISOString().slice(0, 16).replace('T', ' ')
+export const formatDateTime = (time: number) =>
+  new Date(time).toISOString().slice(0, 16).replace('T', ' ')
 
 /** "VolumeMove" as "Volume move". */
-export function words(name: string): string {
+export function humanizeName(name: string): string {
   const text = name.replace(/([a-z])([A-Z])/g, '$1 $2').toLowerCase()
   return text.charAt(0).toUpperCase() + text.slice(1)
 }
 
 /** What fits into a drawing; the rest belongs in a title. */
-export const cut = (text: string, most: number) =>
+export const truncateLabel = (text: string, most: number) =>
   text.length > most ? `${text.slice(0, most - 1)}…` : text
 
 /** "500 IOPS, 100 MiB/s", or "none". */

@@ -7,16 +7,16 @@ import type {
   OperationPhase,
   VolumePhase,
 } from '@keelson/shared/model'
-import { to } from './address.ts'
+import { routeHref } from './address.ts'
 
 /** What is well, works on something, should be looked at, is bad, is off, or waits. */
 export type Tone = 'ok' | 'work' | 'warn' | 'bad' | 'off' | 'hold'
 
 /** A state's label and tone. */
-export type Said = readonly [tone: Tone, word: string]
+export type StatusLabel = readonly [tone: Tone, word: string]
 
 /** By the reason of the finding. */
-const TROUBLES: Readonly<Record<string, Said>> = {
+const TROUBLES: Readonly<Record<string, StatusLabel>> = {
   HostOffline: ['bad', 'Offline'],
   HostUnsound: ['bad', 'Failing part'],
   PoolUnsound: ['bad', 'Disk failing'],
@@ -31,14 +31,14 @@ const TROUBLES: Readonly<Record<string, Said>> = {
   OneSwitch: ['warn', 'Single switch'],
 }
 
-const PHASES: Readonly<Record<NodePhase, Said>> = {
+const PHASES: Readonly<Record<NodePhase, StatusLabel>> = {
   Online: ['ok', 'Online'],
   Offline: ['bad', 'Offline'],
   Pending: ['hold', 'Not seen yet'],
 }
 
 /** A node's most severe condition. */
-export function hostState({ phase, schedulable, trouble }: NodeSummary): Said {
+export function nodeState({ phase, schedulable, trouble }: NodeSummary): StatusLabel {
   const found = TROUBLES[trouble]
   if (found) return found
   if (phase === 'Online' && !schedulable) return ['hold', 'Cordoned']
@@ -46,7 +46,7 @@ export function hostState({ phase, schedulable, trouble }: NodeSummary): Said {
 }
 
 /** A volume; one that is copied somewhere else moves. */
-export const VOLUME_PHASES: Readonly<Record<VolumePhase, Said>> = {
+export const VOLUME_PHASES: Readonly<Record<VolumePhase, StatusLabel>> = {
   Pending: ['work', 'Being created'],
   Ready: ['ok', 'Ready'],
   Degraded: ['warn', 'Degraded'],
@@ -55,7 +55,7 @@ export const VOLUME_PHASES: Readonly<Record<VolumePhase, Said>> = {
 }
 
 /** How far an operation is. */
-export const OPERATION_PHASES: Readonly<Record<OperationPhase, Said>> = {
+export const OPERATION_PHASES: Readonly<Record<OperationPhase, StatusLabel>> = {
   Running: ['work', 'Running'],
   Succeeded: ['ok', 'Done'],
   Failed: ['bad', 'Failed'],
@@ -73,11 +73,11 @@ export const SUBJECT_PAGES = new Map<string, string>()
 export function hrefOf(subject: string): string | undefined {
   const [kind = '', name = '', ...rest] = subject.split('/')
   // "app/tenant-shop/Postgres/db"
-  if (kind === 'app') return to('apps', [name, ...rest].join('/'))
+  if (kind === 'app') return routeHref('apps', [name, ...rest].join('/'))
   const page = SUBJECT_PAGES.get(kind)
   // "pool/n1/local" is shown with its node; "vm/shop/web" has its own page.
   const id = page === 'hosts' ? name : [name, ...rest].join('/')
-  return page && id ? to(page, id) : undefined
+  return page && id ? routeHref(page, id) : undefined
 }
 
 /** The number of VMs and replicated volumes that a loss would stop. */
@@ -86,7 +86,7 @@ export function stopCount({ breakCount, unprotectedCount = 0 }: GuaranteeCheck):
 }
 
 /** The worst outcome of these losses. Large clusters are checked only for capacity. */
-export function lossState(checks: readonly GuaranteeCheck[]): Said {
+export function lossState(checks: readonly GuaranteeCheck[]): StatusLabel {
   const stops = Math.max(0, ...checks.map(stopCount))
   if (stops > 0) return ['bad', `stops ${stops}`]
   if (checks.some((check) => check.manualFailoverCount)) return ['warn', 'needs manual fencing']

@@ -6,10 +6,10 @@ import { createUserToken } from '@keelson/shared/pki'
 import { sleep } from '@keelson/shared/runtime'
 import type { Term } from './api/index.ts'
 import {
-  type Authorities,
   deriveAdminToken,
   findDerivedToken,
   type Keyring,
+  type LoadedCas,
 } from './authority/index.ts'
 import {
   type CliContext,
@@ -19,9 +19,9 @@ import {
   writeContext,
 } from './config/index.ts'
 import { createUserTokenCommand } from './kinds/index.ts'
-import type { CoordinatorParts } from './parts.ts'
-import type { Recall } from './recalled.ts'
-import { addressOf } from './server-identity.ts'
+import type { CoordinatorDeps } from './parts.ts'
+import type { LastKnownTerm } from './recalled.ts'
+import { advertisedAddress } from './server-identity.ts'
 import { authenticate } from './users.ts'
 
 const STANDBY_INTERVAL_MS = 500
@@ -32,12 +32,12 @@ interface Listener {
 }
 
 /** On the leader: writes the context, or updates the addresses in an existing one. */
-export async function offerContext(
+export async function writeAdminContext(
   term: Term,
-  parts: CoordinatorParts,
+  deps: CoordinatorDeps,
   listener: Listener,
 ): Promise<void> {
-  const { options, clock, rng, log } = parts
+  const { options, clock, rng, log } = deps
   const { cliContext } = options
   if (cliContext === '') return
   const { admission, pipeline } = term
@@ -60,17 +60,17 @@ export async function offerContext(
     )
     token = issued.text
   }
-  await writeContext(cliContext, contextOf(token, parts, listener))
+  await writeContext(cliContext, contextOf(token, deps, listener))
 }
 
 /** Writes a missing context once a leader has created its token. Ends when `leading` settles. */
-export async function offerContextAsStandby(
-  recall: Recall,
+export async function writeAdminContextAsStandby(
+  recall: LastKnownTerm,
   leading: Promise<unknown>,
-  parts: CoordinatorParts,
+  deps: CoordinatorDeps,
   listener: Listener,
 ): Promise<void> {
-  const { clock, log, options } = parts
+  const { clock, log, options } = deps
   // Without --servers, the context would name only this standby.
   if (options.cliContext === '' || options.servers.length === 0) return
   const standby = new AbortController()
@@ -82,7 +82,7 @@ export async function offerContextAsStandby(
       if ((await readContextToken(options.cliContext)) !== undefined) return
       const state = recall()?.pipeline.state
       const token = state && findDerivedToken(state)
-      if (token) return await createContext(options.cliContext, contextOf(token, parts, listener))
+      if (token) return await createContext(options.cliContext, contextOf(token, deps, listener))
     }
   } catch (err) {
     if (!standby.signal.aborted) log.warn({ err }, 'cannot write the CLI context')
@@ -90,12 +90,12 @@ export async function offerContextAsStandby(
 }
 
 /** Keeps the CAs of an existing context current, including rotations that it missed while down. */
-export async function followBundle(
+export async function syncContextCaBundle(
   keyring: Keyring,
-  { log, options: { cliContext } }: CoordinatorParts,
+  { log, options: { cliContext } }: CoordinatorDeps,
 ): Promise<void> {
   if (cliContext === '') return
-  const update = ({ bundlePem }: Authorities) =>
+  const update = ({ bundlePem }: LoadedCas) =>
     updateContextAuthority(cliContext, bundlePem).catch((err) =>
       log.warn({ err }, 'cannot update the CA certificates in the CLI context'),
     )
@@ -106,11 +106,14 @@ export async function followBundle(
 
 function contextOf(
   token: string,
-  { options }: CoordinatorParts,
+  { options }: CoordinatorDeps,
   { keyring, port }: Listener,
 ): CliContext {
   return {
-    servers: options.servers.length > 0 ? options.servers : [addressOf(options, port, '127.0.0.1')],
+    servers:
+      options.servers.length > 0
+        ? options.servers
+        : [advertisedAddress(options, port, '127.0.0.1')],
     authority: keyring.current().bundlePem,
     token,
   }

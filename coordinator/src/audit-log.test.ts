@@ -3,13 +3,13 @@ import { hash } from 'node:crypto'
 import { json } from 'node:stream/consumers'
 import { freePort } from '@keelson/shared/testing'
 import { expect, it, onTestFinished } from 'vitest'
-import { createSite, send } from './coordinator-fixture.ts'
+import { createCoordinatorTestbed, send } from './coordinator-fixture.ts'
 import { startEtcd } from './store/etcd/fixture.ts'
 
 const CLIENT = '127.0.0.9'
 
 it('records the real client of forwarded calls, and keeps entries at a leader change', async () => {
-  const site = createSite()
+  const site = createCoordinatorTestbed()
   onTestFinished(site.remove)
   await using etcd = await startEtcd()
   const [first, second] = [await freePort(), await freePort()]

@@ -3,8 +3,8 @@ import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
 import type { Term } from './api/index.ts'
 import type { Keyring, NodeSessions } from './authority/index.ts'
 import { canReissue } from './kinds/index.ts'
-import type { CoordinatorParts } from './parts.ts'
-import type { Recall } from './recalled.ts'
+import type { CoordinatorDeps } from './parts.ts'
+import type { LastKnownTerm } from './recalled.ts'
 
 /** A standby has no feed to subscribe to. An idle pass compares two references. */
 const PERIOD_MS = 250
@@ -12,14 +12,14 @@ const PERIOD_MS = 250
 interface Sources {
   readonly keyring: Keyring
   readonly nodeSessions: NodeSessions
-  readonly recall: Recall
+  readonly recall: LastKnownTerm
   /** Undefined on a standby. */
   readonly term: () => Term | undefined
 }
 
 /** Starts the loop. All progress is in the store, so a new leader continues a rotation. */
-export function startAuthorityLoop(
-  { clock, log, rng }: CoordinatorParts,
+export function startCaRotationLoop(
+  { clock, log, rng }: CoordinatorDeps,
   { keyring, nodeSessions, recall, term }: Sources,
 ): ReconcileLoop {
   return startReconcileLoop({

@@ -12,7 +12,7 @@ import type { Clock } from '@keelson/shared/runtime'
 import type { RunOptions } from './config/index.ts'
 
 /** The certificate for a server name; undefined selects the cluster's own. */
-export type CertificateFor = (serverName: string) => KeyPairPem | undefined
+export type CertificateSelector = (serverName: string) => KeyPairPem | undefined
 
 interface Pair {
   readonly certificate: X509Certificate
@@ -26,10 +26,10 @@ const FRESH_MS = 60_000
  * Reads the files that the options name, and reads them again now and then. Raises INVALID_ARGUMENT
  * when they cannot be used at the start; later the last good ones are kept, and the log says why.
  */
-export async function browserCertificate(
+export async function loadBrowserCertificate(
   { advertise, consoleCertificate: files, servers }: RunOptions,
   { clock, log }: { readonly clock: Clock; readonly log: Pick<Logger, 'error'> },
-): Promise<CertificateFor | undefined> {
+): Promise<CertificateSelector | undefined> {
   if (!files) return undefined
   const read = async (): Promise<Pair> => {
     try {

@@ -9,13 +9,13 @@ import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Coordinator } from './coordinator.ts'
-import { createSite, send } from './coordinator-fixture.ts'
+import { createCoordinatorTestbed, send } from './coordinator-fixture.ts'
 import { startEtcd } from './store/etcd/fixture.ts'
 
 const CLUSTER = '/keelson.v1.ClusterService'
 const CONSOLE = 'console.test'
 
-const site = createSite()
+const site = createCoordinatorTestbed()
 const parts = { clock: systemClock, rng: systemRng }
 let coordinator: Coordinator
 let ca: string

@@ -12,7 +12,7 @@ import { openDataDirectory, parseInvocation } from './config/index.ts'
 import { type Coordinator, startCoordinator } from './coordinator.ts'
 
 /** A directory with coordinators in it. */
-export interface Site {
+export interface CoordinatorTestbed {
   readonly path: string
   /** Starts one with a data directory of this name; resolves when it leads. */
   start(name: string, ...flags: readonly string[]): Promise<Coordinator>
@@ -23,7 +23,7 @@ export interface Site {
 }
 
 /** An empty directory. */
-export function createSite(): Site {
+export function createCoordinatorTestbed(): CoordinatorTestbed {
   const directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-http-'))
   const contextFile = join(directory.path, 'config.yaml')
   return {

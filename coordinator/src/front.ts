@@ -5,19 +5,19 @@ import { fileURLToPath } from 'node:url'
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { REVISION_HEADER } from '@keelson/shared/grpc'
 import { readPages } from '@keelson/shared/http'
-import { followBundle } from './admin-context.ts'
+import { syncContextCaBundle } from './admin-context.ts'
 import { type Health, serveApi } from './api/index.ts'
-import type { Ask } from './aside/index.ts'
+import type { RunPlacementQuery } from './aside/index.ts'
 import {
   createClientTrust,
   createNodeSessions,
   type Keyring,
   openKeyring,
 } from './authority/index.ts'
-import { startAuthorityLoop } from './authority-loop.ts'
-import { browserCertificate } from './browser-certificate.ts'
+import { startCaRotationLoop } from './authority-loop.ts'
+import { loadBrowserCertificate } from './browser-certificate.ts'
 import { type DataDirectory, readProfileLibrary } from './config/index.ts'
-import { listenerOf, type TermFor, takesRecalled } from './listener.ts'
+import { acceptsLastKnown, createApiListener, type TermSelector } from './listener.ts'
 import {
   type MetricsServer,
   type MetricsServerOptions,
@@ -25,15 +25,15 @@ import {
   renderMetrics,
   serveMetrics,
 } from './metrics/index.ts'
-import type { Opener } from './opener.ts'
-import { type Among, startAmongOthers } from './other-coordinators.ts'
-import type { CoordinatorParts } from './parts.ts'
-import type { ReadingHistory } from './readings/index.ts'
+import type { StoreOpener } from './opener.ts'
+import { type PeerTasks, startPeerTasks } from './other-coordinators.ts'
+import type { CoordinatorDeps } from './parts.ts'
+import type { MetricsHistory } from './readings/index.ts'
 import { startRegistration } from './registration.ts'
-import { addressOf, serverIdentity } from './server-identity.ts'
+import { advertisedAddress, serverIdentity } from './server-identity.ts'
 import type { StateView } from './state/index.ts'
 import { openUploads } from './uploads/index.ts'
-import { authenticate, authenticateForAll } from './users.ts'
+import { authenticate, authenticateClusterWide } from './users.ts'
 
 /** Agents renew daily, and can also renew an expired certificate. */
 const AGENT_CERTIFICATE_VALID_FOR_MS = 7 * 24 * 3600 * 1000
@@ -45,7 +45,7 @@ const PROFILES = new URL('../../hardware-profiles/', import.meta.url)
 const CONSOLE = new URL('../../dist/console/', import.meta.url)
 
 /** The open ports of a coordinator. */
-export interface Front {
+export interface CoordinatorEndpoints {
   readonly keyring: Keyring
   readonly health: Health
   readonly port: number
@@ -55,10 +55,10 @@ export interface Front {
 }
 
 /** Opens the ports for the cluster in `state`. `termFor` selects the term that serves each call. */
-export async function openFront(
-  parts: CoordinatorParts,
+export async function openEndpoints(
+  deps: CoordinatorDeps,
   state: StateView,
-  termFor: TermFor,
+  termFor: TermSelector,
   {
     ask,
     leader,
@@ -67,12 +67,12 @@ export async function openFront(
     register,
     ...source
   }: Pick<MetricsSource, 'commits' | 'term'> &
-    Pick<Opener, 'leader' | 'recall' | 'register'> & {
-      readonly ask: Ask
-      readonly readings: ReadingHistory
+    Pick<StoreOpener, 'leader' | 'recall' | 'register'> & {
+      readonly ask: RunPlacementQuery
+      readonly readings: MetricsHistory
     },
-): Promise<Front> {
-  const { clock, data, options, rng, version } = parts
+): Promise<CoordinatorEndpoints> {
+  const { clock, data, options, rng, version } = deps
   const clusterId = state.cluster.get('info')?.clusterId
   const keys = state.authority.get('ca')
   assert(clusterId && keys, 'a term has a cluster and its authority')
@@ -81,16 +81,16 @@ export async function openFront(
   const caExpiresAt = () => keyring.current().expiresAt
   const clientTrust = createClientTrust()
   const nodeSessions = createNodeSessions()
-  const identity = await serverIdentity(keyring, options, parts)
-  await followBundle(keyring, parts)
+  const identity = await serverIdentity(keyring, options, deps)
+  await syncContextCaBundle(keyring, deps)
   const trust = { certificates: identity.source, clientTrust, keyring }
-  let among: Among | undefined
+  let among: PeerTasks | undefined
   let coordinators: readonly string[] = []
-  const server = listenerOf(parts, trust, termFor, {
+  const server = createApiListener(deps, trust, termFor, {
     clusterId,
     coordinators: () => coordinators,
     pages: await readPages(fileURLToPath(CONSOLE)),
-    certificateFor: await browserCertificate(options, parts),
+    certificateFor: await loadBrowserCertificate(options, deps),
     divert: (head, lane, here) =>
       among?.forwarding ? among.forwarding.divert(head, lane, here) : here(),
     elsewhere() {
@@ -128,16 +128,16 @@ export async function openFront(
     address: () => address,
   })
   const port = await server.listen()
-  address = addressOf(options, port)
-  const metrics = await offerMetrics(parts, {
+  address = advertisedAddress(options, port)
+  const metrics = await offerMetrics(deps, {
     ...source,
     authorityExpiresAt: caExpiresAt,
     forwardedCount: () => among?.forwarding?.sessionCount() ?? 0,
     certificate: identity.source.current,
     onRefused: server.auditRefusal,
-    authenticate: (token) => authenticateForAll(termFor(takesRecalled), clock, token),
+    authenticate: (token) => authenticateClusterWide(termFor(acceptsLastKnown), clock, token),
   })
-  among = startAmongOthers(parts, {
+  among = startPeerTasks(deps, {
     address,
     keyring,
     clusterId,
@@ -151,11 +151,11 @@ export async function openFront(
   })
   const registration =
     register &&
-    startRegistration(parts, register, (addresses) => {
+    startRegistration(deps, register, (addresses) => {
       coordinators = addresses
       nodeSessions.announce(addresses)
     })
-  const authorityLoop = startAuthorityLoop(parts, {
+  const authorityLoop = startCaRotationLoop(deps, {
     keyring,
     nodeSessions,
     recall,
@@ -181,7 +181,7 @@ export async function openFront(
 
 /** Serves the Prometheus endpoint, if configured. */
 async function offerMetrics(
-  { log, options, version }: CoordinatorParts,
+  { log, options, version }: CoordinatorDeps,
   source: Omit<MetricsSource, 'version'> &
     Pick<MetricsServerOptions, 'authenticate' | 'certificate' | 'onRefused'>,
 ): Promise<MetricsServer | undefined> {

@@ -7,12 +7,12 @@ import { isCode } from '@keelson/shared/errors'
 import { callUnary, createChannel } from '@keelson/shared/grpc'
 import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
 import { checksumsInUse, type ImageFile, imageFiles } from './kinds/index.ts'
-import type { ReadingCopiesParts } from './reading-copies.ts'
+import type { MetricsReplicationDeps } from './reading-copies.ts'
 import type { StateView } from './state/index.ts'
 import { UNUSED_FILE_MS, type UploadStore, type Uploads } from './uploads/index.ts'
 
 /** What copying needs. */
-export interface ImageFileCopiesParts extends Omit<ReadingCopiesParts, 'readings'> {
+export interface ImageFileCopiesDeps extends Omit<MetricsReplicationDeps, 'readings'> {
   readonly uploads: UploadStore
   /** On a standby, the last known state. */
   state(): StateView
@@ -23,16 +23,16 @@ const PERIOD_MS = 10_000
 const EXPECTED = ['NOT_FOUND', 'UNAVAILABLE', 'UNIMPLEMENTED'] as const
 
 /** Copies missing files, and removes those of deleted images. */
-export function startImageFileCopies(parts: ImageFileCopiesParts): ReconcileLoop {
-  const { clock, log, rng, uploads } = parts
+export function startImageFileCopies(deps: ImageFileCopiesDeps): ReconcileLoop {
+  const { clock, log, rng, uploads } = deps
   const warned = new Set<string>()
 
   async function copyFromAny(file: ImageFile, signal: AbortSignal): Promise<void> {
     const { owner, sha256 } = file
-    for (const address of await parts.others()) {
+    for (const address of await deps.others()) {
       const channel = createChannel({
         servers: [address],
-        certificates: await parts.certificates(),
+        certificates: await deps.certificates(),
       })
       try {
         return await copyFile(channel, file, uploads.of(owner), signal)
@@ -56,8 +56,8 @@ export function startImageFileCopies(parts: ImageFileCopiesParts): ReconcileLoop
       for (const owner of await uploads.owners())
         await uploads
           .of(owner)
-          .sweep(clock.now() - UNUSED_FILE_MS, checksumsInUse(parts.state(), owner))
-      for (const file of imageFiles(parts.state()))
+          .sweep(clock.now() - UNUSED_FILE_MS, checksumsInUse(deps.state(), owner))
+      for (const file of imageFiles(deps.state()))
         if (!(await uploads.of(file.owner).has(file.sha256))) await copyFromAny(file, signal)
     },
   })

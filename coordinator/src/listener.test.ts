@@ -2,11 +2,11 @@
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import * as api from '@keelson/shared/api'
-import { RECALL_HEADER, REVISION_HEADER, type ServiceMethods } from '@keelson/shared/grpc'
+import { LAST_KNOWN_HEADER, REVISION_HEADER, type ServiceMethods } from '@keelson/shared/grpc'
 import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { Coordinator } from './coordinator.ts'
-import { createSite, send } from './coordinator-fixture.ts'
+import { createCoordinatorTestbed, send } from './coordinator-fixture.ts'
 import { startEtcd } from './store/etcd/fixture.ts'
 
 const METHODS = Object.entries(api as Readonly<Record<string, unknown>>)
@@ -17,7 +17,7 @@ const METHODS = Object.entries(api as Readonly<Record<string, unknown>>)
 /** The methods that a person calls to get a token. */
 const SINGLE_SIGN_ON = /\.OidcService\/(GetSignInOptions|(Begin|Finish)(Browser|Device)SignIn)$/
 
-const site = createSite()
+const site = createCoordinatorTestbed()
 const { contextFile, start } = site
 
 let coordinator: Coordinator
@@ -46,7 +46,7 @@ function post(
 ) {
   const headers = {
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
-    ...(more.recall !== undefined && { [RECALL_HEADER]: more.recall }),
+    ...(more.recall !== undefined && { [LAST_KNOWN_HEADER]: more.recall }),
   }
   return send(`https://127.0.0.1:${port}${path}`, { ca, headers }, body)
 }

@@ -7,7 +7,7 @@ import {
   type CallContext,
   type CertificateSource,
   createServer,
-  RECALL_HEADER,
+  LAST_KNOWN_HEADER,
   type ReportCodec,
   type Server,
   type ServerOptions,
@@ -15,18 +15,18 @@ import {
 } from '@keelson/shared/grpc'
 import { createHttpApi, type HttpApiOptions } from '@keelson/shared/http'
 import type { PlacementReport as Report } from '@keelson/shared/model'
-import { findIssuer, identityOf, isOfCoordinator } from '@keelson/shared/pki'
+import { findIssuer, identityOf, isCoordinatorCertificate } from '@keelson/shared/pki'
 import {
   certificateOwner,
   createRateLimit,
   createRecorder,
   forwardingHeaders,
-  intercepted,
   type Term,
+  withInterceptors,
 } from './api/index.ts'
 import type { ClientTrust, Keyring } from './authority/index.ts'
-import type { CoordinatorParts } from './parts.ts'
-import type { Recall } from './recalled.ts'
+import type { CoordinatorDeps } from './parts.ts'
+import type { LastKnownTerm } from './recalled.ts'
 import type { Terms } from './terms.ts'
 import { authenticate } from './users.ts'
 
@@ -54,10 +54,13 @@ function shortReport(
 }
 
 /** Selects the term from a request's headers. */
-export type TermFor = (header?: CallContext['header']) => Term
+export type TermSelector = (header?: CallContext['header']) => Term
 
 /** Serves the last known state only to callers that accept it. */
-export function answerFrom(terms: () => Terms | undefined, recall: Recall): TermFor {
+export function createTermSelector(
+  terms: () => Terms | undefined,
+  recall: LastKnownTerm,
+): TermSelector {
   return (header) => {
     try {
       const leading = terms()
@@ -65,7 +68,7 @@ export function answerFrom(terms: () => Terms | undefined, recall: Recall): Term
         throw new KeelsonError('UNAVAILABLE', 'this coordinator is a standby, not the leader')
       return leading.current()
     } catch (error) {
-      const term = header?.(RECALL_HEADER) === undefined ? undefined : recall()
+      const term = header?.(LAST_KNOWN_HEADER) === undefined ? undefined : recall()
       if (term === undefined) throw error
       return term
     }
@@ -73,7 +76,7 @@ export function answerFrom(terms: () => Terms | undefined, recall: Recall): Term
 }
 
 /** For callers that accept the last known state. */
-export const takesRecalled = () => ''
+export const acceptsLastKnown = () => ''
 
 interface ListenerTrust {
   readonly certificates: CertificateSource
@@ -94,10 +97,10 @@ interface AuditedServer extends Server {
 }
 
 /** Creates the server that authenticates users and agents. */
-export function listenerOf(
-  { clock, log, options, port, rng }: CoordinatorParts,
+export function createApiListener(
+  { clock, log, options, port, rng }: CoordinatorDeps,
   { certificates, clientTrust, keyring }: ListenerTrust,
-  termFor: TermFor,
+  termFor: TermSelector,
   web: Omit<HttpApiOptions, 'checkReady'> &
     Pick<ServerOptions, 'certificateFor' | 'coordinators' | 'divert'>,
 ): AuditedServer {
@@ -122,7 +125,7 @@ export function listenerOf(
       },
       node(der) {
         refuseRetiredCa(der, keyring)
-        if (isOfCoordinator(der, web.clusterId, clock)) return { kind: 'coordinator' }
+        if (isCoordinatorCertificate(der, web.clusterId, clock)) return { kind: 'coordinator' }
         // An agent goes on to the next coordinator at once if this one does not let it in.
         const { state } = termFor().pipeline
         return identityOf(der, web.clusterId, clock, (node) => certificateOwner(state, node))
@@ -140,15 +143,15 @@ export function listenerOf(
       ...web,
       checkReady: () => void termFor(),
       forwardingHeaders(peer) {
-        const state = termIfAny(termFor, takesRecalled)?.pipeline.state
+        const state = termIfAny(termFor, acceptsLastKnown)?.pipeline.state
         return state ? forwardingHeaders(state, peer) : {}
       },
     }),
   })
-  return { ...intercepted(server, { limit, recorder }), auditRefusal }
+  return { ...withInterceptors(server, { limit, recorder }), auditRefusal }
 }
 
-function termIfAny(termFor: TermFor, header?: CallContext['header']): Term | undefined {
+function termIfAny(termFor: TermSelector, header?: CallContext['header']): Term | undefined {
   try {
     return termFor(header)
   } catch {

@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { migrate, restore } from './offline.ts'
+import { migrateClusterStore, restoreClusterStore } from './offline.ts'
 import { startEtcd, type TestEtcd } from './store/etcd/fixture.ts'
 import {
   createEtcdClient,
   createMemoryStore,
+  createSharedStore,
   openLmdbStore,
   readAll,
   type Store,
-  shareStore,
   writeBackup,
 } from './store/index.ts'
 
@@ -38,7 +38,10 @@ it('leaves a cluster alone when a newer version has written the backup', async (
   const newer = createMemoryStore()
   await put(newer, 'cluster/info', '{"v":99,"r":{}}')
   await writeBackup(newer, file, systemClock)
-  const restoring = restore({ command: 'restore', dataDirectory, file }, () => undefined)
+  const restoring = restoreClusterStore(
+    { command: 'restore', dataDirectory, file },
+    () => undefined,
+  )
   await expect(restoring).rejects.toMatchObject({ reason: 'newer-records' })
   expect(await readdir(dataDirectory)).toEqual(['store'])
 })
@@ -50,7 +53,8 @@ it('moves a cluster into etcd and back, and leaves none behind that could be use
   await own.close()
   const said: string[] = []
   const order = { command: 'migrate', dataDirectory, etcd: { endpoints: [etcd.endpoint] } } as const
-  const move = (back: boolean) => migrate({ ...order, back }, (sentence) => said.push(sentence))
+  const move = (back: boolean) =>
+    migrateClusterStore({ ...order, back }, (sentence) => said.push(sentence))
 
   await move(false)
   expect(said[0]).toBe('restored 1 records of revision 1')
@@ -61,7 +65,7 @@ it('moves a cluster into etcd and back, and leaves none behind that could be use
 
   const client = await createEtcdClient(order.etcd)
   const parts = { clock: systemClock, rng: systemRng, name: 'test', version: '' }
-  const lead = () => shareStore(client, parts).lead(new AbortController().signal)
+  const lead = () => createSharedStore(client, parts).lead(new AbortController().signal)
   const { store: shared } = await lead()
   await expect(move(true)).rejects.toThrow('the coordinator at test is running')
   await put(shared, 'volume/b')
@@ -77,7 +81,10 @@ it('moves a cluster into etcd and back, and leaves none behind that could be use
     ['volume/b', 'value of volume/b'],
   ])
   await again.close()
-  const elsewhere = migrate({ ...order, dataDirectory: join(root, 'other'), back: true }, () => {})
+  const elsewhere = migrateClusterStore(
+    { ...order, dataDirectory: join(root, 'other'), back: true },
+    () => {},
+  )
   await expect(elsewhere).rejects.toThrow(`this cluster was moved to ${dataDirectory}`)
   client.close()
 })

@@ -6,22 +6,22 @@ import { join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { downloadClusterBackup } from './cluster-backups/index.ts'
-import { type DataDirectory, openDataDirectory, type StoreOrder } from './config/index.ts'
+import { type DataDirectory, type OfflineStoreCommand, openDataDirectory } from './config/index.ts'
 import { markInterrupted } from './kinds/index.ts'
 import { markRestored } from './kinds/recovery/index.ts'
-import { RECORD_FORMS, recordKey } from './state/index.ts'
+import { RECORD_SCHEMAS, recordKey } from './state/index.ts'
 import {
   checkOneCluster,
   checkRestored,
   createEtcdClient,
+  createSharedStore,
   type EtcdOptions,
   findLeader,
   openLmdbStore,
   type RestoreOptions,
   restoreBackup,
-  retire,
+  retireStore,
   type Store,
-  shareStore,
   verifyBackup,
   writeBackup,
 } from './store/index.ts'
@@ -32,13 +32,13 @@ const CLUSTER_INFO = recordKey('cluster', 'info')
 /** What has been done, in sentences for a person. */
 type Tell = (sentence: string) => void
 
-type RestoreOrder = Extract<StoreOrder, { command: 'restore' }>
+type RestoreOrder = Extract<OfflineStoreCommand, { command: 'restore' }>
 
 /**
  * Puts a backup in the place of the store, which is kept. Nothing changes unless the backup is
  * whole and this version can read it: raises FAILED_PRECONDITION, reason `newer-records`, if not.
  */
-export async function restore(order: RestoreOrder, tell: Tell): Promise<void> {
+export async function restoreClusterStore(order: RestoreOrder, tell: Tell): Promise<void> {
   if (!order.from) return restoreFile(order, tell)
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-restore-'))
   const file = join(directory.path, 'backup')
@@ -49,7 +49,7 @@ export async function restore(order: RestoreOrder, tell: Tell): Promise<void> {
 
 async function restoreFile({ dataDirectory, etcd, file }: RestoreOrder, tell: Tell): Promise<void> {
   await verifyBackup(file, ({ key, value }) => {
-    if (key === CLUSTER_INFO) RECORD_FORMS.decode('cluster', 'info', value)
+    if (key === CLUSTER_INFO) RECORD_SCHEMAS.decode('cluster', 'info', value)
   })
   const data = await openDataDirectory(dataDirectory)
   try {
@@ -74,8 +74,8 @@ export function asRestored(key: string, text: string): string {
  * Moves a cluster from a data directory into etcd, or back. Where it was it stays, and cannot be
  * used by mistake. Raises FAILED_PRECONDITION if there is a cluster where it goes.
  */
-export async function migrate(
-  { back, dataDirectory, etcd }: Extract<StoreOrder, { command: 'migrate' }>,
+export async function migrateClusterStore(
+  { back, dataDirectory, etcd }: Extract<OfflineStoreCommand, { command: 'migrate' }>,
   tell: Tell,
 ): Promise<void> {
   const data = await openDataDirectory(dataDirectory)
@@ -94,7 +94,7 @@ export async function migrate(
         await checkRestored(store)
         await writeBackup(store, file, systemClock)
         await intoDirectory(file, data, tell)
-        await retire(store, `this cluster was moved to ${data.path}`)
+        await retireStore(store, `this cluster was moved to ${data.path}`)
         return
       }
       const own = await openLmdbStore({ directory: data.storePath, create: false })
@@ -171,7 +171,7 @@ async function withEtcd(
         ],
       })
     const parts = { clock: systemClock, rng: systemRng, name: 'a restore', version: '' }
-    const shared = shareStore(client, { ...parts, restores: true })
+    const shared = createSharedStore(client, { ...parts, restores: true })
     const { store } = await shared.lead(new AbortController().signal)
     try {
       await act(store, client.location)

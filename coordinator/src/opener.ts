@@ -4,29 +4,29 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { createSteadyClock } from '@keelson/shared/runtime'
-import { checkForms, stateCopier } from './commit/index.ts'
-import type { CoordinatorParts } from './parts.ts'
-import { createRecall, type Recall } from './recalled.ts'
-import { addressOf } from './server-identity.ts'
-import { RECORD_FORMS } from './state/index.ts'
+import { checkSchemaVersions, stateCopier } from './commit/index.ts'
+import type { CoordinatorDeps } from './parts.ts'
+import { createLastKnownTerm, type LastKnownTerm } from './recalled.ts'
+import { advertisedAddress } from './server-identity.ts'
+import { RECORD_SCHEMAS } from './state/index.ts'
 import {
   checkOneCluster,
   createEtcdClient,
+  createSharedStore,
   openLmdbStore,
   type RegisteredCoordinator,
   register,
-  shareStore,
 } from './store/index.ts'
 import type { TermsOptions } from './terms.ts'
 
 /** Opens the store, once or many times. */
-export interface Opener {
+export interface StoreOpener {
   readonly open: TermsOptions['openStore']
   /** When this coordinator was elected; undefined if no other could lead. */
   turnAt(): number | undefined
   /** The leader's address; undefined if this coordinator is the leader or none is known. */
   leader(): string | undefined
-  readonly recall: Recall
+  readonly recall: LastKnownTerm
   /** Records this coordinator and returns all of them. Absent with the embedded store. */
   readonly register?:
     | ((own: Omit<RegisteredCoordinator, 'address'>) => Promise<readonly RegisteredCoordinator[]>)
@@ -34,8 +34,8 @@ export interface Opener {
 }
 
 /** Opens the embedded store at once, and etcd when this coordinator becomes the leader. */
-export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
-  const { clock, data, log, options, rng } = parts
+export async function createStoreOpener(deps: CoordinatorDeps): Promise<StoreOpener> {
+  const { clock, data, log, options, rng } = deps
   const isNew = () => data.clusterId === undefined
   if (!options.etcd) {
     // Client watches follow the pipeline's feed, so this store needs no change history.
@@ -46,21 +46,21 @@ export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
     return { open, turnAt: () => undefined, leader: () => undefined, recall: () => undefined }
   }
   const client = await createEtcdClient(options.etcd)
-  const name = addressOf(options, Number(/\d+$/.exec(options.listen)?.[0]))
-  const shared = shareStore(client, {
+  const name = advertisedAddress(options, Number(/\d+$/.exec(options.listen)?.[0]))
+  const shared = createSharedStore(client, {
     // Setting the clock back must not make the leader trust its lease for longer.
     clock: createSteadyClock(clock),
     rng,
     name,
     etcd: options.etcd,
-    ...(parts.leaseMs && { leaseMs: parts.leaseMs }),
-    version: parts.version,
-    recordForm: RECORD_FORMS.newest,
+    ...(deps.leaseMs && { leaseMs: deps.leaseMs }),
+    version: deps.version,
+    recordForm: RECORD_SCHEMAS.newest,
     copier: stateCopier(),
     async checkRecords(get) {
       // An existing cluster keeps serving, and reports separate etcd clusters as a finding.
       if (isNew() || !(await get('cluster/info'))) await checkOneCluster(client)
-      await checkForms(get)
+      await checkSchemaVersions(get)
     },
     onWaiting(name) {
       leader = name
@@ -81,7 +81,7 @@ export async function openerOf(parts: CoordinatorParts): Promise<Opener> {
     const problem = `${client.location} is empty, but should hold cluster ${data.clusterId}`
     throw new KeelsonError('DATA_LOSS', problem)
   }
-  const recall = createRecall(shared, { clock, rng })
+  const recall = createLastKnownTerm(shared, { clock, rng })
   return {
     open,
     turnAt: () => turnAt,

@@ -14,16 +14,16 @@ import {
   type Rng,
   startReconcileLoop,
 } from '@keelson/shared/runtime'
-import type { ReadingHistory, ReadingSource } from './readings/index.ts'
+import type { MetricsFileSource, MetricsHistory } from './readings/index.ts'
 
 /** What copying needs. */
-export interface ReadingCopiesParts {
+export interface MetricsReplicationDeps {
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Pick<Logger, 'warn'>
   /** What proves to the others that this is a coordinator. */
   certificates(): Promise<CertificateSource>
-  readonly readings: ReadingHistory
+  readonly readings: MetricsHistory
   /** Addresses of the other coordinators that are there. */
   others(): Promise<readonly string[]>
 }
@@ -31,8 +31,8 @@ export interface ReadingCopiesParts {
 const PERIOD_MS = 60_000
 
 /** Copies periodically. */
-export function startReadingCopies(parts: ReadingCopiesParts): ReconcileLoop {
-  const { clock, log, others, readings, rng } = parts
+export function startMetricsReplication(deps: MetricsReplicationDeps): ReconcileLoop {
+  const { clock, log, others, readings, rng } = deps
   /** The last problem by address, so that each is reported once. */
   const problems = new Map<string, string>()
   return startReconcileLoop({
@@ -43,7 +43,7 @@ export function startReadingCopies(parts: ReadingCopiesParts): ReconcileLoop {
     async pass(signal) {
       const addresses = await others()
       if (addresses.length === 0) return
-      const certificates = await parts.certificates()
+      const certificates = await deps.certificates()
       for (const address of addresses) {
         const channel = createChannel({ servers: [address], certificates })
         try {
@@ -64,7 +64,10 @@ export function startReadingCopies(parts: ReadingCopiesParts): ReconcileLoop {
   })
 }
 
-function sourceAt(channel: ReturnType<typeof createChannel>, signal: AbortSignal): ReadingSource {
+function sourceAt(
+  channel: ReturnType<typeof createChannel>,
+  signal: AbortSignal,
+): MetricsFileSource {
   const { listReadingFiles, readReadingFile } = CoordinatorServiceService
   return {
     async files() {

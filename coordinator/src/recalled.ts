@@ -3,18 +3,18 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { Term } from './api/index.ts'
 import { createAdmission, createFeed } from './commit/index.ts'
-import { createReadingLog } from './readings/index.ts'
-import { RECORD_FORMS, type StateView } from './state/index.ts'
+import { createRecentMetrics } from './readings/index.ts'
+import { RECORD_SCHEMAS, type StateView } from './state/index.ts'
 import type { SharedStore } from './store/index.ts'
 
 /** Returns the last known state as a term; undefined on the leader, or if nothing is known. */
-export type Recall = () => Term | undefined
+export type LastKnownTerm = () => Term | undefined
 
 /** For a coordinator with a shared store. */
-export function createRecall(
+export function createLastKnownTerm(
   shared: Pick<SharedStore<StateView>, 'recall' | 'status'>,
   parts: { readonly clock: Clock; readonly rng: Rng },
-): Recall {
+): LastKnownTerm {
   return () => {
     const state = shared.recall()
     return state && recalledTerm(state, shared.status, parts)
@@ -39,7 +39,7 @@ function recalledTerm(
     pipeline: {
       state,
       feed,
-      forms: RECORD_FORMS,
+      forms: RECORD_SCHEMAS,
       submit: refuseLater,
       settled: async () => undefined,
       stop: async () => undefined,
@@ -58,7 +58,7 @@ function recalledTerm(
       accept: refuse,
       presence: () => undefined,
       faults: () => [],
-      readings: createReadingLog(),
+      readings: createRecentMetrics(),
       holdersOf: async () => undefined,
       openConsole: () => undefined,
       hasDisplays: () => false,

@@ -2,23 +2,23 @@
 
 import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
 import { BOOT_ID } from './api/index.ts'
-import type { Opener } from './opener.ts'
-import type { CoordinatorParts } from './parts.ts'
-import { RECORD_FORMS } from './state/index.ts'
+import type { StoreOpener } from './opener.ts'
+import type { CoordinatorDeps } from './parts.ts'
+import { RECORD_SCHEMAS } from './state/index.ts'
 
 const PERIOD_MS = 1_000
 
 /** Start it once the port is open, so that a coordinator that fails to start leaves no record. */
 export function startRegistration(
-  { clock, log, options, rng, version }: CoordinatorParts,
-  register: NonNullable<Opener['register']>,
+  { clock, log, options, rng, version }: CoordinatorDeps,
+  register: NonNullable<StoreOpener['register']>,
   onAddresses: (addresses: readonly string[]) => void,
 ): ReconcileLoop {
   const { node } = options
   const own = {
     bootId: BOOT_ID,
     version,
-    recordForm: RECORD_FORMS.newest,
+    recordForm: RECORD_SCHEMAS.newest,
     ...(node !== '' && { node }),
   }
   return startReconcileLoop({

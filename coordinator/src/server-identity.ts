@@ -7,7 +7,7 @@ import { type CertificateSource, createCertificateSource } from '@keelson/shared
 import type { Logger } from '@keelson/shared/logging'
 import { issueCoordinatorClient, issueServerCertificate, renewalTime } from '@keelson/shared/pki'
 import type { Clock, Timer } from '@keelson/shared/runtime'
-import type { Authorities, Keyring } from './authority/index.ts'
+import type { Keyring, LoadedCas } from './authority/index.ts'
 import type { RunOptions } from './config/index.ts'
 
 const SERVER_CERTIFICATE_VALID_FOR_MS = 30 * 24 * 3600 * 1000
@@ -60,7 +60,7 @@ export async function serverIdentity(
 
 /** A new certificate with which to call other coordinators. */
 export async function clientIdentity(
-  { bundlePem, issuer }: Authorities,
+  { bundlePem, issuer }: LoadedCas,
   clusterId: string,
 ): Promise<CertificateSource> {
   const pair = await issueCoordinatorClient(issuer, clusterId, CLIENT_CERTIFICATE_VALID_FOR_MS)
@@ -68,7 +68,7 @@ export async function clientIdentity(
 }
 
 /** How clients reach this coordinator; `own` stands for it when it listens on every address. */
-export function addressOf(
+export function advertisedAddress(
   { advertise, listen }: RunOptions,
   port: number,
   own = advertise[0] ?? hostname(),

@@ -5,9 +5,9 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Term } from './api/index.ts'
 import type { Command } from './kinds/index.ts'
-import { createRecordForms, RECORD_FORMS } from './state/index.ts'
+import { createRecordSchemas, RECORD_SCHEMAS } from './state/index.ts'
 import { createMemoryDisk, type MemoryDisk, openMemoryStore, type Store } from './store/index.ts'
-import { DEFAULT_LIMITS, inTerm, startTerms, type Terms } from './terms.ts'
+import { DEFAULT_LIMITS, runInTerm, startTerms, type Terms } from './terms.ts'
 import { createStamps } from './testing/index.ts'
 
 /** Terms on one disk; `fail` is asked before each transaction and at each opening. */
@@ -35,7 +35,7 @@ function bench(disk: MemoryDisk = createMemoryDisk()) {
       },
     }
   }
-  const start = async (forms = RECORD_FORMS) => {
+  const start = async (forms = RECORD_SCHEMAS) => {
     terms = await startTerms({
       forms,
       clock,
@@ -101,8 +101,8 @@ describe('the first term', () => {
 })
 
 describe('a store with records of a newer version', () => {
-  const OLDER = createRecordForms([])
-  const NEWER = createRecordForms([{ adds: ['settings'] }])
+  const OLDER = createRecordSchemas([])
+  const NEWER = createRecordSchemas([{ adds: ['settings'] }])
   const newer = { code: 'FAILED_PRECONDITION', reason: 'newer-records' }
 
   it('begins with them in a new cluster, and is refused to the version before', async () => {
@@ -131,7 +131,7 @@ describe('a store with records of a newer version', () => {
     await pipeline.submit(createClass('lost')).catch(() => undefined)
     await clock.advance(60_000)
     expect(outdated).toMatchObject([newer])
-    await expect(inTerm({ current }, clock, () => 'done')).rejects.toMatchObject(newer)
+    await expect(runInTerm({ current }, clock, () => 'done')).rejects.toMatchObject(newer)
     expect(opened()).toBe(2)
   })
 })
@@ -186,7 +186,7 @@ describe('when the store refuses a transaction', () => {
     const leading = await start()
     faults.commit = new KeelsonError('UNAVAILABLE', 'the leader lease was lost')
     const submit = ({ pipeline }: Term) => pipeline.submit(createClass('wanted'))
-    const done = inTerm(leading, clock, submit)
+    const done = runInTerm(leading, clock, submit)
     await clock.advance(500)
     faults.commit = undefined as never
     await clock.advance(5_000)

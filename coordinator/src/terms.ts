@@ -7,7 +7,7 @@ import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import type { CurrentTerm, Term } from './api/index.ts'
-import type { Ask } from './aside/index.ts'
+import type { RunPlacementQuery } from './aside/index.ts'
 import {
   type AuditLog,
   type AuditRetention,
@@ -15,25 +15,25 @@ import {
   startAuditLog,
 } from './audit/index.ts'
 import {
-  checkForms,
+  checkSchemaVersions,
   createAdmission,
   createPipeline,
-  inTurns,
   loadState,
   type Pipeline,
+  runYielding,
 } from './commit/index.ts'
 import { startControllers } from './controllers/index.ts'
 import { createDispatcher } from './dispatch/index.ts'
 import type { Admission } from './kinds/index.ts'
-import { createLayers } from './layer/index.ts'
-import { followState, prepareView } from './placement/index.ts'
+import { createLayerConnections } from './layer/index.ts'
+import { catchUpFleetView, prepareView } from './placement/index.ts'
 import { startPowerControl } from './power/index.ts'
-import type { ReadingHistory } from './readings/index.ts'
+import type { MetricsHistory } from './readings/index.ts'
 import {
-  type AuthorityRecord,
+  type CaRecord,
   type ClusterState,
-  RECORD_FORMS,
-  type RecordForms,
+  RECORD_SCHEMAS,
+  type RecordSchemas,
 } from './state/index.ts'
 import type { OwnedStore, Store } from './store/index.ts'
 
@@ -75,18 +75,18 @@ export interface TermsOptions {
   /** Overrides of `DEFAULT_RETENTION`. */
   readonly auditRetention?: Partial<AuditRetention>
   /** Stores weeks of metrics history; none by default. */
-  readonly readings?: ReadingHistory
+  readonly readings?: MetricsHistory
   /** Runs slow queries; on this thread by default. */
-  readonly ask?: Ask
+  readonly ask?: RunPlacementQuery
   /** The schema versions for stored records; this release's by default. */
-  readonly forms?: RecordForms
+  readonly forms?: RecordSchemas
   /**
    * Opens the store, as soon as it is this coordinator's. `lost` aborts, with a KeelsonError, when
    * it is not any more; `isHeld` knows it a moment earlier.
    */
   openStore(signal: AbortSignal): Promise<TermStore>
   /** Makes the authority of a new cluster; called only for an empty store. */
-  createAuthority(clusterId: string): Promise<AuthorityRecord>
+  createAuthority(clusterId: string): Promise<CaRecord>
   /** Ends the wait for the first term. */
   readonly signal?: AbortSignal
   /** Called as a term begins to serve, and as it ends. */
@@ -112,7 +112,7 @@ const WAITING_MS = 100
  * server. Raises the errors of `act` except UNAVAILABLE, and FAILED_PRECONDITION if no term can
  * follow.
  */
-export async function inTerm<T>(
+export async function runInTerm<T>(
   { current }: Pick<Terms, 'current'>,
   clock: Clock,
   act: (term: Term) => T | Promise<T>,
@@ -226,14 +226,14 @@ async function startTerm(
   onFailure: (error: KeelsonError) => void,
   signal: AbortSignal,
 ): Promise<RunningTerm> {
-  const { clock, rng, forms = RECORD_FORMS, log, limits } = options
+  const { clock, rng, forms = RECORD_SCHEMAS, log, limits } = options
   const { copy, isHeld = () => true, lost, store } = await options.openStore(signal)
   let hasBegun = false
   let audit: AuditLog | undefined
   try {
-    await checkForms(store.get, forms)
+    await checkSchemaVersions(store.get, forms)
     const state = copy ?? (await loadState(store, forms))
-    if (state.volumes.size + state.virtualMachines.size > FEW) await inTurns(prepareView(state))
+    if (state.volumes.size + state.virtualMachines.size > FEW) await runYielding(prepareView(state))
     const admission = createAdmission({ clock, rng })
     const { checked } = options
     const pipeline = createPipeline({
@@ -245,7 +245,7 @@ async function startTerm(
       // Before that it is this function that fails, and its caller who tries again.
       onFailure: (error) => hasBegun && onFailure(error),
     })
-    pipeline.feed.subscribe(() => followState(state))
+    pipeline.feed.subscribe(() => catchUpFleetView(state))
     if (!state.cluster.has('info')) await initialize(options, pipeline, admission, store)
     lost?.throwIfAborted()
     const dispatcher = createDispatcher({
@@ -275,7 +275,7 @@ async function startTerm(
     })
     lost?.addEventListener('abort', () => onFailure(lost.reason), { once: true })
     const servingSince = clock.now()
-    const layers = createLayers(clock)
+    const layers = createLayerConnections(clock)
     const power = startPowerControl({
       pipeline,
       admission,

@@ -38,7 +38,7 @@ function isOfPresentTenant(state: StateView, tenant: string, createdAt: number):
 }
 
 /** The same for cluster-wide data: PERMISSION_DENIED for a tenant's token. */
-export function authenticateForAll(term: Term, clock: Clock, text: string): void {
+export function authenticateClusterWide(term: Term, clock: Clock, text: string): void {
   const { name, tenant } = authenticate(term, clock, text)
   if (tenant !== undefined)
     throw new KeelsonError(

@@ -5,16 +5,16 @@
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { checkForms, stateCopier } from './commit/index.ts'
+import { checkSchemaVersions, stateCopier } from './commit/index.ts'
 import { createClassCommand } from './kinds/class/fixture.ts'
 import { updateReplicationSettingsCommand } from './kinds/index.ts'
-import { createRecordForms, type RecordForms } from './state/index.ts'
+import { createRecordSchemas, type RecordSchemas } from './state/index.ts'
 import { startEtcd, type TestEtcd } from './store/etcd/fixture.ts'
-import { createEtcdClient, findLeader, readAll, shareStore } from './store/index.ts'
+import { createEtcdClient, createSharedStore, findLeader, readAll } from './store/index.ts'
 import { DEFAULT_LIMITS, startTerms, type Terms } from './terms.ts'
 
-const OLD = createRecordForms([])
-const NEW = createRecordForms([
+const OLD = createRecordSchemas([])
+const NEW = createRecordSchemas([
   { adds: ['settings'] },
   {
     kinds: ['class'],
@@ -38,8 +38,9 @@ afterAll(async () => {
 const parts = { clock: systemClock, rng: systemRng }
 
 /** Resolves when it leads. */
-function start(name: string, forms: RecordForms): Promise<Terms> {
-  const checkRecords = (get: Parameters<typeof checkForms>[0]) => checkForms(get, forms)
+function start(name: string, forms: RecordSchemas): Promise<Terms> {
+  const checkRecords = (get: Parameters<typeof checkSchemaVersions>[0]) =>
+    checkSchemaVersions(get, forms)
   const options = { ...parts, name, version: '', recordForm: forms.newest, checkRecords }
   const copier = stateCopier(forms)
   return startTerms({
@@ -48,7 +49,7 @@ function start(name: string, forms: RecordForms): Promise<Terms> {
     limits: { ...DEFAULT_LIMITS, formSettleMs: SETTLE_MS },
     checked: true,
     forms,
-    openStore: (signal) => shareStore(client, { ...options, copier }).lead(signal),
+    openStore: (signal) => createSharedStore(client, { ...options, copier }).lead(signal),
     createAuthority: async () => ({ certificatePem: 'certificate', privateKeyPem: 'private' }),
   })
 }

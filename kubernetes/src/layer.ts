@@ -15,18 +15,18 @@ import {
 } from './api-server/index.ts'
 import type { Cluster } from './cluster/index.ts'
 import { runControllers } from './controllers/index.ts'
-import { type Picture, serveScheduler } from './extender/index.ts'
+import { type ExtenderState, serveScheduler } from './extender/index.ts'
 import {
   CLAIMS,
-  claimedIn,
+  type ControllerContext,
   controllersOf,
-  nodesIn,
+  createClaimLookup,
   PERSISTENT_VOLUMES,
   readApps,
-  type World,
+  watchNodeMapping,
 } from './kinds/index.ts'
 import { createMirror, type Mirror } from './mirror/index.ts'
-import { answerQuestions, answersOf } from './questions/index.ts'
+import { createAppRequestHandlers, serveAppRequests } from './questions/index.ts'
 
 /** What it needs. */
 export interface LayerOptions {
@@ -55,7 +55,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
   const api = createApiServer(connection, systemRng, (kind, key) =>
     mirrors.get(pathOf(kind))?.expect(key),
   )
-  const world: World = {
+  const world: ControllerContext = {
     api,
     cluster,
     log,
@@ -99,7 +99,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
   }
   const catalogue = new Map((await readApps(APPS)).map((app) => [app.plural, app]))
   world.run(controllersOf(world, version, catalogue))
-  void answerQuestions(answersOf(world, catalogue), {
+  void serveAppRequests(createAppRequestHandlers(world, catalogue), {
     ...common,
     channel,
     onInterruption: (err) => log.info({ err }, 'will call the coordinator again for questions'),
@@ -107,11 +107,11 @@ export async function startLayer(options: LayerOptions): Promise<void> {
   if (schedulerPort !== undefined) await serveScheduler(schedulerPort, pictureOf(world), signal)
 }
 
-function pictureOf(world: World): Picture {
-  const { hostOf, listed } = nodesIn(world)
+function pictureOf(world: ControllerContext): ExtenderState {
+  const { hostOf, listed } = watchNodeMapping(world)
   const lists = [CLAIMS, PERSISTENT_VOLUMES].map((kind) => world.objects(kind).listed)
   return {
-    claimed: claimedIn(world),
+    claimed: createClaimLookup(world),
     hostOf,
     hosts: world.cluster.nodes.all,
     listed: Promise.all([listed, ...lists]),

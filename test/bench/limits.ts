@@ -2,11 +2,11 @@
 import { mkdirSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createTestHost, makeGuestImage, type TestHost } from '@keelson/agent/vms/testing'
+import { createTestNode, makeGuestImage, type TestNode } from '@keelson/agent/vms/testing'
 import type { DiskLimits } from '@keelson/shared/model'
 import {
   createTenant,
-  createTestHosts,
+  createTestNodes,
   type Guest,
 } from '../../agent/src/networks/ovn/testing/index.ts'
 import { until } from '../programs/index.ts'
@@ -55,7 +55,7 @@ function noteRate(note: Note, name: string, limit: number, unit: string, seconds
 
 async function benchDisk(note: Note): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'))
-  const host = await createTestHost(directory)
+  const host = await createTestNode(directory)
   try {
     mkdirSync(join(directory, 'image'))
     host.makeVolume('boot', makeGuestImage(join(directory, 'image')))
@@ -72,7 +72,7 @@ async function benchDisk(note: Note): Promise<void> {
   }
 }
 
-async function limitDisk(host: TestHost, limits: DiskLimits): Promise<void> {
+async function limitDisk(host: TestNode, limits: DiskLimits): Promise<void> {
   const disks = [
     { name: 'boot', volume: 'boot', bus: 'Virtio', isReadOnly: true },
     { name: 'load', volume: 'load', bus: 'Virtio', isReadOnly: false, limits },
@@ -81,7 +81,7 @@ async function limitDisk(host: TestHost, limits: DiskLimits): Promise<void> {
   await until('the limit is set', async () => host.told(UID)?.phase === 'Ready' || undefined)
 }
 
-async function timeDd(host: TestHost, options: string, blocksPerSecond: number): Promise<number> {
+async function timeDd(host: TestNode, options: string, blocksPerSecond: number): Promise<number> {
   const count = blocksPerSecond * SECONDS
   const output = await host.ask(UID, `time -p dd ${options} count=${count}`, 300_000)
   if (!output.includes(`${count}+0 records out`)) throw new Error(`dd failed: ${output}`)
@@ -91,7 +91,7 @@ async function timeDd(host: TestHost, options: string, blocksPerSecond: number):
 async function benchInterface(note: Note): Promise<void> {
   const megabits = 10
   const tenant = createTenant('red', 51)
-  const world = await createTestHosts(1)
+  const world = await createTestNodes(1)
   try {
     const host = world.hosts[0]!
     const port = tenant.port(11, host, { limitKbps: megabits * 1_000 })

@@ -6,7 +6,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createTwoHosts, type MovingHost, type TwoHosts } from '@keelson/agent/vms/testing'
+import { createTwoNodes, type MigrationTestNode, type TwoNodes } from '@keelson/agent/vms/testing'
 import type { DesiredItem } from '@keelson/shared/model'
 import { until } from '../programs/index.ts'
 import { installTools } from '../suites/packages.ts'
@@ -50,7 +50,7 @@ export async function benchMachines(note: Note): Promise<void> {
   const own: number[] = []
   const byHand: number[] = []
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'))
-  const two = await createTwoHosts(directory, UID)
+  const two = await createTwoNodes(directory, UID)
   try {
     // Agents run long before machines come.
     for (const host of two.hosts) host.want(GONE)
@@ -76,23 +76,23 @@ export async function benchMachines(note: Note): Promise<void> {
 }
 
 /** The guest counts on a disk; one that starts goes on where the last one was. */
-export function nextNumber(two: TwoHosts): () => Promise<unknown> {
+export function nextNumber(two: TwoNodes): () => Promise<unknown> {
   const before = two.counted()
   return () => until('the guest counts', async () => two.counted() > before || undefined)
 }
 
-async function startByAgent(two: TwoHosts): Promise<void> {
+async function startByAgent(two: TwoNodes): Promise<void> {
   const counts = nextNumber(two)
   two.hosts[0].want(wanted())
   await counts()
 }
 
-async function startByHand(two: TwoHosts, xml: string): Promise<void> {
+async function startByHand(two: TwoNodes, xml: string): Promise<void> {
   const counts = nextNumber(two)
   two.hosts[0].libvirt.define(xml)
   two.hosts[0].libvirt.virsh('start', BY_HAND)
   await counts()
 }
 
-const isGone = (host: MovingHost) =>
+const isGone = (host: MigrationTestNode) =>
   until('the machine is gone', async () => host.told()?.phase === 'Absent' || undefined)

@@ -10,10 +10,10 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import {
-  createTwoHosts,
-  type MovingHost,
+  createTwoNodes,
+  type MigrationTestNode,
   openTlsDirectory,
-  type TwoHosts,
+  type TwoNodes,
 } from '@keelson/agent/vms/testing'
 import type { DesiredItem } from '@keelson/shared/model'
 import { decodeItem, type ItemStatus } from '@keelson/shared/node-items'
@@ -40,7 +40,7 @@ const TICKS_PER_SECOND = 100
 const SETTLE_MS = 2_000
 
 /** Two nodes and their guest. */
-interface Pair extends TwoHosts, AsyncDisposable {
+interface Pair extends TwoNodes, AsyncDisposable {
   readonly uid: string
 }
 
@@ -92,7 +92,7 @@ function vmItem(uid: string, change: object = {}): DesiredItem {
 async function startPair(): Promise<Pair> {
   const uid = crypto.randomUUID()
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'))
-  const two = await createTwoHosts(directory, uid)
+  const two = await createTwoNodes(directory, uid)
   try {
     two.hosts[0].want(vmItem(uid))
     two.hosts[1].want()
@@ -109,11 +109,13 @@ async function startPair(): Promise<Pair> {
   }
 }
 
-function sourceAndTarget({ hosts: [n1, n2] }: Pair): readonly [MovingHost, MovingHost] {
+function sourceAndTarget({
+  hosts: [n1, n2],
+}: Pair): readonly [MigrationTestNode, MigrationTestNode] {
   return n1.state().startsWith('running') ? [n1, n2] : [n2, n1]
 }
 
-function statusOf(host: MovingHost): ItemStatus<'machine'> {
+function statusOf(host: MigrationTestNode): ItemStatus<'machine'> {
   return decodeItem('machine', 'status', host.told()?.status ?? {})
 }
 

@@ -8,9 +8,9 @@ import { readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import {
   createTenant,
-  createTestHosts,
+  createTestNodes,
   type Guest,
-  type TestHost,
+  type TestNode,
 } from '@keelson/agent/networks/ovn/testing'
 import { until } from '../programs/index.ts'
 import { installTools } from '../suites/packages.ts'
@@ -62,9 +62,9 @@ const WAYS = [
 ] as const
 
 async function measureThroughput(found: readonly Found[], isFirst: boolean): Promise<void> {
-  const world = await createTestHosts(2)
+  const world = await createTestNodes(2)
   try {
-    const [near, far] = world.hosts as [TestHost, TestHost]
+    const [near, far] = world.hosts as [TestNode, TestNode]
     const red = createTenant('red', 11)
     const homes = [near, near, far]
     const ports = homes.map((host, index) => red.port(11 + index, host))
@@ -86,7 +86,7 @@ async function measureThroughput(found: readonly Found[], isFirst: boolean): Pro
 }
 
 /** A bridge without rules, and a tunnel of its own to the other host. */
-function makePlainBridge({ vswitch }: TestHost, { tunnelAddress }: TestHost): void {
+function makePlainBridge({ vswitch }: TestNode, { tunnelAddress }: TestNode): void {
   vswitch.vsctl(
     'add-br',
     'br-plain',
@@ -110,7 +110,7 @@ function makePlainBridge({ vswitch }: TestHost, { tunnelAddress }: TestHost): vo
   )
 }
 
-function plugPlain(host: TestHost, number: number): Promise<Guest> {
+function plugPlain(host: TestNode, number: number): Promise<Guest> {
   return host.plug({
     name: `plain-${number}`,
     bridge: 'br-plain',
@@ -132,9 +132,9 @@ async function gigabits(from: Guest, to: Guest, address: string): Promise<number
 }
 
 async function benchManyHosts(note: Note): Promise<void> {
-  const world = await createTestHosts(1)
+  const world = await createTestNodes(1)
   try {
-    const [host] = world.hosts as [TestHost]
+    const [host] = world.hosts as [TestNode]
     const tenant = createTenant('large', 12)
     const others = Array.from({ length: OTHERS + ROUNDS }, (_, index) => portElsewhere(index))
     const items = [tenant.network(host), tenant.port(11, host)]
@@ -171,7 +171,7 @@ async function benchManyHosts(note: Note): Promise<void> {
     const [high, low] = [Math.floor(index / 250) + 1, (index % 250) + 1]
     const digits = [high, low].map((part) => part.toString(16).padStart(2, '0')).join(':')
     const elsewhere = { node: `other-${index}`, tunnelAddress: `10.78.${high}.${low}` }
-    return createTenant('large', 12).port(100 + index, elsewhere as TestHost, {
+    return createTenant('large', 12).port(100 + index, elsewhere as TestNode, {
       macAddress: `02:00:00:01:${digits}`,
       addresses: [`10.1.${high}.${low}`],
     })
@@ -179,7 +179,7 @@ async function benchManyHosts(note: Note): Promise<void> {
 }
 
 /** What OVN was told, and what of it Open vSwitch has. */
-async function countsOf({ runDirectory }: TestHost) {
+async function countsOf({ runDirectory }: TestNode) {
   const db = `--db=unix:${runDirectory}/nb.sock`
   const columns = ['get', 'NB_Global', '.', 'nb_cfg', 'hv_cfg']
   const { stdout } = await promisify(execFile)('ovn-nbctl', [db, ...columns])

@@ -3,7 +3,7 @@ import {
   createFleet,
   type DomainRule,
   type Fleet,
-  type MachineRequest,
+  type VmRequest,
 } from '../../coordinator/src/placement/fleet/index.ts'
 
 /** A kind of host. */
@@ -49,10 +49,10 @@ export function createChance(seed: number): () => number {
 }
 
 /** An empty fleet; each rack has hosts of all kinds, the zone of a rack goes round. */
-export function createBenchFleet(hostCount: number, seed: number): Fleet {
+export function createBenchFleet(nodeCount: number, seed: number): Fleet {
   const chance = createChance(seed)
-  const profiles = Array.from({ length: hostCount }, () => pick(PROFILES, chance))
-  const hosts = profiles.map(({ cores, memoryGib, name }, row) => {
+  const profiles = Array.from({ length: nodeCount }, () => pick(PROFILES, chance))
+  const nodes = profiles.map(({ cores, memoryGib, name }, row) => {
     const rack = Math.floor(row / RACK_SIZE)
     return {
       name: `${name}-${row}`,
@@ -60,12 +60,12 @@ export function createBenchFleet(hostCount: number, seed: number): Fleet {
       capacity: { memory: (memoryGib - SYSTEM_GIB) * 2 ** 30, cpu: cores * CPU_RATIO * 1000 },
     }
   })
-  const pools = profiles.map(({ disk, diskGib }, host) => ({
+  const pools = profiles.map(({ disk, diskGib }, node) => ({
     name: disk,
-    host,
+    node,
     capacityBytes: diskGib * 2 ** 30,
   }))
-  return createFleet({ hosts, pools, standbyColumns: ['memory'], lossLabel: '' })
+  return createFleet({ nodes, pools, standbyColumns: ['memory'], lossLabel: '' })
 }
 
 function pick<T extends { readonly share: number }>(from: readonly T[], chance: () => number): T {
@@ -106,7 +106,7 @@ const DISKS: readonly DiskWish[] = [
 export interface StreamOptions {
   readonly kind: StreamKind
   readonly seed: number
-  readonly standby: MachineRequest['standby']
+  readonly standby: VmRequest['standby']
   /** New volumes of each machine. */
   readonly volumes: number
   /** Replicas of each volume; two or three by chance if absent. */
@@ -114,7 +114,7 @@ export interface StreamOptions {
 }
 
 /** Machines one after another: each on the host of a replica of its volumes. */
-export function createStream(fleet: Fleet, options: StreamOptions): () => MachineRequest {
+export function createStream(fleet: Fleet, options: StreamOptions): () => VmRequest {
   const chance = createChance(options.seed)
   const rules: Record<'rack' | 'zone', DomainRule> = {
     rack: { domains: fleet.domainsOf('rack'), mode: 'Different', maximumPerDomain: 1 },
@@ -138,7 +138,7 @@ export function createStream(fleet: Fleet, options: StreamOptions): () => Machin
         { column: 0, amount: memoryGib * 2 ** 30 },
         { column: 1, amount: cpus * 1000 },
       ],
-      hosts: undefined,
+      nodes: undefined,
       volumes: Array.from({ length: options.volumes }, (_, index) => ({
         name: `${name}-${index}`,
         sizeBytes: Math.max(8, cpus * 10) * 2 ** 30,

@@ -10,7 +10,7 @@ import {
   type Chooser,
   createChooser,
 } from '../../coordinator/src/placement/choose/index.ts'
-import type { Fleet, MachineRequest } from '../../coordinator/src/placement/fleet/index.ts'
+import type { Fleet, VmRequest } from '../../coordinator/src/placement/fleet/index.ts'
 import type { Note } from './figures.ts'
 import { median, print } from './measure.ts'
 import {
@@ -96,12 +96,12 @@ export async function benchDecisions(note: Note): Promise<void> {
 /** Measures and prints all of it. */
 export function benchPlacementScale({ decisions, hostCounts }: PlacementScaleOptions): void {
   for (const workload of WORKLOADS) {
-    let last: { readonly hosts: number; readonly speed: Speed } | undefined
-    for (const hosts of hostCounts) {
-      const speed = measureSpeed(workload, hosts, decisions)
-      print(`${workload.name}, ${hosts} hosts`, formatSpeed(speed))
-      if (last) printGrowth(last, { hosts, speed })
-      last = { hosts, speed }
+    let last: { readonly nodes: number; readonly speed: Speed } | undefined
+    for (const nodes of hostCounts) {
+      const speed = measureSpeed(workload, nodes, decisions)
+      print(`${workload.name}, ${nodes} hosts`, formatSpeed(speed))
+      if (last) printGrowth(last, { nodes, speed })
+      last = { nodes, speed }
     }
   }
   for (const hosts of hostCounts) print(`memory, ${hosts} hosts`, measureMemory(hosts))
@@ -111,13 +111,13 @@ export function benchPlacementScale({ decisions, hostCounts }: PlacementScaleOpt
   for (const hosts of hostCounts.slice(0, 1)) churn(hosts)
 }
 
-function measureSpeed(workload: Workload, hostCount: number, decisions: number): Speed {
-  const fleet = createBenchFleet(hostCount, 1)
+function measureSpeed(workload: Workload, nodeCount: number, decisions: number): Speed {
+  const fleet = createBenchFleet(nodeCount, 1)
   const chooser = createChooser(fleet)
   const next = createStream(fleet, { ...workload.stream, seed: 2 })
-  for (let i = 0; i < workload.before * hostCount; i++) place(fleet, chooser, next())
+  for (let i = 0; i < workload.before * nodeCount; i++) place(fleet, chooser, next())
   const shapes = Array.from({ length: workload.shapes }, next)
-  const count = Math.min(decisions, 3 * hostCount)
+  const count = Math.min(decisions, 3 * nodeCount)
   const requests = Array.from({ length: count }, (_, i) => {
     const request = next()
     const shape = shapes[i % shapes.length] ?? request
@@ -148,7 +148,7 @@ function measureSpeed(workload: Workload, hostCount: number, decisions: number):
 }
 
 /** Decides and applies; whether there was a place. */
-function place(fleet: Fleet, chooser: Chooser, request: MachineRequest): boolean {
+function place(fleet: Fleet, chooser: Chooser, request: VmRequest): boolean {
   const choice = chooser.choose(request)
   if (choice) applyChoice(fleet, request, choice)
   return choice !== null
@@ -162,16 +162,16 @@ function formatSpeed({ p50Us, p999Us, p99Us, perSecond, placed }: Speed): string
 }
 
 function printGrowth(
-  before: { readonly hosts: number; readonly speed: Speed },
-  after: { readonly hosts: number; readonly speed: Speed },
+  before: { readonly nodes: number; readonly speed: Speed },
+  after: { readonly nodes: number; readonly speed: Speed },
 ): void {
-  const hosts = after.hosts / before.hosts
+  const hosts = after.nodes / before.nodes
   const work = before.speed.perSecond / after.speed.perSecond
   print('', `${hosts.toFixed(1)} times the hosts, ${work.toFixed(2)} times the work`)
 }
 
 /** What a fleet with ten machines per host and its chooser hold on to. */
-function measureMemory(hostCount: number): string {
+function measureMemory(nodeCount: number): string {
   setFlagsFromString('--expose-gc')
   const collect = runInNewContext('gc') as () => void
   const held = () => {
@@ -180,12 +180,12 @@ function measureMemory(hostCount: number): string {
     return heapUsed + arrayBuffers
   }
   const before = held()
-  const fleet = createBenchFleet(hostCount, 1)
+  const fleet = createBenchFleet(nodeCount, 1)
   const chooser = createChooser(fleet)
   const next = createStream(fleet, { kind: 'easy', standby: 'Replica', volumes: 1, seed: 2 })
   const empty = held()
   let placed = 0
-  for (let i = 0; i < hostCount * 10; i++) if (place(fleet, chooser, small(next()))) placed++
+  for (let i = 0; i < nodeCount * 10; i++) if (place(fleet, chooser, small(next()))) placed++
   const full = held()
   // Asked once more, so that neither is collected before it was counted.
   if (place(fleet, chooser, small(next()))) placed++
@@ -194,7 +194,7 @@ function measureMemory(hostCount: number): string {
 }
 
 /** A machine of which ten fit every host. */
-function small(request: MachineRequest): MachineRequest {
+function small(request: VmRequest): VmRequest {
   return {
     ...request,
     amounts: request.amounts.map((one) => ({ ...one, amount: Math.ceil(one.amount / 16) })),
@@ -228,14 +228,14 @@ function fill(kind: StreamKind, seed: number): string {
 const DAYS = 60
 
 /** Days of machines that come and go, with a rack that fails every tenth day. */
-function churn(hostCount: number): void {
-  const fleet = createBenchFleet(hostCount, 1)
+function churn(nodeCount: number): void {
+  const fleet = createBenchFleet(nodeCount, 1)
   const chooser = createChooser(fleet)
   const chance = createChance(5)
   const next = createStream(fleet, { kind: 'hard', seed: 6, standby: 'None', volumes: 1 })
-  const requests = new Map<string, MachineRequest>()
+  const requests = new Map<string, VmRequest>()
   const counts = { asked: 0, refused: 0, lost: 0, moved: 0 }
-  const add = (request: MachineRequest) => {
+  const add = (request: VmRequest) => {
     counts.asked++
     if (place(fleet, chooser, request)) requests.set(request.name, request)
     else counts.refused++
@@ -243,7 +243,7 @@ function churn(hostCount: number): void {
   for (let day = 0; day <= DAYS; day++) {
     while (memoryShare(fleet) < 0.75) add(next())
     if (day % 10 === 0) {
-      print(`churn, ${hostCount} hosts, day ${day}`, describeFleet(fleet, counts))
+      print(`churn, ${nodeCount} hosts, day ${day}`, describeFleet(fleet, counts))
       if (day > 0) failRack(fleet, chooser, requests, Math.floor(chance() * 25), counts)
     }
     for (const [name, request] of requests)
@@ -254,8 +254,8 @@ function churn(hostCount: number): void {
   }
 }
 
-function remove(fleet: Fleet, { name, volumes }: MachineRequest): void {
-  fleet.removeMachine(name)
+function remove(fleet: Fleet, { name, volumes }: VmRequest): void {
+  fleet.removeVm(name)
   for (const volume of volumes) fleet.removeVolume(volume.name)
 }
 
@@ -263,13 +263,13 @@ function remove(fleet: Fleet, { name, volumes }: MachineRequest): void {
 function failRack(
   fleet: Fleet,
   chooser: Chooser,
-  requests: Map<string, MachineRequest>,
+  requests: Map<string, VmRequest>,
   rack: number,
   counts: { lost: number; moved: number },
 ): void {
   const domains = fleet.domainsOf('rack')
   const rows = [...domains.keys()].filter((row) => domains[row] === rack)
-  const gone = fleet.machines.values().filter(({ host }) => domains[host] === rack)
+  const gone = fleet.vms.values().filter(({ node }) => domains[node] === rack)
   for (const row of rows) for (const column of [0, 1]) fleet.setCapacity(row, column, 0)
   for (const { name } of gone) {
     const request = requests.get(name)!
@@ -282,7 +282,7 @@ function failRack(
   }
   for (const row of rows)
     for (const [column, name] of ['memory', 'cpu'].entries())
-      fleet.setCapacity(row, column, fleet.hosts[row]!.capacity[name]!)
+      fleet.setCapacity(row, column, fleet.nodes[row]!.capacity[name]!)
 }
 
 function describeFleet(

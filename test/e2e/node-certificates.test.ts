@@ -15,7 +15,7 @@ import { createSigningRequest, signRenewal, validityOf } from '@keelson/shared/p
 import { type Clock, systemRng as rng, systemClock } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { trustOf } from '../../agent/src/connection/identity/enrollment.ts'
+import { trustedCasOf } from '../../agent/src/connection/identity/enrollment.ts'
 import {
   createCredentials,
   createIdentityStore,
@@ -243,14 +243,18 @@ it('names what has not followed, and takes back a node that was left behind', as
   const { csrPem } = createSigningRequest('n1')
   const renew = () => callUnary(channel, EnrollmentServiceService.renewCertificate, { csrPem })
   const { caPem: authorityPem, certificatePem } = await renew()
-  expect(trustOf({ ...old, authorityPem, certificatePem }).issuer).toBe(trustOf(old).issuer)
+  expect(trustedCasOf({ ...old, authorityPem, certificatePem }).issuer).toBe(
+    trustedCasOf(old).issuer,
+  )
 
   await (await client(token)).getCaBundle()
   await backUp('backup')
   expect((await cluster.retireCa({ ignoreNodes: true })).joinTokenIds).toEqual([old.joinTokenId])
   await expect(renew()).rejects.toThrow('its CA was retired')
   await enrollAgain('n1', await joinToken('n1'))
-  expect(trustOf(await identityOf('n1')).trusted).toEqual([(await caStatus()).current!.fingerprint])
+  expect(trustedCasOf(await identityOf('n1')).trusted).toEqual([
+    (await caStatus()).current!.fingerprint,
+  ])
 })
 
 it('restores backups from during and before a rotation', async () => {
@@ -260,7 +264,7 @@ it('restores backups from during and before a rotation', async () => {
   await rotate()
   await backUp('during')
   await cluster.retireCa()
-  await expect.poll(async () => trustOf(await identityOf('n1')).trusted).toHaveLength(1)
+  await expect.poll(async () => trustedCasOf(await identityOf('n1')).trusted).toHaveLength(1)
   await agent.stop()
 
   await restore('during')

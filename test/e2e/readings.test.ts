@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { systemRng } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { createReadingHistory } from '../../coordinator/src/readings/index.ts'
+import { createMetricsHistory } from '../../coordinator/src/readings/index.ts'
 import { startEtcd, type TestEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
 import { access, type Program, start, temporaryDirectory, until } from '../programs/index.ts'
 import { execute } from './cluster.ts'
@@ -77,7 +77,7 @@ it('are drawn after a failover, and after a restart of all coordinators', async 
 
   // What it would have written, had it run last week.
   await first.stop()
-  const history = createReadingHistory(readingsOf(0), systemRng)
+  const history = createMetricsHistory(readingsOf(0), systemRng)
   // This day stays within the last seven even if midnight passes during the test.
   const begin = Math.floor(Date.now() / DAY_MS) * DAY_MS - 5 * DAY_MS
   const told = Array.from({ length: 96 }, (_, quarter) => quarter / 4)

@@ -1,5 +1,5 @@
 /** What managed apps become, held to the definitions that operators publish. */
-import { judgeBy } from '@keelson/shared/apps'
+import { createCrdValidator } from '@keelson/shared/apps'
 import { expect, it } from 'vitest'
 import { everything } from './orders.ts'
 import { OPERATORS, publishedDefinitions } from './published-kinds.ts'
@@ -14,7 +14,7 @@ it.each(OPERATORS)('makes what %s takes', async (operator) => {
   )
   const judged = made.filter(({ object }) => known.includes(`${object.apiVersion} ${object.kind}`))
   expect(judged.length).toBeGreaterThan(0)
-  const judge = judgeBy(definitions)
+  const judge = createCrdValidator(definitions)
   const problems = judged.flatMap(({ by, object }) =>
     judge(object).map((problem) => `${by}: ${object.kind} ${problem}`),
   )

@@ -7,8 +7,8 @@ import { mkdir, rm, symlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { parseInvocation } from '../../agent/src/config/index.ts'
 import {
-  createLibvirtHost,
-  type LibvirtHost,
+  createLibvirtNode,
+  type LibvirtNode,
   makeGuestImage,
 } from '../../agent/src/vms/testing/index.ts'
 import { type EndToEnd, poolDirectory, startEndToEnd } from '../e2e/cluster.ts'
@@ -16,7 +16,7 @@ import { temporaryDirectory, until } from '../programs/index.ts'
 
 /** A cluster of one host that runs machines. */
 export interface GuestCluster extends EndToEnd {
-  readonly libvirt: LibvirtHost
+  readonly libvirt: LibvirtNode
   /** Path of the guest's raw disk of 32 MiB. */
   readonly image: string
   /** Makes a machine of an image from a file; returns when its host says that it runs. */
@@ -31,7 +31,7 @@ export async function startGuestCluster(
   const temporary = await temporaryDirectory()
   const place = (name: string) => join(temporary.path, name)
   const links = spawn('setpriv', ['--pdeathsig', 'KILL', 'unshare', '--net', 'sleep', 'infinity'])
-  const libvirt = await createLibvirtHost(place('libvirt'), links.pid!)
+  const libvirt = await createLibvirtNode(place('libvirt'), links.pid!)
   const flags = ['--libvirt-uri', libvirt.uri, '--device-dir', place('devices')]
   flags.push('--label', 'machine.keelson.io/emulation=true')
   const cluster = await startEndToEnd(programs, [...flags, ...agentFlags])
@@ -75,11 +75,11 @@ export async function startGuestCluster(
 async function shareRun(dataDirectory: string, run: string): Promise<string> {
   const invocation = parseInvocation(['run', '--data', dataDirectory])
   if (invocation.command !== 'run') throw new Error('not a way to run an agent')
-  const { machinesDirectory } = invocation.options
-  const own = join(run, machinesDirectory.replace(/^\/run\//, ''))
+  const { vmsDirectory } = invocation.options
+  const own = join(run, vmsDirectory.replace(/^\/run\//, ''))
   await mkdir(own, { recursive: true })
-  await mkdir(dirname(machinesDirectory), { recursive: true })
-  await rm(machinesDirectory, { recursive: true, force: true })
-  await symlink(own, machinesDirectory)
-  return machinesDirectory
+  await mkdir(dirname(vmsDirectory), { recursive: true })
+  await rm(vmsDirectory, { recursive: true, force: true })
+  await symlink(own, vmsDirectory)
+  return vmsDirectory
 }

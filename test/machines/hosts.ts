@@ -17,11 +17,11 @@ import { createLocalRunner, toolPath } from '@keelson/shared/exec'
 import { createLogger } from '@keelson/shared/logging'
 import { systemClock as clock, createKeyedQueue, systemRng as rng } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
-import { createSimulatedHost } from '../../agent/src/sim/index.ts'
+import { createSimulatedNode } from '../../agent/src/sim/index.ts'
 import { createFakeReplicationNetwork } from '../../agent/src/storage/drbd/index.ts'
-import { openConsoles, openScreens } from '../../agent/src/vms/consoles/index.ts'
+import { createScreenshotCapture, openConsoles } from '../../agent/src/vms/consoles/index.ts'
 import { createVmDriver } from '../../agent/src/vms/driver.ts'
-import { createLibvirtHost, type LibvirtHost } from '../../agent/src/vms/testing/index.ts'
+import { createLibvirtNode, type LibvirtNode } from '../../agent/src/vms/testing/index.ts'
 import { execute } from '../e2e/cluster.ts'
 import { access, start, temporaryDirectory, until } from '../programs/index.ts'
 import { type Ask, askerOf } from './life.ts'
@@ -92,7 +92,7 @@ export async function startGuestHosts(
     symlinkSync('/sys', join(root, 'sysroot/sys'))
     mkdirSync(join(root, 'sysroot/var/lib'), { recursive: true })
     symlinkSync(join(root, 'libvirt/lib'), join(root, 'sysroot/var/lib/libvirt'))
-    let libvirt: LibvirtHost | undefined
+    let libvirt: LibvirtNode | undefined
     const machines = () => ({
       node,
       runner: createLocalRunner(),
@@ -106,7 +106,7 @@ export async function startGuestHosts(
       identityDirectory: root,
       isEmulatorSound,
     })
-    const agent = createSimulatedHost({
+    const agent = createSimulatedNode({
       name: node,
       rack: `rack-${node}`,
       directory: root,
@@ -124,7 +124,8 @@ export async function startGuestHosts(
       itemDrivers: [(context) => createVmDriver(machines(), context)],
       consoles: {
         ...openConsoles(join(root, 'run')),
-        capture: (uid) => openScreens(createLocalRunner(), libvirt!.uri, join(root, 'run'))(uid),
+        capture: (uid) =>
+          createScreenshotCapture(createLocalRunner(), libvirt!.uri, join(root, 'run'))(uid),
       },
     })
     const host: GuestHost = {
@@ -135,7 +136,7 @@ export async function startGuestHosts(
       },
       async boot() {
         writeFileSync(bootId, rng.uuid())
-        libvirt = await createLibvirtHost(join(root, 'libvirt'), links.pid!)
+        libvirt = await createLibvirtNode(join(root, 'libvirt'), links.pid!)
         await agent.start()
       },
     }

@@ -6,7 +6,7 @@ import { writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { toolPath } from '@keelson/shared/exec'
 import { createNamespace } from '../../agent/src/networks/ovn/testing/namespaces.ts'
-import { createLibvirtHost } from '../../agent/src/vms/testing/index.ts'
+import { createLibvirtNode } from '../../agent/src/vms/testing/index.ts'
 import { execute, type Ran } from '../e2e/cluster.ts'
 import { access, temporaryDirectory, until } from '../programs/index.ts'
 import { type Ask, askerOf } from './life.ts'
@@ -54,7 +54,7 @@ export async function startNamespaceNode(): Promise<NamespaceNode> {
   const { path: directory } = started.use(await temporaryDirectory())
   const path = (name: string) => join(directory, name)
   const network = started.adopt(await createNamespace(), (one) => one.stop())
-  const host = started.adopt(await createLibvirtHost(path('libvirt'), network.pid), (one) =>
+  const host = started.adopt(await createLibvirtNode(path('libvirt'), network.pid), (one) =>
     one.stop(),
   )
   host.run('sh', '-ec', SET_UP_NETWORK)

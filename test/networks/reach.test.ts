@@ -3,19 +3,19 @@
  * it exactly those machines reach each other that a small model lets.
  */
 
-import { networks as room } from '@keelson/agent/networks/ovn'
+import { networkModule as room } from '@keelson/agent/networks/ovn'
 import { startRunner } from '@keelson/agent/reconcile'
 import { deriveDesiredState } from '@keelson/coordinator/dispatch'
 import { admitNetworkSpec, admitRouterSpec, tracePackets } from '@keelson/coordinator/kinds'
 import {
+  convergedReport,
   createPopulatedWorld,
-  faithfulReport,
   helloOf,
-  machineSpec,
   NODES,
-  runs,
-  untoldCarriers,
+  pendingAssignments,
+  vmSpec,
   type World,
+  walkRunOptions,
 } from '@keelson/coordinator/testing'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type DesiredItem, NO_RULES, type RouterSpec } from '@keelson/shared/model'
@@ -51,12 +51,12 @@ const step = fc.oneof(
 type Step = typeof step extends fc.Arbitrary<infer S> ? S : never
 
 function tell(world: World): void {
-  const carriers = untoldCarriers(world.state)
+  const carriers = pendingAssignments(world.state)
   if (carriers.length > 0) world.run('TellCarriers', 'hosts', { carriers })
 }
 
 function report(world: World, node: string): void {
-  world.run('RecordObserved', node, { node, observed: faithfulReport(world.state, node) })
+  world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
 }
 
 function perform(world: World, one: Step): void {
@@ -90,7 +90,7 @@ function perform(world: World, one: Step): void {
         ipAddresses: [],
       }))
       const rules = { ...NO_RULES, nodes: [one.host] }
-      const spec = machineSpec({ interfaces, rules })
+      const spec = vmSpec({ interfaces, rules })
       world.run('CreateVirtualMachine', one.machine, {
         name: one.machine,
         labels,
@@ -249,5 +249,5 @@ it('hosts connect exactly the machines that may talk to each other', () => {
     for (const node of HOSTS) report(world, node)
     expect(traced(world)).toEqual(pairs)
   })
-  fc.assert(property, runs(1_000))
+  fc.assert(property, walkRunOptions(1_000))
 })

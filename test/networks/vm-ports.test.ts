@@ -2,8 +2,8 @@
 import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { expect, it, onTestFinished } from 'vitest'
 import { createTestSwitch } from '../../agent/src/networks/bridges/switch-fixture.ts'
-import { linkOf } from '../../agent/src/vms/libvirt/index.ts'
-import { openPlugs } from '../../agent/src/vms/ports.ts'
+import { tapNameOf } from '../../agent/src/vms/libvirt/index.ts'
+import { openVmSwitchPorts } from '../../agent/src/vms/ports.ts'
 
 it("forwards a VM's packets after a restart has replaced its link", async () => {
   const ovs = await createTestSwitch()
@@ -31,10 +31,10 @@ it("forwards a VM's packets after a restart has replaced its link", async () => 
 
   const nic = { bridge: 'br0', macAddress: '02:00:00:00:00:01', port: '' } as InterfaceSpec
   for (const message of ['first start', 'restart']) {
-    await openPlugs(ovs.runner, ovs.socket).plug([nic], new AbortController().signal)
+    await openVmSwitchPorts(ovs.runner, ovs.socket).plug([nic], new AbortController().signal)
     const before = received()
-    addPair(linkOf(nic), 'guest')
+    addPair(tapNameOf(nic), 'guest')
     await expect.poll(broadcast, { message }).toBeGreaterThan(before)
-    ovs.ip('link', 'delete', linkOf(nic))
+    ovs.ip('link', 'delete', tapNameOf(nic))
   }
 })

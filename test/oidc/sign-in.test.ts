@@ -8,7 +8,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } 
 import { runCli } from '../../cli/src/app/index.ts'
 import { createTestTerminal } from '../../cli/src/testing/index.ts'
 import type { Coordinator } from '../../coordinator/src/coordinator.ts'
-import { createSite, send } from '../../coordinator/src/coordinator-fixture.ts'
+import { createCoordinatorTestbed, send } from '../../coordinator/src/coordinator-fixture.ts'
 import { startEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
 import { access, until } from '../programs/index.ts'
 import {
@@ -21,7 +21,7 @@ import {
 import { visitProvider } from './user.ts'
 
 const DISCOVERY = '/.well-known/openid-configuration'
-const site = createSite()
+const site = createCoordinatorTestbed()
 let coordinator: Coordinator
 let provider: TestProvider
 let ca: string

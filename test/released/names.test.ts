@@ -9,7 +9,7 @@ import type { runCli } from '../../cli/src/app/index.ts'
 import { createTestTerminal } from '../../cli/src/testing/index.ts'
 import { deriveDesiredState } from '../../coordinator/src/dispatch/index.ts'
 import { OWNED_KINDS } from '../../coordinator/src/kinds/index.ts'
-import { RECORD_FORMS } from '../../coordinator/src/state/index.ts'
+import { RECORD_SCHEMAS } from '../../coordinator/src/state/index.ts'
 import { createMemoryStore, readAll, restoreBackup } from '../../coordinator/src/store/index.ts'
 import { startCluster as startWithCli } from '../manifests/cluster.ts'
 import { temporaryDirectory } from '../programs/index.ts'
@@ -33,7 +33,7 @@ async function upgradedRecords(): Promise<Records> {
   await restoreBackup(path, store)
   const records = new Map((await readAll(store, '')).records.map(({ key, value }) => [key, value]))
   const info = JSON.parse(records.get('cluster/info')!)
-  info.r.forms.written = RECORD_FORMS.newest
+  info.r.forms.written = RECORD_SCHEMAS.newest
   return records.set('cluster/info', JSON.stringify(info))
 }
 

@@ -9,7 +9,7 @@ import { decodeItem, type ItemKind } from '@keelson/shared/node-items'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadState } from '../../coordinator/src/commit/index.ts'
 import { deriveDesiredState } from '../../coordinator/src/dispatch/index.ts'
-import { untoldOf } from '../../coordinator/src/kinds/index.ts'
+import { staleAssignments } from '../../coordinator/src/kinds/index.ts'
 import type { StateView } from '../../coordinator/src/state/index.ts'
 import { openLmdbStore } from '../../coordinator/src/store/index.ts'
 import { temporaryDirectory } from '../programs/index.ts'
@@ -35,7 +35,7 @@ describe.each(['0.2.0', '0.3.0'])('after an upgrade from %s', (version) => {
     expect(new Set(stored.map(({ kind }) => kind))).toEqual(
       new Set(['machine', 'network', 'router']),
     )
-    expect(untoldOf(state, stored)).toEqual([])
+    expect(staleAssignments(state, stored)).toEqual([])
   })
 
   it('sends a node the same bytes as the release did', () => {

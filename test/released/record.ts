@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { KVService } from '@keelson/shared/etcd-api'
 import { startEtcd } from '../../coordinator/src/store/etcd/fixture.ts'
-import { endOf, rangeRequest } from '../../coordinator/src/store/etcd/transactions.ts'
+import { prefixRangeEnd, rangeRequest } from '../../coordinator/src/store/etcd/transactions.ts'
 import { createEtcdClient } from '../../coordinator/src/store/index.ts'
 import { access, start, temporaryDirectory } from '../programs/index.ts'
 import { askAll, CALLS } from './ask.ts'
@@ -70,7 +70,7 @@ async function inEtcd(checkout: string, from: string, directory: string) {
   await access(context)
   await coordinator.stop()
   const client = await createEtcdClient({ endpoints: [etcd.endpoint] })
-  const range = rangeRequest(client.prefix, { rangeEnd: endOf(client.prefix) })
+  const range = rangeRequest(client.prefix, { rangeEnd: prefixRangeEnd(client.prefix) })
   const { kvs } = await client.call(KVService.range, range)
   client.close()
   return kvs.map(({ key, value }) => [key.toString('utf8'), value.toString('utf8')])

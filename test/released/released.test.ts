@@ -12,7 +12,7 @@ import { createIdentityStore } from '../../agent/src/connection/identity/index.t
 import { openFileLedger } from '../../agent/src/ledger/index.ts'
 import { openRecords } from '../../agent/src/storage/drbd/records.ts'
 import { createFileDriver } from '../../agent/src/storage/pools/file/index.ts'
-import { parseMarks } from '../../agent/src/storage/pools/lvm/tags.ts'
+import { parseLvmTags } from '../../agent/src/storage/pools/lvm/tags.ts'
 import { loadState } from '../../coordinator/src/commit/index.ts'
 import { startCoordinator } from '../../coordinator/src/coordinator.ts'
 import { checkInvariants, RECORD_KINDS, type StateView } from '../../coordinator/src/state/index.ts'
@@ -152,7 +152,7 @@ describe.each(versions)('what version %s has left', (version) => {
     expect(listing.volumes).toEqual([])
     expect((await openRecords(join(path, 'drbd'))).all()).toEqual([DEVICE])
     const { clusterId: cluster, kind, name, uid } = pool
-    const marks = parseMarks(JSON.parse(files['lvm-tags.json']!))
+    const marks = parseLvmTags(JSON.parse(files['lvm-tags.json']!))
     expect(marks).toEqual({ cluster, kind, name, pool: uid })
   })
 })

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { rm, symlink } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { RECORD_FORMS } from '../../coordinator/src/state/index.ts'
+import { RECORD_SCHEMAS } from '../../coordinator/src/state/index.ts'
 import { startGuestCluster } from '../machines/host.ts'
 import { askerOf, untilPhase } from '../machines/life.ts'
 import { temporaryDirectory, until } from '../programs/index.ts'
@@ -58,7 +58,7 @@ await install('keelson-coordinator', NEW)
 cluster.coordinator = cluster.startCoordinator()
 await expectSameGuest('new coordinator, old agent')
 await until('the new schema version', async () =>
-  JSON.stringify(await ask('event list')).includes(`schema version ${RECORD_FORMS.newest}`)
+  JSON.stringify(await ask('event list')).includes(`schema version ${RECORD_SCHEMAS.newest}`)
     ? true
     : undefined,
 )

@@ -16,11 +16,11 @@ import {
 import { decodeItem } from '@keelson/shared/node-items'
 import { summarizeStored } from '../../agent/src/ledger/index.ts'
 import { readBridgeSpec } from '../../agent/src/networks/bridges/spec.ts'
-import { readDocument } from '../../agent/src/networks/ovn/desired-state.ts'
+import { readDesiredNetworking } from '../../agent/src/networks/ovn/desired-state.ts'
 import { readDesiredVm } from '../../agent/src/vms/spec.ts'
 import type { Term } from '../../coordinator/src/api/index.ts'
 import type { AgentSession } from '../../coordinator/src/dispatch/index.ts'
-import { drbdOf, faithfulReport, helloOf } from '../../coordinator/src/testing/index.ts'
+import { convergedReport, drbdOf, helloOf } from '../../coordinator/src/testing/index.ts'
 import { replicationState } from '../../coordinator/src/testing/replicated.ts'
 import type { BackupStore } from './backup-store.ts'
 
@@ -114,7 +114,7 @@ export function createTestAgent(
   }
 
   function observe({ pipeline }: Term): ObservedState {
-    const storage = faithfulReport(pipeline.state, node, { ...desired!, items: [] })
+    const storage = convergedReport(pipeline.state, node, { ...desired!, items: [] })
     const jobs = backupStore.report(desired!)
     const replicas = storage.replicas.map((replica, index) => {
       const replication = apart.size > 0 && replicationState(desired!.replicas[index]!, { apart })
@@ -206,7 +206,7 @@ function validate(desired: DesiredState): void {
   const mayBeTooLarge = JSON.stringify(desired).length * 6 > MESSAGE_LIMIT_BYTES
   if (mayBeTooLarge && messageBytes(desired) > MESSAGE_LIMIT_BYTES)
     throw new Error('the desired state does not fit in a message')
-  const { refusals, unreached } = readDocument(desired.items ?? [], desired.node)
+  const { refusals, unreached } = readDesiredNetworking(desired.items ?? [], desired.node)
   const [problem] = [...refusals.values(), ...unreached.values()]
   if (problem) throw new Error(problem)
 }

@@ -3,7 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Identity } from '@keelson/shared/pki'
 import { seededRng } from '@keelson/shared/runtime'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { nameOf } from '../../coordinator/src/api/access.ts'
+import { rpcMethodName } from '../../coordinator/src/api/access.ts'
 import { mayCallMethod, NO_COORDINATOR, servedMethods } from '../../coordinator/src/api/fixture.ts'
 import { DEFAULT_RETENTION } from '../../coordinator/src/audit/index.ts'
 import { type AuditedApi, adminOf, auditedApi } from './audited.ts'
@@ -33,7 +33,7 @@ it('records every RPC that a viewer may not call, and its denial', async () => {
   let count = 0
   for (const served of [...servedMethods(NO_COORDINATOR).values()].flat()) {
     if (await mayCallMethod(served, VIEWER)) continue
-    const method = nameOf(served[0].path)
+    const method = rpcMethodName(served[0].path)
     // Otherwise flood control would summarize these calls.
     if (count % 30 === 29) await cluster.wait(60)
     await call(method, {}, VIEWER).catch(ignore)

@@ -8,10 +8,14 @@ import type { CallContext } from '@keelson/shared/grpc'
 import type { AuditEntry } from '@keelson/shared/model'
 import type { Identity } from '@keelson/shared/pki'
 import { seededRng } from '@keelson/shared/runtime'
-import { nameOf } from '../../coordinator/src/api/access.ts'
+import { rpcMethodName } from '../../coordinator/src/api/access.ts'
 import { servedMethods } from '../../coordinator/src/api/fixture.ts'
-import { createRateLimit, createRecorder, intercepted } from '../../coordinator/src/api/index.ts'
-import { askHere } from '../../coordinator/src/aside/index.ts'
+import {
+  createRateLimit,
+  createRecorder,
+  withInterceptors,
+} from '../../coordinator/src/api/index.ts'
+import { runQueryInline } from '../../coordinator/src/aside/index.ts'
 import { openUploads } from '../../coordinator/src/uploads/index.ts'
 import type { TestCluster } from './cluster.ts'
 
@@ -34,10 +38,12 @@ export function auditedApi(cluster: TestCluster, perSecond = 0): AuditedApi {
   const limit = createRateLimit(clock, perSecond, () => undefined)
   const uploads = openUploads(join(tmpdir(), `keelson-uploads-${randomUUID()}`), 0)
   const services = servedMethods(
-    { ask: askHere, clock, current: term, library: new Map(), rng: seededRng(7), uploads },
-    (server) => intercepted(server, { limit, recorder }),
+    { ask: runQueryInline, clock, current: term, library: new Map(), rng: seededRng(7), uploads },
+    (server) => withInterceptors(server, { limit, recorder }),
   )
-  const methods = new Map([...services.values()].flat().map((one) => [nameOf(one[0].path), one]))
+  const methods = new Map(
+    [...services.values()].flat().map((one) => [rpcMethodName(one[0].path), one]),
+  )
   const call: AuditedApi['call'] = async (
     name,
     json,

@@ -1,7 +1,7 @@
 /** The life of a volume's backups in a whole coordinator: chains, faults and cleanup. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { asRestored } from '../../coordinator/src/offline.ts'
-import { promisableBytes } from '../../coordinator/src/placement/index.ts'
+import { provisionableBytes } from '../../coordinator/src/placement/index.ts'
 import { type BackupCluster, SECRETS, startBackupCluster } from './backup-cluster.ts'
 import { vm } from './examples.ts'
 
@@ -82,9 +82,9 @@ describe('a chain', () => {
   })
 
   it('gives up its base if the pool has no space for another snapshot', async () => {
-    const candidate = cluster.state.hosts.candidates()[0]!
+    const candidate = cluster.state.nodeIndex.candidates()[0]!
     const { spec } = candidate.pool
-    const sizeBytes = Math.floor((promisableBytes(candidate) * 0.4) / MIB) * MIB
+    const sizeBytes = Math.floor((provisionableBytes(candidate) * 0.4) / MIB) * MIB
     await cluster.call('CreateVolume', { name: 'big', spec: { sizeBytes, nodes: [spec.node] } })
     for (const name of ['a', 'b']) expect(await cluster.backUp(name, { volume: 'big' })).toBe(1)
   })
@@ -165,8 +165,10 @@ describe('a backup', () => {
 
   it('reads another replica if the preferred pool has no space for a snapshot', async () => {
     const [full, other] = cluster.state.volumes.get('data')!.status.replicas
-    const pool = cluster.state.hosts.candidates().find((one) => one.pool.spec.node === full!.node)!
-    const sizeBytes = Math.floor(promisableBytes(pool) / MIB) * MIB
+    const pool = cluster.state.nodeIndex
+      .candidates()
+      .find((one) => one.pool.spec.node === full!.node)!
+    const sizeBytes = Math.floor(provisionableBytes(pool) / MIB) * MIB
     await cluster.call('CreateVolume', { name: 'big', spec: { sizeBytes, nodes: [full!.node] } })
     expect([await cluster.backUp('a'), reader('a')]).toEqual([1, other!.node])
   })

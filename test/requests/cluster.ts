@@ -10,11 +10,11 @@ import { createLogger } from '@keelson/shared/logging'
 import type { Finding } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
-import { nameOf } from '../../coordinator/src/api/access.ts'
+import { rpcMethodName } from '../../coordinator/src/api/access.ts'
 import { servedMethods } from '../../coordinator/src/api/fixture.ts'
 import type { Term } from '../../coordinator/src/api/index.ts'
 import type { ApiOptions } from '../../coordinator/src/api/serve.ts'
-import { askHere } from '../../coordinator/src/aside/index.ts'
+import { runQueryInline } from '../../coordinator/src/aside/index.ts'
 import type { StateView } from '../../coordinator/src/state/index.ts'
 import { createMemoryDisk, openMemoryStore, readAll } from '../../coordinator/src/store/index.ts'
 import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/terms.ts'
@@ -153,13 +153,15 @@ function serve(parts: Pick<ApiOptions, 'clock' | 'rng' | 'current' | 'uploads'>)
   const services = servedMethods({
     ...parts,
     address: () => 'c1:7443',
-    ask: askHere,
+    ask: runQueryInline,
     caExpiresAt: () => Date.UTC(2100, 0),
     library: new Map(),
     startMs: () => 1,
     version: '1',
   })
-  const methods = new Map([...services.values()].flat().map((one) => [nameOf(one[0].path), one]))
+  const methods = new Map(
+    [...services.values()].flat().map((one) => [rpcMethodName(one[0].path), one]),
+  )
   const { signal } = new AbortController()
   return async (name, request, tenant) => {
     const [method, handle] = methods.get(name)!

@@ -1,7 +1,7 @@
 /** What has to hold after every accepted request, beside what the agents validate. */
 import { checkName, isWithin, type ObjectMeta } from '@keelson/shared/model'
 import { isImageCopy } from '../../coordinator/src/kinds/image-copy/index.ts'
-import { balancedMachines } from '../../coordinator/src/kinds/index.ts'
+import { backendVms } from '../../coordinator/src/kinds/index.ts'
 import type { RecordTypes, StateView } from '../../coordinator/src/state/index.ts'
 import type { TestCluster } from './cluster.ts'
 import { RESOURCES } from './random-requests.ts'
@@ -41,7 +41,7 @@ function frontsOf(state: StateView, vm: string): readonly string[] {
     .flatMap(({ status }) => status.floatingAddresses)
     .filter(({ virtualMachine }) => virtualMachine === vm)
   const balancers = [...state.table('loadBalancer').values()]
-    .filter((balancer) => balancedMachines(state, balancer).some(({ name }) => name === vm))
+    .filter((balancer) => backendVms(state, balancer).some(({ name }) => name === vm))
     .map(({ status }) => status)
   return [...floating, ...balancers].map(({ address }) => address)
 }

@@ -1,7 +1,7 @@
 /** Planned rebalances, carried out while VMs run and other controllers act on the same volumes. */
 import type { MoveStatus, RebalancePlan } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { faithfulReport } from '../../coordinator/src/testing/index.ts'
+import { convergedReport } from '../../coordinator/src/testing/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { vm } from './examples.ts'
 
@@ -54,7 +54,7 @@ it("moves a replica to its tie-breaker's node, whose last report is still in fli
   await cluster.call('CreateVolume', { name: 'data', ...VOLUME })
   const { replicas } = cluster.state.volumes.get('data')!.status
   const { node } = replicas.find(({ role }) => role === 'TieBreaker')!
-  const observed = faithfulReport(cluster.state, node)
+  const observed = convergedReport(cluster.state, node)
   const move = { volume: 'data', fromNode: replicas[0]!.node, toNode: node, toPool: '' }
   const { outcome } = await pipeline.submit(admission.plain('MoveReplica', 'test', move))
   await pipeline.submit(admission.plain('RecordObserved', 'test', { node, observed }))

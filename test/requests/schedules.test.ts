@@ -74,7 +74,7 @@ async function drainNodeOf(volume: string): Promise<void> {
   const drain = (await cluster.call('DrainNode', { name: node })) as { steps: unknown[] }
   expect(drain).toMatchObject({ blockers: [] })
   await cluster.wait(30)
-  expect([...cluster.state.hosts.volumesOn(node)]).toEqual([])
+  expect([...cluster.state.nodeIndex.volumesOn(node)]).toEqual([])
   // A node with nothing but a restore test's volume has no moves, and so no operation.
   const drains = [...cluster.state.operations.values()].filter(({ kind }) => kind === 'NodeDrain')
   expect(drains.map(({ phase }) => phase)).toEqual(drain.steps.length > 0 ? ['Succeeded'] : [])
@@ -227,7 +227,7 @@ describe.each(['snapshot', 'upload'])('a scheduled backup with a slow %s', (step
     await drainNodeOf('data')
     const message = `cancelled for the drain of ${node}`
     expect(cluster.status(name)).toMatchObject({ phase: 'Failed', message })
-    expect([cluster.state.hosts.snapshotsOn(node).size, cluster.store.manifests.size]).toEqual([
+    expect([cluster.state.nodeIndex.snapshotsOn(node).size, cluster.store.manifests.size]).toEqual([
       0, 0,
     ])
     setSlow(false)
@@ -287,7 +287,7 @@ it.each([
   await cluster.settle()
   await finishRun()
   expect(statusOf().lastRun).toMatchObject({ sequence: 1, succeeded: 1, failed: 0 })
-  expect([...cluster.state.hosts.volumesOn(node)]).toEqual([])
+  expect([...cluster.state.nodeIndex.volumesOn(node)]).toEqual([])
 })
 
 it('scheduled snapshots expire, and block neither a drain nor a deletion', async () => {

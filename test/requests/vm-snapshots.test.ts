@@ -4,9 +4,9 @@ import { VirtualMachineSpec } from '@keelson/shared/api'
 import { virtualMachineSpecCodec } from '@keelson/shared/codec'
 import { EXPENDABLE_LABEL, type ObservedState, type VirtualMachine } from '@keelson/shared/model'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { seedOf } from '../../coordinator/src/kinds/cloud-init/index.ts'
+import { buildCloudInitSeed } from '../../coordinator/src/kinds/cloud-init/index.ts'
 import { vmSpec } from '../../coordinator/src/kinds/vm/desired-item.ts'
-import { faithfulReport } from '../../coordinator/src/testing/index.ts'
+import { convergedReport } from '../../coordinator/src/testing/index.ts'
 import type { TestAgent } from './agent.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { network, nic, vm } from './examples.ts'
@@ -71,7 +71,7 @@ async function reportInstead(
 ): Promise<void> {
   const { admission, pipeline } = cluster.term()
   const node = getVm().status.node || getVm().status.lastNode!
-  const usual = faithfulReport(cluster.state, node)
+  const usual = convergedReport(cluster.state, node)
   const observed = { ...usual, ...change(usual) }
   await pipeline.submit(admission.plain('RecordObserved', `node/${node}`, { node, observed }))
 }
@@ -142,7 +142,7 @@ describe.each([
     expect(copy.status.phase).toBe('Running')
     for (const field of ['macAddress', 'ipAddresses'] as const)
       expect(copy.status.interfaces[0]![field]).not.toEqual(source.status.interfaces[0]![field])
-    const metaData = JSON.parse(seedOf(cluster.state, copy)!['meta-data']!)
+    const metaData = JSON.parse(buildCloudInitSeed(cluster.state, copy)!['meta-data']!)
     expect(metaData['instance-id']).not.toBe(source.meta.uid)
     expect(metaData['local-hostname']).toBe('copy')
     expect(ids('snapshot')).toEqual([])

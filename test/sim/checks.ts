@@ -91,7 +91,7 @@ export function checkLosses(world: World, losses: readonly Loss[]): string[] {
   const { state } = world.coordinator()!().pipeline
   return losses.flatMap(({ host, uid }) => {
     const problems = host.lostData()
-    const name = state.hosts.snapshotByUid(uid)
+    const name = state.nodeIndex.snapshotByUid(uid)
     const replicas = state.snapshots.get(name ?? '')?.status.replicas ?? []
     const replica = replicas.find(({ node }) => node === host.name)
     if (replica?.phase !== 'Failed' || !replica.message.includes('not taken again'))
@@ -140,13 +140,15 @@ function checkDisks(world: World): string[] {
   const problems: string[] = []
   for (const host of world.hosts) {
     const wanted = new Map<string, string>()
-    for (const name of state.hosts.volumesOn(host.name)) {
+    for (const name of state.nodeIndex.volumesOn(host.name)) {
       const volume = state.volumes.get(name)!
       const replica = volume.status.replicas.find(({ node }) => node === host.name)
       if (replica && isDiskful(replica)) wanted.set(contentUidOf(volume), name)
     }
     const snapshots = new Set(
-      [...state.hosts.snapshotsOn(host.name)].map((name) => state.snapshots.get(name)!.meta.uid),
+      [...state.nodeIndex.snapshotsOn(host.name)].map(
+        (name) => state.snapshots.get(name)!.meta.uid,
+      ),
     )
     for (const pool of host.disk.pools.values()) {
       for (const volume of pool.volumes.values()) {

@@ -19,7 +19,7 @@ export async function runEngine(world: World, signal: AbortSignal): Promise<void
   try {
     for (;;) {
       await sleep(clock, 500 + rng.next() * 2_000, signal)
-      for (const machine of machinesOf(world)) {
+      for (const machine of vmsOf(world)) {
         const { name } = machine.meta
         const told = carryOn(rng, guests, isAlive, machine)
         await request(world, ({ admission }) =>
@@ -33,7 +33,7 @@ export async function runEngine(world: World, signal: AbortSignal): Promise<void
 }
 
 /** Every second one, as the coordinator knows them; none while there is no coordinator. */
-function machinesOf(world: World): VirtualMachine[] {
+function vmsOf(world: World): VirtualMachine[] {
   const machines = world.state()?.virtualMachines.values() ?? []
   return [...machines].filter(({ meta }) => /[02468]$/.test(meta.name))
 }

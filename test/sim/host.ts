@@ -3,8 +3,8 @@
 import { type Session, startSession } from '@keelson/agent/connection/session'
 import { createMemoryLedger, type Ledger } from '@keelson/agent/ledger'
 import { simulateBridges } from '@keelson/agent/networks/bridges'
-import { networks } from '@keelson/agent/networks/ovn'
-import type { FakeReplicationHost, FakeReplicationNetwork } from '@keelson/agent/storage/drbd'
+import { networkModule } from '@keelson/agent/networks/ovn'
+import type { FakeReplicationNetwork, FakeReplicationNode } from '@keelson/agent/storage/drbd'
 import {
   createFakeDisk,
   createFakeStorage,
@@ -51,7 +51,7 @@ export interface SimulatedHost {
   readonly name: string
   readonly disk: FakeDisk
   /** The host's replicated devices, whether its agent runs or not. */
-  readonly replicated: FakeReplicationHost
+  readonly replicated: FakeReplicationNode
   /** Chance that a call to the disk fails, before or after its effect. */
   diskFaults: number
   /** The command that lets the host in. */
@@ -152,7 +152,7 @@ export function createHost(options: HostOptions): SimulatedHost {
         driver,
         replication,
         transfers: options.transfers.transport(name, disk),
-        itemDrivers: [() => bridges, networks.simulated!({ node: name, links: DEVICES })],
+        itemDrivers: [() => bridges, networkModule.simulated!({ node: name, links: DEVICES })],
         abilities: { replication: true, poolKinds: new Set(['FILE', 'FILE_THIN']) },
         desired: () => ledger.current(),
         async recordMade(items) {
@@ -192,7 +192,7 @@ export function createHost(options: HostOptions): SimulatedHost {
             reconciler.trigger()
           },
           sections: () => [],
-          freshReadings: () => undefined,
+          freshMetrics: () => undefined,
           observed: () => reconciler.observed(),
         },
       })

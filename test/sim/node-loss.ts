@@ -1,6 +1,6 @@
 /** Destroys a node for good, and plays the administrator who cleans up afterward. */
 import { sleep } from '@keelson/shared/runtime'
-import { lossesWith } from '../../coordinator/src/kinds/node/forget.ts'
+import { nodeLossImpact } from '../../coordinator/src/kinds/node/forget.ts'
 import { type Expectations, request } from './request.ts'
 import type { World } from './world.ts'
 
@@ -29,15 +29,15 @@ export async function deleteLostNode(
   node: string,
 ): Promise<void> {
   const state = world.state()!
-  const { lost } = lossesWith(state, node)
+  const { lost } = nodeLossImpact(state, node)
   world.note(`deleting ${node}, which loses ${lost.join(', ') || 'nothing'}`)
   // A volume that the node never created has no data, so its loss is not announced.
-  const neverCreated = [...state.hosts.volumesOn(node)].filter((name) =>
+  const neverCreated = [...state.nodeIndex.volumesOn(node)].filter((name) =>
     state.volumes.get(name)!.status.replicas.every((one) => one.node === node),
   )
   const volumes = [...new Set([...lost.filter((name) => state.volumes.has(name)), ...neverCreated])]
-  const vms = volumes.flatMap((name) => [...state.hosts.machinesOf(name)])
-  const snapshots = volumes.flatMap((name) => [...state.hosts.snapshotsOf(name)])
+  const vms = volumes.flatMap((name) => [...state.nodeIndex.vmsOf(name)])
+  const snapshots = volumes.flatMap((name) => [...state.nodeIndex.snapshotsOf(name)])
   const gone = new Set([...volumes, ...vms, ...snapshots])
   for (const [name, expectation] of expectations)
     if (gone.has(name) || lost.includes(`snapshot/${name}`) || name.startsWith(`${node}/`))

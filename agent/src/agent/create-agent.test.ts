@@ -3,7 +3,7 @@ import {
   type AgentMessage,
   type CoordinatorMessage,
   type DesiredState,
-  NO_READINGS,
+  NO_METRICS,
 } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
@@ -49,7 +49,7 @@ function setup(disk: FakeDisk, ledger = createMemoryLedger('n1'), reachable = tr
   const clock = createFakeClock({ now: 0 })
   const heard: AgentMessage[] = []
   let peer: MemoryPeer | undefined
-  let readings = 0
+  let metrics = 0
   const agent = createAgent({
     node: 'n1',
     facts: {
@@ -75,8 +75,8 @@ function setup(disk: FakeDisk, ledger = createMemoryLedger('n1'), reachable = tr
     inventory: () => ({
       current: () => undefined,
       readings: () => {
-        readings++
-        return { node: 'n1', collectedAt: clock.now(), ...NO_READINGS }
+        metrics++
+        return { node: 'n1', collectedAt: clock.now(), ...NO_METRICS }
       },
       stop: async () => undefined,
     }),
@@ -84,7 +84,7 @@ function setup(disk: FakeDisk, ledger = createMemoryLedger('n1'), reachable = tr
     rng: seededRng(1),
     log: createLogger({ process: 'agent', level: 'silent' }),
   })
-  return { agent, clock, heard, peer: () => peer, readings: () => readings }
+  return { agent, clock, heard, peer: () => peer, readings: () => metrics }
 }
 
 describe('an agent', () => {
@@ -172,9 +172,9 @@ describe('an agent', () => {
     heard.length = 0
     await clock.advance(60_000)
     expect(new Set(heard.map(({ type }) => type))).toEqual(new Set(['heartbeat']))
-    const withReadings = heard.filter((message) => 'readings' in message)
+    const withMetrics = heard.filter((message) => 'readings' in message)
     expect(heard).toHaveLength(30)
-    expect(withReadings).toHaveLength(readings())
+    expect(withMetrics).toHaveLength(readings())
     expect(readings()).toBe(4)
     await agent.stop()
   })

@@ -19,25 +19,25 @@ import { type Ledger, summarizeStored } from '../ledger/index.ts'
 import type { CreateDriver } from '../reconcile/index.ts'
 import type { PoolKeys } from '../storage/pools/index.ts'
 import {
-  type Abilities,
-  configOf,
   type DiskTools,
   type ReconcilerStatus,
   type StepTools,
+  type StorageCapabilities,
   startReconciler,
+  toPoolConfig,
 } from '../storage/volumes/index.ts'
 import { deferInventory } from './deferred-inventory.ts'
 import type { InventorySource } from './inventory-source.ts'
 
 /** The node's fields of the Hello message, except those that come from the ledger. */
-export type HostFacts = Omit<Hello, 'node' | 'ledgerGeneration' | 'clusterId'>
+export type NodeFacts = Omit<Hello, 'node' | 'ledgerGeneration' | 'clusterId'>
 
 /** What an agent is made of. */
-export interface AgentParts extends StepTools {
+export interface AgentDeps extends StepTools {
   readonly node: string
-  readonly facts: HostFacts
+  readonly facts: NodeFacts
   readonly ledger: Ledger
-  readonly abilities: Abilities
+  readonly abilities: StorageCapabilities
   /** Absent where nothing can be done to disks. */
   readonly disks?: DiskTools | undefined
   /** Drivers of VMs, networks and the other node items. */
@@ -83,12 +83,12 @@ export interface Agent {
 }
 
 /** How often a heartbeat includes metrics. */
-const READINGS_MS = 15_000
+const METRICS_MS = 15_000
 
 /** Starts an agent, which manages its node immediately and connects as soon as it can. */
-export function createAgent(parts: AgentParts): Agent {
+export function createAgent(deps: AgentDeps): Agent {
   const { clock, driver, facts, findHolders, ledger, log, makeFilesystem, node, replication, rng } =
-    parts
+    deps
   const steady = createSteadyClock(clock)
   let readAt: number | undefined
   let session: Session | undefined
@@ -99,10 +99,10 @@ export function createAgent(parts: AgentParts): Agent {
     driver,
     replication,
     makeFilesystem,
-    transfers: parts.transfers,
-    abilities: parts.abilities,
-    disks: parts.disks,
-    itemDrivers: parts.itemDrivers,
+    transfers: deps.transfers,
+    abilities: deps.abilities,
+    disks: deps.disks,
+    itemDrivers: deps.itemDrivers,
     desired: ledger.current,
     isCurrent() {
       const status = session?.status()
@@ -115,7 +115,7 @@ export function createAgent(parts: AgentParts): Agent {
     onChange: () => session?.poke(),
   })
   const inventory = deferInventory(
-    () => parts.inventory(() => session?.poke()),
+    () => deps.inventory(() => session?.poke()),
     () => !ledger.current()?.replicas.length || reconciler.isIdle(),
     steady,
   )
@@ -142,25 +142,25 @@ export function createAgent(parts: AgentParts): Agent {
       reconciler.trigger()
     },
     sections: () => inventory.current()?.sections ?? [],
-    freshReadings() {
-      if (readAt !== undefined && steady.now() - readAt < READINGS_MS) return undefined
-      const readings = inventory.readings()
-      if (readings) readAt = steady.now()
-      return readings
+    freshMetrics() {
+      if (readAt !== undefined && steady.now() - readAt < METRICS_MS) return undefined
+      const metrics = inventory.readings()
+      if (metrics) readAt = steady.now()
+      return metrics
     },
     observed: reconciler.observed,
     async usePoolKey({ poolUid, recoveryKey }) {
       const desired = ledger.current()
       const pool = desired?.pools.find(({ uid }) => uid === poolUid)
-      if (!desired || !pool?.encrypted || !parts.poolKeys)
+      if (!desired || !pool?.encrypted || !deps.poolKeys)
         throw new KeelsonError('NOT_FOUND', `node ${node} has no such encrypted pool`)
-      if (recoveryKey === undefined) return parts.poolKeys.reveal(configOf(desired, pool))
-      await parts.poolKeys.unlock(configOf(desired, pool), recoveryKey)
+      if (recoveryKey === undefined) return deps.poolKeys.reveal(toPoolConfig(desired, pool))
+      await deps.poolKeys.unlock(toPoolConfig(desired, pool), recoveryKey)
       log.info({ pool: pool.name }, 'pool unlocked with its recovery key')
       reconciler.trigger()
       return ''
     },
-    ...(parts.consoles && { consoles: parts.consoles }),
+    ...(deps.consoles && { consoles: deps.consoles }),
     ...(findHolders && {
       async holdersOf(uids) {
         const replicas = uids.flatMap((uid) => reconciler.observed()?.replicas.get(uid) ?? [])
@@ -170,7 +170,7 @@ export function createAgent(parts: AgentParts): Agent {
     }),
   }
   if (ledger.damage) log.error({ err: ledger.damage }, 'the ledger is damaged')
-  const { limits, transport } = parts
+  const { limits, transport } = deps
   const started = startSession({
     transport,
     content,

@@ -1,6 +1,6 @@
 import type { CommandRunner } from '@keelson/shared/exec'
 import { expect, it } from 'vitest'
-import { createDyingRunner } from './dying-runner.ts'
+import { createCrashingRunner } from './dying-runner.ts'
 
 it('dies instead of starting the command that was counted out', async () => {
   const log: string[] = []
@@ -10,7 +10,7 @@ it('dies instead of starting the command that was counted out', async () => {
       return { stdout: '', stderr: '', exitCode: 0, durationMs: 0 }
     },
   }
-  const dying = createDyingRunner(runner, 2, () => log.push('died'))
+  const dying = createCrashingRunner(runner, 2, () => log.push('died'))
   for (const file of ['a', 'b', 'c']) await dying.run({ file, args: [], timeoutMs: 1 })
   expect(log).toEqual(['a', 'died', 'b', 'c'])
 })

@@ -7,7 +7,7 @@ import type { CommandRunner } from '@keelson/shared/exec'
  * Kills this process without cleanup instead of starting the `count`th command. Every change to the
  * node is made by a command, so a test that counts up reaches every state that a crash can leave.
  */
-export function createDyingRunner(
+export function createCrashingRunner(
   runner: CommandRunner,
   count: number,
   kill: () => void = () => process.kill(process.pid, 'SIGKILL'),

@@ -8,8 +8,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { parseInvocation, type RunOptions } from '../config/index.ts'
 import { startTestCoordinator, type TestCoordinator } from '../connection/identity/fixture.ts'
 import type { Agent } from './create-agent.ts'
-import { readCapabilities, readHostFacts } from './facts.ts'
-import { startHostAgent } from './host-agent.ts'
+import { readCapabilities, readNodeFacts } from './facts.ts'
+import { startNodeAgent } from './host-agent.ts'
 
 const log = createLogger({ process: 'agent', level: 'silent' })
 /** With real tools, the agent would load and offer DRBD wherever the kernel has it. */
@@ -42,7 +42,7 @@ function optionsOf(more: readonly string[] = [], token = coordinator.token) {
 }
 
 async function start(options: RunOptions): Promise<Agent> {
-  const agent = await startHostAgent(options, parts)
+  const agent = await startNodeAgent(options, parts)
   running.push(agent)
   return agent
 }
@@ -115,7 +115,7 @@ describe('what a host says of itself', () => {
       await mkdir(join(root, path, '..'), { recursive: true })
       await writeFile(join(root, path), text)
     }
-    expect(readHostFacts(root)).toMatchObject({
+    expect(readNodeFacts(root)).toMatchObject({
       bootId: 'boot-1',
       os: 'Debian GNU/Linux 12 (bookworm), Linux 6.1.0',
       memoryBytes: 2 ** 20,

@@ -33,7 +33,7 @@ import {
 } from '../connection/identity/index.ts'
 import { createGrpcTransport } from '../connection/transport/index.ts'
 import { realDrivers } from '../drivers/index.ts'
-import { createHostDisks } from '../hardware/disk-tools/index.ts'
+import { createNodeDiskTools } from '../hardware/disk-tools/index.ts'
 import { createSysReader, type InventoryWatch, startInventory } from '../hardware/index.ts'
 import { openFileLedger, readLedgerFile, requiresEncryption } from '../ledger/index.ts'
 import { createPortCounters } from '../networks/ovn/index.ts'
@@ -41,18 +41,18 @@ import { openWireguard } from '../networks/wireguard/index.ts'
 import type { NodePluginOptions } from '../storage/csi/index.ts'
 import { ensureFilesystem, findHolders, installUdevRules } from '../storage/pools/index.ts'
 import { createTlsTransport } from '../storage/transfer/index.ts'
-import { openConsoles, openScreens } from '../vms/consoles/index.ts'
-import { createMachineUse } from '../vms/index.ts'
+import { createScreenshotCapture, openConsoles } from '../vms/consoles/index.ts'
+import { createVmUsageSource } from '../vms/index.ts'
 import { type Agent, createAgent } from './create-agent.ts'
-import { createDyingRunner } from './dying-runner.ts'
-import { AGENT_VERSION, readHostFacts } from './facts.ts'
-import { addressTowards, openHostReplication } from './host-replication.ts'
-import { openHostStorage } from './host-storage.ts'
+import { createCrashingRunner } from './dying-runner.ts'
+import { AGENT_VERSION, readNodeFacts } from './facts.ts'
+import { findSourceAddress, openNodeReplication } from './host-replication.ts'
+import { openNodeStorage } from './host-storage.ts'
 import { createLoggedRunner } from './logged-runner.ts'
 import { prepareRuntimeDirectory } from './runtime-directory.ts'
 
 /** Dependencies that the process provides to its agent. */
-export interface HostParts {
+export interface NodeAgentDeps {
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Logger
@@ -69,13 +69,13 @@ const PODS_WAIT_MS = 5_000
  * Starts this node's agent. Throws FAILED_PRECONDITION if the data directory is in use by another
  * agent or belongs to another node, and on the first start without a join token.
  */
-export async function startHostAgent(options: RunOptions, parts: HostParts): Promise<Agent> {
+export async function startNodeAgent(options: RunOptions, deps: NodeAgentDeps): Promise<Agent> {
   const { dataDirectory } = options
   await mkdir(dataDirectory, { recursive: true, mode: 0o700 })
   await chmod(dataDirectory, 0o700)
   const lock = await acquireFileLock(join(dataDirectory, 'lock'), { waitMs: LOCK_WAIT_MS })
   try {
-    const agent = await assemble(options, parts)
+    const agent = await assemble(options, deps)
     return {
       ...agent,
       async stop() {
@@ -89,15 +89,15 @@ export async function startHostAgent(options: RunOptions, parts: HostParts): Pro
   }
 }
 
-async function assemble(options: RunOptions, parts: HostParts): Promise<Agent> {
-  const { clock, rng, log } = parts
+async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent> {
+  const { clock, rng, log } = deps
   const { dataDirectory, deviceDirectory, labels, sysroot } = options
   const addressBook = openAddressBook(options.servers, join(dataDirectory, 'coordinators'), (err) =>
     log.warn({ err }, "cannot save the coordinators' addresses"),
   )
   const coordinators = { addressBook, servers: options.servers }
   const servers = [...options.servers, ...addressBook.learned()]
-  const { libvirtUri, machinesDirectory, networksDirectory } = options
+  const { libvirtUri, vmsDirectory, networksDirectory } = options
   const store = createIdentityStore(dataDirectory, rng)
   const identity = await store.load().catch((error) => {
     // Volumes do not depend on the identity: they are still served, and only enrollment fails.
@@ -112,13 +112,13 @@ async function assemble(options: RunOptions, parts: HostParts): Promise<Agent> {
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not joined a cluster`, {
       details: JOIN_ADVICE,
     })
-  const runner = parts.runner ?? createHostRunner(options, clock, log)
+  const runner = deps.runner ?? createNodeRunner(options, clock, log)
   await prepareNode(options, runner, log)
   const places = { runner, clock, dataDirectory, deviceDirectory }
   const wireguard = await openWireguard(ledger, { ...places, node, servers, sysroot })
-  const { driver, missing, poolKeys, poolKinds } = await openHostStorage(places)
+  const { driver, missing, poolKeys, poolKinds } = await openNodeStorage(places)
   let running: Agent | undefined
-  const replication = await openHostReplication({
+  const replication = await openNodeReplication({
     ...places,
     rng,
     log,
@@ -139,7 +139,7 @@ async function assemble(options: RunOptions, parts: HostParts): Promise<Agent> {
   })
   const transport = createGrpcTransport({ ...coordinators, node, credentials })
   let watch: InventoryWatch | undefined
-  const transferAddress = options.replicationAddress ?? (await addressTowards(servers))
+  const transferAddress = options.replicationAddress ?? (await findSourceAddress(servers))
   const transfers = createTlsTransport({
     address: transferAddress,
     async proof() {
@@ -153,7 +153,7 @@ async function assemble(options: RunOptions, parts: HostParts): Promise<Agent> {
   })
   const agent = createAgent({
     node,
-    facts: { ...readHostFacts(sysroot, replication?.facts), transferAddress },
+    facts: { ...readNodeFacts(sysroot, replication?.facts), transferAddress },
     transfers,
     ledger: wireguard.ledger,
     driver,
@@ -162,11 +162,11 @@ async function assemble(options: RunOptions, parts: HostParts): Promise<Agent> {
     findHolders,
     poolKeys,
     consoles: {
-      ...openConsoles(options.machinesDirectory),
-      capture: openScreens(runner, libvirtUri, options.machinesDirectory),
+      ...openConsoles(options.vmsDirectory),
+      capture: createScreenshotCapture(runner, libvirtUri, options.vmsDirectory),
     },
     abilities: { poolKinds, missing, replication: replication !== undefined },
-    disks: createHostDisks({
+    disks: createNodeDiskTools({
       runner,
       clock,
       sysroot,
@@ -181,7 +181,7 @@ async function assemble(options: RunOptions, parts: HostParts): Promise<Agent> {
       dataDirectory,
       deviceDirectory,
       libvirtUri,
-      machinesDirectory,
+      vmsDirectory,
       networksDirectory,
       readUpload: transport.readUpload,
       writeExport: transport.writeExport,
@@ -193,7 +193,7 @@ async function assemble(options: RunOptions, parts: HostParts): Promise<Agent> {
       watch = startInventory({
         guestUsage: {
           ports: createPortCounters(createSysReader(sysroot), clock),
-          machines: createMachineUse(libvirtUri, clock),
+          machines: createVmUsageSource(libvirtUri, clock),
         },
         sysroot,
         clock,
@@ -227,7 +227,7 @@ async function assemble(options: RunOptions, parts: HostParts): Promise<Agent> {
 /** Failures are only logged: volumes are served regardless. */
 async function prepareNode(options: RunOptions, runner: CommandRunner, log: Logger): Promise<void> {
   const warn = (message: string) => (error: unknown) => log.warn({ err: error }, message)
-  await prepareRuntimeDirectory(dirname(options.machinesDirectory), options.deviceDirectory).catch(
+  await prepareRuntimeDirectory(dirname(options.vmsDirectory), options.deviceDirectory).catch(
     warn('cannot prepare the runtime directory: QEMU may be unable to open disks'),
   )
   const notPersistent = warn('cannot write udev rules to /etc: they apply only after agent start')
@@ -246,10 +246,10 @@ async function serveKubelet(options: NodePluginOptions) {
   }
 }
 
-function createHostRunner({ dieAtCommand }: RunOptions, wall: Clock, log: Logger): CommandRunner {
+function createNodeRunner({ dieAtCommand }: RunOptions, wall: Clock, log: Logger): CommandRunner {
   const clock = createSteadyClock(wall)
   const local = createLoggedRunner(createLocalRunner({ clock }), clock, log)
-  return dieAtCommand === undefined ? local : createDyingRunner(local, dieAtCommand)
+  return dieAtCommand === undefined ? local : createCrashingRunner(local, dieAtCommand)
 }
 
 /** A node keeps the name it enrolled with, even if its hostname changes. */

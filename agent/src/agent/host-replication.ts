@@ -10,7 +10,7 @@ import type { Clock, Rng } from '@keelson/shared/runtime'
 import { createDrbdDriver, type ReplicationDriver } from '../storage/drbd/index.ts'
 
 /** Options of `openNodeReplication`. */
-export interface HostReplicationOptions {
+export interface NodeReplicationOptions {
   readonly runner: CommandRunner
   readonly clock: Clock
   readonly rng: Rng
@@ -26,7 +26,7 @@ export interface HostReplicationOptions {
 }
 
 /** A node's replication driver, and what the node reports about it. */
-export interface HostReplication {
+export interface ReplicationSetup {
   readonly driver: ReplicationDriver
   readonly facts: NodeReplication
 }
@@ -35,9 +35,9 @@ export interface HostReplication {
 const HOST_INCLUDE = '/etc/drbd.d/keelson.res'
 
 /** Returns undefined, and logs the reason, if DRBD is not usable. */
-export async function openHostReplication(
-  options: HostReplicationOptions,
-): Promise<HostReplication | undefined> {
+export async function openNodeReplication(
+  options: NodeReplicationOptions,
+): Promise<ReplicationSetup | undefined> {
   const { clock, dataDirectory, deviceDirectory, log, onChange, rng, runner } = options
   try {
     const driver = await createDrbdDriver({
@@ -50,7 +50,7 @@ export async function openHostReplication(
       onChange,
       warn: (message) => log.warn(message),
     })
-    const address = options.address ?? (await addressTowards(options.servers))
+    const address = options.address ?? (await findSourceAddress(options.servers))
     return { driver, facts: { address, ...driver.abilities } }
   } catch (error) {
     if (!(error instanceof KeelsonError) || error.code !== 'FAILED_PRECONDITION') throw error
@@ -60,7 +60,7 @@ export async function openHostReplication(
 }
 
 /** The local address on the route to the first server that has one. Sends no packet. */
-export async function addressTowards(servers: readonly string[]): Promise<string> {
+export async function findSourceAddress(servers: readonly string[]): Promise<string> {
   for (const server of servers) {
     const host = server.slice(0, server.lastIndexOf(':')).replaceAll(/^\[|\]$/g, '')
     const address = await ownAddress(host).catch(() => undefined)

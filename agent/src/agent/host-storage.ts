@@ -18,7 +18,7 @@ import {
 } from '../storage/pools/index.ts'
 
 /** Options for opening a node's storage. */
-export interface HostStorageOptions {
+export interface NodeStorageOptions {
   readonly runner: CommandRunner
   readonly clock: Clock
   readonly dataDirectory: string
@@ -26,7 +26,7 @@ export interface HostStorageOptions {
 }
 
 /** A node's storage drivers and the pool kinds that they support. */
-export interface HostStorage {
+export interface NodeStorage {
   readonly driver: StorageDriver
   readonly poolKeys: PoolKeys
   readonly poolKinds: ReadonlySet<StoragePoolKind>
@@ -35,7 +35,7 @@ export interface HostStorage {
 }
 
 /** Detects the supported pool kinds. A tool that is installed later is found at the next start. */
-export async function openHostStorage(options: HostStorageOptions): Promise<HostStorage> {
+export async function openNodeStorage(options: NodeStorageOptions): Promise<NodeStorage> {
   const { clock, dataDirectory, deviceDirectory, runner } = options
   const stateDirectory = join(dataDirectory, 'storage')
   const parts = { runner, clock, deviceDirectory, stateDirectory }

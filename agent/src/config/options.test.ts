@@ -13,7 +13,7 @@ describe('the command line of the agent', () => {
       dataDirectory: '/var/lib/keelson-agent',
       deviceDirectory: '/run/keelson/volumes',
       networksDirectory: '/run/keelson/networks',
-      machinesDirectory: '/run/keelson/machines',
+      vmsDirectory: '/run/keelson/machines',
       libvirtUri: 'qemu:///system',
       servers: ['127.0.0.1:7443'],
       node: undefined,

@@ -34,7 +34,7 @@ export interface RunOptions extends PlanOptions {
   /** Sockets and pid files of the daemons that carry its networks. */
   readonly networksDirectory: string
   /** Directory of the VM console sockets. */
-  readonly machinesDirectory: string
+  readonly vmsDirectory: string
   /** The URI at which virsh connects to libvirt. */
   readonly libvirtUri: string
   /** "host:port" of the coordinators, in the order to try them. */
@@ -123,7 +123,7 @@ export function parseInvocation(args: readonly string[], env: Environment = {}):
       dataDirectory,
       deviceDirectory,
       networksDirectory: runtimePath('networks', dataDirectory),
-      machinesDirectory: runtimePath('machines', dataDirectory),
+      vmsDirectory: runtimePath('machines', dataDirectory),
       libvirtUri: values['libvirt-uri'],
       servers: checkServers(values.server ?? env.KEELSON_SERVER ?? DEFAULT_SERVER),
       node: values.node === undefined ? undefined : checkName('node', values.node),
@@ -134,7 +134,7 @@ export function parseInvocation(args: readonly string[], env: Environment = {}):
       replicationAddress: checkAddress(values['replication-address']),
       csiSocket: values['csi-socket'] === undefined ? undefined : resolve(values['csi-socket']),
       dieAtCommand: Number(env.KEELSON_TEST_DIE_AT_COMMAND) || undefined,
-      logLevel: checkLevel(values['log-level'] ?? env.KEELSON_LOG_LEVEL ?? 'info'),
+      logLevel: parseLogLevel(values['log-level'] ?? env.KEELSON_LOG_LEVEL ?? 'info'),
       logPretty: values['log-pretty'],
     },
   }
@@ -203,7 +203,7 @@ export function parseLabels(texts: readonly string[]): Readonly<Record<string, s
 const LEVELS: readonly LogLevel[] = ['trace', 'debug', 'info', 'warn', 'error']
 
 /** Reads a log level; raises INVALID_ARGUMENT. */
-export function checkLevel(text: string): LogLevel {
+export function parseLogLevel(text: string): LogLevel {
   const level = LEVELS.find((candidate) => candidate === text)
   if (level) return level
   throw usage(`--log-level "${text}" is not one of ${LEVELS.join(', ')}`)

@@ -13,21 +13,21 @@ import type {
   SectionName,
 } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { createGrowthBook } from './counter-history.ts'
+import { createCounterHistory } from './counter-history.ts'
 import { collectDisks } from './disks/index.ts'
 import { type GuestUsage, readGuestUsage } from './guest-usage.ts'
 import {
-  createToolAnswers,
-  judgeHost,
-  type Probe,
+  assessNodeHealth,
+  createToolResultCache,
+  omitErrorFreeControllers,
   readMemoryErrors,
-  withoutQuiet,
+  type ToolProbe,
 } from './health/index.ts'
-import { isUnsteady } from './health/link-flaps.ts'
+import { isLinkFlapping } from './health/link-flaps.ts'
 import { collectNics, createOvsReader, linkAddresses, linkNames } from './nics/index.ts'
 import { collectPci, type GpuDetails } from './pci.ts'
-import { readReadings } from './readings.ts'
-import type { Sources } from './source-kinds.ts'
+import { sampleNodeMetrics } from './readings.ts'
+import type { InventorySources } from './source-kinds.ts'
 import { openSources } from './sources.ts'
 import { collectSection, type SectionCollector } from './sysfs/index.ts'
 import {
@@ -47,7 +47,7 @@ export interface Collector {
    */
   collect(names: readonly SectionName[], signal?: AbortSignal): Promise<readonly HardwareSection[]>
   /** What tools have to be asked; the next `collect` has the answers. */
-  readonly probes: readonly Probe[]
+  readonly probes: readonly ToolProbe[]
   readings(node: string): HardwareReadings
 }
 
@@ -63,7 +63,7 @@ export interface CollectorOptions {
   /** File that remembers how counters grew; without it a restart forgets it. */
   readonly growthFile?: string
   /** Where everything is read from instead of `sysroot`. */
-  readonly sources?: Sources
+  readonly sources?: InventorySources
 }
 
 /** Creates a collector for one node. */
@@ -72,11 +72,11 @@ export function createCollector(options: CollectorOptions): Collector {
   const { askGpus, probe, reader, runner } = options.sources ?? openSources(options)
   const ovs = createOvsReader()
   const modules = createModuleIndex()
-  const book = createGrowthBook(clock, options.growthFile)
+  const book = createCounterHistory(clock, options.growthFile)
   const known: { -readonly [N in SectionName]?: FactsBySection[N] } = {}
   const tools =
     runner &&
-    createToolAnswers({
+    createToolResultCache({
       reader,
       clock,
       runner,
@@ -106,7 +106,7 @@ export function createCollector(options: CollectorOptions): Collector {
         addresses: reader.live ? linkAddresses() : new Map(),
         adapters: tools?.adapters() ?? notAsked('ethtool'),
         neighbours: tools?.neighbours() ?? notAsked('lldpd'),
-        isUnsteady: (name) => isUnsteady(book, name),
+        isUnsteady: (name) => isLinkFlapping(book, name),
       }),
     pci: (context) => collectPci(context, book, gpus.detailsOf),
     os: (context) => collectOs(context, modules),
@@ -115,7 +115,7 @@ export function createCollector(options: CollectorOptions): Collector {
       return tools?.bmcFacts(context)
     },
     health: async (context) =>
-      judgeHost(context, known, {
+      assessNodeHealth(context, known, {
         book,
         disks: tools?.disks,
         bmc: tools?.bmc(),
@@ -139,11 +139,11 @@ export function createCollector(options: CollectorOptions): Collector {
     },
     probes: [...(tools?.probes ?? []), gpus.probe, ...usageProbes],
     readings(node) {
-      const { gaps, ...host } = readReadings(reader, clock, node)
+      const { gaps, ...host } = sampleNodeMetrics(reader, clock, node)
       const usage = readGuestUsage(guestUsage)
       return {
         ...host,
-        memoryModules: withoutQuiet(readMemoryErrors(reader)),
+        memoryModules: omitErrorFreeControllers(readMemoryErrors(reader)),
         disks: [],
         ...tools?.readings(),
         ...usage,
@@ -154,10 +154,10 @@ export function createCollector(options: CollectorOptions): Collector {
 }
 
 /** Details of GPUs, which are asked for once the section "pci" has found some. */
-function createGpuProbe(askGpus: Sources['askGpus']) {
+function createGpuProbe(askGpus: InventorySources['askGpus']) {
   let found: { readonly of: string; readonly details: GpuDetails | string } | undefined
   let wanted: readonly string[] = []
-  const probe: Probe = {
+  const probe: ToolProbe = {
     name: 'graphics adapters',
     periodMs: 600_000,
     tells: ['pci'],

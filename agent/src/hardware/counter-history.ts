@@ -4,11 +4,11 @@
  */
 import { readFileSync } from 'node:fs'
 import { writeFileDurably } from '@keelson/shared/exec'
-import { type Growth, grow, grownWithin } from '@keelson/shared/hardware'
+import { type Growth, grownWithin, updateCounterGrowth } from '@keelson/shared/hardware'
 import type { Clock } from '@keelson/shared/runtime'
 
 /** Counters by name, with their growth in the last day. */
-export interface GrowthBook {
+export interface CounterHistory {
   /** Notes the value of a counter. */
   note(name: string, value: number | undefined): void
   /** Records that a condition holds now; `seenWithin` can report it for a week. */
@@ -34,7 +34,7 @@ interface Entry {
 }
 
 /** Without a path, the history is kept only in memory. */
-export function createGrowthBook(clock: Clock, path?: string): GrowthBook {
+export function createCounterHistory(clock: Clock, path?: string): CounterHistory {
   const entries = new Map(path === undefined ? [] : readBook(path))
   let isChanged = false
   const put = (name: string, growth: Growth) => {
@@ -43,7 +43,8 @@ export function createGrowthBook(clock: Clock, path?: string): GrowthBook {
   }
   return {
     note(name, value) {
-      if (value !== undefined) put(name, grow(entries.get(name)?.growth, value, clock.now()))
+      if (value !== undefined)
+        put(name, updateCounterGrowth(entries.get(name)?.growth, value, clock.now()))
     },
     mark(name) {
       const now = clock.now()

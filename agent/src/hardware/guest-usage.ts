@@ -1,11 +1,11 @@
 /** Usage counters that the VM and network modules contribute to a node's metrics. */
 import type { Gap, HardwareReadings, MachineReadings, PortReadings } from '@keelson/shared/model'
-import type { Probe } from './health/index.ts'
+import type { ToolProbe } from './health/index.ts'
 import { compact } from './sysfs/index.ts'
 
 /** Provides the resource usage of the node's VMs. */
-export interface MachineUse {
-  readonly probe: Probe
+export interface VmUsageSource {
+  readonly probe: ToolProbe
   /** What was read last; undefined where there is no libvirt. */
   current(): MachineReadings | undefined
   /** Why nothing could be read the last time. */
@@ -14,7 +14,7 @@ export interface MachineUse {
 
 /** Counters of ports. */
 export interface PortCounters {
-  readonly probe: Probe
+  readonly probe: ToolProbe
   /** What was read since the last call, if anything. */
   take(): PortReadings | undefined
   /** Why nothing could be read the last time. */
@@ -24,7 +24,7 @@ export interface PortCounters {
 /** An absent source contributes neither metrics nor a gap. */
 export interface GuestUsage {
   readonly ports?: PortCounters
-  readonly machines?: MachineUse
+  readonly machines?: VmUsageSource
 }
 
 /** The latest counters, and a gap for each source that failed. */

@@ -3,7 +3,7 @@
  * current.
  */
 export * from './collector.ts'
-export type { MachineUse, PortCounters } from './guest-usage.ts'
-export { askNeighbours, type Neighbours } from './health/index.ts'
+export type { PortCounters, VmUsageSource } from './guest-usage.ts'
+export { type LldpNeighbours, queryLldpNeighbours } from './health/index.ts'
 export { byName, compact, createSysReader, type SysReader } from './sysfs/index.ts'
 export * from './watch.ts'

@@ -72,8 +72,8 @@ describe('the report of this host', () => {
   })
 
   it('has readings', () => {
-    const readings = createCollector({ sysroot: '/', clock: systemClock }).readings('n')
-    expect(readings.memory?.availableBytes).toBeGreaterThan(0)
-    expect(readings.uptimeSeconds).toBeGreaterThan(0)
+    const metrics = createCollector({ sysroot: '/', clock: systemClock }).readings('n')
+    expect(metrics.memory?.availableBytes).toBeGreaterThan(0)
+    expect(metrics.uptimeSeconds).toBeGreaterThan(0)
   })
 })

@@ -1,10 +1,10 @@
 /** Section "pci": devices with driver, IOMMU group and link width, and the GPUs among them. */
 import type { Gpu, PciDevice, PciFacts } from '@keelson/shared/model'
-import type { GrowthBook } from './counter-history.ts'
+import type { CounterHistory } from './counter-history.ts'
 import {
   type CollectContext,
   compact,
-  filled,
+  nonEmptyText,
   pciAddressOf,
   type SysReader,
   uint,
@@ -20,7 +20,7 @@ export type GpuDetails = ReadonlyMap<string, Omit<Gpu, 'pciAddress'>>
 /** Reads the section; `detailsOf` is asked only if there is a GPU it may know. */
 export async function collectPci(
   context: CollectContext,
-  book: GrowthBook,
+  book: CounterHistory,
   detailsOf: (addresses: readonly string[]) => GpuDetails | string,
 ): Promise<PciFacts | undefined> {
   const { reader, gap, breathe } = context
@@ -70,7 +70,7 @@ function driverDetails(reader: SysReader, address: string): Pick<Gpu, 'memoryByt
 function workingSpeed(
   reader: SysReader,
   { address, linkGts, maxLinkGts }: PciDevice,
-  book: GrowthBook,
+  book: CounterHistory,
 ): number | undefined {
   if (linkGts === undefined || maxLinkGts === undefined) return linkGts
   const most = Math.min(maxLinkGts, portLimits(reader, address).maxLinkGts ?? maxLinkGts)
@@ -89,7 +89,7 @@ export function portLimits(
   const path = reader.realPath(`${DEVICES}/${address}`)
   const port = pciAddressOf(path?.slice(0, path.lastIndexOf('/')))
   if (port === undefined) return {}
-  const text = (file: string) => filled(reader.text(`${DEVICES}/${port}/${file}`))
+  const text = (file: string) => nonEmptyText(reader.text(`${DEVICES}/${port}/${file}`))
   return compact({
     maxLinkGts: gigatransfers(text('max_link_speed')),
     maxLinkWidth: lanes(text('max_link_width')),
@@ -101,7 +101,7 @@ function readSlots(reader: SysReader): ReadonlyMap<string, string> {
   const path = '/sys/bus/pci/slots'
   const slots = new Map<string, string>()
   for (const slot of reader.names(path)) {
-    const address = filled(reader.text(`${path}/${slot}/address`))
+    const address = nonEmptyText(reader.text(`${path}/${slot}/address`))
     if (address !== undefined) slots.set(address, slot)
   }
   return slots
@@ -113,7 +113,7 @@ function readDevice(
   slots: ReadonlyMap<string, string>,
 ): PciDevice {
   const path = `${DEVICES}/${address}`
-  const text = (file: string) => filled(reader.text(`${path}/${file}`))
+  const text = (file: string) => nonEmptyText(reader.text(`${path}/${file}`))
   const deviceClass = text('class')
   const isDisplay = DISPLAY_CLASS.test(deviceClass ?? '')
   return compact({

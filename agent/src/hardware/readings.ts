@@ -10,10 +10,10 @@ import type {
 import type { Clock } from '@keelson/shared/runtime'
 import { linkNames } from './nics/index.ts'
 import { colonLines, compact, type SysReader, sizeBytes, uint } from './sysfs/index.ts'
-import { clockService, numaMemory, numaNodeIds, readHugePages } from './system/index.ts'
+import { numaMemory, numaNodeIds, readClockState, readHugePages } from './system/index.ts'
 
 /** Reads the metrics that the kernel provides without delay. */
-export function readReadings(
+export function sampleNodeMetrics(
   reader: SysReader,
   clock: Clock,
   node: string,
@@ -26,7 +26,7 @@ export function readReadings(
   if (load === undefined) gap('load', '/proc/loadavg')
   const uptime = /^\d+(\.\d+)?/.exec(reader.text('/proc/uptime') ?? '')?.[0]
   if (uptime === undefined) gap('uptimeSeconds', '/proc/uptime')
-  const { synchronized, lastSyncAt, problem } = clockService(reader)
+  const { synchronized, lastSyncAt, problem } = readClockState(reader)
   if (problem !== undefined) gaps.push({ path: 'clock.synchronized', reason: problem })
   gaps.push({ path: 'clock.offsetUs', reason: 'available only through a system call' })
   return compact({

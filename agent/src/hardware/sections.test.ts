@@ -250,8 +250,8 @@ describe('section os', () => {
 
 describe('readings', () => {
   it('of a server', () => {
-    const readings = createCollector({ sysroot: SERVER, clock: systemClock }).readings('n1')
-    expect(readings).toMatchObject({
+    const metrics = createCollector({ sysroot: SERVER, clock: systemClock }).readings('n1')
+    expect(metrics).toMatchObject({
       node: 'n1',
       memory: { totalBytes: 527_600_000 * 1024, swapFreeBytes: 8_388_604 * 1024 },
       load: { oneMinute: 0.52, fiveMinutes: 0.58, fifteenMinutes: 0.59 },
@@ -262,20 +262,20 @@ describe('readings', () => {
         { id: 1, hugePages: [{ pageBytes: 2 ** 21, free: 500 }, { free: 0 }] },
       ],
     })
-    expect(readings.links).toContainEqual({
+    expect(metrics.links).toContainEqual({
       name: 'bond0',
       carrierChanges: 2,
       receivedBytes: 918_273_645_546,
       sentBytes: 102_938_475_610,
     })
-    expect(readings.gaps.map((gap) => gap.path)).toEqual(['clock.offsetUs'])
+    expect(metrics.gaps.map((gap) => gap.path)).toEqual(['clock.offsetUs'])
   })
 
   it('of an empty tree are gaps', () => {
     using tree = tempTree()
-    const readings = createCollector({ sysroot: tree.root, clock: systemClock }).readings('n1')
-    expect(readings).not.toHaveProperty('load')
-    expect(readings.gaps.map((gap) => gap.path)).toEqual([
+    const metrics = createCollector({ sysroot: tree.root, clock: systemClock }).readings('n1')
+    expect(metrics).not.toHaveProperty('load')
+    expect(metrics.gaps.map((gap) => gap.path)).toEqual([
       'memory',
       'load',
       'uptimeSeconds',

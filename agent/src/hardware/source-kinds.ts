@@ -5,7 +5,7 @@ import type { GpuDetails } from './pci.ts'
 import type { SysReader } from './sysfs/index.ts'
 
 /** Where the collectors get what they report. */
-export interface Sources {
+export interface InventorySources {
   readonly reader: SysReader
   /** Looks at disks that nothing is known to use. */
   readonly probe: DeviceProbe

@@ -6,8 +6,8 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock } from '@keelson/shared/runtime'
 import { createDeviceProbe } from './disks/index.ts'
 import { readGpuDetails } from './graphics.ts'
-import { readAnswers, replayAnswers } from './recording/answers.ts'
-import type { Sources } from './source-kinds.ts'
+import { readRecordedOutputs, replayRecordedOutputs } from './recording/answers.ts'
+import type { InventorySources } from './source-kinds.ts'
 import { createSysReader } from './sysfs/index.ts'
 
 /** The sources of the live system ("/") or of a recorded tree. */
@@ -15,11 +15,11 @@ export function openSources(options: {
   readonly sysroot: string
   readonly clock: Clock
   readonly runner?: CommandRunner | undefined
-}): Sources {
+}): InventorySources {
   const { clock, runner, sysroot } = options
   const reader = createSysReader(sysroot)
-  const answers = reader.live ? undefined : readAnswers(reader)
-  if (answers !== undefined) return { reader, ...replayAnswers(answers) }
+  const answers = reader.live ? undefined : readRecordedOutputs(reader)
+  if (answers !== undefined) return { reader, ...replayRecordedOutputs(answers) }
   const { hostPath, live } = reader
   const probe = createDeviceProbe({ clock, hostPath, requireBlockDevice: live })
   const askGpus =

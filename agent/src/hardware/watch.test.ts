@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { factsHash } from '@keelson/shared/hardware'
 import {
   type HardwareSection,
-  NO_READINGS,
+  NO_METRICS,
   SECTION_NAMES,
   type SectionName,
   type SectionStatus,
@@ -52,7 +52,7 @@ function scripted() {
         },
       },
     ],
-    readings: (node) => ({ node, collectedAt: 0, ...NO_READINGS }),
+    readings: (node) => ({ node, collectedAt: 0, ...NO_METRICS }),
   }
   return {
     collector,

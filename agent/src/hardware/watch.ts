@@ -27,7 +27,7 @@ import {
 import { type Collector, createCollector } from './collector.ts'
 import { watchDiskNodes } from './disks/index.ts'
 import type { GuestUsage } from './guest-usage.ts'
-import type { Sources } from './source-kinds.ts'
+import type { InventorySources } from './source-kinds.ts'
 
 /** Sections that change while the node runs. */
 const LIVELY: readonly SectionName[] = ['disks', 'nics', 'os', 'health']
@@ -194,7 +194,7 @@ export interface CollectInventoryOptions {
   readonly node: string
   readonly runner?: CommandRunner
   /** Where everything is read from instead of `sysroot`. */
-  readonly sources?: Sources
+  readonly sources?: InventorySources
   /** Sections to read; all by default. */
   readonly sections?: readonly SectionName[]
   readonly signal?: AbortSignal

@@ -10,7 +10,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 import type { DesiredState } from '@keelson/shared/model'
 import { requiresEncryption } from './encryption.ts'
-import { type Ledger, successorOf, withMade } from './ledger.ts'
+import { type Ledger, markProvisioned, successorOf } from './ledger.ts'
 
 /** Written only with encryption in transit, so that an agent that would ignore it cannot start. */
 const VERSION = 2
@@ -27,7 +27,7 @@ interface LedgerRecord {
 }
 
 /** What a ledger file holds. */
-export type LedgerReading =
+export type LedgerFileContent =
   | { readonly kind: 'Missing' }
   | { readonly kind: 'Sound'; readonly desired: DesiredState }
   | { readonly kind: 'Damaged'; readonly problem: string }
@@ -75,14 +75,14 @@ export async function openFileLedger(options: FileLedgerOptions): Promise<Ledger
     store: (desired) => inTurn(() => put(successorOf(stored, desired, node))),
     recordMade: (items) =>
       inTurn(async () => {
-        const marked = stored && withMade(stored, items)
+        const marked = stored && markProvisioned(stored, items)
         if (marked !== undefined && marked !== stored) await put(marked)
       }),
   }
 }
 
 /** Reads a ledger file and changes nothing. Raises as `openFileLedger` does. */
-export async function readLedgerFile(path: string): Promise<LedgerReading> {
+export async function readLedgerFile(path: string): Promise<LedgerFileContent> {
   const text = await onDisk(`cannot read ${path}`, () =>
     readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return undefined

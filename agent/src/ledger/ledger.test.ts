@@ -8,7 +8,7 @@ import { writeFileDurably } from '@keelson/shared/exec'
 import type { DesiredReplica, DesiredSnapshot, DesiredState } from '@keelson/shared/model'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { openFileLedger } from './file-ledger.ts'
-import { createMemoryLedger, type Ledger, type MadeItem } from './ledger.ts'
+import { createMemoryLedger, type Ledger, type ProvisionedItem } from './ledger.ts'
 
 let directory: string
 let path: string
@@ -75,7 +75,7 @@ describe.each([
   })
   const both = (generation: number, more: Partial<DesiredReplica & DesiredSnapshot> = {}) =>
     documentOf(generation, { replicas: [replica(more)], snapshots: [snapshot(more)] })
-  const made: readonly MadeItem[] = [
+  const made: readonly ProvisionedItem[] = [
     { kind: 'Replica', uid: 'v1', poolUid: 'p1' },
     { kind: 'Snapshot', uid: 's1', poolUid: 'p1' },
   ]
@@ -84,7 +84,7 @@ describe.each([
     return [...replicas, ...snapshots].map(({ provisioned }) => provisioned)
   }
 
-  it.each<[string, DesiredState, readonly MadeItem[], boolean[]]>([
+  it.each<[string, DesiredState, readonly ProvisionedItem[], boolean[]]>([
     ['both', both(5), made, [true, true]],
     ['one of two', both(5), made.slice(1), [false, true]],
     ['nothing', both(5), [], [false, false]],

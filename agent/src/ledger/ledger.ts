@@ -9,7 +9,7 @@ import type { DesiredReplica, DesiredSnapshot, DesiredState } from '@keelson/sha
 import { keepEncryption } from './encryption.ts'
 
 /** A replica or snapshot that is in its pool. */
-export interface MadeItem {
+export interface ProvisionedItem {
   readonly kind: 'Replica' | 'Snapshot'
   /** Of the volume, or of the snapshot. */
   readonly uid: string
@@ -34,7 +34,7 @@ export interface Ledger {
    * durable. Skips items that should no longer be present, and writes nothing if nothing changes.
    * Throws UNAVAILABLE on disk failure.
    */
-  recordMade(items: readonly MadeItem[]): Promise<void>
+  recordMade(items: readonly ProvisionedItem[]): Promise<void>
 }
 
 /**
@@ -66,11 +66,16 @@ export function successorOf(
   node: string,
 ): DesiredState {
   checkSuccessor(stored, next, node)
-  return stored === undefined ? next : withMade(keepEncryption(stored, next), madeIn(stored, next))
+  return stored === undefined
+    ? next
+    : markProvisioned(keepEncryption(stored, next), madeIn(stored, next))
 }
 
 /** The desired state with these items marked `provisioned`; the same object if they all are. */
-export function withMade(document: DesiredState, made: readonly MadeItem[]): DesiredState {
+export function markProvisioned(
+  document: DesiredState,
+  made: readonly ProvisionedItem[],
+): DesiredState {
   const keys = new Set(made.map(keyOf))
   let changed = false
   const mark = <T extends DesiredReplica | DesiredSnapshot>(item: T): T => {
@@ -84,7 +89,7 @@ export function withMade(document: DesiredState, made: readonly MadeItem[]): Des
 }
 
 /** An item that is to go may come back under its uid, and is then made from the beginning. */
-function madeIn(stored: DesiredState, next: DesiredState): MadeItem[] {
+function madeIn(stored: DesiredState, next: DesiredState): ProvisionedItem[] {
   const pick = ({ replicas, snapshots }: DesiredState, isMarked: boolean) =>
     [...replicas, ...snapshots].filter(
       ({ intent, provisioned }) => intent === 'Present' && Boolean(provisioned) === isMarked,
@@ -99,14 +104,14 @@ function madeIn(stored: DesiredState, next: DesiredState): MadeItem[] {
 const uidOf = (item: DesiredReplica | DesiredSnapshot) =>
   'role' in item ? item.volumeUid : item.uid
 
-function itemOf(wanted: DesiredReplica | DesiredSnapshot): MadeItem {
+function itemOf(wanted: DesiredReplica | DesiredSnapshot): ProvisionedItem {
   const { poolUid } = wanted
   return 'role' in wanted
     ? { kind: 'Replica', uid: wanted.volumeUid, poolUid }
     : { kind: 'Snapshot', uid: wanted.uid, poolUid }
 }
 
-function keyOf({ kind, uid, poolUid }: MadeItem): string {
+function keyOf({ kind, uid, poolUid }: ProvisionedItem): string {
   return `${kind}/${uid}/${poolUid}`
 }
 
@@ -124,7 +129,7 @@ export function createMemoryLedger(node: string, initial?: DesiredState): Ledger
       stored = successorOf(stored, desired, node)
     },
     async recordMade(items) {
-      stored &&= withMade(stored, items)
+      stored &&= markProvisioned(stored, items)
     },
   }
 }

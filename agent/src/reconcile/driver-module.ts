@@ -6,7 +6,7 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import type { CreateDriver } from './driver.ts'
 
 /** What drivers can use on a real node. */
-export interface DriverHost {
+export interface NodeDriverDeps {
   readonly node: string
   /** UUID of the cluster that sent the desired state; empty for none. */
   readonly clusterId: () => string
@@ -22,7 +22,7 @@ export interface DriverHost {
   /** Sockets and PID files of the OVN daemons. */
   readonly networksDirectory: string
   /** Sockets of the VM consoles. */
-  readonly machinesDirectory: string
+  readonly vmsDirectory: string
   /** Device links of the volumes. */
   readonly deviceDirectory: string
   readonly libvirtUri: string
@@ -53,6 +53,6 @@ export interface SimulatedNode {
 
 /** The real and the simulated driver of a kind. */
 export interface DriverModule {
-  real(host: DriverHost): CreateDriver
+  real(node: NodeDriverDeps): CreateDriver
   simulated?(node: SimulatedNode): CreateDriver
 }

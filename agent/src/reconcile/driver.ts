@@ -7,14 +7,14 @@ import type { DesiredItem, NodeHypervisor } from '@keelson/shared/model'
 import type { ItemKind, ItemReport, ItemStatus } from '@keelson/shared/node-items'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { NodeStorage } from './node-storage.ts'
-import type { Standing } from './volume-access.ts'
+import type { LocalVolumeAccess } from './volume-access.ts'
 
 /** What the node currently knows about the cluster. */
 export interface ClusterView {
   /** Whether a coordinator is connected and the desired items are its latest. */
   isHeard(): boolean
   /** The node's volumes, by name. */
-  standings(): ReadonlyMap<string, Standing>
+  standings(): ReadonlyMap<string, LocalVolumeAccess>
   /** One of the volumes whose writes do not reach `node` right now, if any. */
   findApart(volumes: readonly string[], node: string): Promise<string | undefined>
 }

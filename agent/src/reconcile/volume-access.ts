@@ -4,11 +4,11 @@
  * Whether a volume's peer nodes allow its use here. "Given" also if it has no peers; "Refused" if
  * quorum is required and this node lacks it.
  */
-export type Consent = 'Given' | 'Unknown' | 'Refused'
+export type PeerConsent = 'Given' | 'Unknown' | 'Refused'
 
 /** Whether and how a volume can be used on this node. */
-export interface Standing {
-  readonly consent: Consent
+export interface LocalVolumeAccess {
+  readonly consent: PeerConsent
   /** Whether it may be written here now. */
   readonly isUsable: boolean
   /** Its DRBD resource is up on this node, but not promoted. */

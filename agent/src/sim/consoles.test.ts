@@ -2,9 +2,9 @@ import type { ConsoleOutput, DesiredItem } from '@keelson/shared/model'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { isPng } from '../vms/consoles/index.ts'
-import { inventConsoles } from './consoles.ts'
+import { simulateConsoles } from './consoles.ts'
 
-const machine = (isRunning: boolean): DesiredItem => ({
+const vm = (isRunning: boolean): DesiredItem => ({
   kind: 'machine',
   uid: 'm1',
   intent: 'Present',
@@ -13,8 +13,8 @@ const machine = (isRunning: boolean): DesiredItem => ({
 
 it('a machine that does not exist says so, repeats what it is told, and stops', async () => {
   const clock = createFakeClock()
-  let items = [machine(true)]
-  const consoles = inventConsoles(() => items, { clock, node: 'sim-a-01' })
+  let items = [vm(true)]
+  const consoles = simulateConsoles(() => items, { clock, node: 'sim-a-01' })
   const said: ConsoleOutput[] = []
   const type = (id: number, text: string) =>
     consoles.take(
@@ -33,7 +33,7 @@ it('a machine that does not exist says so, repeats what it is told, and stops', 
   const before = said.length
   type(1, 'ls\r')
   expect(said).toHaveLength(before)
-  items = [machine(false)]
+  items = [vm(false)]
   await clock.advance(2_000)
   expect(said.at(-1)).toMatchObject({ id: 2, stopped: true })
   expect(isPng(await consoles.capture('m1'))).toBe(true)

@@ -3,8 +3,8 @@
 import type { ConsoleInput, DesiredItem } from '@keelson/shared/model'
 import { specField } from '@keelson/shared/node-items'
 import type { Clock, Timer } from '@keelson/shared/runtime'
-import type { Consoles } from '../connection/session/index.ts'
-import { WHY_OVER } from '../vms/consoles/index.ts'
+import type { SessionConsoles } from '../connection/session/index.ts'
+import { CONSOLE_CLOSE_REASONS } from '../vms/consoles/index.ts'
 import { drawTestCard } from './test-card.ts'
 
 interface Open {
@@ -19,10 +19,10 @@ const LOOK_MS = 1_000
 const HELP = 'commands: help, uptime; other input is echoed'
 
 /** Consoles for the VMs in `items` that should run. */
-export function inventConsoles(
+export function simulateConsoles(
   items: () => readonly DesiredItem[],
   { clock, node }: { readonly clock: Clock; readonly node: string },
-): Consoles {
+): SessionConsoles {
   const open = new Map<string, Open>()
   const startedAt = clock.now()
   let newest = 0
@@ -38,7 +38,7 @@ export function inventConsoles(
     for (const { say, uid } of open.values())
       if (nameOf(uid) === undefined) {
         open.delete(uid)
-        say('', WHY_OVER.stopped)
+        say('', CONSOLE_CLOSE_REASONS.stopped)
       }
     timer = open.size > 0 ? clock.after(LOOK_MS, look) : undefined
   }
@@ -65,11 +65,11 @@ export function inventConsoles(
 
   function start({ id, machineUid: uid }: ConsoleInput, say: Open['say']): Open | undefined {
     newest = id
-    open.get(uid)?.say('', WHY_OVER.taken)
+    open.get(uid)?.say('', CONSOLE_CLOSE_REASONS.taken)
     open.delete(uid)
     const name = nameOf(uid)
     if (name === undefined) {
-      say('', WHY_OVER.none)
+      say('', CONSOLE_CLOSE_REASONS.none)
       return undefined
     }
     const console = { id, uid, line: '', say }
@@ -87,7 +87,7 @@ export function inventConsoles(
       if (closes && known?.id === id) open.delete(machineUid)
       if (closes || (known?.id !== id && id <= newest)) return
       const say: Open['say'] = (text, ended = '') => {
-        const stopped = ended === WHY_OVER.stopped && { stopped: true }
+        const stopped = ended === CONSOLE_CLOSE_REASONS.stopped && { stopped: true }
         void tell({ id, data: Buffer.from(text), ended, ...stopped }).catch(() => undefined)
       }
       const console = known?.id === id ? known : start(input, say)

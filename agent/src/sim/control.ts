@@ -8,17 +8,17 @@ import { createConnection, createServer, type Socket } from 'node:net'
 import { join, relative } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type Code, KeelsonError } from '@keelson/shared/errors'
-import type { SimulatedHost, SimulatedHostState } from './host.ts'
-import type { HostCommand } from './options.ts'
-import { isTrouble } from './troubles.ts'
+import type { SimulatedNode, SimulatedNodeState } from './host.ts'
+import type { NodeCommand } from './options.ts'
+import { isHardwareFault } from './troubles.ts'
 
 /** What can be asked for. */
 export type ControlRequest =
   | { readonly command: 'list' }
-  | { readonly command: HostCommand; readonly host: string }
+  | { readonly command: NodeCommand; readonly host: string }
 
 type ControlReply =
-  | { readonly ok: true; readonly hosts: readonly SimulatedHostState[] }
+  | { readonly ok: true; readonly hosts: readonly SimulatedNodeState[] }
   | { readonly ok: false; readonly code: Code; readonly message: string }
 
 /** An open control socket. */
@@ -32,12 +32,12 @@ const PATH_BYTES = 107
 /** Opens the socket. Raises FAILED_PRECONDITION when its path is too long. */
 export async function openControl(
   directory: string,
-  hosts: readonly SimulatedHost[],
+  nodes: readonly SimulatedNode[],
 ): Promise<ControlServer> {
   const path = socketPath(directory)
   // What a killed simulation left behind; the directory's lock says that it is gone.
   await rm(path, { force: true })
-  const server = createServer((socket) => void serve(socket, hosts))
+  const server = createServer((socket) => void serve(socket, nodes))
   server.listen(path)
   await once(server, 'listening')
   await chmod(path, 0o600)
@@ -50,10 +50,10 @@ export async function openControl(
 }
 
 /** Asks the simulation that runs in `directory`. Raises UNAVAILABLE when there is none. */
-export async function askControl(
+export async function sendControlRequest(
   directory: string,
   request: ControlRequest,
-): Promise<readonly SimulatedHostState[]> {
+): Promise<readonly SimulatedNodeState[]> {
   const socket = createConnection(socketPath(directory))
   try {
     await once(socket, 'connect')
@@ -84,34 +84,34 @@ function socketPath(directory: string): string {
   )
 }
 
-async function serve(socket: Socket, hosts: readonly SimulatedHost[]): Promise<void> {
+async function serve(socket: Socket, nodes: readonly SimulatedNode[]): Promise<void> {
   socket.on('error', () => socket.destroy())
   for await (const line of createInterface(socket)) {
-    const reply = await answer(line, hosts)
+    const reply = await answer(line, nodes)
     socket.end(`${JSON.stringify(reply)}\n`)
     return
   }
 }
 
-async function answer(line: string, hosts: readonly SimulatedHost[]): Promise<ControlReply> {
+async function answer(line: string, nodes: readonly SimulatedNode[]): Promise<ControlReply> {
   try {
     const request = JSON.parse(line) as ControlRequest
-    const chosen = request.command === 'list' ? hosts : [find(hosts, request.host)]
-    for (const host of chosen) {
-      if (request.command === 'stop') await host.stop()
-      if (request.command === 'start') await host.start()
-      if (request.command === 'mend') host.mend()
-      if (isTrouble(request.command)) host.trouble(request.command)
+    const chosen = request.command === 'list' ? nodes : [find(nodes, request.host)]
+    for (const node of chosen) {
+      if (request.command === 'stop') await node.stop()
+      if (request.command === 'start') await node.start()
+      if (request.command === 'mend') node.mend()
+      if (isHardwareFault(request.command)) node.trouble(request.command)
     }
-    return { ok: true, hosts: chosen.map((host) => host.state()) }
+    return { ok: true, hosts: chosen.map((node) => node.state()) }
   } catch (error) {
     const { code, message } = KeelsonError.from(error, 'INTERNAL', 'the simulation failed')
     return { ok: false, code, message }
   }
 }
 
-function find(hosts: readonly SimulatedHost[], name: string): SimulatedHost {
-  const host = hosts.find((candidate) => candidate.name === name)
-  if (host) return host
+function find(nodes: readonly SimulatedNode[], name: string): SimulatedNode {
+  const node = nodes.find((candidate) => candidate.name === name)
+  if (node) return node
   throw new KeelsonError('NOT_FOUND', `there is no simulated node "${name}"`)
 }

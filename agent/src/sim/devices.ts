@@ -7,7 +7,7 @@ import type {
   PhysicalDisk,
 } from '@keelson/shared/model'
 import type { Rng } from '@keelson/shared/runtime'
-import type { Shape, ShapeDisks } from './shapes.ts'
+import type { ServerModel, ServerModelDisks } from './shapes.ts'
 
 /** 0, 1, … up to `count` numbers. */
 export function range(count: number): number[] {
@@ -20,7 +20,7 @@ export function serial(rng: Rng, length = 7): string {
 }
 
 /** The disks; those without the system are free. */
-export function inventDisks({ cpu, disks }: Shape, rng: Rng): DiskFacts {
+export function simulateDisks({ cpu, disks }: ServerModel, rng: Rng): DiskFacts {
   const taken = { nvme: 0, scsi: 0 }
   const all = disks.flatMap((kind) =>
     range(kind.count).map(() =>
@@ -55,7 +55,7 @@ function scsiName(index: number): string {
   return index < 26 ? `sd${letter}` : `sda${letter}`
 }
 
-function inventDisk(kernelName: string, kind: ShapeDisks, rng: Rng): PhysicalDisk {
+function inventDisk(kernelName: string, kind: ServerModelDisks, rng: Rng): PhysicalDisk {
   const { firmware, hasPools, hasSystem, model, rpm, sizeBytes, transport } = kind
   const own = serial(rng, 12)
   return {
@@ -89,7 +89,7 @@ function inventDisk(kernelName: string, kind: ShapeDisks, rng: Rng): PhysicalDis
 }
 
 /** The ports with what they are, in order of their names. */
-function portsOf({ ports }: Shape) {
+function portsOf({ ports }: ServerModel) {
   return ports.flatMap((kind, adapter) =>
     range(kind.count).map((port) => ({
       kind,
@@ -100,7 +100,7 @@ function portsOf({ ports }: Shape) {
 }
 
 /** The ports, of which two of each kind have a cable, and the bonds that these are in. */
-export function inventNics(shape: Shape, rng: Rng, node: string): NicFacts {
+export function simulateNics(shape: ServerModel, rng: Rng, node: string): NicFacts {
   const ports = inventPorts(shape, rng, node)
   const bonds = Map.groupBy(
     ports.filter(({ master }) => master !== undefined),
@@ -110,7 +110,7 @@ export function inventNics(shape: Shape, rng: Rng, node: string): NicFacts {
 }
 
 /** Each port with a cable ends at a switch of its own in the rack. */
-function inventPorts(shape: Shape, rng: Rng, node: string): readonly NetworkLink[] {
+function inventPorts(shape: ServerModel, rng: Rng, node: string): readonly NetworkLink[] {
   const [, rack = 'a', unit = '1'] = /([a-z])-(\d+)$/.exec(node) ?? []
   return portsOf(shape).map(({ hasCable, kind, pciAddress }, index) => {
     const { deviceId, driver, firmware, speedMbps, vendorId } = kind
@@ -162,7 +162,7 @@ function bondOf(name: string, [first, ...others]: readonly NetworkLink[]): Netwo
 }
 
 /** The adapters behind the ports. */
-export function inventPci(shape: Shape): PciFacts {
+export function simulatePci(shape: ServerModel): PciFacts {
   return {
     devices: portsOf(shape).map(({ kind, pciAddress }, index) => ({
       address: pciAddress,

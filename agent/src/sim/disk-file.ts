@@ -17,7 +17,7 @@ interface KeptState {
 }
 
 /** A fake disk and the means to save it. */
-export interface KeptDisk {
+export interface PersistentFakeDisk {
   readonly disk: FakeDisk
   /** Resolves when everything up to now is in the file. */
   save(): Promise<void>
@@ -27,7 +27,10 @@ export interface KeptDisk {
  * The disk kept at `path`; an empty one of `totalBytes` if there is none. Raises DATA_LOSS for a
  * file that cannot be read.
  */
-export async function openKeptDisk(path: string, totalBytes: number): Promise<KeptDisk> {
+export async function openPersistentFakeDisk(
+  path: string,
+  totalBytes: number,
+): Promise<PersistentFakeDisk> {
   const disk = (await load(path)) ?? createFakeDisk({ totalBytes })
   let writing: Promise<void> | undefined
   let next: Promise<void> | undefined

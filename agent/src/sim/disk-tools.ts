@@ -2,10 +2,13 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { HardwareInventory } from '@keelson/shared/model'
 import { checkErasable } from '../hardware/disk-tools/index.ts'
-import type { DiskTools, TaskNotes } from '../storage/volumes/index.ts'
+import type { DiskTaskStore, DiskTools } from '../storage/volumes/index.ts'
 
 /** The disk tools of a simulated node. */
-export function inventDiskTools({ sections }: HardwareInventory, notes: TaskNotes): DiskTools {
+export function simulateDiskTools(
+  { sections }: HardwareInventory,
+  notes: DiskTaskStore,
+): DiskTools {
   function find(uid: string) {
     for (const section of sections) {
       const disks = section.name === 'disks' ? section.facts?.disks : undefined

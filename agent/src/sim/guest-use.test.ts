@@ -1,10 +1,10 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import { MINIMAL_VM } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { inventGuestUse } from './guest-use.ts'
+import { simulateVmUsage } from './guest-use.ts'
 
 const UID = '0b5c4f6e-0d8e-4c36-9d35-6a4f2f7a1c11'
-const machine = (uid: string, isRunning: boolean): DesiredItem => ({
+const vm = (uid: string, isRunning: boolean): DesiredItem => ({
   kind: 'machine',
   uid,
   intent: 'Present',
@@ -26,8 +26,8 @@ const machine = (uid: string, isRunning: boolean): DesiredItem => ({
 })
 
 it('counters of a machine that runs only grow, and its port has what it sent', () => {
-  const useOf = inventGuestUse()
-  const items = [machine(UID, true), machine('off', false)]
+  const useOf = simulateVmUsage()
+  const items = [vm(UID, true), vm('off', false)]
   let last = { cpuSeconds: -1, sentBytes: -1, diskReads: -1 }
   for (let minute = 0; minute < 60; minute++) {
     const { machines, ports } = useOf(items, minute * 60_000)

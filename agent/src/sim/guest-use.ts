@@ -10,7 +10,7 @@ import type {
 import { type ItemSpec, presentSpecs } from '@keelson/shared/node-items'
 
 /** Metrics of the VMs in these items that should run. */
-export type GuestUse = (
+export type SimulatedVmUsage = (
   items: readonly DesiredItem[],
   now: number,
 ) => Pick<HardwareReadings, 'machines' | 'ports'>
@@ -24,7 +24,7 @@ const BLOCK_BYTES = 16_384
 const WAVE_MS = 17 * 60_000
 
 /** Counts the usage of each VM from when it is first seen. */
-export function inventGuestUse(): GuestUse {
+export function simulateVmUsage(): SimulatedVmUsage {
   const startedAt = new Map<string, number>()
   let toldPortsAt = Number.NEGATIVE_INFINITY
   return (items, collectedAt) => {
@@ -33,19 +33,19 @@ export function inventGuestUse(): GuestUse {
     )
     const named = new Set(running.map(({ uid }) => uid))
     for (const uid of startedAt.keys()) if (!named.has(uid)) startedAt.delete(uid)
-    const machines = running.map(({ guest, uid }) => {
+    const vms = running.map(({ guest, uid }) => {
       const since = startedAt.get(uid) ?? collectedAt
       startedAt.set(uid, since)
-      return { guest, reading: inventMachine(uid, guest, since, collectedAt) }
+      return { guest, reading: inventVm(uid, guest, since, collectedAt) }
     })
     const tellsPorts = collectedAt - toldPortsAt >= PORTS_MS
     if (tellsPorts) toldPortsAt = collectedAt
     return {
-      machines: { collectedAt, machines: machines.map(({ reading }) => reading) },
+      machines: { collectedAt, machines: vms.map(({ reading }) => reading) },
       ...(tellsPorts && {
         ports: {
           collectedAt,
-          ports: machines
+          ports: vms
             .flatMap(({ guest, reading }) => portsOf(guest, reading))
             .sort((a, b) => (a.id < b.id ? -1 : 1)),
         },
@@ -54,7 +54,7 @@ export function inventGuestUse(): GuestUse {
   }
 }
 
-function inventMachine(uid: string, guest: Guest, since: number, now: number): MachineReading {
+function inventVm(uid: string, guest: Guest, since: number, now: number): MachineReading {
   const { memoryBytes, vcpus } = guest
   const own = createHash('sha256').update(uid).digest()
   /** From 0 to 1, deterministic for each VM. */

@@ -8,7 +8,7 @@ import type { PoolInventory, StorageDriver } from '../storage/pools/index.ts'
 const LEFT_PART = 0.04
 
 /** How full a node's volumes and pools are. */
-export interface Writes {
+export interface SimulatedFill {
   /** Usual part of a volume that is written, in percent. */
   readonly percent: number
   /** Whether the pools are being filled. */
@@ -16,7 +16,7 @@ export interface Writes {
 }
 
 /** Wraps a driver to report this usage. Thick volumes always take their full size. */
-export function withWrites(driver: StorageDriver, writes: Writes): StorageDriver {
+export function withSimulatedFill(driver: StorageDriver, writes: SimulatedFill): StorageDriver {
   return {
     ...driver,
     async listPool(pool, options) {
@@ -26,7 +26,7 @@ export function withWrites(driver: StorageDriver, writes: Writes): StorageDriver
   }
 }
 
-function written(found: PoolInventory, { isFilled, percent }: Writes): PoolInventory {
+function written(found: PoolInventory, { isFilled, percent }: SimulatedFill): PoolInventory {
   const volumes = found.volumes.map((volume) => {
     const { allocatedBytes, sizeBytes, uid } = volume
     const bytes = Math.floor((sizeBytes * percent * ownPart(uid)) / 100)

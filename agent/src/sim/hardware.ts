@@ -15,13 +15,19 @@ import type {
   SectionName,
   SystemFacts,
 } from '@keelson/shared/model'
-import { NO_READINGS, SECTION_NAMES } from '@keelson/shared/model'
+import { NO_METRICS, SECTION_NAMES } from '@keelson/shared/model'
 import { type Rng, seededRng } from '@keelson/shared/runtime'
-import { inventDisks, inventNics, inventPci, range, serial } from './devices.ts'
-import { inventBmc, inventDiskReadings, inventHealth } from './health.ts'
-import { inventSensors } from './sensors.ts'
-import { RACK_SHAPES, type Shape } from './shapes.ts'
-import { correctedErrors, gapsOf, type Trouble, withTroubles, withWear } from './troubles.ts'
+import { range, serial, simulateDisks, simulateNics, simulatePci } from './devices.ts'
+import { simulateBmc, simulateDiskMetrics, simulateHealth } from './health.ts'
+import { simulateSensors } from './sensors.ts'
+import { DEFAULT_SERVER_MODELS, type ServerModel } from './shapes.ts'
+import {
+  correctedErrors,
+  gapsOf,
+  type HardwareFault,
+  withHardwareFaults,
+  withWear,
+} from './troubles.ts'
 
 /** A simulated server. */
 export interface SimulatedHardware {
@@ -31,9 +37,9 @@ export interface SimulatedHardware {
   /** Metrics at `now` for a server that booted at `bootedAt`. */
   readings(now: number, bootedAt: number): HardwareReadings
   /** The same server's inventory with these faults. */
-  inventoryWith(troubles: ReadonlySet<Trouble>, now: number): HardwareInventory
+  inventoryWith(troubles: ReadonlySet<HardwareFault>, now: number): HardwareInventory
   /** The metrics, including those of the BMC and the memory controllers. */
-  allReadings(now: number, bootedAt: number, troubles: ReadonlySet<Trouble>): HardwareReadings
+  allMetrics(now: number, bootedAt: number, troubles: ReadonlySet<HardwareFault>): HardwareReadings
 }
 
 const OS = 'Talos (v1.12.0, simulated)'
@@ -45,9 +51,13 @@ const USABLE_PART = 0.985
 export const SIMULATED_OS = `${OS}, Linux ${KERNEL}`
 
 /** The hardware for a node name, of the given server model or a default one. */
-export function inventHardware(node: string, createdAt: number, wanted?: Shape): SimulatedHardware {
+export function simulateHardware(
+  node: string,
+  createdAt: number,
+  wanted?: ServerModel,
+): SimulatedHardware {
   const rng = seededRng(createHash('sha256').update(node).digest().readUInt32BE(0))
-  const usual = RACK_SHAPES[Math.floor(rng.next() * RACK_SHAPES.length)]!
+  const usual = DEFAULT_SERVER_MODELS[Math.floor(rng.next() * DEFAULT_SERVER_MODELS.length)]!
   const shape = wanted ?? usual
   const memoryBytes = Math.floor(shape.dimms.count * shape.dimms.sizeBytes * USABLE_PART)
   const parts = {
@@ -55,25 +65,25 @@ export function inventHardware(node: string, createdAt: number, wanted?: Shape):
     cpu: inventCpu(shape),
     numa: inventNuma(shape, memoryBytes),
     memory: inventMemory(shape, memoryBytes, rng),
-    disks: inventDisks(shape, rng),
-    nics: inventNics(shape, rng, node),
-    pci: inventPci(shape),
+    disks: simulateDisks(shape, rng),
+    nics: simulateNics(shape, rng, node),
+    pci: simulatePci(shape),
     os: inventOs(node, rng),
   }
   const facts: FactsBySection = {
     ...parts,
-    bmc: inventBmc(shape, rng),
-    health: inventHealth(parts.disks, parts.nics, parts.memory),
+    bmc: simulateBmc(shape, rng),
+    health: simulateHealth(parts.disks, parts.nics, parts.memory),
   }
   const sections = SECTION_NAMES.map((name) => sectionOf(name, facts, createdAt))
   const readings = (now: number, bootedAt: number) => ({
-    ...inventReadings(node, shape, memoryBytes, now, bootedAt),
-    disks: inventDiskReadings(facts.disks, now),
+    ...inventMetrics(node, shape, memoryBytes, now, bootedAt),
+    disks: simulateDiskMetrics(facts.disks, now),
   })
   return {
     inventory: { node, collectedAt: createdAt, sections },
     inventoryWith(troubles, now) {
-      const changed = withTroubles(facts, troubles)
+      const changed = withHardwareFaults(facts, troubles)
       return {
         node,
         collectedAt: now,
@@ -87,11 +97,11 @@ export function inventHardware(node: string, createdAt: number, wanted?: Shape):
     cpuCount: threadsOf(shape),
     memoryBytes,
     readings,
-    allReadings: (now, bootedAt, troubles) => ({
+    allMetrics: (now, bootedAt, troubles) => ({
       ...readings(now, bootedAt),
-      disks: withWear(inventDiskReadings(facts.disks, now), facts.disks, troubles),
+      disks: withWear(simulateDiskMetrics(facts.disks, now), facts.disks, troubles),
       memoryModules: correctedErrors(facts.memory, troubles),
-      bmc: inventSensors(node, threadsOf(shape), now),
+      bmc: simulateSensors(node, threadsOf(shape), now),
     }),
   }
 }
@@ -105,15 +115,15 @@ function sectionOf(name: SectionName, facts: FactsBySection, now: number): Hardw
   return { name, meta, facts: facts[name] } as HardwareSection
 }
 
-function threadsOf({ cpu }: Shape): number {
+function threadsOf({ cpu }: ServerModel): number {
   return cpu.sockets * cpu.coresPerSocket * threadsPerCore(cpu)
 }
 
-function threadsPerCore(cpu: Shape['cpu']): number {
+function threadsPerCore(cpu: ServerModel['cpu']): number {
   return cpu.threadsPerCore ?? 2
 }
 
-function inventSystem(shape: Shape, rng: Rng): SystemFacts {
+function inventSystem(shape: ServerModel, rng: Rng): SystemFacts {
   const { vendor, product, bios } = shape
   return {
     vendor,
@@ -130,7 +140,7 @@ function inventSystem(shape: Shape, rng: Rng): SystemFacts {
   }
 }
 
-function inventCpu(shape: Shape): CpuFacts {
+function inventCpu(shape: ServerModel): CpuFacts {
   const { cpu } = shape
   const threads = threadsOf(shape)
   const cores = cpu.sockets * cpu.coresPerSocket
@@ -169,11 +179,11 @@ function inventCpu(shape: Shape): CpuFacts {
 }
 
 /** Logical CPUs are numbered core by core over all sockets, then their second threads. */
-function socketOf({ cpu }: Shape, id: number): number {
+function socketOf({ cpu }: ServerModel, id: number): number {
   return Math.floor((id % (cpu.sockets * cpu.coresPerSocket)) / cpu.coresPerSocket)
 }
 
-function cpusOf({ cpu }: Shape, socket: number): string {
+function cpusOf({ cpu }: ServerModel, socket: number): string {
   const cores = cpu.sockets * cpu.coresPerSocket
   const parts = range(threadsPerCore(cpu)).map((thread) => {
     const first = thread * cores + socket * cpu.coresPerSocket
@@ -182,7 +192,7 @@ function cpusOf({ cpu }: Shape, socket: number): string {
   return parts.join(',')
 }
 
-function inventNuma(shape: Shape, memoryBytes: number): NumaFacts {
+function inventNuma(shape: ServerModel, memoryBytes: number): NumaFacts {
   const { sockets } = shape.cpu
   return {
     nodes: range(sockets).map((id) => ({
@@ -195,7 +205,7 @@ function inventNuma(shape: Shape, memoryBytes: number): NumaFacts {
   }
 }
 
-function inventMemory({ dimms }: Shape, totalBytes: number, rng: Rng): MemoryFacts {
+function inventMemory({ dimms }: ServerModel, totalBytes: number, rng: Rng): MemoryFacts {
   const { ecc = true } = dimms
   return {
     totalBytes,
@@ -238,9 +248,9 @@ function inventOs(node: string, rng: Rng): OsFacts {
   }
 }
 
-function inventReadings(
+function inventMetrics(
   node: string,
-  shape: Shape,
+  shape: ServerModel,
   totalBytes: number,
   now: number,
   bootedAt: number,
@@ -256,6 +266,6 @@ function inventReadings(
     load: { oneMinute: rounded, fiveMinutes: rounded, fifteenMinutes: rounded },
     uptimeSeconds: Math.floor((now - bootedAt) / 1_000),
     clock: { synchronized: true, offsetUs: 0 },
-    ...NO_READINGS,
+    ...NO_METRICS,
   }
 }

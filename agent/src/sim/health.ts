@@ -9,16 +9,16 @@ import type {
   NicFacts,
 } from '@keelson/shared/model'
 import type { Rng } from '@keelson/shared/runtime'
-import type { Shape } from './shapes.ts'
+import type { ServerModel } from './shapes.ts'
 
 /** The node's BMC. */
-export function inventBmc({ vendor }: Shape, rng: Rng): BmcFacts {
+export function simulateBmc({ vendor }: ServerModel, rng: Rng): BmcFacts {
   const mac = `02:${rng.hex(5).match(/../g)!.join(':')}`
   return { present: true, vendor, mac, addressSource: 'dhcp', ipmiVersion: '2.0' }
 }
 
 /** Reports every component as healthy. */
-export function inventHealth(
+export function simulateHealth(
   { disks }: DiskFacts,
   { links }: NicFacts,
   { dimms }: MemoryFacts,
@@ -36,7 +36,7 @@ export function inventHealth(
 const DISKS_ASKED_MS = 600_000
 
 /** Disk metrics at `now`; each disk has its own age and wear. */
-export function inventDiskReadings({ disks }: DiskFacts, now: number): readonly DiskReading[] {
+export function simulateDiskMetrics({ disks }: DiskFacts, now: number): readonly DiskReading[] {
   return disks.map(({ uid }) => {
     const own = createHash('sha256').update(uid).digest()
     return {

@@ -11,10 +11,10 @@ import { type HardwareInventory, RACK_LABEL } from '@keelson/shared/model'
 import type { Clock, KeyedQueue, Rng } from '@keelson/shared/runtime'
 import { AGENT_VERSION, type Agent, createAgent } from '../agent/index.ts'
 import { createCredentials, createIdentityStore } from '../connection/identity/index.ts'
-import type { Consoles, SessionTransport } from '../connection/session/index.ts'
+import type { SessionConsoles, SessionTransport } from '../connection/session/index.ts'
 import { createGrpcTransport } from '../connection/transport/index.ts'
 import { simulatedDrivers } from '../drivers/index.ts'
-import { createTaskNotes } from '../hardware/disk-tools/index.ts'
+import { createDiskTaskStore } from '../hardware/disk-tools/index.ts'
 import { createMemoryLedger, openFileLedger } from '../ledger/index.ts'
 import type { CreateDriver } from '../reconcile/index.ts'
 import type { FakeReplicationNetwork } from '../storage/drbd/index.ts'
@@ -25,17 +25,17 @@ import {
   rebootFakeDisk,
 } from '../storage/pools/index.ts'
 import type { FakeTransferNetwork } from '../storage/transfer/index.ts'
-import { inventConsoles } from './consoles.ts'
-import { changesDisk, type KeptDisk, openKeptDisk } from './disk-file.ts'
-import { inventDiskTools } from './disk-tools.ts'
-import { inventGuestUse } from './guest-use.ts'
-import { withWrites } from './guests.ts'
-import { inventHardware, SIMULATED_OS } from './hardware.ts'
-import type { HostName } from './options.ts'
-import type { Trouble } from './troubles.ts'
+import { simulateConsoles } from './consoles.ts'
+import { changesDisk, openPersistentFakeDisk, type PersistentFakeDisk } from './disk-file.ts'
+import { simulateDiskTools } from './disk-tools.ts'
+import { simulateVmUsage } from './guest-use.ts'
+import { withSimulatedFill } from './guests.ts'
+import { SIMULATED_OS, simulateHardware } from './hardware.ts'
+import type { SimulatedNodeName } from './options.ts'
+import type { HardwareFault } from './troubles.ts'
 
 /** Options of a simulated node. */
-export interface SimulatedHostOptions extends HostName {
+export interface SimulatedNodeOptions extends SimulatedNodeName {
   /** The node's own directory. */
   readonly directory: string
   readonly servers: readonly string[]
@@ -59,28 +59,28 @@ export interface SimulatedHostOptions extends HostName {
   /** Drivers for VMs and networks; simulated by default. */
   readonly itemDrivers?: readonly CreateDriver[]
   /** Consoles of real guests; by default they are simulated. */
-  readonly consoles?: Consoles
+  readonly consoles?: SessionConsoles
 }
 
 /** The state of a simulated node. */
-export interface SimulatedHostState extends HostName {
+export interface SimulatedNodeState extends SimulatedNodeName {
   readonly power: 'on' | 'off'
   /** State of its session; empty without power. */
   readonly session: string
   readonly volumes: number
   /** In order of their commands. */
-  readonly troubles: readonly Trouble[]
+  readonly troubles: readonly HardwareFault[]
 }
 
 /** A simulated node. */
-export interface SimulatedHost extends HostName {
-  state(): SimulatedHostState
+export interface SimulatedNode extends SimulatedNodeName {
+  state(): SimulatedNodeState
   /** Switches it on; nothing if it is. */
   start(): Promise<void>
   /** Cuts its power; nothing if it has none. */
   stop(): Promise<void>
   /** Something goes wrong with it, until it is mended. */
-  trouble(trouble: Trouble): void
+  trouble(trouble: HardwareFault): void
   mend(): void
 }
 
@@ -93,10 +93,10 @@ interface Running {
 }
 
 /** Creates a node that is powered off. */
-export function createSimulatedHost(options: SimulatedHostOptions): SimulatedHost {
+export function createSimulatedNode(options: SimulatedNodeOptions): SimulatedNode {
   const { name, rack } = options
   let running: Running | undefined
-  const troubles = new Set<Trouble>()
+  const troubles = new Set<HardwareFault>()
   let turn: Promise<unknown> = Promise.resolve()
   const inTurn = (act: () => Promise<void>): Promise<void> => {
     const result = turn.then(act)
@@ -138,22 +138,26 @@ function countVolumes(disk: FakeDisk): number {
   return [...disk.pools.values()].reduce((sum, pool) => sum + pool.volumes.size, 0)
 }
 
-function openDisk({ ephemeral, directory, poolBytes }: SimulatedHostOptions): Promise<KeptDisk> {
-  if (!ephemeral) return openKeptDisk(join(directory, 'disk.bin'), poolBytes)
+function openDisk({
+  ephemeral,
+  directory,
+  poolBytes,
+}: SimulatedNodeOptions): Promise<PersistentFakeDisk> {
+  if (!ephemeral) return openPersistentFakeDisk(join(directory, 'disk.bin'), poolBytes)
   const disk = createFakeDisk({ totalBytes: poolBytes })
   return Promise.resolve({ disk, save: () => Promise.resolve() })
 }
 
 async function switchOn(
-  options: SimulatedHostOptions,
-  troubles: ReadonlySet<Trouble>,
+  options: SimulatedNodeOptions,
+  troubles: ReadonlySet<HardwareFault>,
 ): Promise<Running> {
   const { name, rack, directory, servers, clock, rng } = options
   const log = options.log.child({ node: name })
   await mkdir(directory, { recursive: true, mode: 0o700 })
   await chmod(directory, 0o700)
   const bootedAt = clock.now()
-  const hardware = inventHardware(name, bootedAt)
+  const hardware = simulateHardware(name, bootedAt)
   const { disk, save } = await openDisk(options)
   rebootFakeDisk(disk)
   const kernel = options.replication.host(name, disk)
@@ -186,7 +190,7 @@ async function switchOn(
   })
   const transport = createGrpcTransport({ addressBook, node: name, servers, credentials })
   const { cpuCount, memoryBytes } = hardware
-  const useOf = inventGuestUse()
+  const useOf = simulateVmUsage()
   const storage = createFakeStorage({
     disk,
     clock,
@@ -208,23 +212,23 @@ async function switchOn(
     transfers: options.transfers?.transport(name, disk),
     ledger,
     replication,
-    driver: withWrites(storage, {
+    driver: withSimulatedFill(storage, {
       percent: options.writtenPercent,
       isFilled: () => troubles.has('fill'),
     }),
     abilities: { poolKinds: new Set(['FILE', 'FILE_THIN']), replication: true },
-    disks: inventDiskTools(inventory, createTaskNotes(join(directory, 'disk-tasks'), clock)),
+    disks: simulateDiskTools(inventory, createDiskTaskStore(join(directory, 'disk-tasks'), clock)),
     itemDrivers: options.itemDrivers ?? simulatedDrivers({ node: name, links: linksOf(inventory) }),
     consoles:
       options.consoles ??
-      inventConsoles(() => ledger.current()?.items ?? [], { clock, node: name }),
+      simulateConsoles(() => ledger.current()?.items ?? [], { clock, node: name }),
     transport: throughDoors(transport, options.doors, name),
     inventory(onChange) {
       tell = onChange
       return {
         current: () => inventory,
         readings: () => ({
-          ...hardware.allReadings(clock.now(), bootedAt, troubles),
+          ...hardware.allMetrics(clock.now(), bootedAt, troubles),
           ...useOf(ledger.current()?.items ?? [], clock.now()),
         }),
         stop: async () => undefined,

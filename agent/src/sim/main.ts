@@ -1,6 +1,6 @@
 /** Entry point of keelson-sim-agent. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import type { SimulatedHostState } from './host.ts'
+import type { SimulatedNodeState } from './host.ts'
 import { parseSimInvocation, SIM_HELP, type SimInvocation, type SimOptions } from './options.ts'
 
 /** A stop that takes longer is stuck. */
@@ -26,9 +26,9 @@ async function main(invocation: SimInvocation): Promise<number> {
     case 'run':
       return run(invocation.options)
     default: {
-      const { askControl } = await import('./control.ts')
+      const { sendControlRequest } = await import('./control.ts')
       const { dataDirectory, ...request } = invocation
-      process.stdout.write(table(await askControl(dataDirectory, request)))
+      process.stdout.write(table(await sendControlRequest(dataDirectory, request)))
       return 0
     }
   }
@@ -65,10 +65,10 @@ async function run(options: SimOptions): Promise<number> {
   return 0
 }
 
-function table(hosts: readonly SimulatedHostState[]): string {
+function table(nodes: readonly SimulatedNodeState[]): string {
   const rows = [
     ['NAME', 'RACK', 'POWER', 'SESSION', 'VOLUMES', 'TROUBLES'],
-    ...hosts.map(({ name, rack, power, session, troubles, volumes }) => [
+    ...nodes.map(({ name, rack, power, session, troubles, volumes }) => [
       name,
       rack,
       power,

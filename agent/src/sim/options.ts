@@ -4,19 +4,24 @@ import { parseArgs } from 'node:util'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { LogLevel } from '@keelson/shared/logging'
 import { checkName, parseSize } from '@keelson/shared/model'
-import { checkLevel, checkServers, type Environment } from '../config/index.ts'
-import { TROUBLES, type Trouble } from './troubles.ts'
+import { checkServers, type Environment, parseLogLevel } from '../config/index.ts'
+import { HARDWARE_FAULTS, type HardwareFault } from './troubles.ts'
 
 /** Commands for a single running node. */
-const HOST_COMMANDS = ['stop', 'start', 'mend', ...(Object.keys(TROUBLES) as Trouble[])] as const
+const NODE_COMMANDS = [
+  'stop',
+  'start',
+  'mend',
+  ...(Object.keys(HARDWARE_FAULTS) as HardwareFault[]),
+] as const
 /** One of them. */
-export type HostCommand = (typeof HOST_COMMANDS)[number]
+export type NodeCommand = (typeof NODE_COMMANDS)[number]
 
 /** What the process was asked to do. */
 export type SimInvocation =
   | { readonly command: 'run'; readonly options: SimOptions }
   | { readonly command: 'list'; readonly dataDirectory: string }
-  | { readonly command: HostCommand; readonly dataDirectory: string; readonly host: string }
+  | { readonly command: NodeCommand; readonly dataDirectory: string; readonly host: string }
   | { readonly command: 'help' | 'version' }
 
 /** Options of the node simulation. */
@@ -71,7 +76,7 @@ restart.
 `
 
 function commandsOfTroubles(): string {
-  const lines = Object.entries(TROUBLES).map(([name, meaning]) => {
+  const lines = Object.entries(HARDWARE_FAULTS).map(([name, meaning]) => {
     const usage = `keelson-sim-agent ${name} HOST --data DIR`
     return `  ${usage.padEnd(48)} ${meaning}`
   })
@@ -88,10 +93,10 @@ export function parseSimInvocation(args: readonly string[], env: Environment = {
   if (rest.length > 0) throw usage(`unexpected "${rest[0]}"`)
   if (values.data === undefined) throw usage('--data is missing')
   const dataDirectory = resolve(values.data)
-  const hostCommand = HOST_COMMANDS.find((known) => known === command)
-  if (hostCommand) {
+  const nodeCommand = NODE_COMMANDS.find((known) => known === command)
+  if (nodeCommand) {
     if (host === undefined) throw usage(`${command} takes the name of a node`)
-    return { command: hostCommand, dataDirectory, host }
+    return { command: nodeCommand, dataDirectory, host }
   }
   if (host !== undefined) throw usage(`unexpected "${host}"`)
   if (command === 'list') return { command, dataDirectory }
@@ -111,7 +116,7 @@ export function parseSimInvocation(args: readonly string[], env: Environment = {
       ephemeral: values.ephemeral,
       copyBytesPerSecond: parseSize(values['copy-speed']),
       writtenPercent: count('--written', values.written, 60, 0),
-      logLevel: checkLevel(values['log-level']),
+      logLevel: parseLogLevel(values['log-level']),
       logPretty: values['log-pretty'],
     },
   }
@@ -151,13 +156,13 @@ function count(flag: string, text: string, maximum: number, minimum = 1): number
 }
 
 /** A node to simulate. */
-export interface HostName {
+export interface SimulatedNodeName {
   readonly name: string
   readonly rack: string
 }
 
 /** Node names, alternating between racks: sim-a-01, sim-b-01, sim-c-01, sim-a-02, … */
-export function hostNames({ count, racks, namePrefix }: SimOptions): HostName[] {
+export function simulatedNodeNames({ count, racks, namePrefix }: SimOptions): SimulatedNodeName[] {
   return Array.from({ length: count }, (_, index) => {
     const letter = String.fromCharCode('a'.charCodeAt(0) + (index % racks))
     const number = String(Math.floor(index / racks) + 1).padStart(2, '0')

@@ -5,7 +5,7 @@ import type { BmcReading } from '@keelson/shared/model'
 const HOUR_MS = 3_600_000
 
 /** The sensors at `now`, varying slowly with load around per-node values. */
-export function inventSensors(node: string, cpuCount: number, now: number): BmcReading {
+export function simulateSensors(node: string, cpuCount: number, now: number): BmcReading {
   const own = createHash('sha256').update(node).digest()
   const wave = (part: number) => Math.sin((2 * Math.PI * now) / (part * HOUR_MS) + own.readUInt8(2))
   const watts = 150 + cpuCount * 1.5 + (own.readUInt8(3) % 60) + 25 * wave(0.7)

@@ -4,17 +4,17 @@
  */
 import {
   AMD_FLAGS,
+  DEFAULT_SERVER_MODELS,
   INTEL_FLAGS,
-  RACK_SHAPES,
-  type Shape,
-  type ShapeDisks,
-  type ShapePorts,
+  type ServerModel,
+  type ServerModelDisks,
+  type ServerModelPorts,
 } from './shapes.ts'
 
 const GIB = 2 ** 30
 const MIB = 2 ** 20
 
-type Cpu = Shape['cpu']
+type Cpu = ServerModel['cpu']
 
 const AMI = { vendor: 'American Megatrends Inc.', version: '2.10', date: '2024-05-14' } as const
 
@@ -44,7 +44,7 @@ const XEON5 = {
   flags: INTEL_FLAGS,
 } as const satisfies Partial<Cpu>
 
-const gigabit = (count: number): ShapePorts => ({
+const gigabit = (count: number): ServerModelPorts => ({
   count,
   driver: 'igb',
   firmware: '3.30, 0x8000079c',
@@ -52,7 +52,7 @@ const gigabit = (count: number): ShapePorts => ({
   vendorId: '0x8086',
   deviceId: '0x1533',
 })
-const fast = (count: number, speedMbps: number): ShapePorts => ({
+const fast = (count: number, speedMbps: number): ServerModelPorts => ({
   count,
   driver: 'mlx5_core',
   firmware: '26.39.1002',
@@ -75,7 +75,7 @@ const hdd22 = (count: number, transport: 'SATA' | 'SAS') =>
     rpm: 7_200,
     sizeBytes: 22_000_969_973_760,
   }) as const
-const BOSS: ShapeDisks = {
+const BOSS: ServerModelDisks = {
   count: 1,
   model: 'DELL BOSS-N1',
   firmware: '2.1.13.2025',
@@ -87,7 +87,7 @@ const dimms = (count: number, gib: number, speedMts: number, ecc = true) =>
   ({ count, sizeBytes: gib * GIB, speedMts, ecc }) as const
 
 /** By the name of their profile. */
-export const SERVER_SHAPES: Readonly<Record<string, Shape>> = {
+export const VENDOR_SERVER_MODELS: Readonly<Record<string, ServerModel>> = {
   'hetzner-ax102': {
     vendor: 'ASRockRack',
     product: 'B665D4U-1L',
@@ -186,14 +186,14 @@ export const SERVER_SHAPES: Readonly<Record<string, Shape>> = {
     ports: [fast(4, 25_000)],
   },
   'dell-r660-10nvme': {
-    ...RACK_SHAPES[0]!,
+    ...DEFAULT_SERVER_MODELS[0]!,
     dimms: dimms(16, 64, 4_800),
     disks: [BOSS, nvme(10, 'KIOXIA KCD8XRUG3T84', TB_3_84)],
   },
   'dell-r760-24nvme': {
     vendor: 'Dell Inc.',
     product: 'PowerEdge R760',
-    bios: RACK_SHAPES[0]!.bios,
+    bios: DEFAULT_SERVER_MODELS[0]!.bios,
     cpu: { ...XEON5, modelName: 'INTEL(R) XEON(R) GOLD 6530', coresPerSocket: 32 },
     dimms: dimms(16, 64, 4_800),
     disks: [BOSS, nvme(24, 'KIOXIA KCD8XRUG3T84', TB_3_84)],
@@ -241,7 +241,7 @@ export const SERVER_SHAPES: Readonly<Record<string, Shape>> = {
   'metal-m3-large': {
     vendor: 'Dell Inc.',
     product: 'PowerEdge R6515',
-    bios: RACK_SHAPES[0]!.bios,
+    bios: DEFAULT_SERVER_MODELS[0]!.bios,
     cpu: {
       ...ZEN4,
       modelName: 'AMD EPYC 7502P 32-Core Processor',

@@ -7,7 +7,7 @@ import type { DiskTransport } from '@keelson/shared/model'
 const GIB = 2 ** 30
 
 /** Disks of one kind. */
-export interface ShapeDisks {
+export interface ServerModelDisks {
   readonly count: number
   readonly model: string
   readonly firmware: string
@@ -22,7 +22,7 @@ export interface ShapeDisks {
 }
 
 /** Network ports of one kind; two of them have a cable. */
-export interface ShapePorts {
+export interface ServerModelPorts {
   readonly count: number
   readonly driver: string
   readonly firmware: string
@@ -32,7 +32,7 @@ export interface ShapePorts {
 }
 
 /** One server configuration. */
-export interface Shape {
+export interface ServerModel {
   readonly vendor: string
   readonly product: string
   readonly bios: { readonly vendor: string; readonly version: string; readonly date: string }
@@ -59,8 +59,8 @@ export interface Shape {
     /** True if absent. */
     readonly ecc?: boolean
   }
-  readonly disks: readonly ShapeDisks[]
-  readonly ports: readonly ShapePorts[]
+  readonly disks: readonly ServerModelDisks[]
+  readonly ports: readonly ServerModelPorts[]
 }
 
 /** CPU flags needed for virtualization and encryption. */
@@ -78,7 +78,7 @@ export const INTEL_FLAGS = [
 /** The same of the other maker. */
 export const AMD_FLAGS = ['aes', 'avx', 'avx2', 'npt', 'pdpe1gb', 'sev', 'sse4_2', 'svm', 'vaes']
 
-const BOOT_DISK: ShapeDisks = {
+const BOOT_DISK: ServerModelDisks = {
   count: 1,
   model: 'MTFDDAV480TDS',
   firmware: 'D3MU001',
@@ -109,7 +109,10 @@ const HPE_1T9 = {
 } as const
 
 /** So many equal disks; the pools are on the first. */
-function withPools(kind: Omit<ShapeDisks, 'count'>, count: number): readonly ShapeDisks[] {
+function withPools(
+  kind: Omit<ServerModelDisks, 'count'>,
+  count: number,
+): readonly ServerModelDisks[] {
   return [
     { ...kind, count: 1, hasPools: true },
     { ...kind, count: count - 1 },
@@ -117,7 +120,7 @@ function withPools(kind: Omit<ShapeDisks, 'count'>, count: number): readonly Sha
 }
 
 /** The models in a simulated rack; a node's name selects one. */
-export const RACK_SHAPES: readonly Shape[] = [
+export const DEFAULT_SERVER_MODELS: readonly ServerModel[] = [
   {
     vendor: 'Dell Inc.',
     product: 'PowerEdge R660',

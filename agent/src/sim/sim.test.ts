@@ -13,13 +13,13 @@ import {
   type PoolConfig,
   writeFakeVolume,
 } from '../storage/pools/index.ts'
-import { askControl } from './control.ts'
-import { openKeptDisk } from './disk-file.ts'
-import { withWrites } from './guests.ts'
-import { inventHardware } from './hardware.ts'
-import { hostNames, parseSimInvocation, type SimOptions } from './options.ts'
+import { sendControlRequest } from './control.ts'
+import { openPersistentFakeDisk } from './disk-file.ts'
+import { withSimulatedFill } from './guests.ts'
+import { simulateHardware } from './hardware.ts'
+import { parseSimInvocation, type SimOptions, simulatedNodeNames } from './options.ts'
 import { type Simulation, startSimulation } from './simulation.ts'
-import type { Trouble } from './troubles.ts'
+import type { HardwareFault } from './troubles.ts'
 
 const MIB = 2 ** 20
 const GIB = 2 ** 30
@@ -37,13 +37,15 @@ function run(...args: string[]): SimOptions {
 
 describe('the command line of the simulation', () => {
   it('spreads hosts over racks', () => {
-    expect(hostNames(run('--count', '4', '--racks', '3'))).toEqual([
+    expect(simulatedNodeNames(run('--count', '4', '--racks', '3'))).toEqual([
       { name: 'sim-a-01', rack: 'rack-a' },
       { name: 'sim-b-01', rack: 'rack-b' },
       { name: 'sim-c-01', rack: 'rack-c' },
       { name: 'sim-a-02', rack: 'rack-a' },
     ])
-    expect(new Set(hostNames(run('--count', '300')).map(({ name }) => name)).size).toBe(300)
+    expect(new Set(simulatedNodeNames(run('--count', '300')).map(({ name }) => name)).size).toBe(
+      300,
+    )
   })
 
   it('reads its flags', () => {
@@ -81,16 +83,18 @@ describe('the command line of the simulation', () => {
 
 describe('invented hardware', () => {
   it('is the same for the same name, and not for another', () => {
-    const sections = (name: string) => inventHardware(name, 0).inventory.sections
+    const sections = (name: string) => simulateHardware(name, 0).inventory.sections
     expect(sections('sim-a-01')).toEqual(sections('sim-a-01'))
     expect(sections('sim-a-01')).not.toEqual(sections('sim-a-02'))
-    const machines = hostNames(run('--count', '24')).map(({ name }) => inventHardware(name, 0))
-    expect(new Set(machines.map(({ cpuCount }) => cpuCount)).size).toBeGreaterThan(1)
+    const vms = simulatedNodeNames(run('--count', '24')).map(({ name }) =>
+      simulateHardware(name, 0),
+    )
+    expect(new Set(vms.map(({ cpuCount }) => cpuCount)).size).toBeGreaterThan(1)
   })
 
   it('goes over the wire and adds up', () => {
-    for (const { name } of hostNames(run('--count', '12'))) {
-      const { inventory, cpuCount, memoryBytes } = inventHardware(name, 1_000)
+    for (const { name } of simulatedNodeNames(run('--count', '12'))) {
+      const { inventory, cpuCount, memoryBytes } = simulateHardware(name, 1_000)
       expect(inventory.sections.map((section) => section.name)).toEqual(SECTION_NAMES)
       for (const section of inventory.sections)
         expect(hardwareSectionCodec.read(hardwareSectionCodec.write(section), name)).toEqual(
@@ -107,8 +111,8 @@ describe('invented hardware', () => {
 })
 
 describe('a host in trouble', () => {
-  const { allReadings, inventory, inventoryWith } = inventHardware('sim-a-01', 0)
-  const factsWith = (...troubles: readonly Trouble[]) => {
+  const { allMetrics, inventory, inventoryWith } = simulateHardware('sim-a-01', 0)
+  const factsWith = (...troubles: readonly HardwareFault[]) => {
     const { sections } = inventoryWith(new Set(troubles), 1)
     return Object.assign(
       {},
@@ -129,8 +133,8 @@ describe('a host in trouble', () => {
   })
 
   it('counts errors of the memory module that its health names', () => {
-    const counted = (...troubles: readonly Trouble[]) =>
-      allReadings(0, 0, new Set(troubles)).memoryModules.filter((one) => one.correctableErrors > 0)
+    const counted = (...troubles: readonly HardwareFault[]) =>
+      allMetrics(0, 0, new Set(troubles)).memoryModules.filter((one) => one.correctableErrors > 0)
     const warned = factsWith('ecc').health.memoryModules.filter(({ verdict }) => verdict === 'WARN')
     expect(warned).toHaveLength(1)
     expect(counted('ecc').map(({ id }) => id)).toEqual(warned.map(({ id }) => id))
@@ -164,7 +168,7 @@ describe('what users have written', () => {
   async function read(percent: number, isFilled: boolean, pool: PoolConfig = thin) {
     const disk = createFakeDisk({ totalBytes: 2 ** 40 })
     const storage = createFakeStorage({ disk, clock: systemClock })
-    const driver = withWrites(storage, { percent, isFilled: () => isFilled })
+    const driver = withSimulatedFill(storage, { percent, isFilled: () => isFilled })
     await driver.preparePool(pool)
     await driver.ensureVolume(pool, volume)
     const { state, volumes } = await driver.listPool(pool)
@@ -201,7 +205,7 @@ describe('a disk that is kept', () => {
 
   it('has everything again after a restart', async () => {
     const path = join(root, 'disk.bin')
-    const first = await openKeptDisk(path, GIB)
+    const first = await openPersistentFakeDisk(path, GIB)
     const driver = createFakeStorage({
       disk: first.disk,
       clock: systemClock,
@@ -215,7 +219,7 @@ describe('a disk that is kept', () => {
     )
     writeFakeVolume(first.disk.pools.get('/srv')!.volumes.get('v1')!, 4096, 'precious')
     await driver.createSnapshot(pool, { uid: 's1', name: 's1', volumeUid: 'v1' })
-    const second = await openKeptDisk(path, GIB)
+    const second = await openPersistentFakeDisk(path, GIB)
     expect(second.disk).toEqual(first.disk)
     expect(second.disk.pools.get('/srv')?.snapshots.get('s1')?.content.get(4096)).toBe('precious')
   })
@@ -223,7 +227,7 @@ describe('a disk that is kept', () => {
   it('is not replaced by an empty one when its file is damaged', async () => {
     const path = join(root, 'disk.bin')
     await writeFile(path, 'rubbish')
-    await expect(openKeptDisk(path, GIB)).rejects.toMatchObject({ code: 'DATA_LOSS' })
+    await expect(openPersistentFakeDisk(path, GIB)).rejects.toMatchObject({ code: 'DATA_LOSS' })
   })
 })
 
@@ -269,19 +273,19 @@ describe('simulated hosts', () => {
   it('lose their power and get it back from another process', async () => {
     await start(coordinator.token)
     await expect.poll(nodes).toHaveLength(3)
-    const stopped = await askControl(root, { command: 'stop', host: 'sim-b-01' })
+    const stopped = await sendControlRequest(root, { command: 'stop', host: 'sim-b-01' })
     expect(stopped).toMatchObject([{ name: 'sim-b-01', power: 'off' }])
     const session = coordinator.sessions.find(({ node }) => node === 'sim-b-01')
     await expect.poll(() => session?.stream.signal.aborted).toBe(true)
-    const all = await askControl(root, { command: 'list' })
+    const all = await sendControlRequest(root, { command: 'list' })
     expect(all.map(({ power }) => power)).toEqual(['on', 'off', 'on'])
-    await askControl(root, { command: 'start', host: 'sim-b-01' })
+    await sendControlRequest(root, { command: 'start', host: 'sim-b-01' })
     await expect.poll(nodes).toHaveLength(4)
-    const troubled = await askControl(root, { command: 'ecc', host: 'sim-b-01' })
+    const troubled = await sendControlRequest(root, { command: 'ecc', host: 'sim-b-01' })
     expect(troubled).toMatchObject([{ troubles: ['ecc'] }])
-    const mended = await askControl(root, { command: 'mend', host: 'sim-b-01' })
+    const mended = await sendControlRequest(root, { command: 'mend', host: 'sim-b-01' })
     expect(mended).toMatchObject([{ troubles: [] }])
-    await expect(askControl(root, { command: 'stop', host: 'x' })).rejects.toMatchObject({
+    await expect(sendControlRequest(root, { command: 'stop', host: 'x' })).rejects.toMatchObject({
       code: 'NOT_FOUND',
     })
   })
@@ -293,7 +297,7 @@ describe('simulated hosts', () => {
     await first?.stop()
     simulation = undefined
     expect(await readdir(root)).not.toContain('sim.sock')
-    await expect(askControl(root, { command: 'list' })).rejects.toMatchObject({
+    await expect(sendControlRequest(root, { command: 'list' })).rejects.toMatchObject({
       code: 'UNAVAILABLE',
     })
   })

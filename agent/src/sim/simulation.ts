@@ -8,11 +8,11 @@ import { readJoinToken } from '../connection/identity/index.ts'
 import { createFakeReplicationNetwork } from '../storage/drbd/index.ts'
 import { createFakeTransferNetwork } from '../storage/transfer/index.ts'
 import { type ControlServer, openControl } from './control.ts'
-import { createSimulatedHost, type SimulatedHost } from './host.ts'
-import { hostNames, type SimOptions } from './options.ts'
+import { createSimulatedNode, type SimulatedNode } from './host.ts'
+import { type SimOptions, simulatedNodeNames } from './options.ts'
 
 /** What a simulation is given. */
-export interface SimulationParts {
+export interface SimulationDeps {
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Logger
@@ -20,7 +20,7 @@ export interface SimulationParts {
 
 /** A running simulation. */
 export interface Simulation {
-  readonly hosts: readonly SimulatedHost[]
+  readonly hosts: readonly SimulatedNode[]
   stop(): Promise<void>
 }
 
@@ -31,7 +31,7 @@ const HANDSHAKES_AT_ONCE = 16
 /** Powers on all nodes. Throws FAILED_PRECONDITION if another process is using the directory. */
 export async function startSimulation(
   options: SimOptions,
-  { clock, rng, log }: SimulationParts,
+  { clock, rng, log }: SimulationDeps,
 ): Promise<Simulation> {
   const { dataDirectory, poolBytes, servers } = options
   await mkdir(dataDirectory, { recursive: true, mode: 0o700 })
@@ -44,10 +44,10 @@ export async function startSimulation(
     syncBytesPerSecond: options.copyBytesPerSecond,
   })
   const transfers = createFakeTransferNetwork(clock, options.copyBytesPerSecond)
-  const hosts = hostNames(options).map((host, index) =>
-    createSimulatedHost({
-      ...host,
-      directory: join(dataDirectory, host.name),
+  const hosts = simulatedNodeNames(options).map((node, index) =>
+    createSimulatedNode({
+      ...node,
+      directory: join(dataDirectory, node.name),
       servers,
       joinToken: () => readJoinToken(options),
       poolBytes,
@@ -65,12 +65,12 @@ export async function startSimulation(
   let control: ControlServer | undefined
   async function stop(): Promise<void> {
     await control?.close()
-    await Promise.all(hosts.map((host) => host.stop()))
+    await Promise.all(hosts.map((node) => node.stop()))
     await lock.release()
   }
   try {
     control = await openControl(dataDirectory, hosts)
-    await Promise.all(hosts.map((host) => host.start()))
+    await Promise.all(hosts.map((node) => node.start()))
   } catch (error) {
     await stop()
     throw error

@@ -1,5 +1,5 @@
 /** Hardware faults that can be injected into a running simulated node, each by its own command. */
-import { judgeLink, judgeMemoryModule } from '@keelson/shared/hardware'
+import { assessLink, assessMemoryModule } from '@keelson/shared/hardware'
 import type {
   DiskFacts,
   DiskReading,
@@ -12,7 +12,7 @@ import type {
 } from '@keelson/shared/model'
 
 /** Help texts by command. */
-export const TROUBLES = {
+export const HARDWARE_FAULTS = {
   wear: 'its disk is about to fail',
   ecc: 'a memory module corrects errors',
   'one-switch': 'all its links connect to one switch',
@@ -23,27 +23,27 @@ export const TROUBLES = {
 } as const satisfies Readonly<Record<string, string>>
 
 /** The name of a fault. */
-export type Trouble = keyof typeof TROUBLES
+export type HardwareFault = keyof typeof HARDWARE_FAULTS
 
 /** Whether a command injects a fault. */
-export function isTrouble(command: string): command is Trouble {
-  return Object.hasOwn(TROUBLES, command)
+export function isHardwareFault(command: string): command is HardwareFault {
+  return Object.hasOwn(HARDWARE_FAULTS, command)
 }
 
 /** What the kernel has counted on the module that errs; more than chance explains. */
 const CORRECTED_ERRORS = 37
 
 /** The hardware facts of a node with these faults. */
-export function withTroubles(
+export function withHardwareFaults(
   facts: FactsBySection,
-  troubles: ReadonlySet<Trouble>,
+  troubles: ReadonlySet<HardwareFault>,
 ): FactsBySection {
   let { health, nics } = facts
   if (troubles.has('wear')) health = withWornDisk(health, facts.disks)
   if (troubles.has('ecc')) health = withErrors(health, facts.memory)
   if (troubles.has('one-switch')) nics = atOneSwitch(nics)
   for (const [trouble, { change, losses }] of Object.entries(LINK_TROUBLES))
-    if (troubles.has(trouble as Trouble)) {
+    if (troubles.has(trouble as HardwareFault)) {
       nics = withBadLink(nics, change)
       health = withBadLinkJudged(health, nics, losses)
     }
@@ -58,12 +58,12 @@ function wornDisk({ disks }: DiskFacts): string | undefined {
 
 /** Disk health data, in which the worn disk has almost no endurance left. */
 export function withWear(
-  readings: readonly DiskReading[],
+  metrics: readonly DiskReading[],
   disks: DiskFacts,
-  troubles: ReadonlySet<Trouble>,
+  troubles: ReadonlySet<HardwareFault>,
 ): readonly DiskReading[] {
   const worn = troubles.has('wear') ? wornDisk(disks) : undefined
-  return readings.map((disk) =>
+  return metrics.map((disk) =>
     disk.uid === worn ? { ...disk, wearUsedPercent: 98, sparePercent: 9 } : disk,
   )
 }
@@ -80,7 +80,7 @@ function withWornDisk(health: HealthFacts, disks: DiskFacts): HealthFacts {
 }
 
 /** Errors that were corrected, by the module's locator. */
-export function correctedErrors({ dimms }: MemoryFacts, troubles: ReadonlySet<Trouble>) {
+export function correctedErrors({ dimms }: MemoryFacts, troubles: ReadonlySet<HardwareFault>) {
   const erring = troubles.has('ecc') ? dimms[Math.floor(dimms.length / 2)]?.locator : undefined
   return dimms.map(({ locator }) => ({
     id: locator,
@@ -94,7 +94,7 @@ function withErrors(health: HealthFacts, memory: MemoryFacts): HealthFacts {
   return {
     ...health,
     memoryModules: modules.map((module) =>
-      judgeMemoryModule(module.id, { ...module, correctedWithinDay: module.correctableErrors }),
+      assessMemoryModule(module.id, { ...module, correctedWithinDay: module.correctableErrors }),
     ),
   }
 }
@@ -117,7 +117,7 @@ const LINK_TROUBLES = {
     losses: 12,
     change: ({ carrier: _, duplex: _duplex, speedMbps: _speed, ...link }: NetworkLink) => link,
   },
-} as const satisfies Partial<Record<Trouble, object>>
+} as const satisfies Partial<Record<HardwareFault, object>>
 
 const inBond = ({ links }: NicFacts) => links.filter(({ master }) => master !== undefined)
 
@@ -142,7 +142,7 @@ function withBadLinkJudged(
 ): HealthFacts {
   const [sibling, link] = inBond(nics)
   if (!sibling || !link) return health
-  const judged = judgeLink(link.name, { link, siblings: [sibling], lossesWithinHour })
+  const judged = assessLink(link.name, { link, siblings: [sibling], lossesWithinHour })
   return { ...health, links: health.links.map((one) => (one.id === link.name ? judged : one)) }
 }
 

@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { sameData } from '@keelson/shared/model'
 import type { VmLayout } from '@keelson/shared/node-items'
 import {
-  type DomainHost,
+  type DomainNodeSettings,
   escapeXml,
+  type ObservedDomain,
+  type ObservedVmDisk,
   renderDisk,
-  type SeenDisk,
-  type SeenMachine,
 } from './libvirt/index.ts'
 import type { DiskSpec } from './spec.ts'
 
@@ -30,12 +30,12 @@ export interface DiskPlan {
 /** Plans the next step of the disks. `volumes` has the sizes of those that can be used. */
 export function planDisks(
   wanted: readonly DiskSpec[],
-  seen: readonly SeenDisk[],
+  seen: readonly ObservedVmDisk[],
   volumes: ReadonlyMap<string, number>,
   layout: VmLayout,
-  host: DomainHost,
+  node: DomainNodeSettings,
 ): DiskPlan {
-  const deviceOf = ({ volume }: DiskSpec) => join(host.deviceDirectory, volume)
+  const deviceOf = ({ volume }: DiskSpec) => join(node.deviceDirectory, volume)
   const plan = { waitsFor: '', isForStart: false }
   for (const disk of wanted) {
     const device = deviceOf(disk)
@@ -48,7 +48,7 @@ export function planDisks(
     } else if (disk.bus === 'Sata') plan.isForStart = true
     else if (sizeBytes === undefined) plan.waitsFor = `waits for volume ${disk.volume}`
     else {
-      const xml = renderDisk(disk, layout, host)
+      const xml = renderDisk(disk, layout, node)
       return { ...plan, step: { type: 'Plug', device, xml } }
     }
   }
@@ -66,7 +66,7 @@ export function planDisks(
 
 function planAttached(
   { isReadOnly, limits }: DiskSpec,
-  seen: SeenDisk,
+  seen: ObservedVmDisk,
   sizeBytes = 0,
 ): DiskStep | undefined {
   const { target } = seen
@@ -76,10 +76,10 @@ function planAttached(
 }
 
 /** What a VM that is paused by a disk write error waits for. */
-export function faultOf(
-  { disks, faults }: SeenMachine,
+export function describeDiskFault(
+  { disks, faults }: ObservedDomain,
   wanted: readonly DiskSpec[],
-  { deviceDirectory }: DomainHost,
+  { deviceDirectory }: DomainNodeSettings,
 ): string {
   const words = disks.flatMap(({ device, target }) => {
     const fault = faults.get(target)

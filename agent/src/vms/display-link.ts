@@ -3,11 +3,14 @@
 import { rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { exists } from '@keelson/shared/exec'
-import type { Situation } from './plan-context.ts'
+import type { VmPlanInput } from './plan-context.ts'
 import { findProcess } from './process.ts'
 
 /** Points "<uid>.vnc" in the console directory at the socket, or removes it if there is none. */
-export async function linkDisplay({ host, seen, uid }: Situation, sysroot: string): Promise<void> {
+export async function linkDisplay(
+  { host, seen, uid }: VmPlanInput,
+  sysroot: string,
+): Promise<void> {
   const link = join(host.consoleDirectory, `${uid}.vnc`)
   const socket = seen?.mark && seen.displaySocket
   if (socket && (await exists(link))) return

@@ -2,24 +2,29 @@
 
 import { VM_TUNING } from '@keelson/shared/node-items'
 import type { DriverContext, ItemDriver, TrackedItem } from '../reconcile/index.ts'
-import { inspectVm, type Machine, type Places, type VmStep } from './inspect.ts'
-import type { Expected } from './migration/index.ts'
+import { inspectVm, type SharedDomainSettings, type TrackedVm, type VmStep } from './inspect.ts'
+import type { ExpectedVm } from './migration/index.ts'
 import { createLibvirtMonitor } from './monitor.ts'
 import { pauseGuests } from './pause.ts'
 import { performStep } from './perform.ts'
-import { createVmServices, type MachinesHost } from './services.ts'
+import { createVmServices, type VmDriverDeps } from './services.ts'
 import { readDesiredVm, specOf } from './spec.ts'
-import { MOVES, PAUSES, TPM, WATCHDOG } from './status.ts'
+import {
+  LIVE_MIGRATION_CAPABILITY,
+  PAUSE_CAPABILITY,
+  TPM_CAPABILITY,
+  WATCHDOG_CAPABILITY,
+} from './status.ts'
 
 /** The VM driver of a real node. */
 export function createVmDriver(
-  host: MachinesHost,
+  node: VmDriverDeps,
   context: DriverContext,
 ): ItemDriver<'machine', VmStep> {
-  const machines = new Map<string, Machine>()
-  const services = createVmServices(host, machines, context)
+  const vms = new Map<string, TrackedVm>()
+  const services = createVmServices(node, vms, context)
   const { arrivals, departures, freezer, libvirt, rights, tending, watchdog } = services
-  const monitor = createLibvirtMonitor(host, machines, services, context)
+  const monitor = createLibvirtMonitor(node, vms, services, context)
   const { hypervisor } = monitor
 
   function volumesChanged(): void {
@@ -28,16 +33,16 @@ export function createVmDriver(
   }
 
   function accept(items: ReadonlyMap<string, TrackedItem<'machine'>>): void {
-    for (const uid of machines.keys()) if (!items.has(uid)) machines.delete(uid)
+    for (const uid of vms.keys()) if (!items.has(uid)) vms.delete(uid)
     for (const [uid, item] of items) {
       const desired = readDesiredVm(item.desired)
-      const known = machines.get(uid)
+      const known = vms.get(uid)
       if (known) known.desired = desired
-      else machines.set(uid, { desired, item })
+      else vms.set(uid, { desired, item })
     }
     volumesChanged()
-    arrivals.expect([...machines.values()].flatMap(expectedOf))
-    for (const [uid, { desired }] of machines) {
+    arrivals.expect([...vms.values()].flatMap(expectedOf))
+    for (const [uid, { desired }] of vms) {
       if (desired.refusal !== undefined) continue
       departures.callBack(uid, desired.order?.role === 'Leaves' ? desired.order.id : '')
       if (!desired.order) departures.release(uid)
@@ -45,7 +50,7 @@ export function createVmDriver(
   }
 
   function writersOf(volumes: readonly string[]): readonly string[] {
-    return [...machines].flatMap(([uid, { desired }]) => {
+    return [...vms].flatMap(([uid, { desired }]) => {
       const { disks = [], firmwareVolume = '' } = specOf(desired) ?? {}
       const writes = disks.some((disk) => !disk.isReadOnly && volumes.includes(disk.volume))
       return writes || volumes.includes(firmwareVolume) ? uid : []
@@ -60,12 +65,12 @@ export function createVmDriver(
     repeatsSteps: true,
     capabilities: () => [
       ...(hypervisor.isAvailable ? ['machine'] : []),
-      MOVES,
-      PAUSES,
-      WATCHDOG,
+      LIVE_MIGRATION_CAPABILITY,
+      PAUSE_CAPABILITY,
+      WATCHDOG_CAPABILITY,
       VM_TUNING,
       ...hypervisor.machineTypes.slice(0, 1),
-      ...(hypervisor.hasTpm ? [TPM] : []),
+      ...(hypervisor.hasTpm ? [TPM_CAPABILITY] : []),
     ],
     hypervisor: () => hypervisor.report,
     accept,
@@ -80,13 +85,13 @@ export function createVmDriver(
         )
     },
     plan({ uid }, signal) {
-      const places: Places = {
-        deviceDirectory: host.deviceDirectory,
-        consoleDirectory: host.runDirectory,
+      const places: SharedDomainSettings = {
+        deviceDirectory: node.deviceDirectory,
+        consoleDirectory: node.runDirectory,
         virtualization: hypervisor.virtualization,
         machineTypes: hypervisor.machineTypes,
       }
-      return inspectVm(machines.get(uid)!, places, services, signal)
+      return inspectVm(vms.get(uid)!, places, services, signal)
     },
     perform: ({ action, situation }, { signal }) =>
       performStep(action, situation, services, signal),
@@ -104,7 +109,7 @@ export function createVmDriver(
   }
 }
 
-function expectedOf({ desired, item }: Machine): readonly Expected[] {
+function expectedOf({ desired, item }: TrackedVm): readonly ExpectedVm[] {
   if (desired.refusal !== undefined || !desired.spec || desired.order?.role !== 'Arrives') return []
   return [{ uid: item.desired.uid, spec: desired.spec, order: desired.order }]
 }

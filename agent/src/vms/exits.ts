@@ -1,18 +1,18 @@
 /** Classifies VM exits, and decides whether and when to restart. Pure. */
 
-import type { End } from './libvirt/index.ts'
-import type { Notes } from './records.ts'
-import type { MachineSpec } from './spec.ts'
+import type { ShutoffReason } from './libvirt/index.ts'
+import type { VmRunRecord } from './records.ts'
+import type { VmSpec } from './spec.ts'
 
 /** Describes how a VM exited. */
-export interface EndNote {
+export interface VmExitRecord {
   readonly type: 'NoteEnd'
   readonly why: string
   /** It did not end as guests do that have done their work. */
   readonly isFailure: boolean
 }
 
-const WORDS: Readonly<Record<End, string>> = {
+const WORDS: Readonly<Record<ShutoffReason, string>> = {
   Unknown: 'stopped while libvirt was unavailable',
   ShutDown: 'shut down by the guest',
   Destroyed: 'powered off outside Keelson',
@@ -26,19 +26,19 @@ const LONGEST_PAUSE_MS = 300_000
 export const LONG_RUN_MS = 600_000
 
 /** The record of an exit. */
-export function endOf(end: End): EndNote {
+export function exitRecordOf(end: ShutoffReason): VmExitRecord {
   return { type: 'NoteEnd', why: WORDS[end], isFailure: end !== 'ShutDown' }
 }
 
 /** The delay after this many consecutive exits. */
-export function restartPauseMs(ends: number): number {
+export function restartBackoffMs(ends: number): number {
   return Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** Math.min(ends - 1, 20))
 }
 
 /** The status of a VM that will not restart; undefined if it will. */
-export function staysOff(
-  restarts: MachineSpec['restarts'],
-  { isFailure, why }: NonNullable<Notes['ended']>,
+export function statusWithoutRestart(
+  restarts: VmSpec['restarts'],
+  { isFailure, why }: NonNullable<VmRunRecord['ended']>,
 ) {
   if (restarts === 'Always' || (restarts === 'OnFailure' && isFailure)) return undefined
   return isFailure

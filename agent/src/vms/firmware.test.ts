@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { createFakeClock } from '@keelson/shared/testing'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { openFirmware } from './firmware.ts'
+import { openFirmwareStateStore } from './firmware.ts'
 import { type PerformOptions, performStep } from './perform.ts'
-import type { MachineStep, Situation } from './plan-context.ts'
-import { openNotebook } from './records.ts'
+import type { VmAction, VmPlanInput } from './plan-context.ts'
+import { openVmRecordStore } from './records.ts'
 
 const uid = '00000000-0000-4000-8000-000000000001'
 let directory: string
@@ -17,9 +17,9 @@ beforeEach(async () => {
 })
 afterEach(() => rm(directory, { recursive: true }))
 
-function hostOf(node: string) {
+function nodeOf(node: string) {
   const libvirtDirectory = join(directory, node)
-  const firmware = openFirmware({ node, libvirtDirectory, deviceDirectory: directory })
+  const firmware = openFirmwareStateStore({ node, libvirtDirectory, deviceDirectory: directory })
   const path = join(libvirtDirectory, 'swtpm', uid, 'tpm2/tpm2-00.permall')
   const remember = async (text: string) => {
     await mkdir(dirname(path), { recursive: true })
@@ -41,7 +41,7 @@ async function tear(place: number): Promise<void> {
 }
 
 it('is what the last host wrote, or what this one has if that was the last', async () => {
-  const [n1, n2] = [hostOf('n1'), hostOf('n2')]
+  const [n1, n2] = [nodeOf('n1'), nodeOf('n2')]
   expect(await n1.start()).toBe('nothing')
   await n1.save('one')
   await n1.remember('not saved before the power was lost')
@@ -52,7 +52,7 @@ it('is what the last host wrote, or what this one has if that was the last', asy
 })
 
 it('is the one before after a torn write, and never made anew once it was whole', async () => {
-  const [n1, n2] = [hostOf('n1'), hostOf('n2')]
+  const [n1, n2] = [nodeOf('n1'), nodeOf('n2')]
   await n1.save('first')
   await tear(0)
   expect(await n2.start()).toBe('nothing')
@@ -65,7 +65,11 @@ it('is the one before after a torn write, and never made anew once it was whole'
 
 it('resets the UEFI variables, but not the TPM, when Secure Boot is turned on', async () => {
   const libvirtDirectory = join(directory, 'n1')
-  const firmware = openFirmware({ node: 'n1', libvirtDirectory, deviceDirectory: directory })
+  const firmware = openFirmwareStateStore({
+    node: 'n1',
+    libvirtDirectory,
+    deviceDirectory: directory,
+  })
   const variables = join(libvirtDirectory, 'qemu/nvram', `${uid}_VARS.fd`)
   const start = async (mode: string): Promise<string> => {
     await rm(libvirtDirectory, { recursive: true, force: true })
@@ -74,20 +78,20 @@ it('resets the UEFI variables, but not the TPM, when Secure Boot is turned on', 
   }
   await mkdir(dirname(variables), { recursive: true })
   await writeFile(variables, 'no keys')
-  await hostOf('n1').save('sealed')
+  await nodeOf('n1').save('sealed')
   expect([await start('Uefi'), await start('Uefi')]).toEqual(['no keys', 'no keys'])
   expect([await start('UefiSecureBoot'), await start('UefiSecureBoot')]).toEqual([
     'nothing',
     'nothing',
   ])
-  expect(await hostOf('n2').start()).toBe('sealed')
+  expect(await nodeOf('n2').start()).toBe('sealed')
 })
 
-const DEFINE: MachineStep = { type: 'Define', xml: '' }
+const DEFINE: VmAction = { type: 'Define', xml: '' }
 const WANTED = { firmwareVolume: 'state' }
 const MIGRATED = { leaving: { node: 'n2' }, firmware: { volume: 'state' } }
 
-it.each<[string, MachineStep, object, string, string]>([
+it.each<[string, VmAction, object, string, string]>([
   ['the VM returns', DEFINE, { wanted: WANTED }, 'older', 'older'],
   ['the VM is only edited', DEFINE, { wanted: WANTED, seen: {} }, 'older', 'newer'],
   ['the VM gets its first firmware volume', DEFINE, { wanted: WANTED }, '', 'newer'],
@@ -95,7 +99,7 @@ it.each<[string, MachineStep, object, string, string]>([
 ])(
   'chooses between local and saved UEFI variables when %s',
   async (_, step, facts, saved, used) => {
-    const firmware = openFirmware({
+    const firmware = openFirmwareStateStore({
       node: 'n1',
       libvirtDirectory: directory,
       deviceDirectory: directory,
@@ -110,12 +114,12 @@ it.each<[string, MachineStep, object, string, string]>([
       notes: {},
       host: { deviceDirectory: directory },
       ...facts,
-    } as Situation
+    } as VmPlanInput
     const options = {
       clock: createFakeClock(),
       firmware,
       libvirt: { give: async () => undefined },
-      notebook: openNotebook(directory),
+      notebook: openVmRecordStore(directory),
       plugs: { unplug: async () => undefined },
     } as unknown as PerformOptions
     await performStep(step, situation, options, new AbortController().signal)

@@ -11,7 +11,7 @@ import { writeFileDurably } from '@keelson/shared/exec'
 import { makePublicDirectory } from '../storage/pools/index.ts'
 
 /** The TPM and UEFI state of a node's VMs. */
-export interface Firmware {
+export interface FirmwareStateStore {
   /** Changes when any of a VM's firmware files is written. */
   stampOf(uid: string): Promise<string>
   /** Saves a VM's firmware files to its volume. */
@@ -28,7 +28,7 @@ export interface Firmware {
 }
 
 /** Where the node keeps the state. */
-export interface FirmwareHost {
+export interface FirmwareStateOptions {
   readonly node: string
   /** libvirt's own: /var/lib/libvirt. */
   readonly libvirtDirectory: string
@@ -53,7 +53,11 @@ const MARK = 'keelson-firmware-1'
 const HEAD = new RegExp(`^${MARK} (\\d+) ([\\da-f]{64})\n`)
 
 /** Opens the store of a node. */
-export function openFirmware({ deviceDirectory, libvirtDirectory, node }: FirmwareHost): Firmware {
+export function openFirmwareStateStore({
+  deviceDirectory,
+  libvirtDirectory,
+  node,
+}: FirmwareStateOptions): FirmwareStateStore {
   const variablesOf = (uid: string) => join(libvirtDirectory, 'qemu/nvram', `${uid}_VARS.fd`)
   const pathsOf = (uid: string) =>
     Object.entries({

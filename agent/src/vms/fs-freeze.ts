@@ -5,15 +5,15 @@
 
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { Environment } from '../reconcile/index.ts'
-import type { Firmware } from './firmware.ts'
+import type { FirmwareStateStore } from './firmware.ts'
 import type { Libvirt } from './libvirt/index.ts'
-import type { Notebook } from './records.ts'
+import type { VmRecordStore } from './records.ts'
 
 /** What the freezer needs. */
 export interface FreezerOptions extends Pick<Environment, 'log'> {
   readonly libvirt: Libvirt
-  readonly notebook: Notebook
-  readonly firmware: Firmware
+  readonly notebook: VmRecordStore
+  readonly firmware: FirmwareStateStore
   readonly clock: Clock
   readonly signal: AbortSignal
   /** Runs a task with exclusive access to a VM. */
@@ -53,10 +53,10 @@ export function createFreezer(options: FreezerOptions): Freezer {
 
   return {
     holds,
-    async hold(machines) {
-      const uids = new Set(machines)
+    async hold(vms) {
+      const uids = new Set(vms)
       holders.add(uids)
-      const frozen = machines.map((uid) =>
+      const frozen = vms.map((uid) =>
         run(uid, () => freeze(uid)).catch((err) =>
           log.warn({ item: uid, err }, 'a guest does not hold its file systems for a snapshot'),
         ),

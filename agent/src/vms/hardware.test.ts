@@ -19,7 +19,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { readLayout } from './libvirt/domain-hardware.ts'
 import { parseRoot } from './libvirt/xml.ts'
 import { findProcess } from './process.ts'
-import { createTestHost, type TestHost } from './testing/index.ts'
+import { createTestNode, type TestNode } from './testing/index.ts'
 
 type Change = Partial<ItemSpec<'machine'>>
 
@@ -27,7 +27,7 @@ const WEB = crypto.randomUUID()
 const DB = crypto.randomUUID()
 const directory = mkdtempSync(join(tmpdir(), 'keelson-hardware-'))
 const items = new Map<string, DesiredItem>()
-let host: TestHost
+let node: TestNode
 
 function disk(name: string, more: Partial<VmDiskSpec> = {}): VmDiskSpec {
   return { name, volume: name, bus: 'Virtio', isReadOnly: false, ...more }
@@ -39,9 +39,9 @@ function nic(id: number, model?: 'E1000e'): InterfaceSpec {
 }
 
 async function send(item: DesiredItem, phase: string): Promise<ItemStatus<'machine'>> {
-  host.want(...items.set(item.uid, item).values())
-  await expect.poll(() => JSON.stringify(host.told(item.uid))).toContain(`"phase":"${phase}"`)
-  return decodeItem('machine', 'status', host.told(item.uid)!.status)
+  node.want(...items.set(item.uid, item).values())
+  await expect.poll(() => JSON.stringify(node.told(item.uid))).toContain(`"phase":"${phase}"`)
+  return decodeItem('machine', 'status', node.told(item.uid)!.status)
 }
 
 function apply(change: Change, uid: string = WEB): Promise<ItemStatus<'machine'>> {
@@ -52,8 +52,8 @@ function apply(change: Change, uid: string = WEB): Promise<ItemStatus<'machine'>
 const remove = (uid: string, spec: object = {}) =>
   send({ kind: 'machine', uid, intent: 'Absent', spec }, 'Absent')
 const monitor = (command: string): string =>
-  host.libvirt.virsh('qemu-monitor-command', WEB, '--hmp', command)
-const liveLayout = () => readLayout(parseRoot(host.libvirt.virsh('dumpxml', WEB)))
+  node.libvirt.virsh('qemu-monitor-command', WEB, '--hmp', command)
+const liveLayout = () => readLayout(parseRoot(node.libvirt.virsh('dumpxml', WEB)))
 const readProcess = async (uid: string, file: string): Promise<string> =>
   readFileSync(`/proc/${await findProcess(uid, '/')}/${file}`, 'utf8')
 const allowedCpus = (task: string): readonly number[] =>
@@ -66,12 +66,12 @@ async function cpusOf(uid: string): Promise<readonly number[]> {
 }
 
 beforeAll(async () => {
-  host = await createTestHost(directory)
-  host.vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
-  for (const name of ['root', 'data', 'logs']) host.makeVolume(name, { sizeBytes: 2 ** 22 })
+  node = await createTestNode(directory)
+  node.vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
+  for (const name of ['root', 'data', 'logs']) node.makeVolume(name, { sizeBytes: 2 ** 22 })
 })
 afterEach(() => remove(WEB, { isDeleted: true }))
-afterAll(() => host.stop())
+afterAll(() => node.stop())
 
 it('gives Windows SATA, e1000e, Hyper-V, local time, a tablet and VNC on a Unix socket', async () => {
   const windows: Change = { isWindows: true, interfaces: [nic(1, 'E1000e')] }
@@ -94,7 +94,7 @@ it('gives Windows SATA, e1000e, Hyper-V, local time, a tablet and VNC on a Unix 
   viewer.destroy()
 
   await apply({ ...windows, disks: [disk('root')] })
-  expect(host.told(WEB)?.message).toContain('at the next start')
+  expect(node.told(WEB)?.message).toContain('at the next start')
   await remove(WEB)
   expect(readdirSync(join(directory, 'run'))).not.toContain(`${WEB}.vnc`)
 })
@@ -122,7 +122,7 @@ it('keeps the machine type and addresses over hotplug, removal and a start on a 
     interfaces: [nic(1), nic(2)],
   })
   expect(liveLayout()).toEqual(layout)
-  expect(host.told(WEB)?.message).not.toContain('at the next start')
+  expect(node.told(WEB)?.message).not.toContain('at the next start')
   await remove(WEB)
 
   await apply({ layout, disks: [disk('logs'), disk('data'), disk('root')], interfaces: [nic(2)] })
@@ -138,8 +138,8 @@ it('assigns the addresses that libvirt chose for VMs of earlier releases', async
     interfaces: [nic(1), nic(2)],
     devices: ['0000:3b:00.1'],
   })
-  const xml = host.libvirt.virsh('dumpxml', WEB)
-  host.libvirt.define(xml.replaceAll(/<address type='pci'[^>]*>/g, ''))
+  const xml = node.libvirt.virsh('dumpxml', WEB)
+  node.libvirt.define(xml.replaceAll(/<address type='pci'[^>]*>/g, ''))
   expect(liveLayout()).toEqual(layout)
 })
 

@@ -3,21 +3,21 @@
 import type { InterfaceSpec, VmLayout } from '@keelson/shared/node-items'
 import {
   aliasOf,
-  type DomainHost,
+  type DomainNodeSettings,
   escapeXml,
+  type ObservedDomain,
+  type ObservedVmNic,
   renderInterface,
   renderMemory,
-  type SeenCard,
-  type SeenMachine,
 } from './libvirt/index.ts'
-import type { MachineSpec } from './spec.ts'
+import type { VmSpec } from './spec.ts'
 
 /** One change to a running VM's hardware. */
-export type HardwareStep =
+export type HotplugStep =
   | { readonly type: 'AddProcessors'; readonly vcpus: number }
   | { readonly type: 'AddMemory'; readonly xml: string }
   | { readonly type: 'PlugCard'; readonly card: InterfaceSpec; readonly xml: string }
-  | { readonly type: 'UnplugCard'; readonly card: SeenCard; readonly xml: string }
+  | { readonly type: 'UnplugCard'; readonly card: ObservedVmNic; readonly xml: string }
 
 /** Linux takes memory in blocks of this size, and leaves what is less. */
 const BLOCK_BYTES = 2 ** 27
@@ -25,12 +25,12 @@ const BLOCK_BYTES = 2 ** 27
 /**
  * The next step, if any. Only NICs are unplugged, because a guest need not release CPUs or memory.
  */
-export function planHardware(
-  wanted: MachineSpec,
-  { cards, size }: SeenMachine,
+export function planHotplug(
+  wanted: VmSpec,
+  { cards, size }: ObservedDomain,
   layout: VmLayout,
-  { kernelBridges }: DomainHost,
-): HardwareStep | undefined {
+  { kernelBridges }: DomainNodeSettings,
+): HotplugStep | undefined {
   const { interfaces, memoryBytes, vcpus } = wanted
   if (vcpus > size.vcpus && vcpus <= size.mostVcpus) return { type: 'AddProcessors', vcpus }
   const moreBytes = memoryBytes - size.memoryBytes
@@ -53,10 +53,10 @@ export function planHardware(
 }
 
 /** Whether a VM has its desired CPUs and memory. */
-export function hasItsSize({ memoryBytes, vcpus }: MachineSpec, { size }: SeenMachine): boolean {
+export function hasDesiredSize({ memoryBytes, vcpus }: VmSpec, { size }: ObservedDomain): boolean {
   return size.vcpus === vcpus && size.memoryBytes === memoryBytes
 }
 
-function isSame(wanted: InterfaceSpec, { alias, macAddress }: SeenCard): boolean {
+function isSame(wanted: InterfaceSpec, { alias, macAddress }: ObservedVmNic): boolean {
   return alias === '' ? macAddress === wanted.macAddress.toLowerCase() : alias === aliasOf(wanted)
 }

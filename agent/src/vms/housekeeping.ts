@@ -2,16 +2,16 @@
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 import { type AffinityGuest, createCpuAffinity } from './cpu-affinity.ts'
-import type { Firmware } from './firmware.ts'
-import type { Machine } from './inspect.ts'
-import { scoresOf, setScore } from './oom.ts'
-import type { Notebook } from './records.ts'
+import type { FirmwareStateStore } from './firmware.ts'
+import type { TrackedVm } from './inspect.ts'
+import { oomScoresByPriority, setOomScore } from './oom.ts'
+import type { VmRecordStore } from './records.ts'
 import { specOf } from './spec.ts'
 
 /** Options of `createHousekeeping`. */
-export interface TendingOptions {
-  readonly notebook: Notebook
-  readonly firmware: Firmware
+export interface HousekeepingOptions {
+  readonly notebook: VmRecordStore
+  readonly firmware: FirmwareStateStore
   readonly clock: Clock
   readonly runner: CommandRunner
   readonly sysroot: string
@@ -19,7 +19,7 @@ export interface TendingOptions {
 }
 
 /** Maintains the running VMs of a node. */
-export interface Tending {
+export interface VmHousekeeping {
   /** Guests may have come or gone. */
   follow(): Promise<void>
   stop(): void
@@ -29,10 +29,10 @@ export interface Tending {
 const FIRMWARE_MS = 1_000
 
 /** Takes the driver's VMs by UID. */
-export function createTending(
-  machines: ReadonlyMap<string, Machine>,
-  { clock, firmware, notebook, onNews, runner, sysroot }: TendingOptions,
-): Tending {
+export function createHousekeeping(
+  vms: ReadonlyMap<string, TrackedVm>,
+  { clock, firmware, notebook, onNews, runner, sysroot }: HousekeepingOptions,
+): VmHousekeeping {
   /** The scores last written to the kernel, by PID. */
   let scores = new Map<number, number>()
   let timer: Timer | undefined
@@ -40,27 +40,27 @@ export function createTending(
   const setAffinity = createCpuAffinity(runner, sysroot)
 
   const running = () =>
-    [...machines].flatMap(([uid, { desired, item }]) => {
+    [...vms].flatMap(([uid, { desired, item }]) => {
       const spec = specOf(desired)
       return spec && item.report?.status.state === 'Running' ? { ...spec, uid } : []
     })
 
   async function rank(): Promise<void> {
     const guests = running()
-    const byPriority = scoresOf(guests.map(({ priority = 0 }) => priority))
+    const byPriority = oomScoresByPriority(guests.map(({ priority = 0 }) => priority))
     const next = new Map<number, number>()
     for (const { priority = 0, uid } of guests) {
       const { pid } = await notebook.read(uid)
       if (pid !== undefined) next.set(pid, byPriority.get(priority)!)
     }
     for (const [pid, score] of next)
-      if (scores.get(pid) !== score) await setScore(pid, score, sysroot)
+      if (scores.get(pid) !== score) await setOomScore(pid, score, sysroot)
     scores = next
   }
 
   async function affinityOf([uid, { binding, desired }]: [
     string,
-    Machine,
+    TrackedVm,
   ]): Promise<AffinityGuest> {
     const { cpuIds = [], vcpus = 1 } = specOf(desired) ?? {}
     const { pid } = await notebook.read(uid)
@@ -84,7 +84,7 @@ export function createTending(
     async follow() {
       watchFirmware()
       await rank()
-      await setAffinity(await Promise.all([...machines].map(affinityOf)))
+      await setAffinity(await Promise.all([...vms].map(affinityOf)))
     },
     stop() {
       isStopped = true

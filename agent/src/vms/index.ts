@@ -5,19 +5,19 @@
 import { join } from 'node:path'
 import type { DriverModule } from '../reconcile/index.ts'
 import { createVmDriver } from './driver.ts'
-import { simulateMachines } from './simulated.ts'
+import { simulateVms } from './simulated.ts'
 
-export { createMachineUse } from './usage.ts'
+export { createVmUsageSource } from './usage.ts'
 
 /** The driver module for the item kind "machine". */
-export const machines: DriverModule = {
-  real({ dataDirectory, machinesDirectory, ...host }) {
+export const vmModule: DriverModule = {
+  real({ dataDirectory, vmsDirectory, ...node }) {
     const notesDirectory = join(dataDirectory, 'machines')
-    const switchSocket = join(host.sysroot, 'run/openvswitch/db.sock')
+    const switchSocket = join(node.sysroot, 'run/openvswitch/db.sock')
     const places = { notesDirectory, switchSocket, identityDirectory: dataDirectory }
-    const libvirtDirectory = join(host.sysroot, 'var/lib/libvirt')
-    const parts = { ...host, ...places, libvirtDirectory, runDirectory: machinesDirectory }
+    const libvirtDirectory = join(node.sysroot, 'var/lib/libvirt')
+    const parts = { ...node, ...places, libvirtDirectory, runDirectory: vmsDirectory }
     return (context) => createVmDriver(parts, context)
   },
-  simulated: () => simulateMachines,
+  simulated: () => simulateVms,
 }

@@ -4,24 +4,28 @@ import type { ItemReport, VmBinding } from '@keelson/shared/node-items'
 import type { ItemPlan } from '../reconcile/index.ts'
 import { linkDisplay } from './display-link.ts'
 import type { Freezer } from './fs-freeze.ts'
-import { type DomainHost, type Power, queryGuestFeatures } from './libvirt/index.ts'
-import { type Arrivals, planMove } from './migration/index.ts'
+import {
+  type DomainNodeSettings,
+  type DomainPowerState,
+  queryGuestFeatures,
+} from './libvirt/index.ts'
+import { type IncomingMigrations, planMigration } from './migration/index.ts'
 import type { PerformOptions } from './perform.ts'
-import { layoutOf, planCrash, planMachine, planThaw } from './plan.ts'
-import type { MachineStep, Situation } from './plan-context.ts'
+import { layoutOf, planCrash, planThaw, planVm } from './plan.ts'
+import type { VmAction, VmPlanInput } from './plan-context.ts'
 import { planWatchdog } from './plan-fencing.ts'
 import { findKernelBridges } from './ports.ts'
 import { readBootId } from './records.ts'
-import type { Claimant, Rights } from './run-permission.ts'
+import type { RunCandidate, RunPermissions } from './run-permission.ts'
 import { type DesiredVm, type ValidVm, volumesOf } from './spec.ts'
 import { plainReport, reportOf } from './status.ts'
 import { readSizes } from './volumes.ts'
 
 /** What the driver remembers about a VM. */
-export interface Machine extends Claimant {
+export interface TrackedVm extends RunCandidate {
   desired: DesiredVm
   /** As of the last scan; undefined if libvirt has no such domain. */
-  power?: Power | undefined
+  power?: DomainPowerState | undefined
   /** When the VM last migrated to this node, in epoch milliseconds. */
   arrivedAt?: number | undefined
   /** libvirt has a domain with this uid that the agent did not define. */
@@ -33,21 +37,21 @@ export interface Machine extends Claimant {
 }
 
 /** The domain settings that are the same for all VMs of a node. */
-export type Places = Omit<DomainHost, 'kernelBridges'>
+export type SharedDomainSettings = Omit<DomainNodeSettings, 'kernelBridges'>
 
 /** What an inspection needs. */
 export interface InspectOptions extends PerformOptions {
-  readonly arrivals: Arrivals
+  readonly arrivals: IncomingMigrations
   readonly freezer: Freezer
-  readonly rights: Rights
+  readonly rights: RunPermissions
   readonly log: Pick<Logger, 'warn'>
 }
 
 /** A step with the situation that it was planned for. */
 export interface VmStep {
-  readonly type: MachineStep['type']
-  readonly action: MachineStep
-  readonly situation: Situation
+  readonly type: VmAction['type']
+  readonly action: VmAction
+  readonly situation: VmPlanInput
 }
 
 /** Maximum interval between inspections; libvirt events report changes in between. */
@@ -59,7 +63,7 @@ const ADDRESSES_MS = 5_000
 /** A guest that has just arrived is asked nothing for so long: it has its pause to make up for. */
 const SETTLE_MS = 1_000
 /** Steps after which it fares as before. */
-const QUIET: ReadonlySet<MachineStep['type']> = new Set([
+const QUIET: ReadonlySet<VmAction['type']> = new Set([
   'Define',
   'Depart',
   'Forget',
@@ -80,21 +84,21 @@ const QUIET: ReadonlySet<MachineStep['type']> = new Set([
 
 /** Plans the next step of a VM. */
 export async function inspectVm(
-  machine: Machine,
-  places: Places,
+  vm: TrackedVm,
+  places: SharedDomainSettings,
   options: InspectOptions,
   signal: AbortSignal,
 ): Promise<ItemPlan<'machine', VmStep>> {
-  const { desired, item, power } = machine
+  const { desired, item, power } = vm
   if (desired.refusal !== undefined) {
     const state = power && power.is !== 'Off' ? 'Running' : 'Failed'
     return { report: plainReport('Failed', state, desired.refusal) }
   }
   const situation = await lookAt(item.desired.uid, desired, places, options, signal)
   const { notes, now, seen, uid } = situation
-  machine.isForeign = seen !== undefined && seen.mark === undefined
-  machine.arrivedAt = notes.arrival?.takenAt ?? machine.arrivedAt
-  machine.binding = seen?.binding
+  vm.isForeign = seen !== undefined && seen.mark === undefined
+  vm.arrivedAt = notes.arrival?.takenAt ?? vm.arrivedAt
+  vm.binding = seen?.binding
   await linkDisplay(situation, options.sysroot).catch((err) =>
     options.log.warn({ err, uid }, 'cannot link the VNC socket'),
   )
@@ -102,8 +106,8 @@ export async function inspectVm(
     planWatchdog(situation) ??
     planCrash(situation) ??
     planThaw(situation) ??
-    planMove(situation) ??
-    planMachine(situation)
+    planMigration(situation) ??
+    planVm(situation)
   if (plan.step) {
     const step: VmStep = { type: plan.step.type, action: plan.step, situation }
     if (QUIET.has(step.type)) return { step }
@@ -114,14 +118,14 @@ export async function inspectVm(
   if (hasAgent && notes.isFrozen && situation.isHeld) return { nextAt: now + ASK_MS }
   // An arrival is reported before the guest agent is queried.
   const isUnreported = notes.arrival !== undefined && item.report?.phase !== 'Ready'
-  const isNew = isUnreported || Math.abs(now - (machine.arrivedAt ?? 0)) < SETTLE_MS
+  const isNew = isUnreported || Math.abs(now - (vm.arrivedAt ?? 0)) < SETTLE_MS
   const addresses = hasAgent && !isNew ? await options.libvirt.addresses(uid, signal) : new Map()
   const usualMs = hasAgent || plan.phase === 'Pending' ? ASK_MS : LOOK_MS
   const soonMs = isNew ? SETTLE_MS : ADDRESSES_MS
   const waitMs = (hasAgent && addresses.size === 0) || lacksDiskSizes(situation) ? soonMs : usualMs
   const report = withHardware(reportOf(plan, desired.spec, notes.startedAt, addresses), situation)
   const relayReason = situation.journey?.relayReason ?? options.arrivals.relayReason(uid)
-  const cpuFeatures = await readCpuFeatures(machine, situation, options, signal)
+  const cpuFeatures = await readCpuFeatures(vm, situation, options, signal)
   return {
     report: { ...report, status: { ...report.status, cpuFeatures, relayReason } },
     nextAt: Math.min(plan.nextAt ?? Number.POSITIVE_INFINITY, now + waitMs),
@@ -130,23 +134,26 @@ export async function inspectVm(
 
 /** Asks libvirt once per start, and never during a migration. */
 async function readCpuFeatures(
-  machine: Machine,
-  { notes: { startedAt }, order, seen, uid }: Situation,
+  vm: TrackedVm,
+  { notes: { startedAt }, order, seen, uid }: VmPlanInput,
   { libvirt, log }: InspectOptions,
   signal: AbortSignal,
 ): Promise<readonly string[] | undefined> {
   if (order || startedAt === undefined || seen?.power.is !== 'Running') return undefined
-  if (machine.cpu?.startedAt === startedAt) return machine.cpu.features
+  if (vm.cpu?.startedAt === startedAt) return vm.cpu.features
   try {
-    machine.cpu = { startedAt, features: await queryGuestFeatures(libvirt, uid, signal) }
-    return machine.cpu.features
+    vm.cpu = { startedAt, features: await queryGuestFeatures(libvirt, uid, signal) }
+    return vm.cpu.features
   } catch (err) {
     log.warn({ err, uid }, "cannot read the guest's CPU features")
     return undefined
   }
 }
 
-function withHardware(report: ItemReport<'machine'>, situation: Situation): ItemReport<'machine'> {
+function withHardware(
+  report: ItemReport<'machine'>,
+  situation: VmPlanInput,
+): ItemReport<'machine'> {
   const { seen, wanted } = situation
   if (!wanted || !seen?.mark) return report
   const layout = layoutOf(wanted, situation)
@@ -154,7 +161,7 @@ function withHardware(report: ItemReport<'machine'>, situation: Situation): Item
 }
 
 /** QEMU was too busy to report them, so a volume may have grown unnoticed. */
-function lacksDiskSizes({ seen }: Situation): boolean {
+function lacksDiskSizes({ seen }: VmPlanInput): boolean {
   if (seen?.power.is !== 'Running') return false
   return seen.disks.some(({ device, sizeBytes }) => device !== '' && sizeBytes === undefined)
 }
@@ -162,10 +169,10 @@ function lacksDiskSizes({ seen }: Situation): boolean {
 async function lookAt(
   uid: string,
   { isDeleted, order, spec: wanted }: ValidVm,
-  places: Places,
+  places: SharedDomainSettings,
   options: InspectOptions,
   signal: AbortSignal,
-): Promise<Situation> {
+): Promise<VmPlanInput> {
   const { arrivals, clock, departures, firmware, libvirt, notebook, sysroot } = options
   const { deviceDirectory } = places
   const [seen, notes, bootId, volumes, kernelBridges, firmwareStamp] = await Promise.all([

@@ -1,7 +1,7 @@
 /** What the two ends of a live migration know about its progress. */
 
 /** The state of a migration on its source node. */
-export interface Journey {
+export interface OutgoingMigrationState {
   /** "Lost" if neither node has the VM. */
   readonly is: 'UnderWay' | 'Arrived' | 'GivenUp' | 'Lost'
   readonly message: string
@@ -10,7 +10,7 @@ export interface Journey {
 }
 
 /** The reply of a target node that is ready for the VM. */
-export interface Readiness {
+export interface TargetReadiness {
   /** Sizes of the VM's volumes on that node, by name; absent if its agent does not report them. */
   readonly sizesBytes?: Readonly<Record<string, number>>
 }

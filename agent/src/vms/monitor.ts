@@ -8,9 +8,9 @@ import {
   createHypervisorProbe,
   domainTypeOf,
   explainLibvirtFailure,
-  type ProbeHost,
+  type ProbeNode,
 } from './hypervisor.ts'
-import type { Machine } from './inspect.ts'
+import type { TrackedVm } from './inspect.ts'
 import type { VmServices } from './services.ts'
 
 /** What the node offers its VMs, as of the last scan. */
@@ -40,8 +40,8 @@ const NO_VIRSH = 'virsh is not installed (Debian package libvirt-clients)'
 
 /** Subscribes to libvirt's events when the node gets its first VM. */
 export function createLibvirtMonitor(
-  host: ProbeHost,
-  machines: ReadonlyMap<string, Machine>,
+  node: ProbeNode,
+  vms: ReadonlyMap<string, TrackedVm>,
   { arrivals, departures, libvirt }: VmServices,
   { clock, log, signal, wake }: DriverContext,
 ): LibvirtMonitor {
@@ -51,7 +51,7 @@ export function createLibvirtMonitor(
     machineTypes: [],
     hasTpm: false,
   }
-  const probe = createHypervisorProbe(libvirt, host, { clock, log, signal })
+  const probe = createHypervisorProbe(libvirt, node, { clock, log, signal })
   let probedAt = 0
   let listening: Promise<void> | undefined
   let events: LineStream | undefined
@@ -74,7 +74,7 @@ export function createLibvirtMonitor(
   async function scan(): Promise<void> {
     if ((await findTool('virsh')) === undefined)
       throw new KeelsonError('FAILED_PRECONDITION', NO_VIRSH)
-    if (machines.size > 0)
+    if (vms.size > 0)
       listening ??= listen().catch(() => {
         listening = undefined
       })
@@ -87,11 +87,11 @@ export function createLibvirtMonitor(
       hypervisor.isAvailable = true
       probedAt = clock.now()
     }
-    if (machines.size === 0) return
+    if (vms.size === 0) return
     const states = await libvirt.states(signal)
-    for (const [uid, machine] of machines) {
-      if (!sameData(machine.power, states.get(uid))) wake(uid)
-      machine.power = states.get(uid)
+    for (const [uid, vm] of vms) {
+      if (!sameData(vm.power, states.get(uid))) wake(uid)
+      vm.power = states.get(uid)
     }
   }
 

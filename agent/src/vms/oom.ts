@@ -8,26 +8,26 @@ const LEAST_SCORE = 100
 const MOST_SCORE = 1_000
 
 /** Evenly spaced scores, all above those of the node's daemons, which can restart a VM. */
-export function scoresOf(priorities: readonly number[]): ReadonlyMap<number, number> {
+export function oomScoresByPriority(priorities: readonly number[]): ReadonlyMap<number, number> {
   const levels = [...new Set(priorities)].sort((a, b) => b - a)
   const step = (MOST_SCORE - LEAST_SCORE) / Math.max(1, levels.length - 1)
   return new Map(levels.map((level, rank) => [level, Math.round(LEAST_SCORE + rank * step)]))
 }
 
 /** Sets a process's score, unless it has exited. */
-export async function setScore(pid: number, score: number, sysroot: string): Promise<void> {
+export async function setOomScore(pid: number, score: number, sysroot: string): Promise<void> {
   const file = join(sysroot, 'proc', String(pid), 'oom_score_adj')
   await writeFile(file, String(score), { flag: 'r+' }).catch(() => undefined)
 }
 
 /** Whether the kernel says so of this process. */
-export async function wasKilledForMemory(pid: number, runner: CommandRunner): Promise<boolean> {
+export async function wasOomKilled(pid: number, runner: CommandRunner): Promise<boolean> {
   const command = { file: 'dmesg', args: [], timeoutMs: 5_000, maxOutputBytes: 64 * 2 ** 20 }
   const log = await runner.run(command).catch(() => undefined)
-  return log !== undefined && tellsOfKill(log.stdout, pid)
+  return log !== undefined && logShowsOomKill(log.stdout, pid)
 }
 
 /** Whether a kernel log records the kill of this process. */
-export function tellsOfKill(log: string, pid: number): boolean {
+export function logShowsOomKill(log: string, pid: number): boolean {
   return new RegExp(`out of memory: Killed process ${pid} \\(qemu`, 'i').test(log)
 }

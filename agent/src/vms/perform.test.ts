@@ -5,17 +5,21 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it, onTestFinished } from 'vitest'
 import { type PerformOptions, performStep } from './perform.ts'
-import type { MachineStep, Situation } from './plan-context.ts'
-import { type Notes, openNotebook } from './records.ts'
+import type { VmAction, VmPlanInput } from './plan-context.ts'
+import { openVmRecordStore, type VmRunRecord } from './records.ts'
 
 /** Performs a step on a frozen guest, while libvirt answers every call with this error. */
-async function notesAfter(step: MachineStep, error = ''): Promise<Notes> {
+async function notesAfter(step: VmAction, error = ''): Promise<VmRunRecord> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-perform-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
-  const notebook = openNotebook(directory)
+  const notebook = openVmRecordStore(directory)
   mkdirSync(join(directory, 'proc'))
   const libvirt = { call: () => Promise.reject(new KeelsonError('FAILED_PRECONDITION', error)) }
-  const situation = { uid: 'web', notes: { isFrozen: true }, seen: { hasAgent: true } } as Situation
+  const situation = {
+    uid: 'web',
+    notes: { isFrozen: true },
+    seen: { hasAgent: true },
+  } as VmPlanInput
   const options = {
     clock: createFakeClock(),
     libvirt,

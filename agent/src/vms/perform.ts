@@ -6,26 +6,26 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import { seedPath } from './cloud-init/index.ts'
-import { faultOf } from './disks.ts'
+import { describeDiskFault } from './disks.ts'
 import { LONG_RUN_MS } from './exits.ts'
-import type { Firmware } from './firmware.ts'
-import type { Libvirt, Power } from './libvirt/index.ts'
-import type { Departures } from './migration/index.ts'
-import { wasKilledForMemory } from './oom.ts'
-import type { MachineStep, Situation } from './plan-context.ts'
-import type { Plugs } from './ports.ts'
+import type { FirmwareStateStore } from './firmware.ts'
+import type { DomainPowerState, Libvirt } from './libvirt/index.ts'
+import type { OutgoingMigrations } from './migration/index.ts'
+import { wasOomKilled } from './oom.ts'
+import type { VmAction, VmPlanInput } from './plan-context.ts'
+import type { VmSwitchPorts } from './ports.ts'
 import { findProcess } from './process.ts'
-import type { Notebook, Notes } from './records.ts'
-import { whyClosed } from './volumes.ts'
+import type { VmRecordStore, VmRunRecord } from './records.ts'
+import { whyDiskUnusable } from './volumes.ts'
 
 /** What steps are carried out with. */
 export interface PerformOptions {
   readonly libvirt: Libvirt
-  readonly notebook: Notebook
+  readonly notebook: VmRecordStore
   readonly clock: Clock
-  readonly plugs: Plugs
-  readonly departures: Departures
-  readonly firmware: Firmware
+  readonly plugs: VmSwitchPorts
+  readonly departures: OutgoingMigrations
+  readonly firmware: FirmwareStateStore
   readonly runner: CommandRunner
   /** Root of the host's file system; "/" except in tests. */
   readonly sysroot: string
@@ -38,12 +38,12 @@ const NO_THAW = /guest-fsfreeze-thaw has (been disabled|not been found)/
 
 /** Carries out a step of the plan for `situation`. Raises what is against it. */
 export async function performStep(
-  step: MachineStep,
-  { bootId, firmwareStamp = '', host, isDeleted, notes, right, seen, uid, wanted }: Situation,
+  step: VmAction,
+  { bootId, firmwareStamp = '', host, isDeleted, notes, right, seen, uid, wanted }: VmPlanInput,
   { clock, departures, firmware, libvirt, notebook, plugs, runner, sysroot }: PerformOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const note = (next: Notes) => notebook.write(uid, next)
+  const note = (next: VmRunRecord) => notebook.write(uid, next)
   const noteStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
     const pid = await findProcess(uid, sysroot)
     const frozen = step.type === 'NoteStart' && notes.isFrozen && { isFrozen: true }
@@ -62,14 +62,14 @@ export async function performStep(
     const isOwn = notes.bootId === bootId && !notes.leaving && right?.consent !== 'Refused'
     if (!volume || !isOwn || stamp === (await firmware.stampOf(uid))) return
     const disk = { volume, isReadOnly: false }
-    if ((await whyClosed(disk, host.deviceDirectory)) === undefined)
+    if ((await whyDiskUnusable(disk, host.deviceDirectory)) === undefined)
       await firmware.save(uid, volume)
   }
   // Users write passwords into cloud-init data.
   const removeSeed = () => rm(seedPath(host.deviceDirectory, `cloud-init.${uid}`), { force: true })
   const isOurs = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
   /** What counts is the state: libvirt also refuses what it has just done. */
-  const power = (command: 'start' | 'destroy', result: Power['is']) =>
+  const power = (command: 'start' | 'destroy', result: DomainPowerState['is']) =>
     libvirt.call(signal, command, uid).catch(async (error) => {
       const after = await libvirt.look(uid, signal)
       if (after?.power.is !== result) throw error
@@ -91,7 +91,7 @@ export async function performStep(
     }
     case 'Start': {
       for (const disk of wanted?.disks ?? []) {
-        const why = await whyClosed(disk, host.deviceDirectory)
+        const why = await whyDiskUnusable(disk, host.deviceDirectory)
         const message = `waits for volume ${disk.volume}, which cannot be used: ${why}`
         if (why !== undefined) throw new KeelsonError('UNAVAILABLE', message)
       }
@@ -141,7 +141,7 @@ export async function performStep(
       const { isFailure } = step
       const ranLong = now - (notes.startedAt ?? now) > LONG_RUN_MS
       const ends = ranLong ? 1 : (notes.ends ?? 0) + 1
-      const isKilled = isFailure && notes.pid && (await wasKilledForMemory(notes.pid, runner))
+      const isKilled = isFailure && notes.pid && (await wasOomKilled(notes.pid, runner))
       const why = isKilled ? 'out of memory: killed by the kernel' : step.why
       return note({ ...notes, ends, ended: { at: now, why, isFailure } })
     }
@@ -154,7 +154,7 @@ export async function performStep(
       await sleep(clock, RESUME_MS, signal)
       const after = await libvirt.look(uid, signal)
       if (after?.power.is !== 'Paused') return
-      throw new KeelsonError('UNAVAILABLE', faultOf(after, wanted?.disks ?? [], host))
+      throw new KeelsonError('UNAVAILABLE', describeDiskFault(after, wanted?.disks ?? [], host))
     }
     case 'Plug':
     case 'AddMemory':

@@ -1,22 +1,22 @@
 /** The input and output types of the VM planners. */
 
 import type { ItemPhase } from '@keelson/shared/model'
-import type { MachineState, MoveOrder } from '@keelson/shared/node-items'
-import type { Neighbour } from '../connection/peers/index.ts'
-import type { Consent } from '../reconcile/index.ts'
+import type { MigrationOrder, VmState } from '@keelson/shared/node-items'
+import type { PeerEndpoint } from '../connection/peers/index.ts'
+import type { PeerConsent } from '../reconcile/index.ts'
 import type { DiskStep } from './disks.ts'
-import type { HardwareStep } from './hotplug.ts'
-import type { DomainHost, SeenMachine } from './libvirt/index.ts'
-import type { Journey } from './migration-state.ts'
-import type { Notes } from './records.ts'
-import type { MachineSpec } from './spec.ts'
+import type { HotplugStep } from './hotplug.ts'
+import type { DomainNodeSettings, ObservedDomain } from './libvirt/index.ts'
+import type { OutgoingMigrationState } from './migration-state.ts'
+import type { VmRunRecord } from './records.ts'
+import type { VmSpec } from './spec.ts'
 
 /** The facts that decide whether a VM may run on this node. */
-export interface Right {
+export interface RunPermission {
   /** A coordinator is there, and what is wanted is what it says. */
   readonly isHeard: boolean
   /** The worst verdict from the nodes of the VM's volumes, and the volume that it concerns. */
-  readonly consent: Consent
+  readonly consent: PeerConsent
   readonly volume: string
   /** Since when they refuse, in epoch milliseconds; undefined while they do not. */
   readonly refusedSince?: number | undefined
@@ -27,30 +27,30 @@ export interface Right {
 }
 
 /** Everything that a plan depends on. */
-export interface Situation {
+export interface VmPlanInput {
   readonly uid: string
   /** Undefined if it is to go. */
-  readonly wanted: MachineSpec | undefined
+  readonly wanted: VmSpec | undefined
   /** The VM is being removed from all nodes. */
   readonly isDeleted?: boolean | undefined
   /** Undefined if it stays where it is. */
-  readonly order?: MoveOrder | undefined
+  readonly order?: MigrationOrder | undefined
   /** Undefined unless an outgoing migration is running, or has run since it was requested. */
-  readonly journey?: Journey | undefined
+  readonly journey?: OutgoingMigrationState | undefined
   /** Another node is migrating the VM here, or has just done so. */
   readonly isComing?: boolean
   /** Undefined if libvirt has no such VM. */
-  readonly seen: SeenMachine | undefined
-  readonly notes: Notes
+  readonly seen: ObservedDomain | undefined
+  readonly notes: VmRunRecord
   /** The node's current boot ID. */
   readonly bootId: string
   /** Epoch milliseconds. */
   readonly now: number
   /** Sizes of the volumes' devices, by name; a volume that cannot be used now is not in it. */
   readonly volumes: ReadonlyMap<string, number>
-  readonly host: DomainHost
+  readonly host: DomainNodeSettings
   /** Undefined where nothing is against it. */
-  readonly right?: Right | undefined
+  readonly right?: RunPermission | undefined
   /** A snapshot wants its file systems still. */
   readonly isHeld?: boolean
   /** Differs when its TPM or UEFI has written; undefined if no volume keeps that. */
@@ -58,16 +58,16 @@ export interface Situation {
 }
 
 /** One idempotent change to a VM. */
-export type MachineStep =
+export type VmAction =
   | { readonly type: 'Define'; readonly xml: string }
   | { readonly type: 'Start' | 'AskToStop' | 'SwitchOff' | 'Undefine' | 'Resume' | 'Forget' }
   | { readonly type: 'Thaw' | 'Unpause' | 'SaveFirmware' }
   /** Powers the VM off, because this node may no longer run it. */
   | { readonly type: 'Abandon'; readonly why: string }
   | DiskStep
-  | HardwareStep
+  | HotplugStep
   /** Migrates the VM to another node, which takes a while. */
-  | { readonly type: 'Depart'; readonly peer: Neighbour; readonly id: string }
+  | { readonly type: 'Depart'; readonly peer: PeerEndpoint; readonly id: string }
   /** It has come from one, and goes on here. */
   | { readonly type: 'TakeOver' }
   /** It runs, or has ended by itself; both are written down. */
@@ -75,16 +75,16 @@ export type MachineStep =
   | { readonly type: 'NoteEnd'; readonly why: string; readonly isFailure: boolean }
 
 /** What a plan says. */
-export interface MachinePlan {
+export interface VmPlan {
   readonly phase: ItemPhase
-  readonly state: MachineState
+  readonly state: VmState
   readonly message: string
   /** The node that has taken over the VM. */
   readonly movedTo?: string
   /** The move that has failed, by its id. */
   readonly gaveUp?: string
   /** Undefined if there is nothing to do now. */
-  readonly step?: MachineStep
+  readonly step?: VmAction
   /** When it may need something although nothing has changed; undefined for never. */
   readonly nextAt?: number
 }

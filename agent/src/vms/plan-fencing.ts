@@ -3,7 +3,7 @@
  * state may be stale while the coordinator is unreachable, so the DRBD peers of the VM's volumes
  * decide instead. Pure.
  */
-import type { MachinePlan, Right, Situation } from './plan-context.ts'
+import type { RunPermission, VmPlan, VmPlanInput } from './plan-context.ts'
 
 /** How long a VM keeps running without quorum. The coordinator waits twice as long. */
 export const WATCHDOG_MS = 30_000
@@ -13,13 +13,13 @@ const LOOK_AGAIN_MS = 1_000
 export const FENCED: string = `self-fenced after ${WATCHDOG_MS / 1_000} s without coordinator and quorum`
 
 /** Whether a VM must be killed, because the cluster may be about to restart it elsewhere. */
-export function mustFence(right: Right | undefined, now: number): boolean {
+export function mustFence(right: RunPermission | undefined, now: number): boolean {
   if (right?.refusedSince === undefined || right.isHeard) return false
   return now >= right.refusedSince + WATCHDOG_MS
 }
 
 /** Reports a VM that will be fenced, and has libvirt destroy one that watchdog.ts has missed. */
-export function planWatchdog({ now, right, seen }: Situation): MachinePlan | undefined {
+export function planWatchdog({ now, right, seen }: VmPlanInput): VmPlan | undefined {
   if (right?.refusedSince === undefined || !seen?.mark || seen.power.is === 'Off') return undefined
   const message = `volume ${right.volume} has no quorum on the VM's node`
   const plan = { phase: 'Pending', state: 'Running', message } as const
@@ -29,13 +29,16 @@ export function planWatchdog({ now, right, seen }: Situation): MachinePlan | und
 }
 
 /** The plan for a stopped VM that may not start yet; undefined if it may. */
-export function planWait({ bootId, notes, now, right }: Situation): MachinePlan | undefined {
+export function planWait({ bootId, notes, now, right }: VmPlanInput): VmPlan | undefined {
   const message = right && whyNotYet(right, notes.bootId !== bootId)
   if (message === undefined) return undefined
   return { phase: 'Pending', state: 'Starting', message, nextAt: now + LOOK_AGAIN_MS }
 }
 
-function whyNotYet({ after, consent, isHeard, secondary, volume }: Right, isFirst: boolean) {
+function whyNotYet(
+  { after, consent, isHeard, secondary, volume }: RunPermission,
+  isFirst: boolean,
+) {
   if (consent === 'Refused') return `waiting for volume ${volume} to have quorum on the VM's node`
   // While this node was off, it may have been fenced and the VM started elsewhere.
   if (isFirst && consent === 'Unknown' && !isHeard)

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest'
-import type { End, Power } from './libvirt/domain-state.ts'
+import type { DomainPowerState, ShutoffReason } from './libvirt/domain-state.ts'
 import { renderDomain } from './libvirt/domain-xml.ts'
 import { assignLayout } from './libvirt/layout.ts'
-import { scoresOf, tellsOfKill } from './oom.ts'
-import { planCrash, planMachine, planThaw } from './plan.ts'
-import type { Situation } from './plan-context.ts'
+import { logShowsOomKill, oomScoresByPriority } from './oom.ts'
+import { planCrash, planThaw, planVm } from './plan.ts'
+import type { VmPlanInput } from './plan-context.ts'
 import { planWatchdog } from './plan-fencing.ts'
-import type { Notes } from './records.ts'
-import { type MachineSpec, readMachineSpec } from './spec.ts'
+import type { VmRunRecord } from './records.ts'
+import { readVmSpec, type VmSpec } from './spec.ts'
 
 const uid = '00000000-0000-4000-8000-000000000001'
-const spec: MachineSpec = {
+const spec: VmSpec = {
   name: 'web',
   isRunning: true,
   restarts: 'Always',
@@ -24,7 +24,7 @@ const spec: MachineSpec = {
   disks: [],
   stopSeconds: 30,
 }
-const host = {
+const node = {
   deviceDirectory: '/run/volumes',
   consoleDirectory: '/run/machines',
   virtualization: 'kvm' as const,
@@ -35,14 +35,14 @@ const NOW = 1_000_000
 
 /** The plan for a machine that libvirt has as it should be. */
 function plan(
-  power: Power,
-  notes: Notes,
-  change: Partial<MachineSpec> = {},
-  more: Partial<Situation> = {},
+  power: DomainPowerState,
+  notes: VmRunRecord,
+  change: Partial<VmSpec> = {},
+  more: Partial<VmPlanInput> = {},
 ) {
   const wanted = { ...spec, ...change }
-  const layout = assignLayout(wanted, [], host.machineTypes)
-  const { mark } = renderDomain(uid, wanted, layout, host)
+  const layout = assignLayout(wanted, [], node.machineTypes)
+  const { mark } = renderDomain(uid, wanted, layout, node)
   const { compute } = mark
   const size = { vcpus: 1, mostVcpus: 4, memoryBytes: 2 ** 27, mostMemoryBytes: 2 ** 29 }
   const devices = {
@@ -54,7 +54,7 @@ function plan(
     isEmulated: false,
   }
   const seen = { power, mark, compute, size, layout, ...devices }
-  const situation: Situation = {
+  const situation: VmPlanInput = {
     uid,
     wanted,
     seen,
@@ -62,15 +62,13 @@ function plan(
     bootId: 'boot-2',
     now: NOW,
     volumes: new Map(),
-    host,
+    host: node,
     ...more,
   }
-  return (
-    planWatchdog(situation) ?? planCrash(situation) ?? planThaw(situation) ?? planMachine(situation)
-  )
+  return planWatchdog(situation) ?? planCrash(situation) ?? planThaw(situation) ?? planVm(situation)
 }
-const off = (why: End): Power => ({ is: 'Off', why })
-const ended = (why: string, isFailure: boolean, ends = 1): Notes => ({
+const off = (why: ShutoffReason): DomainPowerState => ({ is: 'Off', why })
+const ended = (why: string, isFailure: boolean, ends = 1): VmRunRecord => ({
   bootId: 'boot-2',
   startedAt: 1,
   ends,
@@ -120,8 +118,8 @@ it('asks a guest to shut down until its time is over', () => {
   expect(stop(NOW - 30_000, NOW - 1_000).step).toEqual({ type: 'SwitchOff' })
 })
 
-const ON: Power = { is: 'Running' }
-const STARTED: Notes = { bootId: 'boot-2', startedAt: 1, starts: 2 }
+const ON: DomainPowerState = { is: 'Running' }
+const STARTED: VmRunRecord = { bootId: 'boot-2', startedAt: 1, starts: 2 }
 
 it('makes way for a start that was asked for since, also where it would stay off', () => {
   const steps = (starts: number) => [
@@ -185,7 +183,7 @@ it('lets a guest go on that nobody holds still any more', () => {
 })
 
 it('stops a guest in time although it cannot be thawed', () => {
-  const askedAt = (at: number): Notes => ({ asked: { firstAt: at, lastAt: at } })
+  const askedAt = (at: number): VmRunRecord => ({ asked: { firstAt: at, lastAt: at } })
   for (const more of [{}, { wanted: undefined }]) {
     const steps = [{}, askedAt(NOW - 15_000), askedAt(NOW - 30_000)].map(
       (notes) =>
@@ -196,14 +194,16 @@ it('stops a guest in time although it cannot be thawed', () => {
 })
 
 it('has the lowest priority killed first, and every guest before the agent', () => {
-  expect([...scoresOf([0, 1_000_000, -3, 0])].flat()).toEqual([1_000_000, 100, 0, 550, -3, 1_000])
-  expect([...scoresOf([0])]).toEqual([[0, 100]])
+  expect([...oomScoresByPriority([0, 1_000_000, -3, 0])].flat()).toEqual([
+    1_000_000, 100, 0, 550, -3, 1_000,
+  ])
+  expect([...oomScoresByPriority([0])]).toEqual([[0, 100]])
 })
 
 it('knows from the log of the kernel who was killed for memory', () => {
   const log = '[ 9.1] Out of memory: Killed process 41 (qemu-system-x86) total-vm:1kB, UID:0'
-  expect([tellsOfKill(log, 41), tellsOfKill(log, 4)]).toEqual([true, false])
-  expect(tellsOfKill(log.replace('Out', 'Memory cgroup out'), 41)).toBe(true)
+  expect([logShowsOomKill(log, 41), logShowsOomKill(log, 4)]).toEqual([true, false])
+  expect(logShowsOomKill(log.replace('Out', 'Memory cgroup out'), 41)).toBe(true)
 })
 
 it.each([
@@ -212,11 +212,11 @@ it.each([
   [{ restarts: 'Sometimes' }, 'restarts "Sometimes"'],
   [{ name: undefined }, 'name is missing'],
 ])('refuses %j', (change, problem) => {
-  expect(() => readMachineSpec({ ...spec, ...change })).toThrow(problem)
+  expect(() => readVmSpec({ ...spec, ...change })).toThrow(problem)
 })
 
 it('records a KVM internal error as a failure before the power-off, but waits for a disk', () => {
-  const stopped: Power = { is: 'Paused', by: 'Kvm' }
+  const stopped: DomainPowerState = { is: 'Paused', by: 'Kvm' }
   expect(plan(stopped, STARTED).step).toMatchObject({ type: 'NoteEnd', isFailure: true })
   expect(plan(stopped, ended('crashed', true)).step).toEqual({ type: 'SwitchOff' })
   expect(plan({ is: 'Paused', by: 'Disk' }, STARTED).step).toEqual({ type: 'Resume' })

@@ -1,20 +1,20 @@
 /** Plans a VM's next step toward its desired state, and its status. Pure. */
 
-import type { MachineState, VmLayout } from '@keelson/shared/node-items'
-import { faultOf, planDisks } from './disks.ts'
-import { endOf, restartPauseMs, staysOff } from './exits.ts'
-import { hasItsSize, planHardware } from './hotplug.ts'
-import { assignLayout, renderDomain, type SeenMachine } from './libvirt/index.ts'
-import type { MachinePlan, Situation } from './plan-context.ts'
+import type { VmLayout, VmState } from '@keelson/shared/node-items'
+import { describeDiskFault, planDisks } from './disks.ts'
+import { exitRecordOf, restartBackoffMs, statusWithoutRestart } from './exits.ts'
+import { hasDesiredSize, planHotplug } from './hotplug.ts'
+import { assignLayout, type ObservedDomain, renderDomain } from './libvirt/index.ts'
+import type { VmPlan, VmPlanInput } from './plan-context.ts'
 import { planWait } from './plan-fencing.ts'
-import { type MachineSpec, volumesOf } from './spec.ts'
+import { type VmSpec, volumesOf } from './spec.ts'
 
 /** A guest that is starting up does not hear that it is asked. */
 const ASK_AGAIN_MS = 10_000
-const GONE: MachinePlan = { phase: 'Absent', state: 'Stopped', message: '' }
+const GONE: VmPlan = { phase: 'Absent', state: 'Stopped', message: '' }
 
 /** Plans the next step for a VM. */
-export function planMachine(situation: Situation): MachinePlan {
+export function planVm(situation: VmPlanInput): VmPlan {
   const { host, seen, uid, wanted } = situation
   const isForeign = seen !== undefined && seen.mark === undefined
   if (wanted === undefined) {
@@ -40,7 +40,7 @@ export function planMachine(situation: Situation): MachinePlan {
 }
 
 /** Powers off a guest that KVM has stopped, after which its run policy applies. */
-export function planCrash({ notes, seen }: Situation): MachinePlan | undefined {
+export function planCrash({ notes, seen }: VmPlanInput): VmPlan | undefined {
   if (!seen?.mark || seen.power.is !== 'Paused' || seen.power.by !== 'Kvm') return undefined
   const why = 'crashed with a KVM internal error'
   return {
@@ -50,7 +50,7 @@ export function planCrash({ notes, seen }: Situation): MachinePlan | undefined {
 }
 
 /** A running guest has the last word. A stopped one may have run on another node since. */
-export function layoutOf(wanted: MachineSpec, { host, seen }: Situation): VmLayout {
+export function layoutOf(wanted: VmSpec, { host, seen }: VmPlanInput): VmLayout {
   const known = [wanted.layout, seen?.layout].filter((one) => one !== undefined)
   return assignLayout(wanted, seen?.power.is === 'Off' ? known : known.reverse(), host.machineTypes)
 }
@@ -59,7 +59,7 @@ export function layoutOf(wanted: MachineSpec, { host, seen }: Situation): VmLayo
  * Thaws a guest whose freeze has no owner. This comes first, because a frozen guest accepts nothing
  * else.
  */
-export function planThaw(situation: Situation): MachinePlan | undefined {
+export function planThaw(situation: VmPlanInput): VmPlan | undefined {
   const { isHeld, notes, seen } = situation
   const isFrozen = notes.isFrozen && !isHeld && seen?.power.is === 'Running'
   // No plan is made during a snapshot's pause, so this one was left behind.
@@ -73,20 +73,20 @@ export function planThaw(situation: Situation): MachinePlan | undefined {
 }
 
 /** A hung guest agent fails every thaw. A shutdown must still begin, and end at its deadline. */
-function isStopDue(situation: Situation): boolean {
+function isStopDue(situation: VmPlanInput): boolean {
   const { notes, order, wanted } = situation
   if (order || (wanted?.isRunning && !isOfEarlierStart(situation))) return false
-  return !notes.asked || planMachine(situation).step?.type === 'SwitchOff'
+  return !notes.asked || planVm(situation).step?.type === 'SwitchOff'
 }
 
 /** Whether a start has been requested since the recorded one. */
-function isOfEarlierStart({ bootId, notes, wanted }: Situation): boolean {
+function isOfEarlierStart({ bootId, notes, wanted }: VmPlanInput): boolean {
   const isNoted = notes.startedAt !== undefined && notes.bootId === bootId
   return isNoted && (wanted?.starts ?? 0) > (notes.starts ?? 0)
 }
 
 /** It is on and should not be. */
-function planStop({ notes, now, right }: Situation, stopSeconds: number): MachinePlan {
+function planStop({ notes, now, right }: VmPlanInput, stopSeconds: number): VmPlan {
   const { asked } = notes
   const plan = pending('Stopping', 'asked to shut down')
   // It could not write what it has.
@@ -103,25 +103,25 @@ function planStop({ notes, now, right }: Situation, stopSeconds: number): Machin
 }
 
 /** It is off, as it should be. */
-function planRest({ notes }: Situation): MachinePlan {
-  const plan: MachinePlan = { phase: 'Ready', state: 'Stopped', message: '' }
+function planRest({ notes }: VmPlanInput): VmPlan {
+  const plan: VmPlan = { phase: 'Ready', state: 'Stopped', message: '' }
   return Object.keys(notes).length > 0 ? { ...plan, step: { type: 'Forget' } } : plan
 }
 
 /** It is off and should run. */
-function planStart(situation: Situation, wanted: MachineSpec, seen: SeenMachine): MachinePlan {
+function planStart(situation: VmPlanInput, wanted: VmSpec, seen: ObservedDomain): VmPlan {
   const { bootId, notes, now, volumes } = situation
   const starting = pending('Starting', '')
   // A VM that stopped with its node or on request did not stop on its own.
   const isOwnEnd = notes.bootId === bootId && !notes.asked && !isOfEarlierStart(situation)
   if (isOwnEnd && notes.startedAt !== undefined && seen.power.is === 'Off') {
     const { ended } = notes
-    if (ended === undefined) return { ...starting, step: endOf(seen.power.why) }
-    const stay = staysOff(wanted.restarts, ended)
+    if (ended === undefined) return { ...starting, step: exitRecordOf(seen.power.why) }
+    const stay = statusWithoutRestart(wanted.restarts, ended)
     if (stay) return stay
-    const againAt = ended.at + restartPauseMs(notes.ends ?? 1)
+    const againAt = ended.at + restartBackoffMs(notes.ends ?? 1)
     const times = (notes.ends ?? 1) > 1 ? `, ${notes.ends} times in a row` : ''
-    const seconds = restartPauseMs(notes.ends ?? 1) / 1_000
+    const seconds = restartBackoffMs(notes.ends ?? 1) / 1_000
     const message = `${ended.why}${times}: starts again after a pause of ${seconds} s`
     if (now < againAt) return { ...starting, message, nextAt: againAt }
   }
@@ -132,13 +132,13 @@ function planStart(situation: Situation, wanted: MachineSpec, seen: SeenMachine)
 
 /** It is on, as it should be. */
 function planRun(
-  situation: Situation,
-  wanted: MachineSpec,
-  seen: SeenMachine,
+  situation: VmPlanInput,
+  wanted: VmSpec,
+  seen: ObservedDomain,
   compute: string,
-): MachinePlan {
+): VmPlan {
   const { bootId, firmwareStamp, host, notes, now, volumes } = situation
-  const running: MachinePlan = { phase: 'Ready', state: 'Running', message: '' }
+  const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
   const isNoted = notes.startedAt !== undefined && notes.bootId === bootId && !notes.ended
   const wasAsked = notes.asked && now >= notes.asked.firstAt + wanted.stopSeconds * 1_000
   if (!isNoted || wasAsked) return { ...running, step: { type: 'NoteStart' } }
@@ -146,7 +146,10 @@ function planRun(
   if (power.is === 'Paused' && power.by === 'Person')
     return pending('Running', 'paused outside Keelson')
   if (power.is === 'Paused' && power.by === 'Disk')
-    return { ...pending('Running', faultOf(seen, wanted.disks, host)), step: { type: 'Resume' } }
+    return {
+      ...pending('Running', describeDiskFault(seen, wanted.disks, host)),
+      step: { type: 'Resume' },
+    }
   if (firmwareStamp !== undefined && firmwareStamp !== notes.firmware?.stamp)
     return { ...running, step: { type: 'SaveFirmware' } }
   const layout = layoutOf(wanted, situation)
@@ -157,11 +160,11 @@ function planRun(
     layout,
     host,
   )
-  const step = disks.step ?? planHardware(wanted, seen, layout, host)
+  const step = disks.step ?? planHotplug(wanted, seen, layout, host)
   if (step) return { ...running, step }
   if (waitsFor !== '') return pending('Running', waitsFor)
   const remarks = [
-    seen.compute === compute && hasItsSize(wanted, seen) && !isForStart
+    seen.compute === compute && hasDesiredSize(wanted, seen) && !isForStart
       ? ''
       : 'pending changes take effect at the next start',
     power.is === 'Asleep' ? 'the guest has suspended itself' : '',
@@ -170,6 +173,6 @@ function planRun(
   return { ...running, message: remarks.filter((remark) => remark !== '').join('; ') }
 }
 
-function pending(state: MachineState, message: string): MachinePlan {
+function pending(state: VmState, message: string): VmPlan {
   return { phase: 'Pending', state, message }
 }

@@ -7,10 +7,10 @@ import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, findTool } from '@keelson/shared/exec'
 import type { InterfaceSpec } from '@keelson/shared/node-items'
-import { linkOf } from './libvirt/index.ts'
+import { tapNameOf } from './libvirt/index.ts'
 
 /** The VM ports of a node's switch. */
-export interface Plugs {
+export interface VmSwitchPorts {
   /** Plugs in what libvirt does not; raises UNAVAILABLE while there is no such bridge. */
   plug(interfaces: readonly InterfaceSpec[], signal: AbortSignal): Promise<void>
   /** Takes links out, if they are there. */
@@ -20,7 +20,7 @@ export interface Plugs {
 const TIMEOUT_MS = 15_000
 
 /** The Open vSwitch whose database listens at `socket`. */
-export function openPlugs(runner: CommandRunner, socket: string): Plugs {
+export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwitchPorts {
   async function change(
     commands: readonly string[][],
     signal: AbortSignal,
@@ -41,10 +41,10 @@ export function openPlugs(runner: CommandRunner, socket: string): Plugs {
     async plug(interfaces, signal) {
       // The userspace datapath keeps reading a restarted VM's old link unless ovs-vswitchd sees
       // the port removed. A daemon that is down has no old link, so a timeout is harmless.
-      const removals = interfaces.map((one) => ['--if-exists', 'del-port', linkOf(one)])
+      const removals = interfaces.map((one) => ['--if-exists', 'del-port', tapNameOf(one)])
       await change(removals, signal, true).catch(() => signal.throwIfAborted())
       const commands = interfaces.flatMap((one) => {
-        const link = linkOf(one)
+        const link = tapNameOf(one)
         const id = `external_ids:iface-id=${JSON.stringify(one.port)}`
         return [
           ['--if-exists', 'del-port', link],

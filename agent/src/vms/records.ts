@@ -5,10 +5,10 @@
 import { mkdir, readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
-import type { Neighbour } from '../connection/peers/index.ts'
+import type { PeerEndpoint } from '../connection/peers/index.ts'
 
 /** The record of one VM. Times are epoch milliseconds. */
-export interface Notes {
+export interface VmRunRecord {
   /** The node's boot ID when the VM last ran. */
   readonly bootId?: string
   /** Absent while it is not meant to run. */
@@ -30,7 +30,7 @@ export interface Notes {
   /** When it was first asked to shut down, and when last. */
   readonly asked?: { readonly firstAt: number; readonly lastAt: number }
   /** The node to which the VM was migrating when last seen here. */
-  readonly leaving?: Neighbour
+  readonly leaving?: PeerEndpoint
   /** The target has the complete VM and the local process has exited, whatever libvirt reports. */
   readonly hasLeft?: boolean
   /**
@@ -43,16 +43,16 @@ export interface Notes {
 }
 
 /** The records of a node's VMs. */
-export interface Notebook {
+export interface VmRecordStore {
   /** The record is empty for a new VM or a corrupt file. */
-  read(uid: string): Promise<Notes>
-  write(uid: string, notes: Notes): Promise<void>
+  read(uid: string): Promise<VmRunRecord>
+  write(uid: string, notes: VmRunRecord): Promise<void>
   remove(uid: string): Promise<void>
 }
 
 /** Stores records as files in a directory, which is created on demand. */
-export function openNotebook(directory: string): Notebook {
-  const known = new Map<string, Notes>()
+export function openVmRecordStore(directory: string): VmRecordStore {
+  const known = new Map<string, VmRunRecord>()
   const fileOf = (uid: string) => join(directory, `${uid}.json`)
   return {
     async read(uid) {
@@ -74,7 +74,7 @@ export function openNotebook(directory: string): Notebook {
   }
 }
 
-async function readNotes(file: string): Promise<Notes> {
+async function readNotes(file: string): Promise<VmRunRecord> {
   try {
     return Object(JSON.parse(await readFile(file, 'utf8')))
   } catch {

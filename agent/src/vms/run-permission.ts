@@ -3,24 +3,29 @@
  * order in which VMs start.
  */
 import type { Clock } from '@keelson/shared/runtime'
-import type { ClusterView, Consent, Standing, TrackedItem } from '../reconcile/index.ts'
-import type { Right } from './plan-context.ts'
-import { type DesiredVm, type MachineSpec, specOf, volumesOf } from './spec.ts'
+import type {
+  ClusterView,
+  LocalVolumeAccess,
+  PeerConsent,
+  TrackedItem,
+} from '../reconcile/index.ts'
+import type { RunPermission } from './plan-context.ts'
+import { type DesiredVm, specOf, type VmSpec, volumesOf } from './spec.ts'
 
 /** The fields of a VM that its permission depends on. */
-export interface Claimant {
+export interface RunCandidate {
   readonly desired: DesiredVm
   readonly item: TrackedItem<'machine'>
 }
 
 /** The permissions of a node's VMs. */
-export interface Rights {
+export interface RunPermissions {
   /** Rereads the volume states, and returns the UIDs of the VMs for which they changed. */
   refresh(): readonly string[]
-  of(uid: string): Right | undefined
+  of(uid: string): RunPermission | undefined
 }
 
-interface Known extends Pick<Right, 'consent' | 'refusedSince' | 'secondary' | 'volume'> {
+interface Known extends Pick<RunPermission, 'consent' | 'refusedSince' | 'secondary' | 'volume'> {
   readonly volumes: readonly string[]
   /** Differs when one of them stands otherwise. */
   readonly sight: string
@@ -28,23 +33,28 @@ interface Known extends Pick<Right, 'consent' | 'refusedSince' | 'secondary' | '
 
 /** For this long after the agent starts, VMs wait for those with a higher priority. */
 const ORDER_MS = 120_000
-const WORST_FIRST: readonly Consent[] = ['Refused', 'Unknown']
+const WORST_FIRST: readonly PeerConsent[] = ['Refused', 'Unknown']
 
 /** Takes the driver's VMs by UID. */
-export function createRights(
-  machines: ReadonlyMap<string, Claimant>,
+export function createRunPermissions(
+  vms: ReadonlyMap<string, RunCandidate>,
   cluster: ClusterView | undefined,
   clock: Clock,
-): Rights {
+): RunPermissions {
   const known = new Map<string, Known>()
   const orderEndsAt = clock.now() + ORDER_MS
 
-  function read(uid: string, desired: DesiredVm, all: ReadonlyMap<string, Standing>): Known {
+  function read(
+    uid: string,
+    desired: DesiredVm,
+    all: ReadonlyMap<string, LocalVolumeAccess>,
+  ): Known {
     const before = known.get(uid)
     const spec = specOf(desired)
     // One that is to go still has them.
     const volumes = spec ? volumesOf(spec) : (before?.volumes ?? [])
-    const saying = (consent: Consent) => volumes.find((name) => all.get(name)?.consent === consent)
+    const saying = (consent: PeerConsent) =>
+      volumes.find((name) => all.get(name)?.consent === consent)
     const consent = WORST_FIRST.find(saying) ?? 'Given'
     return {
       consent,
@@ -56,9 +66,9 @@ export function createRights(
     }
   }
 
-  function firstBefore({ priority = 0 }: MachineSpec): string | undefined {
+  function firstBefore({ priority = 0 }: VmSpec): string | undefined {
     if (clock.now() >= orderEndsAt) return undefined
-    for (const { item, desired } of machines.values()) {
+    for (const { item, desired } of vms.values()) {
       const other = specOf(desired)
       const isOnItsWay = !item.report || item.report.status.state === 'Starting'
       if (other?.isRunning && (other.priority ?? 0) > priority && isOnItsWay) return other.name
@@ -68,10 +78,10 @@ export function createRights(
 
   return {
     refresh() {
-      for (const uid of known.keys()) if (!machines.has(uid)) known.delete(uid)
-      if (machines.size === 0) return []
+      for (const uid of known.keys()) if (!vms.has(uid)) known.delete(uid)
+      if (vms.size === 0) return []
       const all = cluster?.standings() ?? new Map()
-      return [...machines].flatMap(([uid, { desired }]) => {
+      return [...vms].flatMap(([uid, { desired }]) => {
         const next = read(uid, desired, all)
         const isNews = next.sight !== known.get(uid)?.sight
         known.set(uid, next)
@@ -80,7 +90,7 @@ export function createRights(
     },
     of(uid) {
       const own = known.get(uid)
-      const spec = specOf(machines.get(uid)?.desired)
+      const spec = specOf(vms.get(uid)?.desired)
       return (
         own && { ...own, isHeard: cluster?.isHeard() ?? true, after: spec && firstBefore(spec) }
       )

@@ -3,20 +3,24 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { createIdentityStore } from '../connection/identity/index.ts'
 import type { DriverContext } from '../reconcile/index.ts'
-import { openFirmware } from './firmware.ts'
+import { openFirmwareStateStore } from './firmware.ts'
 import { createFreezer } from './fs-freeze.ts'
-import { createTending, type Tending } from './housekeeping.ts'
-import type { InspectOptions, Machine } from './inspect.ts'
+import { createHousekeeping, type VmHousekeeping } from './housekeeping.ts'
+import type { InspectOptions, TrackedVm } from './inspect.ts'
 import { openLibvirt } from './libvirt/index.ts'
-import { createArrivals, createDepartures, openTlsDirectory } from './migration/index.ts'
-import { openPlugs } from './ports.ts'
-import { openNotebook } from './records.ts'
-import { createRights } from './run-permission.ts'
+import {
+  createIncomingMigrations,
+  createOutgoingMigrations,
+  openTlsDirectory,
+} from './migration/index.ts'
+import { openVmSwitchPorts } from './ports.ts'
+import { openVmRecordStore } from './records.ts'
+import { createRunPermissions } from './run-permission.ts'
 import { specOf, volumesOf } from './spec.ts'
 import { createWatchdog, type Watchdog } from './watchdog.ts'
 
 /** Dependencies of the VM driver. */
-export interface MachinesHost {
+export interface VmDriverDeps {
   /** Its name. */
   readonly node: string
   readonly runner: CommandRunner
@@ -44,18 +48,18 @@ export interface MachinesHost {
 
 /** The libvirt client, live migration, fencing and the other parts of a node's VM support. */
 export interface VmServices extends InspectOptions {
-  readonly tending: Tending
+  readonly tending: VmHousekeeping
   readonly watchdog: Watchdog
 }
 
 /** `machines` is the driver's live map, by UID. */
 export function createVmServices(
-  host: MachinesHost,
-  machines: ReadonlyMap<string, Machine>,
+  node: VmDriverDeps,
+  vms: ReadonlyMap<string, TrackedVm>,
   { clock, cluster, exclusive, log, rng, signal, wake }: DriverContext,
 ): VmServices {
-  const { deviceDirectory, libvirtUri, runDirectory, runner, sysroot } = host
-  const identity = host.identityDirectory && createIdentityStore(host.identityDirectory, rng)
+  const { deviceDirectory, libvirtUri, runDirectory, runner, sysroot } = node
+  const identity = node.identityDirectory && createIdentityStore(node.identityDirectory, rng)
   const parts = {
     clock,
     log,
@@ -63,11 +67,11 @@ export function createVmServices(
     runner,
     sysroot,
     libvirt: openLibvirt(libvirtUri, runDirectory, clock),
-    notebook: openNotebook(host.notesDirectory),
-    plugs: openPlugs(runner, host.switchSocket),
-    firmware: openFirmware(host),
-    tlsDirectory: openTlsDirectory(host.libvirtRoot ?? sysroot),
-    rights: createRights(machines, cluster, clock),
+    notebook: openVmRecordStore(node.notesDirectory),
+    plugs: openVmSwitchPorts(runner, node.switchSocket),
+    firmware: openFirmwareStateStore(node),
+    tlsDirectory: openTlsDirectory(node.libvirtRoot ?? sysroot),
+    rights: createRunPermissions(vms, cluster, clock),
     onNews: wake,
     run: exclusive,
     async proof() {
@@ -78,16 +82,16 @@ export function createVmServices(
   }
   return {
     ...parts,
-    departures: createDepartures({
+    departures: createOutgoingMigrations({
       ...parts,
       directory: runDirectory,
-      isEmulatorSound: host.isEmulatorSound ?? false,
+      isEmulatorSound: node.isEmulatorSound ?? false,
       async findApart(uid, node) {
-        const spec = specOf(machines.get(uid)?.desired)
+        const spec = specOf(vms.get(uid)?.desired)
         return spec && cluster?.findApart(volumesOf(spec), node)
       },
     }),
-    arrivals: createArrivals({
+    arrivals: createIncomingMigrations({
       ...parts,
       libvirtUri,
       deviceDirectory,
@@ -95,7 +99,7 @@ export function createVmServices(
       warn: (error) => log.warn({ err: error }, 'an incoming live migration failed'),
     }),
     freezer: createFreezer({ ...parts, signal }),
-    tending: createTending(machines, parts),
-    watchdog: createWatchdog(machines, parts),
+    tending: createHousekeeping(vms, parts),
+    watchdog: createWatchdog(vms, parts),
   }
 }

@@ -2,12 +2,12 @@ import { createLogger } from '@keelson/shared/logging'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock, MINIMAL_VM } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { type Standing, startRunner } from '../reconcile/index.ts'
-import { simulateMachines } from './simulated.ts'
+import { type LocalVolumeAccess, startRunner } from '../reconcile/index.ts'
+import { simulateVms } from './simulated.ts'
 
 it('starts a VM only when its volume is Primary and has quorum', () => {
-  const standings = new Map<string, Standing>()
-  const runner = startRunner([simulateMachines], {
+  const standings = new Map<string, LocalVolumeAccess>()
+  const runner = startRunner([simulateVms], {
     clock: createFakeClock(),
     rng: seededRng(1),
     log: createLogger({ process: 'agent', level: 'silent' }),
@@ -32,7 +32,7 @@ it('starts a VM only when its volume is Primary and has quorum', () => {
 it('has machines run at once or arrive a moment later, and refuses the same as real hosts', async () => {
   const clock = createFakeClock({ now: 7_000 })
   const log = createLogger({ process: 'agent', level: 'silent' })
-  const host = startRunner([simulateMachines], {
+  const node = startRunner([simulateVms], {
     clock,
     rng: seededRng(1),
     log,
@@ -40,8 +40,8 @@ it('has machines run at once or arrive a moment later, and refuses the same as r
   })
   const fates = (change: object, intent: 'Present' | 'Absent' = 'Present') => {
     const uid = '00000000-0000-4000-8000-000000000001'
-    host.offer([{ kind: 'machine', uid, intent, spec: { ...MINIMAL_VM, ...change } }])
-    return host.observed()
+    node.offer([{ kind: 'machine', uid, intent, spec: { ...MINIMAL_VM, ...change } }])
+    return node.observed()
   }
   const running = { state: 'Running', startedAt: 7_000, addresses: [] }
   expect(fates({})).toMatchObject([{ phase: 'Ready', status: running }])

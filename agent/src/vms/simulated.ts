@@ -1,9 +1,15 @@
 /** VMs on a simulated node. They are validated as on a real one, and wait for their volumes. */
-import { type ItemReport, type MachineState, VM_TUNING } from '@keelson/shared/node-items'
+import { type ItemReport, VM_TUNING, type VmState } from '@keelson/shared/node-items'
 import type { Timer } from '@keelson/shared/runtime'
 import type { BatchDriver, DriverContext } from '../reconcile/index.ts'
 import { type DesiredVm, readDesiredVm, specOf, volumesOf } from './spec.ts'
-import { MOVES, PAUSES, plainReport, TPM, WATCHDOG } from './status.ts'
+import {
+  LIVE_MIGRATION_CAPABILITY,
+  PAUSE_CAPABILITY,
+  plainReport,
+  TPM_CAPABILITY,
+  WATCHDOG_CAPABILITY,
+} from './status.ts'
 
 /** Duration of a live migration. */
 const MOVE_MS = 5_000
@@ -20,7 +26,7 @@ function isWaiting({ arrival, desired, startedAt }: Guest): boolean {
 }
 
 /** The VM driver of a simulated node. */
-export function simulateMachines({ clock, cluster, wake }: DriverContext): BatchDriver<'machine'> {
+export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDriver<'machine'> {
   const guests = new Map<string, Guest>()
 
   function update(guest: Guest, desired: DesiredVm): void {
@@ -61,7 +67,7 @@ export function simulateMachines({ clock, cluster, wake }: DriverContext): Batch
     const { arrival, desired } = guest
     if (desired.refusal !== undefined) return plainReport('Failed', 'Failed', desired.refusal)
     const { order, spec } = desired
-    function running(state: MachineState, message = ''): ItemReport<'machine'> {
+    function running(state: VmState, message = ''): ItemReport<'machine'> {
       guest.startedAt ??= clock.now()
       const { startedAt } = guest
       const generation = spec?.generation
@@ -88,7 +94,14 @@ export function simulateMachines({ clock, cluster, wake }: DriverContext): Batch
     name: 'machines',
     kinds: ['machine'],
     // Simulated guests do not write, so a partitioned node has nothing to stop.
-    capabilities: () => ['machine', MOVES, PAUSES, TPM, VM_TUNING, WATCHDOG],
+    capabilities: () => [
+      'machine',
+      LIVE_MIGRATION_CAPABILITY,
+      PAUSE_CAPABILITY,
+      TPM_CAPABILITY,
+      VM_TUNING,
+      WATCHDOG_CAPABILITY,
+    ],
     accept(items) {
       for (const item of items) {
         const desired = readDesiredVm(item)

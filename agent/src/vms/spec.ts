@@ -4,7 +4,7 @@ import type { DesiredItem } from '@keelson/shared/model'
 import {
   decodeItem,
   type ItemSpec,
-  type MoveOrder,
+  type MigrationOrder,
   type VmDiskSpec,
 } from '@keelson/shared/node-items'
 import type { SeedFiles } from './cloud-init/index.ts'
@@ -26,7 +26,7 @@ export interface Seed {
 }
 
 /** What a VM should be. */
-export interface MachineSpec extends Omit<ItemSpec<'machine'>, 'disks'> {
+export interface VmSpec extends Omit<ItemSpec<'machine'>, 'disks'> {
   /** In boot order. */
   readonly disks: readonly DiskSpec[]
   /** The volume for the TPM state and UEFI variables; absent keeps them on this node. */
@@ -36,8 +36,8 @@ export interface MachineSpec extends Omit<ItemSpec<'machine'>, 'disks'> {
 /** A valid VM item. */
 export interface ValidVm {
   /** Undefined if the VM is to be removed. */
-  readonly spec: MachineSpec | undefined
-  readonly order?: MoveOrder | undefined
+  readonly spec: VmSpec | undefined
+  readonly order?: MigrationOrder | undefined
   /** It leaves all nodes, so no other node can be running it. */
   readonly isDeleted?: boolean | undefined
   readonly refusal?: undefined
@@ -47,7 +47,7 @@ export interface ValidVm {
 export type DesiredVm = ValidVm | { readonly refusal: string }
 
 /** Undefined if the VM is to be removed or is invalid. */
-export function specOf(desired: DesiredVm | undefined): MachineSpec | undefined {
+export function specOf(desired: DesiredVm | undefined): VmSpec | undefined {
   return desired?.refusal === undefined ? desired?.spec : undefined
 }
 
@@ -60,18 +60,18 @@ export function readDesiredVm({ intent, spec, uid }: DesiredItem): DesiredVm {
   try {
     if (intent === 'Absent')
       return { spec: undefined, isDeleted: decodeItem('machine', 'removal', spec).isDeleted }
-    const { move, ...machine } = readMachineSpec(spec)
-    return { spec: machine, order: move }
+    const { move, ...vm } = readVmSpec(spec)
+    return { spec: vm, order: move }
   } catch (error) {
     return { refusal: errorChain(error) }
   }
 }
 
 /** Decodes the spec of an item. Throws INVALID_ARGUMENT that names the invalid field. */
-export function readMachineSpec(spec: object): MachineSpec {
-  const machine = decodeItem('machine', 'spec', spec)
-  const firmwareVolume = machine.disks.find(({ bus }) => bus === 'Firmware')?.volume
-  return { ...machine, firmwareVolume, disks: guestDisks(machine.disks) }
+export function readVmSpec(spec: object): VmSpec {
+  const vm = decodeItem('machine', 'spec', spec)
+  const firmwareVolume = vm.disks.find(({ bus }) => bus === 'Firmware')?.volume
+  return { ...vm, firmwareVolume, disks: guestDisks(vm.disks) }
 }
 
 /** The disks with volumes; the one with files goes with the first of them. */
@@ -86,6 +86,6 @@ function guestDisks(disks: readonly VmDiskSpec[]): readonly DiskSpec[] {
 }
 
 /** Names of all volumes that it needs. */
-export function volumesOf({ disks, firmwareVolume }: MachineSpec): readonly string[] {
+export function volumesOf({ disks, firmwareVolume }: VmSpec): readonly string[] {
   return [...disks.map(({ volume }) => volume), ...(firmwareVolume ? [firmwareVolume] : [])]
 }

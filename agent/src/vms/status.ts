@@ -1,22 +1,22 @@
 /** Builds the node's VM status reports, and names its VM capabilities. Pure. */
 import type { ItemPhase } from '@keelson/shared/model'
-import type { ItemReport, MachineState } from '@keelson/shared/node-items'
-import type { MachinePlan } from './plan-context.ts'
-import type { MachineSpec } from './spec.ts'
+import type { ItemReport, VmState } from '@keelson/shared/node-items'
+import type { VmPlan } from './plan-context.ts'
+import type { VmSpec } from './spec.ts'
 
 /** The agent supports live migration, whether or not libvirt is installed. */
-export const MOVES = 'machine-move'
+export const LIVE_MIGRATION_CAPABILITY = 'machine-move'
 /** The agent kills VMs whose volumes have lost quorum. */
-export const WATCHDOG = 'machine-watchdog'
+export const WATCHDOG_CAPABILITY = 'machine-watchdog'
 /** The capability to pause a guest for a snapshot of its unreplicated disks. */
-export const PAUSES = 'machine-pause'
+export const PAUSE_CAPABILITY = 'machine-pause'
 /** The node can give VMs a TPM. */
-export const TPM = 'tpm'
+export const TPM_CAPABILITY = 'tpm'
 
 /** A report with only a state. */
 export function plainReport(
   phase: ItemPhase,
-  state: MachineState,
+  state: VmState,
   message: string,
 ): ItemReport<'machine'> {
   return { phase, message, status: { state, addresses: [] } }
@@ -24,8 +24,8 @@ export function plainReport(
 
 /** The report that follows from a plan. `addresses` are by MAC address. */
 export function reportOf(
-  { gaveUp, message, movedTo, phase, state, step }: MachinePlan,
-  spec: MachineSpec | undefined,
+  { gaveUp, message, movedTo, phase, state, step }: VmPlan,
+  spec: VmSpec | undefined,
   startedAt: number | undefined,
   addresses: ReadonlyMap<string, readonly string[]>,
 ): ItemReport<'machine'> {

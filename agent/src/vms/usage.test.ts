@@ -5,17 +5,17 @@ import { createLocalRunner } from '@keelson/shared/exec'
 import { systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { createCollector } from '../hardware/collector.ts'
-import { createLibvirtHost, type LibvirtHost } from './testing/index.ts'
-import { createMachineUse, readMachines } from './usage.ts'
+import { createLibvirtNode, type LibvirtNode } from './testing/index.ts'
+import { createVmUsageSource, parseVmUsage } from './usage.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'keelson-use-'))
 const runner = createLocalRunner({ clock: systemClock })
 const UID = '0b5c4f6e-0d8e-4c36-9d35-6a4f2f7a1c11'
 const DISK = join(directory, 'disk')
-let host: LibvirtHost
+let node: LibvirtNode
 
 /** A guest without a system: its firmware looks for one on the disk. */
-const machine = (name: string) => `<domain type='qemu'><name>${name}</name>
+const vm = (name: string) => `<domain type='qemu'><name>${name}</name>
   <memory unit='MiB'>64</memory><vcpu>1</vcpu><os><type arch='x86_64' machine='q35'>hvm</type></os>
   <devices><disk type='file' device='disk'><driver name='qemu' type='raw'/><source file='${DISK}'/>
   <target dev='vda' bus='virtio'/><shareable/></disk></devices></domain>`
@@ -23,20 +23,20 @@ const machine = (name: string) => `<domain type='qemu'><name>${name}</name>
 beforeAll(async () => {
   writeFileSync(DISK, '')
   truncateSync(DISK, 2 ** 20)
-  host = await createLibvirtHost(directory, process.pid)
-  for (const name of [UID, 'of-somebody-else']) host.define(machine(name))
+  node = await createLibvirtNode(directory, process.pid)
+  for (const name of [UID, 'of-somebody-else']) node.define(vm(name))
 })
 afterAll(async () => {
-  await host.stop()
+  await node.stop()
   rmSync(directory, { recursive: true, force: true })
 })
 
 it('tells of machines of ours that run', async () => {
-  const use = createMachineUse(host.uri, systemClock)
+  const use = createVmUsageSource(node.uri, systemClock)
   onTestFinished(use.probe.close!)
   await use.probe.ask()
   expect(use.current()?.machines).toEqual([])
-  for (const name of [UID, 'of-somebody-else']) host.virsh('start', name)
+  for (const name of [UID, 'of-somebody-else']) node.virsh('start', name)
   const [seen] = await expect
     .poll(async () => {
       await use.probe.ask()
@@ -53,13 +53,13 @@ it('tells of machines of ours that run', async () => {
     sysroot: directory,
     clock: systemClock,
     runner,
-    guestUsage: { machines: createMachineUse(host.uri, systemClock) },
+    guestUsage: { machines: createVmUsageSource(node.uri, systemClock) },
   })
   const probe = collector.probes.find(({ name }) => name === use.probe.name)!
   onTestFinished(probe.close!)
   await probe.ask()
   expect(collector.readings('n1').machines?.machines).toMatchObject([{ uid: UID }])
-  host.killDaemon()
+  node.killDaemon()
   await use.probe.ask()
   expect(use.current()).toBeUndefined()
   expect(use.problem()).toMatch(/connect|socket|end of file/i)
@@ -84,8 +84,8 @@ it('adds up disks and interfaces, and leaves caches out', () => {
     'block.0.path=/dev/a=b',
   ]
   const text = `Domain: '${UID}'\n  ${lines.join('\n  ')}\n\nDomain: 'other'\n  state.state=1\n`
-  expect(readMachines("Domain: 'by-hand'\n  state.state=1\n").foreignMachines).toBe('by-hand')
-  expect(readMachines(text).machines).toEqual([
+  expect(parseVmUsage("Domain: 'by-hand'\n  state.state=1\n").foreignMachines).toBe('by-hand')
+  expect(parseVmUsage(text).machines).toEqual([
     {
       uid: UID,
       cpuSeconds: 90.5,

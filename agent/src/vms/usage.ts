@@ -3,7 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { findTool } from '@keelson/shared/exec'
 import type { MachineReading, MachineReadings } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { compact, type MachineUse } from '../hardware/index.ts'
+import { compact, type VmUsageSource } from '../hardware/index.ts'
 import { openVirsh, readStats } from './libvirt/index.ts'
 
 const PERIOD_MS = 15_000
@@ -21,7 +21,7 @@ const LONGEST_NAME = 63
 const KIB = 1_024
 
 /** Reads usage from the libvirt at `uri`. */
-export function createMachineUse(uri: string, clock: Clock): MachineUse {
+export function createVmUsageSource(uri: string, clock: Clock): VmUsageSource {
   const virsh = openVirsh(uri, clock)
   let latest: MachineReadings | undefined
   let problem: string | undefined
@@ -37,7 +37,7 @@ export function createMachineUse(uri: string, clock: Clock): MachineUse {
         if ((await findTool('virsh')) === undefined) return
         try {
           const text = await virsh.run([COMMAND], TIMEOUT_MS, signal)
-          latest = { collectedAt: clock.now(), ...readMachines(text) }
+          latest = { collectedAt: clock.now(), ...parseVmUsage(text) }
         } catch (error) {
           signal?.throwIfAborted()
           problem = KeelsonError.from(error).message
@@ -50,16 +50,16 @@ export function createMachineUse(uri: string, clock: Clock): MachineUse {
 }
 
 /** The usage of running VMs, from the output of `domstats --raw`. */
-export function readMachines(text: string): Omit<MachineReadings, 'collectedAt'> {
+export function parseVmUsage(text: string): Omit<MachineReadings, 'collectedAt'> {
   const running = [...readStats(text)].filter(([, stats]) => stats.get('state.state') === RUNNING)
   const foreign = running.flatMap(([name]) => (UID.test(name) ? [] : name.slice(0, LONGEST_NAME)))
   return {
-    machines: running.flatMap(([uid, stats]) => (UID.test(uid) ? readMachine(uid, stats) : [])),
+    machines: running.flatMap(([uid, stats]) => (UID.test(uid) ? readVm(uid, stats) : [])),
     ...(foreign.length > 0 && { foreignMachines: foreign.slice(0, MOST_FOREIGN).join(', ') }),
   }
 }
 
-function readMachine(uid: string, stats: ReadonlyMap<string, string>): MachineReading {
+function readVm(uid: string, stats: ReadonlyMap<string, string>): MachineReading {
   const number = (key: string) => Number(stats.get(key) ?? 0)
   /** Over all disks, or all interfaces. */
   const sum = (kind: string, field: string) => {

@@ -4,21 +4,21 @@ import { mkdtempDisposableSync, openSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { whyClosed } from './volumes.ts'
+import { whyDiskUnusable } from './volumes.ts'
 
 const DISK = { name: 'root', volume: 'web-root', bus: 'Virtio', isReadOnly: false } as const
 
 it('a volume that somebody else has open is not given to a machine that writes', async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-volumes-'))
   const device = join(directory.path, DISK.volume)
-  expect(await whyClosed(DISK, directory.path)).toBe('ENOENT')
+  expect(await whyDiskUnusable(DISK, directory.path)).toBe('ENOENT')
   writeFileSync(device, 'data')
-  expect(await whyClosed(DISK, directory.path)).toBeUndefined()
+  expect(await whyDiskUnusable(DISK, directory.path)).toBeUndefined()
   const other = spawn('sleep', ['60'], { stdio: [openSync(device, 'r'), 'ignore', 'ignore'] })
   await once(other, 'spawn')
   try {
-    expect(await whyClosed(DISK, directory.path)).toBe(`open by process ${other.pid} (sleep)`)
-    expect(await whyClosed({ ...DISK, isReadOnly: true }, directory.path)).toBeUndefined()
+    expect(await whyDiskUnusable(DISK, directory.path)).toBe(`open by process ${other.pid} (sleep)`)
+    expect(await whyDiskUnusable({ ...DISK, isReadOnly: true }, directory.path)).toBeUndefined()
   } finally {
     other.kill()
   }

@@ -24,7 +24,7 @@ export async function readSizes(
  * Why a disk cannot be opened as the VM needs it; undefined if it can. An unmanaged VM may be using
  * the volume, and two writers would corrupt it. Also rebuilds the disk's cloud-init seed.
  */
-export async function whyClosed(
+export async function whyDiskUnusable(
   { isReadOnly, seed, volume }: Pick<DiskSpec, 'isReadOnly' | 'seed' | 'volume'>,
   deviceDirectory: string,
 ): Promise<string | undefined> {

@@ -4,20 +4,20 @@ import { once } from 'node:events'
 import { createLogger } from '@keelson/shared/logging'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it, onTestFinished } from 'vitest'
-import type { Right } from './plan-context.ts'
+import type { RunPermission } from './plan-context.ts'
 import { WATCHDOG_MS } from './plan-fencing.ts'
-import { openNotebook } from './records.ts'
+import { openVmRecordStore } from './records.ts'
 import { createWatchdog } from './watchdog.ts'
 
 interface Guest {
   readonly uid: string
   readonly process: ChildProcess
-  readonly right: Right
+  readonly right: RunPermission
   readonly isForeign: boolean
 }
 
 /** A stopped process with QEMU's name argument, whose volume lost quorum at time 0. */
-async function hungGuest(change: Partial<Right> = {}, isForeign = false): Promise<Guest> {
+async function hungGuest(change: Partial<RunPermission> = {}, isForeign = false): Promise<Guest> {
   const uid = randomUUID()
   const process = spawn('sh', ['-c', 'echo; kill -STOP $$', `guest=${uid},debug-threads=on`])
   onTestFinished(() => void process.kill('SIGKILL'))
@@ -40,7 +40,7 @@ it('kills only the overdue VMs, although they hang and the work queue is blocked
     clock,
     log: createLogger({ process: 'agent', level: 'silent' }),
     rights: { of: (uid) => guests.get(uid)?.right },
-    notebook: openNotebook('/nonexistent'),
+    notebook: openVmRecordStore('/nonexistent'),
     sysroot: '/',
     run: () => new Promise(() => undefined),
     onNews: () => undefined,

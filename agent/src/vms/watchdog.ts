@@ -5,16 +5,16 @@
  */
 import type { Timer } from '@keelson/shared/runtime'
 import type { Environment } from '../reconcile/index.ts'
-import type { Machine } from './inspect.ts'
+import type { TrackedVm } from './inspect.ts'
 import { FENCED, mustFence } from './plan-fencing.ts'
 import { findProcess, isProcessOf } from './process.ts'
-import type { Notebook } from './records.ts'
-import type { Rights } from './run-permission.ts'
+import type { VmRecordStore } from './records.ts'
+import type { RunPermissions } from './run-permission.ts'
 
 /** What the watchdog needs. */
 export interface WatchdogOptions extends Pick<Environment, 'clock' | 'log'> {
-  readonly rights: Pick<Rights, 'of'>
-  readonly notebook: Notebook
+  readonly rights: Pick<RunPermissions, 'of'>
+  readonly notebook: VmRecordStore
   readonly sysroot: string
   /** Queues a task behind the other work on a VM. */
   readonly run: (uid: string, task: () => Promise<void>) => Promise<void>
@@ -32,7 +32,7 @@ const CHECK_MS = 1_000
 
 /** Watches `machines`, which are keyed by uid. */
 export function createWatchdog(
-  machines: ReadonlyMap<string, Pick<Machine, 'isForeign'>>,
+  vms: ReadonlyMap<string, Pick<TrackedVm, 'isForeign'>>,
   { clock, log, notebook, onNews, rights, run, sysroot }: WatchdogOptions,
 ): Watchdog {
   let fenced = new Set<string>()
@@ -57,7 +57,7 @@ export function createWatchdog(
   function check(): void {
     timer?.cancel()
     if (isStopped) return
-    const withoutQuorum = [...machines]
+    const withoutQuorum = [...vms]
       .filter(([uid, { isForeign }]) => !isForeign && rights.of(uid)?.consent === 'Refused')
       .map(([uid]) => uid)
     const due = new Set(withoutQuorum.filter((uid) => mustFence(rights.of(uid), clock.now())))

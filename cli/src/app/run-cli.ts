@@ -8,9 +8,9 @@ import {
   EXIT_CODES,
   type ExitCode,
   exitCodeOf,
-  inWordsOf,
   renderErrorJson,
   renderErrorText,
+  translateFieldNames,
 } from '../errors/index.ts'
 import { createProgress, paintFor, renderView } from '../output/index.ts'
 import { type Globals, runProgram, wantsJson } from '../program/index.ts'
@@ -40,7 +40,7 @@ export async function runCli(words: readonly string[], terminal: Terminal): Prom
   } catch (raised) {
     if (terminal.signal.aborted) return EXIT_CODES.interrupted
     if (!(raised instanceof KeelsonError)) throw raised
-    const error = inWordsOf(words, raised)
+    const error = translateFieldNames(words, raised)
     const paint = paintFor(terminal.stderr, terminal.env)
     terminal.stderr.write(wantsJson(words) ? renderErrorJson(error) : renderErrorText(error, paint))
     return exitCodeOf(error)

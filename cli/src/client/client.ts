@@ -6,8 +6,8 @@ import {
   callStream,
   callUnary,
   createChannel,
+  LAST_KNOWN_HEADER,
   openAddressBook,
-  RECALL_HEADER,
   REVISION_HEADER,
   type ReportCodec,
   type StreamMethod,
@@ -74,7 +74,7 @@ export function createClient(target: Target, options: ClientOptions): Client {
         const isAlone = isCode(error, 'UNAVAILABLE') || isCode(error, 'DEADLINE_EXCEEDED')
         if (!isRead || !isAlone) throw error
         if (isPatient) throw withHint(error as KeelsonError)
-        const metadata = { [RECALL_HEADER]: 'yes' }
+        const metadata = { [LAST_KNOWN_HEADER]: 'yes' }
         return callUnary(channel, method, request, { timeoutMs, signal, metadata, onHeaders })
       }
     },

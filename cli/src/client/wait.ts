@@ -19,7 +19,7 @@ export interface WatchStep<T> {
 }
 
 /** A resource's status during a wait. */
-export interface Standing {
+export interface WaitStatus {
   /** In a few words, such as "Pending: n1 Ready, n2 Pending". */
   readonly summary: string
   /** Errors reported by nodes, such as "n2: no space left". */
@@ -41,7 +41,7 @@ export interface Wait<T extends Resource> {
   readonly initial: T
   /** Opens the watch; 0 lists what exists first. */
   watch(from: bigint, signal: AbortSignal): AsyncIterable<WatchStep<T>>
-  standing(item: T): Standing
+  standing(item: T): WaitStatus
   /**
    * "done", "waiting", or why it will never be done. Absent: it is done when it is gone.
    */

@@ -19,7 +19,7 @@ export type Expected =
   | { readonly kind: 'nothing' }
 
 /** The cursor's place. */
-export interface Place {
+export interface CursorContext {
   /** The word so far, as far as it is to be completed. */
   readonly current: string
   /** What stays in front of each candidate, such as "--output=" or "n1,". */
@@ -32,7 +32,10 @@ export interface Place {
 }
 
 /** Reads a command line; `words` ends with the word at the cursor, which may be empty. */
-export async function readPlace(words: readonly string[], nouns: readonly Noun[]): Promise<Place> {
+export async function readCursorContext(
+  words: readonly string[],
+  nouns: readonly Noun[],
+): Promise<CursorContext> {
   const joined = joinAssignments(words)
   const typed = joined.words.slice(0, -1)
   const walk = createWalk(nouns)
@@ -133,7 +136,7 @@ function findFlag(word: string, flags: Flags): [name: string | undefined, value?
   return [undefined]
 }
 
-function placeOf(last: string, walk: Walk): Omit<Place, 'globals' | 'kept'> {
+function placeOf(last: string, walk: Walk): Omit<CursorContext, 'globals' | 'kept'> {
   const pending = walk.pending()
   if (pending) return valuePlace(last, '', pending)
   const assigned = last.startsWith('--') ? last.indexOf('=') : -1
@@ -152,7 +155,7 @@ function valuePlace(
   before: string,
   // biome-ignore lint/suspicious/noExplicitAny: each flag has its own type.
   flag: Flag<any>,
-): Omit<Place, 'globals' | 'kept'> {
+): Omit<CursorContext, 'globals' | 'kept'> {
   const comma = Array.isArray(flag.absent) ? typed.lastIndexOf(',') + 1 : 0
   const expected: Expected = flag.complete
     ? { kind: 'value', complete: flag.complete }

@@ -6,8 +6,8 @@
 import { printable } from '../output/index.ts'
 import type { Terminal } from '../terminal/index.ts'
 import { DEFAULT_TIMEOUT_MS, type Noun } from '../verb/index.ts'
-import { readPlace } from './command-line.ts'
-import type { NameWish } from './names.ts'
+import { readCursorContext } from './command-line.ts'
+import type { NameQuery } from './names.ts'
 
 /** Timeout for fetching names from the cluster. */
 const PATIENCE_MS = 1_000
@@ -19,7 +19,7 @@ export async function completeCommandLine(
   terminal: Terminal,
 ): Promise<string> {
   try {
-    const { current, prefix, expected, globals, kept } = await readPlace(words, nouns)
+    const { current, prefix, expected, globals, kept } = await readCursorContext(words, nouns)
     if (expected.kind === 'nothing') return ''
     if (expected.kind === 'value' && expected.complete === 'file') return ':files\n'
     const candidates =
@@ -41,7 +41,7 @@ export async function completeCommandLine(
 }
 
 async function liveNames(
-  wish: NameWish,
+  wish: NameQuery,
   globals: Readonly<Record<string, string>>,
   terminal: Terminal,
 ) {

@@ -7,8 +7,8 @@ import type { Noun } from '../verb/index.ts'
 import type { Candidate } from './command-line.ts'
 
 /** Which names are wanted. */
-export interface NameWish {
-  /** Word of a noun, or one of `OTHERS`. */
+export interface NameQuery {
+  /** Word of a noun, or one of `NON_RESOURCE_NAMES`. */
   readonly kind: string
   /** The name so far. */
   readonly current: string
@@ -18,7 +18,7 @@ export interface NameWish {
 type Names = (client: Pick<Client, 'call'>) => Promise<readonly Candidate[]>
 
 /** What has names and is no resource of its own. */
-export const OTHERS: Readonly<Record<string, Names>> = {
+export const NON_RESOURCE_NAMES: Readonly<Record<string, Names>> = {
   async disk(client) {
     const request = { node: '', pageSize: 1_000, pageToken: '' }
     const { disks } = await client.call(DiskServiceService.listDisks, request)
@@ -45,10 +45,10 @@ interface Listed {
 
 /** Names of a kind, with a few that do not begin with `current` at worst. */
 export async function namesOf(
-  { current, kind, nouns }: NameWish,
+  { current, kind, nouns }: NameQuery,
   client: Pick<Client, 'call'>,
 ): Promise<readonly Candidate[]> {
-  const other = OTHERS[kind]
+  const other = NON_RESOURCE_NAMES[kind]
   if (other) return other(client)
   const resource = nouns.find(({ name }) => name === kind)?.resource
   if (resource === undefined) return []

@@ -51,7 +51,7 @@ export async function resolveTarget(flags: ContextFlags, terminal: Terminal): Pr
     : (flags.token ?? env.KEELSON_TOKEN)
   const complete = server && caPath && given && flags.context === undefined
   const file = complete ? undefined : await readContextFile(terminal)
-  const context = file && chosen(file, flags.context)
+  const context = file && selectContext(file, flags.context)
   if (flags.context !== undefined && context === undefined)
     throw new KeelsonError('INVALID_ARGUMENT', '--context needs a context file, but none was found')
   const servers = server ?? context?.servers ?? []
@@ -106,7 +106,7 @@ const NO_SERVER = [
 ]
 
 /** The named context, or the current one. Raises INVALID_ARGUMENT if there is none. */
-export function chosen(file: ContextFile, wanted: string | undefined): Context {
+export function selectContext(file: ContextFile, wanted: string | undefined): Context {
   const name = wanted ?? file.currentContext
   const context = file.contexts.find((each) => each.name === name)
   if (context) return context

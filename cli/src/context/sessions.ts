@@ -6,7 +6,7 @@ import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { readText } from '../files/index.ts'
 import type { Terminal } from '../terminal/index.ts'
 import { type Context, type ContextFile, contextPaths, readContextFile } from './context-file.ts'
-import { type ContextFlags, chosen, givenServers, readNamed } from './resolve.ts'
+import { type ContextFlags, givenServers, readNamed, selectContext } from './resolve.ts'
 
 /** A context that is in a file, or will be added to it. */
 export interface SessionContext extends Context {
@@ -19,7 +19,7 @@ function existingContext(
   name: string | undefined,
   servers: readonly string[] | undefined,
 ): Context | undefined {
-  if (!servers) return chosen(file, name)
+  if (!servers) return selectContext(file, name)
   const matching = file.contexts.filter((one) =>
     servers.every((server) => one.servers.includes(server)),
   )

@@ -1,6 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { expect, it } from 'vitest'
-import { inWordsOf } from './index.ts'
+import { translateFieldNames } from './index.ts'
 
 it.each([
   ['vm create a', 'spec.compute.memory_bytes: 3 is no multiple', '--memory: 3 is no multiple'],
@@ -21,6 +21,6 @@ it.each([
   ['volume show a', 'volume "a" does not exist', 'volume "a" does not exist'],
 ])('%s: %s', (line, message, told) => {
   const error = new KeelsonError('INVALID_ARGUMENT', message, { details: ['see'] })
-  const found = inWordsOf(line.split(' '), error)
+  const found = translateFieldNames(line.split(' '), error)
   expect([found.message, found.code, found.details]).toEqual([told, 'INVALID_ARGUMENT', ['see']])
 })

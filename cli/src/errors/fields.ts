@@ -37,7 +37,7 @@ const FLAGS: readonly (readonly [part: RegExp, flag: string])[] = [
 const FIELD = /^(spec|demand|steps\[(\d+)\]|flavors\[(\d+)\])((?:\.[a-z_]+|\[\d+\])*): (.*)$/s
 
 /** Rewords an error for the command line `words`. */
-export function inWordsOf(words: readonly string[], error: KeelsonError): KeelsonError {
+export function translateFieldNames(words: readonly string[], error: KeelsonError): KeelsonError {
   const [, begin = '', step, flavor, rest = '', problem = ''] = FIELD.exec(error.message) ?? []
   if (begin === '') return error
   const { code, details, reason, report } = error

@@ -13,7 +13,7 @@ const FILE_PROBLEMS: Readonly<Record<string, string>> = {
 }
 
 /** A file named on the command line that cannot be read or understood, with the reason. */
-export function unreadable(path: string, cause: unknown): KeelsonError {
+export function unreadableFileError(path: string, cause: unknown): KeelsonError {
   const { code, message } = cause as { readonly code?: unknown; readonly message?: unknown }
   const why = FILE_PROBLEMS[String(code)] ?? String(message ?? cause).split('\n')[0]
   return usageError(`${path} cannot be read: ${why}`)

@@ -2,7 +2,7 @@
 import { open } from 'node:fs/promises'
 import { formatSize } from '@keelson/shared/model'
 import { decodeText } from '@keelson/shared/text'
-import { unreadable, usageError } from '../errors/index.ts'
+import { unreadableFileError, usageError } from '../errors/index.ts'
 
 /** Far more than anybody writes; reading more would take long before it is refused. */
 const LARGEST_BYTES = 1024 ** 2
@@ -28,7 +28,7 @@ export async function readBytes(path: string, shown: string): Promise<Buffer> {
     if (bytesRead <= LARGEST_BYTES) return buffer.subarray(0, bytesRead)
     size = Math.max(bytesRead, (await file.stat()).size)
   } catch (cause) {
-    throw unreadable(shown, cause)
+    throw unreadableFileError(shown, cause)
   }
   throw usageError(
     `${shown} is too large: ${formatSize(size)}, the limit is ${formatSize(LARGEST_BYTES)}`,

@@ -9,7 +9,7 @@ export const AGENT_DIRECTORY = '/opt/keelson-agent'
 /** The unit of systemd. */
 export const UNIT_FILE = '/etc/systemd/system/keelson-agent.service'
 /** The directory of systemd drop-ins for the unit. */
-export const UNIT_ADDITIONS = `${UNIT_FILE}.d`
+export const UNIT_DROP_IN_DIRECTORY = `${UNIT_FILE}.d`
 /** The settings that the systemd unit passes to the agent. */
 export const SETTINGS_FILE = '/etc/keelson/agent.env'
 /** Holds the join token until the node has enrolled. */
@@ -25,7 +25,7 @@ export function readUnit(): Promise<string> {
 }
 
 /** The systemd drop-in with which a node rolls back to its previous agent by itself. */
-export function readFormerRule(): Promise<string> {
+export function readRollbackDropIn(): Promise<string> {
   return readFile(new URL('keelson-agent-former.conf', SYSTEMD), 'utf8')
 }
 

@@ -9,7 +9,7 @@ import { sshUrl } from './address.ts'
 import { readKnownHosts, rememberHost } from './known-hosts.ts'
 
 /** Flags of every command that logs in to nodes over SSH. */
-export const login = {
+export const sshLoginFlags = {
   identityFile: text('file', 'SSH private key to use in addition to those in ssh-agent', {
     complete: 'file',
   }),
@@ -20,7 +20,7 @@ export const login = {
 } as const
 
 /** Values of these flags. */
-export interface Login {
+export interface SshLoginValues {
   readonly identityFile: string | undefined
   readonly hostKey: string | undefined
 }
@@ -37,7 +37,7 @@ const CONNECT_TIMEOUT_MS = 20_000
 export async function connectHost(
   session: Session,
   address: SshAddress,
-  flags: Login,
+  flags: SshLoginValues,
 ): Promise<RemoteHost> {
   const { terminal } = session
   const ssh = sshUrl(address)

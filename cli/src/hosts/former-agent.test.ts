@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { AGENT_DIRECTORY, readFormerRule } from './agent-files.ts'
+import { AGENT_DIRECTORY, readRollbackDropIn } from './agent-files.ts'
 
 let directory: string
 beforeEach(async () => {
@@ -14,7 +14,7 @@ afterEach(() => rm(directory, { recursive: true }))
 
 /** The script as systemd gives it to the shell, at work in `directory`. */
 async function script(): Promise<string> {
-  const rule = (await readFormerRule()).replaceAll('\\\n', ' ')
+  const rule = (await readRollbackDropIn()).replaceAll('\\\n', ' ')
   const [, text = ''] = /^ExecStopPost=\/bin\/sh -c '(.*)'$/m.exec(rule) ?? []
   return text.replaceAll('$$', '$').replace(AGENT_DIRECTORY, directory)
 }

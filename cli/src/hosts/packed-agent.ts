@@ -9,7 +9,7 @@ import { createGzip } from 'node:zlib'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner, type RemoteHost } from '@keelson/shared/exec'
 import { type Session, text } from '../verb/index.ts'
-import { AGENT_DIRECTORY, readFormerRule, UNIT_ADDITIONS } from './agent-files.ts'
+import { AGENT_DIRECTORY, readRollbackDropIn, UNIT_DROP_IN_DIRECTORY } from './agent-files.ts'
 
 /** An executable as `make agent` makes it. */
 export interface PackedAgent {
@@ -82,9 +82,9 @@ export async function deliverAgent(
       { echo 'the agent did not arrive whole' >&2; exit 1; }
     chmod 755 keelson-agent.new && ./keelson-agent.new --version >/dev/null
     sync keelson-agent.new
-    mkdir -p ${UNIT_ADDITIONS}
-    cat >${UNIT_ADDITIONS}/former.conf <<'END'
-${await readFormerRule()}
+    mkdir -p ${UNIT_DROP_IN_DIRECTORY}
+    cat >${UNIT_DROP_IN_DIRECTORY}/former.conf <<'END'
+${await readRollbackDropIn()}
 END
     systemctl daemon-reload
     [ ! -e keelson-agent ] || ln -f keelson-agent keelson-agent.former

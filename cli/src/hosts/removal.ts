@@ -5,12 +5,12 @@ import {
   AGENT_DIRECTORY,
   SETTINGS_FILE,
   TOKEN_FILE,
-  UNIT_ADDITIONS,
+  UNIT_DROP_IN_DIRECTORY,
   UNIT_FILE,
 } from './agent-files.ts'
 
 /** One line per storage object with Keelson's tags, whether or not the cluster knows it. */
-export async function taggedThings(host: RemoteHost): Promise<string[]> {
+export async function listTaggedStorage(host: RemoteHost): Promise<string[]> {
   const found = await host.run(`
     export PATH="$PATH:/usr/sbin:/sbin" LC_ALL=C
     if command -v vgs >/dev/null; then
@@ -29,7 +29,7 @@ export async function taggedThings(host: RemoteHost): Promise<string[]> {
 export async function removeAgent(host: RemoteHost): Promise<void> {
   await host.run(`
     systemctl disable -q --now keelson-agent 2>/dev/null
-    rm -rf ${AGENT_DIRECTORY} ${AGENT_DATA} ${UNIT_ADDITIONS} /run/keelson/volumes /etc/drbd.d/keelson.res
+    rm -rf ${AGENT_DIRECTORY} ${AGENT_DATA} ${UNIT_DROP_IN_DIRECTORY} /run/keelson/volumes /etc/drbd.d/keelson.res
     rm -f ${UNIT_FILE} ${SETTINGS_FILE} ${TOKEN_FILE}
     rm -f /etc/udev/rules.d/59-keelson.rules /run/udev/rules.d/59-keelson.rules
     rmdir --ignore-fail-on-non-empty /run/keelson /etc/keelson 2>/dev/null

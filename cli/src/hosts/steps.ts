@@ -19,7 +19,7 @@ export const STEP_TEXTS: Readonly<Record<Step, string>> = {
 }
 
 /** The agent installation that a server should have. */
-export interface Wish extends Membership {
+export interface DesiredInstallation extends Membership {
   readonly unit: string
   readonly settings: string
   readonly installPackages: boolean
@@ -30,7 +30,7 @@ export interface Wish extends Membership {
  * its agent is changed by an upgrade. One that is away gets a token, too: its certificate may have
  * expired. One that the cluster has deleted is a member no more.
  */
-export function stepsToJoin({ agent, missingPackages }: Survey, wish: Wish): Step[] {
+export function stepsToJoin({ agent, missingPackages }: Survey, wish: DesiredInstallation): Step[] {
   const isMember = agent.clusterId === wish.clusterId && wish.presence !== 'unknown'
   const lacks = (own: string, wanted: string) => own === '' || (!isMember && own !== wanted)
   const steps: Step[] = []
@@ -57,7 +57,7 @@ export async function installPackages(
 }
 
 /** Writes unit and settings. */
-export async function writeService(host: RemoteHost, wish: Wish): Promise<void> {
+export async function writeService(host: RemoteHost, wish: DesiredInstallation): Promise<void> {
   await writeFile(host, UNIT_FILE, wish.unit)
   await writeFile(host, SETTINGS_FILE, wish.settings)
   await host.run('systemctl daemon-reload')

@@ -11,7 +11,7 @@ import type { SettingTexts } from './settings.ts'
 import { awaitsData, type Step, stepsFor } from './steps.ts'
 
 /** How plans are carried out. */
-export interface CarryOutOptions {
+export interface ApplyPlansOptions {
   readonly dryRun: boolean
   /** Whether to wait for the nodes. */
   readonly wait: boolean
@@ -20,10 +20,10 @@ export interface CarryOutOptions {
 }
 
 /** Applies plans that are in dependency order. Nothing is changed if the check refuses one. */
-export async function carryOut(
+export async function applyPlans(
   session: Session,
   plans: readonly Plan[],
-  { dryRun, settings, wait }: CarryOutOptions,
+  { dryRun, settings, wait }: ApplyPlansOptions,
 ): Promise<void> {
   const [problem] = plans.flatMap(({ problems }) => problems)
   if (problem) throw problem

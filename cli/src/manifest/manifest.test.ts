@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { differencesOf, differenceText, layOver, parseManifests } from './index.ts'
+import { differencesOf, differenceText, mergeManifestValue, parseManifests } from './index.ts'
 
 const NOUNS = [
   { name: 'class', resource: 'StorageClass' },
@@ -64,7 +64,7 @@ it('what a file leaves out stays, null unsets, and items of lists are found by n
     e: [1, 2],
   }
   const value = { b: { c: null, f: 4 }, disks: [{ name: 'y', size: 1 }, { name: 'x' }], e: [3] }
-  expect(layOver(base, value)).toEqual({
+  expect(mergeManifestValue(base, value)).toEqual({
     a: 1,
     b: { d: 3, f: 4 },
     e: [3],

@@ -9,11 +9,15 @@ import { isGroup } from './compare.ts'
  * items of `value`. An item with a key is merged into the stored item with that key; any other item
  * is taken as written.
  */
-export function layOver(base: unknown, value: unknown): unknown {
-  if (Array.isArray(value)) return value.map((item) => layOver(storedItem(base, item), item))
+export function mergeManifestValue(base: unknown, value: unknown): unknown {
+  if (Array.isArray(value))
+    return value.map((item) => mergeManifestValue(storedItem(base, item), item))
   if (!isGroup(value)) return value
   const below = isGroup(base) ? base : {}
-  const merged = Object.entries(value).map(([key, inner]) => [key, layOver(below[key], inner)])
+  const merged = Object.entries(value).map(([key, inner]) => [
+    key,
+    mergeManifestValue(below[key], inner),
+  ])
   const all = { ...below, ...Object.fromEntries(merged) }
   return Object.fromEntries(Object.entries(all).filter(([, inner]) => inner !== null))
 }

@@ -1,6 +1,6 @@
 /** The order in which plans are applied: every resource after those it refers to. */
 import type { ResourceName } from '@keelson/shared/contract'
-import { lineOfTenant } from '@keelson/shared/model'
+import { tenantAncestry } from '@keelson/shared/model'
 import { isGroup } from './compare.ts'
 import { localSubject, type Plan } from './plan.ts'
 
@@ -79,7 +79,7 @@ export function referencesOf({ definition, madeWith, manifest, spec, tenant }: P
   const affinities = valuesAt(spec, 'rules.affinities').filter(isGroup)
   return [
     ...(madeWith ? [madeWith] : []),
-    ...(owner ? lineOfTenant(owner) : []).map((name) => `tenant/${name}`),
+    ...(owner ? tenantAncestry(owner) : []).map((name) => `tenant/${name}`),
     ...fields.flatMap(([path, noun]) => valuesAt(spec, path).map((name) => `${noun}/${name}`)),
     ...affinities.flatMap((rule) => {
       const noun = String(rule.target).includes('VOLUME') ? 'volume' : 'vm'

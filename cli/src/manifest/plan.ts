@@ -7,7 +7,7 @@ import type { AnyResource, Values } from '../resource/index.ts'
 import type { Session } from '../verb/index.ts'
 import { type Difference, differencesOf, differenceText } from './compare.ts'
 import { getResource, locate, withOwner } from './locate.ts'
-import { layOver } from './merge.ts'
+import { mergeManifestValue } from './merge.ts'
 import type { Manifest } from './read.ts'
 
 /** What is to be done about one resource. */
@@ -128,7 +128,7 @@ export function desiredPart({ manifest }: AnyResource, spec: Values = {}): Value
 }
 
 function specOver(base: unknown, definition: AnyResource, { spec }: Manifest): Values {
-  const merged = layOver(base, desiredPart(definition, spec)) as Values
+  const merged = mergeManifestValue(base, desiredPart(definition, spec)) as Values
   return { ...definition.manifest?.defaults, ...merged }
 }
 
@@ -137,7 +137,7 @@ function merge({ definition, manifest }: Subject, before: Standing, whole: boole
   const hasSpec = Object.keys(manifest.spec).length > 0
   const replacesSpec = whole || (definition.manifest?.spec === 'as-written' && hasSpec)
   const asked = {
-    meta: { labels: layOver(whole ? {} : before.meta?.labels, manifest.labels) },
+    meta: { labels: mergeManifestValue(whole ? {} : before.meta?.labels, manifest.labels) },
     spec: specOver(replacesSpec ? {} : before.spec, definition, manifest),
   }
   return message.toJSON(message.fromJSON(asked)) as Standing
@@ -182,7 +182,7 @@ async function withCanonicalSpec(
 }
 
 /** The same plans. A volume that is created with its VM is compared with what the VM creates. */
-export function withMakers(plans: readonly Plan[]): Plan[] {
+export function withVmCreatedVolumes(plans: readonly Plan[]): Plan[] {
   const makers = plans.filter(({ companions }) => companions.size > 0)
   return plans.map((plan) => {
     if (plan.action !== 'create') return plan

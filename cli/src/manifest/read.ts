@@ -3,18 +3,18 @@ import { readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { contractOf } from '@keelson/shared/contract'
 import { KeelsonError, suggestion } from '@keelson/shared/errors'
-import { unreadable, usageError } from '../errors/index.ts'
+import { unreadableFileError, usageError } from '../errors/index.ts'
 import { parseTexts, readText } from '../files/index.ts'
 import type { Values } from '../resource/index.ts'
 import type { Noun } from '../verb/index.ts'
 import { isGroup } from './compare.ts'
 
 /** What a file can name. */
-export type Nameable = Pick<Noun, 'name' | 'resource'>
+export type ManifestKind = Pick<Noun, 'name' | 'resource'>
 
 /** One resource as a file wants it. */
 export interface Manifest {
-  readonly noun: Nameable
+  readonly noun: ManifestKind
   /** Its file, for messages. */
   readonly shown: string
   readonly name: string
@@ -49,7 +49,7 @@ const IGNORED: ReadonlySet<string> = new Set([
 export async function readManifests(
   directory: string,
   paths: readonly string[],
-  nouns: readonly Nameable[],
+  nouns: readonly ManifestKind[],
 ): Promise<{ manifests: Manifest[]; settings: SettingsSection[] }> {
   const manifests: Manifest[] = []
   const settings: SettingsSection[] = []
@@ -79,7 +79,7 @@ async function filesOf(directory: string, path: string): Promise<string[]> {
       .map((name) => join(path, name))
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOTDIR') return [path]
-    throw unreadable(path, cause)
+    throw unreadableFileError(path, cause)
   }
 }
 
@@ -87,7 +87,7 @@ async function filesOf(directory: string, path: string): Promise<string[]> {
 export async function parseManifests(
   text: string,
   shown: string,
-  nouns: readonly Nameable[],
+  nouns: readonly ManifestKind[],
 ): Promise<Manifest[]> {
   return manifestsIn(await parseTexts(text, shown), shown, nouns)
 }
@@ -95,7 +95,7 @@ export async function parseManifests(
 async function manifestsIn(
   documents: readonly unknown[],
   shown: string,
-  nouns: readonly Nameable[],
+  nouns: readonly ManifestKind[],
 ): Promise<Manifest[]> {
   // It reads the whole contract, which other verbs need not wait for.
   const fields = await import('@keelson/shared/fields')
@@ -109,13 +109,13 @@ async function manifestsIn(
     )
 }
 
-type Found = readonly [noun: Nameable, value: unknown]
+type Found = readonly [noun: ManifestKind, value: unknown]
 
 /**
  * The key of an answer says what it holds ("volume", "storageClasses"); as in Kubernetes, `kind`
  * may say it, too.
  */
-function resourcesIn(document: unknown, shown: string, nouns: readonly Nameable[]): Found[] {
+function resourcesIn(document: unknown, shown: string, nouns: readonly ManifestKind[]): Found[] {
   if (typeof document !== 'object' || document === null || Array.isArray(document))
     throw usageError(
       `${shown} has no resource in it`,
@@ -145,10 +145,10 @@ function resourcesIn(document: unknown, shown: string, nouns: readonly Nameable[
 }
 
 function manifestOf(
-  noun: Nameable,
+  noun: ManifestKind,
   value: unknown,
   shown: string,
-  { findFieldProblem, withFullWords, withPlainSizes }: typeof import('@keelson/shared/fields'),
+  { findFieldProblem, expandEnumNames, withPlainSizes }: typeof import('@keelson/shared/fields'),
 ): Manifest {
   const message = `keelson.v1.${noun.resource}`
   const plain = (withPlainSizes(message, value) ?? {}) as Values
@@ -164,7 +164,7 @@ function manifestOf(
     name,
     tenant: String(tenant ?? ''),
     labels: (labels ?? {}) as Manifest['labels'],
-    spec: (withFullWords(message, { spec }) as { readonly spec: Values | null }).spec ?? {},
+    spec: (expandEnumNames(message, { spec }) as { readonly spec: Values | null }).spec ?? {},
   }
 }
 

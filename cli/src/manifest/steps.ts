@@ -3,7 +3,7 @@ import { ResourceServiceService } from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'
 import { localName } from '@keelson/shared/model'
 import type { ManifestCall, Values } from '../resource/index.ts'
-import { layOver } from './merge.ts'
+import { mergeManifestValue } from './merge.ts'
 import { referencesOf, subjectsOf } from './order.ts'
 import { addressOf, idOf, localSubject, type Plan } from './plan.ts'
 
@@ -54,7 +54,7 @@ function createStep(plan: Plan, spec: Values): Step {
   const { labels, name, tenant } = plan.manifest
   const own = plan.definition.manifest?.create?.(name, spec)
   const call = own ?? { method: contractOf(plan.definition.resource).create!, request: { spec } }
-  const request = { name, tenant, labels: layOver({}, labels), ...call.request }
+  const request = { name, tenant, labels: mergeManifestValue({}, labels), ...call.request }
   return { ...call, request, plan, effect: 'create' }
 }
 

@@ -1,5 +1,5 @@
 /** Selects the resources that a command acts on, by name or label selector. */
-import { answerJson, contractOf, type ResourceName, requestFor } from '@keelson/shared/contract'
+import { contractOf, type ResourceName, requestFor, responseToJson } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
 import { listPages } from '../client/index.ts'
 import { usageError } from '../errors/index.ts'
@@ -8,7 +8,7 @@ import { type AnyResource, joinViews, type Values } from '../resource/index.ts'
 import { type Session, text } from '../verb/index.ts'
 
 /** The flag that chooses. */
-export const choosing = {
+export const selectionFlags = {
   selector: text('selector', 'select by labels instead of by name', { short: 'l' }),
 } as const
 
@@ -68,7 +68,7 @@ export async function getOne<T>(
   const { get, item } = contractOf(resource)
   const answer = await client.call(get, requestFor(get, address?.request(name, values) ?? { name }))
   const found = (answer as Readonly<Record<string, T | undefined>>)[item]
-  if (found !== undefined) return { item: found, json: answerJson(get, answer) }
+  if (found !== undefined) return { item: found, json: responseToJson(get, answer) }
   throw new KeelsonError('INTERNAL', `the coordinator's response has no ${kind.singular} "${name}"`)
 }
 
@@ -76,7 +76,7 @@ export async function getOne<T>(
  * Runs an action on each resource and prints all outcomes. One failure does not stop the others.
  * `begin` may return a wait, so that nodes work on all of them at once.
  */
-export async function forEach(
+export async function runForEachResource(
   session: Session,
   names: readonly string[],
   begin: (name: string) => Promise<View | (() => Promise<View>)>,

@@ -1,24 +1,24 @@
 /** The generic `delete` subcommand: by name, or by selector after confirmation. */
 import {
-  answerJson,
   contractOf,
   type MessageOf,
   type ResourceName,
   requestFor,
+  responseToJson,
 } from '@keelson/shared/contract'
 import { usageError } from '../errors/index.ts'
 import { deletionView, type Resource, subjectOf, type Values } from '../resource/index.ts'
 import {
   defineVerb,
-  mutating,
+  mutationFlags,
   optionalArguments,
   type Session,
   toggle,
   type Verb,
-  waiting,
+  waitFlags,
 } from '../verb/index.ts'
 import { withArticle } from './article.ts'
-import { choosing, chosenNames, forEach } from './choose.ts'
+import { chosenNames, runForEachResource, selectionFlags } from './choose.ts'
 
 /** `delete`: by name, or by selector with confirmation. */
 export function deleteVerb<R extends ResourceName>(definition: Resource<R>): Verb {
@@ -33,9 +33,9 @@ export function deleteVerb<R extends ResourceName>(definition: Resource<R>): Ver
     flags: {
       ...address?.flags,
       ...remove.flags,
-      ...choosing,
-      ...mutating,
-      ...(wait && waiting),
+      ...selectionFlags,
+      ...mutationFlags,
+      ...(wait && waitFlags),
       yes: toggle('with --selector: skip the confirmation prompt'),
     },
     examples: [
@@ -47,7 +47,7 @@ export function deleteVerb<R extends ResourceName>(definition: Resource<R>): Ver
       const names = await chosenNames(session, definition, args.name, flags.selector)
       const isAsked = flags.selector !== undefined && names.length > 0
       if (isAsked && !flags.dryRun && !flags.yes) await askFor(session, definition, names)
-      await forEach(session, names, (name) => begin(session, definition, name, flags))
+      await runForEachResource(session, names, (name) => begin(session, definition, name, flags))
     },
   })
 }
@@ -76,7 +76,7 @@ async function begin<R extends ResourceName>(
   const waits = wait !== undefined && values.wait === true && !dryRun && !isGone
   const viewOf = (last: object) => {
     const outcome = { dryRun, gone: waits || isGone || wait === undefined }
-    const view = deletionView(subject, answerJson(remove, { ...answer, ...last }), outcome)
+    const view = deletionView(subject, responseToJson(remove, { ...answer, ...last }), outcome)
     return wishes.view?.(view, answer) ?? view
   }
   if (!waits || marked === undefined) return viewOf({})

@@ -4,7 +4,14 @@ import type { MessageOf, ResourceName } from '@keelson/shared/contract'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../errors/index.ts'
 import { outcomeView, type Resource, subjectOf, type Values } from '../resource/index.ts'
-import { argument, defineVerb, mutating, type Session, type Verb, waiting } from '../verb/index.ts'
+import {
+  argument,
+  defineVerb,
+  mutationFlags,
+  type Session,
+  type Verb,
+  waitFlags,
+} from '../verb/index.ts'
 import { withArticle } from './article.ts'
 import { getOne } from './choose.ts'
 
@@ -20,7 +27,7 @@ export function editVerb<R extends ResourceName>(definition: Resource<R>): Verb 
     summary: `edit ${withArticle(noun)} in a text editor (EDITOR, VISUAL or vi)`,
     description: 'If the change is rejected, the editor reopens with the error as a comment.',
     args: { name: argument(`name of the ${noun}`, noun) },
-    flags: { ...address?.flags, ...mutating, ...waiting },
+    flags: { ...address?.flags, ...mutationFlags, ...waitFlags },
     examples: [`${noun} edit ${example}`, `${noun} edit ${example} --dry-run`],
     run: ({ args: { name }, flags, session }) => edit(session, definition, name, flags),
   })
@@ -86,7 +93,7 @@ async function save<R extends ResourceName>(
   definition: Resource<R>,
   { edited, name, original, values }: Edited,
 ): Promise<void> {
-  const { carryOut, localSubject, outcomeOf, parseManifests, planFor } = await import(
+  const { applyPlans, localSubject, outcomeOf, parseManifests, planFor } = await import(
     '../manifest/index.ts'
   )
   const { kind, resource } = definition
@@ -107,7 +114,7 @@ async function save<R extends ResourceName>(
     throw usageError('meta.tenant: a resource cannot change its tenant')
   if (plan.subject !== original.subject) throw usageError('meta.name: a resource cannot be renamed')
   const dryRun = values.dryRun === true
-  await carryOut(session, [plan], { dryRun, wait: values.wait === true })
+  await applyPlans(session, [plan], { dryRun, wait: values.wait === true })
   const outcome = outcomeOf(plan, dryRun).slice(plan.subject.length + 1)
   await session.print(outcomeView(plan.subject, outcome, { differences: plan.differences }))
 }

@@ -16,7 +16,7 @@ export interface WatchResponse {
 }
 
 /** One kind's watch. */
-export interface Watching<Item, Request, Response extends WatchResponse> {
+export interface ResourceWatch<Item, Request, Response extends WatchResponse> {
   readonly kind: Kind<Item>
   readonly method: StreamMethod<Request, Response>
   /** The only one to watch; NOT_FOUND if it is not there at the beginning. */
@@ -59,7 +59,7 @@ export function watchSteps<Response extends WatchResponse>(
  */
 export async function watchResources<Item, Request, Response extends WatchResponse>(
   session: Session,
-  watching: Watching<Item, Request, Response>,
+  watching: ResourceWatch<Item, Request, Response>,
 ): Promise<Item | undefined> {
   const client = await session.client()
   const { terminal, format } = session
@@ -87,7 +87,7 @@ export async function watchResources<Item, Request, Response extends WatchRespon
       }
       last = item ?? last
       if (step.type === WatchType.WATCH_TYPE_BOOKMARK && last === undefined && watching.name)
-        throw notThere(watching.kind.singular, watching.name)
+        throw watchTargetNotFound(watching.kind.singular, watching.name)
       if (listed === undefined && last !== undefined && watching.isLast?.(last)) break
     }
   } catch (error) {
@@ -102,7 +102,7 @@ function hasName<Item>(kind: Kind<Item>, item: Item, name: string): boolean {
 }
 
 /** What there is to say about something that cannot be watched because it is not there. */
-export function notThere(kind: string, name: string): KeelsonError {
+export function watchTargetNotFound(kind: string, name: string): KeelsonError {
   return new KeelsonError('NOT_FOUND', `${kind} "${name}" does not exist`)
 }
 

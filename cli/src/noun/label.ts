@@ -1,12 +1,18 @@
 /** The generic `label` subcommand, which sets and removes labels. */
 import { ResourceServiceService } from '@keelson/shared/api'
-import { answerJson, type ResourceName, requestFor } from '@keelson/shared/contract'
+import { type ResourceName, requestFor, responseToJson } from '@keelson/shared/contract'
 import { checkLabels } from '@keelson/shared/model'
 import { usageError } from '../errors/index.ts'
 import { labels as labelText } from '../output/index.ts'
 import { outcomeView, type Resource } from '../resource/index.ts'
-import { defineVerb, mutating, optionalArguments, parseLabel, type Verb } from '../verb/index.ts'
-import { choosing, chosenNames, forEach } from './choose.ts'
+import {
+  defineVerb,
+  mutationFlags,
+  optionalArguments,
+  parseLabel,
+  type Verb,
+} from '../verb/index.ts'
+import { chosenNames, runForEachResource, selectionFlags } from './choose.ts'
 
 /** `label`: sets labels and removes them. */
 export function labelVerb<R extends ResourceName>(definition: Resource<R>): Verb {
@@ -21,7 +27,7 @@ export function labelVerb<R extends ResourceName>(definition: Resource<R>): Verb
         noun,
       ),
     },
-    flags: { ...choosing, ...mutating },
+    flags: { ...selectionFlags, ...mutationFlags },
     examples: [
       `${noun} label ${example} tier=gold spare-`,
       `${noun} label -l tier=gold team=a --dry-run`,
@@ -34,14 +40,14 @@ export function labelVerb<R extends ResourceName>(definition: Resource<R>): Verb
       const given = args.name.slice(0, begin)
       const names = await chosenNames(session, definition, given, selector)
       const client = await session.client()
-      await forEach(session, names, async (name) => {
+      await runForEachResource(session, names, async (name) => {
         if (label) return label(client, name, { ...changes, dryRun })
         const { updateLabels } = ResourceServiceService
         const request = requestFor(updateLabels, { kind: noun, name, dryRun, ...changes })
         const answer = await client.call(updateLabels, request)
         const text = labelText(answer.labels)
         const outcome = `${dryRun ? 'would have' : 'has'} ${text === '' ? 'no labels' : text}`
-        return outcomeView(`${noun}/${name}`, outcome, answerJson(updateLabels, answer))
+        return outcomeView(`${noun}/${name}`, outcome, responseToJson(updateLabels, answer))
       })
     },
   })

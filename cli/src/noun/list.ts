@@ -1,8 +1,19 @@
 /** The generic `list` subcommand, with paging and an optional watch. */
-import { answerJson, contractOf, type MessageOf, type ResourceName } from '@keelson/shared/contract'
+import {
+  contractOf,
+  type MessageOf,
+  type ResourceName,
+  responseToJson,
+} from '@keelson/shared/contract'
 import { usageError } from '../errors/index.ts'
 import { listJson, listView, type Resource, type Values } from '../resource/index.ts'
-import { defineVerb, listing, optionalArguments, type Session, type Verb } from '../verb/index.ts'
+import {
+  defineVerb,
+  listingFlags,
+  optionalArguments,
+  type Session,
+  type Verb,
+} from '../verb/index.ts'
 import { getOne, listAll } from './choose.ts'
 import { watchResources } from './follow.ts'
 import { sortItems } from './sort.ts'
@@ -20,10 +31,10 @@ export function listVerb<R extends ResourceName>(definition: Resource<R>): Verb 
     args: { names: optionalArguments(`only these ${kind.plural}`, noun) },
     flags: {
       ...filters,
-      ...listing,
-      sortBy: { ...listing.sortBy, complete: columns },
+      ...listingFlags,
+      sortBy: { ...listingFlags.sortBy, complete: columns },
       where: {
-        ...listing.where,
+        ...listingFlags.where,
         complete: (typed: string) => conditionsLike(definition.resource, typed),
       },
     },
@@ -87,7 +98,7 @@ async function printList<R extends ResourceName>(
     ? (await sortItems(found.items, sortBy, definition, nowMs)).slice(0, limit)
     : found.items
   const { nextPageToken } = found
-  const json = answerJson(list, {
+  const json = responseToJson(list, {
     resourceVersion: 0n,
     ...found.first,
     [field]: items,
@@ -127,6 +138,6 @@ export async function watchAll<R extends ResourceName>(
     // Some watches know names, and spare us what we would leave out.
     request: (resourceVersion) => ({ labelSelector, resourceVersion, name }),
     item: (step) => (step as unknown as Readonly<Record<string, MessageOf<R> | undefined>>)[item],
-    json: (step) => answerJson(watch, step),
+    json: (step) => responseToJson(watch, step),
   })
 }

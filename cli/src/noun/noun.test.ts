@@ -2,7 +2,7 @@ import { WatchType } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { nouns } from '../commands/index.ts'
-import { OTHERS } from '../completion/names.ts'
+import { NON_RESOURCE_NAMES } from '../completion/names.ts'
 import { createFakeCluster, type FakeCluster, sampleVolume } from '../testing/index.ts'
 import { isGroup, type Verb, type VerbGroup } from '../verb/index.ts'
 
@@ -134,7 +134,7 @@ describe('list --where', () => {
 })
 
 describe('completion', () => {
-  const known = new Set(['file', ...Object.keys(OTHERS)])
+  const known = new Set(['file', ...Object.keys(NON_RESOURCE_NAMES)])
   for (const { name, resource } of nouns) if (resource) known.add(name)
   const wordsOf = (command: Verb | VerbGroup): unknown[] =>
     isGroup(command)

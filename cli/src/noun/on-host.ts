@@ -3,7 +3,7 @@ import type { Address } from '../resource/index.ts'
 import { text } from '../verb/index.ts'
 
 /** The name and node of "local" or "n1/local". */
-export function parseOnHost(
+export function parseNodeScopedName(
   name: string,
   node: string | undefined,
 ): { readonly name: string; readonly node: string } {
@@ -13,10 +13,10 @@ export function parseOnHost(
 }
 
 /** How requests name a per-node resource; `noun` is its kind, such as "pool". */
-export function onHost(noun: string): Address {
+export function nodeScopedAddress(noun: string): Address {
   const summary = `node of the ${noun}, if the name exists on several nodes`
   return {
     flags: { node: text('name', summary, { complete: 'node' }) },
-    request: (name, { node }) => parseOnHost(name, node as string | undefined),
+    request: (name, { node }) => parseNodeScopedName(name, node as string | undefined),
   }
 }

@@ -1,8 +1,8 @@
 /** `protect` and `unprotect`, for the kinds that have deletion protection. */
-import { answerJson } from '@keelson/shared/contract'
+import { responseToJson } from '@keelson/shared/contract'
 import type { UnaryMethod } from '@keelson/shared/grpc'
 import { outcomeView } from '../resource/index.ts'
-import { argument, defineVerb, mutating, type Verb } from '../verb/index.ts'
+import { argument, defineVerb, mutationFlags, type Verb } from '../verb/index.ts'
 
 interface ProtectRequest {
   readonly name: string
@@ -23,11 +23,11 @@ export function protectionVerbs<Response extends object>(
       name: verb,
       summary: `turn ${enabled ? 'on' : 'off'} deletion protection for a ${title}`,
       args: { name: argument(`name of the ${title}`, noun) },
-      flags: mutating,
+      flags: mutationFlags,
       examples: [`${noun} ${verb} ${example}`],
       async run({ args: { name }, flags: { dryRun }, session }) {
         const client = await session.client()
-        const json = answerJson(method, await client.call(method, { name, enabled, dryRun }))
+        const json = responseToJson(method, await client.call(method, { name, enabled, dryRun }))
         const outcome = `${dryRun ? 'would be ' : ''}${verb}ed`
         await session.print(outcomeView(`${noun}/${name}`, outcome, json))
       },

@@ -15,7 +15,7 @@ const HOUR_MS = 3_600_000
 const MOST_BARS = 96
 
 /** `readings`: for kinds that have metrics. */
-export function readingsVerb({
+export function metricsVerb({
   example,
   kind: { singular: noun },
 }: {
@@ -38,7 +38,7 @@ export function readingsVerb({
       const client = await session.client()
       const wish = { kind: noun, name, nameFilter: filter, periodSeconds: secondsOf(since) }
       const answer = await client.call(ResourceServiceService.getResourceReadings, wish)
-      await printReadings(session, answer, since)
+      await printMetrics(session, answer, since)
     },
   })
 }
@@ -47,7 +47,7 @@ export function readingsVerb({
 export const secondsOf = (periodMs: number): number => Math.ceil(periodMs / 1_000)
 
 /** Prints the metrics of the last `periodMs`. */
-export async function printReadings(
+export async function printMetrics(
   session: Session,
   response: GetReadingsResponse,
   periodMs: number,

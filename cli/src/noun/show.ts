@@ -1,10 +1,15 @@
 /** The generic `show` subcommand, which prints the details of resources. */
-import { answerJson, contractOf, type MessageOf, type ResourceName } from '@keelson/shared/contract'
+import {
+  contractOf,
+  type MessageOf,
+  type ResourceName,
+  responseToJson,
+} from '@keelson/shared/contract'
 import { type Description, describe, type View } from '../output/index.ts'
 import { listJson, type Resource, subjectOf } from '../resource/index.ts'
 import { defineVerb, optionalArguments, type Session, type Verb } from '../verb/index.ts'
 import { withArticle } from './article.ts'
-import { choosing, chosenNames, getOne } from './choose.ts'
+import { chosenNames, getOne, selectionFlags } from './choose.ts'
 
 /** `show`: all there is to say about one, or about several. */
 export function showVerb<R extends ResourceName>(definition: Resource<R>): Verb {
@@ -16,7 +21,7 @@ export function showVerb<R extends ResourceName>(definition: Resource<R>): Verb 
     aliases: ['describe'],
     summary: show.summary ?? `show ${withArticle(noun)}`,
     args: { name: optionalArguments(`one or more ${noun} names`, noun) },
-    flags: { ...address?.flags, ...choosing },
+    flags: { ...address?.flags, ...selectionFlags },
     examples: [
       ...(show.examples ?? [`${noun} show ${example}`]),
       `${noun} show ${example} -o yaml`,
@@ -36,7 +41,7 @@ export function showVerb<R extends ResourceName>(definition: Resource<R>): Verb 
       // Several are a list, which can be applied like one.
       const all = { [field]: items, nextPageToken: '', resourceVersion: 0n }
       await session.print({
-        json: listJson(field, answerJson(list, all)),
+        json: listJson(field, responseToJson(list, all)),
         names: views.flatMap((view) => view.names),
         human: (style) => views.map((view) => view.human(style)).join('\n'),
       })

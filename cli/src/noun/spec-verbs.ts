@@ -1,12 +1,12 @@
 /** Generic `create` and `update` subcommands for resources whose spec comes entirely from flags. */
 import { contractOf, type ResourceName } from '@keelson/shared/contract'
-import { type Kind, outcomeView, present, rowView } from '../resource/index.ts'
+import { type Kind, outcomeView, requireResponseField, rowView } from '../resource/index.ts'
 import {
   argument,
   defineVerb,
   type Flags,
   labels,
-  mutating,
+  mutationFlags,
   type Session,
   text,
   type Verb,
@@ -71,7 +71,7 @@ export function specVerbs<T extends object, Spec, Values>(
           complete: 'tenant',
         }),
         label: labels('labels to set; may be repeated'),
-        ...mutating,
+        ...mutationFlags,
       },
       async run({ args: { name }, flags, session }) {
         const { dryRun, label, tenant = '' } = flags
@@ -89,13 +89,16 @@ export function specVerbs<T extends object, Spec, Values>(
       name: 'update',
       ...of.update,
       args: { name: argument(`name of the ${noun}`, noun) },
-      flags: { ...specFlags, ...mutating },
+      flags: { ...specFlags, ...mutationFlags },
       async run({ args: { name }, flags, session }) {
         const client = await session.client()
         const read = async () =>
-          present(itemOf<Versioned<Spec>>(await client.call(get, { name })), `${noun} "${name}"`)
+          requireResponseField(
+            itemOf<Versioned<Spec>>(await client.call(get, { name })),
+            `${noun} "${name}"`,
+          )
         const before = await read()
-        const spec = changed(present(before.spec, 'spec'), flags as Values)
+        const spec = changed(requireResponseField(before.spec, 'spec'), flags as Values)
         const request = { name, spec, dryRun: flags.dryRun }
         await updateIfSameSpec(before, read, (expectedResourceVersion) =>
           change(session, update!, { ...request, expectedResourceVersion } as never),

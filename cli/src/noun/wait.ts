@@ -1,20 +1,20 @@
 /** Builds the function that waits until a resource of some kind is ready or deleted. */
 import { contractOf, type MessageOf, type ResourceName, requestFor } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
-import { type Resource as Listed, type Standing, type Wait, waitFor } from '../client/index.ts'
+import { type Resource as Listed, type Wait, type WaitStatus, waitFor } from '../client/index.ts'
 import { type Resource, subjectOf } from '../resource/index.ts'
 import type { Session } from '../verb/index.ts'
 
 /** The condition to wait for, and how progress is shown. */
-export interface Waiting<R extends ResourceName, T = MessageOf<R>>
+export interface WaiterDefinition<R extends ResourceName, T = MessageOf<R>>
   extends Pick<Resource<R>, 'kind' | 'resource'> {
   isReady(item: T): boolean
-  standing(item: T): Standing
+  standing(item: T): WaitStatus
 }
 
 /** A function that waits until one is ready, or gone; it raises as `waitFor` does. */
 export function waiterFor<R extends ResourceName>(
-  waiting: Waiting<R>,
+  waiting: WaiterDefinition<R>,
 ): (session: Session, item: MessageOf<R>, goal: 'ready' | 'gone') => Promise<MessageOf<R>> {
   const { isReady, kind, resource, standing } = waiting
   const { item: field, watch } = contractOf(resource)

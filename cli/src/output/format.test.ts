@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { age, count, distinct, duration, exactSize, labels, size, until, yesNo } from './format.ts'
-import { capitals, word } from './words.ts'
+import { enumLabel, upperCaseEnumLabel } from './words.ts'
 
 const NOW = Date.UTC(2026, 4, 1)
 const at = (seconds: number) => new Date(NOW + seconds * 1_000)
@@ -57,10 +57,12 @@ describe('words', () => {
     ['REPLICA_ROLE_TIE_BREAKER', 'REPLICA_ROLE_', 'TieBreaker'],
     ['VOLUME_PHASE_UNSPECIFIED', 'VOLUME_PHASE_', ''],
     ['UNRECOGNIZED', 'VOLUME_PHASE_', 'Unrecognized'],
-  ])('%s', (value, prefix, expected) => expect(word(value, prefix)).toBe(expected))
+  ])('%s', (value, prefix, expected) => expect(enumLabel(value, prefix)).toBe(expected))
 
   it('kinds stay as they are written on the command line', () => {
-    expect(capitals('STORAGE_POOL_KIND_FILE_THIN', 'STORAGE_POOL_KIND_')).toBe('FILE_THIN')
+    expect(upperCaseEnumLabel('STORAGE_POOL_KIND_FILE_THIN', 'STORAGE_POOL_KIND_')).toBe(
+      'FILE_THIN',
+    )
   })
 
   it('what is not known is empty, and never a zero or a no', () => {

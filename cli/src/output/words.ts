@@ -1,7 +1,7 @@
 /** Maps status words, such as phases, to terminal colours. */
 import type { Tone } from './style.ts'
 
-export { capitals, word } from '@keelson/shared/api'
+export { enumLabel, upperCaseEnumLabel } from '@keelson/shared/api'
 
 const TONES: Readonly<Record<string, Tone>> = {
   Ready: 'good',

@@ -24,13 +24,13 @@ export interface Resource<R extends ResourceName, T = MessageOf<R>> {
   readonly address?: Address
   /** Whether names are scoped to tenants. Its verbs then take `--tenant`. */
   readonly isTenantOwned?: true
-  readonly list?: ListWishes<T>
-  readonly show?: ShowWishes<T>
-  readonly remove?: RemoveWishes
+  readonly list?: ListOverrides<T>
+  readonly show?: ShowOverrides<T>
+  readonly remove?: DeleteOverrides
   /** Waits until the nodes have created the resource, or it is deleted; returns its last state. */
   readonly wait?: (session: Session, item: T, goal: 'ready' | 'gone') => Promise<T>
   /** Absent: it is made and changed by its verbs alone. */
-  readonly manifest?: ManifestWishes
+  readonly manifest?: ManifestHandling
   /** Changes labels where that is more than labels. */
   readonly label?: (client: Client, name: string, changes: LabelChanges) => Promise<View>
 }
@@ -49,7 +49,7 @@ export interface Address {
 }
 
 /** Additions to the generic `list`. */
-export interface ListWishes<T> {
+export interface ListOverrides<T> {
   /** Flags that are fields of the request; all take text. */
   readonly filters?: Flags
   /** Request fields by flag, where their names differ. */
@@ -60,7 +60,7 @@ export interface ListWishes<T> {
 }
 
 /** Additions to the generic `show`. */
-export interface ShowWishes<T> {
+export interface ShowOverrides<T> {
   readonly summary?: string
   readonly examples?: readonly string[]
   /** Asks for more than the record says, and returns what shows all of it to people. */
@@ -68,7 +68,7 @@ export interface ShowWishes<T> {
 }
 
 /** Additions to the generic `delete`. */
-export interface RemoveWishes {
+export interface DeleteOverrides {
   readonly summary?: string
   readonly description?: string
   /** Another word for the verb. */
@@ -86,7 +86,7 @@ export interface RemoveWishes {
 }
 
 /** How a manifest creates and updates the resource. */
-export interface ManifestWishes {
+export interface ManifestHandling {
   /** Command that makes one; a file cannot. */
   readonly madeBy?: string
   /** The call that creates one, if that is not the Create method with the spec. */

@@ -11,10 +11,10 @@ import {
   age,
   type Column,
   type Description,
+  enumLabel,
   type Field,
   labels,
   timeAndAge,
-  word,
 } from '../output/index.ts'
 
 /** Fields that say which resource it is; those of its life come with `lifeFields`. */
@@ -64,7 +64,7 @@ export function describeConditions(
     { title: 'TYPE', cell: ({ type }) => type },
     {
       title: 'STATUS',
-      cell: ({ status }) => word(conditionStatusToJSON(status), 'CONDITION_STATUS_'),
+      cell: ({ status }) => enumLabel(conditionStatusToJSON(status), 'CONDITION_STATUS_'),
     },
     { title: 'SINCE', cell: ({ lastTransitionAt }) => age(lastTransitionAt, nowMs) },
     { title: 'REASON', cell: ({ reason }) => reason },
@@ -75,11 +75,11 @@ export function describeConditions(
 
 /** A watch event's type as text. */
 export function changeWord(type: WatchType): string {
-  return word(watchTypeToJSON(type), 'WATCH_TYPE_')
+  return enumLabel(watchTypeToJSON(type), 'WATCH_TYPE_')
 }
 
 /** A message that a well-formed answer has; INTERNAL without it. */
-export function present<T>(message: T | undefined, what: string): T {
+export function requireResponseField<T>(message: T | undefined, what: string): T {
   if (message !== undefined) return message
   throw new KeelsonError('INTERNAL', `the coordinator's response has no ${what}`)
 }

@@ -41,7 +41,7 @@ const RESOURCES = {
 export type ResourceName = keyof typeof RESOURCES
 
 /** The responses of a Talos node. */
-export interface TalosAnswers {
+export interface TalosResponses {
   /** Resources in order of their names, or why this version of Talos has none. */
   readonly resources: Readonly<Record<ResourceName, readonly TalosResource[] | string>>
   readonly cpus: readonly CPUInfo[]
@@ -50,7 +50,7 @@ export interface TalosAnswers {
 }
 
 /** How to ask. */
-export interface TalosAskOptions {
+export interface TalosQueryOptions {
   /** For each call. */
   readonly timeoutMs: number
   readonly signal: AbortSignal
@@ -63,10 +63,10 @@ const KEEPALIVE = { idleMs: 300_000, timeoutMs: 10_000 }
  * Queries one node. Throws UNAVAILABLE, UNAUTHENTICATED or PERMISSION_DENIED with the node's
  * message, and INVALID_ARGUMENT for unusable certificates.
  */
-export async function askTalos(
+export async function queryTalos(
   target: TalosTarget,
-  { timeoutMs, signal }: TalosAskOptions,
-): Promise<TalosAnswers> {
+  { timeoutMs, signal }: TalosQueryOptions,
+): Promise<TalosResponses> {
   const { authorityPem, endpoints, identity, node } = target
   const certificates = createCertificateSource(authorityPem, identity)
   const channel = createChannel({ servers: endpoints, certificates, keepalive: KEEPALIVE })
@@ -81,7 +81,7 @@ export async function askTalos(
     ])
     const usable = memories[0]?.meminfo?.memtotal
     return {
-      resources: Object.fromEntries(lists) as TalosAnswers['resources'],
+      resources: Object.fromEntries(lists) as TalosResponses['resources'],
       cpus: cpus[0]?.cpuInfo ?? [],
       memoryBytes: usable === undefined ? undefined : Number(usable) * 1024,
     }

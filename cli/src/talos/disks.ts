@@ -1,7 +1,7 @@
 /** Builds the inventory section "disks" from Talos resources. Pure. */
 import {
   compact,
-  type DiskMarks,
+  type DiskIdentifiers,
   identifyDisks,
   LABEL_PREFIX,
   pciAddressOf,
@@ -39,7 +39,7 @@ const CONTENTS: Readonly<Record<string, string>> = {
   bluestore: 'ceph_bluestore',
 }
 
-interface TalosDisk extends DiskMarks {
+interface TalosDisk extends DiskIdentifiers {
   readonly spec: Spec
 }
 

@@ -4,7 +4,7 @@
  */
 import { sectionOf } from '@keelson/shared/hardware'
 import type { Gap, HardwareInventory, SectionName } from '@keelson/shared/model'
-import type { TalosAnswers } from './client.ts'
+import type { TalosResponses } from './client.ts'
 import { diskFacts } from './disks.ts'
 import { nicFacts } from './links.ts'
 import { cpuFacts, memoryFacts, osFacts, pciFacts, systemFacts } from './machine.ts'
@@ -36,7 +36,7 @@ const NOT_TOLD: Readonly<Partial<Record<SectionName, string>>> = {
 }
 
 /** Puts the report together. */
-export function talosInventory(answers: TalosAnswers, period: TalosPeriod): HardwareInventory {
+export function talosInventory(answers: TalosResponses, period: TalosPeriod): HardwareInventory {
   const section = <N extends SectionName>(
     name: N,
     factsOf: (view: TalosView) => Parameters<typeof sectionOf<N>>[1]['facts'],
@@ -74,7 +74,7 @@ export function talosInventory(answers: TalosAnswers, period: TalosPeriod): Hard
   }
 }
 
-function hostnameOf({ resources }: TalosAnswers): string {
+function hostnameOf({ resources }: TalosResponses): string {
   const [first] = typeof resources.hostname === 'string' ? [] : resources.hostname
   return (first && textOf(first.spec, 'hostname')) ?? 'unknown'
 }

@@ -1,5 +1,5 @@
 /** Builds the system, CPU, memory, PCI and OS inventory sections from Talos resources. Pure. */
-import { compact, HOST_MODULES, isPlaceholder } from '@keelson/shared/hardware'
+import { compact, INVENTORY_KERNEL_MODULES, isPlaceholder } from '@keelson/shared/hardware'
 import {
   type CpuFacts,
   type CpuPackage,
@@ -177,7 +177,7 @@ export function osFacts({ list, gap }: TalosView): OsFacts {
     prettyName: version && `Talos (${version})`,
     bootId: only('bootId', 'bootID'),
     taints: [],
-    modules: HOST_MODULES.map((name) =>
+    modules: INVENTORY_KERNEL_MODULES.map((name) =>
       loaded.has(name) ? { name, state: 'LOADED' as const } : { name },
     ),
     clock: compact({ synchronized: time && flagOf(time.spec, 'synced') }),

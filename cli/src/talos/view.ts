@@ -1,9 +1,9 @@
 /** The interface through which the inventory section builders read Talos responses. */
-import type { ResourceName, TalosAnswers, TalosResource } from './client.ts'
+import type { ResourceName, TalosResource, TalosResponses } from './client.ts'
 
 /** What a section is made from. */
 export interface TalosView {
-  readonly answers: TalosAnswers
+  readonly answers: TalosResponses
   /** The resources of a kind; empty, with a gap recorded, if the node does not list them. */
   list(name: ResourceName): readonly TalosResource[]
   /** Notes that `path` of the facts is not known, and why. */

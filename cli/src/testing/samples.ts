@@ -82,7 +82,7 @@ export function replicatedVolume(
   views: Readonly<Record<string, ReplicaView>> = {},
   status: DeepPartial<Volume>['status'] = {},
 ): Volume {
-  const hosts = ['n1', 'n2', 'n3']
+  const nodes = ['n1', 'n2', 'n3']
   const diskOf = (node: string) => views[node]?.disk ?? (node === 'n3' ? 'Diskless' : 'UpToDate')
   const roleOf = (node: string) => views[node]?.role ?? (node === 'n1' ? 'Primary' : 'Secondary')
   const peerOf = (node: string, peer: string) => ({
@@ -100,7 +100,7 @@ export function replicatedVolume(
       actualSizeBytes: 20n * GIB,
       attachments: [{ node: 'n1', attachedAt: CREATED }],
       initialized: true,
-      replicas: hosts.map((node, index) => ({
+      replicas: nodes.map((node, index) => ({
         ...sampleReplica(node),
         sizeBytes: 20n * GIB,
         allocatedBytes: 3n * GIB,
@@ -121,7 +121,7 @@ export function replicatedVolume(
           role: roleOf(node),
           disk: diskOf(node),
           quorum: true,
-          peers: hosts.filter((peer) => peer !== node).map((peer) => peerOf(node, peer)),
+          peers: nodes.filter((peer) => peer !== node).map((peer) => peerOf(node, peer)),
         },
       })),
       ...status,
@@ -157,10 +157,7 @@ export function deletingVolume(name = 'data'): Volume {
 }
 
 /** A VM on n1 with one disk. */
-export function sampleMachine(
-  name = 'web',
-  over: DeepPartial<VirtualMachine> = {},
-): VirtualMachine {
+export function sampleVm(name = 'web', over: DeepPartial<VirtualMachine> = {}): VirtualMachine {
   return VirtualMachine.fromPartial({
     meta: meta(name),
     ...over,

@@ -2,7 +2,7 @@
 import type { Volume, WatchType } from '@keelson/shared/api'
 
 /** A volume watch that sends these events and then idles; requests are recorded in `asked`. */
-export function tellVolumes(
+export function fakeVolumeWatch(
   asked: object[],
   steps: readonly (readonly [type: WatchType, volume?: Volume])[],
 ) {

@@ -3,22 +3,22 @@ import { usageError } from '../errors/index.ts'
 import { negatable, repeated, text, toggle, wholeNumber } from './flags.ts'
 
 /** For every verb that changes something. */
-export const mutating = {
+export const mutationFlags = {
   dryRun: toggle('validate and show what would happen, without changing anything'),
 } as const
 
 /** For commands whose work the nodes finish after the response. */
-export const waiting = {
+export const waitFlags = {
   wait: negatable('return immediately instead of waiting for completion'),
 } as const
 
 /** For verbs that would destroy data if a retry ran them again. */
-export const retryable = {
+export const safeRetryFlags = {
   requestId: text('id', 'idempotency key: repeating the command with the same ID changes nothing'),
 } as const
 
 /** For verbs that list. */
-export const listing = {
+export const listingFlags = {
   selector: text('selector', 'filter by label selector, such as "rack=a,!spare"', {
     short: 'l',
   }),
@@ -35,7 +35,7 @@ export const listing = {
 } as const
 
 /** For commands that delete a permanently lost resource. */
-export function losing(what: string) {
+export function lostResourceFlags(what: string) {
   return {
     lost: toggle(
       `the ${what} is permanently lost: also remove its replicas from the cluster state`,
@@ -48,9 +48,9 @@ export function losing(what: string) {
  * The values of `lostResourceFlags`. Throws INVALID_ARGUMENT if data loss is accepted but nothing
  * is declared lost.
  */
-export function checkLosing<T extends { readonly lost: boolean; readonly acceptDataLoss: boolean }>(
-  flags: T,
-): T {
+export function checkLostResourceFlags<
+  T extends { readonly lost: boolean; readonly acceptDataLoss: boolean },
+>(flags: T): T {
   if (flags.acceptDataLoss && !flags.lost) throw usageError('--accept-data-loss requires --lost')
   return flags
 }

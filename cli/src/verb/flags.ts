@@ -219,7 +219,10 @@ export function negatable(summary: string): Flag<boolean> {
 }
 
 /** A switch that stays as it is unless `--…` or `--no-…` is given; the summary is of `--no-…`. */
-export function eitherWay(summary: string, extras: FlagExtras = {}): Flag<boolean | undefined> {
+export function optionalToggle(
+  summary: string,
+  extras: FlagExtras = {},
+): Flag<boolean | undefined> {
   return { ...negatable(summary), ...extras, absent: undefined, parse: () => true }
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { parseMoment } from './moment.ts'
+import { parsePastTime } from './moment.ts'
 
 const now = new Date('2026-12-17T20:00').getTime()
 
@@ -10,11 +10,11 @@ it.each([
   ['2026-12-01', '2026-12-01T00:00'],
   ['2026-12-01T14:30', '2026-12-01T14:30'],
   ['2026-12-01T14:30Z', '2026-12-01T14:30Z'],
-])('%s is %s', (text, time) => expect(parseMoment(text, now)).toBe(new Date(time).getTime()))
+])('%s is %s', (text, time) => expect(parsePastTime(text, now)).toBe(new Date(time).getTime()))
 
 it.each([
   ['tomorrow', 'is not a time'],
   ['', 'is not a time'],
   ['2026-13-01', 'is not a time'],
   ['2026-12-18', 'is in the future'],
-])('"%s" %s', (text, problem) => expect(() => parseMoment(text, now)).toThrow(problem))
+])('"%s" %s', (text, problem) => expect(() => parsePastTime(text, now)).toThrow(problem))

@@ -10,7 +10,7 @@ const DAY_MS = 86_400_000
  * means, in epoch milliseconds; without a zone it is the user's. Raises INVALID_ARGUMENT for
  * anything else and for what is yet to come.
  */
-export function parseMoment(text: string, nowMs: number): number {
+export function parsePastTime(text: string, nowMs: number): number {
   const at = /^\d{4}-/.test(text)
     ? new Date(text.includes('T') ? text : `${text}T00:00`).getTime()
     : nowMs - (text === 'yesterday' ? DAY_MS : durationOf(text))

@@ -1,8 +1,8 @@
 /** Actions on managed apps. Each is first tried as a dry run on the Kubernetes API server. */
 
 import { type App, type AppKind, namespaceOfTenant } from '@keelson/shared/model'
-import { applyApp, ask, deleteApp } from '@keelson/shared/web'
-import { many } from '../format.ts'
+import { applyApp, callApi, deleteApp } from '@keelson/shared/web'
+import { countWithNoun } from '../format.ts'
 import { shellQuote, withJsonInput } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { fieldsOfSchema, specWith } from './app-form.ts'
@@ -10,13 +10,13 @@ import { fieldsOfSchema, specWith } from './app-form.ts'
 const APPS_GROUP = 'apps.cozystack.io'
 
 /** How an app is called in requests. */
-export function appNamed({ meta }: Pick<App, 'meta'>) {
+export function appRequestFields({ meta }: Pick<App, 'meta'>) {
   const { kind = '', name = meta.name, namespace = '' } = meta.kubernetes ?? {}
   return { kind, name, namespace }
 }
 
 function kubectl(verb: string, app: App): string {
-  const { kind, name, namespace } = appNamed(app)
+  const { kind, name, namespace } = appRequestFields(app)
   const resource = `${kind.toLowerCase()}.${APPS_GROUP}`
   return ['kubectl', verb, resource, name, '--namespace', namespace].map(shellQuote).join(' ')
 }
@@ -27,7 +27,7 @@ const taken = (what: string, warnings: readonly string[]) =>
     : `Kubernetes accepts ${what} with warnings: ${warnings.join('; ')}`
 
 /** The action that creates an app; its subject is the app kind. */
-export function orderOf(
+export function createAppAction(
   kind: AppKind,
   tenant: string,
 ): Action<{ readonly meta: { name: string } }> {
@@ -55,13 +55,13 @@ export function orderOf(
       const spec = JSON.stringify(specWith(schema, {}, values))
       const namespace = namespaceOfTenant(owner)
       const order = { kind: kind.kind, name, namespace, spec, dryRun }
-      return taken(`${kind.kind} ${name}`, (await ask(applyApp, order)).warnings)
+      return taken(`${kind.kind} ${name}`, (await callApi(applyApp, order)).warnings)
     },
   }
 }
 
 /** Changes an app that was read with its spec. */
-export function changeOf(kind: AppKind): Action<App> {
+export function editAppAction(kind: AppKind): Action<App> {
   const schema = JSON.parse(kind.schema)
   return {
     title: 'Change',
@@ -78,8 +78,8 @@ export function changeOf(kind: AppKind): Action<App> {
     async run(app, values, dryRun) {
       const spec = JSON.stringify(specWith(schema, JSON.parse(app.spec), values))
       const expectedGeneration = app.meta.generation
-      const change = { ...appNamed(app), spec, expectedGeneration, dryRun }
-      return taken(app.meta.name, (await ask(applyApp, change)).warnings)
+      const change = { ...appRequestFields(app), spec, expectedGeneration, dryRun }
+      return taken(app.meta.name, (await callApi(applyApp, change)).warnings)
     },
   }
 }
@@ -92,10 +92,10 @@ export const DELETE_APP: Action<App> = {
   loses: true,
   commandOf: (app) => kubectl('delete', app),
   async run(row, _, dryRun) {
-    const { app } = await ask(deleteApp, { ...appNamed(row), dryRun })
+    const { app } = await callApi(deleteApp, { ...appRequestFields(row), dryRun })
     const { objects, storage } = app?.status ?? { objects: [], storage: '' }
     const disks = storage === '' ? 'its disks' : `its disks (${storage})`
-    const goes = `${disks} and all data, its passwords and ${many(objects.length, 'object')}`
+    const goes = `${disks} and all data, its passwords and ${countWithNoun(objects.length, 'object')}`
     const stays = 'external backups, and volumes whose storage class retains them'
     return `Deleting ${row.meta.name} removes ${goes}. Kept: ${stays}.`
   },

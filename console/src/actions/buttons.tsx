@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { useIdentity, whyNot } from '../data/index.ts'
+import { useIdentity, whyForbidden } from '../data/index.ts'
 import { toast } from '../parts/index.ts'
 import type { Action, Managed } from './action.ts'
 import { openAction } from './open.tsx'
@@ -32,7 +32,7 @@ export function ActionButtons<Row extends Managed>({
     if (action.isForOne && rows.length > 1) return `One ${noun} at a time`
     const there = action.isElsewhere && rows.find(({ meta }) => meta.kubernetes !== undefined)
     if (there) return `${there.meta.name} is managed by Kubernetes: edit it there`
-    return whyNot(who, action.method)
+    return whyForbidden(who, action.method)
   }
   const take = (action: Action<Row>) => {
     const hindrance = hindranceOf(action)

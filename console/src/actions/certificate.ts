@@ -1,5 +1,5 @@
 /** Actions on the cluster CA and node certificates. */
-import { ask, retireCa, revokeNodeCertificate, rotateCa } from '@keelson/shared/web'
+import { callApi, retireCa, revokeNodeCertificate, rotateCa } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 
@@ -10,7 +10,7 @@ export const ROTATE_CA: Action<Managed> = {
   method: 'RotateCa',
   commandOf: () => cli('cluster ca rotate', []),
   async run(_, __, dryRun) {
-    await ask(rotateCa, { dryRun })
+    await callApi(rotateCa, { dryRun })
     return 'Nodes move to a new CA. Clients keep working until you retire the old one.'
   },
 }
@@ -22,7 +22,7 @@ export const RETIRE_CA: Action<Managed> = {
   method: 'RetireCa',
   commandOf: () => cli('cluster ca retire', []),
   async run(_, __, dryRun) {
-    await ask(retireCa, { dryRun })
+    await callApi(retireCa, { dryRun })
     return 'Join tokens stop working, and browsers must trust the new CA. This cannot be undone.'
   },
 }
@@ -35,7 +35,7 @@ export const REVOKE_NODE: Action<Managed> = {
   fieldsOf: () => [{ name: 'node', label: 'Node name', kind: 'text', required: true }],
   commandOf: (_, { node = '' }) => cli('node revoke', [node]),
   async run(_, { node = '' }, dryRun) {
-    await ask(revokeNodeCertificate, { node, dryRun })
+    await callApi(revokeNodeCertificate, { node, dryRun })
     return `${node} is offline until it is enrolled again, and its VMs may fail over.`
   },
 }

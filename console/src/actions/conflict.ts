@@ -1,6 +1,6 @@
 /** Retries of read-modify-write calls. */
 import type { ObjectMeta } from '@keelson/shared/model'
-import { CODE, Refusal } from '@keelson/shared/web'
+import { ApiCallError, CODE } from '@keelson/shared/web'
 
 const ATTEMPTS = 8
 
@@ -10,7 +10,7 @@ export async function retryOnConflict<Result>(update: () => Promise<Result>): Pr
     try {
       return await update()
     } catch (error) {
-      const isConflict = error instanceof Refusal && error.code === CODE.aborted
+      const isConflict = error instanceof ApiCallError && error.code === CODE.aborted
       if (!isConflict || attempt === ATTEMPTS) throw error
     }
   }

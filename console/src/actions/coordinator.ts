@@ -1,5 +1,5 @@
 /** Actions on coordinators. */
-import { ask, forgetCoordinator } from '@keelson/shared/web'
+import { callApi, forgetCoordinator } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 
@@ -10,7 +10,7 @@ export const FORGET_COORDINATOR: Action<Managed> = {
   method: 'ForgetCoordinator',
   commandOf: ({ meta }) => cli('cluster coordinator forget', [meta.name]),
   async run({ meta }, _, dryRun) {
-    await ask(forgetCoordinator, { address: meta.name, dryRun })
+    await callApi(forgetCoordinator, { address: meta.name, dryRun })
     return 'It is no longer reported as down. Its etcd member, if any, is not removed.'
   },
 }

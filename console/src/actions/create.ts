@@ -3,7 +3,7 @@
  * as the user types.
  */
 import { type PlacementReport, qualifiedName, type TenantResources } from '@keelson/shared/model'
-import { ask, createTenant, createVolume } from '@keelson/shared/web'
+import { callApi, createTenant, createVolume } from '@keelson/shared/web'
 import { cli, nameField, TENANT_FIELD, useImageOptions } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 import { quotaFields, quotaWith } from './quota.ts'
@@ -15,7 +15,7 @@ const placed = (name: string, report: PlacementReport | undefined) =>
   `${name}: ${report?.summary ?? 'can be placed'}`
 
 /** The placeholder subject of a create action. */
-export const NOTHING: Managed = { meta: { name: '' } }
+export const NEW_RESOURCE: Managed = { meta: { name: '' } }
 
 /** A new volume. */
 export const CREATE_VOLUME: Action<Managed> = {
@@ -41,7 +41,7 @@ export const CREATE_VOLUME: Action<Managed> = {
   async run(_, values, dryRun) {
     const { image, name = '', size, tenant } = values
     const spec = { ...volumeSpecOf(values, size), ...(image && { image }) }
-    const { placementReport } = await ask(createVolume, {
+    const { placementReport } = await callApi(createVolume, {
       name,
       spec,
       tenant: tenant ?? '',
@@ -67,7 +67,7 @@ export const CREATE_TENANT: Action<Managed> = {
   ],
   async run(_, { name = '', ...values }, dryRun) {
     const spec = { quota: quotaWith(UNBOUNDED, values) }
-    const { tenant } = await ask(createTenant, { name, spec, dryRun })
+    const { tenant } = await callApi(createTenant, { name, spec, dryRun })
     return `${name}: below ${tenant?.spec.parent}`
   },
 }

@@ -1,7 +1,7 @@
 /** The dialog of an action on one or more resources: shows the dry run, then runs the action. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { askAgain, type Named } from '../data/index.ts'
-import { many, percent } from '../format.ts'
+import { type Named, refetchQueries } from '../data/index.ts'
+import { countWithNoun, percent } from '../format.ts'
 import { Fields } from '../forms/index.ts'
 import { CopyCommand, Dialog, State } from '../parts/index.ts'
 import { hrefOf } from '../words.ts'
@@ -44,7 +44,8 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
   }, [done])
   const onClose = () => props.onClose(done !== undefined)
 
-  const about = things.length === 1 ? (things[0]?.meta.name ?? '') : many(things.length, noun)
+  const about =
+    things.length === 1 ? (things[0]?.meta.name ?? '') : countWithNoun(things.length, noun)
   const title = [action.title, action.target ?? about]
     .filter(Boolean)
     .join(action.title.includes(' ') ? ': ' : ' ')
@@ -68,7 +69,7 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
     setDoing(true)
     const context = { signal: abort.signal, onProgress, onSecret }
     setDone(await runAll(action, possible, dryRun.values, false, context))
-    askAgain()
+    refetchQueries()
   }
   const backToForm = () => {
     setDone(undefined)
@@ -167,7 +168,7 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
 }
 
 const buttonOf = (title: string, possible: number, all: number, noun: string) =>
-  all === 1 || possible === 0 ? title : `${title} ${many(possible, noun)}`
+  all === 1 || possible === 0 ? title : `${title} ${countWithNoun(possible, noun)}`
 
 function focusField(name: string): void {
   const field = document.querySelector(`[data-field="form-${CSS.escape(name)}"]`)

@@ -1,6 +1,6 @@
 /** Actions on floating IPs, which are stored in their router's spec. */
 import { type FloatingAddress, localName, type Router } from '@keelson/shared/model'
-import { ask, getRouter, updateRouter } from '@keelson/shared/web'
+import { callApi, getRouter, updateRouter } from '@keelson/shared/web'
 import {
   cli,
   type Field,
@@ -41,7 +41,7 @@ export const useGatewayOptions: UseOptions = (values) =>
   )
 
 async function plan({ add, remove, router: name }: FloatingIpChange) {
-  const { meta, spec } = (await ask(getRouter, { name })).router!
+  const { meta, spec } = (await callApi(getRouter, { name })).router!
   if (!spec.exit) throw new Error(`router ${name} has no external network; edit the router first`)
   const kept = spec.exit.floatingAddresses.filter(
     (one) => one.virtualMachine !== remove?.virtualMachine,
@@ -53,7 +53,7 @@ async function plan({ add, remove, router: name }: FloatingIpChange) {
 /** Applies a change and describes its result. */
 export async function changeFloatingIp(change: FloatingIpChange, dryRun: boolean): Promise<string> {
   const { router } = await retryOnConflict(async () =>
-    ask(updateRouter, { ...(await plan(change)), dryRun }),
+    callApi(updateRouter, { ...(await plan(change)), dryRun }),
   )
   if (!change.add) return `no longer reaches ${change.remove?.virtualMachine}`
   const vm = localName(change.add.virtualMachine)

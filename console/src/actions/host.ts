@@ -1,7 +1,7 @@
 /** Actions on nodes, depending on their state. */
 import type { Node } from '@keelson/shared/model'
-import { ask, confirmNodeOff, drainNode, restoreNode, updateNode } from '@keelson/shared/web'
-import { many, moment } from '../format.ts'
+import { callApi, confirmNodeOff, drainNode, restoreNode, updateNode } from '@keelson/shared/web'
+import { countWithNoun, formatDateTime } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 
@@ -12,7 +12,7 @@ const CORDON: Action<Node> = {
   commandOf: ({ meta }) => cli('node cordon', [meta.name]),
   method: 'UpdateNode',
   async run({ meta: { name } }, _, dryRun) {
-    await ask(updateNode, { name, schedulable: false, dryRun })
+    await callApi(updateNode, { name, schedulable: false, dryRun })
     return 'The node becomes unschedulable. Existing VMs and replicas stay.'
   },
 }
@@ -24,7 +24,7 @@ const UNCORDON: Action<Node> = {
   commandOf: ({ meta }) => cli('node uncordon', [meta.name]),
   method: 'UpdateNode',
   async run({ meta: { name } }, _, dryRun) {
-    await ask(updateNode, { name, schedulable: true, dryRun })
+    await callApi(updateNode, { name, schedulable: true, dryRun })
     return 'New VMs and replicas can be placed on the node again.'
   },
 }
@@ -41,10 +41,10 @@ const START_MAINTENANCE: Action<Node> = {
       blockers,
       maintenanceUntil = 0,
       steps,
-    } = await ask(drainNode, { name, keepReplicas: true, dryRun })
+    } = await callApi(drainNode, { name, keepReplicas: true, dryRun })
     return [
-      `${many(steps.length, 'VM')} to move.`,
-      `Replicas stay, and are not rebuilt before ${moment(maintenanceUntil)} UTC.`,
+      `${countWithNoun(steps.length, 'VM')} to move.`,
+      `Replicas stay, and are not rebuilt before ${formatDateTime(maintenanceUntil)} UTC.`,
       ...blockers.map(({ reason, subject }) => `${subject} cannot move: ${reason}.`),
     ].join(' ')
   },
@@ -57,7 +57,7 @@ const END_MAINTENANCE: Action<Node> = {
   appliesTo: ({ status }) => status.maintenanceUntil !== undefined,
   commandOf: ({ meta }) => cli('node restore', [meta.name]),
   async run({ meta: { name } }, _, dryRun) {
-    await ask(restoreNode, { name, dryRun })
+    await callApi(restoreNode, { name, dryRun })
     return 'The node becomes schedulable. VMs do not move back automatically.'
   },
 }
@@ -76,13 +76,13 @@ const CONFIRM_OFF: Action<Node> = {
     },
   ],
   async run({ meta: { name } }, { reason = '' }, dryRun) {
-    const { releasedVolumes, virtualMachines, waitingVolumes } = await ask(confirmNodeOff, {
+    const { releasedVolumes, virtualMachines, waitingVolumes } = await callApi(confirmNodeOff, {
       name,
       reason,
       dryRun,
     })
-    const waiting = `; ${many(waitingVolumes.length, 'volume')} must wait because only this node has the latest data`
-    return `${many(releasedVolumes.length, 'volume')} can be used elsewhere, ${many(virtualMachines.length, 'VM')} can be moved${waitingVolumes.length > 0 ? waiting : ''}`
+    const waiting = `; ${countWithNoun(waitingVolumes.length, 'volume')} must wait because only this node has the latest data`
+    return `${countWithNoun(releasedVolumes.length, 'volume')} can be used elsewhere, ${countWithNoun(virtualMachines.length, 'VM')} can be moved${waitingVolumes.length > 0 ? waiting : ''}`
   },
 }
 
@@ -95,7 +95,7 @@ export const NODE_ACTIONS: readonly Action<Node>[] = [
 ]
 
 /** The actions that currently apply to a node. */
-export function hostActions({ status }: Node): readonly Action<Node>[] {
+export function nodeActions({ status }: Node): readonly Action<Node>[] {
   const isSilent = status.phase === 'Offline' && status.confirmedOff === undefined
   return [...(isSilent ? [CONFIRM_OFF] : []), ...NODE_ACTIONS]
 }

@@ -1,6 +1,6 @@
 /** Actions on images. */
 import { type Image, qualifiedName, type Volume } from '@keelson/shared/model'
-import { ask, createImage, deleteImage } from '@keelson/shared/web'
+import { callApi, createImage, deleteImage } from '@keelson/shared/web'
 import { useIdentity } from '../data/index.ts'
 import { bytes } from '../format.ts'
 import {
@@ -125,11 +125,16 @@ export const CREATE_IMAGE: Action<Managed> = {
     const file = fileOf(values.file)
     if (file) {
       const sha256 = dryRun ? UNKNOWN_SHA256 : await uploadFile(file, tenant, context)
-      await ask(createImage, { name, tenant, spec: { sha256, private: isPrivate(values) }, dryRun })
+      await callApi(createImage, {
+        name,
+        tenant,
+        spec: { sha256, private: isPrivate(values) },
+        dryRun,
+      })
       return `${name}: from ${file.name}, ${bytes(file.size)}`
     }
     const source = volume ? { volume } : { url, ...checksumOf(checksum) }
-    await ask(createImage, {
+    await callApi(createImage, {
       name,
       tenant,
       spec: { ...source, private: isPrivate(values) },

@@ -1,6 +1,6 @@
 /** Edits the labels of any resource. */
 import type { ObjectMeta } from '@keelson/shared/model'
-import { ask, updateLabels } from '@keelson/shared/web'
+import { callApi, updateLabels } from '@keelson/shared/web'
 import { cli, type Field, type Values } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { formatLabels, type Labels, parseLabels } from './label-changes.ts'
@@ -52,7 +52,7 @@ export function labelsAction(
         ...removeLabels.map((key) => `loses the label ${key}`),
       ]
       if (effects.length === 0) return 'is unchanged'
-      await ask(updateLabels, { kind, name: row.meta.name, setLabels, removeLabels, dryRun })
+      await callApi(updateLabels, { kind, name: row.meta.name, setLabels, removeLabels, dryRun })
       return effects.join(', ')
     },
   }

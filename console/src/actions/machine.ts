@@ -1,12 +1,12 @@
 /** Actions on VMs. */
 import type { RunPolicy, VirtualMachine } from '@keelson/shared/model'
 import {
-  ask,
+  callApi,
   deleteVirtualMachine,
   moveVirtualMachine,
   updateVirtualMachine,
 } from '@keelson/shared/web'
-import { many, words } from '../format.ts'
+import { countWithNoun, humanizeName } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { labelsAction } from './labels.ts'
@@ -18,7 +18,7 @@ import { CLONE_VM } from './vm-snapshot.ts'
 const POLICIES: readonly RunPolicy[] = ['Always', 'Halted', 'Manual', 'RerunOnFailure', 'Once']
 
 /** All of them. */
-export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
+export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
   ...POWER_ACTIONS,
   {
     title: 'Migrate',
@@ -37,7 +37,7 @@ export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
     ],
     async run({ meta, status }, { restart, to = '' }, dryRun) {
       const question = { name: meta.name, toNode: to, allowRestart: restart === 'yes', dryRun }
-      const { placementReport, virtualMachine } = await ask(moveVirtualMachine, question)
+      const { placementReport, virtualMachine } = await callApi(moveVirtualMachine, question)
       const target = virtualMachine?.status.targetNode || virtualMachine?.status.node
       return placementReport?.summary || `from ${status.node || 'no node'} to ${target}`
     },
@@ -51,22 +51,22 @@ export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
     method: 'UpdateVirtualMachine',
     commandOf: ({ meta }, { runPolicy = '' }) =>
       cli('vm update', [meta.name], {
-        'run-policy': words(runPolicy).toLowerCase().replaceAll(' ', '-'),
+        'run-policy': humanizeName(runPolicy).toLowerCase().replaceAll(' ', '-'),
       }),
     isElsewhere: true,
-    fieldsOf: ([machine]) => [
+    fieldsOf: ([vm]) => [
       {
         name: 'runPolicy',
         label: 'Run policy',
         kind: 'choice',
         options: POLICIES,
-        initial: machine?.spec.runPolicy ?? 'Always',
+        initial: vm?.spec.runPolicy ?? 'Always',
       },
     ],
     async run({ meta, spec }, { runPolicy = '' }, dryRun) {
       const question = { name: meta.name, runPolicy: runPolicy as RunPolicy, dryRun }
-      const { placementReport } = await ask(updateVirtualMachine, question)
-      const change = `${words(spec.runPolicy)} → ${words(runPolicy)}`
+      const { placementReport } = await callApi(updateVirtualMachine, question)
+      const change = `${humanizeName(spec.runPolicy)} → ${humanizeName(runPolicy)}`
       return [change, placementReport?.summary].filter(Boolean).join('; ')
     },
   },
@@ -82,9 +82,9 @@ export const MACHINE_ACTIONS: readonly Action<VirtualMachine>[] = [
     fieldsOf: () => [{ name: 'keep', label: 'Keep its volumes', kind: 'flag' }],
     async run({ meta }, { keep }, dryRun) {
       const question = { name: meta.name, keepVolumes: keep === 'yes', dryRun }
-      const { deletedVolumes } = await ask(deleteVirtualMachine, question)
+      const { deletedVolumes } = await callApi(deleteVirtualMachine, question)
       if (deletedVolumes.length === 0) return 'its volumes stay'
-      return `with ${many(deletedVolumes.length, 'volume')}: ${deletedVolumes.join(', ')}`
+      return `with ${countWithNoun(deletedVolumes.length, 'volume')}: ${deletedVolumes.join(', ')}`
     },
   },
 ]

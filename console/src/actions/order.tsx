@@ -2,12 +2,12 @@
  * Controls that create and edit apps. Their forms come from the app's schema and load on demand.
  */
 import type { App } from '@keelson/shared/model'
-import { ask, getApp, getAppKind, listAppKinds, type Refusal } from '@keelson/shared/web'
+import { type ApiCallError, callApi, getApp, getAppKind, listAppKinds } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
-import { type Named, useAnswer, useIdentity, whyNot } from '../data/index.ts'
+import { type Named, useIdentity, useQuery, whyForbidden } from '../data/index.ts'
 import { Dialog, State, toast } from '../parts/index.ts'
 import type { Action } from './action.ts'
-import { appNamed, changeOf, orderOf } from './app.ts'
+import { appRequestFields, createAppAction, editAppAction } from './app.ts'
 import { openAction } from './open.tsx'
 
 interface Form<Row extends Named> {
@@ -19,7 +19,7 @@ interface Form<Row extends Named> {
 function openForm<Row extends Named>(form: Promise<Form<Row>>): void {
   form.then(
     ({ action, row }) => openAction({ action, rows: [row], noun: 'app', onClose: () => undefined }),
-    (error: Refusal) => toast(error.message),
+    (error: ApiCallError) => toast(error.message),
   )
 }
 
@@ -27,17 +27,20 @@ function openForm<Row extends Named>(form: Promise<Form<Row>>): void {
 const LOOK_MS = 10_000
 
 /** Lists the app kinds that can be created. */
-export function OrderApp() {
+export function CreateAppMenu() {
   const who = useIdentity().value
-  const { error, value } = useAnswer(listAppKinds, {}, { everyMs: LOOK_MS })
+  const { error, value } = useQuery(listAppKinds, {}, { everyMs: LOOK_MS })
   const [isChoosing, setChoosing] = useState(false)
   const load = async (kind: string): Promise<Form<Named>> => {
-    const { appKind } = await ask(getAppKind, { kind })
-    return { action: orderOf(appKind!, who?.tenant ?? 'root'), row: { meta: { name: kind } } }
+    const { appKind } = await callApi(getAppKind, { kind })
+    return {
+      action: createAppAction(appKind!, who?.tenant ?? 'root'),
+      row: { meta: { name: kind } },
+    }
   }
   if (error && value) return <State tone="warn">Showing stale data: {error.message}</State>
   if (!value) return null
-  const hindrance = whyNot(who, 'ApplyApp')
+  const hindrance = whyForbidden(who, 'ApplyApp')
   const kinds = value.appKinds.filter(({ forTenants }) => forTenants || who?.tenant === undefined)
   return (
     <>
@@ -72,15 +75,15 @@ export function OrderApp() {
 }
 
 /** Edits an app. Its spec may contain passwords, so it is fetched only on demand. */
-export function ChangeApp({ of }: { readonly of: App }) {
-  const hindrance = whyNot(useIdentity().value, 'ApplyApp')
+export function EditAppButton({ of }: { readonly of: App }) {
+  const hindrance = whyForbidden(useIdentity().value, 'ApplyApp')
   const load = async (): Promise<Form<App>> => {
-    const named = appNamed(of)
+    const named = appRequestFields(of)
     const [{ app }, { appKind }] = await Promise.all([
-      ask(getApp, { ...named, withSpec: true }),
-      ask(getAppKind, { kind: named.kind }),
+      callApi(getApp, { ...named, withSpec: true }),
+      callApi(getAppKind, { kind: named.kind }),
     ])
-    return { action: changeOf(appKind!), row: app! }
+    return { action: editAppAction(appKind!), row: app! }
   }
   return (
     <button

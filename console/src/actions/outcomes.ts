@@ -1,5 +1,5 @@
 /** Runs an action on many resources and collects each outcome. */
-import { Refusal } from '@keelson/shared/web'
+import { ApiCallError } from '@keelson/shared/web'
 import type { Named } from '../data/index.ts'
 import type { Action, Outcome, RunContext, Values } from './action.ts'
 
@@ -36,7 +36,7 @@ async function outcomeOf<Row extends Named>(
   try {
     return { row, isWell: true, words: await action.run(row, values, dryRun, context), lines: [] }
   } catch (error) {
-    const lines = error instanceof Refusal ? error.lines : []
+    const lines = error instanceof ApiCallError ? error.lines : []
     return { row, isWell: false, words: error instanceof Error ? error.message : '', lines }
   }
 }

@@ -7,7 +7,7 @@ import {
   scopeOf,
 } from '@keelson/shared/model'
 import {
-  ask,
+  callApi,
   createStoragePool,
   deleteStoragePool,
   listDisks,
@@ -15,7 +15,7 @@ import {
   revealRecoveryKey,
   unlockStoragePool,
 } from '@keelson/shared/web'
-import { useAnswer } from '../data/index.ts'
+import { useQuery } from '../data/index.ts'
 import { bytes } from '../format.ts'
 import { cli, linesOf, nameField, optionOf, type UseOptions, type Values } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
@@ -28,7 +28,7 @@ export const poolRequest = (id: string): { readonly node: string; readonly name:
 })
 
 const useFreeDisks: UseOptions = ({ node }) =>
-  useAnswer(listDisks, node ? { node } : undefined, { on: ['inventory', 'pool'] })
+  useQuery(listDisks, node ? { node } : undefined, { on: ['inventory', 'pool'] })
     .value?.disks.filter(({ disk, pool }) => disk.usage === 'FREE' && pool === '')
     .map(({ disk }) =>
       optionOf(
@@ -113,7 +113,7 @@ export const CREATE_POOL: Action<Managed> = {
     })
     const encryption = unlocking ? { tpm: unlocking === 'TPM', tang: servers } : undefined
     const spec = { node, kind, path, disks: linesOf(disks), encryption }
-    const { diskPlans } = await ask(createStoragePool, { name, spec, dryRun })
+    const { diskPlans } = await callApi(createStoragePool, { name, spec, dryRun })
     const unusable = diskPlans.find(({ problem }) => problem)
     if (unusable) throw new Error(`${unusable.disk}: ${unusable.problem}`)
     const plans = diskPlans.map(({ action, disk }) => `${disk} ${action}`).join('; ')
@@ -132,7 +132,10 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     method: 'RevealRecoveryKey',
     commandOf: ({ meta }) => cli('pool recovery-key', [meta.name]),
     async run({ meta }, _, dryRun, { onSecret }) {
-      const { recoveryKey } = await ask(revealRecoveryKey, { ...poolRequest(meta.name), dryRun })
+      const { recoveryKey } = await callApi(revealRecoveryKey, {
+        ...poolRequest(meta.name),
+        dryRun,
+      })
       if (!dryRun) onSecret?.(recoveryKey)
       return 'The key is shown only once. Save it outside the cluster.'
     },
@@ -148,7 +151,7 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     ],
     commandOf: ({ meta }) => cli('pool unlock', [meta.name], { 'key-file': 'recovery.key' }),
     async run({ meta }, { key = '' }, dryRun) {
-      await ask(unlockStoragePool, { ...poolRequest(meta.name), recoveryKey: key, dryRun })
+      await callApi(unlockStoragePool, { ...poolRequest(meta.name), recoveryKey: key, dryRun })
       return 'stays unlocked until its node reboots'
     },
   },
@@ -159,7 +162,7 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     method: 'RestoreStoragePool',
     commandOf: ({ meta }) => cli('pool restore', [meta.name]),
     async run({ meta }, _, dryRun) {
-      await ask(restoreStoragePool, { ...poolRequest(meta.name), dryRun })
+      await callApi(restoreStoragePool, { ...poolRequest(meta.name), dryRun })
       return 'accepts new replicas'
     },
   },
@@ -169,7 +172,7 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     method: 'DeleteStoragePool',
     commandOf: ({ meta }) => cli('pool delete', [meta.name]),
     async run({ meta }, _, dryRun) {
-      await ask(deleteStoragePool, { ...poolRequest(meta.name), dryRun })
+      await callApi(deleteStoragePool, { ...poolRequest(meta.name), dryRun })
       return 'holds no replicas or snapshots'
     },
   },

@@ -1,5 +1,5 @@
 /** Deletion protection for VMs and volumes. */
-import { ask, protectVirtualMachine, protectVolume } from '@keelson/shared/web'
+import { callApi, protectVirtualMachine, protectVolume } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 
@@ -17,7 +17,9 @@ export function protectionActions(kind: 'vm' | 'volume'): readonly Action<Protec
     commandOf: ({ meta }) => cli(`${kind} ${enabled ? 'protect' : 'unprotect'}`, [meta.name]),
     async run({ meta: { name } }, _, dryRun) {
       const request = { name, enabled, dryRun }
-      await (kind === 'vm' ? ask(protectVirtualMachine, request) : ask(protectVolume, request))
+      await (kind === 'vm'
+        ? callApi(protectVirtualMachine, request)
+        : callApi(protectVolume, request))
       return enabled ? 'cannot be deleted until it is unprotected' : 'can be deleted'
     },
   }))

@@ -1,23 +1,23 @@
 /** The remaining quota of a form's tenant. */
 import { getTenant } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { useAnswer } from '../data/index.ts'
-import { bytes, many } from '../format.ts'
+import { useQuery } from '../data/index.ts'
+import { bytes, countWithNoun } from '../format.ts'
 import { useOwner, type Values } from '../forms/index.ts'
 
 export function RemainingQuota({ values }: { readonly values: Values }): JSX.Element | null {
   const name = useOwner(values)
   const on = ['tenant', 'vm', 'volume', 'image', 'router']
-  const tenant = useAnswer(getTenant, name ? { name } : undefined, { on }).value?.tenant
+  const tenant = useQuery(getTenant, name ? { name } : undefined, { on }).value?.tenant
   if (!tenant) return null
   const { cpuMillis, memoryBytes, outsideAddresses, storageBytes, virtualMachines } =
     tenant.status.available
   const amounts = [
-    cpuMillis !== undefined && many(cpuMillis / 1000, 'vCPU'),
+    cpuMillis !== undefined && countWithNoun(cpuMillis / 1000, 'vCPU'),
     memoryBytes !== undefined && `${bytes(memoryBytes)} memory`,
     storageBytes !== undefined && `${bytes(storageBytes)} storage`,
-    virtualMachines !== undefined && many(virtualMachines, 'VM'),
-    outsideAddresses !== undefined && many(outsideAddresses, 'external IP'),
+    virtualMachines !== undefined && countWithNoun(virtualMachines, 'VM'),
+    outsideAddresses !== undefined && countWithNoun(outsideAddresses, 'external IP'),
   ]
   return <p class="dim">Remaining quota: {amounts.filter(Boolean).join(', ') || 'unlimited'}</p>
 }

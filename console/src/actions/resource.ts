@@ -1,6 +1,6 @@
 /** Create, edit and delete actions for resources that consist of a name and a spec. */
 import { qualifiedName } from '@keelson/shared/model'
-import { ask, type Method } from '@keelson/shared/web'
+import { callApi, type Method } from '@keelson/shared/web'
 import {
   applyCommand,
   cli,
@@ -64,7 +64,7 @@ export function createAction<Row extends Stored, Response>(
     async run(_, values, dryRun) {
       const { name = '', tenant } = values
       const request = { name, spec: form.specOf(values), dryRun, ...(tenant && { tenant }) }
-      return `${name}: ${form.describe(form.rowOf(await ask(form.create, request))!)}`
+      return `${name}: ${form.describe(form.rowOf(await callApi(form.create, request))!)}`
     },
   }
 }
@@ -89,10 +89,10 @@ export function editAction<Row extends Stored, Response>(
       ),
     run(row, values, dryRun) {
       const { name } = row.meta
-      const read = () => ask(form.get, { name }).then(form.rowOf)
+      const read = () => callApi(form.get, { name }).then(form.rowOf)
       return writeIfUnchanged(form.noun, row, read, async (expectedResourceVersion) => {
         const request = { name, spec: form.specOf(values, row), expectedResourceVersion, dryRun }
-        return `${name}: ${form.describe(form.rowOf(await ask(form.update, request))!)}`
+        return `${name}: ${form.describe(form.rowOf(await callApi(form.update, request))!)}`
       })
     },
   }
@@ -110,7 +110,7 @@ export function deleteAction<Row extends Managed>(
     method: methodName(method),
     commandOf: ({ meta }) => cli(`${command} delete`, [meta.name]),
     async run(row, _, dryRun) {
-      await ask(method, { name: row.meta.name, dryRun })
+      await callApi(method, { name: row.meta.name, dryRun })
       return effectOf(row)
     },
   }

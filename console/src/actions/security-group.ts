@@ -13,8 +13,8 @@ import {
   listSecurityGroups,
   updateSecurityGroup,
 } from '@keelson/shared/web'
-import { useAnswer } from '../data/index.ts'
-import { many } from '../format.ts'
+import { useQuery } from '../data/index.ts'
+import { countWithNoun } from '../format.ts'
 import {
   type Field,
   linesOf,
@@ -147,7 +147,7 @@ const FORM: ResourceForm<SecurityGroup, GetSecurityGroupResponse> = {
   }),
   describe({ spec: { machineSelector, rules } }) {
     const members = machineSelector ? `VMs with ${machineSelector}` : 'all VMs of the tenant'
-    return `${many(rules.length, 'rule')} for ${members}`
+    return `${countWithNoun(rules.length, 'rule')} for ${members}`
   },
 }
 
@@ -161,13 +161,13 @@ export const SECURITY_GROUP_ACTIONS: readonly Action<SecurityGroup>[] = [
     'security-group',
     deleteSecurityGroup,
     ({ status }: SecurityGroup) =>
-      `no longer applies to ${many(status.machineCount, 'VM')}; a VM without a group accepts all traffic`,
+      `no longer applies to ${countWithNoun(status.machineCount, 'VM')}; a VM without a group accepts all traffic`,
   ),
 ]
 
 /** The tenant's security groups. */
 export const useSecurityGroups = (values: Values): readonly SecurityGroup[] | undefined =>
-  useAnswer(listSecurityGroups, useOwnedQuery(values), { on: ['securityGroup'] }).value
+  useQuery(listSecurityGroups, useOwnedQuery(values), { on: ['securityGroup'] }).value
     ?.securityGroups
 
 const useGroupOptions: UseOptions = (values) =>

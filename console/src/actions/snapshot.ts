@@ -1,6 +1,6 @@
 /** Actions on volume snapshots. */
 import { localName, type Snapshot } from '@keelson/shared/model'
-import { ask, deleteSnapshot, restoreSnapshot, rollbackSnapshot } from '@keelson/shared/web'
+import { callApi, deleteSnapshot, restoreSnapshot, rollbackSnapshot } from '@keelson/shared/web'
 import { bytes } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
@@ -22,7 +22,7 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
       },
     ],
     async run({ meta, status }, { volume = '' }, dryRun) {
-      await ask(restoreSnapshot, { snapshot: meta.name, volume, dryRun })
+      await callApi(restoreSnapshot, { snapshot: meta.name, volume, dryRun })
       return `new volume ${volume}, ${bytes(status.sizeBytes)}`
     },
   },
@@ -33,7 +33,7 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     commandOf: ({ meta }) => cli('snapshot rollback', [meta.name]),
     loses: true,
     async run({ meta, spec }, _, dryRun) {
-      await ask(rollbackSnapshot, { snapshot: meta.name, dryRun })
+      await callApi(rollbackSnapshot, { snapshot: meta.name, dryRun })
       return `data written to ${spec.volume} after the snapshot is lost`
     },
   },
@@ -44,7 +44,7 @@ export const SNAPSHOT_ACTIONS: readonly Action<Snapshot>[] = [
     commandOf: ({ meta }) => cli('snapshot delete', [meta.name]),
     loses: true,
     async run({ meta }, _, dryRun) {
-      await ask(deleteSnapshot, { name: meta.name, dryRun })
+      await callApi(deleteSnapshot, { name: meta.name, dryRun })
       return 'permanently deleted'
     },
   },

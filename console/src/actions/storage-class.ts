@@ -7,7 +7,7 @@ import {
   getStorageClass,
   updateStorageClass,
 } from '@keelson/shared/web'
-import { many } from '../format.ts'
+import { countWithNoun } from '../format.ts'
 import { sizeValue } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 import { createAction, deleteAction, editAction, type ResourceForm } from './resource.ts'
@@ -118,7 +118,7 @@ const FORM: ResourceForm<StorageClass, GetStorageClassResponse> = {
         ? { iops: Number(iops), bytesPerSecond: parseSize(bandwidth || '0') }
         : null,
   }),
-  describe: ({ spec }) => `new volumes get ${many(spec.replicas, 'replica')}`,
+  describe: ({ spec }) => `new volumes get ${countWithNoun(spec.replicas, 'replica')}`,
 }
 
 /** Creates a storage class. */

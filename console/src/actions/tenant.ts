@@ -1,6 +1,6 @@
 /** Actions on tenants. */
 import type { Tenant } from '@keelson/shared/model'
-import { ask, deleteTenant, updateTenant } from '@keelson/shared/web'
+import { callApi, deleteTenant, updateTenant } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { quotaFields, quotaWith } from './quota.ts'
@@ -22,7 +22,12 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
     async run({ meta, spec }, values, dryRun) {
       const changed = { ...spec, quota: quotaWith(spec.quota, values) }
       const expectedResourceVersion = meta.resourceVersion
-      await ask(updateTenant, { name: meta.name, spec: changed, expectedResourceVersion, dryRun })
+      await callApi(updateTenant, {
+        name: meta.name,
+        spec: changed,
+        expectedResourceVersion,
+        dryRun,
+      })
       return "fits within the parent's quota; existing resources are kept"
     },
   },
@@ -33,7 +38,7 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
     commandOf: ({ meta }) => cli('tenant delete', [meta.name]),
     isElsewhere: true,
     async run({ meta }, _, dryRun) {
-      await ask(deleteTenant, { name: meta.name, dryRun })
+      await callApi(deleteTenant, { name: meta.name, dryRun })
       return 'owns nothing'
     },
   },

@@ -1,7 +1,7 @@
 /** Actions on user and join tokens. */
 import type { Role, UserToken } from '@keelson/shared/model'
 import {
-  ask,
+  callApi,
   createJoinToken,
   createUserToken,
   deleteJoinToken,
@@ -42,7 +42,7 @@ export const CREATE_TOKEN: Action<Managed> = {
   async run(_, { days, role, tenant = '', user = '' }, dryRun, { onSecret }) {
     const validForSeconds = Number(days) * DAY_SECONDS
     const request = { user, role: role as Role, tenant, validForSeconds, dryRun }
-    const { token } = await ask(createUserToken, request)
+    const { token } = await callApi(createUserToken, request)
     onSecret?.(token)
     return `${user}: ${role} of ${tenant ? `tenant ${tenant}` : 'the whole cluster'}. ${SHOWN_ONCE}`
   },
@@ -55,7 +55,7 @@ export const REVOKE_TOKEN: Action<Managed & UserToken> = {
   method: 'DeleteUserToken',
   commandOf: ({ id }) => cli('cluster token delete', [id]),
   async run({ id, user }, _, dryRun) {
-    await ask(deleteUserToken, { id, dryRun })
+    await callApi(deleteUserToken, { id, dryRun })
     return `stops working for ${user}, and its browser sessions end`
   },
 }
@@ -68,7 +68,7 @@ export const CREATE_JOIN_TOKEN: Action<Managed> = {
   fieldsOf: () => [{ name: 'node', label: 'Node name', kind: 'text', placeholder: 'Any' }],
   commandOf: (_, { node }) => cli('cluster join-token create', [], { node, uses: '1' }),
   async run(_, { node = '' }, dryRun, { onSecret }) {
-    const { token } = await ask(createJoinToken, { node, uses: 1, dryRun })
+    const { token } = await callApi(createJoinToken, { node, uses: 1, dryRun })
     onSecret?.(token)
     return `One node can join within an hour, with keelson-agent run --server HOST:PORT --join-token-file FILE. ${SHOWN_ONCE}`
   },
@@ -81,7 +81,7 @@ export const REVOKE_JOIN_TOKEN: Action<Managed> = {
   method: 'DeleteJoinToken',
   commandOf: ({ meta }) => cli('cluster join-token delete', [meta.name]),
   async run({ meta }, _, dryRun) {
-    await ask(deleteJoinToken, { id: meta.name, dryRun })
+    await callApi(deleteJoinToken, { id: meta.name, dryRun })
     return 'admits no more nodes; nodes that have joined stay'
   },
 }

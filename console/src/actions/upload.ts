@@ -1,5 +1,5 @@
 /** Uploads an image file in chunks. */
-import { ask, CODE, Refusal, uploadImageFile } from '@keelson/shared/web'
+import { ApiCallError, CODE, callApi, uploadImageFile } from '@keelson/shared/web'
 import type { RunContext } from './action.ts'
 
 const CHUNK_BYTES = 512 * 1024
@@ -33,12 +33,12 @@ export async function uploadFile(
     const data = await readBase64(file.slice(offsetBytes, offsetBytes + CHUNK_BYTES))
     const request = { uploadId, tenant, sizeBytes: file.size, offsetBytes, data }
     try {
-      const { receivedBytes, sha256 } = await ask(uploadImageFile, request, signal)
+      const { receivedBytes, sha256 } = await callApi(uploadImageFile, request, signal)
       if (sha256) return sha256
       offsetBytes = receivedBytes
       retries = 0
     } catch (error) {
-      const isUnreachable = error instanceof Refusal && error.code === CODE.unavailable
+      const isUnreachable = error instanceof ApiCallError && error.code === CODE.unavailable
       if (!isUnreachable || ++retries > MAX_RETRIES) throw error
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS))
     }

@@ -1,6 +1,6 @@
 /** Adds an empty disk to a VM in two calls, because an update cannot create volumes. */
 import { localName, qualifiedName, type VirtualMachine } from '@keelson/shared/model'
-import { ask, CODE, createVolume, getVolume, Refusal } from '@keelson/shared/web'
+import { ApiCallError, CODE, callApi, createVolume, getVolume } from '@keelson/shared/web'
 import { applyCommand, type Values } from '../forms/index.ts'
 import type { Action } from './action.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
@@ -28,9 +28,9 @@ function plan({ meta, status }: VirtualMachine, values: Values) {
 /** CreateVolume is idempotent, and would return a detached disk with its old data. */
 async function refuseExisting(name: string): Promise<void> {
   try {
-    await ask(getVolume, { name })
+    await callApi(getVolume, { name })
   } catch (error) {
-    if (error instanceof Refusal && error.code === CODE.notFound) return
+    if (error instanceof ApiCallError && error.code === CODE.notFound) return
     throw error
   }
   throw new Error(`volume ${name} already exists; attach it, or choose another name`)
@@ -56,7 +56,7 @@ export const ADD_DISK: Action<VirtualMachine> = {
   async run(vm, values, dryRun, context) {
     const { attach, create } = plan(vm, values)
     await refuseExisting(attach.volume)
-    await ask(createVolume, { ...create, dryRun })
+    await callApi(createVolume, { ...create, dryRun })
     try {
       if (!dryRun) await ATTACH_VOLUME.run(vm, attach, false, context)
     } catch (cause) {

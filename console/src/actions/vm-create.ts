@@ -1,6 +1,6 @@
 /** The form that creates a VM with its disks, interfaces and floating IP. */
 import { qualifiedName } from '@keelson/shared/model'
-import { ask, createVirtualMachine, getImage, getRouter } from '@keelson/shared/web'
+import { callApi, createVirtualMachine, getImage, getRouter } from '@keelson/shared/web'
 import {
   applyCommand,
   type Field,
@@ -182,7 +182,7 @@ async function disksOf(values: Values): Promise<readonly object[]> {
   const disks = [disk('root', values, source === 'image' ? { image } : {})]
   if (source === 'iso') {
     // Second in the boot order: the installer runs only while the boot disk is empty.
-    const sizeBytes = (await ask(getImage, { name: image })).image?.status.sizeBytes ?? 0
+    const sizeBytes = (await callApi(getImage, { name: image })).image?.status.sizeBytes ?? 0
     const size = String(Math.max(sizeBytes, MIB))
     disks.push({ ...disk('cdrom', { size }, { image }), bus: 'Sata', readOnly: true })
   }
@@ -224,13 +224,13 @@ const floatingIpOf = ({ name = '', router = '', tenant }: Values): FloatingIpCha
 
 /** The router's own dry run needs the VM to exist. */
 async function checkRouter({ networks, router: name = '' }: Values): Promise<void> {
-  const routed = (await ask(getRouter, { name })).router?.spec.networks ?? []
+  const routed = (await callApi(getRouter, { name })).router?.spec.networks ?? []
   if (!linesOf(networks).some((network) => routed.includes(network)))
     throw new Error(`router ${name} needs the VM on one of its networks: ${routed.join(', ')}`)
 }
 
 /** Creates a VM. */
-export const CREATE_MACHINE: Action<Managed> = {
+export const CREATE_VM: Action<Managed> = {
   title: 'New VM',
   done: 'created',
   method: 'CreateVirtualMachine',
@@ -246,7 +246,7 @@ export const CREATE_MACHINE: Action<Managed> = {
   async run(_, values, dryRun) {
     const { name, router } = values
     if (router) await checkRouter(values)
-    const { placementReport, migrationWarning } = await ask(createVirtualMachine, {
+    const { placementReport, migrationWarning } = await callApi(createVirtualMachine, {
       ...(await requestOf(values)),
       dryRun,
     })

@@ -1,6 +1,6 @@
 /** Actions that change a VM's size, disks and interfaces. */
 import { checkName, type VirtualMachine, type VirtualMachineInterface } from '@keelson/shared/model'
-import { ask, askJson, getVirtualMachine, updateVirtualMachine } from '@keelson/shared/web'
+import { callApi, callApiJson, getVirtualMachine, updateVirtualMachine } from '@keelson/shared/web'
 import {
   applyCommand,
   cli,
@@ -59,8 +59,9 @@ function specAction({ describe, patch, ...action }: SpecEdit): Action<VirtualMac
     ...action,
     async run({ meta: { name } }, values, dryRun) {
       await retryOnConflict(async () => {
-        const { meta, spec } = (await askJson<VmJson>(getVirtualMachine, { name })).virtualMachine
-        await ask(updateVirtualMachine, {
+        const { meta, spec } = (await callApiJson<VmJson>(getVirtualMachine, { name }))
+          .virtualMachine
+        await callApi(updateVirtualMachine, {
           name,
           spec: { ...spec, ...patch(spec, values) },
           expectedResourceVersion: Number(meta.resourceVersion),

@@ -1,7 +1,7 @@
 /** Starts, stops and restarts VMs. */
 import type { RunPolicy, VirtualMachine } from '@keelson/shared/model'
 import {
-  ask,
+  callApi,
   getVirtualMachine,
   powerVirtualMachine,
   updateVirtualMachine,
@@ -22,10 +22,11 @@ function powerAction(
     ...(runPolicy && { isElsewhere: true }),
     commandOf: ({ meta }) => cli(`vm ${action.toLowerCase()}`, [meta.name]),
     async run({ meta: { name } }, _, dryRun) {
-      const { spec, status } = (await ask(getVirtualMachine, { name })).virtualMachine!
+      const { spec, status } = (await callApi(getVirtualMachine, { name })).virtualMachine!
       const isManual = spec.runPolicy === 'Manual' && status.engine?.name === 'libvirt'
-      if (runPolicy && !isManual) await ask(updateVirtualMachine, { name, runPolicy, dryRun })
-      else await ask(powerVirtualMachine, { name, action, seenStarts: status.starts ?? 0, dryRun })
+      if (runPolicy && !isManual) await callApi(updateVirtualMachine, { name, runPolicy, dryRun })
+      else
+        await callApi(powerVirtualMachine, { name, action, seenStarts: status.starts ?? 0, dryRun })
       return effect
     },
   }

@@ -6,13 +6,13 @@ import {
   type VmSnapshot,
 } from '@keelson/shared/model'
 import {
-  ask,
+  callApi,
   cloneVirtualMachine,
   createVmSnapshot,
   deleteVmSnapshot,
   rollbackVirtualMachine,
 } from '@keelson/shared/web'
-import { many, moment } from '../format.ts'
+import { countWithNoun, formatDateTime } from '../format.ts'
 import { cli, linesOf, nameField } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
 import { formatLabels, withMembership } from './label-changes.ts'
@@ -34,8 +34,12 @@ export const SNAPSHOT_VM: Action<VirtualMachine> = {
   ],
   commandOf: ({ meta }, { name = '' }) => cli('vm snapshot create', [meta.name, name]),
   async run({ meta }, { name = '' }, dryRun) {
-    const { vmSnapshot } = await ask(createVmSnapshot, { name, virtualMachine: meta.name, dryRun })
-    return `${name}: ${many(vmSnapshot?.status.disks.length ?? 0, 'disk')} of ${meta.name} at one point in time`
+    const { vmSnapshot } = await callApi(createVmSnapshot, {
+      name,
+      virtualMachine: meta.name,
+      dryRun,
+    })
+    return `${name}: ${countWithNoun(vmSnapshot?.status.disks.length ?? 0, 'disk')} of ${meta.name} at one point in time`
   },
 }
 
@@ -69,7 +73,7 @@ function cloneAction<Row extends Managed>(sourceOf: (row: Row) => CloneSource): 
     },
     async run(row, { groups, name = '', start }, dryRun) {
       const labels = withMembership({}, linesOf(groups))
-      await ask(cloneVirtualMachine, {
+      await callApi(cloneVirtualMachine, {
         ...sourceOf(row),
         name,
         labels,
@@ -104,13 +108,13 @@ export const VM_SNAPSHOT_ACTIONS: readonly Action<VmSnapshot>[] = [
     commandOf: ({ meta, spec }, { restart }) =>
       cli('vm rollback', [spec.virtualMachine, meta.name], { restart: restart === 'yes' }),
     async run({ meta, spec }, { restart }, dryRun) {
-      await ask(rollbackVirtualMachine, {
+      await callApi(rollbackVirtualMachine, {
         name: spec.virtualMachine,
         snapshot: meta.name,
         restart: restart === 'yes',
         dryRun,
       })
-      return `${meta.name}: data that ${spec.virtualMachine} wrote after ${moment(meta.createdAt)} UTC is lost`
+      return `${meta.name}: data that ${spec.virtualMachine} wrote after ${formatDateTime(meta.createdAt)} UTC is lost`
     },
   },
   cloneAction(({ meta, spec }: VmSnapshot) => ({

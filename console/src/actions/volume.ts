@@ -9,8 +9,8 @@ import {
 } from '@keelson/shared/model'
 import {
   addReplica,
-  ask,
   attachVolume,
+  callApi,
   cloneVolume,
   createSnapshot,
   deleteVolume,
@@ -21,24 +21,24 @@ import {
   resolveSplitBrain,
   verifyVolume,
 } from '@keelson/shared/web'
-import { bytes, many } from '../format.ts'
+import { bytes, countWithNoun } from '../format.ts'
 import { cli } from '../forms/index.ts'
 import type { Action, Field } from './action.ts'
 import { IMAGE_FROM_VOLUME } from './image.ts'
 import { protectionActions } from './protection.ts'
 
-const hostsOf = ({ status }: Volume) => status.replicas.map(({ node }) => node)
+const nodesOf = ({ status }: Volume) => status.replicas.map(({ node }) => node)
 
 /** A node on which all of the volumes have a replica. */
-const sharedHost =
+const sharedNode =
   (name: string, label: string) =>
   (volumes: readonly Volume[]): Field => {
-    const [first, ...more] = volumes.map(hostsOf)
-    const options = (first ?? []).filter((host) => more.every((hosts) => hosts.includes(host)))
+    const [first, ...more] = volumes.map(nodesOf)
+    const options = (first ?? []).filter((node) => more.every((nodes) => nodes.includes(node)))
     const hint = options.length === 0 ? 'No node has a replica of all the selected volumes.' : ''
     return { name, label, kind: 'choice', options, initial: options[0] ?? '', hint }
   }
-const toHost: Field = {
+const toNode: Field = {
   name: 'to',
   label: 'To node',
   kind: 'host',
@@ -68,7 +68,7 @@ const snapshot: Action<Volume> = {
   ],
   async run({ meta }, { end = '' }, dryRun) {
     const name = nameWith(meta.name, end)
-    await ask(createSnapshot, { name, volume: meta.name, dryRun })
+    await callApi(createSnapshot, { name, volume: meta.name, dryRun })
     return `snapshot ${name}`
   },
 }
@@ -86,7 +86,7 @@ export const GROW_VOLUME: Action<Volume> = {
   },
   async run({ meta, spec }, { size = '' }, dryRun) {
     const sizeBytes = parseSize(size)
-    await ask(resizeVolume, { name: meta.name, sizeBytes, dryRun })
+    await callApi(resizeVolume, { name: meta.name, sizeBytes, dryRun })
     return `from ${bytes(spec.sizeBytes)} to ${bytes(sizeBytes)}`
   },
 }
@@ -96,7 +96,7 @@ const move: Action<Volume> = {
   done: 'moves',
   method: 'MoveReplica',
   commandOf: ({ meta }, { from, to }) => cli('volume move', [meta.name], { from, to }),
-  fieldsOf: (volumes) => [sharedHost('from', 'Replica on')(volumes), toHost],
+  fieldsOf: (volumes) => [sharedNode('from', 'Replica on')(volumes), toNode],
   async run({ meta }, { from = '', to = '' }, dryRun) {
     const question = {
       volume: meta.name,
@@ -105,7 +105,7 @@ const move: Action<Volume> = {
       dryRun,
       requireDetached: true,
     }
-    const { placementReport } = await ask(moveReplica, question)
+    const { placementReport } = await callApi(moveReplica, question)
     return place(placementReport, `away from ${from}`)
   },
 }
@@ -115,9 +115,9 @@ const addCopy: Action<Volume> = {
   done: 'gets a replica',
   method: 'AddReplica',
   commandOf: ({ meta }, { to }) => cli('volume replica add', [meta.name], { node: to }),
-  fieldsOf: () => [toHost],
+  fieldsOf: () => [toNode],
   async run({ meta }, { to = '' }, dryRun) {
-    const { placementReport } = await ask(addReplica, { volume: meta.name, node: to, dryRun })
+    const { placementReport } = await callApi(addReplica, { volume: meta.name, node: to, dryRun })
     return place(placementReport, 'one more replica')
   },
 }
@@ -127,9 +127,9 @@ const removeCopy: Action<Volume> = {
   done: 'has one replica fewer',
   method: 'RemoveReplica',
   commandOf: ({ meta }, { node }) => cli('volume replica remove', [meta.name], { node }),
-  fieldsOf: (volumes) => [sharedHost('node', 'Replica on')(volumes)],
+  fieldsOf: (volumes) => [sharedNode('node', 'Replica on')(volumes)],
   async run({ meta }, { node = '' }, dryRun) {
-    await ask(removeReplica, { volume: meta.name, node, dryRun })
+    await callApi(removeReplica, { volume: meta.name, node, dryRun })
     return `removes the replica on ${node}`
   },
 }
@@ -144,11 +144,11 @@ const attach: Action<Volume> = {
       name: 'node',
       label: 'To node',
       kind: 'host',
-      initial: volume ? (hostsOf(volume)[0] ?? '') : '',
+      initial: volume ? (nodesOf(volume)[0] ?? '') : '',
     },
   ],
   async run({ meta }, { node = '' }, dryRun) {
-    await ask(attachVolume, { volume: meta.name, node, dryRun })
+    await callApi(attachVolume, { volume: meta.name, node, dryRun })
     return `becomes writable on ${node}`
   },
 }
@@ -159,7 +159,7 @@ const detach: Action<Volume> = {
   method: 'DetachVolume',
   commandOf: ({ meta }) => cli('volume detach', [meta.name]),
   async run({ meta, status: { attachments = [] } }, _, dryRun) {
-    await ask(detachVolume, { volume: meta.name, dryRun })
+    await callApi(detachVolume, { volume: meta.name, dryRun })
     return attachments.length === 0
       ? 'is not attached'
       : `no longer used on ${attachments.map(({ node }) => node).join(', ')}`
@@ -172,7 +172,7 @@ const verify: Action<Volume> = {
   method: 'VerifyVolume',
   commandOf: ({ meta }) => cli('volume verify', [meta.name]),
   async run({ meta, spec }, _, dryRun) {
-    await ask(verifyVolume, { volume: meta.name, dryRun })
+    await callApi(verifyVolume, { volume: meta.name, dryRun })
     return `reads all ${bytes(spec.sizeBytes)} of each replica, changes nothing`
   },
 }
@@ -184,9 +184,9 @@ const resolve: Action<Volume> = {
   commandOf: ({ meta }, { node }) => cli('volume resolve', [meta.name], { discard: node }),
   loses: true,
   isForOne: true,
-  fieldsOf: (volumes) => [sharedHost('node', 'Discard the changes of')(volumes)],
+  fieldsOf: (volumes) => [sharedNode('node', 'Discard the changes of')(volumes)],
   async run({ meta }, { node = '' }, dryRun) {
-    await ask(resolveSplitBrain, { volume: meta.name, discardNode: node, dryRun })
+    await callApi(resolveSplitBrain, { volume: meta.name, discardNode: node, dryRun })
     return `data written on ${node} since the split is lost`
   },
 }
@@ -206,7 +206,7 @@ const clone: Action<Volume> = {
     },
   ],
   async run({ meta, spec }, { name = '' }, dryRun) {
-    await ask(cloneVolume, { volume: meta.name, name, dryRun })
+    await callApi(cloneVolume, { volume: meta.name, name, dryRun })
     return `${name}, ${bytes(spec.sizeBytes)}`
   },
 }
@@ -218,9 +218,9 @@ const remove: Action<Volume> = {
   commandOf: ({ meta }) => cli('volume delete', [meta.name]),
   loses: true,
   async run({ meta, spec, status }, _, dryRun) {
-    await ask(deleteVolume, { name: meta.name, dryRun })
+    await callApi(deleteVolume, { name: meta.name, dryRun })
     const copies = status.replicas.filter(isDiskful).length
-    return `${bytes(spec.sizeBytes)} with ${many(copies, 'replica')}, permanently deleted`
+    return `${bytes(spec.sizeBytes)} with ${countWithNoun(copies, 'replica')}, permanently deleted`
   },
 }
 

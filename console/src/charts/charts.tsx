@@ -2,11 +2,11 @@
 import type { Event, ReadingSeries } from '@keelson/shared/model'
 import { getResourceReadings } from '@keelson/shared/web'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { currentAddress, setQuery } from '../address.ts'
-import { useAnswer, useEvents } from '../data/index.ts'
-import { clock, moment, words } from '../format.ts'
-import { Answered, Section } from '../parts/index.ts'
-import { type Measured, measuredOf, type Subject } from './measured.ts'
+import { currentRoute, setQuery } from '../address.ts'
+import { useEvents, useQuery } from '../data/index.ts'
+import { clock, formatDateTime, humanizeName } from '../format.ts'
+import { QueryView, Section } from '../parts/index.ts'
+import { type ChartDefinition, chartDefinitionsOf, type Subject } from './measured.ts'
 import type { Plot } from './plot.ts'
 
 interface Period {
@@ -29,7 +29,7 @@ const MOST_EVENTS = 100
  * things.
  */
 export function Charts({ of: subjects }: { readonly of: readonly Subject[] }) {
-  const word = currentAddress().query.get('period')
+  const word = currentRoute().query.get('period')
   const period = PERIODS.find((one) => one.word === word) ?? HOUR
   const names = subjects.map(({ kind, name }) => `${kind}/${name}`)
   const events = useEvents(MOST_EVENTS, ...names)
@@ -54,25 +54,25 @@ export function Charts({ of: subjects }: { readonly of: readonly Subject[] }) {
     >
       <div class="charts">
         {subjects.map((subject, index) => (
-          <Readings key={names[index]} of={subject} events={events} period={period} />
+          <Metrics key={names[index]} of={subject} events={events} period={period} />
         ))}
       </div>
     </Section>
   )
 }
 
-interface ReadingsProps {
+interface MetricsProps {
   readonly of: Subject
   readonly period: Period
   readonly events: readonly Event[]
 }
 
-function Readings({ events, of: subject, period }: ReadingsProps) {
+function Metrics({ events, of: subject, period }: MetricsProps) {
   const question = { ...subject, periodSeconds: period.seconds }
   const everyMs = period === HOUR ? 30_000 : 300_000
-  const answer = useAnswer(getResourceReadings, question, { everyMs })
+  const answer = useQuery(getResourceReadings, question, { everyMs })
   return (
-    <Answered of={answer}>
+    <QueryView of={answer}>
       {({ intervalSeconds, series }) => (
         <Drawn
           events={events}
@@ -83,7 +83,7 @@ function Readings({ events, of: subject, period }: ReadingsProps) {
           until={answer.at}
         />
       )}
-    </Answered>
+    </QueryView>
   )
 }
 
@@ -97,7 +97,7 @@ interface DrawnProps {
 }
 
 function Drawn({ events, intervalMs, periodMs, series, subject, until }: DrawnProps) {
-  const measured = measuredOf(subject, series)
+  const measured = chartDefinitionsOf(subject, series)
   if (measured.length === 0) return <p class="dim">No metrics for this period.</p>
   const [from, to] = [until - periodMs, until]
   const inside = events.filter(({ time }) => time >= from)
@@ -118,7 +118,7 @@ function Drawn({ events, intervalMs, periodMs, series, subject, until }: DrawnPr
 }
 
 interface ChartProps {
-  readonly of: Measured
+  readonly of: ChartDefinition
   readonly events: readonly Event[]
   readonly from: number
   readonly to: number
@@ -156,7 +156,7 @@ function Chart({ events, from, intervalMs, of, to }: ChartProps) {
   const last = of.points.at(-1)
   const shown = pointed === undefined ? last : nearest(of.points, pointed, intervalMs)
   const event = pointed === undefined ? undefined : nearest(events, pointed, 2 * intervalMs)
-  const time = to - from > 86_400_000 ? moment : clock
+  const time = to - from > 86_400_000 ? formatDateTime : clock
   const values = of.points.map(({ value }) => value)
   const label = `${title}: ${write(Math.min(...values))} to ${write(Math.max(...values))}, last ${last ? write(last.value) : '–'}`
   return (
@@ -165,7 +165,7 @@ function Chart({ events, from, intervalMs, of, to }: ChartProps) {
         <span>{title}</span>
         <b>{shown ? write(shown.value) : '–'}</b>
         {pointed !== undefined && <span class="faint">{time(pointed)}</span>}
-        {event && <span class="dim event">{words(event.reason)}</span>}
+        {event && <span class="dim event">{humanizeName(event.reason)}</span>}
       </figcaption>
       <div ref={place} role="img" aria-label={label}>
         {isLost && 'Reload the page to show this chart.'}

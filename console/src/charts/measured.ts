@@ -1,9 +1,9 @@
 /** Selects the metrics to chart, with their titles and units. */
 import type { ReadingPoint, ReadingSeries } from '@keelson/shared/model'
-import { bytes, percent, rough, watts } from '../format.ts'
+import { bytes, percent, roundedNumber, watts } from '../format.ts'
 
 /** One chart. */
-export interface Measured {
+export interface ChartDefinition {
   readonly title: string
   readonly points: readonly ReadingPoint[]
   readonly write: (value: number) => string
@@ -22,10 +22,10 @@ const rate = (value: number) => `${bytes(value)}/s`
 const celsius = (value: number) => `${Math.round(value)} °C`
 
 /** The charts, most used first. A metric without data has none. */
-export function measuredOf(
+export function chartDefinitionsOf(
   { kind, name: subject }: Subject,
   series: readonly ReadingSeries[],
-): readonly Measured[] {
+): readonly ChartDefinition[] {
   const pointsOf: PointsOf = (isWanted) =>
     series.filter(({ name }) => isWanted(name)).map(({ points }) => points)
   return KINDS[kind](pointsOf, subject).filter(({ points }) => points.length > 0)
@@ -35,22 +35,24 @@ export function measuredOf(
 type PointsOf = (isWanted: (name: string) => boolean) => readonly (readonly ReadingPoint[])[]
 
 const KINDS: Readonly<
-  Record<Subject['kind'], (pointsOf: PointsOf, name: string) => readonly Measured[]>
+  Record<Subject['kind'], (pointsOf: PointsOf, name: string) => readonly ChartDefinition[]>
 > = {
-  node: ofHost,
+  node: ofNode,
   pool: ofPool,
   volume: (pointsOf) => [amount(pointsOf, 'Written', 'allocatedBytes', bytes)],
   vm: (pointsOf) => [
     amount(pointsOf, 'Running', 'running', (value) =>
       value === 1 ? 'yes' : value === 0 ? 'no' : '',
     ),
-    amount(pointsOf, 'CPUs busy', 'used.cpuMillis', (value) => rough(value / 1_000)),
+    amount(pointsOf, 'CPUs busy', 'used.cpuMillis', (value) => roundedNumber(value / 1_000)),
     amount(pointsOf, 'Memory in use', 'used.memoryBytes', bytes),
     amount(pointsOf, 'Read from disks', 'disks.readBytesPerSecond', rate),
     amount(pointsOf, 'Written to disks', 'disks.writtenBytesPerSecond', rate),
     amount(pointsOf, 'Received', 'networks.receivedBytesPerSecond', rate),
     amount(pointsOf, 'Sent', 'networks.sentBytesPerSecond', rate),
-    amount(pointsOf, 'CPUs allocated', 'reserved.cpuMillis', (value) => rough(value / 1_000)),
+    amount(pointsOf, 'CPUs allocated', 'reserved.cpuMillis', (value) =>
+      roundedNumber(value / 1_000),
+    ),
     amount(pointsOf, 'Memory allocated', 'reserved.memoryBytes', bytes),
   ],
 }
@@ -61,11 +63,11 @@ function amount(
   title: string,
   reading: string,
   write: (value: number) => string,
-): Measured {
+): ChartDefinition {
   return { fromZero: true, points: pointsOf((name) => name === reading)[0] ?? [], title, write }
 }
 
-function ofPool(pointsOf: PointsOf, name: string): readonly Measured[] {
+function ofPool(pointsOf: PointsOf, name: string): readonly ChartDefinition[] {
   const pool = name.split('/').at(-1)
   const free = amount(pointsOf, `Written in ${pool}`, 'freeBytes', bytes)
   const total = pointsOf((reading) => reading === 'totalBytes')[0]?.at(-1)?.value ?? 0
@@ -75,12 +77,12 @@ function ofPool(pointsOf: PointsOf, name: string): readonly Measured[] {
   ]
 }
 
-function ofHost(pointsOf: PointsOf): readonly Measured[] {
+function ofNode(pointsOf: PointsOf): readonly ChartDefinition[] {
   const [total = []] = pointsOf((name) => name === 'memory.totalBytes')
   const [available = []] = pointsOf((name) => name === 'memory.availableBytes')
   const totalBytes = total.at(-1)?.value ?? 0
   return [
-    amount(pointsOf, 'Load', 'load.oneMinute', rough),
+    amount(pointsOf, 'Load', 'load.oneMinute', roundedNumber),
     {
       title: 'Memory in use',
       fromZero: true,

@@ -1,7 +1,7 @@
 /** One line over time by uPlot. Loaded only where there is a chart. */
 import type { Event, ReadingPoint } from '@keelson/shared/model'
 import uPlot from 'uplot'
-import { clock, moment } from '../format.ts'
+import { clock, formatDateTime } from '../format.ts'
 
 /** What is drawn: a time without a value stays empty. */
 export interface PlotData {
@@ -37,7 +37,7 @@ export function createPlot(place: HTMLElement, onPoint: (time: number | undefine
   }
   const write = (time: number) =>
     data && data.to - data.from > DAY_MS
-      ? moment(time * 1_000).slice(5, 10)
+      ? formatDateTime(time * 1_000).slice(5, 10)
       : clock(time * 1_000).slice(0, 5)
   const plot = new uPlot(
     {

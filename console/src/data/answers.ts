@@ -2,17 +2,17 @@
  * Live API queries. A query is refetched when the coordinator reports a change that it depends on,
  * so views stay correct after a disconnect or sleep. Only the data in view is kept.
  */
-import { askWithCost, CODE, type Method, Refusal } from '@keelson/shared/web'
+import { ApiCallError, CODE, callApiTimed, type Method } from '@keelson/shared/web'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { useRedraw } from '../redraw.ts'
 import { connection } from './connection.ts'
 
 /** The current state of a query. */
-export interface Answer<Value> {
+export interface QueryResult<Value> {
   /** The last answer; stays while it is asked again. */
   readonly value?: Value
   /** Why the last attempt failed. */
-  readonly error?: Refusal
+  readonly error?: ApiCallError
   /** When the value came. */
   readonly at: number
   /** Asks again now. */
@@ -20,16 +20,16 @@ export interface Answer<Value> {
 }
 
 /** The same result with a derived value. */
-export function answerWith<Value, Other>(
-  answer: Answer<Value>,
+export function mapQueryResult<Value, Other>(
+  answer: QueryResult<Value>,
   make: (value: Value) => Other,
-): Answer<Other> {
+): QueryResult<Other> {
   const { value, ...rest } = answer
   return value === undefined ? rest : { ...rest, value: make(value) }
 }
 
 /** When to refetch: the resource kinds, and an interval for data that is not a record. */
-export interface Dependence {
+export interface QueryDependencies {
   readonly on?: readonly string[]
   readonly everyMs?: number
   /** While a changed question is open, the answer to the one before is shown. */
@@ -41,9 +41,9 @@ export interface Dependence {
 interface Entry {
   readonly method: Method<object, unknown>
   readonly question: object
-  readonly dependence: Dependence
+  readonly dependence: QueryDependencies
   readonly listeners: Set<() => void>
-  answer: Answer<unknown>
+  answer: QueryResult<unknown>
   isAsking: boolean
   isStale: boolean
   /** Not asked before. */
@@ -68,7 +68,11 @@ const entries = new Map<string, Entry>()
 let firstCount = 0
 let firstAt = 0
 
-function entryOf(method: Method<object, unknown>, question: object, dependence: Dependence): Entry {
+function entryOf(
+  method: Method<object, unknown>,
+  question: object,
+  dependence: QueryDependencies,
+): Entry {
   const key = `${method.path} ${JSON.stringify(question)}`
   const known = entries.get(key)
   if (known) return known
@@ -87,7 +91,7 @@ function entryOf(method: Method<object, unknown>, question: object, dependence: 
   return entry
 }
 
-function tell(entry: Entry, answer: Partial<Answer<unknown>>): void {
+function tell(entry: Entry, answer: Partial<QueryResult<unknown>>): void {
   entry.answer = { ...entry.answer, ...answer }
   for (const listener of entry.listeners) listener()
 }
@@ -119,7 +123,7 @@ async function fetchAnswer(entry: Entry): Promise<void> {
   firstCount += first
   let costMs = 0
   try {
-    const asked = await askWithCost(method, question).finally(() => {
+    const asked = await callApiTimed(method, question).finally(() => {
       firstCount -= first
       if (first > 0) firstAt = Date.now()
       entry.isAsking = false
@@ -129,7 +133,8 @@ async function fetchAnswer(entry: Entry): Promise<void> {
     entry.answer = answer
     tell(entry, { value: asked.answer, at: Date.now() })
   } catch (error) {
-    const refusal = error instanceof Refusal ? error : new Refusal(CODE.invalid, String(error))
+    const refusal =
+      error instanceof ApiCallError ? error : new ApiCallError(CODE.invalid, String(error))
     tell(entry, { error: refusal })
     if (refusal.code === CODE.signedOut) connection.isSignedOut()
     if (refusal.code === CODE.unavailable) entry.isStale = true
@@ -146,16 +151,16 @@ async function fetchAnswer(entry: Entry): Promise<void> {
   } else if (entry.isStale) refresh(entry)
 }
 
-const UNASKED: Answer<never> = { at: 0, again: () => undefined }
+const UNASKED: QueryResult<never> = { at: 0, again: () => undefined }
 
 /**
  * Keeps a query's result current while the component is mounted. An undefined request is not sent.
  */
-export function useAnswer<Question extends object, Value>(
+export function useQuery<Question extends object, Value>(
   method: Method<Question, Value>,
   question: Question | undefined,
-  dependence: Dependence = {},
-): Answer<Value> {
+  dependence: QueryDependencies = {},
+): QueryResult<Value> {
   const redraw = useRedraw()
   const shown = useRef<unknown>(undefined)
   const entry = question && entryOf(method as Method<object, unknown>, question, dependence)
@@ -172,7 +177,7 @@ export function useAnswer<Question extends object, Value>(
   const { answer } = entry ?? { answer: UNASKED }
   if (answer.value !== undefined) shown.current = answer.value
   const isBridged = dependence.keepsShown && answer.value === undefined && !answer.error
-  return (isBridged ? { ...answer, value: shown.current } : answer) as Answer<Value>
+  return (isBridged ? { ...answer, value: shown.current } : answer) as QueryResult<Value>
 }
 
 function forget(entry: Entry): void {
@@ -182,7 +187,7 @@ function forget(entry: Entry): void {
 }
 
 /** Invalidates the queries that depend on these kinds; undefined means all. */
-export function changed(kinds?: readonly string[]): void {
+export function invalidateQueries(kinds?: readonly string[]): void {
   for (const entry of entries.values()) {
     if (kinds && !entry.dependence.on?.some((kind) => kinds.includes(kind))) continue
     entry.isStale = true
@@ -191,9 +196,9 @@ export function changed(kinds?: readonly string[]): void {
 }
 
 /** Refetches at once after an action, regardless of throttling. */
-export function askAgain(): void {
+export function refetchQueries(): void {
   for (const entry of entries.values()) entry.nextAt = 0
-  changed()
+  invalidateQueries()
 }
 
 addEventListener('visibilitychange', () => {

@@ -1,6 +1,6 @@
 /** Follows the coordinator's change stream across failovers, sleep and expired sessions. */
-import { CODE, follow, Refusal, watchChanges } from '@keelson/shared/web'
-import { changed } from './answers.ts'
+import { ApiCallError, CODE, follow, watchChanges } from '@keelson/shared/web'
+import { invalidateQueries } from './answers.ts'
 import { connection } from './connection.ts'
 
 /** Each attempt of a signed-out page is a denial in the audit log. */
@@ -30,10 +30,10 @@ export async function followChanges(): Promise<never> {
         connection.isWell()
         retryMs = RETRY_MS.first
         // Changes before the first response are unknown.
-        changed(kinds.length > 0 ? kinds : undefined)
+        invalidateQueries(kinds.length > 0 ? kinds : undefined)
       }
     } catch (error) {
-      isSignedOut = error instanceof Refusal && error.code === CODE.signedOut
+      isSignedOut = error instanceof ApiCallError && error.code === CODE.signedOut
       if (isSignedOut) connection.isSignedOut()
       else connection.isLost()
     }

@@ -8,7 +8,7 @@ import {
   summarizeNodes,
   verifyGuarantees,
 } from '@keelson/shared/web'
-import { answerWith, useAnswer } from './answers.ts'
+import { mapQueryResult, useQuery } from './answers.ts'
 
 const GIB = 2 ** 30
 const FLAVORS = [
@@ -19,37 +19,37 @@ const FLAVORS = [
 ]
 
 /** Above this count, nodes are shown rack by rack. */
-const MOST_HOSTS = 600
+const MOST_NODES = 600
 /** What changes without a record that does. */
-const READINGS_MS = 15_000
+const METRICS_MS = 15_000
 
 /** The cluster with its findings. */
 export function useStatus() {
   const on = ['node', 'pool', 'volume', 'vm', 'tenant', 'inventory']
-  const answer = useAnswer(getClusterStatus, {}, { on, everyMs: READINGS_MS })
-  return answerWith(answer, ({ status }) => status!)
+  const answer = useQuery(getClusterStatus, {}, { on, everyMs: METRICS_MS })
+  return mapQueryResult(answer, ({ status }) => status!)
 }
 
 /** All racks, with their nodes if there are few enough to show at once. */
 export function useRacks() {
   const { error, value } = useStatus()
   // Who may not know the number may see many.
-  const { nodes: hostCount = Number.POSITIVE_INFINITY } = value?.counts ?? {}
-  const question = (value || error) && { withNodes: hostCount <= MOST_HOSTS }
-  return useAnswer(summarizeNodes, question, { on: ['node', 'pool', 'vm'], everyMs: READINGS_MS })
+  const { nodes: nodeCount = Number.POSITIVE_INFINITY } = value?.counts ?? {}
+  const question = (value || error) && { withNodes: nodeCount <= MOST_NODES }
+  return useQuery(summarizeNodes, question, { on: ['node', 'pool', 'vm'], everyMs: METRICS_MS })
 }
 
 /** Data that is being copied. */
 export function useResyncs() {
-  return useAnswer(listResyncs, {}, { on: ['volume'], everyMs: 3_000, isLater: true })
+  return useQuery(listResyncs, {}, { on: ['volume'], everyMs: 3_000, isLater: true })
 }
 
 /** The impact of losing any one rack or node now. */
-export function useLosses() {
+export function useFailureImpact() {
   const guarantees = [{ failureDomain: RACK_LABEL }, { failureDomain: '' }]
   const dependence = { on: ['node', 'volume', 'vm'], isLater: true } as const
-  const answer = useAnswer(verifyGuarantees, { guarantees }, dependence)
-  return answerWith(answer, ({ checks }) => {
+  const answer = useQuery(verifyGuarantees, { guarantees }, dependence)
+  return mapQueryResult(answer, ({ checks }) => {
     const ofKind = (label: string) =>
       checks.filter(({ guarantee }) => guarantee.failureDomain === label)
     return { racks: ofKind(RACK_LABEL), hosts: ofKind('') }
@@ -58,13 +58,13 @@ export function useLosses() {
 
 /** Whether data, VMs and the control plane survive the loss of a node; undefined until known. */
 export function useTolerance(): FailureTolerance | undefined {
-  const dependence = { on: ['node', 'volume', 'vm'], everyMs: READINGS_MS, isLater: true } as const
-  return useAnswer(getClusterStatus, { withFailureTolerance: true }, dependence).value?.status
+  const dependence = { on: ['node', 'volume', 'vm'], everyMs: METRICS_MS, isLater: true } as const
+  return useQuery(getClusterStatus, { withFailureTolerance: true }, dependence).value?.status
     ?.failureTolerance
 }
 
 /** How many more VMs of each common flavor fit. */
-export function useRoom() {
+export function useRemainingCapacity() {
   const flavors = FLAVORS.map(({ cpus, diskGib, memoryGib }) => ({
     name: `${cpus} CPU, ${memoryGib} GiB, 2 × ${diskGib} GiB`,
     virtualMachine: {
@@ -73,5 +73,5 @@ export function useRoom() {
     },
   }))
   const on = ['node', 'pool', 'volume', 'vm']
-  return useAnswer(getCapacity, { flavors }, { on, isLater: true })
+  return useQuery(getCapacity, { flavors }, { on, isLater: true })
 }

@@ -1,14 +1,17 @@
 /** The signed-in user and their permissions, which pages check before offering an action. */
 import { type GetIdentityResponse, getIdentity } from '@keelson/shared/web'
-import { type Answer, useAnswer } from './answers.ts'
+import { type QueryResult, useQuery } from './answers.ts'
 
 /** The user. */
-export function useIdentity(): Answer<GetIdentityResponse> {
-  return useAnswer(getIdentity, {})
+export function useIdentity(): QueryResult<GetIdentityResponse> {
+  return useQuery(getIdentity, {})
 }
 
 /** Why the user may not call a method; undefined if they may. */
-export function whyNot(who: GetIdentityResponse | undefined, method: string): string | undefined {
+export function whyForbidden(
+  who: GetIdentityResponse | undefined,
+  method: string,
+): string | undefined {
   if (!who || who.methods.includes(method)) return undefined
   const limit =
     who.tenant === undefined ? `the role ${who.role}` : `a token of tenant ${who.tenant}`

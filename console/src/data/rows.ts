@@ -1,10 +1,10 @@
 /** Fetches the rows of a long list in pages, around the visible range. */
 import type { Method } from '@keelson/shared/web'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { type Answer, type Dependence, useAnswer } from './answers.ts'
+import { type QueryDependencies, type QueryResult, useQuery } from './answers.ts'
 
 /** What every List request takes. */
-export interface ListQuestion {
+export interface PagedListRequest {
   readonly nameFilter?: string
   readonly where?: readonly string[]
   readonly orderBy?: string
@@ -14,22 +14,25 @@ export interface ListQuestion {
 }
 
 /** What every List answer has. */
-export interface ListAnswer {
+export interface PagedListResponse {
   readonly totalSize?: number
 }
 
 /** A kind of things that can be listed. */
-export interface Source<Row, Listed extends ListAnswer = ListAnswer> {
-  readonly method: Method<ListQuestion, Listed>
+export interface Source<Row, Listed extends PagedListResponse = PagedListResponse> {
+  readonly method: Method<PagedListRequest, Listed>
   readonly rowsOf: (answer: Listed) => readonly Row[]
-  /** Kinds whose changes matter, as `useAnswer` has them. */
+  /** Kinds whose changes matter, as `useQuery` has them. */
   readonly on: readonly string[]
   /** For what changes without a word to the coordinator. */
   readonly everyMs?: number
 }
 
 /** When a list may have changed. */
-const dependenceOf = ({ everyMs, on }: Pick<Source<never>, 'everyMs' | 'on'>): Dependence => ({
+const dependenceOf = ({
+  everyMs,
+  on,
+}: Pick<Source<never>, 'everyMs' | 'on'>): QueryDependencies => ({
   on,
   ...(everyMs !== undefined && { everyMs }),
 })
@@ -64,35 +67,35 @@ const FAST = 60
 const REST_MS = 90
 
 /** The first rows, how many there are, and why there are none. */
-export function useFirstRows<Row, Listed extends ListAnswer>(
+export function useFirstRows<Row, Listed extends PagedListResponse>(
   source: Source<Row, Listed>,
-  question: ListQuestion,
-): Answer<Listed> {
+  question: PagedListRequest,
+): QueryResult<Listed> {
   const dependence = { ...dependenceOf(source), keepsShown: true } as const
-  return useAnswer(source.method, pieceOf(question, 0), dependence)
+  return useQuery(source.method, pieceOf(question, 0), dependence)
 }
 
 /** How many there are. */
-export function useTotal<Row, Listed extends ListAnswer>(
+export function useTotal<Row, Listed extends PagedListResponse>(
   source: Source<Row, Listed>,
-  question: ListQuestion,
+  question: PagedListRequest,
 ): number | undefined {
   const counted = { ...question, pageSize: 1, countTotal: true }
-  const answer = useAnswer(source.method, counted, { ...dependenceOf(source), isLater: true })
+  const answer = useQuery(source.method, counted, { ...dependenceOf(source), isLater: true })
   return answer.value?.totalSize
 }
 
 /** The rows around a span. */
-export function useRows<Row extends Named, Listed extends ListAnswer>(
+export function useRows<Row extends Named, Listed extends PagedListResponse>(
   source: Source<Row, Listed>,
-  question: ListQuestion,
+  question: PagedListRequest,
   span: Span,
 ): Rows<Row> {
   const { method, rowsOf } = source
   const dependence = dependenceOf(source)
   const { before, behind } = useRested(piecesOf(span), span.first)
-  const one = useAnswer(method, pieceOf(question, before), dependence).value
-  const other = useAnswer(method, pieceOf(question, behind), dependence).value
+  const one = useQuery(method, pieceOf(question, before), dependence).value
+  const other = useQuery(method, pieceOf(question, behind), dependence).value
   const key = JSON.stringify(question)
   const rows = useMemo<Rows<Row>>(() => {
     const pieces = new Map([
@@ -128,7 +131,7 @@ function piecesOf({ end, first }: Span): Pieces {
   return { before, behind: Math.min(before + 1, Math.floor((end + MARGIN) / PIECE)) }
 }
 
-const pieceOf = (question: ListQuestion, piece: number): ListQuestion => ({
+const pieceOf = (question: PagedListRequest, piece: number): PagedListRequest => ({
   ...question,
   skip: piece * PIECE,
   pageSize: PIECE,

@@ -1,7 +1,7 @@
 /** The control for each kind of field. */
 import { listNodes, listStorageClasses, listTenants } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { type Named, useAnswer } from '../data/index.ts'
+import { type Named, useQuery } from '../data/index.ts'
 import type { Field, Option, Suggested, Values } from './field.ts'
 import { fileValue, flagValue, linesOf } from './values.ts'
 
@@ -134,9 +134,9 @@ function Checkboxes(props: InputProps): JSX.Element {
 }
 
 const LISTS: Readonly<Record<Suggested, (question: object) => readonly Named[] | undefined>> = {
-  host: (question) => useAnswer(listNodes, question).value?.nodes,
-  class: (question) => useAnswer(listStorageClasses, question).value?.storageClasses,
-  tenant: (question) => useAnswer(listTenants, question).value?.tenants,
+  host: (question) => useQuery(listNodes, question).value?.nodes,
+  class: (question) => useQuery(listStorageClasses, question).value?.storageClasses,
+  tenant: (question) => useQuery(listTenants, question).value?.tenants,
 }
 
 function Suggestions({

@@ -8,8 +8,8 @@ import {
   listVirtualMachines,
   listVolumes,
 } from '@keelson/shared/web'
-import { useAnswer, useIdentity } from '../data/index.ts'
-import { bytes, many } from '../format.ts'
+import { useIdentity, useQuery } from '../data/index.ts'
+import { bytes, countWithNoun } from '../format.ts'
 import type { Option, UseOptions, Values } from './field.ts'
 
 /** The largest page that the API returns. */
@@ -42,9 +42,9 @@ export const isExternal = ({ spec }: Network): boolean => spec.physicalNetwork !
 export function useNetworks(values: Values): readonly Network[] | undefined {
   const owner = useOwner(values)
   const dependence = { on: ['network'] }
-  const own = useAnswer(listNetworks, useOwnedQuery(values), dependence).value?.networks
+  const own = useQuery(listNetworks, useOwnedQuery(values), dependence).value?.networks
   const query = { ...FULL_PAGE, where: ['spec.sharedWithChildren=true'] }
-  const shared = useAnswer(listNetworks, query, dependence).value?.networks
+  const shared = useQuery(listNetworks, query, dependence).value?.networks
   const isInherited = ({ meta: { tenant = '' } }: Network): boolean =>
     tenant !== owner && (tenant === '' || tenant === 'root' || owner.startsWith(`${tenant}-`))
   return own && shared && [...own, ...shared.filter(isInherited)]
@@ -61,7 +61,7 @@ export function networkOptions(filter: (network: Network) => boolean = () => tru
 
 /** The tenant's routers. */
 export const useRouters = (values: Values): readonly Router[] | undefined =>
-  useAnswer(listRouters, useOwnedQuery(values), { on: ['router', 'hostItem'] }).value?.routers
+  useQuery(listRouters, useOwnedQuery(values), { on: ['router', 'hostItem'] }).value?.routers
 
 /** The tenant's routers. */
 export const useRouterOptions: UseOptions = (values) =>
@@ -69,20 +69,20 @@ export const useRouterOptions: UseOptions = (values) =>
 
 /** The tenant's VMs. */
 export const useVmOptions: UseOptions = (values) =>
-  useAnswer(listVirtualMachines, useOwnedQuery(values), { on: ['vm'] }).value?.virtualMachines.map(
+  useQuery(listVirtualMachines, useOwnedQuery(values), { on: ['vm'] }).value?.virtualMachines.map(
     ({ meta }) => optionOf(meta),
   )
 
 /** The tenant's volumes. */
 export const useVolumeOptions: UseOptions = (values) =>
-  useAnswer(listVolumes, useOwnedQuery(values), { on: ['volume'] }).value?.volumes.map(
+  useQuery(listVolumes, useOwnedQuery(values), { on: ['volume'] }).value?.volumes.map(
     ({ meta, spec }) => optionOf(meta, bytes(spec.sizeBytes)),
   )
 
 /** The tenant's images and the shared ones. */
 export const useImageOptions: UseOptions = (values) => {
   const owner = useOwner(values)
-  return useAnswer(listImages, FULL_PAGE, { on: ['image'] })
+  return useQuery(listImages, FULL_PAGE, { on: ['image'] })
     .value?.images.filter(
       ({ meta: { tenant = '' }, spec }) => tenant === owner || !(tenant || spec.private),
     )
@@ -93,6 +93,6 @@ export const useImageOptions: UseOptions = (values) => {
 
 /** All storage classes. */
 export const useClassOptions: UseOptions = () =>
-  useAnswer(listStorageClasses, FULL_PAGE, { on: ['class'] }).value?.storageClasses.map(
-    ({ meta, spec }) => optionOf(meta, many(spec.replicas, 'replica')),
+  useQuery(listStorageClasses, FULL_PAGE, { on: ['class'] }).value?.storageClasses.map(
+    ({ meta, spec }) => optionOf(meta, countWithNoun(spec.replicas, 'replica')),
   )

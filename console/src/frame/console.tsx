@@ -1,18 +1,18 @@
 /** The root component: the layout, with the page that the URL selects. */
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
-import { type Address, useAddress } from '../address.ts'
+import { type HashRoute, useRoute } from '../address.ts'
 import { useConnection, useIdentity, useStatus } from '../data/index.ts'
 import { PAGES, type Page } from '../pages/index.ts'
 import { Dock, type Tab } from './dock.tsx'
-import { KeysHelp, useFrameKeys } from './keys.tsx'
+import { ShortcutsHelp, useGlobalShortcuts } from './keys.tsx'
 import { Palette } from './palette.tsx'
-import { Side } from './side.tsx'
+import { Sidebar } from './side.tsx'
 import { SignIn } from './sign-in.tsx'
 import { isCallback } from './single-sign-on.tsx'
-import { Top } from './top.tsx'
+import { TopBar } from './top.tsx'
 
 export function Console() {
-  const address = useAddress()
+  const address = useRoute()
   const { isSignedOut } = useConnection()
   const [first = '', code = ''] = address.path
   if (isSignedOut || first === 'sign-in' || isCallback())
@@ -25,7 +25,7 @@ export function Console() {
 }
 
 function SignedIn() {
-  const address = useAddress()
+  const address = useRoute()
   const { lostAt } = useConnection()
   const who = useIdentity().value
   const status = useStatus().value
@@ -35,7 +35,7 @@ function SignedIn() {
     localStorage.setItem('keelson.dock', next)
     setTab(next)
   }
-  useFrameKeys({
+  useGlobalShortcuts({
     find: () => setAbove('palette'),
     help: () => setAbove('keys'),
     dock: () => openTab(tab === '' ? 'tasks' : ''),
@@ -54,20 +54,20 @@ function SignedIn() {
       <button type="button" class="skip" onClick={skip}>
         Skip to the page
       </button>
-      <Side current={page?.within ?? page?.name ?? ''} status={status} who={who} />
-      <Top onFind={() => setAbove('palette')} who={who} />
+      <Sidebar current={page?.within ?? page?.name ?? ''} status={status} who={who} />
+      <TopBar onFind={() => setAbove('palette')} who={who} />
       <main id="main" tabIndex={-1} class={lostAt === undefined ? '' : 'stale'} key={page?.name}>
         {page && who && <Guarded key={address.path.join('/')} page={page} {...address} />}
       </main>
       <Dock tab={tab} onTab={openTab} />
       {above === 'palette' && <Palette onClose={() => setAbove(undefined)} />}
-      {above === 'keys' && <KeysHelp onClose={() => setAbove(undefined)} />}
+      {above === 'keys' && <ShortcutsHelp onClose={() => setAbove(undefined)} />}
     </>
   )
 }
 
 /** A page that fails says so, and the others go on. */
-function Guarded({ page: { title, view: View }, ...address }: Address & { readonly page: Page }) {
+function Guarded({ page: { title, view: View }, ...address }: HashRoute & { readonly page: Page }) {
   const [error, again] = useErrorBoundary()
   if (!error) return <View {...address} />
   return (

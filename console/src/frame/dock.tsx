@@ -2,8 +2,8 @@
 
 import type { Operation, OperationWait } from '@keelson/shared/model'
 import { listOperations } from '@keelson/shared/web'
-import { useAnswer, useEvents } from '../data/index.ts'
-import { ago, clock, many, words } from '../format.ts'
+import { useEvents, useQuery } from '../data/index.ts'
+import { ago, clock, countWithNoun, humanizeName } from '../format.ts'
 import { Bar, Events, Glyph, State, Subject } from '../parts/index.ts'
 import { OPERATION_PHASES } from '../words.ts'
 
@@ -13,11 +13,11 @@ export type Tab = 'tasks' | 'events' | ''
 const SHOWN = 8
 
 const titleOf = ({ kind, subject }: Operation) =>
-  `${words(kind)} ${subject.slice(subject.indexOf('/') + 1)}`
+  `${humanizeName(kind)} ${subject.slice(subject.indexOf('/') + 1)}`
 
 export function Dock({ onTab, tab }: { readonly tab: Tab; readonly onTab: (tab: Tab) => void }) {
   const question = { where: ['phase=Running'], pageSize: SHOWN, countTotal: true }
-  const tasks = useAnswer(listOperations, question, { on: ['operation', 'volume'] }).value
+  const tasks = useQuery(listOperations, question, { on: ['operation', 'volume'] }).value
   const events = useEvents(tab === 'events' ? 200 : 1)
   const running = tasks?.operations ?? []
   const last = events.at(0)
@@ -37,7 +37,7 @@ export function Dock({ onTab, tab }: { readonly tab: Tab; readonly onTab: (tab: 
           'tasks',
           <>
             <Glyph tone={running.length > 0 ? 'work' : 'ok'} />
-            {many(tasks?.totalSize ?? 0, 'task')} running
+            {countWithNoun(tasks?.totalSize ?? 0, 'task')} running
           </>,
         )}
         {button('events', 'Events')}
@@ -52,7 +52,7 @@ export function Dock({ onTab, tab }: { readonly tab: Tab; readonly onTab: (tab: 
         </span>
         {tab === '' && last && (
           <span class="faint last">
-            {clock(last.time)} {words(last.reason)}
+            {clock(last.time)} {humanizeName(last.reason)}
           </span>
         )}
         <kbd title="Expand or collapse this panel">t</kbd>
@@ -91,7 +91,7 @@ function Waiting({
 
 function Tasks() {
   const question = { orderBy: '-meta.createdAt', pageSize: 100 }
-  const of = useAnswer(listOperations, question, { on: ['operation'] }).value?.operations
+  const of = useQuery(listOperations, question, { on: ['operation'] }).value?.operations
   if (!of) return null
   if (of.length === 0) return <p class="dim">No tasks yet.</p>
   return (

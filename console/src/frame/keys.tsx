@@ -19,7 +19,7 @@ const KEYS: readonly (readonly [key: string, what: string])[] = [
   ['g …', `Go to: ${PAGE_KEYS.join(', ')}`],
 ]
 
-export function KeysHelp({ onClose }: { readonly onClose: () => void }) {
+export function ShortcutsHelp({ onClose }: { readonly onClose: () => void }) {
   return (
     <Dialog label="Keyboard shortcuts" onClose={onClose}>
       <dl class="keys">
@@ -35,13 +35,13 @@ export function KeysHelp({ onClose }: { readonly onClose: () => void }) {
 }
 
 /** The layout's handlers for shortcuts. */
-export interface FrameKeys {
+export interface ShortcutHandlers {
   readonly find: () => void
   readonly help: () => void
   readonly dock: () => void
 }
 
-export function useFrameKeys({ dock, find, help }: FrameKeys): void {
+export function useGlobalShortcuts({ dock, find, help }: ShortcutHandlers): void {
   /** Survives a rerender between two key presses. */
   const isGoing = useRef(false)
   useLayoutEffect(() => {

@@ -1,8 +1,8 @@
 /** The search palette: finds nodes, volumes, VMs, networks and pages by partial name. */
 import { listNetworks, listNodes, listVirtualMachines, listVolumes } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
-import { to } from '../address.ts'
-import { useAnswer } from '../data/index.ts'
+import { routeHref } from '../address.ts'
+import { useQuery } from '../data/index.ts'
 import { PAGES } from '../pages/index.ts'
 import { Dialog, Glyph } from '../parts/index.ts'
 import { type Tone, VOLUME_PHASES } from '../words.ts'
@@ -19,43 +19,48 @@ const MOST = 8
 
 function useFound(text: string): readonly Entry[] {
   const question = { nameFilter: text.trim().toLowerCase(), pageSize: MOST }
-  const hosts = useAnswer(listNodes, question).value?.nodes ?? []
-  const volumes = useAnswer(listVolumes, question).value?.volumes ?? []
-  const machines = useAnswer(listVirtualMachines, question).value?.virtualMachines ?? []
-  const networks = useAnswer(listNetworks, question).value?.networks ?? []
+  const nodes = useQuery(listNodes, question).value?.nodes ?? []
+  const volumes = useQuery(listVolumes, question).value?.volumes ?? []
+  const vms = useQuery(listVirtualMachines, question).value?.virtualMachines ?? []
+  const networks = useQuery(listNetworks, question).value?.networks ?? []
   const pages = PAGES.filter(({ title }) => title.toLowerCase().includes(question.nameFilter))
   return [
     ...pages.map(
       ({ key, name, title }): Entry => ({
         text: title,
         hint: key ? `page · g ${key}` : 'page',
-        href: to(name),
+        href: routeHref(name),
         tone: 'ok',
       }),
     ),
-    ...hosts.map(
+    ...nodes.map(
       ({ meta: { name }, status }): Entry => ({
         text: name,
         hint: `node · ${status.phase.toLowerCase()}`,
-        href: to('hosts', name),
+        href: routeHref('hosts', name),
         tone: status.phase === 'Online' ? 'ok' : 'bad',
       }),
     ),
     ...volumes.map(({ meta: { name }, status }): Entry => {
       const [tone, word] = VOLUME_PHASES[status.phase]
-      return { text: name, hint: `volume · ${word.toLowerCase()}`, href: to('volumes', name), tone }
+      return {
+        text: name,
+        hint: `volume · ${word.toLowerCase()}`,
+        href: routeHref('volumes', name),
+        tone,
+      }
     }),
-    ...machines.map(
+    ...vms.map(
       ({ meta: { name }, status }): Entry => ({
         text: name,
         hint: `VM on ${status.node || 'no node'}`,
-        href: to('machines', name),
+        href: routeHref('machines', name),
         tone: 'ok',
       }),
     ),
     ...networks.map(({ meta: { name }, status }): Entry => {
       const tone = status.phase === 'Degraded' ? 'warn' : 'ok'
-      return { text: name, hint: 'network', href: to('networks', name), tone }
+      return { text: name, hint: 'network', href: routeHref('networks', name), tone }
     }),
   ]
 }

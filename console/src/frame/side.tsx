@@ -1,8 +1,8 @@
 /** The navigation sidebar, with a problem count for each page. */
 import type { ClusterStatus } from '@keelson/shared/model'
 import type { GetIdentityResponse } from '@keelson/shared/web'
-import { to } from '../address.ts'
-import { many } from '../format.ts'
+import { routeHref } from '../address.ts'
+import { countWithNoun } from '../format.ts'
 import { PAGES } from '../pages/index.ts'
 import { Glyph } from '../parts/index.ts'
 import type { Tone } from '../words.ts'
@@ -20,7 +20,7 @@ function marksOf({ counts, findings = [] }: ClusterStatus): Readonly<Record<stri
   }
 }
 
-export function Side({
+export function Sidebar({
   current,
   status,
   who,
@@ -35,7 +35,7 @@ export function Side({
   const listed = PAGES.filter(({ parent }) => !parent || parent === section || who?.tenant)
   return (
     <aside id="side" aria-label="Keelson">
-      <a href={to('overview')} class="brand" aria-label="Keelson, overview">
+      <a href={routeHref('overview')} class="brand" aria-label="Keelson, overview">
         <svg viewBox="0 0 20 20" aria-hidden="true">
           <path d="M1.5 3c0 8 3.5 12.5 8.5 14.5C15 15.5 18.5 11 18.5 3" class="hull" />
           <path d="M7.5 9.5h5V14h-5zM3 6.5h14" class="keel" />
@@ -50,7 +50,7 @@ export function Side({
             return (
               <a
                 key={name}
-                href={to(name)}
+                href={routeHref(name)}
                 aria-current={name === current ? 'page' : undefined}
                 title={key && `Keys: g ${key}`}
               >
@@ -72,7 +72,7 @@ export function Side({
         <p class="foot">
           Cluster {status.clusterId.slice(0, 8)}
           <br />
-          {status.counts.nodes !== undefined && `${many(status.counts.nodes, 'node')} · `}
+          {status.counts.nodes !== undefined && `${countWithNoun(status.counts.nodes, 'node')} · `}
           {status.version}
         </p>
       )}

@@ -1,8 +1,8 @@
 /** The sign-in page: single sign-on, a link from the CLI, or a token. */
-import { ask, Refusal, signIn } from '@keelson/shared/web'
+import { ApiCallError, callApi, signIn } from '@keelson/shared/web'
 import { useEffect, useState } from 'preact/hooks'
-import { currentAddress, to } from '../address.ts'
-import { askAgain, connection, SIGNED_IN } from '../data/index.ts'
+import { currentRoute, routeHref } from '../address.ts'
+import { connection, refetchQueries, SIGNED_IN } from '../data/index.ts'
 import { CopyCommand } from '../parts/index.ts'
 import { finishSingleSignOn, isCallback, SingleSignOn } from './single-sign-on.tsx'
 
@@ -13,15 +13,15 @@ export function SignIn({ code }: { readonly code: string }) {
   const fail = (error: unknown): void => {
     setReturning(false)
     setProblem(
-      error instanceof Refusal ? [error.message, ...error.lines].join('; ') : String(error),
+      error instanceof ApiCallError ? [error.message, ...error.lines].join('; ') : String(error),
     )
   }
   const enter = async (proof: { readonly code: string } | { readonly token: string }) => {
     try {
-      await ask(signIn, proof)
-      if (currentAddress().path[0] === 'sign-in') location.replace(to('overview'))
+      await callApi(signIn, proof)
+      if (currentRoute().path[0] === 'sign-in') location.replace(routeHref('overview'))
       connection.isWell()
-      askAgain()
+      refetchQueries()
       dispatchEvent(new Event(SIGNED_IN))
     } catch (error) {
       fail(error)
@@ -30,7 +30,7 @@ export function SignIn({ code }: { readonly code: string }) {
   useEffect(() => {
     if (code === '') return
     // It works once, and has no place in the history.
-    history.replaceState(null, '', to('overview'))
+    history.replaceState(null, '', routeHref('overview'))
     void enter({ code })
   }, [code])
   useEffect(() => {

@@ -1,7 +1,12 @@
 /** The authorization code flow: to the identity provider, and back with its response. */
-import { ask, beginBrowserSignIn, finishBrowserSignIn, getSignInOptions } from '@keelson/shared/web'
+import {
+  beginBrowserSignIn,
+  callApi,
+  finishBrowserSignIn,
+  getSignInOptions,
+} from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { useAnswer } from '../data/index.ts'
+import { useQuery } from '../data/index.ts'
 
 /** Session storage ties the flow to this tab, so a link with another user's code is useless. */
 const FLOW = 'keelson.sign-in.flow'
@@ -17,13 +22,13 @@ export async function finishSingleSignOn(): Promise<void> {
   const request = { flowToken: sessionStorage.getItem(FLOW) ?? '', callbackQuery: location.search }
   sessionStorage.removeItem(FLOW)
   history.replaceState(null, '', '/#/sign-in')
-  await ask(finishBrowserSignIn, request)
+  await callApi(finishBrowserSignIn, request)
   history.replaceState(null, '', `/${sessionStorage.getItem(PAGE) ?? ''}`)
   location.reload()
 }
 
 async function begin(tenant: string): Promise<void> {
-  const { authorizationUrl, flowToken } = await ask(beginBrowserSignIn, { tenant })
+  const { authorizationUrl, flowToken } = await callApi(beginBrowserSignIn, { tenant })
   sessionStorage.setItem(FLOW, flowToken)
   if (!location.hash.startsWith('#/sign-in')) sessionStorage.setItem(PAGE, location.hash)
   location.assign(authorizationUrl)
@@ -35,7 +40,7 @@ export function SingleSignOn({
 }: {
   readonly onError: (error: unknown) => void
 }): JSX.Element | null {
-  const { value } = useAnswer(getSignInOptions, {}, { everyMs: 10_000 })
+  const { value } = useQuery(getSignInOptions, {}, { everyMs: 10_000 })
   if (!value?.oidc) return null
   return (
     <form

@@ -1,5 +1,5 @@
 /** The top bar: search, data freshness and the signed-in user. */
-import { ask, type GetIdentityResponse, serverNow, signOut } from '@keelson/shared/web'
+import { callApi, type GetIdentityResponse, serverNow, signOut } from '@keelson/shared/web'
 import { useEffect } from 'preact/hooks'
 import { connection, useConnection } from '../data/index.ts'
 import { clock, duration } from '../format.ts'
@@ -7,7 +7,7 @@ import { State } from '../parts/index.ts'
 import { useRedraw } from '../redraw.ts'
 import { switchTheme } from './theme.ts'
 
-export function Top({
+export function TopBar({
   onFind,
   who,
 }: {
@@ -60,6 +60,6 @@ export function Top({
 }
 
 async function leave(): Promise<void> {
-  await ask(signOut, {}).catch(() => undefined)
+  await callApi(signOut, {}).catch(() => undefined)
   connection.isSignedOut()
 }

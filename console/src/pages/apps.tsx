@@ -1,8 +1,8 @@
 /** Databases and other managed apps, which live in Kubernetes. */
-import type { Address } from '../address.ts'
+import type { HashRoute } from '../address.ts'
 import { APPS } from './app/index.ts'
-import { ListedPage } from './listed/index.ts'
+import { ResourceListPage } from './listed/index.ts'
 
-export function Apps(address: Address) {
-  return <ListedPage of={APPS} {...address} />
+export function Apps(address: HashRoute) {
+  return <ResourceListPage of={APPS} {...address} />
 }

@@ -2,10 +2,10 @@
 import type { AuditEntry, AuditOutcome } from '@keelson/shared/model'
 import { listAuditEntries } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { type Address, setQuery } from '../address.ts'
-import { useAnswer } from '../data/index.ts'
-import { many } from '../format.ts'
-import { Answered, type Column, CopyCommand, Section, State, Table } from '../parts/index.ts'
+import { type HashRoute, setQuery } from '../address.ts'
+import { useQuery } from '../data/index.ts'
+import { countWithNoun } from '../format.ts'
+import { type Column, CopyCommand, QueryView, Section, State, Table } from '../parts/index.ts'
 
 const OUTCOMES: readonly AuditOutcome[] = ['Succeeded', 'Denied', 'Failed']
 const FILTERS = { actor: 'Actor', tenant: 'Tenant', method: 'Method', target: 'Target' } as const
@@ -29,12 +29,12 @@ const COLUMNS: readonly Column<AuditEntry>[] = [
 ]
 
 function detailsOf({ code, count, parameters }: AuditEntry): string {
-  return [count && many(count, 'call'), code !== 'OK' && code, parameters]
+  return [count && countWithNoun(count, 'call'), code !== 'OK' && code, parameters]
     .filter(Boolean)
     .join(', ')
 }
 
-export function Audit({ query }: Address): JSX.Element {
+export function Audit({ query }: HashRoute): JSX.Element {
   const outcome = OUTCOMES.find((one) => one === query.get('outcome'))
   const before = Number(query.get('before'))
   const request = {
@@ -42,7 +42,7 @@ export function Audit({ query }: Address): JSX.Element {
     ...(outcome && { outcome }),
     ...(before > 0 && { beforeSequence: before }),
   }
-  const page = useAnswer(listAuditEntries, request, { everyMs: 5_000, keepsShown: true })
+  const page = useQuery(listAuditEntries, request, { everyMs: 5_000, keepsShown: true })
   const oldest = page.value?.more ? page.value.entries[0]?.sequence : undefined
   return (
     <div class="page">
@@ -71,7 +71,7 @@ export function Audit({ query }: Address): JSX.Element {
       </header>
       <div class="grid">
         <Section title="Entries">
-          <Answered of={page}>
+          <QueryView of={page}>
             {({ entries }) => (
               <Table
                 caption="Audit entries, the newest first"
@@ -80,14 +80,14 @@ export function Audit({ query }: Address): JSX.Element {
                 empty="No entries match."
               />
             )}
-          </Answered>
+          </QueryView>
         </Section>
       </div>
     </div>
   )
 }
 
-function Filters({ query }: Pick<Address, 'query'>): JSX.Element {
+function Filters({ query }: Pick<HashRoute, 'query'>): JSX.Element {
   return (
     <>
       {Object.entries(FILTERS).map(([key, label]) => (

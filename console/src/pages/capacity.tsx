@@ -4,11 +4,11 @@
  */
 
 import type { NodeSummary } from '@keelson/shared/model'
-import { to } from '../address.ts'
-import { useLosses, useRacks, useRoom } from '../data/index.ts'
+import { routeHref } from '../address.ts'
+import { useFailureImpact, useRacks, useRemainingCapacity } from '../data/index.ts'
 import { count, percent } from '../format.ts'
-import { Answered, Bar, CopyCommand, Section, State } from '../parts/index.ts'
-import { hostState, lossState, stopCount } from '../words.ts'
+import { Bar, CopyCommand, QueryView, Section, State } from '../parts/index.ts'
+import { lossState, nodeState, stopCount } from '../words.ts'
 import { WhatIf } from './what-if.tsx'
 
 /** Above this count, only nodes whose failure would cause an outage are shown. */
@@ -26,7 +26,7 @@ export function Capacity() {
       </header>
       <div class="grid capacity-a">
         <Flavors />
-        <OneHost />
+        <OneNode />
       </div>
       <WhatIf />
     </div>
@@ -36,7 +36,7 @@ export function Capacity() {
 function Flavors() {
   return (
     <Section title="Remaining capacity">
-      <Answered of={useRoom()} computes>
+      <QueryView of={useRemainingCapacity()} computes>
         {({ flavors }) => (
           <div class="flavors">
             {flavors.map(({ flavor, now, withDomainLoss, withNodeLoss }) => (
@@ -70,37 +70,37 @@ function Flavors() {
             ))}
           </div>
         )}
-      </Answered>
+      </QueryView>
     </Section>
   )
 }
 
 /** One cell per node, showing the current impact of its failure. */
-function OneHost() {
-  const losses = useLosses()
+function OneNode() {
+  const losses = useFailureImpact()
   const racks = useRacks().value?.domains ?? []
-  const hosts = losses.value?.hosts ?? []
-  const broken = hosts.filter((loss) => stopCount(loss) > 0)
+  const nodes = losses.value?.hosts ?? []
+  const broken = nodes.filter((loss) => stopCount(loss) > 0)
   const breaksOf = new Map(broken.map((loss) => [loss.domains[0] ?? '', loss]))
-  const [tone, verdict] = lossState(hosts)
+  const [tone, verdict] = lossState(nodes)
   const aside = broken.length > 0 ? `${count(broken.length)} not tolerated` : verdict
   return (
     <Section title="If one node fails" aside={losses.value && <State tone={tone}>{aside}</State>}>
-      <Answered of={losses} computes>
+      <QueryView of={losses} computes>
         {() => (
           <div class="losses">
             {racks.map((rack) => (
               <div key={rack.domain}>
                 <h3>{rack.domain || 'No rack'}</h3>
-                {(hosts.length <= MOST_CELLS
+                {(nodes.length <= MOST_CELLS
                   ? rack.nodes
                   : rack.nodes.filter(({ name }) => breaksOf.has(name))
-                ).map((host) => {
-                  const loss = breaksOf.get(host.name)
+                ).map((node) => {
+                  const loss = breaksOf.get(node.name)
                   return (
                     <Cell
-                      key={host.name}
-                      of={host}
+                      key={node.name}
+                      of={node}
                       stops={loss && stopCount(loss)}
                       why={loss?.summary}
                     />
@@ -110,7 +110,7 @@ function OneHost() {
             ))}
           </div>
         )}
-      </Answered>
+      </QueryView>
       <p class="dim after">
         The number counts the VMs and volumes that would stop. The bar shows the node's provisioned
         storage.
@@ -120,7 +120,7 @@ function OneHost() {
 }
 
 function Cell({
-  of: host,
+  of: node,
   stops,
   why = 'its VMs fit on other nodes',
 }: {
@@ -128,16 +128,16 @@ function Cell({
   readonly stops: number | undefined
   readonly why: string | undefined
 }) {
-  const isGone = host.phase !== 'Online'
-  const promised = percent(host.use.poolPromised)
+  const isGone = node.phase !== 'Online'
+  const promised = percent(node.use.poolPromised)
   return (
     <a
-      href={to('hosts', host.name)}
+      href={routeHref('hosts', node.name)}
       class={isGone ? 'gone' : stops ? 'bad' : ''}
       style={{ '--promised': promised.replace(' ', '') }}
-      title={`${host.name}: ${isGone ? hostState(host)[1] : why}; ${promised} of its storage provisioned`}
+      title={`${node.name}: ${isGone ? nodeState(node)[1] : why}; ${promised} of its storage provisioned`}
     >
-      <span>{host.name}</span>
+      <span>{node.name}</span>
       {stops !== undefined && <b>{stops}</b>}
     </a>
   )

@@ -1,7 +1,7 @@
 /** Storage classes. */
 import { getStorageClass, listStorageClasses } from '@keelson/shared/web'
 import { CLASS_ACTIONS, CREATE_CLASS } from '../actions/index.ts'
-import { diskLimits, words } from '../format.ts'
+import { diskLimits, humanizeName } from '../format.ts'
 import { resourcePage } from './listed/index.ts'
 
 export const Classes = resourcePage({
@@ -27,7 +27,7 @@ export const Classes = resourcePage({
           .filter(Boolean)
           .join(', ') || 'any',
     ],
-    ['Failure domains', ({ spec }) => words(spec.failureDomainMode)],
+    ['Failure domains', ({ spec }) => humanizeName(spec.failureDomainMode)],
     ['File system', ({ spec }) => spec.filesystem || 'none'],
   ],
   create: CREATE_CLASS,

@@ -2,10 +2,10 @@
 import type { CaCertificate, CaStage, CaStatus } from '@keelson/shared/model'
 import { getCaStatus } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { ActionButtons, NOTHING, RETIRE_CA, REVOKE_NODE, ROTATE_CA } from '../actions/index.ts'
-import { useAnswer } from '../data/index.ts'
-import { moment } from '../format.ts'
-import { Answered, type Column, Facts, Section, Table } from '../parts/index.ts'
+import { ActionButtons, NEW_RESOURCE, RETIRE_CA, REVOKE_NODE, ROTATE_CA } from '../actions/index.ts'
+import { useQuery } from '../data/index.ts'
+import { formatDateTime } from '../format.ts'
+import { type Column, Facts, QueryView, Section, Table } from '../parts/index.ts'
 
 const STAGES: Readonly<Record<CaStage, string>> = {
   Stable: 'None in progress',
@@ -19,12 +19,14 @@ const PENDING_COLUMNS: readonly Column<{ readonly name: string; readonly reason:
 ]
 
 export function ClusterCa(): JSX.Element {
-  const answer = useAnswer(
+  const answer = useQuery(
     getCaStatus,
     {},
     { on: ['authority', 'cluster', 'machine', 'node', 'userToken'] },
   )
-  return <Answered of={answer}>{({ status }) => status && <CaSection status={status} />}</Answered>
+  return (
+    <QueryView of={answer}>{({ status }) => status && <CaSection status={status} />}</QueryView>
+  )
 }
 
 function CaSection({ status }: { readonly status: CaStatus }): JSX.Element {
@@ -44,7 +46,7 @@ function CaSection({ status }: { readonly status: CaStatus }): JSX.Element {
         title="Certificate authority"
         aside={
           <span class="acts">
-            <ActionButtons actions={actions} rows={[NOTHING]} noun="certificate" small />
+            <ActionButtons actions={actions} rows={[NEW_RESOURCE]} noun="certificate" small />
           </span>
         }
       >
@@ -67,5 +69,5 @@ function CaSection({ status }: { readonly status: CaStatus }): JSX.Element {
 }
 
 function certificateText({ expiresAt, fingerprint }: CaCertificate): string {
-  return `sha256:${fingerprint.slice(0, 16)}, expires ${moment(expiresAt)} UTC`
+  return `sha256:${fingerprint.slice(0, 16)}, expires ${formatDateTime(expiresAt)} UTC`
 }

@@ -3,10 +3,10 @@ import type { ClusterStatus, CoordinatorMember, StoreMember } from '@keelson/sha
 import { getClusterStatus } from '@keelson/shared/web'
 import type { ComponentChildren, JSX } from 'preact'
 import { ActionButtons, FORGET_COORDINATOR } from '../actions/index.ts'
-import { to } from '../address.ts'
-import { useAnswer } from '../data/index.ts'
+import { routeHref } from '../address.ts'
+import { useQuery } from '../data/index.ts'
 import { bytes } from '../format.ts'
-import { Answered, type Column, CopyCommand, Section, State, Table } from '../parts/index.ts'
+import { type Column, CopyCommand, QueryView, Section, State, Table } from '../parts/index.ts'
 
 /** Coordinators come and go without a change to any record. */
 const REFRESH_MS = 3_000
@@ -16,7 +16,7 @@ interface Row extends Pick<CoordinatorMember, 'address' | 'node' | 'version'> {
 }
 
 function nodeLink({ node }: Pick<Row, 'node'>): ComponentChildren {
-  return node ? <a href={to('hosts', node)}>{node}</a> : '–'
+  return node ? <a href={routeHref('hosts', node)}>{node}</a> : '–'
 }
 
 const COORDINATORS: readonly Column<Row>[] = [
@@ -71,7 +71,7 @@ function rowsOf({
 }
 
 export function Coordinators(): JSX.Element {
-  const answer = useAnswer(getClusterStatus, {}, { on: ['node'], everyMs: REFRESH_MS })
+  const answer = useQuery(getClusterStatus, {}, { on: ['node'], everyMs: REFRESH_MS })
   const split = answer.value?.status?.findings?.find(({ reason }) => reason === 'StoreSplit')
   return (
     <div class="page">
@@ -88,18 +88,18 @@ export function Coordinators(): JSX.Element {
       )}
       <div class="grid">
         <Section title="Coordinators">
-          <Answered of={answer}>
+          <QueryView of={answer}>
             {({ status }) =>
               status && (
                 <Table caption="Coordinators" columns={COORDINATORS} rows={rowsOf(status)} />
               )
             }
-          </Answered>
+          </QueryView>
         </Section>
       </div>
       <div class="grid">
         <Section title="etcd members">
-          <Answered of={answer}>
+          <QueryView of={answer}>
             {({ status }) => (
               <Table
                 caption="etcd members"
@@ -108,7 +108,7 @@ export function Coordinators(): JSX.Element {
                 empty="None. The coordinator uses its embedded store, so it has no standby."
               />
             )}
-          </Answered>
+          </QueryView>
         </Section>
       </div>
     </div>

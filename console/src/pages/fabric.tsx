@@ -2,13 +2,13 @@
 import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
 import { summarizeNodes } from '@keelson/shared/web'
 import type { ComponentChildren } from 'preact'
-import { type Address, setQuery, to } from '../address.ts'
-import { useAnswer, useRacks } from '../data/index.ts'
-import { many } from '../format.ts'
-import { Answered, CopyCommand, Section, State } from '../parts/index.ts'
+import { type HashRoute, routeHref, setQuery } from '../address.ts'
+import { useQuery, useRacks } from '../data/index.ts'
+import { countWithNoun } from '../format.ts'
+import { CopyCommand, QueryView, Section, State } from '../parts/index.ts'
 import { type Attachment, fabricOf, GroupCard, useWiring } from './fabric/index.ts'
 
-export function FabricPage({ query }: Address) {
+export function FabricPage({ query }: HashRoute) {
   const answer = useRacks()
   const racks = answer.value?.domains ?? []
   // If there are too many nodes to show at once, one rack is shown at a time.
@@ -16,7 +16,7 @@ export function FabricPage({ query }: Address) {
   const rack = query.get('rack') ?? racks[0]?.domain ?? ''
   return (
     <div class="page">
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {() =>
           isWhole ? (
             <Wired of={racks.flatMap(({ nodes }) => nodes)} />
@@ -24,7 +24,7 @@ export function FabricPage({ query }: Address) {
             <InRack key={rack} name={rack} of={racks} />
           )
         }
-      </Answered>
+      </QueryView>
     </div>
   )
 }
@@ -37,9 +37,9 @@ function InRack({
   readonly of: readonly DomainSummary[]
 }) {
   const question = { domains: [name], withNodes: true }
-  const answer = useAnswer(summarizeNodes, question, { on: ['node'], everyMs: 15_000 })
+  const answer = useQuery(summarizeNodes, question, { on: ['node'], everyMs: 15_000 })
   return (
-    <Answered of={answer}>
+    <QueryView of={answer}>
       {({ domains }) => (
         <Wired of={domains.flatMap(({ nodes }) => nodes)}>
           <select
@@ -55,28 +55,29 @@ function InRack({
           </select>
         </Wired>
       )}
-    </Answered>
+    </QueryView>
   )
 }
 
 function Wired({
   children,
-  of: hosts,
+  of: nodes,
 }: {
   readonly of: readonly NodeSummary[]
   readonly children?: ComponentChildren
 }) {
-  const { questions, wired } = useWiring(hosts)
+  const { questions, wired } = useWiring(nodes)
   const { groups, troubled, unknown } = fabricOf(wired)
   const switches = groups.flatMap((group) => group.switches)
-  const isKnown = wired.length === hosts.length
+  const isKnown = wired.length === nodes.length
   return (
     <>
       {questions}
       <header class="title">
         <h1>Fabric</h1>
         <span class="sub">
-          {many(hosts.length, 'node')} on {many(switches.length, 'switch', 'switches')}
+          {countWithNoun(nodes.length, 'node')} on{' '}
+          {countWithNoun(switches.length, 'switch', 'switches')}
         </span>
         {children}
         {!isKnown && <span class="wait">{wired.length} loaded…</span>}
@@ -121,7 +122,7 @@ function Troubles({
       <ul>
         {troubled.map(({ host, legs, name, trouble }) => (
           <li key={`${host}/${name}`}>
-            <a href={to('hosts', host)}>{host}</a> <span class="faint">{name}</span>
+            <a href={routeHref('hosts', host)}>{host}</a> <span class="faint">{name}</span>
             {trouble && <State tone="bad">{trouble}</State>}
             {legs.map(
               (leg) =>
@@ -141,14 +142,17 @@ function Troubles({
 /** Switches advertise their names by LLDP, which nodes receive if they run lldpd. */
 function Unknown({ of }: { readonly of: readonly Attachment[] }) {
   return (
-    <Section title="No LLDP neighbor" note={many(of.length, 'bond or link', 'bonds and links')}>
+    <Section
+      title="No LLDP neighbor"
+      note={countWithNoun(of.length, 'bond or link', 'bonds and links')}
+    >
       <p class="dim">
         To see switch names, enable LLDP on the switches and install lldpd on the nodes.
       </p>
       <ul class="unheard">
         {of.map(({ host, legs, name }) => (
           <li key={`${host}/${name}`}>
-            <a href={to('hosts', host)}>{host}</a>{' '}
+            <a href={routeHref('hosts', host)}>{host}</a>{' '}
             <span class="faint">{legs.map(({ link }) => link).join(', ')}</span>
           </li>
         ))}

@@ -3,38 +3,38 @@
 import { CONFORMANT, type Node, type NodeSummary, RACK_LABEL } from '@keelson/shared/model'
 import { CODE, getNode, serverNow, summarizeNodes } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { ActionButtons, hostActions } from '../actions/index.ts'
-import { type Address, to } from '../address.ts'
+import { ActionButtons, nodeActions } from '../actions/index.ts'
+import { type HashRoute, routeHref } from '../address.ts'
 import { Charts } from '../charts/index.ts'
-import { useAnswer, useIdentity, whyNot } from '../data/index.ts'
-import { duration, moment } from '../format.ts'
-import { Answered, CopyCommand, lazy, State, toast } from '../parts/index.ts'
-import { hostState } from '../words.ts'
+import { useIdentity, useQuery, whyForbidden } from '../data/index.ts'
+import { duration, formatDateTime } from '../format.ts'
+import { CopyCommand, lazy, QueryView, State, toast } from '../parts/index.ts'
+import { nodeState } from '../words.ts'
 import {
   Board,
   Cables,
-  Copies,
-  Front,
-  Happened,
+  DriveBays,
   type Hardware,
   Hypervisor,
-  Machines,
+  NodeHistory,
+  NodeReplicas,
   Pools,
   Power,
-  RebootAnswer,
+  RebootReadiness,
   useHardware,
   usePools,
+  Vms,
 } from './host/index.ts'
 
-const Nodes = lazy<Address>(async () => (await import('./nodes.tsx')).Nodes)
+const Nodes = lazy<HashRoute>(async () => (await import('./nodes.tsx')).Nodes)
 
 /** Without a name in the address, shows the node table. */
-export function Host(address: Address): JSX.Element {
+export function NodePage(address: HashRoute): JSX.Element {
   return address.path[1] ? <NodeDetail {...address} /> : <Nodes {...address} />
 }
 
-function NodeDetail({ path: [, name = ''], query }: Address) {
-  const answer = useAnswer(getNode, { name }, { on: ['node'], everyMs: 30_000 })
+function NodeDetail({ path: [, name = ''], query }: HashRoute) {
+  const answer = useQuery(getNode, { name }, { on: ['node'], everyMs: 30_000 })
   const hardware = useHardware(name)
   const node = answer.value?.node
   if (answer.error?.code === CODE.notFound) return <Unknown name={name} />
@@ -42,14 +42,14 @@ function NodeDetail({ path: [, name = ''], query }: Address) {
     // Resets the selection and time range for each node.
     <div class={`page ${node && node.status.phase !== 'Online' ? 'stale' : ''}`} key={name}>
       <Title name={name} node={node} hardware={hardware.value} />
-      <Answered of={answer}>{({ node }) => node && <Deviations of={node} />}</Answered>
+      <QueryView of={answer}>{({ node }) => node && <Deviations of={node} />}</QueryView>
       <div class="grid host-a">
-        <Front
+        <DriveBays
           host={name}
           chosen={query.get('disk') ?? ''}
           isOnline={node?.status.phase === 'Online'}
         />
-        <RebootAnswer host={name} />
+        <RebootReadiness host={name} />
       </div>
       {node && <Hypervisor of={node} />}
       {node && <Power of={node} />}
@@ -59,11 +59,11 @@ function NodeDetail({ path: [, name = ''], query }: Address) {
       </div>
       <div class="grid host-c">
         <Pools host={name} />
-        <Machines host={name} />
-        <Copies host={name} />
+        <Vms host={name} />
+        <NodeReplicas host={name} />
       </div>
       <Measured host={name} />
-      <Happened host={name} />
+      <NodeHistory host={name} />
     </div>
   )
 }
@@ -84,7 +84,7 @@ function Unknown({ name }: { readonly name: string }) {
     <div class="page">
       <header class="title">
         <h1>There is no node {name}</h1>
-        <a class="button" href={to('racks')}>
+        <a class="button" href={routeHref('racks')}>
           All racks
         </a>
       </header>
@@ -95,8 +95,8 @@ function Unknown({ name }: { readonly name: string }) {
 /** The node's summary from its rack, so that both views show the same status. */
 function useSummary(name: string, rack: string): NodeSummary | undefined {
   const question = { domains: [rack], withNodes: true }
-  const { value } = useAnswer(summarizeNodes, question, { on: ['node', 'pool', 'vm'] })
-  return value?.domains[0]?.nodes.find((host) => host.name === name)
+  const { value } = useQuery(summarizeNodes, question, { on: ['node', 'pool', 'vm'] })
+  return value?.domains[0]?.nodes.find((node) => node.name === name)
 }
 
 function Title({
@@ -110,12 +110,12 @@ function Title({
 }) {
   const rack = node?.meta.labels[RACK_LABEL] ?? node?.meta.labels.rack ?? ''
   const summary = useSummary(name, rack)
-  const [tone, word] = summary ? hostState(summary) : []
+  const [tone, word] = summary ? nodeState(summary) : []
   const { maintenanceUntil, offlineSince, phase } = node?.status ?? {}
   const uptime = hardware?.readings?.uptimeSeconds
   const facts = [
     hardware?.system?.product,
-    maintenanceUntil !== undefined && `maintenance until ${moment(maintenanceUntil)} UTC`,
+    maintenanceUntil !== undefined && `maintenance until ${formatDateTime(maintenanceUntil)} UTC`,
     phase === 'Offline' &&
       'unreachable for ' +
         `${offlineSince === undefined ? 'some time' : duration(serverNow() - offlineSince)}, ` +
@@ -127,13 +127,13 @@ function Title({
       <h1>{name}</h1>
       {tone && <State tone={tone}>{word}</State>}
       <span class="sub">
-        <a href={`${to('racks')}?${new URLSearchParams({ host: name, rack })}`}>
+        <a href={`${routeHref('racks')}?${new URLSearchParams({ host: name, rack })}`}>
           {rack || 'No rack'}
         </a>
         {facts.filter(Boolean).map((fact) => ` · ${fact}`)}
       </span>
       <span class="acts">
-        {node && <ActionButtons actions={hostActions(node)} rows={[node]} noun="node" />}
+        {node && <ActionButtons actions={nodeActions(node)} rows={[node]} noun="node" />}
         <DrainLink host={name} />
         <CopyCommand command={`keelson node show ${name}`} />
       </span>
@@ -143,7 +143,7 @@ function Title({
 
 /** The plan is a page of its own, where it is approved. */
 function DrainLink({ host }: { readonly host: string }) {
-  const reason = whyNot(useIdentity().value, 'DrainNode')
+  const reason = whyForbidden(useIdentity().value, 'DrainNode')
   if (reason !== undefined)
     return (
       <button
@@ -157,7 +157,7 @@ function DrainLink({ host }: { readonly host: string }) {
       </button>
     )
   return (
-    <a class="button" href={`${to('plans', 'drain')}?node=${encodeURIComponent(host)}`}>
+    <a class="button" href={`${routeHref('plans', 'drain')}?node=${encodeURIComponent(host)}`}>
       Plan a drain
     </a>
   )

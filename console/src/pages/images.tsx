@@ -5,16 +5,16 @@ import type { JSX } from 'preact'
 import {
   ActionButtons,
   CREATE_IMAGE,
-  CREATE_MACHINE,
+  CREATE_VM,
   IMAGE_ACTIONS,
-  NOTHING,
+  NEW_RESOURCE,
 } from '../actions/index.ts'
 import { ago, bytes } from '../format.ts'
 import { Facts, Section } from '../parts/index.ts'
-import type { Said } from '../words.ts'
+import type { StatusLabel } from '../words.ts'
 import { resourcePage } from './listed/index.ts'
 
-const PHASES: Readonly<Record<Image['status']['phase'], Said>> = {
+const PHASES: Readonly<Record<Image['status']['phase'], StatusLabel>> = {
   Pending: ['work', 'Importing'],
   Ready: ['ok', 'Ready'],
   Failed: ['bad', 'Failed'],
@@ -52,7 +52,7 @@ export const Images = resourcePage({
 })
 
 function Source({ of: { meta, spec, status } }: { readonly of: Image }): JSX.Element {
-  const createVm = { ...CREATE_MACHINE, preset: { image: meta.name, tenant: meta.tenant ?? '' } }
+  const createVm = { ...CREATE_VM, preset: { image: meta.name, tenant: meta.tenant ?? '' } }
   return (
     <>
       {status.message && (
@@ -66,7 +66,7 @@ function Source({ of: { meta, spec, status } }: { readonly of: Image }): JSX.Ele
           ]}
         />
       </Section>
-      <ActionButtons actions={[createVm]} rows={[NOTHING]} noun="VM" small />
+      <ActionButtons actions={[createVm]} rows={[NEW_RESOURCE]} noun="VM" small />
     </>
   )
 }

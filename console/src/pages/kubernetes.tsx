@@ -3,14 +3,14 @@
  */
 import type { BundleComponent, ComponentState, Violation } from '@keelson/shared/model'
 import { listBundleComponents, verifyCluster } from '@keelson/shared/web'
-import { answerWith, useAnswer } from '../data/index.ts'
-import { many } from '../format.ts'
-import { Answered, CopyCommand, Section, State, Subject, Table } from '../parts/index.ts'
-import type { Said } from '../words.ts'
+import { mapQueryResult, useQuery } from '../data/index.ts'
+import { countWithNoun } from '../format.ts'
+import { CopyCommand, QueryView, Section, State, Subject, Table } from '../parts/index.ts'
+import type { StatusLabel } from '../words.ts'
 
 /** What the Kubernetes layer reports when one side has what the other lacks. */
 const DISAGREEMENT = 'kubernetes-agrees'
-const STATES: Readonly<Record<ComponentState, Said>> = {
+const STATES: Readonly<Record<ComponentState, StatusLabel>> = {
   Ready: ['ok', 'Ready'],
   Suspended: ['hold', 'Suspended'],
   Waiting: ['hold', 'Waiting'],
@@ -19,13 +19,13 @@ const STATES: Readonly<Record<ComponentState, Said>> = {
 }
 
 export function Kubernetes() {
-  const components = answerWith(
-    useAnswer(listBundleComponents, {}, { everyMs: 10_000 }),
+  const components = mapQueryResult(
+    useQuery(listBundleComponents, {}, { everyMs: 10_000 }),
     ({ components }) => components,
   )
   // It reads the whole store.
-  const disagreements = answerWith(
-    useAnswer(verifyCluster, {}, { everyMs: 60_000 }),
+  const disagreements = mapQueryResult(
+    useQuery(verifyCluster, {}, { everyMs: 60_000 }),
     ({ violations }) => violations.filter(({ rule }) => rule === DISAGREEMENT),
   )
   const isHeard = components.value !== undefined && components.error === undefined
@@ -47,7 +47,7 @@ export function Kubernetes() {
       </header>
       <div class="grid">
         <Section title="Components" note={components.value?.length}>
-          <Answered of={components}>{(all) => <Components of={all} />}</Answered>
+          <QueryView of={components}>{(all) => <Components of={all} />}</QueryView>
         </Section>
       </div>
       <div class="grid grow">
@@ -56,9 +56,9 @@ export function Kubernetes() {
           note={isHeard ? disagreements.value?.length : undefined}
           aside={<CopyCommand command="keelson cluster verify" look="small" />}
         >
-          <Answered of={disagreements} computes>
+          <QueryView of={disagreements} computes>
             {(all) => <Disagreements of={all} isHeard={isHeard} />}
-          </Answered>
+          </QueryView>
         </Section>
       </div>
     </div>
@@ -74,14 +74,14 @@ function saidOf(components: readonly BundleComponent[]): string {
     const names = failing.map(({ name }) => name).join(', ')
     return `${names} failed${waiting > 0 ? `, blocking ${waiting} more` : ''}.`
   }
-  if (ready === components.length) return `All ${many(ready, 'component')} are ready.`
-  return `${ready} of ${many(components.length, 'component')} are ready.`
+  if (ready === components.length) return `All ${countWithNoun(ready, 'component')} are ready.`
+  return `${ready} of ${countWithNoun(components.length, 'component')} are ready.`
 }
 
 const agreementOf = ({ length }: readonly Violation[]) =>
   length === 0
     ? 'Keelson and Kubernetes list the same volumes.'
-    : `${many(length, 'volume')} ${length === 1 ? 'is' : 'are'} missing from either Keelson or Kubernetes.`
+    : `${countWithNoun(length, 'volume')} ${length === 1 ? 'is' : 'are'} missing from either Keelson or Kubernetes.`
 
 function Components({ of }: { readonly of: readonly BundleComponent[] }) {
   if (of.length === 0)

@@ -2,12 +2,12 @@
 import { type Node, RACK_LABEL } from '@keelson/shared/model'
 import { getNode, listNodes } from '@keelson/shared/web'
 import { NODE_ACTIONS } from '../actions/index.ts'
-import { to } from '../address.ts'
+import { routeHref } from '../address.ts'
 import { bytes } from '../format.ts'
-import type { Said } from '../words.ts'
+import type { StatusLabel } from '../words.ts'
 import { Conditions, resourcePage } from './listed/index.ts'
 
-function stateOf({ spec, status }: Node): Said {
+function stateOf({ spec, status }: Node): StatusLabel {
   if (status.phase === 'Offline') return ['bad', 'Offline']
   if (status.phase === 'Pending') return ['work', 'Pending']
   if (status.maintenanceUntil !== undefined) return ['hold', 'Maintenance']
@@ -43,7 +43,7 @@ export const Nodes = resourcePage({
   sections: ({ of }: { readonly of: Node }) => (
     <>
       <p>
-        <a href={to('hosts', of.meta.name)}>Hardware, VMs and replicas</a>
+        <a href={routeHref('hosts', of.meta.name)}>Hardware, VMs and replicas</a>
       </p>
       <Conditions of={of.status.conditions} />
     </>

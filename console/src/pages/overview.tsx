@@ -2,7 +2,14 @@
 
 import { useEvents, useStatus } from '../data/index.ts'
 import { Events, lazy, Section } from '../parts/index.ts'
-import { Copies, Losses, Needs, Picture, Room, Verdict } from './overview/index.ts'
+import {
+  Losses,
+  RackMap,
+  RemainingCapacity,
+  ReplicationHealth,
+  StatusSummary,
+  UrgentFindings,
+} from './overview/index.ts'
 
 const FirstSteps = lazy<object>(async () => (await import('./machine/index.ts')).FirstSteps)
 
@@ -10,16 +17,16 @@ export function Overview() {
   const counts = useStatus().value?.counts
   return (
     <div class="page">
-      <Verdict />
+      <StatusSummary />
       {counts && !counts.vms && !counts.volumes && <FirstSteps />}
       <div class="grid overview-a">
-        <Needs />
-        <Picture />
+        <UrgentFindings />
+        <RackMap />
       </div>
       {counts?.nodes !== 0 && (
         <div class="grid overview-b">
-          <Copies />
-          <Room />
+          <ReplicationHealth />
+          <RemainingCapacity />
           <Losses />
         </div>
       )}

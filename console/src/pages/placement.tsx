@@ -9,10 +9,10 @@ import {
   explainVolume,
   type Method,
 } from '@keelson/shared/web'
-import { type Address, setQuery, to } from '../address.ts'
-import { useAnswer, useRacks } from '../data/index.ts'
-import { Answered, CopyCommand, usePageKeys } from '../parts/index.ts'
-import { type Candidate, Ranking, Sieve, Verdict } from './explain/index.ts'
+import { type HashRoute, routeHref, setQuery } from '../address.ts'
+import { useQuery, useRacks } from '../data/index.ts'
+import { CopyCommand, QueryView, usePageKeys } from '../parts/index.ts'
+import { type Candidate, FilterMatrix, Ranking, Verdict } from './explain/index.ts'
 
 const GIB = 2 ** 30
 
@@ -46,10 +46,10 @@ function useReport(kind: string, name: string, wanted: Supposed, whyNotNode: str
   const question = { full: true, whyNotNode, ...(name === '' ? { demand } : { name }) }
   const method: Method<object, ExplainVolumeResponse> =
     kind === 'volume' ? explainVolume : explainVirtualMachine
-  return useAnswer(method, question, { on: ['volume', 'vm', 'node', 'pool'], keepsShown: true })
+  return useQuery(method, question, { on: ['volume', 'vm', 'node', 'pool'], keepsShown: true })
 }
 
-export function Placement({ path: [, kind = '', name = ''], query }: Address) {
+export function Placement({ path: [, kind = '', name = ''], query }: HashRoute) {
   const wanted = supposedIn(query)
   const answer = useReport(kind, name, wanted, query.get('host') ?? '')
   const racks = useRacks().value?.domains ?? []
@@ -63,7 +63,7 @@ export function Placement({ path: [, kind = '', name = ''], query }: Address) {
         {name === '' ? (
           <Form of={wanted} />
         ) : (
-          <a class="button" href={to('placement')}>
+          <a class="button" href={routeHref('placement')}>
             Try another VM
           </a>
         )}
@@ -71,13 +71,13 @@ export function Placement({ path: [, kind = '', name = ''], query }: Address) {
           <CopyCommand command={command} />
         </span>
       </header>
-      <Answered of={answer} computes>
+      <QueryView of={answer} computes>
         {({ report, whyNot }) =>
           report && (
             <Explained of={report} whyNot={whyNot} rackOf={rackOf} host={query.get('host')} />
           )
         }
-      </Answered>
+      </QueryView>
     </div>
   )
 }
@@ -145,7 +145,7 @@ function Explained({
       </div>
       <div class="grid explain grow">
         <div>
-          <Sieve report={report} candidates={candidates} chosen={chosen} onPick={pick} />
+          <FilterMatrix report={report} candidates={candidates} chosen={chosen} onPick={pick} />
           {report.parts?.map(({ placeable, subject, summary }) => (
             <p key={subject} class="dim after">
               {placeable ? 'Its volume can be placed' : 'Its volume cannot be placed'}: {summary}.

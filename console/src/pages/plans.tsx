@@ -1,11 +1,11 @@
 /** The page for reviewing and approving drain and rebalance plans. */
-import { type Address, setQuery, to } from '../address.ts'
+import { type HashRoute, routeHref, setQuery } from '../address.ts'
 import { CopyCommand } from '../parts/index.ts'
 import { Drain, Rebalance } from './plan/index.ts'
 
 const SPEEDS_MIB = [100, 300, 1000]
 
-export function Plans({ path: [, kind], query }: Address) {
+export function Plans({ path: [, kind], query }: HashRoute) {
   const node = query.get('node') ?? ''
   const isDrain = kind === 'drain' && node !== ''
   const speedMib = Number(query.get('speed')) || 300
@@ -17,12 +17,12 @@ export function Plans({ path: [, kind], query }: Address) {
       <header class="title">
         <h1>Plans</h1>
         <nav class="switch" aria-label="Plan">
-          <a href={to('plans')} aria-current={isDrain ? undefined : 'true'}>
+          <a href={routeHref('plans')} aria-current={isDrain ? undefined : 'true'}>
             Rebalance
           </a>
           {isDrain && (
             <a
-              href={`${to('plans', 'drain')}?node=${encodeURIComponent(node)}`}
+              href={`${routeHref('plans', 'drain')}?node=${encodeURIComponent(node)}`}
               aria-current="true"
             >
               Drain {node}

@@ -3,7 +3,7 @@ import { hasUnsavedKey, isLocked, type StoragePool } from '@keelson/shared/model
 import { getStoragePool, listStoragePools } from '@keelson/shared/web'
 import { CREATE_POOL, formatLabels, POOL_ACTIONS, poolRequest } from '../actions/index.ts'
 import { bytes } from '../format.ts'
-import { type Said, VOLUME_PHASES } from '../words.ts'
+import { type StatusLabel, VOLUME_PHASES } from '../words.ts'
 import { Conditions, resourcePage } from './listed/index.ts'
 
 /** A pool's own name is unique only on its node. */
@@ -12,7 +12,7 @@ const withNode = (pool: StoragePool): StoragePool => ({
   meta: { ...pool.meta, name: `${pool.spec.node}/${pool.meta.name}` },
 })
 
-function stateOf(pool: StoragePool): Said {
+function stateOf(pool: StoragePool): StatusLabel {
   const { spec, status } = pool
   if (isLocked(pool)) return ['bad', 'Locked']
   if (status.phase !== 'Ready') return VOLUME_PHASES[status.phase]

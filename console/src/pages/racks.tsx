@@ -4,29 +4,29 @@
 
 import { byName, type DomainSummary, type GuaranteeCheck } from '@keelson/shared/model'
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { type Address, setQuery } from '../address.ts'
-import { useLosses, useRacks } from '../data/index.ts'
-import { many } from '../format.ts'
-import { Answered, CopyCommand, Glyph, usePageKeys } from '../parts/index.ts'
+import { type HashRoute, setQuery } from '../address.ts'
+import { useFailureImpact, useRacks } from '../data/index.ts'
+import { countWithNoun } from '../format.ts'
+import { CopyCommand, Glyph, QueryView, usePageKeys } from '../parts/index.ts'
 import { stopCount } from '../words.ts'
 import {
-  Chosen,
-  ChosenIn,
   COLOURINGS,
   type Colouring,
   Elevation,
   type LossCounts,
-  openHost,
+  openNode,
+  RacksWithProblems,
+  SelectedNode,
+  SelectedNodeInRack,
   showRack,
-  stepHosts,
-  Troubled,
+  stepNodes,
   worstOf,
 } from './racks/index.ts'
 
-export function Racks({ query }: Address) {
+export function Racks({ query }: HashRoute) {
   const answer = useRacks()
   const domains = useMemo(() => answer.value?.domains.toSorted(inRow) ?? [], [answer.value])
-  const hostCount = domains.reduce((sum, { nodeCount }) => sum + nodeCount, 0)
+  const nodeCount = domains.reduce((sum, { nodeCount }) => sum + nodeCount, 0)
   const chosenBy = query.get('by') ?? ''
   const name = Object.hasOwn(COLOURINGS, chosenBy) ? chosenBy : 'memory'
   const by = COLOURINGS[name]!
@@ -36,7 +36,7 @@ export function Racks({ query }: Address) {
         <h1>Racks</h1>
         {answer.value && (
           <span class="sub">
-            {many(hostCount, 'node')} in {many(domains.length, 'rack')}
+            {countWithNoun(nodeCount, 'node')} in {countWithNoun(domains.length, 'rack')}
           </span>
         )}
         <span class="acts">
@@ -57,17 +57,17 @@ export function Racks({ query }: Address) {
         ))}
         {by !== COLOURINGS.state && <Scale of={by} />}
       </div>
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {() =>
-          hostCount === 0 ? (
+          nodeCount === 0 ? (
             <div class="grid grow">
-              <NoHosts />
+              <NoNodes />
             </div>
           ) : (
             <Standing of={domains} by={by} query={query} />
           )
         }
-      </Answered>
+      </QueryView>
     </div>
   )
 }
@@ -78,7 +78,7 @@ function inRow({ domain: a }: DomainSummary, { domain: b }: DomainSummary): numb
   return byName(a, b)
 }
 
-function NoHosts() {
+function NoNodes() {
   return (
     <div>
       <p>No node has joined yet. Create a join token to enroll one:</p>
@@ -101,31 +101,33 @@ function Standing({
   readonly query: URLSearchParams
 }) {
   const [losses, setLosses] = useState(UNKNOWN)
-  const hosts = domains.flatMap(({ nodes }) => nodes)
-  const [host, rack] = [query.get('host') ?? '', query.get('rack')]
+  const nodes = domains.flatMap(({ nodes }) => nodes)
+  const [node, rack] = [query.get('host') ?? '', query.get('rack')]
   const isOf = (name: string | null) => domains.find(({ domain }) => domain === name)?.nodes ?? []
-  const found = hosts.find(({ name }) => name === host) ?? worstOf(isOf(rack)) ?? worstOf(hosts)
-  const chosen = found?.name ?? host
+  const found = nodes.find(({ name }) => name === node) ?? worstOf(isOf(rack)) ?? worstOf(nodes)
+  const chosen = found?.name ?? node
   usePageKeys((key) => {
-    if (key === 'j') stepHosts(1)
-    if (key === 'k') stepHosts(-1)
-    if (key === 'Enter' && chosen) openHost(chosen)
+    if (key === 'j') stepNodes(1)
+    if (key === 'k') stepNodes(-1)
+    if (key === 'Enter' && chosen) openNode(chosen)
   })
   useEffect(() => {
-    if (rack !== null && host === '') showRack(rack)
+    if (rack !== null && node === '') showRack(rack)
     // Only where the address of a rack was opened.
   }, [])
   return (
     <div class="grid standing grow">
-      {(hosts.length > 0 || by === COLOURINGS.loss) && <AskLosses onAnswer={setLosses} />}
+      {(nodes.length > 0 || by === COLOURINGS.loss) && <AskLosses onAnswer={setLosses} />}
       <div>
         <Elevation by={by} chosen={chosen} losses={losses} of={domains} />
       </div>
       <aside class="about" aria-label="Chosen node" aria-live="polite">
         <div>
-          {found && <Chosen of={found} lossCount={losses.hosts.get(found.name)} />}
-          {!found && rack !== null && <ChosenIn host={host} rack={rack} losses={losses.hosts} />}
-          {!found && rack === null && <Troubled of={domains} />}
+          {found && <SelectedNode of={found} lossCount={losses.hosts.get(found.name)} />}
+          {!found && rack !== null && (
+            <SelectedNodeInRack host={node} rack={rack} losses={losses.hosts} />
+          )}
+          {!found && rack === null && <RacksWithProblems of={domains} />}
         </div>
       </aside>
     </div>
@@ -136,7 +138,7 @@ function Standing({
  * Renders nothing: the coordinator computes each failure's impact, which is slow for many nodes.
  */
 function AskLosses({ onAnswer }: { readonly onAnswer: (losses: LossCounts) => void }) {
-  const { at, value } = useLosses()
+  const { at, value } = useFailureImpact()
   useEffect(() => {
     if (!value) return
     const { hosts, racks } = value

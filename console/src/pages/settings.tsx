@@ -1,10 +1,10 @@
 /** The page that shows and changes the cluster settings. */
 import type { Setting } from '@keelson/shared/model'
-import { ask, getSettings, updateSettings } from '@keelson/shared/web'
+import { callApi, getSettings, updateSettings } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { type Action, ActionButtons } from '../actions/index.ts'
-import { type Named, useAnswer } from '../data/index.ts'
-import { Answered, type Column, CopyCommand, Section, Table } from '../parts/index.ts'
+import { type Named, useQuery } from '../data/index.ts'
+import { type Column, CopyCommand, QueryView, Section, Table } from '../parts/index.ts'
 
 type Row = Setting & Named
 
@@ -25,7 +25,7 @@ const CHANGE: Action<Row> = {
     })),
   commandOf: ({ name }, { value = '' }) => `keelson cluster settings set ${name}=${value.trim()}`,
   async run({ name }, { value = '' }, dryRun) {
-    const { settings } = await ask(updateSettings, { values: { [name]: value }, dryRun })
+    const { settings } = await callApi(updateSettings, { values: { [name]: value }, dryRun })
     return `set to ${settings[0]?.value}`
   },
 }
@@ -39,7 +39,7 @@ const COLUMNS: readonly Column<Row>[] = [
 ]
 
 export function Settings(): JSX.Element {
-  const answer = useAnswer(getSettings, {}, { on: ['cluster', 'settings'] })
+  const answer = useQuery(getSettings, {}, { on: ['cluster', 'settings'] })
   return (
     <div class="page">
       <header class="title">
@@ -49,7 +49,7 @@ export function Settings(): JSX.Element {
         </span>
       </header>
       <div class="grid">
-        <Answered of={answer}>
+        <QueryView of={answer}>
           {({ settings }) => (
             <Section title="Cluster settings">
               <Table
@@ -59,7 +59,7 @@ export function Settings(): JSX.Element {
               />
             </Section>
           )}
-        </Answered>
+        </QueryView>
       </div>
     </div>
   )

@@ -6,13 +6,13 @@ import {
   ActionButtons,
   CREATE_JOIN_TOKEN,
   CREATE_TOKEN,
-  NOTHING,
+  NEW_RESOURCE,
   REVOKE_JOIN_TOKEN,
   REVOKE_TOKEN,
 } from '../actions/index.ts'
-import { useAnswer } from '../data/index.ts'
-import { moment } from '../format.ts'
-import { Answered, type Column, CopyCommand, Section, Table } from '../parts/index.ts'
+import { useQuery } from '../data/index.ts'
+import { formatDateTime } from '../format.ts'
+import { type Column, CopyCommand, QueryView, Section, Table } from '../parts/index.ts'
 import { ClusterCa } from './cluster-ca.tsx'
 
 function typeOf({ oidcSubject, parentId }: UserToken): string {
@@ -38,7 +38,7 @@ const USER_COLUMNS: readonly Column<UserToken>[] = [
   ['Type', typeOf],
   ['Role', ({ role }) => role],
   ['Tenant', ({ tenant }) => tenant ?? 'whole cluster'],
-  ['Expires (UTC)', ({ expiresAt }) => (expiresAt ? moment(expiresAt) : 'never')],
+  ['Expires (UTC)', ({ expiresAt }) => (expiresAt ? formatDateTime(expiresAt) : 'never')],
   [
     '',
     (token) => (
@@ -56,7 +56,7 @@ const USER_COLUMNS: readonly Column<UserToken>[] = [
 const JOIN_COLUMNS: readonly Column<JoinToken>[] = [
   ['ID', ({ id }) => <code>{id}</code>],
   ['Node', ({ node }) => node || 'any'],
-  ['Expires (UTC)', ({ expiresAt }) => moment(expiresAt)],
+  ['Expires (UTC)', ({ expiresAt }) => formatDateTime(expiresAt)],
   [
     '',
     ({ id }) => (
@@ -84,9 +84,9 @@ function Provider({ settings }: { readonly settings: OidcSettings | undefined })
 }
 
 export function Tokens(): JSX.Element {
-  const users = useAnswer(listUserTokens, {}, { on: ['userToken'] })
-  const joins = useAnswer(listJoinTokens, {}, { on: ['joinToken'] })
-  const oidc = useAnswer(getOidcSettings, {}, { on: ['oidcProvider'] })
+  const users = useQuery(listUserTokens, {}, { on: ['userToken'] })
+  const joins = useQuery(listJoinTokens, {}, { on: ['joinToken'] })
+  const oidc = useQuery(getOidcSettings, {}, { on: ['oidcProvider'] })
   return (
     <div class="page">
       <header class="title">
@@ -94,7 +94,7 @@ export function Tokens(): JSX.Element {
         <span class="acts">
           <ActionButtons
             actions={[CREATE_TOKEN, CREATE_JOIN_TOKEN]}
-            rows={[NOTHING]}
+            rows={[NEW_RESOURCE]}
             noun="token"
           />
           <CopyCommand command="keelson cluster token list" />
@@ -102,16 +102,16 @@ export function Tokens(): JSX.Element {
       </header>
       <div class="grid">
         <Section title="User tokens">
-          <Answered of={users}>
+          <QueryView of={users}>
             {({ userTokens }) => (
               <Table caption="User tokens" columns={USER_COLUMNS} rows={userTokens} />
             )}
-          </Answered>
+          </QueryView>
         </Section>
       </div>
       <div class="grid">
         <Section title="Join tokens">
-          <Answered of={joins}>
+          <QueryView of={joins}>
             {({ joinTokens }) => (
               <Table
                 caption="Join tokens"
@@ -120,12 +120,12 @@ export function Tokens(): JSX.Element {
                 empty="None. A new node needs one to join."
               />
             )}
-          </Answered>
+          </QueryView>
         </Section>
       </div>
       <div class="grid">
         <Section title="Single sign-on" note={oidc.value?.settings?.issuer}>
-          <Answered of={oidc}>{({ settings }) => <Provider settings={settings} />}</Answered>
+          <QueryView of={oidc}>{({ settings }) => <Provider settings={settings} />}</QueryView>
         </Section>
       </div>
       <div class="grid">

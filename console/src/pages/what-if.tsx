@@ -1,14 +1,14 @@
 /** Simulates the loss of a rack or node on a copy of the cluster state. */
 import { type Impact, type ImpactKind, RACK_LABEL, type WhatIfResult } from '@keelson/shared/model'
 import { whatIf } from '@keelson/shared/web'
-import { setQuery, to, useAddress } from '../address.ts'
-import { useAnswer, useRacks } from '../data/index.ts'
-import { bytes, count, many } from '../format.ts'
-import { Answered, Bar, CopyCommand, Glyph, Section, Subject, Table } from '../parts/index.ts'
-import type { Said } from '../words.ts'
+import { routeHref, setQuery, useRoute } from '../address.ts'
+import { useQuery, useRacks } from '../data/index.ts'
+import { bytes, count, countWithNoun } from '../format.ts'
+import { Bar, CopyCommand, Glyph, QueryView, Section, Subject, Table } from '../parts/index.ts'
+import type { StatusLabel } from '../words.ts'
 
 /** The worst first. */
-const IMPACTS: Readonly<Record<ImpactKind, Said>> = {
+const IMPACTS: Readonly<Record<ImpactKind, StatusLabel>> = {
   DataLost: ['bad', 'lose data'],
   Unavailable: ['bad', 'become unavailable'],
   Stops: ['bad', 'stop'],
@@ -22,7 +22,7 @@ const MOST_BUTTONS = 8
 const SHOWN = 12
 
 export function WhatIf() {
-  const { query } = useAddress()
+  const { query } = useRoute()
   const racks = (useRacks().value?.domains ?? []).filter(({ domain }) => domain !== '')
   const node = query.get('host')
   const rack = query.get('lose') ?? racks[0]?.domain ?? ''
@@ -70,10 +70,10 @@ export function WhatIf() {
 function Played({ node, rack }: { readonly node: string | null; readonly rack: string }) {
   const step = node ? { failNode: node } : { failDomain: { label: RACK_LABEL, value: rack } }
   const on = ['node', 'volume', 'vm']
-  const answer = useAnswer(whatIf, { steps: [step], full: true }, { on, keepsShown: true })
+  const answer = useQuery(whatIf, { steps: [step], full: true }, { on, keepsShown: true })
   return (
     <div class="grid capacity-b grow">
-      <Answered of={answer} computes>
+      <QueryView of={answer} computes>
         {({ results: [result] }) =>
           result && (
             <>
@@ -82,13 +82,13 @@ function Played({ node, rack }: { readonly node: string | null; readonly rack: s
             </>
           )
         }
-      </Answered>
+      </QueryView>
     </div>
   )
 }
 
 function Follows({ of: { impactCounts, impacts } }: { readonly of: WhatIfResult }) {
-  const { query } = useAddress()
+  const { query } = useRoute()
   const chosen = query.get('kind')
   const shown = impacts.filter(({ kind }) => !chosen || kind === chosen)
   const counts = impactCounts.toSorted((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind))
@@ -148,13 +148,13 @@ function Destinations({
   return (
     <Section
       title="Failover targets"
-      note={`${many(moveCount, 'move')}, ${bytes(copiedBytes)} to copy`}
+      note={`${countWithNoun(moveCount, 'move')}, ${bytes(copiedBytes)} to copy`}
     >
       {rows.length > 0 && (
         <Table
           caption="Destinations"
           columns={[
-            ['To', ({ node }) => <a href={to('hosts', node)}>{node}</a>],
+            ['To', ({ node }) => <a href={routeHref('hosts', node)}>{node}</a>],
             [
               '',
               (row) => <Bar parts={[[row.bytes / most, '']]} label={bytes(row.bytes)} />,

@@ -1,8 +1,8 @@
 /** A button that changes the cluster, and shows its outcome or why it is disabled. */
-import { Refusal } from '@keelson/shared/web'
+import { ApiCallError } from '@keelson/shared/web'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { askAgain } from '../data/index.ts'
+import { refetchQueries } from '../data/index.ts'
 import { toast } from './toast.tsx'
 
 export function Action({
@@ -18,7 +18,7 @@ export function Action({
   /** Why it cannot be done now. */
   readonly why?: string | undefined
 }) {
-  const [state, setState] = useState<'busy' | Refusal>()
+  const [state, setState] = useState<'busy' | ApiCallError>()
   const act = async () => {
     if (why !== undefined || state === 'busy') return
     setState('busy')
@@ -26,9 +26,9 @@ export function Action({
       toast(await run())
       setState(undefined)
     } catch (error) {
-      setState(error instanceof Refusal ? error : new Refusal(2, String(error)))
+      setState(error instanceof ApiCallError ? error : new ApiCallError(2, String(error)))
     }
-    askAgain()
+    refetchQueries()
   }
   return (
     <span class="action">
@@ -42,7 +42,7 @@ export function Action({
         {children}
       </button>
       {why !== undefined && <span class="dim">{why}</span>}
-      {state instanceof Refusal && (
+      {state instanceof ApiCallError && (
         <span class="problem" role="alert">
           {state.message}
           {state.lines.length > 0 && `: ${state.lines.join('; ')}`}

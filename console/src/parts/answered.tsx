@@ -1,14 +1,14 @@
 /** Renders a query's loading state, error or value. */
 import type { ComponentChildren } from 'preact'
-import type { Answer } from '../data/index.ts'
+import type { QueryResult } from '../data/index.ts'
 
 /** Renders the value, and keeps the last one if a refetch fails. */
-export function Answered<Value>({
+export function QueryView<Value>({
   children,
   computes = false,
   of: { again, error, value },
 }: {
-  readonly of: Answer<Value>
+  readonly of: QueryResult<Value>
   /** Whether the coordinator has to think about it. */
   readonly computes?: boolean
   readonly children: (value: Value) => ComponentChildren

@@ -1,6 +1,6 @@
 /** A list of events, newest first. */
 import type { Event } from '@keelson/shared/model'
-import { clock, many, words } from '../format.ts'
+import { clock, countWithNoun, humanizeName } from '../format.ts'
 import { State } from './state.tsx'
 import { Subject } from './subject.tsx'
 
@@ -13,9 +13,9 @@ export function Events({ of }: { readonly of: readonly Event[] }) {
           <tr key={sequence}>
             <td class="faint">{clock(time)}</td>
             <td>
-              <State tone={type === 'Warning' ? 'warn' : 'ok'}>{words(reason)}</State>
+              <State tone={type === 'Warning' ? 'warn' : 'ok'}>{humanizeName(reason)}</State>
             </td>
-            <td>{count > 1 ? many(count, 'time') : <Subject of={subject} />}</td>
+            <td>{count > 1 ? countWithNoun(count, 'time') : <Subject of={subject} />}</td>
             <td class="dim">
               {count > 1 && (
                 <>

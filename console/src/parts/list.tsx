@@ -5,15 +5,15 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import {
-  type ListAnswer,
-  type ListQuestion,
   type Named,
+  type PagedListRequest,
+  type PagedListResponse,
   type Source,
   useRows,
 } from '../data/index.ts'
 import { useRedraw } from '../redraw.ts'
 import { usePageKeys } from './keys.ts'
-import { useStillRows } from './still.ts'
+import { useStableRows } from './still.ts'
 import { ROW_PX, scrolledTo, windowOf } from './window.ts'
 
 /** A column of a list. */
@@ -27,10 +27,10 @@ export interface ListColumn<Row, Notes = undefined> {
 }
 
 /** What is shown, and what the user does with it. */
-export interface ListProps<Row extends Named, Listed extends ListAnswer, Notes> {
+export interface ListProps<Row extends Named, Listed extends PagedListResponse, Notes> {
   readonly label: string
   readonly source: Source<Row, Listed>
-  readonly question: ListQuestion
+  readonly question: PagedListRequest
   readonly total: number
   readonly columns: readonly ListColumn<Row, Notes>[]
   /** A hook that knows more about the rows at hand than they say themselves. */
@@ -52,7 +52,7 @@ const STEPS: Readonly<Record<string, number>> = {
   End: Infinity,
 }
 
-export function List<Row extends Named, Listed extends ListAnswer, Notes>(
+export function List<Row extends Named, Listed extends PagedListResponse, Notes>(
   props: ListProps<Row, Listed, Notes>,
 ) {
   const { chosen, columns, hrefOf, isPicked, label, onPick, question, source, total } = props
@@ -62,7 +62,7 @@ export function List<Row extends Named, Listed extends ListAnswer, Notes>(
   const { end, first, heightPx, topPx } = windowOf(total, viewPx, root.current?.scrollTop ?? 0)
   const rows = useRows(source, question, { first, end })
   const notes = props.useNotes(rows.known)
-  const still = useStillRows(rows)
+  const still = useStableRows(rows)
   const [cursor, setCursor] = useState({ name: chosen, place: -1 })
   const at = still.placeOf(cursor.name) ?? cursor.place
 
@@ -200,7 +200,7 @@ function Line<Row extends Named, Notes>({
   )
 }
 
-function Titles<Row extends Named, Listed extends ListAnswer, Notes>({
+function Titles<Row extends Named, Listed extends PagedListResponse, Notes>({
   columns,
   onOrder,
   question: { orderBy = '' },

@@ -1,6 +1,6 @@
 /** The type that declares a console page and its navigation entry. */
 import type { ComponentType } from 'preact'
-import type { Address } from '../address.ts'
+import type { HashRoute } from '../address.ts'
 
 /** A page and how one gets there. */
 export interface Page {
@@ -14,7 +14,7 @@ export interface Page {
   /** A path in a square of 16. */
   readonly icon?: string
   /** Draws it from its address. */
-  readonly view: ComponentType<Address>
+  readonly view: ComponentType<HashRoute>
   /** Method without which there is nothing to see. */
   readonly needs: string
   /** Name of the page that it belongs to; it has no line of its own in the navigation. */

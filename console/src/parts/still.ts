@@ -4,7 +4,7 @@ import type { Named, Rows } from '../data/index.ts'
 import { useRedraw } from '../redraw.ts'
 
 /** Rows that stay where they are while they are held. */
-export interface StillRows<Row> {
+export interface StableRows<Row> {
   readonly at: (place: number) => Row | undefined
   /** Where the one of that name is shown, or would be; undefined if that is not known. */
   readonly placeOf: (name: string) => number | undefined
@@ -18,7 +18,7 @@ export interface StillRows<Row> {
  * Freezes the row order while the pointer is on the list, to prevent misclicks. Row content still
  * updates.
  */
-export function useStillRows<Row extends Named>(rows: Rows<Row>): StillRows<Row> {
+export function useStableRows<Row extends Named>(rows: Rows<Row>): StableRows<Row> {
   const redraw = useRedraw()
   const { key } = rows
   const held = useRef<{ readonly key: string; readonly places: Map<number, Row> }>(undefined)

@@ -1,6 +1,6 @@
 /** Input and error handling for the serial console and the display. */
 import { MAX_CONSOLE_INPUT_BYTES } from '@keelson/shared/model'
-import { ask, Refusal, writeConsole } from '@keelson/shared/web'
+import { ApiCallError, callApi, writeConsole } from '@keelson/shared/web'
 
 /** Sends input in order. */
 export interface Input {
@@ -23,7 +23,7 @@ export function createInput(signal: AbortSignal): Input {
       while (queued !== '') {
         const input = btoa(queued.slice(0, MAX_CONSOLE_INPUT_BYTES))
         queued = queued.slice(MAX_CONSOLE_INPUT_BYTES)
-        await ask(writeConsole, { console, input }, signal)
+        await callApi(writeConsole, { console, input }, signal)
       }
     } catch {
       // The output stream reports why the console has closed.
@@ -51,6 +51,6 @@ export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
 
 /** A sentence for the dialog's status line. */
 export function describeFailure(error: unknown): string {
-  if (!(error instanceof Refusal)) return 'The connection was lost.'
+  if (!(error instanceof ApiCallError)) return 'The connection was lost.'
   return `${error.message.charAt(0).toUpperCase()}${error.message.slice(1)}.`
 }

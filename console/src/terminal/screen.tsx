@@ -2,7 +2,7 @@
 import type { VirtualMachine } from '@keelson/shared/model'
 import { captureScreen } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
-import { useAnswer, useIdentity, whyNot } from '../data/index.ts'
+import { useIdentity, useQuery, whyForbidden } from '../data/index.ts'
 import { Section } from '../parts/index.ts'
 import { DisplayDialog } from './display.tsx'
 import { TerminalDialog } from './terminal.tsx'
@@ -18,7 +18,7 @@ export function Screen({ of: { meta, status } }: { readonly of: VirtualMachine }
   const [view, setView] = useState<View>()
   const close = () => setView(undefined)
   const who = useIdentity().value
-  const mayUse = who !== undefined && whyNot(who, 'OpenConsole') === undefined
+  const mayUse = who !== undefined && whyForbidden(who, 'OpenConsole') === undefined
   const isThere = RUNNING.has(status.phase) && status.engine?.name === 'libvirt'
   return (
     <>
@@ -38,7 +38,7 @@ function Picture({
   readonly onOpen: (view: View) => void
 }) {
   const question = { virtualMachine: name }
-  const { error, value } = useAnswer(captureScreen, question, {
+  const { error, value } = useQuery(captureScreen, question, {
     everyMs: REFRESHED_MS,
     isLater: true,
   })

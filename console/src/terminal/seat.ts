@@ -8,7 +8,7 @@ export interface Tty {
 }
 
 /** An open console. */
-export interface Seat {
+export interface SerialSession {
   /** Types; what comes while the last is on its way goes together, and in order. */
   type(text: string): void
   /** Resolves to a sentence that explains why the console closed; empty if the user left. */
@@ -17,7 +17,11 @@ export interface Seat {
 }
 
 /** Attaches to a VM's console. Calls `onOpen` once input is accepted. */
-export function sitDown(virtualMachine: string, tty: Tty, onOpen: () => void): Seat {
+export function openSerialSession(
+  virtualMachine: string,
+  tty: Tty,
+  onOpen: () => void,
+): SerialSession {
   const abort = new AbortController()
   const { signal } = abort
   const input = createInput(signal)

@@ -1,7 +1,7 @@
 /** A VM's serial console, in a dialog. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { CopyCommand, Dialog } from '../parts/index.ts'
-import { type Seat, sitDown } from './seat.ts'
+import { openSerialSession, type SerialSession } from './seat.ts'
 import type { PageTerminal } from './tty.ts'
 
 type State = { readonly is: 'Opening' | 'Open' } | { readonly is: 'Over'; readonly why: string }
@@ -19,7 +19,7 @@ export function TerminalDialog({
   const [turn, setTurn] = useState(0)
   useEffect(() => {
     let isGone = false
-    let seat: Seat | undefined
+    let seat: SerialSession | undefined
     let terminal: PageTerminal | undefined
     setState({ is: 'Opening' })
     void import('./tty.ts').then(async ({ openTerminal }) => {
@@ -29,7 +29,7 @@ export function TerminalDialog({
         onLeave: onClose,
       })
       terminal.focus()
-      seat = sitDown(name, terminal, () => setState({ is: 'Open' }))
+      seat = openSerialSession(name, terminal, () => setState({ is: 'Open' }))
       const why = await seat.over
       if (!isGone) setState({ is: 'Over', why })
     })

@@ -1,6 +1,6 @@
 import type { CallContext } from '@keelson/shared/grpc'
 import { describe, expect, it } from 'vitest'
-import { admin, agent, reader } from './access.ts'
+import { requireAgentCaller, requireReadAccess, requireWriteAccess } from './access.ts'
 
 type Identity = CallContext['identity']
 
@@ -14,10 +14,10 @@ const NOBODY: Identity = { kind: 'anonymous' }
 
 describe('who may call', () => {
   const allowed: [name: string, call: () => unknown, result: unknown][] = [
-    ['an admin changes things', () => admin(as(ADMIN)), 'user/ada'],
-    ['an admin reads', () => reader(as(ADMIN)), undefined],
-    ['a viewer reads', () => reader(as(VIEWER)), undefined],
-    ['a host speaks for itself', () => agent(as(NODE)), 'n1'],
+    ['an admin changes things', () => requireWriteAccess(as(ADMIN)), 'user/ada'],
+    ['an admin reads', () => requireReadAccess(as(ADMIN)), undefined],
+    ['a viewer reads', () => requireReadAccess(as(VIEWER)), undefined],
+    ['a host speaks for itself', () => requireAgentCaller(as(NODE)), 'n1'],
   ]
   it.each(allowed)('%s', (_name, call, result) => {
     expect(call()).toBe(result)
@@ -26,21 +26,46 @@ describe('who may call', () => {
   const refused: [name: string, call: () => unknown, code: string, message: string][] = [
     [
       'a viewer changes nothing',
-      () => admin(as(VIEWER)),
+      () => requireWriteAccess(as(VIEWER)),
       'PERMISSION_DENIED',
       'viewer "ben" may not call CreateVolume: it needs the role admin or kubernetes',
     ],
     [
       'a host changes nothing',
-      () => admin(as(NODE)),
+      () => requireWriteAccess(as(NODE)),
       'PERMISSION_DENIED',
       'node "n1" may not call CreateVolume: it needs the role admin or kubernetes',
     ],
-    ['a host does not read', () => reader(as(NODE)), 'PERMISSION_DENIED', 'a user token'],
-    ['a user is no host', () => agent(as(ADMIN)), 'PERMISSION_DENIED', 'valid node certificate'],
-    ['nobody changes nothing', () => admin(as(NOBODY)), 'UNAUTHENTICATED', 'needs the role admin'],
-    ['nobody reads nothing', () => reader(as(NOBODY)), 'UNAUTHENTICATED', 'needs a user token'],
-    ['nobody is no host', () => agent(as(NOBODY)), 'UNAUTHENTICATED', 'valid node certificate'],
+    [
+      'a host does not read',
+      () => requireReadAccess(as(NODE)),
+      'PERMISSION_DENIED',
+      'a user token',
+    ],
+    [
+      'a user is no host',
+      () => requireAgentCaller(as(ADMIN)),
+      'PERMISSION_DENIED',
+      'valid node certificate',
+    ],
+    [
+      'nobody changes nothing',
+      () => requireWriteAccess(as(NOBODY)),
+      'UNAUTHENTICATED',
+      'needs the role admin',
+    ],
+    [
+      'nobody reads nothing',
+      () => requireReadAccess(as(NOBODY)),
+      'UNAUTHENTICATED',
+      'needs a user token',
+    ],
+    [
+      'nobody is no host',
+      () => requireAgentCaller(as(NOBODY)),
+      'UNAUTHENTICATED',
+      'valid node certificate',
+    ],
   ]
   it.each(refused)('%s', (_name, call, code, message) => {
     expect(call).toThrow(expect.objectContaining({ code }))

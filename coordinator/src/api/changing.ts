@@ -1,26 +1,26 @@
 /** Authorizes a mutating API call and lets it submit commands as the caller. */
 import type { CallContext } from '@keelson/shared/grpc'
 import type { Committed } from '../commit/index.ts'
-import type { Admission, Command, Fields } from '../kinds/index.ts'
-import { admin } from './access.ts'
+import type { Admission, Command, CommandFields } from '../kinds/index.ts'
+import { requireWriteAccess } from './access.ts'
 import type { CurrentTerm, Term } from './term.ts'
 
 /** The context of a mutating call. */
-export interface Changing {
+export interface MutationContext {
   /** Who asks, for events. */
   readonly actor: string
   /** The term's admission stamps commands with the caller's role. */
   readonly term: Term
   /** Decides and commits; resolves when it is durable. */
-  submit<T extends Command['type']>(type: T, fields: Fields<T>): Promise<Committed>
+  submit<T extends Command['type']>(type: T, fields: CommandFields<T>): Promise<Committed>
 }
 
 /**
  * Returns the context for the current term. Raises PERMISSION_DENIED if the caller's role may not
  * call the method.
  */
-export function changing(current: CurrentTerm, context: CallContext): Changing {
-  const actor = admin(context)
+export function authorizeMutation(current: CurrentTerm, context: CallContext): MutationContext {
+  const actor = requireWriteAccess(context)
   const present = current()
   const { pipeline } = present
   const admission = stampingRole(present.admission, context.identity)

@@ -17,7 +17,7 @@ import type { PlacementReport } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { createScratchPipeline } from '../commit/index.ts'
 import { checkLength, refuseField } from '../kinds/index.ts'
-import { nameOf, reader } from './access.ts'
+import { requireReadAccess, rpcMethodName } from './access.ts'
 import type { CurrentTerm } from './term.ts'
 
 /** Services with their handlers, behind the rules for tenants. */
@@ -64,7 +64,7 @@ export function checkChangesHandler(
   }
 
   return async ({ calls }, context) => {
-    reader(context)
+    requireReadAccess(context)
     checkLength('calls', calls, MAX_CALLS)
     const { identity } = context
     const caller = identity.kind === 'user' ? (identity.tenant ?? '') : ''
@@ -77,7 +77,8 @@ function routesOf(services: Services): ReadonlyMap<string, Route> {
   for (const [service, handlers] of services)
     for (const [key, handle] of Object.entries(handlers)) {
       const method = service[key]!
-      if (CHECKABLE.test(nameOf(method.path))) routes.set(nameOf(method.path), { method, handle })
+      if (CHECKABLE.test(rpcMethodName(method.path)))
+        routes.set(rpcMethodName(method.path), { method, handle })
     }
   return routes
 }
@@ -88,7 +89,7 @@ function decode({ method }: Route, { request = {} }: ProposedCall): unknown {
     const message = messagesOf(method).request
     return message.decode(message.encode(message.fromJSON(request)).finish())
   } catch {
-    return refuseField('request', `is not a valid ${nameOf(method.path)}Request`)
+    return refuseField('request', `is not a valid ${rpcMethodName(method.path)}Request`)
   }
 }
 

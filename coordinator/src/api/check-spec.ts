@@ -2,11 +2,11 @@
 import type { CheckSpecRequest, CheckSpecResponse } from '@keelson/shared/api'
 import type { Codec } from '@keelson/shared/codec'
 import { contractOf } from '@keelson/shared/contract'
-import { findFieldProblem, typeOf, withFullWords } from '@keelson/shared/fields'
+import { expandEnumNames, findFieldProblem, typeOf } from '@keelson/shared/fields'
 import type { UnaryHandler } from '@keelson/shared/grpc'
 import type { ObjectMeta } from '@keelson/shared/model'
-import { canonicalSpec, findResource, found, refuseField } from '../kinds/index.ts'
-import { reader } from './access.ts'
+import { canonicalSpec, findResource, refuseField, requireFound } from '../kinds/index.ts'
+import { requireReadAccess } from './access.ts'
 import { callerOf, presentMessage, resolveSpec } from './names/index.ts'
 import type { CurrentTerm } from './term.ts'
 
@@ -20,10 +20,10 @@ export function checkSpecHandler(
   current: CurrentTerm,
 ): UnaryHandler<CheckSpecRequest, CheckSpecResponse> {
   return async ({ kind, name, spec = {} }, context) => {
-    reader(context)
+    requireReadAccess(context)
     const { pipeline, whole = pipeline.state } = current(context)
     const resource = findResource(kind)
-    const stored = found(pipeline.state.table(resource.kind).get(name), kind, name) as Stored
+    const stored = requireFound(pipeline.state.table(resource.kind).get(name), kind, name) as Stored
     const type = `keelson.v1.${resource.message}`
     const problem = findFieldProblem(type, { spec })
     if (problem !== undefined) refuseField('spec', problem)
@@ -32,7 +32,7 @@ export function checkSpecHandler(
     const codec = resource.codec as Codec<object, Stored>
     const caller = callerOf(whole, context)
     const scope = { caller, home: stored.meta.tenant ?? '', isClusterWide: false, known: new Map() }
-    const written = message.fromJSON(withFullWords(type, { spec }))
+    const written = message.fromJSON(expandEnumNames(type, { spec }))
     const asked = resolveSpec(scope, { kind: resource.kind, id: name }, typeOf(type), {
       ...written,
     })

@@ -1,7 +1,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext } from '@keelson/shared/grpc'
 import { expect, it } from 'vitest'
-import { withDurableAbsence } from './durable.ts'
+import { withDurableNotFound } from './durable.ts'
 import type { Term } from './term.ts'
 
 it('what is not there is said to be gone when that is durable', async () => {
@@ -10,7 +10,7 @@ it('what is not there is said to be gone when that is durable', async () => {
   const getVolume = async (_request: unknown, _context: CallContext): Promise<never> => {
     throw new KeelsonError('NOT_FOUND', 'no volume "a"')
   }
-  const handlers = withDurableAbsence({ getVolume }, () => term)
+  const handlers = withDurableNotFound({ getVolume }, () => term)
   let isAnswered = false
   const answer = handlers.getVolume({}, {} as CallContext).finally(() => {
     isAnswered = true

@@ -9,7 +9,7 @@ import type { CurrentTerm } from './term.ts'
 type Handler = (request: unknown, context: CallContext) => unknown
 
 /** The same handlers, which say NOT_FOUND only when that is durable. Streams are left alone. */
-export function withDurableAbsence<H extends object>(handlers: H, current: CurrentTerm): H {
+export function withDurableNotFound<H extends object>(handlers: H, current: CurrentTerm): H {
   const entries = Object.entries(handlers as Record<string, Handler>)
   return Object.fromEntries(
     entries.map(([name, handle]) => [

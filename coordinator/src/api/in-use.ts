@@ -6,7 +6,7 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { contentUidOf, isPersistentVolume, type Volume } from '@keelson/shared/model'
-import { found } from '../kinds/index.ts'
+import { requireFound } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 import type { Term } from './term.ts'
 
@@ -28,14 +28,14 @@ export async function refuseInUse({ dispatcher, pipeline }: Term, volume: Volume
         { reason: 'in-use', details: holders.slice(1) },
       )
   const now = pipeline.state.volumes.get(name)
-  found(now?.meta.uid === volume.meta.uid || undefined, 'volume', name)
+  requireFound(now?.meta.uid === volume.meta.uid || undefined, 'volume', name)
 }
 
 /** Volumes that a drain asks about. Any others are checked when their move starts. */
 const MAXIMUM_ASKED = 64
 
 /** Why an unreplicated volume cannot go offline for a move; undefined if nothing has it open. */
-export async function whyBusy(
+export async function whyVolumeBusy(
   { dispatcher, pipeline }: Term,
   name: string,
 ): Promise<string | undefined> {
@@ -52,12 +52,12 @@ export async function whyBusy(
 /** The same for the volumes of a node that is to be drained, by "volume/NAME". */
 export async function busyVolumes(term: Term, node: string): Promise<Record<string, string>> {
   const { state } = term.pipeline
-  const asked = [...state.hosts.volumesOn(node)]
+  const asked = [...state.nodeIndex.volumesOn(node)]
     .map((name) => state.volumes.get(name)!)
     .filter((volume) => isOpenedDirectly(state, volume) && !isPersistentVolume(volume))
     .slice(0, MAXIMUM_ASKED)
   const answers = await Promise.all(
-    asked.map(async ({ meta }) => [`volume/${meta.name}`, await whyBusy(term, meta.name)]),
+    asked.map(async ({ meta }) => [`volume/${meta.name}`, await whyVolumeBusy(term, meta.name)]),
   )
   return Object.fromEntries(answers.filter(([, why]) => why))
 }
@@ -66,5 +66,5 @@ export async function busyVolumes(term: Term, node: string): Promise<Record<stri
 function isOpenedDirectly(state: StateView, { meta, status }: Volume): boolean {
   const isPlaced = (name: string) => state.virtualMachines.get(name)?.status.node !== ''
   const isPlain = status.replicas.length === 1 && status.replicas[0]?.drbdNodeId === undefined
-  return isPlain && ![...state.hosts.machinesOf(meta.name)].some(isPlaced)
+  return isPlain && ![...state.nodeIndex.vmsOf(meta.name)].some(isPlaced)
 }

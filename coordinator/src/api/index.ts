@@ -4,7 +4,12 @@
  */
 
 export { certificateOwner } from './agents/index.ts'
-export { createRateLimit, createRecorder, forwardingHeaders, intercepted } from './audit/index.ts'
+export {
+  createRateLimit,
+  createRecorder,
+  forwardingHeaders,
+  withInterceptors,
+} from './audit/index.ts'
 export { BOOT_ID, type LocatedControlPlane, locateControlPlane } from './control-plane.ts'
 export type { Health } from './health.ts'
 export { serveApi } from './serve.ts'

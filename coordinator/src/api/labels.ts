@@ -7,8 +7,8 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import type { ObjectMeta } from '@keelson/shared/model'
 import { findResource } from '../kinds/index.ts'
-import { changing } from './changing.ts'
-import { OWN_LABELS } from './roles.ts'
+import { authorizeMutation } from './changing.ts'
+import { ROLE_LABEL_PREFIXES } from './roles.ts'
 import type { CurrentTerm } from './term.ts'
 
 /** ResourceService: what changes in one way for every kind. */
@@ -18,7 +18,7 @@ export function labelHandlers(
   return {
     async updateLabels({ expectedResourceVersion, ...request }, context) {
       refuseForeign(context, [...Object.keys(request.setLabels), ...request.removeLabels])
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const { kind } = findResource(request.kind)
       const { outcome, record } = await submit('UpdateLabels', {
         ...request,
@@ -36,7 +36,7 @@ export function labelHandlers(
 function refuseForeign({ identity }: CallContext, keys: readonly string[]): void {
   if (identity.kind !== 'user') return
   const { name, role } = identity
-  const own = OWN_LABELS[role] ?? ''
+  const own = ROLE_LABEL_PREFIXES[role] ?? ''
   const key = keys.find((one) => !one.startsWith(own))
   if (key === undefined) return
   throw new KeelsonError(

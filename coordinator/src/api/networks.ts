@@ -13,16 +13,16 @@ import {
   admitNamed,
   admitNetworkSpec,
   admitOwner,
-  found,
   networks,
+  requireFound,
   tracePackets,
 } from '../kinds/index.ts'
 import type { Port } from '../state/index.ts'
-import { reader } from './access.ts'
-import { changing } from './changing.ts'
+import { requireReadAccess } from './access.ts'
+import { authorizeMutation } from './changing.ts'
 import { decodeToken, encodeToken, pageSize } from './listing/index.ts'
-import { left, resourceHandlers, shown } from './resource.ts'
-import { stepsFor } from './tenancy/trace.ts'
+import { presentCommitted, presentRecord, resourceHandlers } from './resource.ts'
+import { visibleTraceSteps } from './tenancy/trace.ts'
 import type { CurrentTerm } from './term.ts'
 
 /** NetworkService. */
@@ -33,49 +33,53 @@ export function networkHandlers(
     ...resourceHandlers(current, networks),
 
     async createNetwork(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const name = checkScopedName('network', request.name)
       const spec = admitNetworkSpec(required(networkSpecCodec).read(request.spec, 'spec'))
       const fields = { ...admitNamed(request), ...admitOwner(request), spec }
-      return { network: left(term, networks, name, await submit('CreateNetwork', fields)) }
+      return {
+        network: presentCommitted(term, networks, name, await submit('CreateNetwork', fields)),
+      }
     },
 
     async updateNetwork({ spec, ...request }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const asked = request.expectedResourceVersion
       const committed = await submit('UpdateNetwork', {
         ...request,
         expectedResourceVersion: int64.read(asked, 'expected_resource_version'),
         ...(spec && { spec: admitNetworkSpec(networkSpecCodec.read(spec, 'spec')) }),
       })
-      return { network: left(term, networks, request.name, committed) }
+      return { network: presentCommitted(term, networks, request.name, committed) }
     },
 
     async deleteNetwork(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const { name } = request
-      const before = found(term.pipeline.state.table('network').get(name), 'network', name)
+      const before = requireFound(term.pipeline.state.table('network').get(name), 'network', name)
       const { record } = await submit('DeleteNetwork', request)
       // A network that is on no node is deleted immediately.
       const status = { ...before.status, phase: 'Deleting' as const }
-      return { network: shown(term, networks, record('network', name) ?? { ...before, status }) }
+      return {
+        network: presentRecord(term, networks, record('network', name) ?? { ...before, status }),
+      }
     },
 
     async tracePackets({ protocol, ...packets }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline, whole } = current(context)
       const { state } = pipeline
       const carried = trafficProtocolCodec.read(protocol, 'protocol')
       const { arrives, steps } = tracePackets(whole ?? state, { ...packets, protocol: carried })
       await pipeline.settled()
-      return { arrives, steps: [...(whole ? stepsFor(state, steps) : steps)] }
+      return { arrives, steps: [...(whole ? visibleTraceSteps(state, steps) : steps)] }
     },
 
     async listNetworkPorts({ network, node, pageSize: asked, pageToken }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { dispatcher, pipeline } = current(context)
       const { state } = pipeline
-      found(state.table('network').get(network), 'network', network)
+      requireFound(state.table('network').get(network), 'network', network)
       const after = pageToken === '' ? '' : decodeToken(pageToken)
       const limit = pageSize(asked)
       const rows = [...state.plugged.of(network).ports.values()]
@@ -89,10 +93,10 @@ export function networkHandlers(
         const { connected, readings } = dispatcher.presence(one) ?? {}
         return (connected && readings?.ports?.ports) || []
       })
-      const readings = new Map(told.map((one) => [one.id, portReadingCodec.write(one)]))
+      const metrics = new Map(told.map((one) => [one.id, portReadingCodec.write(one)]))
       await pipeline.settled()
       return {
-        ports: page.map((port) => ({ ...shownPort(port), reading: readings.get(port.id) })),
+        ports: page.map((port) => ({ ...shownPort(port), reading: metrics.get(port.id) })),
         nextPageToken: last && rows.length > limit ? encodeToken(placeOf(last)) : '',
         resourceVersion: BigInt(state.revision),
       }

@@ -5,18 +5,18 @@ const PLAN_LIFE_MS = 15 * 60_000
 const KEPT_PLANS = 32
 
 /** A plan with its time. */
-export type Kept<Plan> = Plan & { readonly expiresAt: number }
+export type CachedPlan<Plan> = Plan & { readonly expiresAt: number }
 
 /** Plans by id, each for a quarter of an hour. */
-export interface PlanBook<Plan> {
-  keep(plan: Plan, now: number): Kept<Plan>
-  find(id: string, now: number): Kept<Plan> | undefined
+export interface PlanCache<Plan> {
+  keep(plan: Plan, now: number): CachedPlan<Plan>
+  find(id: string, now: number): CachedPlan<Plan> | undefined
   forget(id: string): void
 }
 
 /** Creates an empty cache. */
-export function createPlanBook<Plan extends { readonly id: string }>(): PlanBook<Plan> {
-  const plans = new Map<string, Kept<Plan>>()
+export function createPlanCache<Plan extends { readonly id: string }>(): PlanCache<Plan> {
+  const plans = new Map<string, CachedPlan<Plan>>()
   const prune = (now: number) => {
     for (const [id, { expiresAt }] of plans) if (expiresAt <= now) plans.delete(id)
   }

@@ -1,10 +1,10 @@
 /** Converts watch steps and drain plans to API responses. */
 import { int64, watchTypeCodec } from '@keelson/shared/codec'
-import type { Outcome } from '../kinds/index.ts'
+import type { DecisionOutcome } from '../kinds/index.ts'
 import type { WatchStep } from './listing/index.ts'
 
 /** The fields every watch response shares. */
-export function presentStep(step: WatchStep<unknown>) {
+export function presentWatchStep(step: WatchStep<unknown>) {
   return {
     type: watchTypeCodec.write(step.type),
     resourceVersion: BigInt(step.resourceVersion),
@@ -12,7 +12,7 @@ export function presentStep(step: WatchStep<unknown>) {
 }
 
 /** Converts the result of a drain request to its API form. */
-export function drainAnswer({ drain, operation = '' }: Outcome, dryRun: boolean) {
+export function presentDrain({ drain, operation = '' }: DecisionOutcome, dryRun: boolean) {
   const { blockers = [], copiedBytes = 0, moves = [] } = drain ?? {}
   return {
     operation: dryRun ? '' : operation,

@@ -23,17 +23,17 @@ import {
   type AnyResource,
   admitNamed,
   admitOwner,
-  found,
-  type Named,
+  type ListSelection,
+  type NamedRequest,
   OWNED_KINDS,
   type Resource,
-  type Selection,
+  requireFound,
 } from '../kinds/index.ts'
 import type { ReadonlyTable, RecordKind, RecordTypes } from '../state/index.ts'
-import { reader } from './access.ts'
-import { changing } from './changing.ts'
-import { choiceOf, pageOf, watch } from './listing/index.ts'
-import { presentStep } from './present.ts'
+import { requireReadAccess } from './access.ts'
+import { authorizeMutation } from './changing.ts'
+import { pageOf, parseListQuery, watch } from './listing/index.ts'
+import { presentWatchStep } from './present.ts'
 import type { CurrentTerm, Term } from './term.ts'
 
 /** Any record with an identity. */
@@ -42,11 +42,11 @@ interface Item {
 }
 type Handler<Request> = (request: Request, context: CallContext) => Promise<object>
 type Handlers = Readonly<Record<string, Handler<never> | StreamHandler<never, object>>>
-interface UpdateRequest extends Pick<Named, 'name' | 'dryRun'> {
+interface UpdateRequest extends Pick<NamedRequest, 'name' | 'dryRun'> {
   readonly spec?: object
   readonly expectedResourceVersion: bigint
 }
-type WatchRequest = Selection & {
+type WatchRequest = ListSelection & {
   readonly labelSelector?: string
   readonly resourceVersion: bigint
 }
@@ -65,7 +65,7 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
   const { get, item, items, list, watch: follow } = contractOf(resource.message)
   const { kind, newestFirst, noun } = resource
   const tableOf = (term: Term): ReadonlyTable<Item> => term.pipeline.state.table(kind) as never
-  const selected = (term: Term, request: Selection): ((one: Item) => boolean) | undefined =>
+  const selected = (term: Term, request: ListSelection): ((one: Item) => boolean) | undefined =>
     resource.selects?.(request, term.pipeline.state)
   const listed = (term: Term) => ({
     codec: resource.codec,
@@ -74,15 +74,15 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
     isDerived: (path: string) => isDerived(resource, path),
   })
 
-  const listAll: Handler<ListRequest & Selection> = async (request, context) => {
-    reader(context)
+  const listAll: Handler<ListRequest & ListSelection> = async (request, context) => {
+    requireReadAccess(context)
     const term = current(context)
     const order = newestFirst ? 'descending' : 'ascending'
     const fits = selected(term, request)
-    const choice = { ...choiceOf(listed(term), request), fits }
+    const choice = { ...parseListQuery(listed(term), request), fits }
     const page = pageOf(tableOf(term), request, choice, order)
     const response = {
-      [items]: page.items.map((one) => shown(term, resource, one)),
+      [items]: page.items.map((one) => presentRecord(term, resource, one)),
       nextPageToken: page.nextPageToken,
       ...(page.totalSize !== undefined && { totalSize: page.totalSize }),
       resourceVersion: BigInt(term.pipeline.state.revision),
@@ -93,16 +93,18 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
 
   type Asked = { readonly name: string; readonly node?: string }
   const getOne: Handler<Asked> = async ({ name, node = '' }, context) => {
-    reader(context)
+    requireReadAccess(context)
     const term = current(context)
     const id = resource.find?.(term.pipeline.state, name, node) ?? name
-    const response = { [item]: shown(term, resource, found(tableOf(term).get(id), noun, name)) }
+    const response = {
+      [item]: presentRecord(term, resource, requireFound(tableOf(term).get(id), noun, name)),
+    }
     await term.pipeline.settled()
     return response
   }
 
   async function* watchAll(request: WatchRequest, context: CallContext) {
-    reader(context)
+    requireReadAccess(context)
     const term = current(context)
     const { labelSelector = '', name = '', resourceVersion } = request
     const [hasLabels, isSelected] = [parseSelector(labelSelector), selected(term, request)]
@@ -117,7 +119,10 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
         isSelected?.(one) !== false,
     })
     for await (const step of steps)
-      yield { ...presentStep(step), [item]: step.item && shown(term, resource, step.item) }
+      yield {
+        ...presentWatchStep(step),
+        [item]: step.item && presentRecord(term, resource, step.item),
+      }
   }
   return { [methodOf(list)]: listAll, [methodOf(get)]: getOne, [methodOf(follow)]: watchAll }
 }
@@ -129,31 +134,30 @@ function writtenHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
   if (!written || !create || !remove) return {}
   const admit = (spec: object | undefined) => written.admit(codec.read(spec, 'spec'))
   const codec = required<object, object>(written.codec)
-  const createOne: Handler<Named & { readonly spec?: object; readonly tenant?: string }> = async (
-    request,
-    context,
-  ) => {
-    const { submit, term } = changing(current, context)
+  const createOne: Handler<
+    NamedRequest & { readonly spec?: object; readonly tenant?: string }
+  > = async (request, context) => {
+    const { submit, term } = authorizeMutation(current, context)
     const named = { ...admitNamed(request), ...admitOwner({ tenant: request.tenant }) }
     const fields = { ...named, spec: admit(request.spec) }
     const check = OWNED_KINDS.has(resource.kind) ? checkScopedName : checkName
     check(noun, request.name)
     const committed = await submit(written.creates, fields as never)
-    return { [item]: left(term, resource, committed.outcome.name, committed) }
+    return { [item]: presentCommitted(term, resource, committed.outcome.name, committed) }
   }
-  const removeOne: Handler<Pick<Named, 'name' | 'dryRun'>> = async (request, context) => {
-    const { submit, term } = changing(current, context)
+  const removeOne: Handler<Pick<NamedRequest, 'name' | 'dryRun'>> = async (request, context) => {
+    const { submit, term } = authorizeMutation(current, context)
     const committed = await submit(written.deletes, request as never)
     // Returns a resource that its node must still release, if the response has a field for it.
-    return { [item]: left(term, resource, committed.outcome.name, committed) }
+    return { [item]: presentCommitted(term, resource, committed.outcome.name, committed) }
   }
   const updateOne: Handler<UpdateRequest> = async ({ spec, ...request }, context) => {
-    const { submit, term } = changing(current, context)
+    const { submit, term } = authorizeMutation(current, context)
     const { expectedResourceVersion: asked, ...named } = request
     const expectedResourceVersion = int64.read(asked, 'expected_resource_version')
     const fields = { ...named, expectedResourceVersion, spec: admit(spec) }
     const committed = await submit(written.updates!, fields as never)
-    return { [item]: left(term, resource, committed.outcome.name, committed) }
+    return { [item]: presentCommitted(term, resource, committed.outcome.name, committed) }
   }
   return {
     [methodOf(create)]: createOne,
@@ -163,7 +167,7 @@ function writtenHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
 }
 
 /** A record of the resource as callers see it. */
-export function shown<R extends ResourceName, K extends RecordKind>(
+export function presentRecord<R extends ResourceName, K extends RecordKind>(
   term: Term,
   resource: Resource<R, K>,
   record: RecordTypes[K],
@@ -191,7 +195,7 @@ function seen<R extends ResourceName, K extends RecordKind>(
 }
 
 /** Presents the record that a call wrote, or would write in a dry run, or else the existing one. */
-export function left<R extends ResourceName, K extends RecordKind>(
+export function presentCommitted<R extends ResourceName, K extends RecordKind>(
   term: Term,
   resource: Resource<R, K>,
   id: string,
@@ -199,7 +203,7 @@ export function left<R extends ResourceName, K extends RecordKind>(
 ): MessageOf<R> | undefined {
   const { kind } = resource
   const found = record(kind, id) ?? term.pipeline.state.table(kind).get(id)
-  return found && shown(term, resource, found)
+  return found && presentRecord(term, resource, found)
 }
 
 /** "listVolumes", from "/keelson.v1.VolumeService/ListVolumes". */

@@ -4,7 +4,7 @@
  */
 import type { CallContext } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
-import { type Shortage, shortageOf } from '../kinds/index.ts'
+import { type QuotaShortage, reclaimableShortage } from '../kinds/index.ts'
 import type { CurrentTerm, Term } from './term.ts'
 
 type Handler = (request: unknown, context: CallContext) => unknown
@@ -15,7 +15,7 @@ const PATIENCE_MS = 5_000
 const HELD_MS = 2 * PATIENCE_MS
 
 /** The same handlers, which try again when Kubernetes has given something back. */
-export function withReturnedQuota<H extends object>(
+export function withQuotaReclaim<H extends object>(
   handlers: H,
   current: CurrentTerm,
   clock: Clock,
@@ -29,7 +29,7 @@ export function withReturnedQuota<H extends object>(
         const answer = call()
         if (!(answer instanceof Promise)) return answer
         return answer.catch((error) => {
-          const shortage = shortageOf(error)
+          const shortage = reclaimableShortage(error)
           if (!shortage) throw error
           return callAgain(call, error, shortage, {
             clock,
@@ -51,7 +51,7 @@ interface Waiting {
 async function callAgain(
   call: () => unknown,
   refusal: unknown,
-  { amount, key, tenant }: Shortage,
+  { amount, key, tenant }: QuotaShortage,
   waiting: Waiting,
 ): Promise<unknown> {
   const { clock, signal, term } = waiting
@@ -65,7 +65,7 @@ async function callAgain(
     try {
       return await call()
     } catch (error) {
-      if (!shortageOf(error)) throw error
+      if (!reclaimableShortage(error)) throw error
       latest = error
     }
   }

@@ -78,14 +78,16 @@ export function isRead(method: string): boolean {
 }
 
 /** Whether the web console offers a method to a user. */
-export function isFor(role: Role, method: string): boolean {
+export function isOfferedInConsole(role: Role, method: string): boolean {
   // Its start and stop buttons depend on PowerVirtualMachine instead.
   if (role === 'operator' && method === 'UpdateVirtualMachine') return false
   return isRead(method) || OWN.has(method) || mayCall(role, method)
 }
 
 /** Prefixes of the label keys that a role may change. Unlisted roles may change any. */
-export const OWN_LABELS: Readonly<Partial<Record<Role, string>>> = { kubernetes: 'csi.keelson.io/' }
+export const ROLE_LABEL_PREFIXES: Readonly<Partial<Record<Role, string>>> = {
+  kubernetes: 'csi.keelson.io/',
+}
 
 /** Whether the role may call a method that changes something, or shows secrets. */
 export function mayCall(role: Role, method: string): boolean {

@@ -20,9 +20,9 @@ import {
 import { contractOf } from '@keelson/shared/contract'
 import type { Server } from '@keelson/shared/grpc'
 import type { UserIdentity } from '@keelson/shared/pki'
-import type { Ask } from '../aside/index.ts'
+import type { RunPlacementQuery } from '../aside/index.ts'
 import { KINDS, type ProfileLibrary } from '../kinds/index.ts'
-import { nameOf } from './access.ts'
+import { rpcMethodName } from './access.ts'
 import {
   AGENT_SERVICE,
   type AgentApiOptions,
@@ -43,7 +43,7 @@ import {
   operationHandlers,
   settingHandlers,
 } from './cluster/index.ts'
-import { withDurableAbsence } from './durable.ts'
+import { withDurableNotFound } from './durable.ts'
 import { type Health, serveHealth } from './health.ts'
 import { labelHandlers } from './labels.ts'
 import { withScopedNames } from './names/index.ts'
@@ -53,15 +53,15 @@ import {
   diskHandlers,
   fencerHandlers,
   hardwareProfileHandlers,
+  type MetricsApiOptions,
+  metricsHandlers,
   nodeHandlers,
-  type ReadingApiOptions,
-  readingHandlers,
 } from './nodes/index.ts'
 import { placementHandlers } from './placement/index.ts'
 import { serveReflection } from './reflection.ts'
 import { resourceHandlers } from './resource.ts'
-import { withReturnedQuota } from './returned-quota.ts'
-import { isFor } from './roles.ts'
+import { withQuotaReclaim } from './returned-quota.ts'
+import { isOfferedInConsole } from './roles.ts'
 import {
   backupHandlers,
   backupTargetHandlers,
@@ -77,7 +77,7 @@ import {
   uploadCopyHandlers,
   volumeHandlers,
 } from './storage/index.ts'
-import { asSeen, heldToTenants, isForTenants } from './tenancy/index.ts'
+import { isForTenants, withTenantGuards, withTenantView } from './tenancy/index.ts'
 import { tenantHandlers } from './tenants.ts'
 import { consoleHandlers, virtualMachineHandlers, vmSnapshotHandlers } from './vms/index.ts'
 
@@ -89,15 +89,15 @@ export interface ApiOptions
   extends Omit<ClusterApiOptions, 'methodsOf'>,
     AgentApiOptions,
     ImageApiOptions,
-    ReadingApiOptions {
+    MetricsApiOptions {
   /** Hardware profiles to choose from. */
   readonly library: ProfileLibrary
   /** Answers what takes long. */
-  readonly ask: Ask
+  readonly ask: RunPlacementQuery
 }
 
 /** Services of kinds that have more methods than all resources have, by the kind's message. */
-function ownHandlers(options: ApiOptions, { getReadings }: ReturnType<typeof readingHandlers>) {
+function ownHandlers(options: ApiOptions, { getReadings }: ReturnType<typeof metricsHandlers>) {
   const { current, library } = options
   return {
     Backup: backupHandlers(current),
@@ -119,9 +119,9 @@ function ownHandlers(options: ApiOptions, { getReadings }: ReturnType<typeof rea
 
 function resourceServices(
   options: ApiOptions,
-  readings: ReturnType<typeof readingHandlers>,
+  metrics: ReturnType<typeof metricsHandlers>,
 ): Services {
-  const own: Readonly<Record<string, object>> = ownHandlers(options, readings)
+  const own: Readonly<Record<string, object>> = ownHandlers(options, metrics)
   return KINDS.flatMap(({ resource }) => resource ?? []).map((resource) => [
     contractOf(resource.message).service,
     own[resource.message] ?? resourceHandlers(options.current, resource),
@@ -129,42 +129,42 @@ function resourceServices(
 }
 
 /** The services that change resources, over the scratch term of a dry run. */
-function dryRunServices(whole: ApiOptions, readings: ReturnType<typeof readingHandlers>): Services {
-  const current = asSeen(whole.current)
+function dryRunServices(whole: ApiOptions, metrics: ReturnType<typeof metricsHandlers>): Services {
+  const current = withTenantView(whole.current)
   const services: Services = [
-    ...resourceServices({ ...whole, current }, readings),
+    ...resourceServices({ ...whole, current }, metrics),
     [ResourceServiceService, labelHandlers(current)],
     [SettingServiceService, settingHandlers(current)],
   ]
   return services.map(([service, handlers]) => [
     service,
-    withScopedNames(service, heldToTenants(service, handlers, whole.current), whole.current),
+    withScopedNames(service, withTenantGuards(service, handlers, whole.current), whole.current),
   ])
 }
 
 /** Adds every service to the server, and health and reflection. */
 export function serveApi(server: Server, whole: ApiOptions): Health {
-  const current = asSeen(whole.current)
+  const current = withTenantView(whole.current)
   const options = { ...whole, current }
   const held: Pick<Server, 'serve'> = {
     serve: (service, handlers) =>
-      server.serve(service, heldToTenants(service, handlers, whole.current)),
+      server.serve(service, withTenantGuards(service, handlers, whole.current)),
   }
   const patient = <H extends object>(handlers: H) =>
-    withReturnedQuota(handlers, current, options.clock)
+    withQuotaReclaim(handlers, current, options.clock)
   const names = new Set<string>()
   const serve: Server['serve'] = (service, handlers) => {
     for (const { path } of Object.values(service))
-      if (path.startsWith(FOR_USERS)) names.add(nameOf(path))
-    const guarded = heldToTenants(service, handlers, whole.current, patient)
+      if (path.startsWith(FOR_USERS)) names.add(rpcMethodName(path))
+    const guarded = withTenantGuards(service, handlers, whole.current, patient)
     server.serve(
       service,
-      withDurableAbsence(withScopedNames(service, guarded, whole.current), current),
+      withDurableNotFound(withScopedNames(service, guarded, whole.current), current),
     )
   }
   const methodsOf = (user: UserIdentity) => [...names].filter((name) => mayUse(user, name))
-  const readings = readingHandlers(options)
-  for (const [service, handlers] of resourceServices(options, readings)) serve(service, handlers)
+  const metrics = metricsHandlers(options)
+  for (const [service, handlers] of resourceServices(options, metrics)) serve(service, handlers)
   serve(OidcServiceService, { ...oidcSettingsHandlers(options), ...oidcSignInHandlers(options) })
   serve(ConsoleServiceService, consoleHandlers(current))
   serve(AppServiceService, appHandlers(current, options.clock))
@@ -172,13 +172,13 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   serve(PlacementServiceService, placementHandlers(current, options.ask))
   serve(ReplicationServiceService, replicationHandlers(current))
   serve(SettingServiceService, settingHandlers(current))
-  const { getResourceReadings } = readings
+  const { getResourceReadings } = metrics
   serve(ResourceServiceService, {
     ...labelHandlers(current),
     getResourceReadings,
     checkSpec: checkSpecHandler(current),
     checkChanges: checkChangesHandler(whole.current, (scratch) =>
-      dryRunServices({ ...whole, current: scratch }, readings),
+      dryRunServices({ ...whole, current: scratch }, metrics),
     ),
   })
   serve(CoordinatorServiceService, {
@@ -202,5 +202,5 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
 }
 
 function mayUse({ role, tenant }: UserIdentity, method: string): boolean {
-  return isFor(role, method) && (tenant === undefined || isForTenants(method))
+  return isOfferedInConsole(role, method) && (tenant === undefined || isForTenants(method))
 }

@@ -6,7 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { isWithin } from '@keelson/shared/model'
 import { usageRows } from '../kinds/index.ts'
-import { reader } from './access.ts'
+import { requireReadAccess } from './access.ts'
 import { decodeToken, encodeToken, pageSize } from './listing/index.ts'
 import type { CurrentTerm } from './term.ts'
 
@@ -19,7 +19,7 @@ export function tenantUsageHandlers(
 ): Pick<ServiceHandlers<typeof TenantServiceService>, 'listTenantUsage'> {
   return {
     async listTenantUsage({ fromDay, pageSize: asked, pageToken, tenant, toDay }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       for (const [name, day] of Object.entries({ from_day: fromDay, to_day: toDay }))
         if (day !== '' && !DAY.test(day))

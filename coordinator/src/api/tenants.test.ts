@@ -11,11 +11,11 @@ import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createAdmission, createPipeline } from '../commit/index.ts'
-import { countUse, makeTenants } from '../controllers/tenants.ts'
-import { createClusterState, RECORD_FORMS } from '../state/index.ts'
+import { createMissingTenants, recordTenantUsage } from '../controllers/tenants.ts'
+import { createClusterState, RECORD_SCHEMAS } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import { createStamps, initializeCluster, populate } from '../testing/index.ts'
-import { withReturnedQuota } from './returned-quota.ts'
+import { withQuotaReclaim } from './returned-quota.ts'
 import { volumeHandlers } from './storage/volumes.ts'
 import { tenantHandlers } from './tenants.ts'
 import type { Term } from './term.ts'
@@ -40,18 +40,18 @@ async function start() {
   for (const command of populate(scene)) await pipeline.submit(command)
   const clock = createFakeClock()
   const admission = createAdmission({ clock, rng: seededRng(1) })
-  const { newest } = RECORD_FORMS
+  const { newest } = RECORD_SCHEMAS
   const forms = { written: newest, oldest: newest }
   await pipeline.submit(admission.plain('SetRecordForms', 'controller/record-forms', { forms }))
-  await makeTenants({ admission, pipeline })
+  await createMissingTenants({ admission, pipeline })
   const current = () => ({ pipeline, admission }) as unknown as Term
   const tenants = tenantHandlers(current)
-  const volumes = withReturnedQuota(volumeHandlers(current), current, clock)
+  const volumes = withQuotaReclaim(volumeHandlers(current), current, clock)
   return {
     clock,
     tenants: tenants as Required<typeof tenants>,
     volumes: volumes as Required<typeof volumes>,
-    count: () => countUse({ admission, pipeline }, signal),
+    count: () => recordTenantUsage({ admission, pipeline }, signal),
   }
 }
 

@@ -10,8 +10,8 @@ import {
   checkTenantName,
   tenants,
 } from '../kinds/index.ts'
-import { changing } from './changing.ts'
-import { left, resourceHandlers } from './resource.ts'
+import { authorizeMutation } from './changing.ts'
+import { presentCommitted, resourceHandlers } from './resource.ts'
 import { tenantUsageHandlers } from './tenant-usage.ts'
 import type { CurrentTerm } from './term.ts'
 
@@ -22,7 +22,7 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
     ...resourceHandlers(current, tenants),
 
     async createTenant(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const name = checkTenantName(request.name)
       const { kubernetes } = request
       const committed = await submit('CreateTenant', {
@@ -30,11 +30,11 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
         spec: admitTenantSpec(name, specOf.read(request.spec, 'spec')),
         ...admitOwner({ kubernetes }),
       })
-      return { tenant: left(term, tenants, name, committed) }
+      return { tenant: presentCommitted(term, tenants, name, committed) }
     },
 
     async updateTenant(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const { dryRun, kubernetes, name, removeLabels, setLabels, spec } = request
       const expectedResourceVersion = int64.read(
         request.expectedResourceVersion,
@@ -54,19 +54,19 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
         ...(spec && { spec: admitTenantSpec(name, specOf.read(spec, 'spec')) }),
         ...admitOwner({ kubernetes }),
       })
-      return { tenant: left(term, tenants, name, committed) }
+      return { tenant: presentCommitted(term, tenants, name, committed) }
     },
 
     async deleteTenant({ dryRun, force, name }, context) {
-      const { submit, term } = changing(current, context)
-      const before = left(term, tenants, name, { record: () => undefined })
+      const { submit, term } = authorizeMutation(current, context)
+      const before = presentCommitted(term, tenants, name, { record: () => undefined })
       await submit('DeleteTenant', { name, dryRun, force })
       return { tenant: before }
     },
 
     async grantQuota({ enforced, tenant, used }, context) {
       const resources = required(tenantResourcesCodec)
-      const { outcome } = await changing(current, context).submit('GrantQuota', {
+      const { outcome } = await authorizeMutation(current, context).submit('GrantQuota', {
         tenant,
         enforced: resources.read(enforced, 'enforced'),
         used: resources.read(used, 'used'),

@@ -9,7 +9,7 @@ import type { Pipeline } from '../commit/index.ts'
 import type { Controllers } from '../controllers/index.ts'
 import type { Dispatcher } from '../dispatch/index.ts'
 import type { Admission } from '../kinds/index.ts'
-import type { Layers } from '../layer/index.ts'
+import type { LayerConnections } from '../layer/index.ts'
 import type { PowerControl } from '../power/index.ts'
 import type { StateView } from '../state/index.ts'
 import type { Store } from '../store/index.ts'
@@ -20,7 +20,7 @@ export interface Term {
   readonly pipeline: Pipeline
   readonly dispatcher: Dispatcher
   /** Who answers for Kubernetes. */
-  readonly layers: Layers
+  readonly layers: LayerConnections
   readonly power: PowerControl
   readonly controllers: Controllers
   readonly admission: Admission

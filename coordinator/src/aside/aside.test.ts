@@ -1,23 +1,34 @@
 import type { Flavor, WhatIfStep } from '@keelson/shared/model'
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { createScene, GIB, machineDemand, type Scene, volumeDemand } from '../placement/fixture.ts'
-import { type Aside, type Ask, askHere, createAside } from './index.ts'
+import {
+  createPlacementFixture,
+  GIB,
+  type PlacementFixture,
+  vmDemand,
+  volumeDemand,
+} from '../placement/fixture.ts'
+import {
+  createPlacementWorker,
+  type PlacementWorker,
+  type RunPlacementQuery,
+  runQueryInline,
+} from './index.ts'
 
-let aside: Aside
+let aside: PlacementWorker
 afterEach(() => aside.close())
 
-function sceneOf(hosts: number): Scene {
-  const scene = createScene()
-  for (let host = 0; host < hosts; host++) scene.host(`n${host}`, `rack-${host % 3}`)
+function sceneOf(nodes: number): PlacementFixture {
+  const scene = createPlacementFixture()
+  for (let node = 0; node < nodes; node++) scene.node(`n${node}`, `rack-${node % 3}`)
   scene.volume('data', 20, ['n0', 'n1'])
-  scene.machine('web', 'n0')
-  scene.machine('db', 'n0', { vcpus: 8 })
+  scene.vm('web', 'n0')
+  scene.vm('db', 'n0', { vcpus: 8 })
   return scene
 }
 
 const RACK = 'topology.kubernetes.io/rack'
 const flavors: Flavor[] = [
-  { name: 'machine', demand: { type: 'VirtualMachine', virtualMachine: machineDemand() } },
+  { name: 'machine', demand: { type: 'VirtualMachine', virtualMachine: vmDemand() } },
   { name: 'volume', demand: { type: 'Volume', volume: volumeDemand({ replicas: 2 }) } },
 ]
 const capacity = { flavors, failureDomain: RACK, labelSelector: '' }
@@ -35,7 +46,7 @@ const rebalance = {
 }
 
 /** Everything that can be asked. */
-const answers = async (ask: Ask, { state }: Scene) => [
+const answers = async (ask: RunPlacementQuery, { state }: PlacementFixture) => [
   await ask(state, 'capacity', capacity),
   await ask(state, 'whatIf', steps),
   await ask(state, 'guarantees', guarantees),
@@ -44,33 +55,33 @@ const answers = async (ask: Ask, { state }: Scene) => [
 
 describe('a thread aside', () => {
   it('answers as this one does, also after changes', async () => {
-    aside = createAside()
+    aside = createPlacementWorker()
     const scene = sceneOf(6)
-    expect(await answers(aside.ask, scene)).toEqual(await answers(askHere, scene))
-    scene.machine('late', 'n1', { memoryBytes: 40 * GIB })
+    expect(await answers(aside.ask, scene)).toEqual(await answers(runQueryInline, scene))
+    scene.vm('late', 'n1', { memoryBytes: 40 * GIB })
     scene.write({ kind: 'virtualMachine', id: 'web', value: undefined })
     scene.write({ kind: 'volume', id: 'data', value: undefined })
     scene.write({ kind: 'pool', id: 'n5/p', value: undefined })
     scene.write({ kind: 'node', id: 'n5', value: undefined })
-    scene.machine('brief', 'n2')
+    scene.vm('brief', 'n2')
     scene.write({ kind: 'virtualMachine', id: 'brief', value: undefined })
-    expect(await answers(aside.ask, scene)).toEqual(await answers(askHere, scene))
+    expect(await answers(aside.ask, scene)).toEqual(await answers(runQueryInline, scene))
     const other = sceneOf(4)
-    expect(await answers(aside.ask, other)).toEqual(await answers(askHere, other))
+    expect(await answers(aside.ask, other)).toEqual(await answers(runQueryInline, other))
   })
 
   it('thinks once about what is asked twice, until something has changed', async () => {
-    aside = createAside()
+    aside = createPlacementWorker()
     const scene = sceneOf(3)
     const ask = async () => (await aside.ask(scene.state, 'guarantees', guarantees)).answer
     const first = await ask()
     expect(await ask()).toBe(first)
-    scene.machine('late', 'n1')
+    scene.vm('late', 'n1')
     expect(await ask()).not.toBe(first)
   })
 
   it('leaves this one to others meanwhile', async () => {
-    aside = createAside()
+    aside = createPlacementWorker()
     let turns = 0
     const count = () => {
       turns++
@@ -83,7 +94,7 @@ describe('a thread aside', () => {
   })
 
   it('leaves a question that nobody waits for any more', async () => {
-    aside = createAside()
+    aside = createPlacementWorker()
     const { state } = sceneOf(3)
     const gone = new AbortController()
     const first = aside.ask(state, 'capacity', capacity, gone.signal)
@@ -99,7 +110,7 @@ describe('a thread aside', () => {
   })
 
   it('raises what the question raises, and goes on', async () => {
-    aside = createAside()
+    aside = createPlacementWorker()
     const { state } = sceneOf(3)
     const unknown: WhatIfStep[] = [{ type: 'FailNode', node: 'nobody' }]
     await expect(aside.ask(state, 'whatIf', unknown)).rejects.toMatchObject({ code: 'NOT_FOUND' })

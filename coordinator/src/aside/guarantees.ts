@@ -2,16 +2,16 @@
 import type { Guarantee, GuaranteeCheck, PlacementPolicy } from '@keelson/shared/model'
 import {
   checkGuarantee,
+  clusterModelOf,
   type FleetView,
   fleetView,
-  machineGuarantees,
   placedRules,
-  worldOfView,
+  vmGuarantees,
 } from '../placement/index.ts'
 import type { StateView } from '../state/index.ts'
 
 /** The guarantees to check. */
-export interface GuaranteesAsked {
+export interface GuaranteeQuery {
   /** None asks about those of the policies. */
   readonly guarantees: readonly Guarantee[]
   /** Only what this tenant owns; empty for all. */
@@ -21,7 +21,7 @@ export interface GuaranteesAsked {
 /** A check of each loss, those that do not hold first. */
 export function checkGuarantees(
   state: StateView,
-  { guarantees, tenant }: GuaranteesAsked,
+  { guarantees, tenant }: GuaranteeQuery,
 ): GuaranteeCheck[] {
   return (guarantees.length > 0 ? verify(state, guarantees) : verifyPolicies(state, tenant))
     .map((check) => (tenant === '' ? check : ofTenant(state, check, tenant)))
@@ -29,9 +29,9 @@ export function checkGuarantees(
 }
 
 /** The guarantees that would not hold under a policy for what is placed already. */
-export function brokenUnder(state: StateView, policy: PlacementPolicy): GuaranteeCheck[] {
+export function guaranteesBrokenBy(state: StateView, policy: PlacementPolicy): GuaranteeCheck[] {
   if (inForce(policy.guarantees).length === 0) return []
-  const { fleet, guarantees, rules } = worldOfView(fleetView(state)).change({
+  const { fleet, guarantees, rules } = clusterModelOf(fleetView(state)).change({
     type: 'SetPolicy',
     policy,
   })
@@ -53,7 +53,7 @@ function verify(state: StateView, guarantees: readonly Guarantee[]): GuaranteeCh
 
 /** Those of the cluster for everything, and those of tenants for what each of them owns. */
 function verifyPolicies(state: StateView, tenant: string): GuaranteeCheck[] {
-  return [...machineGuarantees(state)].flatMap(([owner, guarantees]) => {
+  return [...vmGuarantees(state)].flatMap(([owner, guarantees]) => {
     if (owner === '') return verify(state, inForce(guarantees))
     if (tenant !== '' && owner !== tenant) return []
     return verifyOwned(state, fleetView(state).fleet, placedRules(fleetView(state)), {
@@ -72,8 +72,8 @@ function verifyOwned(
 ): GuaranteeCheck[] {
   const owned: typeof rules = {
     ...rules,
-    machine(name) {
-      const rule = rules.machine(name)
+    vm(name) {
+      const rule = rules.vm(name)
       return ownerOf(state, `vm/${name}`) === owner ? rule : { ...rule, standby: 'None' }
     },
   }

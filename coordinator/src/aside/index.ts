@@ -1,3 +1,3 @@
 /** Runs slow placement queries on a worker thread. */
-export { type Ask, askHere } from './questions.ts'
-export { type Aside, createAside } from './thread.ts'
+export { type RunPlacementQuery, runQueryInline } from './questions.ts'
+export { createPlacementWorker, type PlacementWorker } from './thread.ts'

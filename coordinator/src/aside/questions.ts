@@ -10,32 +10,32 @@ import type {
   WhatIfStep,
 } from '@keelson/shared/model'
 import {
-  type CapacityQuestion,
+  type CapacityQuery,
+  clusterModelOf,
   createFlavorCounter,
   fleetView,
   type PlanRequest,
   planMoves,
   planStandbys,
-  playSteps,
-  worldOfView,
+  simulateSteps,
 } from '../placement/index.ts'
 import type { RecordKind, StateView } from '../state/index.ts'
-import { brokenUnder, checkGuarantees } from './guarantees.ts'
+import { checkGuarantees, guaranteesBrokenBy } from './guarantees.ts'
 
 /** Each raises what the function behind it raises. */
-export const QUESTIONS = {
+export const PLACEMENT_QUERIES = {
   /** How many more of each flavor fit. */
-  capacity(state: StateView, asked: CapacityQuestion & { readonly flavors: readonly Flavor[] }) {
+  capacity(state: StateView, asked: CapacityQuery & { readonly flavors: readonly Flavor[] }) {
     const count = createFlavorCounter(fleetView(state), asked)
     return asked.flavors.map((flavor): FlavorCapacity => count(flavor))
   },
   /** What each step of a play does. */
   whatIf: (state: StateView, steps: readonly WhatIfStep[]): readonly WhatIfResult[] =>
-    playSteps(worldOfView(fleetView(state)), steps),
+    simulateSteps(clusterModelOf(fleetView(state)), steps),
   /** Whether losses are survived. */
   guarantees: checkGuarantees,
   /** What would not be survived under a policy. */
-  broken: brokenUnder,
+  broken: guaranteesBrokenBy,
   /** Moves that make the cluster better. */
   rebalance: (state: StateView, request: PlanRequest): Omit<RebalancePlan, 'id'> =>
     planMoves(state, request),
@@ -44,7 +44,7 @@ export const QUESTIONS = {
 }
 
 /** The record kinds that queries read, in dependency order. */
-export const KINDS = [
+export const QUERIED_KINDS = [
   'node',
   'inventory',
   'class',
@@ -60,15 +60,15 @@ export const KINDS = [
 ] satisfies readonly RecordKind[]
 
 /** The name of a query. */
-export type Question = keyof typeof QUESTIONS
+export type PlacementQueryName = keyof typeof PLACEMENT_QUERIES
 /** The input of a query. */
-export type Asked<Q extends Question> = Parameters<(typeof QUESTIONS)[Q]>[1]
+export type QueryInput<Q extends PlacementQueryName> = Parameters<(typeof PLACEMENT_QUERIES)[Q]>[1]
 /** The result of a query. */
-export type Answer<Q extends Question> = ReturnType<(typeof QUESTIONS)[Q]>
+export type QueryResult<Q extends PlacementQueryName> = ReturnType<(typeof PLACEMENT_QUERIES)[Q]>
 
 /** A result, with the revision of the state that it was computed on. */
-export interface Answered<Q extends Question> {
-  readonly answer: Answer<Q>
+export interface RevisionedResult<Q extends PlacementQueryName> {
+  readonly answer: QueryResult<Q>
   readonly revision: number
 }
 
@@ -76,16 +76,16 @@ export interface Answered<Q extends Question> {
  * Runs a query on the current state, and raises what it raises. If `signal` aborts, it raises at
  * once, and a queued query is dropped.
  */
-export type Ask = <Q extends Question>(
+export type RunPlacementQuery = <Q extends PlacementQueryName>(
   state: StateView,
   question: Q,
-  asked: Asked<Q>,
+  asked: QueryInput<Q>,
   signal?: AbortSignal,
-) => Promise<Answered<Q>>
+) => Promise<RevisionedResult<Q>>
 
 /** Runs a query on this thread: where that blocks no other work, and for comparisons. */
-export const askHere: Ask = async (state, question, asked) => ({
+export const runQueryInline: RunPlacementQuery = async (state, question, asked) => ({
   // The compiler does not see that both belong to the same question.
-  answer: QUESTIONS[question](state, asked as never) as never,
+  answer: PLACEMENT_QUERIES[question](state, asked as never) as never,
   revision: state.revision,
 })

@@ -8,13 +8,13 @@ import { setImmediate } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RecordKind, StateView, Write } from '../state/index.ts'
-import type { Reply, Request } from './messages.ts'
-import { type Ask, KINDS } from './questions.ts'
+import type { WorkerReply, WorkerRequest } from './messages.ts'
+import { QUERIED_KINDS, type RunPlacementQuery } from './questions.ts'
 
 /** The worker thread, which starts with the first query. */
-export interface Aside {
+export interface PlacementWorker {
   /** Takes one question after the other. Raises what the question raises. */
-  readonly ask: Ask
+  readonly ask: RunPlacementQuery
   /** Ends it for good; questions under way and later ones raise CANCELLED. */
   close(): void
 }
@@ -27,7 +27,7 @@ const MOST_KEPT = 16
 const IDLE_MS = 5 * 60_000
 
 /** Does not start the thread yet. */
-export function createAside({ idleMs = IDLE_MS } = {}): Aside {
+export function createPlacementWorker({ idleMs = IDLE_MS } = {}): PlacementWorker {
   let copy: Copy | undefined
   // Tables never forget who follows them, so this outlives copies.
   let news: News | undefined
@@ -40,7 +40,7 @@ export function createAside({ idleMs = IDLE_MS } = {}): Aside {
     copy?.close()
     copy = undefined
   }
-  async function answer(state: StateView, request: Request): Promise<unknown> {
+  async function answer(state: StateView, request: WorkerRequest): Promise<unknown> {
     if (isOver) throw stopping()
     if (state !== news?.state) {
       close()
@@ -76,7 +76,7 @@ export function createAside({ idleMs = IDLE_MS } = {}): Aside {
     ask(state, question, asked, signal) {
       const turn = last.then(() => {
         signal?.throwIfAborted()
-        return answer(state, { question, asked } as Request)
+        return answer(state, { question, asked } as WorkerRequest)
       })
       last = turn.catch(() => undefined)
       // The compiler does not see that the answer is to this question.
@@ -110,8 +110,8 @@ function createCopy() {
       }
       worker.postMessage({ writes: [], revision })
     },
-    async ask(request: Request): Promise<unknown> {
-      const reply = once(worker, 'message') as Promise<[Reply]>
+    async ask(request: WorkerRequest): Promise<unknown> {
+      const reply = once(worker, 'message') as Promise<[WorkerReply]>
       worker.postMessage(request)
       const [{ answered, error }] = await Promise.race([reply, end.promise])
       if (error) throw new KeelsonError(error.code, error.message, error)
@@ -128,7 +128,7 @@ function createCopy() {
 type News = ReturnType<typeof newsOf>
 
 function newsOf(state: StateView) {
-  const tables = (KINDS as readonly RecordKind[]).map((kind) => {
+  const tables = (QUERIED_KINDS as readonly RecordKind[]).map((kind) => {
     const table = state.table(kind)
     return { kind, table, changed: table.follow!() }
   })

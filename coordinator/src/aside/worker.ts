@@ -4,14 +4,14 @@
 import { parentPort } from 'node:worker_threads'
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { createClusterState } from '../state/index.ts'
-import type { Reply, Request, Update } from './messages.ts'
-import { askHere } from './questions.ts'
+import type { WorkerReply, WorkerRequest, WorkerUpdate } from './messages.ts'
+import { runQueryInline } from './questions.ts'
 
 assert(parentPort, 'this module is a thread')
 const port = parentPort
 const state = createClusterState()
 
-port.on('message', async (message: Update | Request) => {
+port.on('message', async (message: WorkerUpdate | WorkerRequest) => {
   if ('writes' in message) {
     // What came and went between two questions was never here.
     for (const write of message.writes)
@@ -27,9 +27,9 @@ function versionOf(value: unknown): number | undefined {
     ?.resourceVersion
 }
 
-async function replyTo({ asked, question }: Request): Promise<Reply> {
+async function replyTo({ asked, question }: WorkerRequest): Promise<WorkerReply> {
   try {
-    return { answered: await askHere(state, question, asked) }
+    return { answered: await runQueryInline(state, question, asked) }
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
     const { code, details, message, reason, report } = error

@@ -3,7 +3,7 @@ import type { AuditEntry, AuditOutcome } from '@keelson/shared/model'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 import type { WritablePipeline } from '../commit/index.ts'
 import type { Command, Decision } from '../kinds/index.ts'
-import { eventId, storedForms, type Write } from '../state/index.ts'
+import { eventId, storedSchemaVersions, type Write } from '../state/index.ts'
 import { currentCall } from './current-call.ts'
 import { type AuditDraft, type AuditRetention, capacityOf, partitionOf } from './partitions.ts'
 
@@ -77,7 +77,8 @@ export function startAuditLog(
   }
 
   const isActive = (): boolean =>
-    retention.days > 0 && forms.has('securityAudit', storedForms(state.cluster.get('info')).written)
+    retention.days > 0 &&
+    forms.has('securityAudit', storedSchemaVersions(state.cluster.get('info')).written)
 
   for (const id of table.sortedIds()) index(table.get(id)!)
   for (const expiry of state.table('securityAuditExpiry').values())

@@ -1,13 +1,13 @@
 /** The secrets that are derived from the CA key. A rotation must carry each of them over. */
 import { createHash, createHmac } from 'node:crypto'
 import { formatUserToken, hashSecret, type IssuedToken, type KeyPairPem } from '@keelson/shared/pki'
-import type { AuthorityRecord, StateView } from '../state/index.ts'
+import type { CaRecord, StateView } from '../state/index.ts'
 
 /**
  * The key that keeps DRBD's shared secrets unchanged after the CA is retired. HMAC replaces a key
  * of more than 64 bytes with its hash, so the hash can stand in for the first CA's private key.
  */
-export function replicationKeyOf({ privateKeyPem, rotated }: AuthorityRecord): string {
+export function replicationKeyOf({ privateKeyPem, rotated }: CaRecord): string {
   return rotated?.replicationKey ?? createHash('sha256').update(privateKeyPem).digest('hex')
 }
 

@@ -2,26 +2,26 @@
 import type { X509Certificate } from 'node:crypto'
 import type { NodeTrust } from '@keelson/shared/model'
 import {
-  type Authority,
   type AuthorityOptions,
   bundleFingerprints,
+  type CertificateAuthority,
   loadAuthority,
   parseBundle,
   validityOf,
 } from '@keelson/shared/pki'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
-import type { AuthorityRecord } from '../state/index.ts'
+import type { CaRecord } from '../state/index.ts'
 
 /** The CAs of one version of the record. */
-export interface Authorities {
-  readonly record: AuthorityRecord
+export interface LoadedCas {
+  readonly record: CaRecord
   /** Signs server certificates. */
-  readonly server: Authority
+  readonly server: CertificateAuthority
   /** When `server` expires. */
   readonly expiresAt: number
   /** Signs the client certificates of nodes and coordinators. */
-  readonly issuer: Authority
+  readonly issuer: CertificateAuthority
   readonly bundlePem: string
   readonly trusted: readonly X509Certificate[]
   /** What every node should have. */
@@ -30,20 +30,17 @@ export interface Authorities {
 
 /** Holds the current CAs. */
 export interface Keyring {
-  current(): Authorities
+  current(): LoadedCas
   /** Loads a changed record once it is durable, and waits for the listeners. */
-  refresh(pipeline: Pick<Pipeline, 'settled' | 'state'>): Promise<Authorities>
+  refresh(pipeline: Pick<Pipeline, 'settled' | 'state'>): Promise<LoadedCas>
   /** Calls `listener` for each new bundle. If it fails, the next refresh calls it again. */
-  onNewBundle(listener: (next: Authorities) => Promise<void>): void
+  onNewBundle(listener: (next: LoadedCas) => Promise<void>): void
 }
 
 /** Loads the first record. Raises DATA_LOSS if its keys are damaged. */
-export async function openKeyring(
-  first: AuthorityRecord,
-  options: AuthorityOptions,
-): Promise<Keyring> {
+export async function openKeyring(first: CaRecord, options: AuthorityOptions): Promise<Keyring> {
   const queue = createKeyedQueue(1)
-  const listeners: ((next: Authorities) => Promise<void>)[] = []
+  const listeners: ((next: LoadedCas) => Promise<void>)[] = []
   let current = await load(first, options)
   return {
     current: () => current,
@@ -63,15 +60,15 @@ export async function openKeyring(
 }
 
 /** The trusted CA certificates. The old one is first, because older agents read only that. */
-export function bundleOf({ certificatePem, next }: AuthorityRecord): string {
+export function trustedCaBundle({ certificatePem, next }: CaRecord): string {
   return certificatePem + (next?.certificatePem ?? '')
 }
 
-async function load(record: AuthorityRecord, options: AuthorityOptions): Promise<Authorities> {
+async function load(record: CaRecord, options: AuthorityOptions): Promise<LoadedCas> {
   const { next } = record
   const server = await loadAuthority(record, options)
   const issuer = next?.stage === 'Reissuing' ? await loadAuthority(next, options) : server
-  const bundlePem = bundleOf(record)
+  const bundlePem = trustedCaBundle(record)
   return {
     record,
     server,

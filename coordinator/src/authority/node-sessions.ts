@@ -7,7 +7,7 @@ import {
   type TrustNotice,
 } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
-import type { Authorities } from './keyring.ts'
+import type { LoadedCas } from './keyring.ts'
 
 /** Each notice causes two handshakes and a signature, so a large cluster gets them gradually. */
 const NOTICES_PER_PASS = 10
@@ -29,7 +29,7 @@ export interface NodeSessions {
   /** Sends the coordinators' addresses to the sessions that do not have this list yet. */
   announce(addresses: readonly string[]): void
   /** Sends the next few notices. A cluster that has never rotated its CA sends none. */
-  notify(state: StateView, authorities: Authorities): void
+  notify(state: StateView, authorities: LoadedCas): void
 }
 
 /** Starts with no sessions. */

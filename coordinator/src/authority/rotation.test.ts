@@ -4,7 +4,7 @@ import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
 import { deriveDesiredState } from '../dispatch/index.ts'
 import { canReissue, pendingNodes } from '../kinds/index.ts'
-import { RECORD_FORMS } from '../state/index.ts'
+import { RECORD_SCHEMAS } from '../state/index.ts'
 import { createPopulatedWorld, helloOf } from '../testing/index.ts'
 import { replicationKeyOf } from './derived-secrets.ts'
 
@@ -65,5 +65,5 @@ it.each([
   ['authority', { next: {} }],
   ['machine', { certificateGeneration: 1 }],
 ] as const)('stores no %s %j that an older coordinator would ignore', (kind, value) => {
-  expect(() => RECORD_FORMS.encode({ kind, value }, 17)).toThrow('all coordinators are upgraded')
+  expect(() => RECORD_SCHEMAS.encode({ kind, value }, 17)).toThrow('all coordinators are upgraded')
 })

@@ -1,19 +1,19 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { shareEmptyParts } from './empty-parts.ts'
+import { shareEmptyCollections } from './empty-parts.ts'
 
 describe('a record that shares its empty parts', () => {
   it('has the text that it was parsed from', () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = `{"__proto__":{},"value":${JSON.stringify(value)}}`
-        expect(JSON.stringify(shareEmptyParts(JSON.parse(text)))).toBe(text)
+        expect(JSON.stringify(shareEmptyCollections(JSON.parse(text)))).toBe(text)
       }),
     )
   })
 
   it('has them in common with another, and cannot change them for it', () => {
-    const parse = () => shareEmptyParts(JSON.parse('{"labels":{},"disks":[{"tags":[]}]}'))
+    const parse = () => shareEmptyCollections(JSON.parse('{"labels":{},"disks":[{"tags":[]}]}'))
     const [one, other] = [parse(), parse()]
     expect(one.labels).toBe(other.labels)
     expect(one.disks[0].tags).toBe(other.disks[0].tags)

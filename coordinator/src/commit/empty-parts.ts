@@ -7,10 +7,10 @@ const NO_ITEMS = Object.freeze([])
 const NO_FIELDS = Object.freeze({})
 
 /** Returns an equal value that uses the shared empty collections. For freshly parsed data. */
-export function shareEmptyParts<T extends object>(parsed: T): T {
+export function shareEmptyCollections<T extends object>(parsed: T): T {
   if (Array.isArray(parsed)) {
     for (let at = 0; at < parsed.length; at++)
-      if (isPart(parsed[at])) parsed[at] = shareEmptyParts(parsed[at])
+      if (isPart(parsed[at])) parsed[at] = shareEmptyCollections(parsed[at])
     return parsed.length === 0 ? (NO_ITEMS as T) : parsed
   }
   let isEmpty = true
@@ -18,7 +18,7 @@ export function shareEmptyParts<T extends object>(parsed: T): T {
     isEmpty = false
     const part = parsed[field]
     if (!isPart(part)) continue
-    const shared = shareEmptyParts(part)
+    const shared = shareEmptyCollections(part)
     if (shared !== part) parsed[field] = shared
   }
   return isEmpty ? (NO_FIELDS as T) : parsed

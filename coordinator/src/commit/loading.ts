@@ -3,19 +3,22 @@ import {
   type ClusterState,
   createClusterState,
   parseRecordKey,
-  RECORD_FORMS,
-  type RecordForms,
+  RECORD_SCHEMAS,
+  type RecordSchemas,
   recordKey,
   type Write,
 } from '../state/index.ts'
-import type { Change, Copier, Page, Store } from '../store/index.ts'
-import { shareEmptyParts } from './empty-parts.ts'
+import type { Change, Page, RecordCopier, Store } from '../store/index.ts'
+import { shareEmptyCollections } from './empty-parts.ts'
 
 /** Records read between two turns of others: some milliseconds. */
 const RECORDS_AT_ONCE = 1_000
 
 /** Raises FAILED_PRECONDITION, reason `newer-records`, if this version cannot read a store. */
-export async function checkForms(get: Store['get'], forms = RECORD_FORMS): Promise<void> {
+export async function checkSchemaVersions(
+  get: Store['get'],
+  forms = RECORD_SCHEMAS,
+): Promise<void> {
   const info = await get(recordKey('cluster', 'info'))
   if (info) forms.decode('cluster', 'info', info.value)
 }
@@ -24,16 +27,16 @@ export async function checkForms(get: Store['get'], forms = RECORD_FORMS): Promi
  * Loads the whole state from a store. Names the first record that cannot be read: it is damaged
  * (DATA_LOSS), or newer than this version (FAILED_PRECONDITION).
  */
-export function loadState(store: Store, forms = RECORD_FORMS): Promise<ClusterState> {
+export function loadState(store: Store, forms = RECORD_SCHEMAS): Promise<ClusterState> {
   return stateCopier(forms).load(store.range(''))
 }
 
 /** Copies a store as a state. Raises as `loadState` does. */
-export function stateCopier(forms = RECORD_FORMS): Copier<ClusterState> {
+export function stateCopier(forms = RECORD_SCHEMAS): RecordCopier<ClusterState> {
   return {
     async load(pages) {
       const state = createClusterState()
-      for await (const page of pages) await inTurns(takePage(state, page, forms))
+      for await (const page of pages) await runYielding(takePage(state, page, forms))
       return state
     },
     follow: (state, changes, revision) => takeChanges(state, changes, revision, forms),
@@ -41,11 +44,11 @@ export function stateCopier(forms = RECORD_FORMS): Copier<ClusterState> {
 }
 
 /** Yields to the event loop between steps, because a large state takes seconds. */
-export async function inTurns(steps: Iterable<unknown>): Promise<void> {
+export async function runYielding(steps: Iterable<unknown>): Promise<void> {
   for (const _ of steps) await new Promise<void>((resolve) => setImmediate(resolve))
 }
 
-function* takePage(state: ClusterState, { records, revision }: Page, forms: RecordForms) {
+function* takePage(state: ClusterState, { records, revision }: Page, forms: RecordSchemas) {
   for (const [index, { key, modRevision, value }] of records.entries()) {
     if (index % RECORDS_AT_ONCE === RECORDS_AT_ONCE - 1) yield
     state.apply([writeOf(key, value, forms)], modRevision)
@@ -57,7 +60,7 @@ function takeChanges(
   state: ClusterState,
   changes: readonly Change[],
   revision: number,
-  forms: RecordForms,
+  forms: RecordSchemas,
 ): void {
   // All are read first: what cannot be leaves no half of a transaction.
   const writes = changes.map(({ key, value }) => writeOf(key, value, forms))
@@ -74,9 +77,9 @@ function takeChanges(
   state.apply([], revision)
 }
 
-function writeOf(key: string, text: string | undefined, forms: RecordForms): Write {
+function writeOf(key: string, text: string | undefined, forms: RecordSchemas): Write {
   const { kind, id } = parseRecordKey(key)
-  const value = text === undefined ? undefined : shareEmptyParts(forms.decode(kind, id, text))
+  const value = text === undefined ? undefined : shareEmptyCollections(forms.decode(kind, id, text))
   return { kind, id, value } as Write
 }
 

@@ -7,7 +7,7 @@ import {
   type ClusterState,
   checkInvariants,
   createClusterState,
-  RECORD_FORMS,
+  RECORD_SCHEMAS,
   recordKey,
 } from '../state/index.ts'
 import {
@@ -19,15 +19,15 @@ import {
 } from '../store/index.ts'
 import {
   type Action,
+  type CommandContext,
   commandsOf,
   createPopulatedWorld,
   createStamps,
   fingerprint,
   initializeCluster,
   populate,
-  runs,
-  type Scene,
   type Stamps,
+  walkRunOptions,
   walks,
 } from '../testing/index.ts'
 import type { Commit } from './feed.ts'
@@ -388,7 +388,7 @@ async function walkUntilCrash(
   }
   const store = openMemoryStore(disk, { faults: { [when]: fault } })
   const state = createClusterState()
-  const scene: Scene = { state, ...createStamps() }
+  const scene: CommandContext = { state, ...createStamps() }
   const parts = { store, state, checked: false, onFailure: () => undefined }
   const pipeline = createPipeline(parts)
   const published: Commit[] = []
@@ -424,7 +424,7 @@ describe('after a crash at any moment of any walk', () => {
           expect(fingerprint(state)).toBe(history.get(state.revision))
           expect(state.revision).toBeGreaterThanOrEqual(Math.max(0, ...acknowledged))
         }),
-        runs(40),
+        walkRunOptions(40),
       )
     },
   )
@@ -438,7 +438,7 @@ describe('after a crash at any moment of any walk', () => {
         for (const action of next)
           expect(outcomes(loaded, since, action)).toEqual(outcomes(state, since, action))
       }),
-      runs(40),
+      walkRunOptions(40),
     )
   })
 })
@@ -454,7 +454,7 @@ describe('a state that follows the store', () => {
         for (const { changes, revision } of published) {
           for (const write of changes) {
             const key = recordKey(write.kind, write.id)
-            const value = write.value && RECORD_FORMS.encode(write, RECORD_FORMS.newest)
+            const value = write.value && RECORD_SCHEMAS.encode(write, RECORD_SCHEMAS.newest)
             heard.set(key, { key, revision, value })
           }
           if (revision % most > 0 && revision < state.revision) continue
@@ -465,19 +465,19 @@ describe('a state that follows the store', () => {
         }
         expect(copy.revision).toBe(state.revision)
       }),
-      runs(20),
+      walkRunOptions(20),
     )
   })
 
   it('takes a name for another thing when its uid is another', () => {
     const { state } = createPopulatedWorld()
     const id = state.pools.sortedIds()[0]!
-    const [pool, { hash }] = [state.pools.get(id)!, state.hosts.candidate(id)!]
+    const [pool, { hash }] = [state.pools.get(id)!, state.nodeIndex.candidate(id)!]
     const other = { ...pool, meta: { ...pool.meta, uid: 'another' } }
-    const value = RECORD_FORMS.encode({ kind: 'pool', value: other }, RECORD_FORMS.newest)
+    const value = RECORD_SCHEMAS.encode({ kind: 'pool', value: other }, RECORD_SCHEMAS.newest)
     const revision = state.revision + 1
     stateCopier().follow(state, [{ key: `pool/${id}`, value, revision }], revision)
-    expect(state.hosts.candidate(id)!.hash).not.toBe(hash)
+    expect(state.nodeIndex.candidate(id)!.hash).not.toBe(hash)
   })
 })
 

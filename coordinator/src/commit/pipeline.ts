@@ -9,21 +9,21 @@
 import { AssertionError, assert, type ErrorOptions, KeelsonError } from '@keelson/shared/errors'
 import {
   type Command,
+  createTransitionCheck,
   type Decision,
+  type DecisionOutcome,
   decide,
-  type Outcome,
-  watchOperations,
 } from '../kinds/index.ts'
 import {
   type ClusterState,
   checkInvariants,
-  RECORD_FORMS,
-  type RecordForms,
+  RECORD_SCHEMAS,
   type RecordKind,
+  type RecordSchemas,
   type RecordTypes,
   recordKey,
   type StateView,
-  storedForms,
+  storedSchemaVersions,
   type Write,
 } from '../state/index.ts'
 import {
@@ -37,7 +37,7 @@ import { type Change, createFeed, type Feed } from './feed.ts'
 
 /** A command that took effect, or would have. */
 export interface Committed {
-  readonly outcome: Outcome
+  readonly outcome: DecisionOutcome
   /** Revision it is part of; that of the state for a dry run or a command that changed nothing. */
   readonly revision: number
   /** The record as this command left it. */
@@ -51,7 +51,7 @@ export interface PipelineOptions {
   /** Check every invariant after every transaction; for tests and simulation. */
   readonly checked: boolean
   /** The schema versions for writing records. Default: those of this release. */
-  readonly forms?: RecordForms
+  readonly forms?: RecordSchemas
   /** The audit entry to commit with a decision that is about to be applied, if any. */
   readonly auditWrite?: (command: Command, decision: Decision) => Write | undefined
   /** Called once, when the store has refused a transaction. */
@@ -62,7 +62,7 @@ export interface PipelineOptions {
 export interface Pipeline {
   readonly state: StateView
   readonly feed: Feed
-  readonly forms: RecordForms
+  readonly forms: RecordSchemas
   /** Whether what is derived of the state is checked, too; for tests and simulation. */
   readonly checked?: boolean
   /**
@@ -91,7 +91,7 @@ const FEED_CAPACITY = 8_192
 
 /** Starts a pipeline on a state that equals the store. */
 export function createPipeline(options: PipelineOptions): WritablePipeline {
-  const { forms = RECORD_FORMS, store, state } = options
+  const { forms = RECORD_SCHEMAS, store, state } = options
   const feed = createFeed(state.revision, FEED_CAPACITY)
   let failure: KeelsonError | undefined
   let last: Promise<unknown> = Promise.resolve()
@@ -190,7 +190,7 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
     append,
     async submit(command) {
       if (failure) refuse()
-      const strayed = options.checked ? watchOperations(state, command) : () => []
+      const strayed = options.checked ? createTransitionCheck(state, command) : () => []
       let decision: Decision
       try {
         decision = decide(state, command)
@@ -226,10 +226,10 @@ export function createPipeline(options: PipelineOptions): WritablePipeline {
 /** A transaction's schema version: the cluster's, or the new one if the transaction changes it. */
 function formOf(writes: readonly Write[], state: StateView): number {
   const change = writes.find((write) => write.kind === 'cluster')
-  return storedForms(change ? change.value : state.cluster.get('info')).written
+  return storedSchemaVersions(change ? change.value : state.cluster.get('info')).written
 }
 
-function operation(write: Write, forms: RecordForms, form: number): Operation {
+function operation(write: Write, forms: RecordSchemas, form: number): Operation {
   const key = recordKey(write.kind, write.id)
   return write.value === undefined
     ? { type: 'delete', key }

@@ -1,6 +1,6 @@
 /** A pipeline over a private copy of the state. It stores nothing, and no node hears of it. */
 import { setImmediate } from 'node:timers/promises'
-import { copyState, shortageOf } from '../kinds/index.ts'
+import { copyState, reclaimableShortage } from '../kinds/index.ts'
 import type { ClusterState, Write } from '../state/index.ts'
 import { createPipeline, type Pipeline } from './pipeline.ts'
 
@@ -39,7 +39,7 @@ export async function createScratchPipeline(real: Pipeline): Promise<ScratchPipe
         state.apply(assumedReady(state, command.type, committed.outcome.name), state.revision)
         return committed
       } catch (error) {
-        if (shortageOf(error)) shortages++
+        if (reclaimableShortage(error)) shortages++
         throw error
       }
     },

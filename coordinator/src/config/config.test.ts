@@ -24,7 +24,7 @@ describe('the command line', () => {
         metricsListen: '',
         auditDays: 90,
         tenantRateLimit: 200,
-        spreadFromHosts: 1_000,
+        spreadFromNodes: 1_000,
         advertise: [],
         servers: [],
         cliContext: '',

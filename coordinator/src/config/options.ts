@@ -9,12 +9,12 @@ import { TARGET_FLAGS, type TargetOptions, targetOptions } from './target-option
 /** What the process was asked to do. */
 export type Invocation =
   | { readonly command: 'run'; readonly options: RunOptions }
-  | StoreOrder
+  | OfflineStoreCommand
   | { readonly command: 'list-backups'; readonly from: TargetOptions }
   | { readonly command: 'help' | 'version' }
 
 /** What to do to a store while no coordinator runs. */
-export type StoreOrder =
+export type OfflineStoreCommand =
   | {
       readonly command: 'restore'
       readonly dataDirectory: string
@@ -46,7 +46,7 @@ export interface RunOptions {
   /** The node that this coordinator runs on; empty to detect it. */
   readonly node: string
   /** From this number of nodes, standby coordinators also accept agent sessions. */
-  readonly spreadFromHosts: number
+  readonly spreadFromNodes: number
   /** Where to write a CLI context with an admin token, if there is none yet; empty for nowhere. */
   readonly cliContext: string
   /** How long audit entries are kept; 0 disables the audit log. */
@@ -153,7 +153,7 @@ export function parseInvocation(args: readonly string[]): Invocation {
       advertise: values.advertise,
       node: values.node,
       servers: values.servers === '' ? [] : values.servers.split(','),
-      spreadFromHosts: checkCount(values['spread-from'], '--spread-from'),
+      spreadFromNodes: checkCount(values['spread-from'], '--spread-from'),
       cliContext: values['cli-context'],
       auditDays: checkCount(values['audit-days'], '--audit-days'),
       tenantRateLimit: checkCount(values['tenant-rate-limit'], '--tenant-rate-limit'),

@@ -3,7 +3,7 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createAdmission, createPipeline, loadState } from '../commit/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
-import { createStamps, faithfulReport, initializeCluster, populate } from '../testing/index.ts'
+import { convergedReport, createStamps, initializeCluster, populate } from '../testing/index.ts'
 import { expireAttachments } from './attachments.ts'
 
 const SHARED_MS = 60_000
@@ -26,7 +26,7 @@ it('two hosts have a volume until the time is over, whoever leads by then', asyn
   await first.submit(admission.plain('CreateVolume', 'user/ada', volume))
   const report = async () => {
     for (const node of first.state.nodes.sortedIds()) {
-      const observed = faithfulReport(first.state, node)
+      const observed = convergedReport(first.state, node)
       await first.submit(admission.plain('RecordObserved', `node/${node}`, { node, observed }))
     }
   }

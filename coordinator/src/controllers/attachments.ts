@@ -4,10 +4,10 @@ import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, expiredAttachment } from '../kinds/index.ts'
 import { createSelection } from '../state/index.ts'
-import { type IsolationParts, submitInBatches } from './isolation.ts'
+import { type IsolationDeps, submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */
-export interface AttachmentParts extends IsolationParts {
+export interface AttachmentDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -22,19 +22,19 @@ const shared = createSelection(({ status: { attachments = [] } }: Volume) =>
 const detaching = createSelection(isDetaching)
 
 /** Ends second attachments whose time is over, and those that a VM has released. */
-export async function expireAttachments(parts: AttachmentParts): Promise<void> {
-  const { admission, clock, pipeline } = parts
+export async function expireAttachments(deps: AttachmentDeps): Promise<void> {
+  const { admission, clock, pipeline } = deps
   const names: string[] = []
   for (const volume of shared(pipeline.state.volumes))
     if (expiredAttachment(volume, clock.now())) names.push(volume.meta.name)
-  await submitInBatches(parts, names, {
+  await submitInBatches(deps, names, {
     size: VOLUMES_PER_COMMAND,
     subjectOf: (name) => `volume/${name}`,
     commandOf: (volumes) =>
       admission.plain('ExpireAttachments', 'controller/attachments', { volumes }),
   })
   const released = detaching(pipeline.state.volumes).map(({ meta }) => meta.name)
-  await submitInBatches(parts, released, {
+  await submitInBatches(deps, released, {
     size: VOLUMES_PER_COMMAND,
     subjectOf: (name) => `volume/${name}`,
     commandOf: (volumes) =>

@@ -1,10 +1,10 @@
 /** Drives target scans, backups, verifications, restores and the cleanup of their snapshots. */
 import type { Change, Pipeline } from '../commit/index.ts'
 import { type Admission, activeBackups, volumesToSweep } from '../kinds/index.ts'
-import { type IsolationParts, isolate } from './isolation.ts'
+import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** What the controller needs. */
-export interface BackupParts extends IsolationParts {
+export interface BackupDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
@@ -17,12 +17,12 @@ type Step =
   | 'SweepSnapshots'
 
 /** Takes every step that is due. */
-export async function advanceBackups(parts: BackupParts): Promise<void> {
-  const { admission, pipeline } = parts
+export async function advanceBackups(deps: BackupDeps): Promise<void> {
+  const { admission, pipeline } = deps
   const { state } = pipeline
   const submitEach = (type: Step, noun: string, names: readonly string[]): Promise<void>[] =>
     names.map((name) =>
-      isolate(parts, `${noun}/${name}`, () =>
+      isolate(deps, `${noun}/${name}`, () =>
         pipeline.submit(admission.plain(type, 'controller/backups', { name })),
       ),
     )

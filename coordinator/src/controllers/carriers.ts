@@ -4,25 +4,25 @@ import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import {
   type Admission,
-  type Carried,
-  type Carrier,
-  lostExits,
-  SHARED_MS,
+  type AssignedResource,
+  type AssignmentKey,
+  DUAL_PRIMARY_MS,
+  routersNeedingFailover,
+  staleAssignments,
   subjectOf,
   TRACKED_KINDS,
   type TrackedOnNodes,
-  untoldOf,
-  unwantedItems,
+  unwantedAssignments,
+  volumesNeedingDualPrimary,
   volumesToAttach,
-  volumesToShare,
 } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
-import { type IsolationParts, inspect, isolate, submitInBatches } from './isolation.ts'
-import { findInTurns, takeTurns } from './turns.ts'
+import { type IsolationDeps, inspect, isolate, submitInBatches } from './isolation.ts'
+import { createRoundRobin, findInBatches } from './turns.ts'
 
 const ACTOR = 'controller/carriers'
 /** Nodes per transaction; each writes a record and its desired state's generation. */
-const HOSTS_PER_COMMAND = 50
+const NODES_PER_COMMAND = 50
 /** Maximum rounds of assignment updates in one pass. */
 const MOST_ROUNDS = 3
 /** Unchanged resources of a numerous kind that one pass checks. */
@@ -30,7 +30,7 @@ const UNCHANGED_PER_PASS = 200
 
 /** Selects the resources of one kind that a pass checks. */
 interface Selector {
-  take(): readonly Carried[]
+  take(): readonly AssignedResource[]
   /** The pass has failed, so the next one has to check the same changes. */
   putBack(): void
 }
@@ -40,11 +40,11 @@ function createSelector(
   { dependsOn = [], item: kind, table, waiting }: TrackedOnNodes,
 ): Selector {
   const all = (): readonly string[] => state.table(table).sortedIds()
-  const resourceOf = (name: string): Carried => ({ kind, name })
+  const resourceOf = (name: string): AssignedResource => ({ kind, name })
   if (!waiting) return { take: () => all().map(resourceOf), putBack: () => undefined }
   const changed = state.table(table).follow?.() ?? new Set<string>()
   const dependencies = dependsOn.flatMap((other) => state.table(other).follow?.() ?? [])
-  const inTurn = takeTurns<string>(UNCHANGED_PER_PASS)
+  const inTurn = createRoundRobin<string>(UNCHANGED_PER_PASS)
   for (const name of all()) changed.add(name)
   let taken: readonly string[] = []
   return {
@@ -63,14 +63,14 @@ function createSelector(
  * Sends changed networks, routers and VMs to their nodes, fails over NAT gateways, and attaches
  * volumes on the nodes that are to run their VMs.
  */
-export function carrierKeeper(
-  parts: IsolationParts & {
+export function createAssignmentController(
+  deps: IsolationDeps & {
     readonly admission: Admission
     readonly clock: Clock
     readonly pipeline: Pipeline
   },
 ): (signal: AbortSignal) => Promise<void> {
-  const { admission, clock, pipeline } = parts
+  const { admission, clock, pipeline } = deps
   const { state } = pipeline
   // Numerous kinds come last, so a node gets a network before the VMs in it.
   const selectors = TRACKED_KINDS.toSorted(
@@ -78,8 +78,8 @@ export function carrierKeeper(
   ).map((onNodes) => createSelector(state, onNodes))
 
   return async (signal) => {
-    await submitInBatches(parts, lostExits(state), {
-      size: HOSTS_PER_COMMAND,
+    await submitInBatches(deps, routersNeedingFailover(state), {
+      size: NODES_PER_COMMAND,
       subjectOf: (name) => `router/${name}`,
       commandOf: (routers) => admission.plain('MoveRouterExits', ACTOR, { routers }),
     })
@@ -95,16 +95,21 @@ export function carrierKeeper(
     }
   }
 
-  async function tellAll(resources: readonly Carried[], signal: AbortSignal): Promise<void> {
+  async function tellAll(
+    resources: readonly AssignedResource[],
+    signal: AbortSignal,
+  ): Promise<void> {
     // Updating assignments may make further updates necessary.
     for (let round = 0; round < MOST_ROUNDS; round++) {
-      const untold = await findInTurns(clock, resources, (some) =>
-        some.flatMap((one) => inspect(parts, subjectOf(one), () => untoldOf(state, [one])) ?? []),
+      const untold = await findInBatches(clock, resources, (some) =>
+        some.flatMap(
+          (one) => inspect(deps, subjectOf(one), () => staleAssignments(state, [one])) ?? [],
+        ),
       )
-      const carriers = [...untold, ...unwantedItems(state, parts.onSkip)]
+      const carriers = [...untold, ...unwantedAssignments(state, deps.onSkip)]
       if (carriers.length === 0) return
-      await submitInBatches<Carrier>(parts, carriers, {
-        size: HOSTS_PER_COMMAND,
+      await submitInBatches<AssignmentKey>(deps, carriers, {
+        size: NODES_PER_COMMAND,
         signal,
         subjectOf,
         commandOf: (carriers) => admission.plain('TellCarriers', ACTOR, { carriers }),
@@ -116,13 +121,16 @@ export function carrierKeeper(
   async function attachVolumes(signal: AbortSignal): Promise<void> {
     const now = clock.now()
     for (const item of state.table('hostItem').values()) {
-      const wishes = inspect(parts, subjectOf(item), () => [
+      const wishes = inspect(deps, subjectOf(item), () => [
         ...volumesToAttach(state, item).map((volume) => ({ volume, sharedMs: 0 })),
-        ...volumesToShare(state, item, now).map((volume) => ({ volume, sharedMs: SHARED_MS })),
+        ...volumesNeedingDualPrimary(state, item, now).map((volume) => ({
+          volume,
+          sharedMs: DUAL_PRIMARY_MS,
+        })),
       ])
       for (const { sharedMs, volume } of wishes ?? []) {
         if (signal.aborted) return
-        await isolate(parts, `volume/${volume}`, () => attach(volume, item.node, sharedMs))
+        await isolate(deps, `volume/${volume}`, () => attach(volume, item.node, sharedMs))
       }
     }
   }

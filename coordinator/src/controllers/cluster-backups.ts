@@ -2,24 +2,24 @@
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { Schedule } from '@keelson/shared/model'
 import { uploadClusterBackup } from '../cluster-backups/index.ts'
-import { awaitsClusterBackup, type Fields, found } from '../kinds/index.ts'
+import { awaitsClusterBackup, type CommandFields, requireFound } from '../kinds/index.ts'
 import type { Store } from '../store/index.ts'
-import type { ScheduleParts } from './schedules.ts'
+import type { ScheduleDeps } from './schedules.ts'
 
 /** What the controller needs. */
-export interface ClusterBackupParts extends ScheduleParts {
+export interface ClusterBackupDeps extends ScheduleDeps {
   readonly store: Store
 }
 
-type Result = Fields<'ReportClusterBackup'>['result']
+type Result = CommandFields<'ReportClusterBackup'>['result']
 
 /** One pass. Uploads run one at a time, because pruning locks their common repository. */
-export async function backUpCluster(parts: ClusterBackupParts, signal: AbortSignal): Promise<void> {
-  const { admission, pipeline } = parts
+export async function backUpCluster(deps: ClusterBackupDeps, signal: AbortSignal): Promise<void> {
+  const { admission, pipeline } = deps
   const schedule = [...pipeline.state.table('schedule').values()].find(awaitsClusterBackup)
   if (!schedule) return
   await pipeline.settled()
-  const result = await upload(parts, schedule, signal).catch((error) => ({
+  const result = await upload(deps, schedule, signal).catch((error) => ({
     error: errorChain(error),
   }))
   // The next leader repeats an interrupted upload.
@@ -31,12 +31,12 @@ export async function backUpCluster(parts: ClusterBackupParts, signal: AbortSign
 }
 
 async function upload(
-  { clock, pipeline: { state }, store }: ClusterBackupParts,
+  { clock, pipeline: { state }, store }: ClusterBackupDeps,
   { meta, spec, status }: Schedule,
   signal: AbortSignal,
 ): Promise<Result> {
   const name = spec.target
-  const target = found(state.table('dataBackupTarget').get(name), 'backup target', name)
+  const target = requireFound(state.table('dataBackupTarget').get(name), 'backup target', name)
   const secret = state.table('dataBackupSecret').get(name)
   const phase = target.spec.readOnly ? 'read-only' : target.status.phase
   if (!secret || target.spec.readOnly || target.status.scannedAt === undefined)

@@ -4,17 +4,17 @@ import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { afterEach, describe, expect, it } from 'vitest'
 import { createAdmission, createPipeline } from '../commit/index.ts'
-import type { Command, Presence } from '../kinds/index.ts'
+import type { Command, NodePresence } from '../kinds/index.ts'
 import { createClusterState } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import {
+  convergedEngineReport,
+  convergedReport,
   createStamps,
-  faithfulEngine,
-  faithfulReport,
   helloOf,
   initializeCluster,
-  machineSpec,
   populate,
+  vmSpec,
 } from '../testing/index.ts'
 import { type Controllers, startControllers } from './controllers.ts'
 
@@ -36,7 +36,7 @@ async function start(limits: { keepEvents?: number; keepOperations?: number } = 
   const pipeline = createPipeline(parts)
   await pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) await pipeline.submit(command)
-  const present = new Map<string, Presence>()
+  const present = new Map<string, NodePresence>()
   const expelled: string[] = []
   const errors: string[] = []
   const seen = (node: string) => {
@@ -185,7 +185,7 @@ describe('machine states', () => {
     await submit('CreateVirtualMachine', {
       name: 'web',
       labels: {},
-      spec: machineSpec(),
+      spec: vmSpec(),
       volumeUids: [],
     })
     const { node } = virtualMachines.get('web')!.status
@@ -207,11 +207,11 @@ describe('machine states', () => {
     const { virtualMachines } = pipeline.state
     const on = (name: string) => virtualMachines.get(name)?.status.node
     for (const name of ['web', 'manual']) {
-      const spec = machineSpec({ rules: { ...NO_RULES, nodes: ['n0', 'n1'] } })
+      const spec = vmSpec({ rules: { ...NO_RULES, nodes: ['n0', 'n1'] } })
       await submit('CreateVirtualMachine', { name, labels: {}, spec, volumeUids: [] })
       await submit('MoveVirtualMachine', { name, toNode: 'n0' })
     }
-    await submit('ReportVirtualMachine', faithfulEngine(virtualMachines.get('web')!))
+    await submit('ReportVirtualMachine', convergedEngineReport(virtualMachines.get('web')!))
     while (pipeline.state.nodes.get('n0')?.status.phase !== 'Offline') {
       for (const other of ALL) if (other !== 'n0') seen(other)
       await clock.advance(SECOND)
@@ -231,7 +231,7 @@ describe('machine states', () => {
     await submit('CreateVirtualMachine', {
       name: 'web',
       labels: {},
-      spec: machineSpec({ rules }),
+      spec: vmSpec({ rules }),
       volumeUids: [],
     })
     const { node } = virtualMachines.get('web')!.status
@@ -261,7 +261,7 @@ describe('volume phases', () => {
       spec: { ...spec, sizeBytes: 2 ** 20, replicas: 4 },
     })
     for (const node of ALL) {
-      const observed = faithfulReport(bench.pipeline.state, node)
+      const observed = convergedReport(bench.pipeline.state, node)
       await bench.submit('RecordObserved', { node, observed })
     }
     const phase = () => bench.pipeline.state.volumes.get('data')?.status.phase
@@ -288,7 +288,7 @@ describe('volume phases', () => {
     await submit('RecordHello', { hello: helloOf('n2'), address: '' })
     await clock.advance(6 * SECOND)
     expect(phase()).toBe('Degraded')
-    const observed = faithfulReport(pipeline.state, 'n2')
+    const observed = convergedReport(pipeline.state, 'n2')
     await submit('RecordObserved', { node: 'n2', observed })
     expect(phase()).toBe('Ready')
   })
@@ -345,7 +345,7 @@ describe('standbys', () => {
       await submit('CreateVirtualMachine', {
         name,
         labels: {},
-        spec: machineSpec({ rules }),
+        spec: vmSpec({ rules }),
         volumeUids: [],
       })
     const standby = (name: string) => virtualMachines.get(name)!.status.standbyNode

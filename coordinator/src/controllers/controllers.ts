@@ -37,37 +37,37 @@ import { type ReconcileLoop, type Rng, startReconcileLoop } from '@keelson/share
 import { TRACKED_KINDS } from '../kinds/index.ts'
 import { expireAttachments } from './attachments.ts'
 import { advanceBackups, concernsBackups } from './backups.ts'
-import { carrierKeeper } from './carriers.ts'
-import { backUpCluster, type ClusterBackupParts } from './cluster-backups.ts'
-import { careForDisks } from './disks.ts'
+import { createAssignmentController } from './carriers.ts'
+import { backUpCluster, type ClusterBackupDeps } from './cluster-backups.ts'
+import { reconcileDisks } from './disks.ts'
 import { advanceExports } from './exports.ts'
-import { hardwareJudge } from './hardware.ts'
-import { healer } from './healing.ts'
+import { createHardwareController } from './hardware.ts'
+import { createHealingController } from './healing.ts'
 import { createSkipLog } from './isolation.ts'
-import { LIVENESS_PERIOD_MS, type LivenessParts, nodeJudge } from './liveness.ts'
-import { forgetPools } from './lost-pools.ts'
-import { machineKeeper } from './machines.ts'
-import { operationKeeper } from './operations.ts'
-import { keepReadings, type ReadingKeeperParts } from './readings.ts'
+import { createLivenessController, LIVENESS_PERIOD_MS, type LivenessDeps } from './liveness.ts'
+import { cleanUpLostPools } from './lost-pools.ts'
+import { createVmController } from './machines.ts'
+import { createOperationController } from './operations.ts'
+import { type MetricsControllerDeps, recordMetricsHistory } from './readings.ts'
 import { advanceRebalances } from './rebalance.ts'
-import { createFormKeeper, type RecordFormParts } from './record-forms.ts'
+import { createSchemaUpgradeController, type SchemaUpgradeDeps } from './record-forms.ts'
 import { releaseVms } from './recovery.ts'
-import { createResyncKeeper, type ResyncKeeper } from './resyncs.ts'
+import { createResyncController, type ResyncController } from './resyncs.ts'
 import { advanceSchedules } from './schedules.ts'
-import { type StandbyParts, standbyKeeper } from './standbys.ts'
-import { countUse, isNobodys, makeTenants } from './tenants.ts'
+import { createFailoverNodeController, type FailoverNodeDeps } from './standbys.ts'
+import { createMissingTenants, hasMissingTenant, recordTenantUsage } from './tenants.ts'
 import { createThrottle } from './throttle.ts'
 import { advanceEncryption } from './transit-encryption.ts'
 import { refreshVmSnapshots } from './vm-snapshots.ts'
-import { volumeKeeper } from './volume-state.ts'
+import { createVolumeController } from './volume-state.ts'
 
 /** What controllers need. */
 export interface ControllerOptions
-  extends LivenessParts,
-    ClusterBackupParts,
-    RecordFormParts,
-    ReadingKeeperParts,
-    StandbyParts {
+  extends LivenessDeps,
+    ClusterBackupDeps,
+    SchemaUpgradeDeps,
+    MetricsControllerDeps,
+    FailoverNodeDeps {
   readonly rng: Rng
   readonly keepEvents: number
   readonly keepOperations: number
@@ -78,7 +78,7 @@ export interface ControllerOptions
 export interface Controllers {
   status(): ControllerStatus[]
   /** Copies between replicas, in the order in which they go. */
-  readonly resyncs: ResyncKeeper['list']
+  readonly resyncs: ResyncController['list']
   stop(): Promise<void>
 }
 
@@ -101,7 +101,7 @@ const TENANT_USAGE_PERIOD_MS = 300_000
 const RECORD_FORMS_PERIOD_MS = 5_000
 
 /** Interval between checks for due metrics, short enough that no minute is skipped. */
-const READINGS_PERIOD_MS = 10_000
+const METRICS_PERIOD_MS = 10_000
 
 /**
  * Cluster-wide loops pause for this multiple of their run time. Otherwise they would run once for
@@ -110,7 +110,7 @@ const READINGS_PERIOD_MS = 10_000
 const REST = 9
 
 /** Nodes going online or offline are handled immediately, then at most once per this interval. */
-const HOSTS_MS = 200
+const NODES_MS = 200
 
 /** Record kinds that can affect a hardware verdict; nodes have a separate trigger. */
 const JUDGED_KINDS: ReadonlySet<string> = new Set(['inventory', 'hardwareProfile', 'pool'])
@@ -159,20 +159,20 @@ export function startControllers(options: ControllerOptions): Controllers {
   const { pipeline, clock } = options
   const start = (name: string, periodMs: number, create: CreatePass, rest = 0) =>
     startController(options, { name, periodMs, rest }, create)
-  const volumePhase = start('volume-phase', 5_000, volumeKeeper, REST)
-  const machineState = start('machine-state', 10_000, machineKeeper, REST)
-  const hardware = start('hardware', 10_000, hardwareJudge, REST)
-  const standbys = start('standbys', 10_000, standbyKeeper, REST)
+  const volumePhase = start('volume-phase', 5_000, createVolumeController, REST)
+  const vmState = start('machine-state', 10_000, createVmController, REST)
+  const hardware = start('hardware', 10_000, createHardwareController, REST)
+  const standbys = start('standbys', 10_000, createFailoverNodeController, REST)
   const rebalance = start(
     'rebalance',
     5_000,
     (parts) => (signal) => advanceRebalances(parts, signal),
   )
-  const healing = start('healing', 10_000, healer, REST)
-  const keeper = createResyncKeeper(options)
+  const healing = start('healing', 10_000, createHealingController, REST)
+  const keeper = createResyncController(options)
   const resyncs = start('resyncs', RESYNCS_PERIOD_MS, () => keeper.pass)
-  const carriers = start('carriers', 10_000, carrierKeeper)
-  const tenants = start('tenants', 10_000, (parts) => () => makeTenants(parts))
+  const carriers = start('carriers', 10_000, createAssignmentController)
+  const tenants = start('tenants', 10_000, (parts) => () => createMissingTenants(parts))
   const vmSnapshots = start(
     'vm-snapshots',
     10_000,
@@ -182,48 +182,55 @@ export function startControllers(options: ControllerOptions): Controllers {
   const backups = start('backups', 1_000, (parts) => () => advanceBackups(parts), REST)
   const wireguard = start('wireguard', 5_000, (parts) => () => advanceEncryption(parts), REST)
   const loops: ReconcileLoop[] = [
-    start('node-liveness', LIVENESS_PERIOD_MS, nodeJudge),
+    start('node-liveness', LIVENESS_PERIOD_MS, createLivenessController),
     volumePhase,
-    machineState,
+    vmState,
     hardware,
     standbys,
     rebalance,
     healing,
     resyncs,
-    start('operations', OPERATIONS_PERIOD_MS, operationKeeper),
+    start('operations', OPERATIONS_PERIOD_MS, createOperationController),
     start('exports', OPERATIONS_PERIOD_MS, (parts) => () => advanceExports(parts)),
-    start('lost-pools', LOST_POOLS_PERIOD_MS, (parts) => (signal) => forgetPools(parts, signal)),
+    start(
+      'lost-pools',
+      LOST_POOLS_PERIOD_MS,
+      (parts) => (signal) => cleanUpLostPools(parts, signal),
+    ),
     start('attachments', ATTACHMENTS_PERIOD_MS, (parts) => () => expireAttachments(parts)),
-    start('disks', 10_000, (parts) => () => careForDisks(parts)),
+    start('disks', 10_000, (parts) => () => reconcileDisks(parts)),
     vmSnapshots,
     carriers,
     wireguard,
     tenants,
-    start('tenant-usage', TENANT_USAGE_PERIOD_MS, (parts) => (signal) => countUse(parts, signal)),
+    start(
+      'tenant-usage',
+      TENANT_USAGE_PERIOD_MS,
+      (parts) => (signal) => recordTenantUsage(parts, signal),
+    ),
     start('history', 10_000, (parts) => (signal) => pruneHistory(parts, signal)),
-    start('record-forms', RECORD_FORMS_PERIOD_MS, createFormKeeper),
-    start('readings', READINGS_PERIOD_MS, (parts) => () => keepReadings(parts)),
+    start('record-forms', RECORD_FORMS_PERIOD_MS, createSchemaUpgradeController),
+    start('readings', METRICS_PERIOD_MS, (parts) => () => recordMetricsHistory(parts)),
     backups,
     start('schedules', 1_000, (parts) => (signal) => advanceSchedules(parts, signal)),
     start('cluster-backups', 2_000, (parts) => (signal) => backUpCluster(parts, signal)),
     start('recovery', 2_000, (parts) => () => releaseVms(parts)),
   ]
-  const onHosts = createThrottle(clock, HOSTS_MS, () => {
-    for (const loop of [carriers, standbys, hardware, volumePhase, healing, machineState])
-      loop.trigger()
+  const onNodes = createThrottle(clock, NODES_MS, () => {
+    for (const loop of [carriers, standbys, hardware, volumePhase, healing, vmState]) loop.trigger()
   })
   const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
     if (changes.some(({ kind }) => MOVED_KINDS.has(kind))) rebalance.trigger()
     if (changes.some(({ kind, value }) => CARRIED_KINDS.has(kind) || isLetGo(kind, value)))
       carriers.trigger()
     if (changes.some(({ kind }) => kind === 'settings')) resyncs.trigger()
-    if (changes.some(({ value }) => isNobodys(pipeline.state, value))) tenants.trigger()
+    if (changes.some(({ value }) => hasMissingTenant(pipeline.state, value))) tenants.trigger()
     if (changes.some(({ kind }) => kind === 'snapshot')) vmSnapshots.trigger()
     if (changes.some(({ kind }) => kind === 'wireguard' || kind === 'cluster')) wireguard.trigger()
     if (changes.some(concernsBackups)) backups.trigger()
     if (changes.some(({ kind }) => kind === 'policy')) standbys.trigger()
     if (changes.some(({ kind }) => JUDGED_KINDS.has(kind))) hardware.trigger()
-    if (changes.some(({ kind }) => kind === 'node')) onHosts.ask()
+    if (changes.some(({ kind }) => kind === 'node')) onNodes.ask()
   })
   return {
     resyncs: keeper.list,
@@ -240,7 +247,7 @@ export function startControllers(options: ControllerOptions): Controllers {
       }),
     async stop() {
       unsubscribe()
-      onHosts.stop()
+      onNodes.stop()
       await Promise.all(loops.map((loop) => loop.stop()))
     },
   }

@@ -1,11 +1,11 @@
 /** Controller that drains pools on failing disks and removes old disk tasks. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
-import { type Admission, forgettableTasks, poolsToLeave } from '../kinds/index.ts'
-import { type IsolationParts, isolate, submitInBatches } from './isolation.ts'
+import { type Admission, expiredDiskTasks, poolsToDrain } from '../kinds/index.ts'
+import { type IsolationDeps, isolate, submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */
-export interface DiskParts extends IsolationParts {
+export interface DiskDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -17,16 +17,16 @@ const ACTOR = 'controller/disks'
 const TASKS_PER_COMMAND = 25
 
 /** One pass. */
-export async function careForDisks(parts: DiskParts): Promise<void> {
-  const { admission, clock, pipeline } = parts
+export async function reconcileDisks(deps: DiskDeps): Promise<void> {
+  const { admission, clock, pipeline } = deps
   const { state } = pipeline
-  for (const { meta, spec } of poolsToLeave(state))
-    await isolate(parts, `pool/${spec.node}/${meta.name}`, () =>
+  for (const { meta, spec } of poolsToDrain(state))
+    await isolate(deps, `pool/${spec.node}/${meta.name}`, () =>
       pipeline.submit(
         admission.plain('DrainPool', ACTOR, { node: spec.node, pool: meta.name, concurrency: 0 }),
       ),
     )
-  await submitInBatches(parts, forgettableTasks(state, clock.now()), {
+  await submitInBatches(deps, expiredDiskTasks(state, clock.now()), {
     size: TASKS_PER_COMMAND,
     subjectOf: (name) => `disk-task/${name}`,
     commandOf: (tasks) => admission.plain('ForgetDiskTasks', ACTOR, { tasks }),

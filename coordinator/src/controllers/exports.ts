@@ -2,9 +2,9 @@
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import type { Admission } from '../kinds/index.ts'
-import { type IsolationParts, isolate } from './isolation.ts'
+import { type IsolationDeps, isolate } from './isolation.ts'
 
-interface ExportParts extends IsolationParts {
+interface ExportDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -20,8 +20,8 @@ interface Progress {
 const progressOfTerms = new WeakMap<Pipeline, Map<string, Progress>>()
 
 /** Takes the next step of each volume export. */
-export async function advanceExports(parts: ExportParts): Promise<void> {
-  const { admission, clock, pipeline } = parts
+export async function advanceExports(deps: ExportDeps): Promise<void> {
+  const { admission, clock, pipeline } = deps
   const running = [...pipeline.state.table('volumeExport').values()]
   const before = progressOfTerms.get(pipeline)
   const progress = new Map(
@@ -29,7 +29,7 @@ export async function advanceExports(parts: ExportParts): Promise<void> {
   )
   progressOfTerms.set(pipeline, progress)
   for (const { uid, volume } of running)
-    await isolate(parts, `volume/${volume}`, async () => {
+    await isolate(deps, `volume/${volume}`, async () => {
       const idleMs = clock.now() - progress.get(uid)!.changedAt
       await pipeline.submit(admission.plain('AdvanceExport', 'controller/exports', { uid, idleMs }))
     })

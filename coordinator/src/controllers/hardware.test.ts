@@ -6,7 +6,7 @@ import { createAdmission, createPipeline } from '../commit/index.ts'
 import { createClusterState } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import { createStamps, initializeCluster, populate } from '../testing/index.ts'
-import { hardwareJudge } from './hardware.ts'
+import { createHardwareController } from './hardware.ts'
 
 const memory = (gib: number): HardwareSection => ({
   name: 'memory',
@@ -33,7 +33,7 @@ it('hosts are judged when they or their profile change, and nothing is written o
   const report = (gib: number) =>
     pipeline.submit(admission.plain('RecordInventory', node, { node, sections: [memory(gib)] }))
   const profile = (gib: number) => ({ expect: { 'memory.installedBytes': `${gib}GiB` } })
-  const pass = hardwareJudge({ admission, clock: createFakeClock(), pipeline })
+  const pass = createHardwareController({ admission, clock: createFakeClock(), pipeline })
   const judged = async () => {
     await pass()
     const before = state.revision

@@ -1,12 +1,17 @@
 /** Controller that checks nodes against their hardware profiles, and the disk health of pools. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
-import { type Admission, changedHosts, isMisjudged, isPoolMisjudged } from '../kinds/index.ts'
-import { type IsolationParts, inspect, submitInBatches } from './isolation.ts'
-import { findInTurns } from './turns.ts'
+import {
+  type Admission,
+  isConformanceStale,
+  isPoolHealthStale,
+  nodesToRecheck,
+} from '../kinds/index.ts'
+import { type IsolationDeps, inspect, submitInBatches } from './isolation.ts'
+import { findInBatches } from './turns.ts'
 
 /** What the controller needs. */
-export interface HardwareParts extends IsolationParts {
+export interface HardwareDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -18,29 +23,29 @@ const ACTOR = 'controller/hardware'
 const JUDGED_PER_COMMAND = 40
 
 /** The first pass checks all nodes, and later ones only those that changed or whose profile did. */
-export function hardwareJudge(parts: HardwareParts): () => Promise<void> {
-  const { admission, clock, pipeline } = parts
+export function createHardwareController(deps: HardwareDeps): () => Promise<void> {
+  const { admission, clock, pipeline } = deps
   const { state } = pipeline
   let judgedUpTo: number | undefined
   return async () => {
     const { position } = state.journal
     const changes = judgedUpTo === undefined ? undefined : state.journal.since(judgedUpTo)
-    const changed = changes?.flatMap((change) => changedHosts(state, change))
-    const hosts = [...new Set(changed ?? state.nodes.sortedIds())]
-    const misjudged = await findInTurns(clock, hosts, (some) =>
-      some.filter((name) => inspect(parts, `node/${name}`, () => isMisjudged(state, name))),
+    const changed = changes?.flatMap((change) => nodesToRecheck(state, change))
+    const nodes = [...new Set(changed ?? state.nodes.sortedIds())]
+    const misjudged = await findInBatches(clock, nodes, (some) =>
+      some.filter((name) => inspect(deps, `node/${name}`, () => isConformanceStale(state, name))),
     )
-    const hasAllNodes = await submitInBatches(parts, misjudged, {
+    const hasAllNodes = await submitInBatches(deps, misjudged, {
       size: JUDGED_PER_COMMAND,
       subjectOf: (name) => `node/${name}`,
       commandOf: (nodes) => admission.plain('JudgeHardware', ACTOR, { nodes }),
     })
     const changedPools = changes?.flatMap(({ id, kind }) => (kind === 'pool' ? [id] : [])) ?? []
-    const below = hosts.flatMap((host) => [...state.hosts.poolsOn(host)])
+    const below = nodes.flatMap((node) => [...state.nodeIndex.poolsOn(node)])
     const pools = [...new Set([...changedPools, ...below])].filter((id) =>
-      inspect(parts, `pool/${id}`, () => isPoolMisjudged(state, id)),
+      inspect(deps, `pool/${id}`, () => isPoolHealthStale(state, id)),
     )
-    const hasAllPools = await submitInBatches(parts, pools, {
+    const hasAllPools = await submitInBatches(deps, pools, {
       size: JUDGED_PER_COMMAND,
       subjectOf: (name) => `pool/${name}`,
       commandOf: (pools) => admission.plain('JudgePools', ACTOR, { pools }),

@@ -3,17 +3,17 @@ import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import {
   type Admission,
-  isUnjudged,
+  isHealingConditionStale,
   lostNodes,
   lostReplicas,
-  shortVolumes,
+  underReplicatedVolumes,
   whyNotHealing,
 } from '../kinds/index.ts'
-import { type IsolationParts, isolate } from './isolation.ts'
-import { takeTurns } from './turns.ts'
+import { type IsolationDeps, isolate } from './isolation.ts'
+import { createRoundRobin } from './turns.ts'
 
 /** What the controller needs. */
-export interface HealingParts extends IsolationParts {
+export interface HealingDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -24,13 +24,15 @@ const ACTOR = 'controller/healing'
 /** Volumes that one pass tries to heal: each may look for a place in vain. */
 const TRIED_PER_PASS = 50
 /** Concurrent replica moves per lost node, so that the rest need not move if it returns. */
-const MOVING_PER_HOST = 32
+const MOVING_PER_NODE = 32
 
 /** Visits volumes round-robin, so that those that cannot be healed block no others. */
-export function healer(parts: HealingParts): (signal: AbortSignal) => Promise<void> {
-  const { admission, clock, pipeline } = parts
+export function createHealingController(deps: HealingDeps): (signal: AbortSignal) => Promise<void> {
+  const { admission, clock, pipeline } = deps
   const { state } = pipeline
-  const inTurn = takeTurns<{ readonly volume: string; readonly node: string }>(TRIED_PER_PASS)
+  const inTurn = createRoundRobin<{ readonly volume: string; readonly node: string }>(
+    TRIED_PER_PASS,
+  )
 
   async function forget(node: string, signal: AbortSignal): Promise<void> {
     for (let wrote = true; wrote && state.nodes.has(node) && !signal.aborted; ) {
@@ -41,13 +43,13 @@ export function healer(parts: HealingParts): (signal: AbortSignal) => Promise<vo
   }
 
   function wanted(): { readonly volume: string; readonly node: string }[] {
-    const missing = shortVolumes(state).map((volume) => ({ volume, node: '' }))
+    const missing = underReplicatedVolumes(state).map((volume) => ({ volume, node: '' }))
     if (whyNotHealing(state) !== undefined) return missing
     const lost = lostNodes(state, clock.now()).flatMap(({ meta: { name: node } }) => {
-      const moving = [...state.hosts.volumesOn(node)].filter(
+      const moving = [...state.nodeIndex.volumesOn(node)].filter(
         (volume) => state.volumes.get(volume)?.status.move?.fromNode === node,
       )
-      if (moving.length >= MOVING_PER_HOST) return []
+      if (moving.length >= MOVING_PER_NODE) return []
       return lostReplicas(state, node).map((volume) => ({ volume, node }))
     })
     return [...missing, ...lost]
@@ -56,16 +58,16 @@ export function healer(parts: HealingParts): (signal: AbortSignal) => Promise<vo
   return async (signal) => {
     for (const { meta } of [...state.nodes.values()])
       if (meta.deletionRequestedAt !== undefined)
-        await isolate(parts, `node/${meta.name}`, () => forget(meta.name, signal))
+        await isolate(deps, `node/${meta.name}`, () => forget(meta.name, signal))
     for (const node of lostNodes(state, clock.now()))
-      if (isUnjudged(state, node))
-        await isolate(parts, `node/${node.meta.name}`, () =>
+      if (isHealingConditionStale(state, node))
+        await isolate(deps, `node/${node.meta.name}`, () =>
           pipeline.submit(admission.plain('JudgeLostNode', ACTOR, { node: node.meta.name })),
         )
     const all = wanted()
     for (const one of inTurn(all)) {
       if (signal.aborted) return
-      await isolate(parts, `volume/${one.volume}`, () =>
+      await isolate(deps, `volume/${one.volume}`, () =>
         pipeline.submit(admission.plain('HealVolume', ACTOR, one)),
       )
     }

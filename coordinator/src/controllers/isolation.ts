@@ -5,37 +5,37 @@ import type { Pipeline } from '../commit/index.ts'
 import type { Command } from '../kinds/index.ts'
 
 /** What isolation needs from a controller's parts. */
-export interface IsolationParts {
+export interface IsolationDeps {
   readonly pipeline: Pick<Pipeline, 'settled' | 'submit'>
   /** Called for a record that is skipped, such as "vm/web". Without it the error is thrown. */
   readonly onSkip?: (subject: string, error: unknown) => void
 }
 
-function skip({ onSkip }: IsolationParts, subject: string, error: unknown): void {
+function skip({ onSkip }: IsolationDeps, subject: string, error: unknown): void {
   if (!onSkip) throw error
   onSkip(subject, error)
 }
 
 /** Does the work for one record. Only a failure of the store ends the pass. */
 export async function isolate(
-  parts: IsolationParts,
+  deps: IsolationDeps,
   subject: string,
   work: () => Promise<unknown>,
 ): Promise<void> {
   try {
     await work()
   } catch (error) {
-    await parts.pipeline.settled()
-    skip(parts, subject, error)
+    await deps.pipeline.settled()
+    skip(deps, subject, error)
   }
 }
 
 /** Reads something about one record; undefined if that throws. */
-export function inspect<T>(parts: IsolationParts, subject: string, read: () => T): T | undefined {
+export function inspect<T>(deps: IsolationDeps, subject: string, read: () => T): T | undefined {
   try {
     return read()
   } catch (error) {
-    skip(parts, subject, error)
+    skip(deps, subject, error)
     return undefined
   }
 }
@@ -55,7 +55,7 @@ export interface Batching<T> {
  * Returns false if an item was skipped.
  */
 export async function submitInBatches<T>(
-  parts: IsolationParts,
+  deps: IsolationDeps,
   items: readonly T[],
   batching: Batching<T>,
 ): Promise<boolean> {
@@ -64,12 +64,12 @@ export async function submitInBatches<T>(
   for (let from = 0; from < items.length && !signal?.aborted; from += size) {
     const batch = items.slice(from, from + size)
     try {
-      await parts.pipeline.submit(commandOf(batch))
+      await deps.pipeline.submit(commandOf(batch))
     } catch (error) {
-      await parts.pipeline.settled()
-      if (batch.length === 1) skip(parts, subjectOf(batch[0]!), error)
+      await deps.pipeline.settled()
+      if (batch.length === 1) skip(deps, subjectOf(batch[0]!), error)
       const halves = { ...batching, size: Math.ceil(batch.length / 2) }
-      if (batch.length === 1 || !(await submitInBatches(parts, batch, halves))) isComplete = false
+      if (batch.length === 1 || !(await submitInBatches(deps, batch, halves))) isComplete = false
     }
   }
   return isComplete

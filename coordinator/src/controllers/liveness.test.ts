@@ -2,15 +2,15 @@ import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createAdmission, createPipeline } from '../commit/index.ts'
-import { createClusterState, RECORD_FORMS } from '../state/index.ts'
+import { createClusterState, RECORD_SCHEMAS } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import { createStamps, initializeCluster, populate } from '../testing/index.ts'
-import { type LivenessParts, nodeJudge } from './liveness.ts'
+import { createLivenessController, type LivenessDeps } from './liveness.ts'
 
 const PRESENT = { connected: true, appliedGeneration: 0, readings: undefined }
 
 /** A judge of 101 hosts that are online. */
-async function start(presence: LivenessParts['presence'], nowOf = (now: number) => now) {
+async function start(presence: LivenessDeps['presence'], nowOf = (now: number) => now) {
   const [clock, state] = [createFakeClock(), createClusterState()]
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({ store, state, checked: false, onFailure: () => undefined })
@@ -23,7 +23,7 @@ async function start(presence: LivenessParts['presence'], nowOf = (now: number) 
     state.apply([{ kind: 'node', id: value.meta.name, value }], state.revision)
   }
   const expelled: string[] = []
-  const judge = nodeJudge({
+  const judge = createLivenessController({
     pipeline,
     presence,
     admission: createAdmission({ clock, rng: seededRng(1) }),
@@ -39,7 +39,7 @@ async function start(presence: LivenessParts['presence'], nowOf = (now: number) 
 it('waits for as long as the setting node.offline-after says', async () => {
   const { clock, expelled, judge, names, pipeline } = await start(() => undefined)
   const admission = createAdmission({ clock, rng: seededRng(2) })
-  const forms = { written: RECORD_FORMS.newest, oldest: 1 }
+  const forms = { written: RECORD_SCHEMAS.newest, oldest: 1 }
   await pipeline.submit(admission.plain('SetRecordForms', 'test', { forms }))
   const values = { 'node.offline-after': 20_000 }
   await pipeline.submit(admission.plain('UpdateSettings', 'user/ada', { values }))

@@ -1,14 +1,14 @@
 /** Controller that marks nodes Offline when their heartbeats stop. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
-import { type Admission, type Presence, SETTINGS } from '../kinds/index.ts'
+import { type Admission, type NodePresence, SETTINGS } from '../kinds/index.ts'
 
 /** What the controller needs. */
-export interface LivenessParts {
+export interface LivenessDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
-  readonly presence: (node: string) => Presence | undefined
+  readonly presence: (node: string) => NodePresence | undefined
   /** Closes the session of a node that was marked offline. */
   readonly expel: (node: string) => void
   /** A node silent for longer is offline, unless the setting node.offline-after was changed. */
@@ -28,7 +28,7 @@ const CROWD = 20
  * After the coordinator itself has stalled, heartbeats may be unread, so every node's timeout
  * starts again.
  */
-export function nodeJudge(options: LivenessParts): () => Promise<void> {
+export function createLivenessController(options: LivenessDeps): () => Promise<void> {
   const { pipeline, admission, clock, presence } = options
   let startedAt = clock.now()
   let listeningSince = startedAt
@@ -76,7 +76,7 @@ export function nodeJudge(options: LivenessParts): () => Promise<void> {
   }
 }
 
-function timeoutMsOf({ livenessTimeoutMs, pipeline }: LivenessParts): number {
+function timeoutMsOf({ livenessTimeoutMs, pipeline }: LivenessDeps): number {
   const setting = SETTINGS.nodeOfflineAfterMs
   const valueMs = setting.read(pipeline.state)
   return valueMs === setting.default ? livenessTimeoutMs : valueMs
@@ -89,7 +89,7 @@ interface Suspect {
   readonly cutOffAt: number | undefined
 }
 
-function suspectsOf({ clock, livenessTimeoutMs, pipeline, presence }: LivenessParts): Suspect[] {
+function suspectsOf({ clock, livenessTimeoutMs, pipeline, presence }: LivenessDeps): Suspect[] {
   const { nodes } = pipeline.state
   const suspects: Suspect[] = []
   for (const name of nodes.sortedIds()) {

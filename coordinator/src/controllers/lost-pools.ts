@@ -1,20 +1,20 @@
 /** Controller that removes the records of data in lost pools. */
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, lostPools } from '../kinds/index.ts'
-import { type IsolationParts, isolate } from './isolation.ts'
+import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** What the controller needs. */
-export interface LostPoolParts extends IsolationParts {
+export interface LostPoolDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
 
 /** Repeats until nothing more can be removed now. */
-export async function forgetPools(parts: LostPoolParts, signal: AbortSignal): Promise<void> {
-  const { admission, pipeline } = parts
+export async function cleanUpLostPools(deps: LostPoolDeps, signal: AbortSignal): Promise<void> {
+  const { admission, pipeline } = deps
   const { state } = pipeline
   for (const pool of lostPools(state))
-    await isolate(parts, `pool/${pool}`, async () => {
+    await isolate(deps, `pool/${pool}`, async () => {
       for (let before = -1; state.revision > before && !signal.aborted; ) {
         before = state.revision
         await pipeline.submit(admission.plain('ForgetPool', 'controller/lost-pools', { pool }))

@@ -6,16 +6,16 @@ import type { Pipeline } from '../commit/index.ts'
 import {
   type Admission,
   hasStalePhase,
-  OUTVOTED_MS,
-  outvotedMachines,
-  strandedMachines,
+  QUORUM_FAILOVER_DELAY_MS,
+  vmsNeedingFailover,
+  vmsWithoutQuorum,
 } from '../kinds/index.ts'
 import { createSelection, type StateView } from '../state/index.ts'
-import { type IsolationParts, inspect, isolate, submitInBatches } from './isolation.ts'
-import { findInTurns, takeTurns } from './turns.ts'
+import { type IsolationDeps, inspect, isolate, submitInBatches } from './isolation.ts'
+import { createRoundRobin, findInBatches } from './turns.ts'
 
 /** What the controller needs. */
-export interface MachineParts extends IsolationParts {
+export interface VmDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -24,9 +24,9 @@ export interface MachineParts extends IsolationParts {
 const ACTOR = 'controller/machine-state'
 
 /** VMs reconciled per transaction; each writes at most one record. */
-const MACHINES_PER_COMMAND = 50
+const VMS_PER_COMMAND = 50
 /** VMs whose rules are evaluated per pass. */
-const MACHINES_PER_PASS = 200
+const VMS_PER_PASS = 200
 /** Unplaced VMs that one pass tries to place. */
 const SEARCHES_PER_PASS = 500
 
@@ -34,31 +34,32 @@ const SEARCHES_PER_PASS = 500
  * Updates phases at once, and checks the slower placement rules round-robin. Reschedules VMs whose
  * node is confirmed off or has long lacked quorum.
  */
-export function machineKeeper(parts: MachineParts): () => Promise<void> {
-  const { admission, clock, pipeline } = parts
+export function createVmController(deps: VmDeps): () => Promise<void> {
+  const { admission, clock, pipeline } = deps
   const { state } = pipeline
-  const inTurn = takeTurns<string>(MACHINES_PER_PASS)
-  const searching = takeTurns<string>(SEARCHES_PER_PASS)
+  const inTurn = createRoundRobin<string>(VMS_PER_PASS)
+  const searching = createRoundRobin<string>(SEARCHES_PER_PASS)
   const steady = createSteadyClock(clock)
   /** When each VM lost quorum; the timers restart with the coordinator. */
   let since = new Map<string, number>()
   let lookedUpTo: number | undefined
   return async () => {
-    for (const name of searching(strandedMachines(state)))
-      await isolate(parts, `vm/${name}`, () => findPlace(name))
+    for (const name of searching(vmsNeedingFailover(state)))
+      await isolate(deps, `vm/${name}`, () => findPlace(name))
     const now = steady.now()
-    since = new Map(outvotedMachines(state).map((name) => [name, since.get(name) ?? now]))
+    since = new Map(vmsWithoutQuorum(state).map((name) => [name, since.get(name) ?? now]))
     for (const [name, at] of since)
-      if (now - at >= OUTVOTED_MS) await isolate(parts, `vm/${name}`, () => findPlace(name, true))
+      if (now - at >= QUORUM_FAILOVER_DELAY_MS)
+        await isolate(deps, `vm/${name}`, () => findPlace(name, true))
     const names = state.virtualMachines.sortedIds()
     const judged = inTurn(names)
     const { position } = state.journal
-    const stale = await findInTurns(clock, touchedSince(state, lookedUpTo) ?? names, (some) =>
-      some.filter((name) => inspect(parts, `vm/${name}`, () => hasStalePhase(state, name))),
+    const stale = await findInBatches(clock, touchedSince(state, lookedUpTo) ?? names, (some) =>
+      some.filter((name) => inspect(deps, `vm/${name}`, () => hasStalePhase(state, name))),
     )
     const all = [...new Set([...stale, ...judged])]
-    await submitInBatches(parts, all, {
-      size: MACHINES_PER_COMMAND,
+    await submitInBatches(deps, all, {
+      size: VMS_PER_COMMAND,
       subjectOf: (name) => `vm/${name}`,
       commandOf: (machines) => admission.plain('RefreshVirtualMachines', ACTOR, { machines }),
     })
@@ -84,7 +85,7 @@ function touchedSince(
 ): readonly string[] | undefined {
   const changes = position === undefined ? undefined : state.journal.since(position)
   const touched = changes?.flatMap(({ id, kind }) => {
-    if (kind === 'node') return [...state.hosts.machinesOn(id)]
+    if (kind === 'node') return [...state.nodeIndex.vmsOn(id)]
     return kind === 'virtualMachine' ? [id] : []
   })
   // These wait for their volumes.

@@ -1,14 +1,14 @@
 /** Controller that advances long-running operations. */
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, steppedOperations } from '../kinds/index.ts'
-import { type IsolationParts, isolate } from './isolation.ts'
-import { takeTurns } from './turns.ts'
+import { type IsolationDeps, isolate } from './isolation.ts'
+import { createRoundRobin } from './turns.ts'
 
 /** Operations checked per pass; a node failure may cause thousands. */
 const AT_ONCE = 500
 
 /** What the controller needs. */
-export interface OperationParts extends IsolationParts {
+export interface OperationDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
@@ -17,14 +17,14 @@ export interface OperationParts extends IsolationParts {
  * Node reports advance operations too. This covers what no report triggers: lost nodes, timeouts
  * and coordinator restarts.
  */
-export function operationKeeper(parts: OperationParts): () => Promise<void> {
-  const { admission, pipeline } = parts
-  const some = takeTurns<string>(AT_ONCE)
+export function createOperationController(deps: OperationDeps): () => Promise<void> {
+  const { admission, pipeline } = deps
+  const some = createRoundRobin<string>(AT_ONCE)
   return async () => {
     const names = some(steppedOperations(pipeline.state))
     const step = (name: string) =>
       pipeline.submit(admission.plain('AdvanceOperation', 'controller/operations', { name }))
     // Together: one that has nothing to write waits for what is being written.
-    await Promise.all(names.map((name) => isolate(parts, `operation/${name}`, () => step(name))))
+    await Promise.all(names.map((name) => isolate(deps, `operation/${name}`, () => step(name))))
   }
 }

@@ -1,14 +1,14 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { NO_READINGS } from '@keelson/shared/model'
+import { NO_METRICS } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { Pipeline } from '../commit/index.ts'
-import { createReadingHistory, LEVELS } from '../readings/index.ts'
+import { createMetricsHistory, RETENTION_LEVELS } from '../readings/index.ts'
 import { createClusterState } from '../state/index.ts'
-import { keepReadings } from './readings.ts'
+import { recordMetricsHistory } from './readings.ts'
 
 const MINUTE_MS = 60_000
 
@@ -24,7 +24,7 @@ it('every minute of a host is kept while it is connected, however late the looks
   state.apply([{ kind: 'node', id: 'n0', value: node } as never], 1)
   const pipeline = { state } as unknown as Pipeline
   const clock = createFakeClock()
-  const readings = createReadingHistory(directory, seededRng(1))
+  const readings = createMetricsHistory(directory, seededRng(1))
   const begin = clock.now()
   const minute = () => Math.floor((clock.now() - begin) / MINUTE_MS)
   const presence = () => ({
@@ -34,15 +34,15 @@ it('every minute of a host is kept while it is connected, however late the looks
     readings: {
       node: 'n0',
       collectedAt: 0,
-      ...NO_READINGS,
+      ...NO_METRICS,
       load: { oneMinute: minute(), fiveMinutes: 0, fifteenMinutes: 0 },
     },
   })
   while (minute() < 30) {
-    await keepReadings({ clock, pipeline, presence, readings })
+    await recordMetricsHistory({ clock, pipeline, presence, readings })
     await clock.advance(13_000)
   }
-  const series = await readings.read('node/u0', begin - 1, clock.now(), LEVELS[0]!)
+  const series = await readings.read('node/u0', begin - 1, clock.now(), RETENTION_LEVELS[0]!)
   const load = series.find(({ name }) => name === 'load.oneMinute')
   const all = Array.from({ length: 30 }, (_, n) => n).filter((n) => n !== 20)
   expect(load?.points.map(({ value }) => value)).toEqual(all)

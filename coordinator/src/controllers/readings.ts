@@ -1,28 +1,28 @@
 /** Controller that writes current metrics to the history files. */
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
-import type { Presence } from '../kinds/index.ts'
-import { type ReadingHistory, samplesOf } from '../readings/index.ts'
+import type { NodePresence } from '../kinds/index.ts'
+import { type MetricsHistory, samplesOf } from '../readings/index.ts'
 
 /** What the controller needs. */
-export interface ReadingKeeperParts {
+export interface MetricsControllerDeps {
   readonly clock: Clock
   readonly pipeline: Pipeline
-  readonly presence: (node: string) => Presence | undefined
+  readonly presence: (node: string) => NodePresence | undefined
   /** Absent if no metrics history is kept. */
-  readonly readings?: ReadingHistory | undefined
+  readonly readings?: MetricsHistory | undefined
 }
 
 /** Records one sample. Offline nodes have no metrics. */
-export async function keepReadings({
+export async function recordMetricsHistory({
   clock,
   pipeline,
   presence,
   readings,
-}: ReadingKeeperParts): Promise<void> {
-  const readingsOf = (node: string) => {
+}: MetricsControllerDeps): Promise<void> {
+  const metricsOf = (node: string) => {
     const present = presence(node)
     return present?.connected ? present.readings : undefined
   }
-  await readings?.record(clock.now(), () => samplesOf(pipeline.state, readingsOf))
+  await readings?.record(clock.now(), () => samplesOf(pipeline.state, metricsOf))
 }

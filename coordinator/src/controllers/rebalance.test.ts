@@ -6,7 +6,7 @@ import { createAdmission, createPipeline } from '../commit/index.ts'
 import type { CommandOf } from '../kinds/index.ts'
 import { createClusterState } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
-import { createStamps, faithfulReport, initializeCluster, populate } from '../testing/index.ts'
+import { convergedReport, createStamps, initializeCluster, populate } from '../testing/index.ts'
 import { advanceRebalances } from './rebalance.ts'
 
 const GIB = 2 ** 30
@@ -53,7 +53,7 @@ async function start() {
     pipeline.submit(
       admission.plain('RecordObserved', `node/${node}`, {
         node,
-        observed: faithfulReport(state, node),
+        observed: convergedReport(state, node),
       }),
     )
   for (const node of state.nodes.sortedIds()) await report(node)

@@ -6,11 +6,11 @@ import type { CoordinatorMember } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import type { Admission } from '../kinds/index.ts'
-import { type StoredForms, storedForms } from '../state/index.ts'
+import { type StoredSchemaVersions, storedSchemaVersions } from '../state/index.ts'
 import { submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */
-export interface RecordFormParts {
+export interface SchemaUpgradeDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -25,17 +25,19 @@ const ACTOR = 'controller/record-forms'
 const RECORDS_PER_COMMAND = 50
 
 /** Waits for a coordinator that is only restarting, because it could not lead after the upgrade. */
-export function createFormKeeper(parts: RecordFormParts): (signal: AbortSignal) => Promise<void> {
-  const { admission, clock, coordinators, formSettleMs, pipeline } = parts
+export function createSchemaUpgradeController(
+  deps: SchemaUpgradeDeps,
+): (signal: AbortSignal) => Promise<void> {
+  const { admission, clock, coordinators, formSettleMs, pipeline } = deps
   const { forms, state } = pipeline
   let known = { form: 0, since: 0 }
 
-  const set = async (next: StoredForms) => {
+  const set = async (next: StoredSchemaVersions) => {
     await pipeline.submit(admission.plain('SetRecordForms', ACTOR, { forms: next }))
   }
 
   return async (signal) => {
-    const { oldest, written } = storedForms(state.cluster.get('info'))
+    const { oldest, written } = storedSchemaVersions(state.cluster.get('info'))
     if (oldest < written) {
       for (const kind of forms.changedKinds(oldest, written)) {
         // No record may be skipped, because the schema migration is declared complete afterward.

@@ -2,23 +2,23 @@
 import type { Pipeline } from '../commit/index.ts'
 import type { Admission } from '../kinds/index.ts'
 import { awaitedNodes, heldVms } from '../state/index.ts'
-import { type IsolationParts, isolate } from './isolation.ts'
+import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** What the controller needs. */
-export interface RecoveryParts extends IsolationParts {
+export interface RecoveryDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
 
 /** Ends the hold on VMs once every node has reported after a restore. */
-export async function releaseVms(parts: RecoveryParts): Promise<void> {
-  const { admission, pipeline } = parts
+export async function releaseVms(deps: RecoveryDeps): Promise<void> {
+  const { admission, pipeline } = deps
   if (awaitedNodes(pipeline.state.nodes).length > 0) return
   const release = (name: string) =>
     pipeline.submit(admission.plain('ReleaseVm', 'controller/recovery', { name }))
   await Promise.all(
     heldVms(pipeline.state.virtualMachines).map(({ meta: { name } }) =>
-      isolate(parts, `vm/${name}`, () => release(name)),
+      isolate(deps, `vm/${name}`, () => release(name)),
     ),
   )
 }

@@ -6,13 +6,13 @@ import { createAdmission, createPipeline } from '../commit/index.ts'
 import { createClusterState } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import {
+  convergedReport,
   createStamps,
-  faithfulReport,
   helloOf,
   initializeCluster,
   populate,
 } from '../testing/index.ts'
-import { createResyncKeeper } from './resyncs.ts'
+import { createResyncController } from './resyncs.ts'
 
 const MIB = 2 ** 20
 const DRBD = { moduleVersion: '9.2.14', toolsVersion: '9.22.0', maximumReplicas: 8, quorum: true }
@@ -42,9 +42,9 @@ async function start() {
 
   /** The host reports how much its copies lack; those not named are whole. */
   async function report(node: string, leftMib: Readonly<Record<string, number>> = {}) {
-    const faithful = faithfulReport(state, node)
+    const faithful = convergedReport(state, node)
     const replicas = faithful.replicas.map((replica) => {
-      const left = leftMib[state.hosts.volumeByUid(replica.volumeUid) ?? '']
+      const left = leftMib[state.nodeIndex.volumeByUid(replica.volumeUid) ?? '']
       return left === undefined ? replica : lacking(replica, left * MIB)
     })
     const observed = { ...faithful, replicas }
@@ -52,7 +52,7 @@ async function start() {
   }
   await report('n0')
   await report('n1')
-  const keeper = createResyncKeeper({ admission, pipeline })
+  const keeper = createResyncController({ admission, pipeline })
   const pass = () => keeper.pass(new AbortController().signal)
   return { admission, clock, keeper, pass, pipeline, report }
 }

@@ -1,16 +1,16 @@
 /** Controller for the DRBD resync queue. Resync speeds are kept only in memory. */
 import type { Resync } from '@keelson/shared/model'
 import type { Pipeline } from '../commit/index.ts'
-import { type Admission, type QueuedCopy, resyncQueue, staleTurns } from '../kinds/index.ts'
+import { type Admission, type QueuedResync, resyncQueue, staleResyncWaits } from '../kinds/index.ts'
 
 /** What the controller needs. */
-export interface ResyncParts {
+export interface ResyncDeps {
   readonly pipeline: Pick<Pipeline, 'state' | 'submit'>
   readonly admission: Admission
 }
 
 /** The controller, with its measured speeds. */
-export interface ResyncKeeper {
+export interface ResyncController {
   /** Notes how far copies are, and lets the next ones go on. */
   pass(signal: AbortSignal): Promise<void>
   /** The queue in its order, with the pace of each copy. */
@@ -18,17 +18,17 @@ export interface ResyncKeeper {
 }
 
 /** A node's progress report for a resync. */
-type Sample = Pick<QueuedCopy, 'remainingBytes' | 'reportedAt'>
+type Sample = Pick<QueuedResync, 'remainingBytes' | 'reportedAt'>
 
 /** The pace is that of the last minute, or between the last two reports if they are rarer. */
 const WINDOW_MS = 60_000
 
 /** Starts without measurements. */
-export function createResyncKeeper({ admission, pipeline }: ResyncParts): ResyncKeeper {
+export function createResyncController({ admission, pipeline }: ResyncDeps): ResyncController {
   const { state } = pipeline
   let samples: ReadonlyMap<string, readonly Sample[]> = new Map()
 
-  function look(queue: readonly QueuedCopy[]): void {
+  function look(queue: readonly QueuedResync[]): void {
     const running = queue.filter((copy) => copy.state === 'Running')
     samples = new Map(
       running.map((copy) => [keyOf(copy), withSample(samples.get(keyOf(copy)) ?? [], copy)]),
@@ -38,7 +38,7 @@ export function createResyncKeeper({ admission, pipeline }: ResyncParts): Resync
   return {
     async pass(signal) {
       look(resyncQueue(state))
-      while (!signal.aborted && staleTurns(state).size > 0)
+      while (!signal.aborted && staleResyncWaits(state).size > 0)
         await pipeline.submit(admission.plain('QueueResyncs', 'controller/resyncs', {}))
     },
     list() {

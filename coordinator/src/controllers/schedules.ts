@@ -3,10 +3,10 @@ import { isRestoring } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, isScheduleActive, unusedScratchVolumes } from '../kinds/index.ts'
-import { type IsolationParts, isolate } from './isolation.ts'
+import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** What the controller needs. */
-export interface ScheduleParts extends IsolationParts {
+export interface ScheduleDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -17,17 +17,17 @@ const ACTOR = 'controller/schedules'
 const STEPS_PER_PASS = 200
 
 /** One pass. */
-export async function advanceSchedules(parts: ScheduleParts, signal: AbortSignal): Promise<void> {
-  const { clock, pipeline } = parts
+export async function advanceSchedules(deps: ScheduleDeps, signal: AbortSignal): Promise<void> {
+  const { clock, pipeline } = deps
   const schedules = [...pipeline.state.table('schedule').values()]
   for (const { meta } of schedules.filter((one) => isScheduleActive(one, clock.now())))
-    await isolate(parts, `schedule/${meta.name}`, () => advance(parts, meta.name, signal))
+    await isolate(deps, `schedule/${meta.name}`, () => advance(deps, meta.name, signal))
   for (const { meta } of unusedScratchVolumes(pipeline.state))
-    await isolate(parts, `volume/${meta.name}`, () => deleteScratchVolume(parts, meta.name))
+    await isolate(deps, `volume/${meta.name}`, () => deleteScratchVolume(deps, meta.name))
 }
 
 async function advance(
-  { admission, pipeline }: ScheduleParts,
+  { admission, pipeline }: ScheduleDeps,
   name: string,
   signal: AbortSignal,
 ): Promise<void> {
@@ -41,7 +41,7 @@ async function advance(
 
 /** Cancelling a restore deletes its volume. */
 async function deleteScratchVolume(
-  { admission, pipeline }: ScheduleParts,
+  { admission, pipeline }: ScheduleDeps,
   name: string,
 ): Promise<void> {
   const restore = pipeline.state.runningOperation('BackupRestore', `volume/${name}`)

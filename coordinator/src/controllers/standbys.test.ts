@@ -1,20 +1,20 @@
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { expect, it, onTestFinished } from 'vitest'
-import { type Ask, createAside } from '../aside/index.ts'
+import { createPlacementWorker, type RunPlacementQuery } from '../aside/index.ts'
 import { createAdmission, createPipeline } from '../commit/index.ts'
 import { pendingStandbys } from '../kinds/index.ts'
-import { createScene } from '../placement/fixture.ts'
+import { createPlacementFixture } from '../placement/fixture.ts'
 import { createClusterState, RECORD_KINDS, type RecordKind, type Write } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
-import { MOST_PLANNED_HERE, standbyKeeper } from './standbys.ts'
+import { createFailoverNodeController, MAX_VMS_PLANNED_INLINE } from './standbys.ts'
 
 it('standbys of a large cluster are planned aside, and hold although it changes meanwhile', async () => {
-  const scene = createScene()
-  const hosts = Array.from({ length: 60 }, (_, number) => `n${number}`)
-  for (const host of hosts) scene.host(host, host)
+  const scene = createPlacementFixture()
+  const nodes = Array.from({ length: 60 }, (_, number) => `n${number}`)
+  for (const node of nodes) scene.node(node, node)
   const small = { vcpus: 1, memoryBytes: 2 ** 27 }
-  for (let number = 0; number <= MOST_PLANNED_HERE; number++)
-    scene.machine(`m${number}`, hosts[number % hosts.length]!, small)
+  for (let number = 0; number <= MAX_VMS_PLANNED_INLINE; number++)
+    scene.vm(`m${number}`, nodes[number % nodes.length]!, small)
   // The records of the scene, at the revision of an empty store.
   const state = createClusterState()
   const take = (kind: RecordKind) => {
@@ -22,10 +22,10 @@ it('standbys of a large cluster are planned aside, and hold although it changes 
       state.apply([{ kind, id, value } as Write], 0)
   }
   for (const kind of RECORD_KINDS) take(kind)
-  const aside = createAside()
+  const aside = createPlacementWorker()
   onTestFinished(aside.close)
   let asked = 0
-  const ask: Ask = async (...question) => {
+  const ask: RunPlacementQuery = async (...question) => {
     asked++
     const answered = await aside.ask(...question)
     state.apply([{ kind: 'virtualMachine', id: 'm0', value: undefined }], 0)
@@ -34,7 +34,8 @@ it('standbys of a large cluster are planned aside, and hold although it changes 
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({ store, state, checked: false, onFailure: () => undefined })
   const admission = createAdmission({ clock: systemClock, rng: seededRng(1) })
-  const pass = () => standbyKeeper({ admission, ask, pipeline })(new AbortController().signal)
+  const pass = () =>
+    createFailoverNodeController({ admission, ask, pipeline })(new AbortController().signal)
 
   await pass()
   expect(asked, 'no thread without a guarantee').toBe(0)
@@ -43,6 +44,6 @@ it('standbys of a large cluster are planned aside, and hold although it changes 
   await pass()
   expect(asked).toBe(1)
   const covered = [...state.virtualMachines.values()].filter(({ status }) => status.standbyNode)
-  expect(covered).toHaveLength(MOST_PLANNED_HERE)
+  expect(covered).toHaveLength(MAX_VMS_PLANNED_INLINE)
   expect(pendingStandbys(state)).toEqual([])
 })

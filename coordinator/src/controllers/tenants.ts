@@ -2,11 +2,11 @@
 import type { ObjectMeta } from '@keelson/shared/model'
 import type { Pipeline } from '../commit/index.ts'
 import { type Admission, countedTenants, missingTenants } from '../kinds/index.ts'
-import { type RecordKind, type StateView, storedForms } from '../state/index.ts'
-import { type IsolationParts, submitInBatches } from './isolation.ts'
+import { type RecordKind, type StateView, storedSchemaVersions } from '../state/index.ts'
+import { type IsolationDeps, submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */
-export interface TenantParts extends IsolationParts {
+export interface TenantDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
@@ -17,22 +17,22 @@ const TENANTS_PER_COMMAND = 40
 
 /** Whether every coordinator can read records of that kind. */
 function isStorable({ forms, state }: Pipeline, kind: RecordKind): boolean {
-  return forms.has(kind, storedForms(state.cluster.get('info')).written)
+  return forms.has(kind, storedSchemaVersions(state.cluster.get('info')).written)
 }
 
 /** Whether the record's owner has no tenant record. */
-export function isNobodys(state: StateView, record: unknown): boolean {
+export function hasMissingTenant(state: StateView, record: unknown): boolean {
   const { tenant } = (record as { readonly meta?: ObjectMeta } | undefined)?.meta ?? {}
   return tenant !== undefined && !state.table('tenant').has(tenant)
 }
 
 /** Creates the missing records of the root tenant and of resource owners. */
-export async function makeTenants(parts: TenantParts): Promise<void> {
-  const { admission, pipeline } = parts
+export async function createMissingTenants(deps: TenantDeps): Promise<void> {
+  const { admission, pipeline } = deps
   // A coordinator of an older version may still have to read what is stored.
   if (!isStorable(pipeline, 'tenant')) return
   const missing = missingTenants(pipeline.state).map((name) => ({ name, uid: admission.uuid() }))
-  await submitInBatches(parts, missing, {
+  await submitInBatches(deps, missing, {
     size: TENANTS_PER_COMMAND,
     subjectOf: ({ name }) => `tenant/${name}`,
     commandOf: (tenants) => admission.plain('MakeTenants', ACTOR, { tenants }),
@@ -40,11 +40,11 @@ export async function makeTenants(parts: TenantParts): Promise<void> {
 }
 
 /** Counts what every tenant has used since the last time. */
-export async function countUse(parts: TenantParts, signal: AbortSignal): Promise<void> {
-  const { admission, pipeline } = parts
+export async function recordTenantUsage(deps: TenantDeps, signal: AbortSignal): Promise<void> {
+  const { admission, pipeline } = deps
   if (!isStorable(pipeline, 'tenantUsage')) return
   const using = countedTenants(pipeline.state)
-  await submitInBatches(parts, using, {
+  await submitInBatches(deps, using, {
     size: TENANTS_PER_COMMAND,
     signal,
     subjectOf: (name) => `tenant/${name}`,

@@ -2,7 +2,7 @@
 import { type Clock, sleep } from '@keelson/shared/runtime'
 
 /** Each call returns the next batch of items. The starting point is arbitrary. */
-export function takeTurns<T>(most: number): (all: readonly T[]) => readonly T[] {
+export function createRoundRobin<T>(most: number): (all: readonly T[]) => readonly T[] {
   let next = 0
   return (all) => {
     if (next >= all.length) next = 0
@@ -16,7 +16,7 @@ export function takeTurns<T>(most: number): (all: readonly T[]) => readonly T[] 
 const AT_ONCE = 2_000
 
 /** Collects the results of `look` for all items, yielding between batches. */
-export async function findInTurns<T, U>(
+export async function findInBatches<T, U>(
   clock: Clock,
   all: readonly T[],
   look: (some: readonly T[]) => readonly U[],

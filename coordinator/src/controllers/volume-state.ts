@@ -1,12 +1,12 @@
 /** Controller that refreshes the phases and placement compliance of volumes. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Pipeline } from '../commit/index.ts'
-import { type Admission, needsRefresh, voteToMove } from '../kinds/index.ts'
-import { type IsolationParts, inspect, isolate, submitInBatches } from './isolation.ts'
-import { takeTurns } from './turns.ts'
+import { type Admission, misplacedTiebreaker, needsRefresh } from '../kinds/index.ts'
+import { type IsolationDeps, inspect, isolate, submitInBatches } from './isolation.ts'
+import { createRoundRobin } from './turns.ts'
 
 /** What the controller needs. */
-export interface VolumeStateParts extends IsolationParts {
+export interface VolumeStateDeps extends IsolationDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
@@ -22,23 +22,23 @@ const VOLUMES_PER_PASS = 200
  * Updates phases at once, and checks the slower placement rules round-robin. A misplaced tiebreaker
  * moves at once, because it has no data; data replicas wait for a rebalance.
  */
-export function volumeKeeper(parts: VolumeStateParts): () => Promise<void> {
-  const { admission, pipeline } = parts
+export function createVolumeController(deps: VolumeStateDeps): () => Promise<void> {
+  const { admission, pipeline } = deps
   const { state } = pipeline
-  const inTurn = takeTurns<string>(VOLUMES_PER_PASS)
+  const inTurn = createRoundRobin<string>(VOLUMES_PER_PASS)
 
   function stale(): readonly string[] {
     const names = new Set<string>()
     for (const { meta, status } of state.nodes.values()) {
       if (status.phase === 'Online') continue
-      for (const volume of state.hosts.volumesOn(meta.name))
-        if (inspect(parts, `volume/${volume}`, () => needsRefresh(state, volume))) names.add(volume)
+      for (const volume of state.nodeIndex.volumesOn(meta.name))
+        if (inspect(deps, `volume/${volume}`, () => needsRefresh(state, volume))) names.add(volume)
     }
     return [...names]
   }
 
   async function moveVote(name: string): Promise<void> {
-    const move = voteToMove(state, name)
+    const move = misplacedTiebreaker(state, name)
     if (!move) return
     try {
       await pipeline.submit(admission.plain('MoveReplica', ACTOR, { ...move, toPool: '' }))
@@ -51,11 +51,11 @@ export function volumeKeeper(parts: VolumeStateParts): () => Promise<void> {
   return async () => {
     const judged = inTurn(state.volumes.sortedIds())
     const all = [...new Set([...stale(), ...judged])]
-    await submitInBatches(parts, all, {
+    await submitInBatches(deps, all, {
       size: VOLUMES_PER_COMMAND,
       subjectOf: (name) => `volume/${name}`,
       commandOf: (volumes) => admission.plain('RefreshVolumes', ACTOR, { volumes }),
     })
-    for (const name of judged) await isolate(parts, `volume/${name}`, () => moveVote(name))
+    for (const name of judged) await isolate(deps, `volume/${name}`, () => moveVote(name))
   }
 }

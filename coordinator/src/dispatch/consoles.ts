@@ -27,7 +27,7 @@ export interface Consoles {
   /** Opens a VM's console on that session's node. */
   open(
     link: Link,
-    machineUid: string,
+    vmUid: string,
     send: (message: CoordinatorMessage) => void,
     kind?: ConsoleKind,
   ): Console

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { faithfulReport } from '../testing/index.ts'
+import { convergedReport } from '../testing/index.ts'
 import { deriveDesiredState } from './desired-state.ts'
-import { createDocumentKeeper, type SentDocument } from './document-keeper.ts'
+import { createDesiredStateCache, type SentDesiredState } from './document-keeper.ts'
 import { type FakeAgent, start } from './fixture.ts'
 
 describe('an agent that takes deltas', () => {
@@ -31,10 +31,10 @@ describe('an agent that takes deltas', () => {
     const agent = cluster.connect('n0')
     await agent.hello()
     for (const name of ['v1', 'v2']) await create(name, 'n0')
-    const reported = agent.say({ type: 'observed', observed: faithfulReport(state, 'n0') })
+    const reported = agent.say({ type: 'observed', observed: convergedReport(state, 'n0') })
     await Promise.all([reported, clock.advance(100)])
-    let sent: SentDocument | undefined
-    const keeper = createDocumentKeeper({ state, checked: true, sentTo: () => sent })
+    let sent: SentDesiredState | undefined
+    const keeper = createDesiredStateCache({ state, checked: true, sentTo: () => sent })
     sent = keeper.next('n0', expect.unreachable).sent
     const before = sent.replicas.get('v1')
     await create('v3', 'n0')

@@ -1,6 +1,6 @@
 import { pairSecret } from '@keelson/shared/pki'
 import { expect, it } from 'vitest'
-import { createPopulatedWorld, drbdOf, faithfulReport, helloOf } from '../testing/index.ts'
+import { convergedReport, createPopulatedWorld, drbdOf, helloOf } from '../testing/index.ts'
 import { deriveDesiredState } from './desired-state.ts'
 
 const SPEC = { storageClass: '', pool: '', replicas: 2, nodes: [], sourceSnapshot: '' }
@@ -10,7 +10,7 @@ function firstSyncs(pool: { readonly unzeroed?: boolean }): string[] {
   const world = createPopulatedWorld()
   const nodes = world.state.nodes.sortedIds()
   for (const node of nodes) {
-    const observed = faithfulReport(world.state, node)
+    const observed = convergedReport(world.state, node)
     const pools = observed.pools.map((one) => (node === 'n1' ? { ...one, ...pool } : one))
     world.run('RecordObserved', node, { node, observed: { ...observed, pools } })
   }

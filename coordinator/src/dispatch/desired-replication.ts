@@ -5,7 +5,7 @@ import {
   type DesiredPeer,
   type DesiredReplication,
   hasSnapshotCopy,
-  isBeingEmptied,
+  isClearingForRollback,
   isDiskful,
   type Replica,
   type StoragePoolKind,
@@ -43,7 +43,7 @@ export function desiredReplication(
 ): DesiredReplication | undefined {
   const own = state.nodes.get(replica.node)?.status.replication
   if (!own || replica.drbdNodeId === undefined || replica.phase === 'Deleting') return undefined
-  if (isBeingEmptied(volume)) return undefined
+  if (isClearingForRollback(volume)) return undefined
   const { attachments = [], discardingNode, verification } = volume.status
   const secret = secretOf(state, volume)
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}

@@ -9,22 +9,22 @@ import {
   flatName,
   hasSnapshotCopy,
   type Intent,
-  isBeingEmptied,
+  isClearingForRollback,
   isDiskful,
   type Replica,
   sourceOf,
   type Volume,
-  wasMade,
+  wasProvisioned,
   wasTaken,
 } from '@keelson/shared/model'
 import { desiredItems, isUnwantedCopy, type OnFault, tasksOf, transfersOn } from '../kinds/index.ts'
 import { firstReplica, poolId, type StateView } from '../state/index.ts'
-import { desiredHolds } from './desired-holds.ts'
+import { desiredIoSuspensions } from './desired-holds.ts'
 import { desiredReplication } from './desired-replication.ts'
 
 /** Pure; reads only what is placed on the node. */
 export function deriveDesiredState(state: StateView, node: string): DesiredState {
-  return { ...desiredBesideReplicas(state, node), replicas: desiredReplicas(state, node) }
+  return { ...desiredWithoutReplicas(state, node), replicas: desiredReplicas(state, node) }
 }
 
 /** IDs in the order of their flat names, which is also the order that applying a delta gives. */
@@ -35,20 +35,20 @@ export function inNodeOrder(ids: Iterable<string>): readonly string[] {
 
 /** The replicas of a node, in order of their volumes' names. */
 export function desiredReplicas(state: StateView, node: string): DesiredReplica[] {
-  return inNodeOrder(state.hosts.volumesOn(node)).flatMap(
-    (name) => replicaOn(state, state.volumes.get(name)!, node) ?? [],
+  return inNodeOrder(state.nodeIndex.volumesOn(node)).flatMap(
+    (name) => desiredReplicaOn(state, state.volumes.get(name)!, node) ?? [],
   )
 }
 
 /** A desired state without replicas. With `onFault`, items that cannot be built are left out. */
-export function desiredBesideReplicas(
+export function desiredWithoutReplicas(
   state: StateView,
   node: string,
   onFault?: OnFault,
 ): DesiredState {
   const cluster = state.cluster.get('info')
   assert(cluster, 'the cluster has an id before any host')
-  const holds = desiredHolds(state, node)
+  const holds = desiredIoSuspensions(state, node)
   const diskTasks = desiredDiskTasks(state, node)
   const transfers = transfersOn(state, node)
   const items = desiredItems(state, node, onFault)
@@ -77,7 +77,7 @@ function desiredDiskTasks(state: StateView, node: string): DesiredDiskTask[] {
 
 function desiredPools(state: StateView, node: string): DesiredPool[] {
   const wiped = state.hostKeys.get(node)?.wipedPoolUids ?? []
-  return [...state.hosts.poolsOn(node)].sort().map((id) => {
+  return [...state.nodeIndex.poolsOn(node)].sort().map((id) => {
     const { meta, spec, status } = state.pools.get(id)!
     const { disks, encryption, kind, path, wipe } = spec
     const pool: DesiredPool = {
@@ -96,7 +96,7 @@ function desiredPools(state: StateView, node: string): DesiredPool[] {
 }
 
 /** The desired replica of a volume on a node; undefined if there is none, or none yet. */
-export function replicaOn(
+export function desiredReplicaOn(
   state: StateView,
   volume: Volume,
   node: string,
@@ -110,19 +110,21 @@ export function replicaOn(
  * Whether all replicas are created and initialized, so that they no longer depend on snapshots,
  * operations or other nodes' pools.
  */
-export function isSettled({ status: { initialized, replicas } }: Volume): boolean {
-  return replicas.every((one) => wasMade(one) && (initialized || one.drbdNodeId === undefined))
+export function isVolumeProvisioned({ status: { initialized, replicas } }: Volume): boolean {
+  return replicas.every(
+    (one) => wasProvisioned(one) && (initialized || one.drbdNodeId === undefined),
+  )
 }
 
 /** Whether the snapshot that the replica is to be a copy of is still being taken. */
 function waitsForSource(state: StateView, { meta, spec }: Volume, replica: Replica): boolean {
-  if (replica.phase === 'Deleting' || wasMade(replica)) return false
+  if (replica.phase === 'Deleting' || wasProvisioned(replica)) return false
   if (!state.runningOperation('VolumeClone', `volume/${meta.name}`)) return false
   return state.snapshots.get(spec.sourceSnapshot)?.status.phase !== 'Ready'
 }
 
 function desiredReplica(state: StateView, volume: Volume, replica: Replica): DesiredReplica {
-  const provisioned = wasMade(replica)
+  const provisioned = wasProvisioned(replica)
   const begins = isDiskful(replica) && !provisioned && !joinsOthers(volume, replica)
   const snapshot = begins ? state.snapshots.get(sourceOf(volume)) : undefined
   // Where there is no part of the snapshot, the data comes from the others.
@@ -136,7 +138,7 @@ function desiredReplica(state: StateView, volume: Volume, replica: Replica): Des
     role: replica.role,
     sizeBytes: volume.spec.sizeBytes,
     sourceSnapshotUid: source?.meta.uid ?? '',
-    intent: replica.phase === 'Deleting' || isBeingEmptied(volume) ? 'Absent' : 'Present',
+    intent: replica.phase === 'Deleting' || isClearingForRollback(volume) ? 'Absent' : 'Present',
     provisioned,
     ...(replica.drbdNodeId !== undefined && { drbdNodeId: replica.drbdNodeId }),
     ...(replica.drbdMinor !== undefined && { drbdMinor: replica.drbdMinor }),
@@ -163,7 +165,7 @@ function filesystemOf(state: StateView, volume: Volume, replica: Replica) {
 }
 
 function desiredSnapshots(state: StateView, node: string): DesiredState['snapshots'] {
-  return inNodeOrder(state.hosts.snapshotsOn(node)).flatMap((name) => {
+  return inNodeOrder(state.nodeIndex.snapshotsOn(node)).flatMap((name) => {
     const snapshot = state.snapshots.get(name)!
     const replica = snapshot.status.replicas.find((candidate) => candidate.node === node)
     const volume = state.volumes.get(snapshot.spec.volume)

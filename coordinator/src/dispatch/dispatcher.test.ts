@@ -1,9 +1,9 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { AgentMessage } from '@keelson/shared/model'
-import { NO_READINGS } from '@keelson/shared/model'
+import { NO_METRICS } from '@keelson/shared/model'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Pipeline } from '../commit/index.ts'
-import { faithfulReport, helloOf, reportOf } from '../testing/index.ts'
+import { convergedReport, helloOf, reportOf } from '../testing/index.ts'
 import { FLUSH_MS, start } from './fixture.ts'
 
 type Bench = Awaited<ReturnType<typeof start>>
@@ -151,7 +151,7 @@ describe('two sessions of a host', () => {
     await older.hello()
     const newer = connect('n0')
     await newer.hello()
-    const stale = faithfulReport(pipeline.state, 'n0')
+    const stale = convergedReport(pipeline.state, 'n0')
     await expect(older.say({ type: 'observed', observed: stale })).rejects.toMatchObject({
       code: 'ABORTED',
     })
@@ -161,8 +161,8 @@ describe('two sessions of a host', () => {
 describe('a clone of a host', () => {
   it('is kept out as long as the host lives, and is told of once', async () => {
     const { connect, clock, pipeline } = await begin()
-    const host = connect('n0')
-    await host.hello()
+    const node = connect('n0')
+    await node.hello()
     for (const _ of [1, 2]) {
       const hello = helloOf('n0', { bootId: 'boot-2' })
       const refused = expect(connect('n0').say({ type: 'hello', hello })).rejects.toMatchObject({
@@ -172,7 +172,7 @@ describe('a clone of a host', () => {
       await clock.advance(FLUSH_MS)
       await refused
     }
-    expect(host.closed).toEqual([])
+    expect(node.closed).toEqual([])
     const events = [...pipeline.state.events.values()].filter(
       ({ reason }) => reason === 'NodeCloned',
     )
@@ -244,7 +244,7 @@ describe('a document', () => {
     const { generation, replicas } = agent.document()!
     expect(replicas).toMatchObject([{ volume: 'v1', provisioned: false }])
     await agent.stored(generation)
-    void agent.say({ type: 'observed', observed: faithfulReport(pipeline.state, 'n0') })
+    void agent.say({ type: 'observed', observed: convergedReport(pipeline.state, 'n0') })
     await clock.advance(100)
     const marked = { generation: generation + 1, replicas: [{ volume: 'v1', provisioned: true }] }
     expect(agent.document()).toMatchObject(marked)
@@ -307,7 +307,7 @@ describe('reports', () => {
     await agent.hello()
     for (let i = 0; i < 40; i++) void submit(`v${i}`, 'n0')
     await clock.advance(1_000)
-    const observed = faithfulReport(pipeline.state, 'n0')
+    const observed = convergedReport(pipeline.state, 'n0')
     let taken = false
     const said = agent.say({ type: 'observed', observed }).then(() => {
       taken = true
@@ -325,7 +325,7 @@ describe('reports', () => {
     const agent = connect('n0')
     await agent.hello()
     const seenAt = clock.now()
-    const readings = { node: 'n0', collectedAt: 1, ...NO_READINGS }
+    const readings = { node: 'n0', collectedAt: 1, ...NO_METRICS }
     await clock.advance(3_000)
     await agent.say({ type: 'heartbeat', readings, ledgerGeneration: 0 })
     await agent.say({ type: 'observed', observed: reportOf({ appliedGeneration: 7 }) })

@@ -7,20 +7,20 @@
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { AgentMessage, CoordinatorMessage, Hello, ObservedState } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import type { Presence } from '../kinds/index.ts'
-import { createReadingLog, type ReadingLog } from '../readings/index.ts'
+import type { NodePresence } from '../kinds/index.ts'
+import { createRecentMetrics, type RecentMetrics } from '../readings/index.ts'
 import type { StateView } from '../state/index.ts'
 import { type Console, type ConsoleKind, createConsoles } from './consoles.ts'
-import { createDocuments } from './documents.ts'
+import { createDesiredStateSender } from './documents.ts'
 import type { SyncFault } from './faults.ts'
 import { createPoolKeyRequests, type PoolKeyRequest } from './pool-keys.ts'
-import { createQuestions } from './questions.ts'
-import { continueReadings } from './rates.ts'
+import { createAgentRequests } from './questions.ts'
+import { mergeMetricsWithRates } from './rates.ts'
 import { awaitsReport, recoverNode } from './recovery.ts'
 import { recordInventory, recordObserved } from './reports.ts'
-import { createScreens } from './screens.ts'
+import { createScreenshotRequests } from './screens.ts'
 import { type AgentLink, endSession, type Session, send } from './session.ts'
-import { createDoor, type DoorOptions } from './session-admission.ts'
+import { createSessionAdmission, type SessionAdmissionOptions } from './session-admission.ts'
 
 /** One session as its transport drives it. */
 export interface AgentSession {
@@ -31,15 +31,15 @@ export interface AgentSession {
 }
 
 /** What dispatch needs. */
-export interface DispatcherOptions extends DoorOptions {
+export interface DispatcherOptions extends SessionAdmissionOptions {
   readonly onError: (node: string, message: string) => void
 }
 
 /** Sessions of all nodes. */
 export interface Dispatcher {
   accept(link: AgentLink): AgentSession
-  presence(node: string): Presence | undefined
-  readonly readings: ReadingLog
+  presence(node: string): NodePresence | undefined
+  readonly readings: RecentMetrics
   /** What cannot be exchanged with the connected nodes. */
   faults(): readonly SyncFault[]
   /**
@@ -48,11 +48,11 @@ export interface Dispatcher {
    */
   holdersOf(node: string, volumeUids: readonly string[]): Promise<readonly string[] | undefined>
   /** Opens a VM's console on its node; undefined if the node offers no consoles. */
-  openConsole(node: string, machineUid: string, kind?: ConsoleKind): Console | undefined
+  openConsole(node: string, vmUid: string, kind?: ConsoleKind): Console | undefined
   /** Whether the node is connected and relays VNC displays. */
   hasDisplays(node: string): boolean
   /** A screenshot of a VM on a node; throws like `Screens.capture`. */
-  captureScreen(node: string, machineUid: string): Promise<Uint8Array>
+  captureScreen(node: string, vmUid: string): Promise<Uint8Array>
   /** Gets or uses a pool's recovery key; raises as `PoolKeyRequests.ask`. */
   usePoolKey(node: string, request: PoolKeyRequest): Promise<string>
   /** Closes the session of a node that was marked offline, so it reconnects with a full report. */
@@ -73,13 +73,13 @@ const AT_ONCE: ReadonlySet<AgentMessage['type']> = new Set(['heartbeat', 'consol
 export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const { admission, clock, heartbeatIntervalMs, pipeline } = options
   const sessions = new Map<string, Session>()
-  const readings = createReadingLog()
-  const holders = createQuestions<readonly string[]>(clock, HOLDERS_MS)
-  const screens = createScreens(clock)
+  const readings = createRecentMetrics()
+  const holders = createAgentRequests<readonly string[]>(clock, HOLDERS_MS)
+  const screens = createScreenshotRequests(clock)
   const poolKeys = createPoolKeyRequests(clock)
   const consoles = createConsoles()
-  const documents = createDocuments(pipeline, clock, sessions)
-  const door = createDoor(options, sessions)
+  const documents = createDesiredStateSender(pipeline, clock, sessions)
+  const door = createSessionAdmission(options, sessions)
 
   const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
     for (const { id, kind, value } of changes) {
@@ -142,13 +142,13 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       if (!session?.tellsHolders || session.over) return undefined
       return holders.ask((id) => send(session, { type: 'holders', id, volumeUids }))
     },
-    openConsole(node, machineUid, kind) {
+    openConsole(node, vmUid, kind) {
       const session = sessions.get(node)
       if (!session || !canOpen(session, kind)) return undefined
-      return consoles.open(session.link, machineUid, (message) => send(session, message), kind)
+      return consoles.open(session.link, vmUid, (message) => send(session, message), kind)
     },
     hasDisplays: (node) => canOpen(sessions.get(node), 'display'),
-    captureScreen: (node, machineUid) => screens.capture(sessions.get(node), machineUid),
+    captureScreen: (node, vmUid) => screens.capture(sessions.get(node), vmUid),
     usePoolKey: (node, request) => poolKeys.ask(sessions.get(node), request),
     presence: (node) => presenceOf(sessions.get(node), door.arrivedAt(node), clock),
     expel: (node) => expel(sessions.get(node)),
@@ -185,10 +185,10 @@ async function recordReport(
 function noteHeartbeat(
   session: Session,
   heartbeat: Extract<AgentMessage, { type: 'heartbeat' }>,
-  log: ReadingLog,
+  log: RecentMetrics,
 ): void {
   if (heartbeat.readings) {
-    session.readings = continueReadings(session.readings, heartbeat.readings)
+    session.readings = mergeMetricsWithRates(session.readings, heartbeat.readings)
     log.add(session.link.node, session.lastSeenAt, heartbeat.readings)
   }
   if (session.lastSeenAt - session.sentAt >= REMEMBERED_MS) session.sent = undefined
@@ -203,7 +203,7 @@ function presenceOf(
   session: Session | undefined,
   arrivedAt: number | undefined,
   clock: Clock,
-): Presence | undefined {
+): NodePresence | undefined {
   // Who is not listened to is not silent.
   const isUnheard = session?.isHeldBack || (session?.link.isBehind?.() && !session.over)
   const lastSeenAt = isUnheard ? clock.now() : (session?.lastSeenAt ?? arrivedAt)

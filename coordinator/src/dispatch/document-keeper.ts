@@ -14,16 +14,16 @@ import {
 import type { OnFault } from '../kinds/index.ts'
 import type { RecordKind, StateView } from '../state/index.ts'
 import {
-  desiredBesideReplicas,
+  desiredReplicaOn,
   desiredReplicas,
+  desiredWithoutReplicas,
   inNodeOrder,
-  isSettled,
-  replicaOn,
+  isVolumeProvisioned,
 } from './desired-state.ts'
 import { fitInMessage } from './size-limit.ts'
 
 /** What a session remembers of its last desired state. */
-export interface SentDocument {
+export interface SentDesiredState {
   /** Without its replicas. */
   rest: DesiredState
   /** By volume name; undefined for a replica that is not sent to the node yet. */
@@ -33,31 +33,35 @@ export interface SentDocument {
 }
 
 /** Builds desired states incrementally. */
-export interface DocumentKeeper {
+export interface DesiredStateCache {
   /** A node's next desired state, in full if none was sent before, and the data to cache for it. */
   next(
     node: string,
     onFault: OnFault,
-  ): { readonly message: CoordinatorMessage; readonly sent: SentDocument }
+  ): { readonly message: CoordinatorMessage; readonly sent: SentDesiredState }
 }
 
 /** Kinds of records that a settled replica is made of, besides its volume and its pool. */
 const SHARED_KINDS: ReadonlySet<RecordKind> = new Set(['authority', 'class', 'node'])
 
 /** Dependencies of the cache. */
-export interface KeeperOptions {
+export interface DesiredStateCacheOptions {
   readonly state: StateView
   /** Checks every desired state against one computed from scratch. */
   readonly checked: boolean
-  readonly sentTo: (node: string) => SentDocument | undefined
+  readonly sentTo: (node: string) => SentDesiredState | undefined
 }
 
 /** The cache follows the state's journal. */
-export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions): DocumentKeeper {
+export function createDesiredStateCache({
+  checked,
+  sentTo,
+  state,
+}: DesiredStateCacheOptions): DesiredStateCache {
   let position = state.journal.position
   /** Grows whenever any replica may have changed. */
   let era = 0
-  const eras = new WeakMap<SentDocument, number>()
+  const eras = new WeakMap<SentDesiredState, number>()
 
   function catchUp(): void {
     const changes = state.journal.since(position)
@@ -70,9 +74,9 @@ export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions):
   }
 
   /** Names of the volumes that have to be looked at. */
-  function staleOf(sent: SentDocument, rest: DesiredState): ReadonlySet<string> {
+  function staleOf(sent: SentDesiredState, rest: DesiredState): ReadonlySet<string> {
     const { replicas, stale } = sent
-    const present = state.hosts.volumesOn(rest.node)
+    const present = state.nodeIndex.volumesOn(rest.node)
     if (eras.get(sent) !== era || !sameData(sent.rest.pools, rest.pools))
       return new Set([...replicas.keys(), ...present])
     const come = [...stale].filter((name) => present.has(name) && !replicas.has(name))
@@ -83,20 +87,20 @@ export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions):
   }
 
   /** Brings `sent` up to date; the replicas of these volumes as they were, and as they are. */
-  function renew(sent: SentDocument, node: string, names: Iterable<string>) {
+  function renew(sent: SentDesiredState, node: string, names: Iterable<string>) {
     const [before, now]: [DesiredReplica[], DesiredReplica[]] = [[], []]
-    const present = state.hosts.volumesOn(node)
+    const present = state.nodeIndex.volumesOn(node)
     const sorted = inNodeOrder(names)
     sent.stale = new Set()
     for (const name of sorted) {
       const known = sent.replicas.get(name)
       if (known) before.push(known)
       const volume = present.has(name) ? state.volumes.get(name) : undefined
-      const replica = volume && replicaOn(state, volume, node)
+      const replica = volume && desiredReplicaOn(state, volume, node)
       if (replica) now.push(replica)
       if (volume) sent.replicas.set(name, replica)
       else sent.replicas.delete(name)
-      if (volume && !isSettled(volume)) sent.stale.add(name)
+      if (volume && !isVolumeProvisioned(volume)) sent.stale.add(name)
     }
     return { before, now }
   }
@@ -104,7 +108,7 @@ export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions):
   return {
     next(node, onFault) {
       catchUp()
-      const rest = fitInMessage(state, desiredBesideReplicas(state, node, onFault), onFault)
+      const rest = fitInMessage(state, desiredWithoutReplicas(state, node, onFault), onFault)
       const known = sentTo(node)
       const sent = known ?? { rest, replicas: new Map(), stale: new Set() }
       const { before, now } = renew(sent, node, staleOf(sent, rest))
@@ -123,7 +127,7 @@ export function createDocumentKeeper({ checked, sentTo, state }: KeeperOptions):
   }
 }
 
-function assertWhole(state: StateView, { replicas, rest: { node } }: SentDocument): void {
+function assertWhole(state: StateView, { replicas, rest: { node } }: SentDesiredState): void {
   const kept = inNodeOrder(replicas.keys()).flatMap((name) => replicas.get(name) ?? [])
   const derived = desiredReplicas(state, node)
   assert(sameData(kept, derived), `the kept document of ${node} has missed a change`)

@@ -7,14 +7,14 @@ import { AssertionError, KeelsonError } from '@keelson/shared/errors'
 import type { Snapshot } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Change, Pipeline } from '../commit/index.ts'
-import { createDocumentKeeper, type DocumentKeeper } from './document-keeper.ts'
+import { createDesiredStateCache, type DesiredStateCache } from './document-keeper.ts'
 import { type SyncFault, syncFault } from './faults.ts'
 import { createPacer } from './pacer.ts'
 import { isWithheld } from './recovery.ts'
 import { endSession, type Session, send } from './session.ts'
 
 /** Sends desired states to connected nodes. */
-export interface Documents {
+export interface DesiredStateSender {
   /** Sends the node's desired state immediately, as on every new session. */
   sendNow(session: Session): void
   /** Queues the desired state for sending, unless the node has the latest. */
@@ -30,12 +30,12 @@ const STORE_TIMEOUT_MS = 10_000
 const RETRY_MS = 10_000
 
 /** Follows what is committed, and keeps the nodes of `sessions` up to date. */
-export function createDocuments(
+export function createDesiredStateSender(
   { checked = false, feed, settled, state }: Pipeline,
   clock: Clock,
   sessions: ReadonlyMap<string, Session>,
-): Documents {
-  const keeper = createDocumentKeeper({
+): DesiredStateSender {
+  const keeper = createDesiredStateCache({
     checked,
     state,
     sentTo: (node) => sessions.get(node)?.sent,
@@ -116,10 +116,10 @@ export function createDocuments(
  * The next desired state, with its errors recorded; undefined if the node must keep its last one.
  */
 function build(
-  keeper: DocumentKeeper,
+  keeper: DesiredStateCache,
   session: Session,
   checked: boolean,
-): ReturnType<DocumentKeeper['next']> | undefined {
+): ReturnType<DesiredStateCache['next']> | undefined {
   const { node } = session.link
   const faults: SyncFault[] = []
   session.faults.sending = faults

@@ -1,6 +1,6 @@
 import { sleep } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
-import { faithfulReport, helloOf } from '../testing/index.ts'
+import { convergedReport, helloOf } from '../testing/index.ts'
 import { FLUSH_MS, start } from './fixture.ts'
 
 it('a host whose report waits is not silent before it is listened to again', async () => {
@@ -14,7 +14,7 @@ it('a host whose report waits is not silent before it is listened to again', asy
   const silentMs = () => clock.now() - dispatcher.presence('n0')!.lastSeenAt
 
   turn = sleep(clock, 20_000)
-  void session.receive({ type: 'observed', observed: faithfulReport(pipeline.state, 'n0') })
+  void session.receive({ type: 'observed', observed: convergedReport(pipeline.state, 'n0') })
   await clock.advance(19_000)
   expect(silentMs()).toBe(0)
   await clock.advance(4_000)

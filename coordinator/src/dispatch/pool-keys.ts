@@ -2,7 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { PoolKeyAnswer, PoolKeyQuestion } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { createQuestions, type Questions } from './questions.ts'
+import { type AgentRequests, createAgentRequests } from './questions.ts'
 import { type Session, send } from './session.ts'
 
 /** Without a key it asks for the key, and with one it unlocks the pool. */
@@ -20,12 +20,12 @@ const TIMEOUT_MS = 90_000
 
 /** Requests are kept per session, so that no node can answer for another. */
 export function createPoolKeyRequests(clock: Clock): PoolKeyRequests {
-  const open = new WeakMap<Session, Questions<PoolKeyAnswer>>()
+  const open = new WeakMap<Session, AgentRequests<PoolKeyAnswer>>()
   return {
     async ask(session, request) {
       if (!session || session.over)
         throw new KeelsonError('FAILED_PRECONDITION', "the pool's node is not connected")
-      const questions = open.get(session) ?? createQuestions<PoolKeyAnswer>(clock, TIMEOUT_MS)
+      const questions = open.get(session) ?? createAgentRequests<PoolKeyAnswer>(clock, TIMEOUT_MS)
       open.set(session, questions)
       const answer = await questions.ask((id) => send(session, { type: 'poolKey', id, ...request }))
       if (!answer) throw new KeelsonError('UNAVAILABLE', "the pool's node did not answer")

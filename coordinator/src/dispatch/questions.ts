@@ -2,7 +2,7 @@
 import type { Clock } from '@keelson/shared/runtime'
 
 /** The pending requests of one type. */
-export interface Questions<Answer> {
+export interface AgentRequests<Answer> {
   /** Sends a question by `send`; resolves to undefined if no answer comes in time. */
   ask(send: (id: number) => void): Promise<Answer | undefined>
   /** Handles a response, ignoring it if no caller is still waiting. */
@@ -10,7 +10,10 @@ export interface Questions<Answer> {
 }
 
 /** Each request times out after `patienceMs`. */
-export function createQuestions<Answer>(clock: Clock, patienceMs: number): Questions<Answer> {
+export function createAgentRequests<Answer>(
+  clock: Clock,
+  patienceMs: number,
+): AgentRequests<Answer> {
   const waiting = new Map<number, (answer: Answer | undefined) => void>()
   let asked = 0
   return {

@@ -1,14 +1,14 @@
-import { type HardwareReadings, NO_READINGS } from '@keelson/shared/model'
+import { type HardwareReadings, NO_METRICS } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { continueReadings } from './rates.ts'
+import { mergeMetricsWithRates } from './rates.ts'
 
 const at = (collectedAt: number, more: Partial<HardwareReadings> = {}): HardwareReadings => ({
   node: 'n0',
   collectedAt,
-  ...NO_READINGS,
+  ...NO_METRICS,
   ...more,
 })
-const machine = (cpuSeconds: number, diskReads = 0) => ({
+const vm = (cpuSeconds: number, diskReads = 0) => ({
   uid: 'u',
   cpuSeconds,
   memoryBytes: 1,
@@ -31,33 +31,33 @@ const port = (sentBytes: number) => ({
   sentErrors: 0,
 })
 const told = (collectedAt: number, cpuSeconds: number, diskReads = 0) =>
-  at(collectedAt, { machines: { collectedAt, machines: [machine(cpuSeconds, diskReads)] } })
+  at(collectedAt, { machines: { collectedAt, machines: [vm(cpuSeconds, diskReads)] } })
 const ratesIn = ({ machines }: HardwareReadings) => machines?.machines[0]?.rates
 
 it('says how much of a processor a machine takes, from the second reading on', () => {
-  const first = continueReadings(undefined, told(1_000, 10))
+  const first = mergeMetricsWithRates(undefined, told(1_000, 10))
   expect(ratesIn(first)).toBeUndefined()
-  const second = continueReadings(first, told(16_000, 40, 30))
+  const second = mergeMetricsWithRates(first, told(16_000, 40, 30))
   expect(ratesIn(second)).toMatchObject({ cpus: 2, diskReadsPerSecond: 2, sentBytesPerSecond: 0 })
   // A heartbeat may carry what the one before did.
-  expect(ratesIn(continueReadings(second, told(16_000, 40, 30)))).toEqual(ratesIn(second))
+  expect(ratesIn(mergeMetricsWithRates(second, told(16_000, 40, 30)))).toEqual(ratesIn(second))
   // It was started anew.
-  expect(ratesIn(continueReadings(second, told(31_000, 1)))).toMatchObject({ cpus: 0 })
+  expect(ratesIn(mergeMetricsWithRates(second, told(31_000, 1)))).toMatchObject({ cpus: 0 })
 })
 
 it('keeps what was said of ports until it is too old, and trusts no rate of others', () => {
   const rates = { receivedBytesPerSecond: 9e9, sentBytesPerSecond: 9e9 }
   const said = (collectedAt: number, sentBytes: number) =>
     at(collectedAt, { ports: { collectedAt, ports: [{ ...port(sentBytes), rates }] } })
-  const first = continueReadings(undefined, said(0, 100))
+  const first = mergeMetricsWithRates(undefined, said(0, 100))
   expect(first.ports?.ports).toEqual([port(100)])
-  const kept = continueReadings(first, at(15_000))
+  const kept = mergeMetricsWithRates(first, at(15_000))
   expect(kept.ports).toBe(first.ports)
-  const second = continueReadings(kept, said(60_000, 700))
+  const second = mergeMetricsWithRates(kept, said(60_000, 700))
   expect(second.ports?.ports[0]?.rates).toEqual({
     receivedBytesPerSecond: 0,
     sentBytesPerSecond: 10,
   })
-  expect(continueReadings(second, at(209_999)).ports).toBe(second.ports)
-  expect(continueReadings(second, at(210_000)).ports).toBeUndefined()
+  expect(mergeMetricsWithRates(second, at(209_999)).ports).toBe(second.ports)
+  expect(mergeMetricsWithRates(second, at(210_000)).ports).toBeUndefined()
 })

@@ -11,22 +11,22 @@ import type {
 const PORTS_KEPT_MS = 150_000
 
 /** The newer metrics, with rates and with earlier values that still apply. */
-export function continueReadings(
+export function mergeMetricsWithRates(
   before: HardwareReadings | undefined,
   now: HardwareReadings,
 ): HardwareReadings {
-  const { machines, ports, ...host } = now
+  const { machines, ports, ...node } = now
   const kept = before?.ports
   const isKept = kept !== undefined && now.collectedAt - kept.collectedAt < PORTS_KEPT_MS
   return {
-    ...host,
-    ...(machines && { machines: machinesWithRates(before?.machines, machines) }),
+    ...node,
+    ...(machines && { machines: vmsWithRates(before?.machines, machines) }),
     ...(ports && { ports: portsWithRates(before?.ports, ports) }),
     ...(!ports && isKept && { ports: kept }),
   }
 }
 
-function machinesWithRates(
+function vmsWithRates(
   before: MachineReadings | undefined,
   { collectedAt, machines, ...rest }: MachineReadings,
 ): MachineReadings {

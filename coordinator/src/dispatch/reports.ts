@@ -2,7 +2,7 @@
 import { AssertionError } from '@keelson/shared/errors'
 import type { AgentMessage, ObservedState } from '@keelson/shared/model'
 import type { Pipeline } from '../commit/index.ts'
-import { type Admission, MAXIMUM_ITEMS, operationsAfter } from '../kinds/index.ts'
+import { type Admission, MAX_REPORT_ITEMS, operationsDueAfterReport } from '../kinds/index.ts'
 import { syncFault } from './faults.ts'
 import type { Session } from './session.ts'
 
@@ -49,9 +49,9 @@ export async function recordObserved(
       faults.reports.set(uid, syncFault(actor, `its report on ${uid} was not stored`, error))
     }
   }
-  const recorded = pieces(observed, MAXIMUM_ITEMS).map(record)
+  const recorded = pieces(observed, MAX_REPORT_ITEMS).map(record)
   // The operations controller retries a step that fails here, and reports it.
-  const steps = operationsAfter(state, observed).map((name) =>
+  const steps = operationsDueAfterReport(state, observed).map((name) =>
     submit(admission.plain('AdvanceOperation', actor, { name })).catch(tolerate),
   )
   await Promise.all([...recorded, ...steps])

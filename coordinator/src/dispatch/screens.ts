@@ -2,16 +2,16 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ScreenPicture } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { createQuestions } from './questions.ts'
+import { createAgentRequests } from './questions.ts'
 import { type Session, send } from './session.ts'
 
 /** The requested screenshots. */
-export interface Screens {
+export interface ScreenshotRequests {
   /**
    * A PNG screenshot of a VM on that session's node. Throws FAILED_PRECONDITION if none is
    * available, and UNAVAILABLE if the node does not respond.
    */
-  capture(session: Session | undefined, machineUid: string): Promise<Uint8Array>
+  capture(session: Session | undefined, vmUid: string): Promise<Uint8Array>
   /** Handles a node's response. */
   answered(picture: ScreenPicture): void
 }
@@ -19,8 +19,8 @@ export interface Screens {
 const PATIENCE_MS = 28_000
 
 /** Starts with no requests. */
-export function createScreens(clock: Clock): Screens {
-  const questions = createQuestions<ScreenPicture>(clock, PATIENCE_MS)
+export function createScreenshotRequests(clock: Clock): ScreenshotRequests {
+  const questions = createAgentRequests<ScreenPicture>(clock, PATIENCE_MS)
   return {
     async capture(session, machineUid) {
       if (!session?.capturesScreens || session.over)

@@ -6,14 +6,14 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Hello } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Pipeline } from '../commit/index.ts'
-import { type Admission, replicatesOtherwise } from '../kinds/index.ts'
+import { type Admission, hasReplicationChanged } from '../kinds/index.ts'
 import { peersOf } from '../state/index.ts'
 import { detectRollback } from './recovery.ts'
 import { chunks } from './reports.ts'
 import { type AgentLink, endSession, newSession, type Session } from './session.ts'
 
 /** Dependencies of session admission. */
-export interface DoorOptions {
+export interface SessionAdmissionOptions {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly clock: Clock
@@ -24,7 +24,7 @@ export interface DoorOptions {
 const PEERS_AT_ONCE = 100
 
 /** Admits agent sessions. */
-export interface Door {
+export interface SessionAdmission {
   /**
    * Admits a Hello as a session in `sessions`, replacing any older one. Throws PERMISSION_DENIED if
    * the agent claims to be another node, and CANCELLED, ABORTED or UNAVAILABLE if it must
@@ -39,7 +39,10 @@ export interface Door {
 }
 
 /** Admits agents into a map of sessions. */
-export function createDoor(options: DoorOptions, sessions: Map<string, Session>): Door {
+export function createSessionAdmission(
+  options: SessionAdmissionOptions,
+  sessions: Map<string, Session>,
+): SessionAdmission {
   const { admission, clock, pipeline } = options
   const { state, submit } = pipeline
   const refuseClone = createCloneGuard(options)
@@ -57,7 +60,7 @@ export function createDoor(options: DoorOptions, sessions: Map<string, Session>)
     const marks = detectRollback(options, hello, sessions)
     if (marks.length > 0) await Promise.all(marks)
     await submit(admission.plain('RecordHello', `node/${node}`, { hello, address }))
-    if (before && replicatesOtherwise(before, hello)) await tellPeers(options, node)
+    if (before && hasReplicationChanged(before, hello)) await tellPeers(options, node)
   }
 
   return {
@@ -109,7 +112,12 @@ function newerSession(node: string): KeelsonError {
  * Rejects cloned nodes. A rebooted node stops sending first, so a second boot ID while the first is
  * still active is a clone with the same identity. Each clone is reported once.
  */
-function createCloneGuard({ admission, clock, heartbeatIntervalMs, pipeline }: DoorOptions) {
+function createCloneGuard({
+  admission,
+  clock,
+  heartbeatIntervalMs,
+  pipeline,
+}: SessionAdmissionOptions) {
   /** Boot IDs of rejected clones. */
   const clones = new Set<string>()
   return async (known: Session, link: AgentLink, { bootId }: Hello): Promise<void> => {
@@ -132,7 +140,10 @@ function createCloneGuard({ admission, clock, heartbeatIntervalMs, pipeline }: D
  * Sends the node's reported address to its peers. An interruption is harmless, because agents get
  * the current desired state when they connect to the next coordinator.
  */
-async function tellPeers({ admission, pipeline }: DoorOptions, node: string): Promise<void> {
+async function tellPeers(
+  { admission, pipeline }: SessionAdmissionOptions,
+  node: string,
+): Promise<void> {
   await Promise.all(
     chunks(peersOf(pipeline.state, node), PEERS_AT_ONCE).map((nodes) =>
       pipeline.submit(admission.plain('RefreshDocuments', `node/${node}`, { nodes })),

@@ -3,7 +3,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CoordinatorMessage, HardwareReadings, Hello } from '@keelson/shared/model'
 import type { Timer } from '@keelson/shared/runtime'
-import type { SentDocument } from './document-keeper.ts'
+import type { SentDesiredState } from './document-keeper.ts'
 import type { SessionFaults } from './faults.ts'
 
 /** The transport of one session, as dispatch needs it. */
@@ -46,7 +46,7 @@ export interface Session {
   readonly opensDisplays: boolean
   readonly capturesScreens: boolean
   /** The last desired state sent, cached while another may follow soon. */
-  sent: SentDocument | undefined
+  sent: SentDesiredState | undefined
   readonly faults: SessionFaults
   /** Generation last sent; 0 before the first. */
   sentGeneration: number

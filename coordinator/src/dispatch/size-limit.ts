@@ -31,7 +31,7 @@ function canGiveWay(item: DesiredItem): item is DesiredItem & { kind: keyof type
 export function fitInMessage(state: StateView, rest: DesiredState, onFault: OnFault): DesiredState {
   const { items = [], node, snapshots } = rest
   const storageBytes =
-    state.hosts.volumesOn(node).size * STORAGE_ITEM_BYTES.replica +
+    state.nodeIndex.volumesOn(node).size * STORAGE_ITEM_BYTES.replica +
     snapshots.length * STORAGE_ITEM_BYTES.snapshot
   if (itemsBytes(items) + storageBytes < MAX_BYTES) return rest
   const desired = { ...rest, items: [], replicas: desiredReplicas(state, node) }

@@ -15,7 +15,7 @@ const DISCOVERY_MS = 5_000
 const REPEAT_WARNING_MS = 60_000
 
 /** What a running fencer consists of. */
-export interface FencerParts {
+export interface FencerDeps {
   readonly name: string
   readonly bmcs: readonly Bmc[]
   readonly channel: Channel
@@ -24,17 +24,17 @@ export interface FencerParts {
 }
 
 /** Reconnects after any error, until `stop` is aborted. */
-export async function runFencer(parts: FencerParts, stop: AbortSignal): Promise<void> {
+export async function runFencer(deps: FencerDeps, stop: AbortSignal): Promise<void> {
   let warned = { problem: '', at: 0 }
   while (!stop.aborted) {
     const ended = new AbortController()
     try {
-      await serve(parts, AbortSignal.any([stop, ended.signal]))
+      await serve(deps, AbortSignal.any([stop, ended.signal]))
     } catch (error) {
       const problem = errorChain(error)
       const isNew = problem !== warned.problem || Date.now() - warned.at > REPEAT_WARNING_MS
       if (isNew && !stop.aborted) {
-        parts.log.warn({ problem }, 'not connected to a coordinator')
+        deps.log.warn({ problem }, 'not connected to a coordinator')
         warned = { problem, at: Date.now() }
       }
     } finally {
@@ -45,19 +45,19 @@ export async function runFencer(parts: FencerParts, stop: AbortSignal): Promise<
   }
 }
 
-async function serve(parts: FencerParts, signal: AbortSignal): Promise<void> {
-  const session = await openSession(parts.channel, FencerServiceService.serveBmcs, { signal })
-  void discoverCoordinators(parts.channel, signal)
-  const bmcs = parts.bmcs.map(({ address, automatic, delaySeconds, node }) => ({
+async function serve(deps: FencerDeps, signal: AbortSignal): Promise<void> {
+  const session = await openSession(deps.channel, FencerServiceService.serveBmcs, { signal })
+  void discoverCoordinators(deps.channel, signal)
+  const bmcs = deps.bmcs.map(({ address, automatic, delaySeconds, node }) => ({
     node,
     address,
     automatic,
     delaySeconds,
   }))
   // A send fails only when the stream has ended, and the loop below throws the reason.
-  await session.send({ hello: { name: parts.name, bmcs } }).catch(() => undefined)
+  await session.send({ hello: { name: deps.name, bmcs } }).catch(() => undefined)
   for await (const { command } of session)
-    void execute(parts, required(bmcCommandCodec).read(command, 'command'), signal).then((result) =>
+    void execute(deps, required(bmcCommandCodec).read(command, 'command'), signal).then((result) =>
       session.send({ result: bmcResultCodec.write(result) }).catch(() => undefined),
     )
 }
@@ -73,7 +73,7 @@ async function discoverCoordinators(channel: Channel, signal: AbortSignal): Prom
 }
 
 async function execute(
-  { bmcs, log, runner }: FencerParts,
+  { bmcs, log, runner }: FencerDeps,
   command: BmcCommand,
   signal: AbortSignal,
 ): Promise<BmcResult> {

@@ -1,13 +1,13 @@
 /** Findings about backups of VMs and volumes, and about schedules. */
 import { backupCoverage, type Coverage } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
-import type { Trouble } from './trouble.ts'
+import type { FindingGroup } from './trouble.ts'
 
 /** Time for the owner of a new VM or volume to set up its backup. */
 const GRACE_MS = 24 * 3_600_000
 
 /** A cluster without a target or schedule is assumed to be backed up in another way. */
-export function backupTroubles(state: StateView, now: number): readonly Trouble[] {
+export function backupFindings(state: StateView, now: number): readonly FindingGroup[] {
   const hasTarget = state.table('dataBackupTarget').size > 0
   if (!hasTarget && state.table('schedule').size === 0) return []
   const coverage = backupCoverage(state, now)
@@ -20,7 +20,7 @@ export function backupTroubles(state: StateView, now: number): readonly Trouble[
   ]
 }
 
-function damagedBackups(state: StateView): Trouble {
+function damagedBackups(state: StateView): FindingGroup {
   return {
     reason: 'BackupDamaged',
     urgency: 'Now',
@@ -36,7 +36,7 @@ function damagedBackups(state: StateView): Trouble {
   }
 }
 
-function failedTargets(state: StateView): Trouble {
+function failedTargets(state: StateView): FindingGroup {
   return {
     reason: 'BackupTargetFailed',
     urgency: 'Soon',
@@ -53,7 +53,7 @@ function failedTargets(state: StateView): Trouble {
   }
 }
 
-function failedSchedules(state: StateView): Trouble {
+function failedSchedules(state: StateView): FindingGroup {
   return {
     reason: 'ScheduleFailed',
     urgency: 'Soon',
@@ -70,7 +70,7 @@ function failedSchedules(state: StateView): Trouble {
   }
 }
 
-function overdueBackups(coverage: readonly Coverage[]): Trouble {
+function overdueBackups(coverage: readonly Coverage[]): FindingGroup {
   return {
     reason: 'BackupOverdue',
     urgency: 'Soon',
@@ -84,7 +84,7 @@ function overdueBackups(coverage: readonly Coverage[]): Trouble {
   }
 }
 
-function missingBackups(coverage: readonly Coverage[], now: number): Trouble {
+function missingBackups(coverage: readonly Coverage[], now: number): FindingGroup {
   return {
     reason: 'BackupMissing',
     urgency: 'Soon',

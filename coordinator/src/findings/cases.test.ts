@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
 import { createTable } from '../state/index.ts'
-import { createFinder } from './cases.ts'
+import { createCaseFinder } from './cases.ts'
 
 it('looks at all records once, then at those that have changed', () => {
   const seen: string[] = []
-  const casesOf = createFinder<number>((value, id) => {
+  const casesOf = createCaseFinder<number>((value, id) => {
     seen.push(id)
     return value > 1 ? [['Large', { subject: id }]] : []
   })

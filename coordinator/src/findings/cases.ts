@@ -7,7 +7,7 @@ import type { Condition } from '@keelson/shared/model'
 import type { ReadonlyTable } from '../state/index.ts'
 
 /** One resource that a finding affects. */
-export interface Case {
+export interface FindingCase {
   readonly subject: string
   /** Its name in a sentence; without one, that of the subject. */
   readonly name?: string
@@ -16,24 +16,24 @@ export interface Case {
 }
 
 /** Cases by the reason of their finding, in ID order. */
-export type Cases = ReadonlyMap<string, readonly Case[]>
+export type CasesByReason = ReadonlyMap<string, readonly FindingCase[]>
 
 /** The cases of one record, each with its reason. */
-export type Found = readonly (readonly [reason: string, one: Case])[]
+export type RecordCases = readonly (readonly [reason: string, one: FindingCase])[]
 
 interface Kept {
   readonly changed: Set<string>
-  readonly found: Map<string, Found>
-  cases: Cases
+  readonly found: Map<string, RecordCases>
+  cases: CasesByReason
 }
 
 /** Finds a table's cases with a check that depends only on the record. */
-export function createFinder<T>(
-  look: (record: T, id: string) => Found,
-): (table: ReadonlyTable<T>) => Cases {
+export function createCaseFinder<T>(
+  look: (record: T, id: string) => RecordCases,
+): (table: ReadonlyTable<T>) => CasesByReason {
   const known = new WeakMap<ReadonlyTable<T>, Kept>()
   const lookAtAll = (table: ReadonlyTable<T>) => {
-    const found = new Map<string, Found>()
+    const found = new Map<string, RecordCases>()
     for (const [id, record] of table.entries()) {
       const own = look(record, id)
       if (own.length > 0) found.set(id, own)
@@ -62,8 +62,8 @@ export function createFinder<T>(
   }
 }
 
-function byReason(found: ReadonlyMap<string, Found>): Cases {
-  const cases = new Map<string, Case[]>()
+function byReason(found: ReadonlyMap<string, RecordCases>): CasesByReason {
+  const cases = new Map<string, FindingCase[]>()
   for (const id of [...found.keys()].sort())
     for (const [reason, one] of found.get(id)!) {
       const same = cases.get(reason)
@@ -74,12 +74,12 @@ function byReason(found: ReadonlyMap<string, Found>): Cases {
 }
 
 /** The case of a record with a condition that does not hold. */
-export function failing(
+export function failedConditionCase(
   reason: string,
   type: string,
   subject: string,
   conditions: readonly Condition[],
-): Found {
+): RecordCases {
   const condition = conditions.find((one) => one.type === type && one.status === 'False')
   if (!condition) return []
   const { lastTransitionAt: since, message } = condition

@@ -2,11 +2,11 @@
 
 import { pendingNodes, revokedNodes } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
-import type { Case } from './cases.ts'
-import type { Trouble } from './trouble.ts'
+import type { FindingCase } from './cases.ts'
+import type { FindingGroup } from './trouble.ts'
 
 /** Runtime status that is not in the cluster state. */
-export interface Surroundings {
+export interface ControlPlaneStatus {
   readonly now: number
   /** When the cluster's authority ends. */
   readonly caExpiresAt: number
@@ -18,7 +18,7 @@ export interface Surroundings {
   /** What the coordinator does by itself, with why that fails. */
   readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
   /** Records that cannot be exchanged with their nodes. */
-  readonly syncFaults?: readonly Case[]
+  readonly syncFaults?: readonly FindingCase[]
 }
 
 const DAY_MS = 24 * 3_600_000
@@ -28,7 +28,10 @@ const AUTHORITY_MS = 90 * DAY_MS
 const BACKUP_DAYS = 7
 
 /** Unhealthy etcd members and controllers, an expiring CA and a missing backup. */
-export function clusterTroubles(state: StateView, around: Surroundings): readonly Trouble[] {
+export function clusterFindings(
+  state: StateView,
+  around: ControlPlaneStatus,
+): readonly FindingGroup[] {
   const {
     caExpiresAt,
     controllers,
@@ -101,7 +104,7 @@ export function clusterTroubles(state: StateView, around: Surroundings): readonl
   ]
 }
 
-function certificateTroubles(state: StateView): readonly Trouble[] {
+function certificateTroubles(state: StateView): readonly FindingGroup[] {
   const command = 'keelson cluster ca status'
   const next = state.authority.get('ca')?.next
   return [

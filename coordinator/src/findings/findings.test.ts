@@ -4,14 +4,19 @@ import { admitNetworkSpec } from '../kinds/index.ts'
 import {
   createPopulatedWorld,
   helloOf,
-  machineSpec,
+  pendingAssignments,
   reportOf,
-  untoldCarriers,
+  vmSpec,
 } from '../testing/index.ts'
-import { findingsOf, type Surroundings } from './index.ts'
+import { type ControlPlaneStatus, findingsOf } from './index.ts'
 
 const DAY_MS = 24 * 3_600_000
-const well: Surroundings = { now: 0, caExpiresAt: 1_000 * DAY_MS, members: [], controllers: [] }
+const well: ControlPlaneStatus = {
+  now: 0,
+  caExpiresAt: 1_000 * DAY_MS,
+  members: [],
+  controllers: [],
+}
 
 it('is silent while all is well', () => {
   expect(findingsOf(createPopulatedWorld().state, well)).toEqual([])
@@ -127,9 +132,9 @@ it('tells of networks that are full, and of hosts that cannot have theirs', () =
   })
   run('CreateNetwork', 'lan', { name: 'lan', labels: {}, spec })
   const interfaces = [{ name: 'eth0', network: 'lan', macAddress: '', ipAddresses: [] }]
-  const machine = machineSpec({ interfaces, rules: { ...NO_RULES, nodes: ['n0'] } })
-  run('CreateVirtualMachine', 'web', { name: 'web', labels: {}, spec: machine, volumeUids: [] })
-  run('TellCarriers', 'hosts', { carriers: untoldCarriers(state) })
+  const vm = vmSpec({ interfaces, rules: { ...NO_RULES, nodes: ['n0'] } })
+  run('CreateVirtualMachine', 'web', { name: 'web', labels: {}, spec: vm, volumeUids: [] })
+  run('TellCarriers', 'hosts', { carriers: pendingAssignments(state) })
   const { uid } = state.table('network').get('lan')!.meta
   const item = { kind: 'network', uid, phase: 'Failed', message: 'no OVN', status: {} } as const
   run('RecordObserved', 'n0', { node: 'n0', observed: reportOf({ items: [item] }) })

@@ -5,32 +5,32 @@
 
 import type { Finding } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
-import { backupTroubles } from './backups.ts'
-import { clusterTroubles, type Surroundings } from './cluster.ts'
+import { backupFindings } from './backups.ts'
+import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { overdueMaintenance } from './maintenance.ts'
-import { networkTroubles } from './networks.ts'
-import { hostTroubles } from './nodes.ts'
+import { networkFindings } from './networks.ts'
+import { nodeFindings } from './nodes.ts'
 import { operationTroubles } from './operations.ts'
-import { recoveryTroubles } from './recovery.ts'
-import { poolTroubles, storageTroubles } from './storage.ts'
-import { syncTrouble } from './sync.ts'
-import { tenantTroubles } from './tenants.ts'
-import type { Trouble } from './trouble.ts'
-import { machineTroubles } from './vms.ts'
+import { recoveryFindings } from './recovery.ts'
+import { poolFindings, storageFindings } from './storage.ts'
+import { syncFinding } from './sync.ts'
+import { tenantFindings } from './tenants.ts'
+import type { FindingGroup } from './trouble.ts'
+import { vmFindings } from './vms.ts'
 
 const SHOWN = 10
 
 /** The reason of a node's finding. */
-export interface HostTrouble {
+export interface NodeFindingReason {
   readonly reason: string
   readonly message: string
 }
 
 /** The most urgent finding of each node that has one, including its pools. */
-export function hostsInTrouble(state: StateView): ReadonlyMap<string, HostTrouble> {
-  const found = new Map<string, HostTrouble>()
-  const troubles = [...hostTroubles(state), ...poolTroubles(state)]
+export function worstFindingByNode(state: StateView): ReadonlyMap<string, NodeFindingReason> {
+  const found = new Map<string, NodeFindingReason>()
+  const troubles = [...nodeFindings(state), ...poolFindings(state)]
   for (const { cases, reason } of inOrder(troubles))
     for (const { message = '', subject } of cases) {
       const [, node = ''] = subject.split('/')
@@ -40,30 +40,30 @@ export function hostsInTrouble(state: StateView): ReadonlyMap<string, HostTroubl
 }
 
 /** All of them, the most urgent first. */
-export function findingsOf(state: StateView, around: Surroundings): readonly Finding[] {
+export function findingsOf(state: StateView, around: ControlPlaneStatus): readonly Finding[] {
   const troubles = [
-    ...hostTroubles(state),
-    ...storageTroubles(state),
-    ...machineTroubles(state),
+    ...nodeFindings(state),
+    ...storageFindings(state),
+    ...vmFindings(state),
     ...operationTroubles(state),
-    ...networkTroubles(state),
-    ...clusterTroubles(state, around),
-    ...backupTroubles(state, around.now),
-    ...tenantTroubles(state),
-    ...recoveryTroubles(state),
+    ...networkFindings(state),
+    ...clusterFindings(state, around),
+    ...backupFindings(state, around.now),
+    ...tenantFindings(state),
+    ...recoveryFindings(state),
     overdueMaintenance(state, around.now),
     invalidRecords(state),
-    syncTrouble(around.syncFaults ?? []),
+    syncFinding(around.syncFaults ?? []),
   ]
   return inOrder(troubles.filter(({ cases }) => cases.length > 0)).map(findingOf)
 }
 
-function inOrder(troubles: readonly Trouble[]): readonly Trouble[] {
-  const isNow = ({ urgency }: Trouble) => urgency === 'Now'
+function inOrder(troubles: readonly FindingGroup[]): readonly FindingGroup[] {
+  const isNow = ({ urgency }: FindingGroup) => urgency === 'Now'
   return [...troubles.filter(isNow), ...troubles.filter((trouble) => !isNow(trouble))]
 }
 
-function findingOf(trouble: Trouble): Finding {
+function findingOf(trouble: FindingGroup): Finding {
   const { cases, command, commandOfMany = command, effect, many, one, reason, urgency } = trouble
   const [first] = cases
   const name = first?.name ?? first?.subject.slice(first.subject.indexOf('/') + 1) ?? ''

@@ -1,6 +1,6 @@
 /** Findings about hardware that still works but needs attention. Pure. */
 import type { HardwareSection, HealthFacts, NicFacts, PartHealth } from '@keelson/shared/model'
-import { createFinder, type Found } from './cases.ts'
+import { createCaseFinder, type RecordCases } from './cases.ts'
 
 type Parts = Exclude<keyof HealthFacts, 'bmc'>
 
@@ -22,7 +22,7 @@ const LINK_TROUBLES: Readonly<Record<string, string>> = {
  * PartSuspect: unhealthy components. LinkDown, LinkUnsteady: lost or flapping links. OneSwitch:
  * nodes without switch redundancy.
  */
-export const casesInHardware = createFinder<HardwareSection>(({ facts }, id): Found => {
+export const hardwareCases = createCaseFinder<HardwareSection>(({ facts }, id): RecordCases => {
   const [node, section] = id.split('/')
   const caseOf = (message: string) => ({ subject: `node/${node}`, message })
   if (section === 'health') {

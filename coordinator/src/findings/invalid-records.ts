@@ -2,14 +2,14 @@
 import { isWithin, type ObjectMeta } from '@keelson/shared/model'
 import { KINDS, VALIDATED_KINDS, whyInvalid } from '../kinds/index.ts'
 import type { RecordKind, StateView } from '../state/index.ts'
-import type { Case } from './cases.ts'
-import { listSubjects, type Trouble } from './trouble.ts'
+import type { FindingCase } from './cases.ts'
+import { type FindingGroup, listSubjects } from './trouble.ts'
 
 /** Per table, the ids that changed since the last check or failed it. */
 const suspects = new WeakMap<object, Set<string>>()
 
 /** The finding that names invalid records. */
-export function invalidRecords(state: StateView): Trouble {
+export function invalidRecords(state: StateView): FindingGroup {
   const cases = VALIDATED_KINDS.flatMap((kind) => invalidOfKind(state, kind))
   const first = cases[0]?.subject ?? ''
   return {
@@ -22,14 +22,14 @@ export function invalidRecords(state: StateView): Trouble {
   }
 }
 
-function invalidOfKind(state: StateView, kind: RecordKind): readonly Case[] {
+function invalidOfKind(state: StateView, kind: RecordKind): readonly FindingCase[] {
   const table = state.table(kind)
   // A tenant's view hides records that the rules need.
   if (!table.follow) return []
   const ids = suspects.get(table) ?? watchSuspects(state, kind)
   suspects.set(table, ids)
   const noun = KINDS.find(({ resource }) => resource?.kind === kind)?.resource?.noun ?? kind
-  const cases: Case[] = []
+  const cases: FindingCase[] = []
   for (const id of [...ids].sort()) {
     const message = whyInvalid(state, kind, id)
     if (message === undefined) ids.delete(id)

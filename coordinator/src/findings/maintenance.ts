@@ -1,12 +1,12 @@
 /** Nodes that were left in maintenance mode. */
 import type { Node } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../state/index.ts'
-import type { Trouble } from './trouble.ts'
+import type { FindingGroup } from './trouble.ts'
 
 const inMaintenance = createSelection(({ status }: Node) => status.maintenanceUntil !== undefined)
 
 /** Nodes whose maintenance has outlasted its stated time. */
-export function overdueMaintenance(state: StateView, now: number): Trouble {
+export function overdueMaintenance(state: StateView, now: number): FindingGroup {
   return {
     reason: 'MaintenanceOverdue',
     urgency: 'Soon',

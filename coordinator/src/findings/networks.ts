@@ -1,13 +1,13 @@
 /** Findings about networks that nodes cannot set up, or that are out of addresses. */
 import { subnetUsage, transitEncryptionStatus } from '../kinds/index.ts'
 import type { RecordTypes, StateView } from '../state/index.ts'
-import { type Case, createFinder } from './cases.ts'
-import { type Trouble, withCases } from './trouble.ts'
+import { createCaseFinder, type FindingCase } from './cases.ts'
+import { type FindingGroup, withCases } from './trouble.ts'
 
 /** Part of the addresses from which on a network should grow. */
 const NEARLY = 0.9
 
-const casesOnHosts = createFinder<RecordTypes['hostItem']>(
+const casesOnNodes = createCaseFinder<RecordTypes['hostItem']>(
   ({ kind, message, name, node, phase }) =>
     phase === 'Failed' && (kind === 'network' || kind === 'router')
       ? [['NetworkLacking', { subject: `${kind}/${name}`, message: `${node}: ${message}` }]]
@@ -15,8 +15,8 @@ const casesOnHosts = createFinder<RecordTypes['hostItem']>(
 )
 
 /** Findings about networks and routers. */
-export function networkTroubles(state: StateView): readonly Trouble[] {
-  const lacking = withCases(casesOnHosts(state.table('hostItem')), [
+export function networkFindings(state: StateView): readonly FindingGroup[] {
+  const lacking = withCases(casesOnNodes(state.table('hostItem')), [
     {
       reason: 'NetworkLacking',
       urgency: 'Now',
@@ -47,7 +47,7 @@ export function networkTroubles(state: StateView): readonly Trouble[] {
   ]
 }
 
-function brokenTunnels(state: StateView): readonly Case[] {
+function brokenTunnels(state: StateView): readonly FindingCase[] {
   const { nodes } = transitEncryptionStatus(state)
   return nodes
     .filter(
@@ -56,7 +56,7 @@ function brokenTunnels(state: StateView): readonly Case[] {
     .map(({ node, problem }) => ({ subject: `node/${node}`, message: problem }))
 }
 
-function fullNetworks(state: StateView): readonly Case[] {
+function fullNetworks(state: StateView): readonly FindingCase[] {
   return [...state.table('network').values()].flatMap((network) => {
     const subnets = subnetUsage(state, network)
     const full = subnets.filter((one) => one.usedAddresses >= one.totalAddresses * NEARLY)

@@ -1,27 +1,27 @@
 /** Findings about nodes and their hardware. */
 
-import { CONFORMANT, type Node, plural, SOUND } from '@keelson/shared/model'
+import { CONFORMANT, type Node, plural, SOUND_CONDITION } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
-import { type Case, createFinder, failing } from './cases.ts'
-import { casesInHardware } from './hardware.ts'
-import { type Trouble, withCases } from './trouble.ts'
+import { createCaseFinder, type FindingCase, failedConditionCase } from './cases.ts'
+import { hardwareCases } from './hardware.ts'
+import { type FindingGroup, withCases } from './trouble.ts'
 
-const casesOfNodes = createFinder<Node>(({ meta, status }) => {
+const casesOfNodes = createCaseFinder<Node>(({ meta, status }) => {
   const { conditions, offlineSince: since, phase } = status
   const subject = `node/${meta.name}`
   const bmcProblem = status.power?.problem
   return [
     ...(phase === 'Offline' ? ([['HostOffline', { subject, since }]] as const) : []),
-    ...failing('HostUnsound', SOUND, subject, conditions),
-    ...failing('HostDeviates', CONFORMANT, subject, conditions),
+    ...failedConditionCase('HostUnsound', SOUND_CONDITION, subject, conditions),
+    ...failedConditionCase('HostDeviates', CONFORMANT, subject, conditions),
     ...(bmcProblem ? ([['BmcUnusable', { subject, message: bmcProblem }]] as const) : []),
   ]
 })
 
 /** Nodes that are offline, have hardware faults or deviate from their profile. */
-export function hostTroubles(state: StateView): readonly Trouble[] {
+export function nodeFindings(state: StateView): readonly FindingGroup[] {
   const cases = casesOfNodes(state.nodes)
-  const ofHosts = withCases(cases, [
+  const ofNodes = withCases(cases, [
     {
       reason: 'HostOffline',
       urgency: 'Now',
@@ -56,7 +56,7 @@ export function hostTroubles(state: StateView): readonly Trouble[] {
       commandOfMany: 'keelson node power status',
     },
   ])
-  const ofHardware = withCases(casesInHardware(state.inventory), [
+  const ofHardware = withCases(hardwareCases(state.inventory), [
     {
       reason: 'PartSuspect',
       urgency: 'Soon',
@@ -90,28 +90,28 @@ export function hostTroubles(state: StateView): readonly Trouble[] {
       command: 'keelson node hardware {} --section nics',
     },
   ])
-  return [...ofHosts, ...ofHardware]
+  return [...ofNodes, ...ofHardware]
 }
 
 /** What was said of a state, for as long as that is as it was. */
 const SAID = new WeakMap<StateView, { readonly revision: number; readonly effect: string }>()
 
-function effectOfOffline(state: StateView, cases: readonly Case[]): string {
+function effectOfOffline(state: StateView, cases: readonly FindingCase[]): string {
   const { revision } = state
   const said = SAID.get(state)
   if (said?.revision === revision) return said.effect
-  const effect = onHosts(state, cases)
+  const effect = onNodes(state, cases)
   SAID.set(state, { revision, effect })
   return effect
 }
 
-function onHosts({ hosts }: StateView, cases: readonly Case[]): string {
+function onNodes({ nodeIndex }: StateView, cases: readonly FindingCase[]): string {
   const volumes = new Set<string>()
-  let machineCount = 0
+  let vmCount = 0
   for (const { subject } of cases) {
     const node = subject.slice(subject.indexOf('/') + 1)
-    for (const id of hosts.volumesOn(node)) volumes.add(id)
-    machineCount += hosts.machinesOn(node).size
+    for (const id of nodeIndex.volumesOn(node)) volumes.add(id)
+    vmCount += nodeIndex.vmsOn(node).size
   }
-  return `${plural(volumes.size, 'volume')} and ${plural(machineCount, 'VM')} are affected`
+  return `${plural(volumes.size, 'volume')} and ${plural(vmCount, 'VM')} are affected`
 }

@@ -1,10 +1,10 @@
 /** The finding about operations that make no progress. */
 import type { Operation } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
-import { createFinder } from './cases.ts'
-import { type Trouble, withCases } from './trouble.ts'
+import { createCaseFinder } from './cases.ts'
+import { type FindingGroup, withCases } from './trouble.ts'
 
-const findStalled = createFinder<Operation>(({ kind, meta, phase, subject, waiting }) => {
+const findStalled = createCaseFinder<Operation>(({ kind, meta, phase, subject, waiting }) => {
   if (phase !== 'Running' || !waiting?.stalled) return []
   const { reason, remedy, since } = waiting
   const message = `${kind} of ${subject} is waiting for ${reason}${remedy && `; ${remedy}`}`
@@ -12,7 +12,7 @@ const findStalled = createFinder<Operation>(({ kind, meta, phase, subject, waiti
 })
 
 /** Operations that have waited longer than expected. */
-export function operationTroubles(state: StateView): readonly Trouble[] {
+export function operationTroubles(state: StateView): readonly FindingGroup[] {
   return withCases(findStalled(state.operations), [
     {
       reason: 'OperationStalled',

@@ -1,9 +1,9 @@
 /** What an administrator has to resolve after a restore from a backup. */
 import { awaitedNodes, nodesWithUnmanaged, type StateView } from '../state/index.ts'
-import { listSubjects, type Trouble } from './trouble.ts'
+import { type FindingGroup, listSubjects } from './trouble.ts'
 
 /** Nodes that have not reported, and guests without a record. */
-export function recoveryTroubles({ nodes }: StateView): readonly Trouble[] {
+export function recoveryFindings({ nodes }: StateView): readonly FindingGroup[] {
   const awaited = awaitedNodes(nodes).map(({ meta }) => ({ subject: `node/${meta.name}` }))
   const unmanaged = nodesWithUnmanaged(nodes).flatMap(({ meta, unmanagedVms = [] }) =>
     unmanagedVms.map(({ name, uid }) => ({

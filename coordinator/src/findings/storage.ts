@@ -4,33 +4,33 @@ import {
   HAS_SPACE,
   hasUnsavedKey,
   isLocked,
-  SOUND,
+  SOUND_CONDITION,
   type StoragePool,
   type Volume,
 } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
-import { type Case, createFinder, failing } from './cases.ts'
-import { type Trouble, withCases } from './trouble.ts'
+import { createCaseFinder, type FindingCase, failedConditionCase } from './cases.ts'
+import { type FindingGroup, withCases } from './trouble.ts'
 
-const casesOfPools = createFinder<StoragePool>((pool) => {
+const casesOfPools = createCaseFinder<StoragePool>((pool) => {
   const { conditions } = pool.status
   const subject = `pool/${poolId(pool.spec.node, pool.meta.name)}`
   return [
-    ...failing('PoolUnsound', SOUND, subject, conditions),
-    ...failing('PoolFull', HAS_SPACE, subject, conditions),
-    ...(isLocked(pool) ? failing('PoolLocked', 'Ready', subject, conditions) : []),
+    ...failedConditionCase('PoolUnsound', SOUND_CONDITION, subject, conditions),
+    ...failedConditionCase('PoolFull', HAS_SPACE, subject, conditions),
+    ...(isLocked(pool) ? failedConditionCase('PoolLocked', 'Ready', subject, conditions) : []),
     ...(hasUnsavedKey(pool) ? [['PoolKeyUnsaved', { subject }] as const] : []),
   ]
 })
 
-const casesOfVolumes = createFinder<Volume>(({ meta, status: { phase } }) =>
+const casesOfVolumes = createCaseFinder<Volume>(({ meta, status: { phase } }) =>
   phase === 'Failed' || phase === 'Degraded'
     ? [[`Volume${phase}`, { subject: `volume/${meta.name}` }]]
     : [],
 )
 
 /** Unavailable volumes, pool problems and degraded volumes, in this order. */
-export function storageTroubles(state: StateView): readonly Trouble[] {
+export function storageFindings(state: StateView): readonly FindingGroup[] {
   const cases = casesOfVolumes(state.volumes)
   const effectOf = (reason: string) => () => copiesOf(state, cases.get(reason)![0]!)
   const [failed, degraded] = withCases(cases, [
@@ -53,17 +53,17 @@ export function storageTroubles(state: StateView): readonly Trouble[] {
       effect: effectOf('VolumeDegraded'),
     },
   ])
-  return [failed!, ...poolTroubles(state), degraded!]
+  return [failed!, ...poolFindings(state), degraded!]
 }
 
-function copiesOf({ volumes }: StateView, { subject }: Case): string {
+function copiesOf({ volumes }: StateView, { subject }: FindingCase): string {
   const { replicas } = volumes.get(subject.slice(subject.indexOf('/') + 1))!.status
   const good = replicas.filter(({ phase }) => phase === 'Ready').length
   return `${good} of ${replicas.length} replicas are healthy`
 }
 
 /** Pools that have a failing disk, little free space or a problem with their key. */
-export function poolTroubles(state: StateView): readonly Trouble[] {
+export function poolFindings(state: StateView): readonly FindingGroup[] {
   return withCases(casesOfPools(state.pools), [
     {
       reason: 'PoolUnsound',

@@ -1,9 +1,9 @@
 /** The finding about failures to send desired state or to store node reports. */
-import type { Case } from './cases.ts'
-import { listSubjects, type Trouble } from './trouble.ts'
+import type { FindingCase } from './cases.ts'
+import { type FindingGroup, listSubjects } from './trouble.ts'
 
 /** The finding for records that cannot be exchanged with their nodes. */
-export function syncTrouble(faults: readonly Case[]): Trouble {
+export function syncFinding(faults: readonly FindingCase[]): FindingGroup {
   const cases = [...new Map(faults.map((fault) => [fault.subject, fault])).values()]
   const first = cases[0]?.subject ?? ''
   return {

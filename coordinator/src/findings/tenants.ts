@@ -1,13 +1,13 @@
 /** Findings about tenants. */
 
 import { type StateView, usedBy } from '../state/index.ts'
-import type { Trouble } from './trouble.ts'
+import type { FindingGroup } from './trouble.ts'
 
 /** Part of a quota from which on its tenant should ask for more. */
 const NEARLY = 0.9
 
 /** Tenants that have nearly used a quota. */
-export function tenantTroubles({ table, tenancy }: StateView): readonly Trouble[] {
+export function tenantFindings({ table, tenancy }: StateView): readonly FindingGroup[] {
   const cases = table('tenant')
     .sortedIds()
     .flatMap((tenant) => {

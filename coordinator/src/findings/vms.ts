@@ -2,16 +2,16 @@
 
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
-import { createFinder } from './cases.ts'
-import { type Trouble, withCases } from './trouble.ts'
+import { createCaseFinder } from './cases.ts'
+import { type FindingGroup, withCases } from './trouble.ts'
 
-const casesOfMachines = createFinder<VirtualMachine>(({ meta, status }) =>
+const casesOfVms = createCaseFinder<VirtualMachine>(({ meta, status }) =>
   status.phase === 'Failed' ? [['MachineFailed', { subject: `vm/${meta.name}` }]] : [],
 )
 
 /** VMs that have failed. */
-export function machineTroubles(state: StateView): readonly Trouble[] {
-  return withCases(casesOfMachines(state.virtualMachines), [
+export function vmFindings(state: StateView): readonly FindingGroup[] {
+  return withCases(casesOfVms(state.virtualMachines), [
     {
       reason: 'MachineFailed',
       urgency: 'Now',

@@ -4,20 +4,30 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { failureOf } from '@keelson/shared/grpc'
-import { type CallHead, createTurns, type Lane, type OfServer } from '@keelson/shared/port'
-import { type Line, listenOn, type Note, sendOn } from './line.ts'
+import {
+  type CallHead,
+  createAdmissionQueue,
+  type PortCallStream,
+  type ServerFrame,
+} from '@keelson/shared/port'
+import {
+  createForwardingSender,
+  type ForwardedFrame,
+  type ForwardingStream,
+  receiveForwardedFrames,
+} from './line.ts'
 
 /** Relays agent sessions over one stream. */
-export interface Carrier {
+export interface SessionRelay {
   /** Passes on a session whose client has shown this certificate. */
-  carry(head: Pick<CallHead, 'peer'>, certificate: Uint8Array, lane: Lane): void
+  carry(head: Pick<CallHead, 'peer'>, certificate: Uint8Array, lane: PortCallStream): void
   sessionCount(): number
   /** Settles as the line does, and its sessions end. */
   readonly ended: Promise<void>
 }
 
 /** Dependencies of the relay. */
-export interface CarrierParts {
+export interface SessionRelayDeps {
   /** All agent messages that reached the standby longer ago than this have been processed. */
   behindMs(): number
   /** Called with each pulse; the first says that the other end leads. */
@@ -33,16 +43,19 @@ const BROKEN = new KeelsonError(
 )
 
 /** Begins to listen to the leader. */
-export function startCarrier(line: Line, { behindMs, onPulse }: CarrierParts): Carrier {
-  const send = sendOn(line)
-  const hosts = new Map<number, (note: OfServer) => void>()
-  const turns = createTurns()
+export function startSessionRelay(
+  line: ForwardingStream,
+  { behindMs, onPulse }: SessionRelayDeps,
+): SessionRelay {
+  const send = createForwardingSender(line)
+  const nodes = new Map<number, (note: ServerFrame) => void>()
+  const turns = createAdmissionQueue()
 
-  function end(note: OfServer): void {
-    hosts.get(note[1])?.(note)
-    hosts.delete(note[1])
+  function end(note: ServerFrame): void {
+    nodes.get(note[1])?.(note)
+    nodes.delete(note[1])
   }
-  function hear(note: Note): void {
+  function hear(note: ForwardedFrame): void {
     switch (note[0]) {
       case 'pulse':
         onPulse()
@@ -54,24 +67,24 @@ export function startCarrier(line: Line, { behindMs, onPulse }: CarrierParts): C
       case 'head':
       case 'data':
       case 'room':
-        return hosts.get(note[1])?.(note)
+        return nodes.get(note[1])?.(note)
     }
   }
 
   return {
     carry({ peer }, certificate, lane) {
       const tell = lane.pass((note) => {
-        if (note[0] === 'gone') hosts.delete(note[1])
+        if (note[0] === 'gone') nodes.delete(note[1])
         send(note)
       })
       if (!tell) return
-      hosts.set(lane.id, tell)
+      nodes.set(lane.id, tell)
       send(['begin', lane.id, peer, certificate])
     },
-    sessionCount: () => hosts.size,
-    ended: listenOn(line, turns.next, hear).finally(() => {
+    sessionCount: () => nodes.size,
+    ended: receiveForwardedFrames(line, turns.next, hear).finally(() => {
       const failure = failureOf(BROKEN)
-      for (const id of hosts.keys()) end(['end', id, failure])
+      for (const id of nodes.keys()) end(['end', id, failure])
     }),
   }
 }

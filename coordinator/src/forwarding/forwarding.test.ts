@@ -15,7 +15,7 @@ import {
   createAuthority,
   createSigningRequest,
   identityOf,
-  isOfCoordinator,
+  isCoordinatorCertificate,
   issueCoordinatorClient,
   issueServerCertificate,
   loadAuthority,
@@ -24,7 +24,12 @@ import {
 import { systemClock as clock, systemRng as rng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { type Forwarding, type ForwardingParts, startForwarding, takeForwarded } from './index.ts'
+import {
+  acceptForwardedSessions,
+  type Forwarding,
+  type ForwardingDeps,
+  startForwarding,
+} from './index.ts'
 
 const PATIENCE = { timeout: 30_000 }
 const validForMs = 3_600_000
@@ -59,7 +64,7 @@ async function startCoordinator({ forwards = true } = {}) {
     authenticator: {
       user: () => expect.unreachable(),
       node(der) {
-        if (isOfCoordinator(der, 'c1', clock)) return { kind: 'coordinator' }
+        if (isCoordinatorCertificate(der, 'c1', clock)) return { kind: 'coordinator' }
         if (!role.isLeading) throw new KeelsonError('UNAVAILABLE', 'it stands by')
         const identity = identityOf(der, 'c1', clock)
         if (identity.node !== 'stranger') return identity
@@ -74,14 +79,14 @@ async function startCoordinator({ forwards = true } = {}) {
   server.serve({ session: SESSION }, { session })
   server.serve(
     CoordinatorServiceService,
-    forwards ? { forwardSessions: (line) => takeForwarded(line, server, clock) } : {},
+    forwards ? { forwardSessions: (line) => acceptForwardedSessions(line, server, clock) } : {},
   )
   const address = `127.0.0.1:${await server.listen()}`
   onTestFinished(async () => {
     await forwarding?.stop()
     await server.close(0)
   })
-  function standBy(leader: string | undefined, parts: Partial<ForwardingParts> = {}): Forwarding {
+  function standBy(leader: string | undefined, deps: Partial<ForwardingDeps> = {}): Forwarding {
     Object.assign(role, { leader, isLeading: false })
     forwarding = startForwarding({
       clock,
@@ -95,7 +100,7 @@ async function startCoordinator({ forwards = true } = {}) {
           authorityPem,
           await issueCoordinatorClient(authority, 'c1', validForMs),
         ),
-      ...parts,
+      ...deps,
     })
     return forwarding
   }
@@ -104,7 +109,7 @@ async function startCoordinator({ forwards = true } = {}) {
 }
 
 /** Makes a function that opens sessions of a host, all on one connection. */
-async function hostAt(address: string, nodeName = 'n1') {
+async function nodeAt(address: string, nodeName = 'n1') {
   const { csrPem, privateKeyPem } = createSigningRequest(nodeName)
   const request = { nodeName, clusterId: 'c1', validForMs }
   const certificatePem = await signAgentCertificate(authority, csrPem, request)
@@ -117,7 +122,7 @@ async function hostAt(address: string, nodeName = 'n1') {
 async function startPair() {
   const [leader, standby] = [await startCoordinator(), await startCoordinator()]
   const forwarding = standby.standBy(leader.address)
-  const dial = await hostAt(standby.address)
+  const dial = await nodeAt(standby.address)
   const host = await dial()
   return { dial, forwarding, host, leader, standby, ...(await leader.sessionAt(0)) }
 }
@@ -158,7 +163,7 @@ it('runs out of room for a host that reads no more, and goes on with the others'
 
 it('leaves it to the leader who may speak, and passes its refusals on as they are', async () => {
   const { forwarding, host, standby, stream } = await startPair()
-  const dial = await hostAt(standby.address, 'stranger')
+  const dial = await nodeAt(standby.address, 'stranger')
   await expect(dial().then(take)).rejects.toMatchObject({
     code: 'PERMISSION_DENIED',
     message: 'not enrolled',
@@ -207,7 +212,7 @@ it('sends hosts on after ten seconds without a leader that takes them, and says 
   const fake = createFakeClock()
   standby.standBy(older.address, { clock: fake })
   await fake.advance(9_000)
-  const refusal = (await hostAt(standby.address))()
+  const refusal = (await nodeAt(standby.address))()
     .then(take)
     .catch((error: KeelsonError) => [error.code, fake.now() - began >= 1_000])
   const began = fake.now()
@@ -220,7 +225,7 @@ it('sends hosts on after ten seconds without a leader that takes them, and says 
 it('takes no hosts in a small cluster', async () => {
   const [leader, standby] = [await startCoordinator(), await startCoordinator()]
   standby.standBy(leader.address, { clock: createFakeClock(), isWanted: () => false })
-  const dial = await hostAt(standby.address)
+  const dial = await nodeAt(standby.address)
   await expect(dial().then(take)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   expect(leader.sessions).toEqual([])
 })

@@ -2,19 +2,19 @@
 import type { SessionNote } from '@keelson/shared/api'
 import type { DuplexSession } from '@keelson/shared/grpc'
 import {
+  type ClientFrame,
+  createFrameSender,
   type Failure,
-  type OfClient,
-  type OfServer,
   pack,
-  type Send,
-  sendTo,
+  type SendFrame,
+  type ServerFrame,
   unpack,
 } from '@keelson/shared/port'
 
 /** A frame in either direction. */
-export type Note =
-  | OfClient
-  | OfServer
+export type ForwardedFrame =
+  | ClientFrame
+  | ServerFrame
   | ['begin', id: number, peer: string, certificate: Uint8Array]
   | ['pulse', id: 0, timeMs: number]
 
@@ -23,16 +23,16 @@ interface Bundle {
 }
 
 /** Either end of the call. */
-export type Line = Pick<DuplexSession<Bundle, Bundle>, 'each' | 'send'>
+export type ForwardingStream = Pick<DuplexSession<Bundle, Bundle>, 'each' | 'send'>
 
 /** A message of a session may be as large as one of the line: it goes in pieces of this size. */
 const PART_BYTES = 256 * 1024
 
 /** Returns a function that sends frames. Each session's flow control bounds the queue. */
-export function sendOn(line: Line): Send<Note> {
+export function createForwardingSender(line: ForwardingStream): SendFrame<ForwardedFrame> {
   // The stream's reader gets the reason that it closed.
   const post = (notes: SessionNote[]) => void line.send({ notes }).catch(() => undefined)
-  return sendTo<Note>({
+  return createFrameSender<ForwardedFrame>({
     postMessage(bundle) {
       let notes: SessionNote[] = []
       let sizeBytes = 0
@@ -51,10 +51,10 @@ export function sendOn(line: Line): Send<Note> {
 }
 
 /** Passes frames to `hear`, one bundle per event loop turn. Settles with the stream. */
-export function listenOn(
-  line: Line,
+export function receiveForwardedFrames(
+  line: ForwardingStream,
   turn: () => Promise<void>,
-  hear: (note: Note) => void,
+  hear: (note: ForwardedFrame) => void,
 ): Promise<void> {
   let parts = ''
   return line.each(async ({ notes }) => {
@@ -71,7 +71,7 @@ export function listenOn(
 
 type Step = NonNullable<SessionNote['note']>
 
-function write(note: Note): SessionNote[] {
+function write(note: ForwardedFrame): SessionNote[] {
   const session = BigInt(note[1])
   if (note[0] !== 'data') return [{ session, note: stepOf(note) }]
   const notes: SessionNote[] = []
@@ -82,7 +82,7 @@ function write(note: Note): SessionNote[] {
   return notes
 }
 
-function stepOf(note: Exclude<Note, { 0: 'data' }>): Step {
+function stepOf(note: Exclude<ForwardedFrame, { 0: 'data' }>): Step {
   switch (note[0]) {
     case 'begin':
       return { $case: 'begin', value: { peer: note[2], certificate: Buffer.from(note[3]) } }
@@ -102,7 +102,7 @@ function stepOf(note: Exclude<Note, { 0: 'data' }>): Step {
   }
 }
 
-function read(id: number, step: Exclude<Step, { $case: 'part' | 'message' }>): Note {
+function read(id: number, step: Exclude<Step, { $case: 'part' | 'message' }>): ForwardedFrame {
   switch (step.$case) {
     case 'begin':
       // A copy: it is kept for as long as the session, and would keep its whole bundle.

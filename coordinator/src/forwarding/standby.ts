@@ -8,12 +8,12 @@ import {
   type ServerOptions,
 } from '@keelson/shared/grpc'
 import type { LogFields, Logger } from '@keelson/shared/logging'
-import { createTurns } from '@keelson/shared/port'
+import { createAdmissionQueue } from '@keelson/shared/port'
 import { type Clock, createSteadyClock, sleep } from '@keelson/shared/runtime'
-import { type Carrier, type CarrierParts, startCarrier } from './carrier.ts'
+import { type SessionRelay, type SessionRelayDeps, startSessionRelay } from './carrier.ts'
 
 /** What forwarding needs. */
-export interface ForwardingParts extends Pick<CarrierParts, 'behindMs'> {
+export interface ForwardingDeps extends Pick<SessionRelayDeps, 'behindMs'> {
   readonly clock: Clock
   readonly log: Pick<Logger, 'info' | 'warn'>
   /** Whether standby coordinators accept agent sessions in this cluster. */
@@ -50,14 +50,14 @@ interface Attempt {
 }
 
 /** Begins to look for a leader. */
-export function startForwarding(parts: ForwardingParts): Forwarding {
-  const { isLeading, isWanted, leader, log } = parts
-  const clock = createSteadyClock(parts.clock)
-  const turns = createTurns()
+export function startForwarding(deps: ForwardingDeps): Forwarding {
+  const { isLeading, isWanted, leader, log } = deps
+  const clock = createSteadyClock(deps.clock)
+  const turns = createAdmissionQueue()
   /** What to do with each session that waits, once it has somewhere to go. */
   const held: (() => void)[] = []
   let attempt: Attempt | undefined
-  let carrier: Carrier | undefined
+  let carrier: SessionRelay | undefined
   let pulseAt = clock.now()
   let told = ''
 
@@ -71,7 +71,7 @@ export function startForwarding(parts: ForwardingParts): Forwarding {
 
   async function forwardTo(address: string, signal: AbortSignal): Promise<void> {
     try {
-      await runLine(parts, address, signal, (own) => {
+      await runLine(deps, address, signal, (own) => {
         if (!carrier) tell('info', 'forwarding agent sessions to the leader', { leader: address })
         carrier = own
         pulseAt = clock.now()
@@ -121,10 +121,10 @@ export function startForwarding(parts: ForwardingParts): Forwarding {
 
 /** Dials a leader; settles when the line is over. */
 async function runLine(
-  { behindMs, certificates }: ForwardingParts,
+  { behindMs, certificates }: ForwardingDeps,
   address: string,
   signal: AbortSignal,
-  onPulse: (carrier: Carrier) => void,
+  onPulse: (carrier: SessionRelay) => void,
 ): Promise<void> {
   const channel = createChannel({
     servers: [address],
@@ -133,7 +133,10 @@ async function runLine(
   })
   try {
     const line = await openSession(channel, CoordinatorServiceService.forwardSessions, { signal })
-    const carrier: Carrier = startCarrier(line, { behindMs, onPulse: () => onPulse(carrier) })
+    const carrier: SessionRelay = startSessionRelay(line, {
+      behindMs,
+      onPulse: () => onPulse(carrier),
+    })
     await carrier.ended
   } finally {
     channel.close()

@@ -13,8 +13,8 @@ import { admitNetworkSpec } from './network/index.ts'
 import { admitPoolSpec } from './pool/admit.ts'
 import { admitVolumeSpec } from './replica/admit.ts'
 import { admitTenantSpec } from './tenant/admit.ts'
-import { admitMachineSpec } from './vm/admit.ts'
-import { completeMachineSpec } from './vm/complete.ts'
+import { admitVmSpec } from './vm/admit.ts'
+import { completeVmSpec } from './vm/complete.ts'
 
 type Canonicalise = (spec: never, name: string, state: StateView) => object
 
@@ -26,7 +26,7 @@ const BY_KIND: Readonly<Record<string, Canonicalise>> = {
     // Choosing a new baseline looks at nodes, which only the authorised update may do.
     const stored = state.virtualMachines.get(name)?.spec.compute.cpuModel
     const isNewBaseline = spec.compute.cpuModel === 'baseline' && stored?.startsWith('host-')
-    return admitMachineSpec(name, isNewBaseline ? spec : completeMachineSpec(state, name, spec))
+    return admitVmSpec(name, isNewBaseline ? spec : completeVmSpec(state, name, spec))
   },
   volume: (spec: VolumeSpec) => ({
     ...admitVolumeSpec({ ...spec, sourceSnapshot: '' }),

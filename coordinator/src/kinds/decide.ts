@@ -4,7 +4,7 @@ import { decideTellCarriers } from './assignments/index.ts'
 import { protectRestores } from './backup/restore-guard.ts'
 import type { Command, CommandOf, Decision } from './common/command.ts'
 import { enforceProtection } from './common/protection.ts'
-import { decideDeleteHost, decideForgetHost } from './hosts.ts'
+import { decideCleanUpLostNode, decideDeleteEmptyNode } from './hosts.ts'
 import type { Decisions } from './kind.ts'
 import { decideUpdateLabels } from './labels.ts'
 import { enforceLimits } from './limits/index.ts'
@@ -15,7 +15,7 @@ import { refuseAllocations } from './recovery/allocations.ts'
 import { KINDS } from './registry.ts'
 import { decideAdvanceSchedule } from './schedule/index.ts'
 import { enforceIsolation } from './tenant/isolation.ts'
-import { holdToQuotas } from './tenant/quota.ts'
+import { enforceQuotas } from './tenant/quota.ts'
 import { decideDeleteTenant } from './tenant/tenant.ts'
 import { withUsageCounted } from './tenant/usage.ts'
 import { enforceUniqueNames } from './unique-names.ts'
@@ -24,10 +24,10 @@ import { enforceUniqueNames } from './unique-names.ts'
 const EVERY = {
   AdvanceSchedule: (state: StateView, command: CommandOf<'AdvanceSchedule'>): Decision =>
     decideAdvanceSchedule(state, command, decideChecked),
-  DeleteNode: decideDeleteHost,
+  DeleteNode: decideDeleteEmptyNode,
   DeleteTenant: (state: StateView, command: CommandOf<'DeleteTenant'>): Decision =>
     decideDeleteTenant(state, command, objectsOf(state, command.name)),
-  ForgetNode: decideForgetHost,
+  ForgetNode: decideCleanUpLostNode,
   RecordObserved: decideRecordObserved,
   SetDeletionProtection: decideSetDeletionProtection,
   TellCarriers: decideTellCarriers,
@@ -71,7 +71,7 @@ function decideChecked(state: StateView, command: Command, hasQuota: boolean): D
   protectRestores(state, command, decision.writes)
   enforceUniqueNames(state, decision.writes)
   enforceIsolation(state, decision.writes)
-  if (hasQuota) holdToQuotas(state, decision.writes)
+  if (hasQuota) enforceQuotas(state, decision.writes)
   enforceLimits(state, decision.writes)
   refuseAllocations(state, decision.writes)
   return decision

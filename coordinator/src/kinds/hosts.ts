@@ -2,13 +2,20 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { createDraft, type StateView } from '../state/index.ts'
-import { desiredItems, forgetDirect, forgetOneTracked } from './assignments/index.ts'
+import {
+  desiredItems,
+  removeDirectAssignments,
+  removeOneTrackedAssignment,
+} from './assignments/index.ts'
 import type { CommandOf, Decision } from './common/command.ts'
 import { decideForgetNode } from './node/forget.ts'
 import { decideDeleteNode } from './node/node.ts'
 
 /** Deletes a node that has no resources of any kind. */
-export function decideDeleteHost(state: StateView, command: CommandOf<'DeleteNode'>): Decision {
+export function decideDeleteEmptyNode(
+  state: StateView,
+  command: CommandOf<'DeleteNode'>,
+): Decision {
   const decision = decideDeleteNode(state, command)
   const { node } = command
   const things = Map.groupBy(desiredItems(state, node), ({ kind }) => kind)
@@ -29,13 +36,16 @@ export function decideDeleteHost(state: StateView, command: CommandOf<'DeleteNod
 /**
  * Removes the next resources of a lost node. Those that only its agent managed go with the node.
  */
-export function decideForgetHost(state: StateView, command: CommandOf<'ForgetNode'>): Decision {
+export function decideCleanUpLostNode(
+  state: StateView,
+  command: CommandOf<'ForgetNode'>,
+): Decision {
   const decision = decideForgetNode(state, command)
   if (!decision.writes.some(({ kind, value }) => kind === 'node' && value === undefined))
     return decision
   const draft = createDraft(state, command.stamp)
   // A node can carry more than one transaction holds, so these go first, one at a time.
-  if (forgetOneTracked(draft, command.node)) return draft.decision(decision.outcome)
-  forgetDirect(draft, command.node)
+  if (removeOneTrackedAssignment(draft, command.node)) return draft.decision(decision.outcome)
+  removeDirectAssignments(draft, command.node)
   return { ...decision, writes: [...decision.writes, ...draft.decision(decision.outcome).writes] }
 }

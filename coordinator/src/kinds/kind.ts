@@ -32,7 +32,7 @@ export function defineKind<T extends Command['type']>(kind: Kind<T>): Kind<T> {
 }
 
 /** What is known of a node by its session only. */
-export interface Presence {
+export interface NodePresence {
   readonly connected: boolean
   readonly lastSeenAt: number
   /** When its session ended with the standby that it came by, if it did. */
@@ -42,15 +42,15 @@ export interface Presence {
 }
 
 /** The context needed to present records in the API. */
-export interface Sight {
+export interface PresentationContext {
   readonly state: StateView
   /** Whether the reader has a tenant's token. */
   readonly isTenant?: boolean
-  presence(node: string): Presence | undefined
+  presence(node: string): NodePresence | undefined
 }
 
 /** What requests for pages and watches may name besides labels; absent or empty selects all. */
-export interface Selection {
+export interface ListSelection {
   readonly ancestor?: string
   readonly name?: string
   readonly node?: string
@@ -61,7 +61,7 @@ export interface Selection {
 }
 
 /** Chooses what the tenant owns that a request names. */
-export function ofTenant({ tenant = '' }: Selection) {
+export function selectByTenant({ tenant = '' }: ListSelection) {
   if (tenant === '') return undefined
   return ({ meta }: { readonly meta: ObjectMeta }) => meta.tenant === tenant
 }
@@ -78,24 +78,24 @@ export interface Resource<R extends ResourceName, K extends RecordKind> {
   /** Id of the record that users mean, if ids are not names. Raises NOT_FOUND. */
   find?(state: StateView, name: string, node: string): string
   /** With the sums and the presence that are derived, never stored. */
-  present?(record: RecordTypes[K], sight: Sight): RecordTypes[K]
+  present?(record: RecordTypes[K], sight: PresentationContext): RecordTypes[K]
   /** Fields that `present` changes; without it, any may be. */
   readonly derived?: readonly string[]
   /** What a request selects, if not all; raises NOT_FOUND for what it names and is not there. */
   selects?(
-    selection: Selection,
+    selection: ListSelection,
     state: StateView,
   ): ((record: RecordTypes[K]) => boolean) | undefined
   /** The newest first. */
   readonly newestFirst?: true
   /** Of kinds that are a spec which only users write: creating and deleting are alike, too. */
-  readonly written?: Written<SpecOf<MessageOf<R>>, SpecOf<RecordTypes[K]>>
+  readonly written?: SpecInput<SpecOf<MessageOf<R>>, SpecOf<RecordTypes[K]>>
 }
 
 type SpecOf<T> = T extends { readonly spec?: infer S } ? NonNullable<S> : never
 
 /** How a spec is read from user requests. */
-export interface Written<Message, Spec> {
+export interface SpecInput<Message, Spec> {
   readonly codec: Codec<Message, Spec>
   /** Checks and completes what needs no state; raises INVALID_ARGUMENT. */
   admit(spec: Spec): Spec

@@ -4,8 +4,8 @@ import { KeelsonError, suggestion } from '@keelson/shared/errors'
 import { checkLabels, type ObjectMeta } from '@keelson/shared/model'
 import { createDraft, type ReadonlyTable, type StateView } from '../state/index.ts'
 import type { CommandOf, Decision, Labels } from './common/command.ts'
-import { checkVersion, found } from './common/lookup.ts'
-import { forbid } from './common/refuse.ts'
+import { checkVersion, requireFound } from './common/lookup.ts'
+import { refusePrecondition } from './common/refuse.ts'
 import { isScratchVolume } from './common/scratch-volume.ts'
 import type { AnyResource } from './kind.ts'
 import { decideUpdateNode } from './node/node.ts'
@@ -49,7 +49,7 @@ export function decideUpdateLabels(state: StateView, command: CommandOf<'UpdateL
   const { find, kind } = findResource(word)
   const table = state.table(kind) as unknown as ReadonlyTable<{ readonly meta: ObjectMeta }>
   const id = find?.(state, name, '') ?? name
-  const record = found(table.get(id), word, name)
+  const record = requireFound(table.get(id), word, name)
   checkVersion(word, name, record.meta, command.expectedResourceVersion)
   // Label changes on nodes and VMs need additional handling.
   if (kind === 'node') return decideUpdateNode(state, { ...command, type: 'UpdateNode', node: id })
@@ -61,7 +61,10 @@ export function decideUpdateLabels(state: StateView, command: CommandOf<'UpdateL
   checkLabels(labels)
   // Otherwise a tenant could keep a scratch volume that exceeds its quota.
   if (kind === 'volume' && isScratchVolume(record.meta))
-    forbid(`volume "${name}" belongs to a restore test`, 'to keep the data, restore the backup')
+    refusePrecondition(
+      `volume "${name}" belongs to a restore test`,
+      'to keep the data, restore the backup',
+    )
   const draft = createDraft(state, stamp)
   const keys = Object.keys(labels)
   const isSame = keys.length === Object.keys(before).length

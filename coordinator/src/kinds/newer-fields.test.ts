@@ -6,7 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { StateView, Write } from '../state/index.ts'
-import { commandsOf, createPopulatedWorld, runs, walks } from '../testing/index.ts'
+import { commandsOf, createPopulatedWorld, walkRunOptions, walks } from '../testing/index.ts'
 
 const KINDS = ['node', 'pool', 'class', 'volume', 'snapshot', 'virtualMachine'] as const
 
@@ -39,8 +39,8 @@ function lostParts(before: Newer, after: Newer): string[] {
   const parts = (['meta', 'spec', 'status'] as const).filter(
     (part) => before[part] && !after[part]?.newer,
   )
-  const hosts = new Set(before.status?.replicas?.map(({ node }) => node))
-  const replicas = after.status?.replicas?.filter(({ newer, node }) => hosts.has(node) && !newer)
+  const nodes = new Set(before.status?.replicas?.map(({ node }) => node))
+  const replicas = after.status?.replicas?.filter(({ newer, node }) => nodes.has(node) && !newer)
   return [
     ...parts,
     ...(after.newer ? [] : ['record']),
@@ -80,5 +80,5 @@ it('what a newer version has added to records stays when this one changes them',
         }
       }
   })
-  fc.assert(keeps, runs(60))
+  fc.assert(keeps, walkRunOptions(60))
 })

@@ -12,7 +12,7 @@ import { recordItems } from './assignments/index.ts'
 import type { CommandOf, Decision } from './common/command.ts'
 import { recordDiskTask } from './disk/task.ts'
 import { recordPool } from './pool/report.ts'
-import { recordHold } from './snapshot/moment.ts'
+import { recordIoSuspension } from './snapshot/moment.ts'
 import { recordSnapshot } from './snapshot/report.ts'
 import { recordReplica } from './volume/report.ts'
 
@@ -28,7 +28,7 @@ declare module './common/command.ts' {
  * nodes (seven replicas, one move target, tiebreakers and diskless clients). The reporting node's
  * generation is written once for all items.
  */
-export const MAXIMUM_ITEMS = 6
+export const MAX_REPORT_ITEMS = 6
 
 /** Records the items of a report; unchanged items write nothing. */
 export function decideRecordObserved(
@@ -40,7 +40,7 @@ export function decideRecordObserved(
   for (const item of observed.pools) recordPool(draft, node, item)
   for (const item of observed.replicas) recordReplica(draft, node, item)
   for (const item of observed.snapshots) recordSnapshot(draft, node, item)
-  for (const item of observed.holds ?? []) recordHold(draft, node, item)
+  for (const item of observed.holds ?? []) recordIoSuspension(draft, node, item)
   for (const item of observed.diskTasks ?? []) recordDiskTask(draft, node, item)
   recordItems(draft, node, observed.items ?? [])
   return draft.decision({ name: node })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { createPopulatedWorld, faithfulReport, type World } from '../testing/index.ts'
+import { convergedReport, createPopulatedWorld, type World } from '../testing/index.ts'
 
 const SPEC = {
   sizeBytes: 2 ** 30,
@@ -12,7 +12,7 @@ const SPEC = {
 
 function report(world: World): void {
   for (const node of world.state.nodes.sortedIds())
-    world.run('RecordObserved', node, { node, observed: faithfulReport(world.state, node) })
+    world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
 }
 
 it('events and operations say whose they are, also when what they are about is gone', () => {

@@ -60,7 +60,7 @@ function fill(cluster: RandomCluster, seed: number): number {
   for (let wish = 0; wish < WISHES; wish++) {
     const volume = cluster.chance() < 0.4
     const name = `${volume ? 'v' : 'm'}${wish}`
-    const command = volume ? cluster.wantVolume(name) : cluster.wantMachine(name)
+    const command = volume ? cluster.wantVolume(name) : cluster.wantVm(name)
     if (!attempt(cluster, command)) continue
     granted++
     expect(broken(cluster, name), `seed ${seed}, ${name}`).toEqual([])
@@ -79,7 +79,7 @@ describe('no rule is ever broken', () => {
     let granted = 0
     for (let seed = 1; seed <= CLUSTERS / 3; seed++) {
       const cluster = begin(seed)
-      const wishes = Array.from({ length: WISHES }, (_, wish) => cluster.wantMachine(`m${wish}`))
+      const wishes = Array.from({ length: WISHES }, (_, wish) => cluster.wantVm(`m${wish}`))
       const plans = planVirtualMachines(cluster.state, wishes)
       for (const [index, wish] of wishes.entries()) {
         const plan = plans[index]!
@@ -131,9 +131,9 @@ function makeEverything({ state, write }: RandomCluster): void {
 function carryOut({ state, write }: RandomCluster, move: Move): void {
   const name = move.subject.slice(move.subject.indexOf('/') + 1)
   if (move.subject.startsWith('vm/')) {
-    const machine = state.virtualMachines.get(name)!
-    const status = { ...machine.status, node: move.toNode }
-    write({ kind: 'virtualMachine', id: name, value: { ...machine, status } })
+    const vm = state.virtualMachines.get(name)!
+    const status = { ...vm.status, node: move.toNode }
+    write({ kind: 'virtualMachine', id: name, value: { ...vm, status } })
     return
   }
   const volume = state.volumes.get(name)!

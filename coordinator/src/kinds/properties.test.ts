@@ -3,7 +3,7 @@
  * breaks one is shrunk to the few actions that matter; paste its seed into `fc.assert` to replay.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import { contentUidOf, isBeingEmptied, isDiskful, type Volume } from '@keelson/shared/model'
+import { contentUidOf, isClearingForRollback, isDiskful, type Volume } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../dispatch/index.ts'
@@ -11,15 +11,15 @@ import { MAXIMUM_WRITES, type StateView } from '../state/index.ts'
 import {
   type Action,
   commandsOf,
+  convergedEngineReport,
+  convergedReport,
   createPopulatedWorld,
-  faithfulEngine,
-  faithfulReport,
   fingerprint,
-  healing,
+  healingCommands,
   replicatingHello,
   reportOf,
-  runs,
   type World,
+  walkRunOptions,
   walks,
 } from '../testing/index.ts'
 import {
@@ -27,7 +27,7 @@ import {
   type Decision,
   decide,
   isUnwantedCopy,
-  MAXIMUM_ITEMS,
+  MAX_REPORT_ITEMS,
   steppedOperations,
 } from './index.ts'
 
@@ -68,7 +68,7 @@ function places(state: StateView): Map<string, string> {
   const found = new Map<string, string>()
   for (const volume of state.volumes.values())
     for (const { node, phase } of volume.status.replicas)
-      if (phase === 'Deleting' || !isBeingEmptied(volume))
+      if (phase === 'Deleting' || !isClearingForRollback(volume))
         found.set(`${contentUidOf(volume)} ${node}`, phase)
   for (const { meta, spec, status } of state.snapshots.values())
     for (const copy of status.replicas) {
@@ -82,7 +82,7 @@ function places(state: StateView): Map<string, string> {
 
 /** Whether the host has a copy of the volume, not only a vote or an unverified transfer. */
 function holdsData(state: StateView, uid: string, node: string): boolean {
-  const volume = state.volumes.get(state.hosts.volumeByUid(uid) ?? '')
+  const volume = state.volumes.get(state.nodeIndex.volumeByUid(uid) ?? '')
   if (volume?.status.move?.offline && volume.status.move.toNode === node) return false
   return volume?.status.replicas.some((one) => one.node === node && isDiskful(one)) ?? true
 }
@@ -269,12 +269,12 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
 
   'a new promise fits the pool it is made in': (state, command) => {
     const before = new Map(
-      state.hosts.candidates().map(({ pool, promisedBytes }) => [pool.meta.uid, promisedBytes]),
+      state.nodeIndex.candidates().map(({ pool, promisedBytes }) => [pool.meta.uid, promisedBytes]),
     )
     return ({ world }) => {
       // What hosts have grown late is a fact, not a promise made.
       if (command.type === 'RecordObserved') return
-      for (const { pool, promisedBytes } of world.state.hosts.candidates()) {
+      for (const { pool, promisedBytes } of world.state.nodeIndex.candidates()) {
         if (promisedBytes <= (before.get(pool.meta.uid) ?? 0)) continue
         const limit = (pool.status.totalBytes * pool.spec.overcommitPercent) / 100
         expect(promisedBytes, pool.meta.name).toBeLessThanOrEqual(limit)
@@ -389,7 +389,7 @@ describe('at every step of every walk', () => {
   it.each(Object.entries(PROPERTIES))('%s', (_name, property) => {
     fc.assert(
       fc.property(walks(100), (actions) => void walk(actions, property)),
-      runs(60),
+      walkRunOptions(60),
     )
   })
 })
@@ -413,14 +413,14 @@ describe('at the end of every walk', () => {
         for (const { subject, phase } of state.operations.values())
           expect(phase, subject).not.toBe('Running')
       }),
-      runs(60),
+      walkRunOptions(60),
     )
   })
 })
 
 /** Every host comes back and reports, several times: again after what others have caused. */
 function settle(world: World): void {
-  for (const command of healing(world)) attempt(() => world.decide(command))
+  for (const command of healingCommands(world)) attempt(() => world.decide(command))
   const nodes = world.state.nodes.sortedIds()
   for (const node of nodes) {
     const { generation = 0 } = world.state.generations.get(node) ?? {}
@@ -432,12 +432,11 @@ function settle(world: World): void {
     attempt(() => world.run('DetachVolume', volume, { volume, node: '' }))
   for (let round = 0; round < 4; round++) {
     for (const node of nodes)
-      world.run('RecordObserved', node, { node, observed: faithfulReport(world.state, node) })
+      world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
     for (const name of steppedOperations(world.state)) world.run('AdvanceOperation', name, { name })
   }
-  for (const machine of [...world.state.virtualMachines.values()])
-    if (machine.status.engine)
-      world.run('ReportVirtualMachine', machine.meta.name, faithfulEngine(machine))
+  for (const vm of [...world.state.virtualMachines.values()])
+    if (vm.status.engine) world.run('ReportVirtualMachine', vm.meta.name, convergedEngineReport(vm))
   const machines = world.state.virtualMachines.sortedIds()
   world.run('RefreshVirtualMachines', 'all', { machines })
 }
@@ -446,7 +445,7 @@ describe('the fullest report', () => {
   it('fits one transaction', () => {
     const world = createPopulatedWorld()
     const nodes = ['n0', 'n1', 'n2', 'n3']
-    const names = Array.from({ length: MAXIMUM_ITEMS }, (_, index) => `copy-${index}`)
+    const names = Array.from({ length: MAX_REPORT_ITEMS }, (_, index) => `copy-${index}`)
     const sizeBytes = 2 ** 20
     const spec = {
       sizeBytes,
@@ -465,7 +464,7 @@ describe('the fullest report', () => {
       world.run('ResizeVolume', volume, { name: volume, sizeBytes: 2 * sizeBytes })
     }
     const report = (node: string, reached: number) => {
-      const observed = faithfulReport(world.state, node)
+      const observed = convergedReport(world.state, node)
       const replicas = observed.replicas.map((replica) => ({ ...replica, sizeBytes: reached }))
       const command = { node, observed: { ...observed, replicas, pools: [], snapshots: [] } }
       const stamp = world.stamp(node)
@@ -473,10 +472,10 @@ describe('the fullest report', () => {
     }
     // The first three are done; the last ends restore and growth of every volume at once.
     for (const node of nodes.slice(0, 3)) report(node, 2 * sizeBytes)
-    expect(report('n3', 2 * sizeBytes)).toBeGreaterThanOrEqual(6 * MAXIMUM_ITEMS)
+    expect(report('n3', 2 * sizeBytes)).toBeGreaterThanOrEqual(6 * MAX_REPORT_ITEMS)
     // Grown past what is wanted, every volume changes the documents of all its hosts.
     expect(report('n3', 3 * sizeBytes)).toBeLessThanOrEqual(MAXIMUM_WRITES)
     // With as many hosts as a volume can have there are nineteen for each.
-    expect(19 * MAXIMUM_ITEMS + 1).toBeLessThanOrEqual(MAXIMUM_WRITES)
+    expect(19 * MAX_REPORT_ITEMS + 1).toBeLessThanOrEqual(MAXIMUM_WRITES)
   })
 })

@@ -1,8 +1,8 @@
 /** Turns deletion protection on and off. */
 import { createDraft, type StateView } from '../state/index.ts'
 import type { CommandOf, Decision } from './common/command.ts'
-import { findMachine, findVolume, stillDeleting } from './common/lookup.ts'
-import { forbid } from './common/refuse.ts'
+import { findVm, findVolume, refuseStillDeleting } from './common/lookup.ts'
+import { refusePrecondition } from './common/refuse.ts'
 import { isImageCopy } from './image-copy/index.ts'
 
 declare module './common/command.ts' {
@@ -21,16 +21,18 @@ export function decideSetDeletionProtection(
   { enabled, kind, name, stamp }: CommandOf<'SetDeletionProtection'>,
 ): Decision {
   const noun = kind === 'volume' ? 'volume' : 'VM'
-  const record = kind === 'volume' ? findVolume(state, name) : findMachine(state, name)
+  const record = kind === 'volume' ? findVolume(state, name) : findVm(state, name)
   const { meta } = record
   const { deletionProtection = false, ...spec } = record.spec
   const draft = createDraft(state, stamp)
   if (deletionProtection === enabled) return draft.decision({ name })
-  if (meta.deletionRequestedAt !== undefined) stillDeleting(noun, name)
+  if (meta.deletionRequestedAt !== undefined) refuseStillDeleting(noun, name)
   if (kind === 'volume' && isImageCopy(name))
-    forbid(`volume "${name}" is a cached image, which Keelson deletes and recreates as needed`)
+    refusePrecondition(
+      `volume "${name}" is a cached image, which Keelson deletes and recreates as needed`,
+    )
   if (kind === 'virtualMachine' && meta.kubernetes && enabled)
-    forbid(
+    refusePrecondition(
       `VM "${name}" is managed by Kubernetes, where Keelson cannot prevent its deletion`,
       'protect its volumes instead: keelson volume protect',
     )

@@ -9,17 +9,22 @@ import {
   type VirtualMachineSpec,
   type VolumeSpec,
 } from '@keelson/shared/model'
-import { type Chance, chanceOf } from '../placement/choose/fixture.ts'
-import { computeOf, createScene, GIB, type Scene } from '../placement/fixture.ts'
+import { createTestRandom, type TestRandom } from '../placement/choose/fixture.ts'
+import {
+  computeOf,
+  createPlacementFixture,
+  GIB,
+  type PlacementFixture,
+} from '../placement/fixture.ts'
 import type { CommandOf } from './common/command.ts'
 
 /** A cluster and a way to draw wishes for it. */
-export interface RandomCluster extends Scene {
-  readonly chance: Chance
+export interface RandomCluster extends PlacementFixture {
+  readonly chance: TestRandom
   /** "" for no guarantee, else its label or "hosts". */
   readonly guarantee: string
   wantVolume(name: string): CommandOf<'CreateVolume'>
-  wantMachine(name: string): CommandOf<'CreateVirtualMachine'>
+  wantVm(name: string): CommandOf<'CreateVirtualMachine'>
 }
 
 const KINDS = ['Volume', 'VirtualMachine'] as const
@@ -35,13 +40,13 @@ function groupOf(name: string, relation: GroupRule['relation'], failureDomain: s
 
 /** Random helpers for generating test data. */
 interface Dice {
-  readonly chance: Chance
+  readonly chance: TestRandom
   below(limit: number): number
   pick<T>(list: readonly T[]): T
 }
 
 function diceOf(seed: number): Dice {
-  const chance = chanceOf(seed)
+  const chance = createTestRandom(seed)
   const below = (limit: number) => Math.floor(chance() * limit)
   return { chance, below, pick: (list) => list[below(list.length)]! }
 }
@@ -53,14 +58,14 @@ function diceOf(seed: number): Dice {
 export function randomCluster(seed: number, neighbours = true): RandomCluster {
   const dice = diceOf(seed)
   const { chance, pick } = dice
-  const scene = createScene()
-  const hostCount = addHosts(scene, dice)
+  const scene = createPlacementFixture()
+  const nodeCount = addNodes(scene, dice)
   const guarantee = pick(['', '', 'hosts', RACK_LABEL])
   if (guarantee !== '')
     scene.policy({
       guarantees: [{ failureDomain: guarantee.replace('hosts', ''), losses: 1, mode: 'Enforce' }],
     })
-  const { machineSpec, volumeSpec } = wishesOf(dice, hostCount, neighbours)
+  const { machineSpec, volumeSpec } = wishesOf(dice, nodeCount, neighbours)
   const creation = (name: string) => ({
     name,
     labels: { app: pick(['x', 'y', 'z']) },
@@ -71,7 +76,7 @@ export function randomCluster(seed: number, neighbours = true): RandomCluster {
     chance,
     guarantee,
     wantVolume: (name) => ({ type: 'CreateVolume', ...creation(name), spec: volumeSpec() }),
-    wantMachine(name) {
+    wantVm(name) {
       const spec = machineSpec(name)
       const volumeUids = spec.disks.map((_, index) => `uid of ${name}-d${index}`)
       return { type: 'CreateVirtualMachine', ...creation(name), spec, volumeUids }
@@ -80,12 +85,12 @@ export function randomCluster(seed: number, neighbours = true): RandomCluster {
 }
 
 /** Adds nodes and their pools; returns the number of nodes. */
-function addHosts(scene: Scene, { below, chance, pick }: Dice): number {
-  const hostCount = 2 + below(8)
-  for (let host = 0; host < hostCount; host++) {
-    const name = `n${host}`
+function addNodes(scene: PlacementFixture, { below, chance, pick }: Dice): number {
+  const nodeCount = 2 + below(8)
+  for (let node = 0; node < nodeCount; node++) {
+    const name = `n${node}`
     const capacity = { cpuMillis: 1_000 * (1 + below(8)), memoryBytes: (4 + below(28)) * GIB }
-    scene.host(name, chance() < 0.1 ? '' : `r${host % (1 + below(4))}`, {
+    scene.node(name, chance() < 0.1 ? '' : `r${node % (1 + below(4))}`, {
       labels: { disk: pick(['fast', 'slow']) },
       spec: {
         schedulable: chance() > 0.08,
@@ -101,11 +106,11 @@ function addHosts(scene: Scene, { below, chance, pick }: Dice): number {
     scene.pool(name, 'p', 10 + below(40))
     if (chance() < 0.2) scene.pool(name, 'q', 10 + below(20))
   }
-  return hostCount
+  return nodeCount
 }
 
 /** Draws of what is wanted. */
-function wishesOf({ below, chance, pick }: Dice, hostCount: number, neighbours: boolean) {
+function wishesOf({ below, chance, pick }: Dice, nodeCount: number, neighbours: boolean) {
   const some = (share: number, make: () => object) => (chance() < share ? make() : {})
   const affinity = (): AffinityRule => ({
     target: pick(KINDS),
@@ -120,8 +125,8 @@ function wishesOf({ below, chance, pick }: Dice, hostCount: number, neighbours: 
   const rules = (): PlacementRules => ({
     ...NO_RULES,
     ...some(0.15, () => ({ nodeSelector: `disk=${pick(['fast', 'slow'])}` })),
-    ...some(0.1, () => ({ nodes: [`n${below(hostCount)}`, `n${below(hostCount)}`] })),
-    ...some(0.1, () => ({ excludedNodes: [`n${below(hostCount)}`] })),
+    ...some(0.1, () => ({ nodes: [`n${below(nodeCount)}`, `n${below(nodeCount)}`] })),
+    ...some(0.1, () => ({ excludedNodes: [`n${below(nodeCount)}`] })),
     ...some(0.2, () => ({ tolerations: [{ key: 'own', ...some(0.5, () => ({ value: 'a' })) }] })),
     ...some(neighbours ? 0.3 : 0, () => ({ affinities: [affinity()] })),
     ...some(neighbours ? 0.2 : 0, () => ({ groups: [pick(GROUPS)] })),

@@ -12,7 +12,7 @@ import { checkFloatingIps, checkRouterNetworks, storedRecords } from './network/
 import { checkMtu, checkSegment } from './network/physical.ts'
 import { OWNED_KINDS } from './ownership.ts'
 import { checkIsolation, checkTenantInterfaces } from './tenant/isolation.ts'
-import { admitMachineSpec } from './vm/admit.ts'
+import { admitVmSpec } from './vm/admit.ts'
 
 /** Throws the error that a request for this record would get today. */
 type StoredRule<K extends RecordKind> = (state: StateView, record: RecordTypes[K]) => unknown
@@ -27,7 +27,7 @@ const RULES: { readonly [K in RecordKind]?: readonly StoredRule<K>[] } = {
     (state, value) => checkIsolation(state, { kind: 'router', value }),
   ],
   virtualMachine: [
-    (_, { meta, spec }) => admitMachineSpec(meta.name, spec),
+    (_, { meta, spec }) => admitVmSpec(meta.name, spec),
     (_, vm) => checkTenantInterfaces(vm),
     (state, value) => checkIsolation(state, { kind: 'virtualMachine', value }),
   ],

@@ -1,15 +1,15 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { createLayers, type LayerQuestion } from './layers.ts'
+import { createLayerConnections, type ForwardedLayerRequest } from './layers.ts'
 
-type Asked = LayerQuestion & { readonly id: number }
+type Asked = ForwardedLayerRequest & { readonly id: number }
 
 const QUESTION = { method: 'GetApp', request: Buffer.from('q'), tenant: 'shop' }
 
 function start() {
   const clock = createFakeClock()
-  const layers = createLayers(clock)
+  const layers = createLayerConnections(clock)
   const call = (hasRoom = true) => {
     const asked: Asked[] = []
     const closed: KeelsonError[] = []

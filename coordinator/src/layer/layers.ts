@@ -6,7 +6,7 @@ import { CODES, type Code, KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 
 /** A request to the layer. */
-export interface LayerQuestion {
+export interface ForwardedLayerRequest {
   /** A method of AppService, such as "GetApp". */
   readonly method: string
   readonly request: Uint8Array
@@ -15,7 +15,7 @@ export interface LayerQuestion {
 }
 
 /** A response or an error. */
-export interface LayerAnswer {
+export interface ForwardedLayerResponse {
   readonly id: number
   readonly response?: Uint8Array
   readonly refusal?: {
@@ -26,27 +26,27 @@ export interface LayerAnswer {
 }
 
 /** The transport of one layer's call. */
-export interface LayerCall {
+export interface LayerStream {
   /** Sends at once or says no. */
-  offer(question: LayerQuestion & { readonly id: number }): boolean
+  offer(question: ForwardedLayerRequest & { readonly id: number }): boolean
   close(error: KeelsonError): void
 }
 
 /** A connected layer. */
-export interface Answering {
-  answered(answer: LayerAnswer): void
+export interface LayerSession {
+  answered(answer: ForwardedLayerResponse): void
   /** The transport is gone. */
   ended(): void
 }
 
 /** All connected layers. */
-export interface Layers {
-  accept(call: LayerCall): Answering
+export interface LayerConnections {
+  accept(call: LayerStream): LayerSession
   /**
    * Asks the layer that came last. Raises what it refuses, FAILED_PRECONDITION while there is none,
    * and UNAVAILABLE when it is not known whether something was done.
    */
-  ask(question: LayerQuestion): Promise<Uint8Array>
+  ask(question: ForwardedLayerRequest): Promise<Uint8Array>
   /** Ends every call; layers dial again. */
   stop(error: KeelsonError): void
 }
@@ -57,15 +57,15 @@ const PATIENCE_MS = 20_000
 const MOST_WAITING = 256
 
 interface Waiting {
-  readonly from: LayerCall
+  readonly from: LayerStream
   readonly timer: Timer
   readonly resolve: (response: Uint8Array) => void
   readonly reject: (error: KeelsonError) => void
 }
 
 /** Starts with no connections. */
-export function createLayers(clock: Clock): Layers {
-  const calls: LayerCall[] = []
+export function createLayerConnections(clock: Clock): LayerConnections {
+  const calls: LayerStream[] = []
   const waiting = new Map<number, Waiting>()
   let asked = 0
 
@@ -76,7 +76,7 @@ export function createLayers(clock: Clock): Layers {
     return one
   }
 
-  function leave(call: LayerCall): void {
+  function leave(call: LayerStream): void {
     const place = calls.indexOf(call)
     if (place >= 0) calls.splice(place, 1)
     for (const [id, { from }] of waiting)
@@ -149,7 +149,7 @@ const NAMES = new Map<number, Code>(
   Object.entries(CODES).map(([name, number]) => [number, name as Code]),
 )
 
-type Refusal = NonNullable<LayerAnswer['refusal']>
+type Refusal = NonNullable<ForwardedLayerResponse['refusal']>
 
 const NOTHING_SAID: Refusal = {
   code: CODES.UNKNOWN,

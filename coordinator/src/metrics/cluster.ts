@@ -5,9 +5,9 @@ import {
   type HardwareReadings,
   type HealthFacts,
   isLocked,
-  lineOfTenant,
   type PartHealth,
   RACK_LABEL,
+  tenantAncestry,
 } from '@keelson/shared/model'
 import { locateControlPlane, type Term } from '../api/index.ts'
 import { findingsOf } from '../findings/index.ts'
@@ -28,9 +28,9 @@ import { fencingMetrics } from './fencing.ts'
 import { imageMetrics } from './images.ts'
 import { networkMetrics } from './networks.ts'
 import { oidcMetrics } from './oidc.ts'
-import { readingMetrics } from './readings.ts'
+import { nodeHardwareMetrics } from './readings.ts'
 import { transitEncryptionMetrics } from './transit-encryption.ts'
-import { useMetrics } from './use.ts'
+import { vmUsageMetrics } from './use.ts'
 
 /** The metrics that only the leader can report. */
 export async function clusterMetrics(
@@ -49,9 +49,9 @@ export async function clusterMetrics(
     controllers: controllers.status(),
     syncFaults: term.dispatcher.faults(),
   })
-  const readings = readingsOf(term)
+  const metrics = metricsOf(term)
   return [
-    ...nodeMetrics(term, readings),
+    ...nodeMetrics(term, metrics),
     ...transitEncryptionMetrics(term.pipeline.state),
     ...fencingMetrics(term),
     ...availabilityMetrics(pipeline.state, plane),
@@ -64,7 +64,7 @@ export async function clusterMetrics(
     ...networkMetrics(pipeline.state),
     ...imageMetrics(pipeline.state),
     ...backupMetrics(pipeline.state, Date.now()),
-    ...useMetrics(pipeline.state, readings),
+    ...vmUsageMetrics(pipeline.state, metrics),
     gauge(
       'findings',
       'Number of resources with a problem that needs attention.',
@@ -105,7 +105,7 @@ function tenantMetrics(state: StateView): readonly Metric[] {
   )
   const inTree = new Map([...used.keys()].map((tenant) => [tenant, new Map<string, number>()]))
   for (const [tenant, amounts] of used)
-    for (const above of lineOfTenant(tenant)) addTo(inTree.get(above) ?? new Map(), amounts, 1)
+    for (const above of tenantAncestry(tenant)) addTo(inTree.get(above) ?? new Map(), amounts, 1)
   const each = (read: (tenant: string) => Amounts) =>
     [...used.keys()].flatMap((tenant) =>
       [...read(tenant)].map(([resource, value]) => ({ labels: { tenant, resource }, value })),
@@ -165,7 +165,7 @@ function partSamples(state: StateView): Sample[] {
 }
 
 /** The metrics of the connected nodes. */
-function readingsOf({ dispatcher, pipeline }: Term): readonly HardwareReadings[] {
+function metricsOf({ dispatcher, pipeline }: Term): readonly HardwareReadings[] {
   return pipeline.state.nodes.sortedIds().flatMap((node) => {
     const { connected, readings } = dispatcher.presence(node) ?? {}
     return connected && readings ? readings : []
@@ -174,7 +174,7 @@ function readingsOf({ dispatcher, pipeline }: Term): readonly HardwareReadings[]
 
 function nodeMetrics(
   { dispatcher, pipeline }: Term,
-  readings: readonly HardwareReadings[],
+  metrics: readonly HardwareReadings[],
 ): readonly Metric[] {
   const nodes = [...pipeline.state.nodes.values()]
   const seen = nodes.flatMap(({ meta }) => dispatcher.presence(meta.name) ?? [])
@@ -229,7 +229,7 @@ function nodeMetrics(
     gauge('agent_sessions', 'Number of connected agents.', [
       { value: seen.filter(({ connected }) => connected).length },
     ]),
-    ...readingMetrics(readings),
+    ...nodeHardwareMetrics(metrics),
   ]
 }
 
@@ -271,7 +271,8 @@ function storageMetrics(state: StateView): readonly Metric[] {
       'pool_promised_bytes',
       'Provisioned size of all volumes and snapshots in the pool.',
       each(
-        ({ meta, spec }) => state.hosts.candidate(poolId(spec.node, meta.name))?.promisedBytes ?? 0,
+        ({ meta, spec }) =>
+          state.nodeIndex.candidate(poolId(spec.node, meta.name))?.promisedBytes ?? 0,
       ),
     ),
     gauge(

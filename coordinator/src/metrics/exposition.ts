@@ -23,7 +23,7 @@ export function gauge(name: string, help: string, samples: readonly Sample[]): M
 }
 
 /** All metrics as text; those without a value are left out. */
-export function expose(metrics: readonly Metric[]): string {
+export function formatExposition(metrics: readonly Metric[]): string {
   return metrics
     .filter(({ samples }) => samples.length > 0)
     .map(({ help, name, samples, type }) =>

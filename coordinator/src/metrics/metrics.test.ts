@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'
-import { type HardwareReadings, type HardwareSection, NO_READINGS } from '@keelson/shared/model'
+import { type HardwareReadings, type HardwareSection, NO_METRICS } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
@@ -12,22 +12,22 @@ import type { Term } from '../api/index.ts'
 import { createAdmission, createPipeline } from '../commit/index.ts'
 import { createDispatcher } from '../dispatch/index.ts'
 import { admitNetworkSpec } from '../kinds/index.ts'
-import { createClusterState, RECORD_FORMS } from '../state/index.ts'
+import { createClusterState, RECORD_SCHEMAS } from '../state/index.ts'
 import { createMemoryDisk, openMemoryStore, type Store } from '../store/index.ts'
 import {
   createStamps,
   helloOf,
   initializeCluster,
-  machineSpec,
-  made,
   populate,
+  stampedCommand,
+  vmSpec,
 } from '../testing/index.ts'
-import { expose } from './exposition.ts'
+import { formatExposition } from './exposition.ts'
 import { renderMetrics, timeCommits } from './index.ts'
-import { readingMetrics } from './readings.ts'
+import { nodeHardwareMetrics } from './readings.ts'
 
-const READINGS: HardwareReadings = {
-  ...NO_READINGS,
+const METRICS: HardwareReadings = {
+  ...NO_METRICS,
   node: 'n0',
   collectedAt: 0,
   uptimeSeconds: 60,
@@ -78,21 +78,23 @@ async function leaderMetrics(): Promise<string> {
   for (const command of populate(scene)) await pipeline.submit(command)
   const spec = { sizeBytes: 2 ** 20, storageClass: '', pool: '', replicas: 1, nodes: [] }
   const volume = { name: 'data', labels: {}, spec: { ...spec, sourceSnapshot: '' } }
-  await pipeline.submit(made(scene, 'CreateVolume', 'data', volume))
-  await pipeline.submit(made(scene, 'RecordInventory', 'n0', { node: 'n0', sections: [HEALTH] }))
-  const forms = { written: RECORD_FORMS.newest, oldest: 1 }
-  await pipeline.submit(made(scene, 'SetRecordForms', 'cluster', { forms }))
+  await pipeline.submit(stampedCommand(scene, 'CreateVolume', 'data', volume))
+  await pipeline.submit(
+    stampedCommand(scene, 'RecordInventory', 'n0', { node: 'n0', sections: [HEALTH] }),
+  )
+  const forms = { written: RECORD_SCHEMAS.newest, oldest: 1 }
+  await pipeline.submit(stampedCommand(scene, 'SetRecordForms', 'cluster', { forms }))
   const root = { tenants: [{ name: 'root', uid: 'root' }] }
-  await pipeline.submit(made(scene, 'MakeTenants', 'root', root))
+  await pipeline.submit(stampedCommand(scene, 'MakeTenants', 'root', root))
   for (const [name, parent, virtualMachines] of [
     ['shop', 'root', 3],
     ['shop-web', 'shop', 1],
   ] as const) {
     const quota = { virtualMachines, classStorageBytes: {}, devices: {}, extended: {} }
     const spec = { parent, quota, nodeSelector: '', allowedStorageClasses: [] }
-    await pipeline.submit(made(scene, 'CreateTenant', name, { name, labels: {}, spec }))
-    const creation = { name, labels: {}, tenant: name, volumeUids: [], spec: machineSpec({}) }
-    await pipeline.submit(made(scene, 'CreateVirtualMachine', name, creation))
+    await pipeline.submit(stampedCommand(scene, 'CreateTenant', name, { name, labels: {}, spec }))
+    const creation = { name, labels: {}, tenant: name, volumeUids: [], spec: vmSpec({}) }
+    await pipeline.submit(stampedCommand(scene, 'CreateVirtualMachine', name, creation))
   }
   const subnets = [{ cidr: '10.1.0.0/30', gateway: '', excludedRanges: [] }]
   const lan = admitNetworkSpec({
@@ -107,11 +109,13 @@ async function leaderMetrics(): Promise<string> {
     isolatePorts: false,
     sharedWithChildren: false,
   })
-  await pipeline.submit(made(scene, 'CreateNetwork', 'lan', { name: 'lan', labels: {}, spec: lan }))
+  await pipeline.submit(
+    stampedCommand(scene, 'CreateNetwork', 'lan', { name: 'lan', labels: {}, spec: lan }),
+  )
   const offline = { node: 'n1', phase: 'Offline' as const, reason: 'silent' }
-  await pipeline.submit(made(scene, 'SetNodePhase', 'n1', offline))
+  await pipeline.submit(stampedCommand(scene, 'SetNodePhase', 'n1', offline))
   const power = { problem: 'no fencer is connected' }
-  await pipeline.submit(made(scene, 'RecordNodePower', 'n1', { node: 'n1', power }))
+  await pipeline.submit(stampedCommand(scene, 'RecordNodePower', 'n1', { node: 'n1', power }))
   const admission = createAdmission({ clock, rng: seededRng(1) })
   const dispatcher = createDispatcher({
     pipeline,
@@ -123,7 +127,7 @@ async function leaderMetrics(): Promise<string> {
   const link = { node: 'n0', address: '', offer: () => true, close: () => undefined }
   const session = dispatcher.accept(link)
   await session.receive({ type: 'hello', hello: helloOf('n0') })
-  await session.receive({ type: 'heartbeat', ledgerGeneration: 0, readings: READINGS })
+  await session.receive({ type: 'heartbeat', ledgerGeneration: 0, readings: METRICS })
   const member = {
     endpoint: 'etcd-1:2379',
     hosts: ['etcd-1'],
@@ -222,7 +226,7 @@ it('the alerts are accepted by promtool, and fire when they should', async () =>
 
 it('readings are named by where they stand, in base units', () => {
   expect(
-    expose(readingMetrics([READINGS]))
+    formatExposition(nodeHardwareMetrics([METRICS]))
       .split('\n')
       .filter((line) => line !== '' && !line.startsWith('#')),
   ).toEqual([
@@ -252,7 +256,7 @@ it('readings are named by where they stand, in base units', () => {
 
 it('labels and help cannot break a line', () => {
   const samples = [{ labels: { a: 'x"\\\ny' }, value: 1 }]
-  expect(expose([{ name: 'm', help: 'a\nb', type: 'gauge', samples }])).toBe(
+  expect(formatExposition([{ name: 'm', help: 'a\nb', type: 'gauge', samples }])).toBe(
     '# HELP m a\\nb\n# TYPE m gauge\nm{a="x\\"\\\\\\ny"} 1\n',
   )
 })
@@ -267,7 +271,7 @@ it('commits are counted by how long they took', async () => {
   }
   const timed = commits.watch<{ store: Store }>({ store: { ...store, commit: slow } })
   await timed.store.commit({ guards: [], operations: [] })
-  const text = expose([commits.metric()])
+  const text = formatExposition([commits.metric()])
   expect(text).toContain('_bucket{le="0.025"} 0\n')
   expect(text).toContain('_bucket{le="0.05"} 1\n')
   expect(text).toContain('_bucket{le="+Inf"} 1\n')

@@ -3,7 +3,7 @@
  * need no code here: `links[eth0].carrierChanges` is
  * `keelson_node_link_carrier_changes{link="eth0"}`.
  */
-import { type HardwareReadings, type ReadingValue, readingValues } from '@keelson/shared/model'
+import { type FlatMetric, flattenMetrics, type HardwareReadings } from '@keelson/shared/model'
 import type { Metric, Sample } from './exposition.ts'
 
 /** Ends of field names with the base unit that Prometheus has for them. */
@@ -20,12 +20,12 @@ const UNITS: readonly (readonly [end: RegExp, unit: string, factor: number])[] =
 ]
 
 /** One metric per field, with a sample for each node and component. */
-export function readingMetrics(hosts: Iterable<HardwareReadings>): readonly Metric[] {
+export function nodeHardwareMetrics(nodes: Iterable<HardwareReadings>): readonly Metric[] {
   const samples = new Map<string, Sample[]>()
   // VMs and ports are exported with their names, which nodes do not know.
-  for (const { machines: _machines, ports: _ports, ...readings } of hosts)
-    for (const reading of readingValues(readings)) {
-      const { name, sample } = metricOf(readings.node, reading)
+  for (const { machines: _vms, ports: _ports, ...metrics } of nodes)
+    for (const reading of flattenMetrics(metrics)) {
+      const { name, sample } = metricOf(metrics.node, reading)
       const known = samples.get(name)
       if (known) known.push(sample)
       else samples.set(name, [sample])
@@ -40,7 +40,7 @@ export function readingMetrics(hosts: Iterable<HardwareReadings>): readonly Metr
     }))
 }
 
-function metricOf(node: string, { path, value }: ReadingValue) {
+function metricOf(node: string, { path, value }: FlatMetric) {
   const fields = path.map(({ field, key }) => (key === undefined ? field : singular(field)))
   const last = fields.pop()!
   const [end, unit, factor] = UNITS.find(([pattern]) => pattern.test(last)) ?? [/$/, '', 1]

@@ -2,7 +2,7 @@
 import type { Term } from '../api/index.ts'
 import { clusterMetrics } from './cluster.ts'
 import type { CommitTimes } from './commits.ts'
-import { expose } from './exposition.ts'
+import { formatExposition } from './exposition.ts'
 import { processMetrics } from './process.ts'
 
 /** The source of a coordinator's metrics. */
@@ -22,7 +22,7 @@ export async function renderMetrics(source: MetricsSource): Promise<string> {
   const term = source.term()
   const one = (name: string, help: string, value: number, labels = {}) =>
     ({ name: `keelson_${name}`, help, type: 'gauge', samples: [{ labels, value }] }) as const
-  return expose([
+  return formatExposition([
     one('build_info', 'Version of the coordinator.', 1, { version: source.version }),
     one(
       'coordinator_leading',

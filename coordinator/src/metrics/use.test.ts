@@ -1,9 +1,9 @@
-import { type HardwareReadings, NO_READINGS, NO_RULES } from '@keelson/shared/model'
+import { type HardwareReadings, NO_METRICS, NO_RULES } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { admitNetworkSpec } from '../kinds/index.ts'
-import { createPopulatedWorld, helloOf, machineSpec } from '../testing/index.ts'
-import { expose } from './exposition.ts'
-import { useMetrics } from './use.ts'
+import { createPopulatedWorld, helloOf, vmSpec } from '../testing/index.ts'
+import { formatExposition } from './exposition.ts'
+import { vmUsageMetrics } from './use.ts'
 
 it('names machines and ports as users do, and leaves out what nobody can name', () => {
   const { run, state } = createPopulatedWorld()
@@ -22,8 +22,8 @@ it('names machines and ports as users do, and leaves out what nobody can name', 
   })
   run('CreateNetwork', 'lan', { name: 'lan', labels: {}, spec })
   const interfaces = [{ name: 'eth0', network: 'lan', macAddress: '', ipAddresses: [] }]
-  const machine = machineSpec({ interfaces, rules: { ...NO_RULES, nodes: ['n0'] } })
-  run('CreateVirtualMachine', 'web', { name: 'web', labels: {}, spec: machine, volumeUids: [] })
+  const vm = vmSpec({ interfaces, rules: { ...NO_RULES, nodes: ['n0'] } })
+  run('CreateVirtualMachine', 'web', { name: 'web', labels: {}, spec: vm, volumeUids: [] })
   const [port] = state.plugged.of('lan').ports.values()
   const { uid } = state.virtualMachines.get('web')!.meta
   const counters = { receivedBytes: 7, sentBytes: 8 }
@@ -39,11 +39,11 @@ it('names machines and ports as users do, and leaves out what nobody can name', 
   }
   const unknown = Array.from({ length: 64 }, (_, index) => ({ id: `0${index}`, ...passed }))
   const used = { ...counters, ...disk, cpuSeconds: 1.5, memoryBytes: 2 ** 20 }
-  const readings = (more: Partial<HardwareReadings>): HardwareReadings => {
-    return { node: 'n0', collectedAt: 0, ...NO_READINGS, ...more }
+  const metrics = (more: Partial<HardwareReadings>): HardwareReadings => {
+    return { node: 'n0', collectedAt: 0, ...NO_METRICS, ...more }
   }
   const linesOf = (more: Partial<HardwareReadings>) =>
-    expose(useMetrics(state, [readings(more)]))
+    formatExposition(vmUsageMetrics(state, [metrics(more)]))
       .split('\n')
       .filter((line) => line !== '' && !line.startsWith('#'))
   const machines = [uid, 'unknown'].map((one) => ({ uid: one, ...used }))

@@ -21,7 +21,7 @@ const LOSSES_OF_PORTS: readonly Counter<PortReading>[] = [
   ['receivedErrors', 'received_errors', 'Errors on packets to the VM.'],
   ['sentErrors', 'sent_errors', 'Errors on packets from the VM.'],
 ]
-const OF_MACHINES = [
+const OF_VMS = [
   ['cpuSeconds', 'cpu_seconds', 'CPU time used by the VM.'],
   ['diskReadBytes', 'disk_read_bytes', "Bytes read from the VM's disks."],
   ['diskWrittenBytes', 'disk_written_bytes', "Bytes written to the VM's disks."],
@@ -30,42 +30,42 @@ const OF_MACHINES = [
   ['receivedBytes', 'received_bytes', "Bytes received on all of the VM's interfaces."],
   ['sentBytes', 'sent_bytes', "Bytes sent on all of the VM's interfaces."],
 ] as const
-const MEMORY_OF_MACHINES = [
+const MEMORY_OF_VMS = [
   ['memoryBytes', 'memory_bytes', 'Host memory used by the VM.'],
   ['guestMemoryBytes', 'guest_memory_bytes', 'Memory in use in the guest, excluding caches.'],
 ] as const
 
 /** Metrics of VMs and ports on nodes that are connected. */
-export function useMetrics(
+export function vmUsageMetrics(
   state: StateView,
-  hosts: readonly HardwareReadings[],
+  nodes: readonly HardwareReadings[],
 ): readonly Metric[] {
-  return [...machineMetrics(state, hosts), ...portMetrics(state, hosts)]
+  return [...vmMetrics(state, nodes), ...portMetrics(state, nodes)]
 }
 
-function machineMetrics(state: StateView, hosts: readonly HardwareReadings[]): readonly Metric[] {
+function vmMetrics(state: StateView, nodes: readonly HardwareReadings[]): readonly Metric[] {
   const names = new Map(
     [...state.virtualMachines.values()].map(({ meta }) => [meta.uid, meta.name]),
   )
-  const known = hosts.flatMap(({ machines, node }) =>
+  const known = nodes.flatMap(({ machines, node }) =>
     (machines?.machines ?? []).flatMap((reading) => {
       const machine = names.get(reading.uid)
       return machine === undefined ? [] : [{ labels: { machine, node }, reading }]
     }),
   )
-  const each = (field: (typeof OF_MACHINES | typeof MEMORY_OF_MACHINES)[number][0]) =>
+  const each = (field: (typeof OF_VMS | typeof MEMORY_OF_VMS)[number][0]) =>
     known.flatMap(({ labels, reading }) => sampleOf(labels, reading[field]))
   return [
-    ...OF_MACHINES.map(([field, name, help]) =>
+    ...OF_VMS.map(([field, name, help]) =>
       metric('counter', `virtual_machine_${name}_total`, help, each(field)),
     ),
-    ...MEMORY_OF_MACHINES.map(([field, name, help]) =>
+    ...MEMORY_OF_VMS.map(([field, name, help]) =>
       metric('gauge', `virtual_machine_${name}`, help, each(field)),
     ),
   ]
 }
 
-function portMetrics(state: StateView, hosts: readonly HardwareReadings[]): readonly Metric[] {
+function portMetrics(state: StateView, nodes: readonly HardwareReadings[]): readonly Metric[] {
   const names = new Map(
     [...state.table('network').values()].flatMap(({ meta: { name: network } }) =>
       [...state.plugged.of(network).ports.values()].map((port) => [
@@ -74,7 +74,7 @@ function portMetrics(state: StateView, hosts: readonly HardwareReadings[]): read
       ]),
     ),
   )
-  const known = hosts.flatMap(({ node, ports }) =>
+  const known = nodes.flatMap(({ node, ports }) =>
     (ports?.ports ?? []).flatMap((reading, index) => {
       const name = names.get(reading.id)
       return name ? [{ labels: { ...name, node }, reading, isFirst: index < MOST_PORTS }] : []

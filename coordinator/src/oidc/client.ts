@@ -7,7 +7,7 @@ import type { OidcSettings } from '@keelson/shared/model'
 import * as openid from 'openid-client'
 import type { OidcProvider } from '../state/index.ts'
 import { type Person, personOf } from './claims.ts'
-import { explaining } from './errors.ts'
+import { withOidcErrors } from './errors.ts'
 import { providerFetch, secureUrl } from './fetch.ts'
 import type { BrowserFlow, DeviceFlow } from './flow-token.ts'
 
@@ -36,12 +36,15 @@ export function discover({ clientSecret, settings }: Client): Promise<openid.Con
   const url = new URL(issuer)
   const execute = [openid.enableNonRepudiationChecks]
   if (url.protocol === 'http:') execute.push(openid.allowInsecureRequests)
-  return explaining('FAILED_PRECONDITION', `OpenID Connect discovery failed for ${issuer}`, () =>
-    openid.discovery(url, clientId, undefined, clientAuth(clientSecret), {
-      [openid.customFetch]: providerFetch(issuerCaPem),
-      timeout: TIMEOUT_SECONDS,
-      execute,
-    }),
+  return withOidcErrors(
+    'FAILED_PRECONDITION',
+    `OpenID Connect discovery failed for ${issuer}`,
+    () =>
+      openid.discovery(url, clientId, undefined, clientAuth(clientSecret), {
+        [openid.customFetch]: providerFetch(issuerCaPem),
+        timeout: TIMEOUT_SECONDS,
+        execute,
+      }),
   )
 }
 
@@ -82,7 +85,7 @@ export async function beginBrowserFlow(
   const state = openid.randomState()
   const nonce = openid.randomNonce()
   const verifier = openid.randomPKCECodeVerifier()
-  return explaining('FAILED_PRECONDITION', NOT_STARTED, async () => {
+  return withOidcErrors('FAILED_PRECONDITION', NOT_STARTED, async () => {
     const common = await commonParameters(config, client.settings, verifier)
     const url = openid.buildAuthorizationUrl(config, {
       ...common,
@@ -101,7 +104,7 @@ export async function finishBrowserFlow(
   query: string,
 ): Promise<Person> {
   const config = await discover(client)
-  return explaining('UNAUTHENTICATED', FAILED, async () => {
+  return withOidcErrors('UNAUTHENTICATED', FAILED, async () => {
     const callback = new URL(flow.redirectUri)
     callback.search = query
     const tokens = await openid.authorizationCodeGrant(config, callback, {
@@ -133,7 +136,7 @@ export async function beginDeviceFlow(client: Client): Promise<DevicePrompt> {
     )
   const verifier = openid.randomPKCECodeVerifier()
   const parameters = await commonParameters(config, client.settings, verifier)
-  const response = await explaining('FAILED_PRECONDITION', NOT_STARTED, () =>
+  const response = await withOidcErrors('FAILED_PRECONDITION', NOT_STARTED, () =>
     openid.initiateDeviceAuthorization(config, parameters),
   )
   return {
@@ -152,7 +155,7 @@ export async function pollDeviceFlow(
   flow: DeviceFlow,
 ): Promise<Person | 'authorization_pending' | 'slow_down'> {
   const config = await discover(client)
-  return explaining('UNAUTHENTICATED', FAILED, async () => {
+  return withOidcErrors('UNAUTHENTICATED', FAILED, async () => {
     try {
       const tokens = await openid.genericGrantRequest(config, DEVICE_GRANT, {
         device_code: flow.deviceCode,

@@ -19,7 +19,7 @@ function describe(error: unknown): string {
 }
 
 /** Runs a call of the library, and raises its failure as "<what>: <why>". */
-export async function explaining<T>(
+export async function withOidcErrors<T>(
   code: 'FAILED_PRECONDITION' | 'UNAUTHENTICATED',
   what: string,
   call: () => Promise<T>,

@@ -2,7 +2,7 @@
 import type { Operation, OperationEnd, OperationKind } from '@keelson/shared/model'
 import { finishOperation, OPERATION_KINDS } from '@keelson/shared/model'
 import type { Draft, StateView } from '../state/index.ts'
-import { storedForms } from '../state/index.ts'
+import { storedSchemaVersions } from '../state/index.ts'
 
 /** Distinguishes an operation's UID from that of the object created with it. */
 const SUFFIX = '-op'
@@ -47,7 +47,7 @@ export function startOperation(
 
 /** Whether exports and disk wipes get operation records. Coordinators before 0.4.0 reject them. */
 export function canStoreTaskOperations(state: StateView): boolean {
-  return storedForms(state.cluster.get('info')).written >= 19
+  return storedSchemaVersions(state.cluster.get('info')).written >= 19
 }
 
 /** The UID that the operation was started with. */

@@ -1,7 +1,7 @@
 /** A seeded pseudorandom number generator, which keeps placement deterministic. */
 
 /** A source of pseudorandom numbers. */
-export interface Chance {
+export interface SeededRandom {
   /** A whole number below `limit`. */
   below(limit: number): number
   /** Uniform in [0, 1). */
@@ -9,7 +9,7 @@ export interface Chance {
 }
 
 /** Generates numbers by mixing the bits of a counter. */
-export function createChance(seed: number): Chance {
+export function createSeededRandom(seed: number): SeededRandom {
   let counter = seed >>> 0
   const next = () => {
     counter = (counter + 0x9e3779b9) >>> 0

@@ -20,16 +20,16 @@ interface Standing {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   readonly rules: PlacementRules | undefined
-  readonly hosts: readonly string[]
+  readonly nodes: readonly string[]
 }
 
 /** What is broken, in words. `fresh` were placed just now: to be together binds only then. */
 export function brokenPlacement(state: StateView, fresh: ReadonlySet<string>): string[] {
-  const all = [...standingVolumes(state), ...standingMachines(state)]
+  const all = [...standingVolumes(state), ...standingVms(state)]
   return [
     ...all.flatMap((one) => brokenSelection(state, one)),
     ...[...state.volumes.values()].flatMap((volume) => brokenReplicas(state, volume)),
-    ...[...state.virtualMachines.values()].flatMap((machine) => brokenMachine(state, machine)),
+    ...[...state.virtualMachines.values()].flatMap((vm) => brokenVm(state, vm)),
     ...brokenCapacity(state),
     ...all.flatMap((one) => brokenAffinities(state, one, all, fresh.has(one.id))),
     ...brokenGroups(state, all),
@@ -42,7 +42,7 @@ export function brokenStandbys(state: StateView, { failureDomain }: Guarantee): 
   const broken: string[] = []
   for (const { meta, spec, status } of state.virtualMachines.values()) {
     const domain = domainOf(state, status.node, failureDomain)
-    const lone = status.disks.some(({ volume }) => dataHosts(state.volumes.get(volume)!).length < 2)
+    const lone = status.disks.some(({ volume }) => dataNodes(state.volumes.get(volume)!).length < 2)
     if (lone || status.node === '') continue
     if (status.standbyNode === '') broken.push(`vm/${meta.name} has no standby`)
     else if (domainOf(state, status.standbyNode, failureDomain) === domain)
@@ -51,10 +51,10 @@ export function brokenStandbys(state: StateView, { failureDomain }: Guarantee): 
     kept.set(key, (kept.get(key) ?? 0) + spec.compute.memoryBytes)
   }
   for (const [key, bytes] of kept) {
-    const [host = ''] = key.split(' ')
-    const needed = memoryUsed(state, host) + bytes
-    if (host !== '' && needed > memoryOf(state, host))
-      broken.push(`${host} cannot take over from ${key.slice(host.length + 1)}: ${needed} bytes`)
+    const [node = ''] = key.split(' ')
+    const needed = memoryUsed(state, node) + bytes
+    if (node !== '' && needed > memoryOf(state, node))
+      broken.push(`${node} cannot take over from ${key.slice(node.length + 1)}: ${needed} bytes`)
   }
   return broken
 }
@@ -62,26 +62,26 @@ export function brokenStandbys(state: StateView, { failureDomain }: Guarantee): 
 function* standingVolumes(state: StateView): Generator<Standing> {
   for (const volume of state.volumes.values()) {
     const { labels, name } = volume.meta
-    const hosts = dataHosts(volume)
-    yield { id: `volume/${name}`, target: 'Volume', name, labels, rules: volume.spec.rules, hosts }
+    const nodes = dataNodes(volume)
+    yield { id: `volume/${name}`, target: 'Volume', name, labels, rules: volume.spec.rules, nodes }
   }
 }
 
-function* standingMachines(state: StateView): Generator<Standing> {
+function* standingVms(state: StateView): Generator<Standing> {
   for (const { meta, spec, status } of state.virtualMachines.values()) {
     const { labels, name } = meta
-    const hosts = status.node === '' ? [] : [status.node]
-    yield { id: `vm/${name}`, target: 'VirtualMachine', name, labels, rules: spec.rules, hosts }
+    const nodes = status.node === '' ? [] : [status.node]
+    yield { id: `vm/${name}`, target: 'VirtualMachine', name, labels, rules: spec.rules, nodes }
   }
 }
 
-function dataHosts({ status }: Volume): string[] {
+function dataNodes({ status }: Volume): string[] {
   return status.replicas.flatMap(({ node, role }) => (role === 'Diskful' ? node : []))
 }
 
 /** A node's value for a label, undefined if it has none; the node itself for an empty label. */
-function domainOf(state: StateView, host: string, label: string): string | undefined {
-  return label === '' ? host : state.nodes.get(host)?.meta.labels[label]
+function domainOf(state: StateView, node: string, label: string): string | undefined {
+  return label === '' ? node : state.nodes.get(node)?.meta.labels[label]
 }
 
 function matches(selector: string, labels: Readonly<Record<string, string>>): boolean {
@@ -89,8 +89,8 @@ function matches(selector: string, labels: Readonly<Record<string, string>>): bo
   return selector === '' || labels[key] === value
 }
 
-function brokenSelection(state: StateView, { hosts, id, rules }: Standing): string[] {
-  return hosts.flatMap((host) => {
+function brokenSelection(state: StateView, { nodes, id, rules }: Standing): string[] {
+  return nodes.flatMap((host) => {
     const node = state.nodes.get(host)
     const say = (problem: string) => [`${id} on ${host}: ${problem}`]
     if (node?.status.phase !== 'Online' || !node.spec.schedulable) return say('takes nothing new')
@@ -119,53 +119,53 @@ function untolerated({ spec }: Node, rules: PlacementRules | undefined): boolean
 
 function brokenReplicas(state: StateView, volume: Volume): string[] {
   const { meta, spec, status } = volume
-  const hosts = dataHosts(volume)
+  const nodes = dataNodes(volume)
   const broken: string[] = []
   const wanted = spec.replicas || 1
-  if (hosts.length !== wanted) broken.push(`${hosts.length} of ${wanted} replicas`)
+  if (nodes.length !== wanted) broken.push(`${nodes.length} of ${wanted} replicas`)
   const all = status.replicas.map(({ node }) => node)
   if (new Set(all).size !== all.length) broken.push(`two replicas on one of ${all}`)
   for (const { failureDomain, maximumPerDomain, mode } of spec.replicaRules ?? []) {
-    if (mode === 'PreferDifferent' || hosts.length < 2) continue
-    const domains = hosts.map((host) => domainOf(state, host, failureDomain))
+    if (mode === 'PreferDifferent' || nodes.length < 2) continue
+    const domains = nodes.map((node) => domainOf(state, node, failureDomain))
     const most = Math.max(...domains.map((one) => domains.filter((other) => other === one).length))
     if (domains.includes(undefined)) broken.push(`a host without ${failureDomain}`)
-    else if (mode === 'Same' ? most < hosts.length : most > maximumPerDomain)
+    else if (mode === 'Same' ? most < nodes.length : most > maximumPerDomain)
       broken.push(`${mode} ${maximumPerDomain} of ${failureDomain}: ${domains}`)
   }
   return broken.map((problem) => `volume/${meta.name}: ${problem}`)
 }
 
-function brokenMachine(state: StateView, { meta, spec, status }: VirtualMachine): string[] {
+function brokenVm(state: StateView, { meta, spec, status }: VirtualMachine): string[] {
   if (status.node === '') return [`vm/${meta.name} has no host`]
   if (spec.volumeLocality !== 'Required') return []
   return status.disks.flatMap(({ volume }) =>
-    dataHosts(state.volumes.get(volume)!).includes(status.node)
+    dataNodes(state.volumes.get(volume)!).includes(status.node)
       ? []
       : [`vm/${meta.name} is not beside volume/${volume}`],
   )
 }
 
-function memoryOf(state: StateView, host: string): number {
-  return state.nodes.get(host)?.status.capacity?.memoryBytes ?? 0
+function memoryOf(state: StateView, node: string): number {
+  return state.nodes.get(node)?.status.capacity?.memoryBytes ?? 0
 }
 
-function memoryUsed(state: StateView, host: string): number {
+function memoryUsed(state: StateView, node: string): number {
   let bytes = 0
   for (const { spec, status } of state.virtualMachines.values())
-    if (status.node === host) bytes += spec.compute.memoryBytes
+    if (status.node === node) bytes += spec.compute.memoryBytes
   return bytes
 }
 
 function brokenCapacity(state: StateView): string[] {
   const broken: string[] = []
-  for (const [host, { status }] of state.nodes.entries()) {
-    const used = memoryUsed(state, host)
-    if (used > memoryOf(state, host)) broken.push(`${host}: ${used} bytes of memory`)
+  for (const [node, { status }] of state.nodes.entries()) {
+    const used = memoryUsed(state, node)
+    if (used > memoryOf(state, node)) broken.push(`${node}: ${used} bytes of memory`)
     let cpuMillis = 0
-    for (const machine of state.virtualMachines.values())
-      if (machine.status.node === host) cpuMillis += (machine.spec.compute.vcpus * 1000) / 4
-    if (cpuMillis > (status.capacity?.cpuMillis ?? 0)) broken.push(`${host}: ${cpuMillis} of CPU`)
+    for (const vm of state.virtualMachines.values())
+      if (vm.status.node === node) cpuMillis += (vm.spec.compute.vcpus * 1000) / 4
+    if (cpuMillis > (status.capacity?.cpuMillis ?? 0)) broken.push(`${node}: ${cpuMillis} of CPU`)
   }
   const promised = new Map<string, number>()
   for (const { status } of state.volumes.values())
@@ -185,12 +185,12 @@ function brokenAffinities(
   fresh: boolean,
 ): string[] {
   return (subject.rules?.affinities ?? []).flatMap((rule) => {
-    if (rule.strength !== 'Required' || subject.hosts.length === 0) return []
+    if (rule.strength !== 'Required' || subject.nodes.length === 0) return []
     const others = all.filter(
-      (other) => other.id !== subject.id && other.hosts.length > 0 && isMeant(rule, other),
+      (other) => other.id !== subject.id && other.nodes.length > 0 && isMeant(rule, other),
     )
     const domains = (one: Standing) =>
-      one.hosts.map((host) => domainOf(state, host, rule.failureDomain) ?? `no label on ${host}`)
+      one.nodes.map((node) => domainOf(state, node, rule.failureDomain) ?? `no label on ${node}`)
     const own = domains(subject)
     if (rule.relation === 'Apart')
       return others
@@ -210,15 +210,15 @@ function isMeant({ labelSelector, names, target }: AffinityRule, other: Standing
 
 function brokenGroups(state: StateView, all: readonly Standing[]): string[] {
   const members = Map.groupBy(
-    all.flatMap(({ hosts, id, rules }) =>
-      (rules?.groups ?? []).flatMap((rule) => hosts.map((host) => ({ host, id, rule }))),
+    all.flatMap(({ nodes, id, rules }) =>
+      (rules?.groups ?? []).flatMap((rule) => nodes.map((node) => ({ node, id, rule }))),
     ),
     ({ rule }) => rule.name,
   )
   return [...members].flatMap(([name, list]) => {
     const { failureDomain, maximumPerDomain, relation, strength } = list[0]!.rule
     if (strength !== 'Required') return []
-    const inDomains = Map.groupBy(list, ({ host }) => domainOf(state, host, failureDomain) ?? host)
+    const inDomains = Map.groupBy(list, ({ node }) => domainOf(state, node, failureDomain) ?? node)
     if (relation === 'Together')
       return inDomains.size > 1 ? [`group ${name} is in ${[...inDomains.keys()]}`] : []
     return [...inDomains].flatMap(([domain, inside]) =>

@@ -2,7 +2,7 @@
 import type { HostReservation, PlacementReport, VirtualMachineDemand } from '@keelson/shared/model'
 
 /** A pool of a node. */
-export interface Place {
+export interface PoolLocation {
   readonly node: string
   readonly pool: string
 }
@@ -28,14 +28,14 @@ export interface PlaceOptions {
 /** Where a volume goes. */
 export interface VolumePlacement {
   /** As many as replicas were asked for, in order; empty when it does not fit. */
-  readonly places: readonly Place[]
+  readonly places: readonly PoolLocation[]
   /** The tiebreaker node for an even number of replicas; empty for none. The report says why. */
   readonly tieBreaker: string
   readonly report: PlacementReport
 }
 
 /** Where a VM and the volumes made with it go. */
-export interface MachinePlacement {
+export interface VmPlacement {
   /** The node; empty if the VM does not fit. */
   readonly node: string
   /** The failover node; empty if no guarantee requires one. */
@@ -43,14 +43,14 @@ export interface MachinePlacement {
   /** The reservation on the node; absent if the VM does not fit. */
   readonly reserved: HostReservation | undefined
   /** For each new volume of the demand the places of its replicas; empty when it does not fit. */
-  readonly volumes: readonly (readonly Place[])[]
+  readonly volumes: readonly (readonly PoolLocation[])[]
   /** The tiebreaker node of each volume; empty for none. */
-  readonly tieBreakers: readonly string[]
+  readonly tiebreakers: readonly string[]
   readonly report: PlacementReport
 }
 
 /** What is placed. */
-export interface Subject {
+export interface PlacementSubject {
   /** Name of the volume or VM. */
   readonly name: string
   /** Its UUID, or another text that differs from subject to subject: it breaks ties. */

@@ -1,46 +1,52 @@
 /** Clusters at the edges: nothing there, nothing usable, and less there than was promised. */
 import { RACK_LABEL } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { createScene, GIB, machineDemand, type Scene, volumeDemand } from './fixture.ts'
+import {
+  createPlacementFixture,
+  GIB,
+  type PlacementFixture,
+  vmDemand,
+  volumeDemand,
+} from './fixture.ts'
 import {
   checkGuarantee,
+  clusterModelOf,
   createFlavorCounter,
   fleetView,
   placedRules,
-  placeMachine,
-  placeMachines,
+  placeVm,
+  placeVms,
   placeVolume,
   planMoves,
-  playSteps,
-  worldOfView,
+  simulateSteps,
 } from './index.ts'
 
 const BRIEF = { explain: false }
 const SUBJECT = { name: 'new', uid: 'uid of new' }
 
 /** Three hosts in three racks. */
-function three(change: (scene: Scene) => void = () => undefined): Scene {
-  const scene = createScene()
-  for (const [index, name] of ['n0', 'n1', 'n2'].entries()) scene.host(name, `r${index}`)
+function three(change: (scene: PlacementFixture) => void = () => undefined): PlacementFixture {
+  const scene = createPlacementFixture()
+  for (const [index, name] of ['n0', 'n1', 'n2'].entries()) scene.node(name, `r${index}`)
   change(scene)
   return scene
 }
 
-const place = ({ state }: Scene, demand = volumeDemand()) =>
+const place = ({ state }: PlacementFixture, demand = volumeDemand()) =>
   placeVolume(state, SUBJECT, demand, BRIEF)
-const run = ({ state }: Scene, demand = machineDemand()) =>
-  placeMachine(state, SUBJECT, demand, [], BRIEF)
+const run = ({ state }: PlacementFixture, demand = vmDemand()) =>
+  placeVm(state, SUBJECT, demand, [], BRIEF)
 
 const flavors = [
-  { name: 'vm', demand: { type: 'VirtualMachine' as const, virtualMachine: machineDemand() } },
+  { name: 'vm', demand: { type: 'VirtualMachine' as const, virtualMachine: vmDemand() } },
   { name: 'volume', demand: { type: 'Volume' as const, volume: volumeDemand({ replicas: 2 }) } },
 ]
-const counts = ({ state }: Scene) =>
+const counts = ({ state }: PlacementFixture) =>
   flavors.map(
     createFlavorCounter(fleetView(state), { failureDomain: RACK_LABEL, labelSelector: '' }),
   )
 
-const plan = ({ state }: Scene) =>
+const plan = ({ state }: PlacementFixture) =>
   planMoves(state, {
     objective: 'Spread',
     budgetBytes: 0,
@@ -49,7 +55,7 @@ const plan = ({ state }: Scene) =>
     seed: 1,
   })
 
-function verify({ state }: Scene) {
+function verify({ state }: PlacementFixture) {
   const view = fleetView(state)
   const guarantee = { failureDomain: '', losses: 1, mode: 'Enforce' as const }
   return checkGuarantee(view.fleet, placedRules(view), guarantee)
@@ -59,7 +65,7 @@ describe('a cluster that has no place for anything says so in every answer', () 
   const offline = { status: { phase: 'Offline' as const } }
   const cordoned = { spec: { schedulable: false } }
   it('without hosts', () => {
-    const scene = createScene()
+    const scene = createPlacementFixture()
     expect(place(scene)).toMatchObject({ places: [], report: { placeable: false } })
     expect(place(scene).report.summary).toMatch(/./)
     expect(run(scene)).toMatchObject({ node: '', report: { placeable: false } })
@@ -76,7 +82,7 @@ describe('a cluster that has no place for anything says so in every answer', () 
     ['offline', offline, 'Offline'],
   ])('all hosts %s', (_what, change, word) => {
     const scene = three((s) => {
-      for (const [index, name] of ['n0', 'n1', 'n2'].entries()) s.host(name, `r${index}`, change)
+      for (const [index, name] of ['n0', 'n1', 'n2'].entries()) s.node(name, `r${index}`, change)
     })
     expect(place(scene).report.groups![0]!.example).toContain(word)
     expect(run(scene).report.groups![0]!.example).toContain(word)
@@ -113,7 +119,7 @@ describe('a pool that shrinks below what it has promised', () => {
     const { moves } = plan(scene)
     expect(moves.every(({ toNode }) => toNode !== 'n0')).toBe(true)
     const steps = [{ type: 'DrainNode' as const, node: 'n0' }]
-    const [result] = playSteps(worldOfView(fleetView(scene.state)), steps)
+    const [result] = simulateSteps(clusterModelOf(fleetView(scene.state)), steps)
     expect(result!.moves.map(({ toNode }) => toNode)).toEqual(['n2', 'n2', 'n2', 'n2'])
   })
 })
@@ -121,22 +127,21 @@ describe('a pool that shrinks below what it has promised', () => {
 describe('a host whose memory shrinks below what it has given away', () => {
   const shrunk = () =>
     three((scene) => {
-      for (let index = 0; index < 4; index++)
-        scene.machine(`m${index}`, 'n0', { memoryBytes: 10 * GIB })
+      for (let index = 0; index < 4; index++) scene.vm(`m${index}`, 'n0', { memoryBytes: 10 * GIB })
       fleetView(scene.state)
       const capacity = { cpuMillis: 16_000, memoryBytes: 16 * GIB, storageBytes: 0 }
-      scene.host('n0', 'r0', { status: { capacity } })
+      scene.node('n0', 'r0', { status: { capacity } })
     })
 
   it('gets no machine, and the rest of the cluster goes on', () => {
     const scene = shrunk()
     expect(run(scene).node).not.toBe('n0')
-    const only = machineDemand({ rules: { nodes: ['n0'] }, compute: { memoryBytes: 2 ** 20 } })
+    const only = vmDemand({ rules: { nodes: ['n0'] }, compute: { memoryBytes: 2 ** 20 } })
     const { report } = run(scene, only)
     expect(report.placeable).toBe(false)
     expect(JSON.stringify(report)).not.toMatch(/NaN|-\d+(\.\d+)? [KMGT]?iB/)
-    const others = createScene()
-    for (const name of ['n1', 'n2']) others.host(name, 'r1')
+    const others = createPlacementFixture()
+    for (const name of ['n1', 'n2']) others.node(name, 'r1')
     expect(counts(scene)[0]!.now.count).toBe(counts(others)[0]!.now.count)
     expect(verify(scene).length).toBe(3)
     expect(plan(scene).moves.every(({ toNode }) => toNode !== 'n0')).toBe(true)
@@ -152,7 +157,7 @@ describe('rules between a machine and the volumes made with it', () => {
     weight: 1,
   }
   const withVolumes = (relation: 'Apart' | 'Together', locality: 'Required' | 'Ignored') =>
-    machineDemand({
+    vmDemand({
       newVolumes: [
         volumeDemand(),
         volumeDemand({ rules: { affinities: [{ ...rule, names: ['a'], relation }] } }),
@@ -160,7 +165,7 @@ describe('rules between a machine and the volumes made with it', () => {
       volumeLocality: locality,
     })
   const make = (demand: ReturnType<typeof withVolumes>) =>
-    placeMachine(three().state, SUBJECT, demand, ['a', 'b'], BRIEF)
+    placeVm(three().state, SUBJECT, demand, ['a', 'b'], BRIEF)
 
   it('are kept where that is possible', () => {
     const together = make(withVolumes('Together', 'Required'))
@@ -175,16 +180,16 @@ describe('rules between a machine and the volumes made with it', () => {
 })
 
 describe('many at once', () => {
-  const wanted = (name: string, demand = machineDemand()) => ({
+  const wanted = (name: string, demand = vmDemand()) => ({
     subject: { name, uid: name },
     demand,
     newVolumes: [],
   })
 
   it('256 that are impossible are all refused, with words', () => {
-    const impossible = machineDemand({ compute: { memoryBytes: 2 ** 46 } })
+    const impossible = vmDemand({ compute: { memoryBytes: 2 ** 46 } })
     const all = Array.from({ length: 256 }, (_, index) => wanted(`m${index}`, impossible))
-    for (const { node, report } of placeMachines(three().state, all)) {
+    for (const { node, report } of placeVms(three().state, all)) {
       expect(node).toBe('')
       expect(report.summary).toMatch(/./)
     }
@@ -192,7 +197,7 @@ describe('many at once', () => {
 
   it('256 of one name get no more than there is', () => {
     const all = Array.from({ length: 256 }, () => wanted('same'))
-    const placed = placeMachines(three().state, all).filter(({ node }) => node !== '')
+    const placed = placeVms(three().state, all).filter(({ node }) => node !== '')
     // 4 GiB each on three hosts with 64.
     expect(placed.length).toBeLessThanOrEqual(48)
   })
@@ -202,11 +207,11 @@ describe('many at once', () => {
     const member = (name: string, maximumPerDomain: number) =>
       wanted(
         name,
-        machineDemand({
+        vmDemand({
           rules: { groups: [{ ...group, strength: 'Required', maximumPerDomain }] },
         }),
       )
-    const [first, second] = placeMachines(three().state, [member('a', 1), member('b', 2)])
+    const [first, second] = placeVms(three().state, [member('a', 1), member('b', 2)])
     expect(first!.node).not.toBe('')
     expect(second!.report.summary).toContain('different rules for group "g"')
   })

@@ -9,18 +9,18 @@ import type {
 } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
 import {
-  judgeMachine,
-  judgeVolume,
-  machineReport,
+  createNodeEvaluator,
+  createPoolEvaluator,
+  vmReport,
   volumeReport,
   type WhyNot,
   whyNot,
 } from './explain/index.ts'
-import type { Choice, Fleet } from './fleet/index.ts'
-import { chooseKeeping } from './keep-guarantees.ts'
-import { compileMachine, compileVolume } from './rules/index.ts'
-import { createTieBreakers } from './tie-breaker.ts'
-import { demandOfMachine, demandOfVolume, type FleetView, fleetView } from './view/index.ts'
+import type { Fleet, PlacementChoice } from './fleet/index.ts'
+import { chooseWithinGuarantees } from './keep-guarantees.ts'
+import { compileVm, compileVolume } from './rules/index.ts'
+import { createTiebreakerChooser } from './tie-breaker.ts'
+import { demandOfVm, demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 
 /** How much is explained. */
 export interface ExplainOptions {
@@ -40,9 +40,7 @@ export interface Explanation {
 /** A volume that exists, or what one would demand. */
 export type VolumeSubject = { readonly volume: Volume } | { readonly demand: VolumeDemand }
 /** A VM that exists, or what one would demand. */
-export type MachineSubject =
-  | { readonly machine: VirtualMachine }
-  | { readonly demand: VirtualMachineDemand }
+export type VmSubject = { readonly vm: VirtualMachine } | { readonly demand: VirtualMachineDemand }
 
 /** Name of what does not exist. */
 const SUPPOSED = { name: 'supposed', uid: 'supposed' }
@@ -57,7 +55,7 @@ export function explainVolume(
   { full, whyNotNode }: ExplainOptions,
 ): Explanation {
   const view = fleetView(state)
-  const also = rowsOf(view, whyNotNode, (host) => view.fleet.poolsOf(host))
+  const also = rowsOf(view, whyNotNode, (node) => view.fleet.poolsOf(node))
   const existing = 'volume' in subject ? subject.volume : undefined
   const meta = existing?.meta ?? SUPPOSED
   const demand = 'volume' in subject ? demandOfVolume(subject.volume) : subject.demand
@@ -73,44 +71,45 @@ export function explainVolume(
     const better = (best ?? []).filter((row) => !placed.includes(row))
     const names = better.map((row) => poolName(fleet, row))
     const witness = existing
-      ? standingTieBreaker(existing)
-      : createTieBreakers(view).choose(demand, volume.seed, hostsOf(fleet, placed)).remark
+      ? standingTiebreaker(existing)
+      : createTiebreakerChooser(view).choose(demand, volume.seed, nodesOf(fleet, placed)).remark
     const anew = existing && remarkOf(best !== null, names, rows.length > 0)
     const remark = [placed.length > 0 ? witness : '', anew ?? ''].filter(Boolean).join('; ')
     const options = { explain: true, full }
     const report = volumeReport(view, fleet, volume, placed, options, { also, remark })
     if (whyNotNode === '') return { report }
-    return { report, whyNot: whyNot(judgeVolume(fleet, volume), report, whyNotNode, also) }
+    return { report, whyNot: whyNot(createPoolEvaluator(fleet, volume), report, whyNotNode, also) }
   })
 }
 
 /** The same for a VM; the parts of its report are its new volumes. */
-export function explainMachine(
+export function explainVm(
   state: StateView,
-  subject: MachineSubject,
+  subject: VmSubject,
   { full, whyNotNode }: ExplainOptions,
 ): Explanation {
   const view = fleetView(state)
-  const also = rowsOf(view, whyNotNode, (host) => [host])
-  const existing = 'machine' in subject ? subject.machine : undefined
+  const also = rowsOf(view, whyNotNode, (node) => [node])
+  const existing = 'vm' in subject ? subject.vm : undefined
   const meta = existing?.meta ?? SUPPOSED
-  const demand = 'machine' in subject ? demandOfMachine(subject.machine) : subject.demand
+  const demand = 'vm' in subject ? demandOfVm(subject.vm) : subject.demand
   const { fleet } = view
-  return withoutMachine(fleet, existing?.meta.name, () => {
+  return withoutVm(fleet, existing?.meta.name, () => {
     const names = demand.newVolumes.map((_, index) => `${meta.name}-${index}`)
-    const machine = compileMachine(view, meta, demand, names)
-    const chooser = view.chooser(machine.policy.weights)
-    const { choice: best } = chooseKeeping(view, fleet, chooser, machine)
-    const host = fleet.hostRow(existing?.status.node ?? '')
-    const placed: Choice | null = host < 0 ? best : { host, standby: -1, pools: [], cost: 0 }
-    const better = best && best.host !== host ? [fleet.hosts[best.host]!.name] : []
+    const vm = compileVm(view, meta, demand, names)
+    const chooser = view.chooser(vm.policy.weights)
+    const { choice: best } = chooseWithinGuarantees(view, fleet, chooser, vm)
+    const node = fleet.nodeRow(existing?.status.node ?? '')
+    const placed: PlacementChoice | null =
+      node < 0 ? best : { node, standby: -1, pools: [], cost: 0 }
+    const better = best && best.node !== node ? [fleet.nodes[best.node]!.name] : []
     const remark =
-      existing && (host < 0 ? 'it is not placed yet' : remarkOf(best !== null, better, true))
+      existing && (node < 0 ? 'it is not placed yet' : remarkOf(best !== null, better, true))
     const options = { explain: true, full }
     const extra = { also, remark }
-    const report = machineReport(view, fleet, machine, demand.compute, placed, options, extra)
+    const report = vmReport(view, fleet, vm, demand.compute, placed, options, extra)
     if (whyNotNode === '') return { report }
-    return { report, whyNot: whyNot(judgeMachine(fleet, machine), report, whyNotNode, also) }
+    return { report, whyNot: whyNot(createNodeEvaluator(fleet, vm), report, whyNotNode, also) }
   })
 }
 
@@ -127,19 +126,19 @@ function rowsOf(
   rows: (host: number) => readonly number[],
 ): readonly number[] {
   if (node === '') return []
-  const host = view.fleet.hostRow(node)
+  const host = view.fleet.nodeRow(node)
   if (host < 0) throw new KeelsonError('NOT_FOUND', `node "${node}" does not exist`)
   return rows(host)
 }
 
 /** Describes a volume's current tiebreaker for an explanation. */
-function standingTieBreaker({ status }: Volume): string {
+function standingTiebreaker({ status }: Volume): string {
   const witness = status.replicas.find(({ role }) => role === 'TieBreaker')
   return witness ? `tie-breaker on ${witness.node}` : ''
 }
 
-function hostsOf({ poolHost }: Fleet, rows: readonly number[]): number[] {
-  return rows.map((row) => poolHost[row]!)
+function nodesOf({ poolNode }: Fleet, rows: readonly number[]): number[] {
+  return rows.map((row) => poolNode[row]!)
 }
 
 function poolRowsOf(view: FleetView, { status }: Volume): number[] {
@@ -149,20 +148,20 @@ function poolRowsOf(view: FleetView, { status }: Volume): number[] {
   })
 }
 
-function poolName({ hosts, pools }: Fleet, row: number): string {
-  const { host, name } = pools[row]!
-  return `${hosts[host]!.name}/${name}`
+function poolName({ nodes, pools }: Fleet, row: number): string {
+  const { node, name } = pools[row]!
+  return `${nodes[node]!.name}/${name}`
 }
 
 /** Runs a function on the fleet with a VM removed, and always restores the VM. */
-function withoutMachine<T>(fleet: Fleet, name: string | undefined, run: () => T): T {
-  const placed = name === undefined ? undefined : fleet.machines.get(name)
+function withoutVm<T>(fleet: Fleet, name: string | undefined, run: () => T): T {
+  const placed = name === undefined ? undefined : fleet.vms.get(name)
   if (!placed) return run()
-  fleet.removeMachine(placed.name)
+  fleet.removeVm(placed.name)
   try {
     return run()
   } finally {
-    fleet.putMachine(placed)
+    fleet.putVm(placed)
   }
 }
 

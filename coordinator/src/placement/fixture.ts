@@ -22,18 +22,18 @@ import { reservationFor } from './view/index.ts'
 export const GIB = 2 ** 30
 
 /** How a test node differs from the default. */
-export interface HostChanges {
+export interface NodeOverrides {
   readonly labels?: Readonly<Record<string, string>>
   readonly spec?: Partial<Node['spec']>
   readonly status?: Partial<Node['status']>
 }
 
 /** A state and short ways to write to it. */
-export interface Scene {
+export interface PlacementFixture {
   readonly state: ClusterState
   write(...writes: readonly Write[]): void
   /** An online node with 16 CPUs and 64 GiB in a rack ("" for none), with one 100 GiB pool "p". */
-  host(name: string, rack: string, changes?: HostChanges): void
+  node(name: string, rack: string, changes?: NodeOverrides): void
   pool(node: string, name: string, sizeGib: number, changes?: Partial<StoragePool['spec']>): void
   facts<N extends SectionName>(node: string, section: N, facts: FactsBySection[N]): void
   storageClass(name: string, spec: Partial<StorageClassSpec>): void
@@ -41,7 +41,7 @@ export interface Scene {
   /** A fully provisioned volume in the pools "p" of these nodes. */
   volume(name: string, sizeGib: number, nodes: readonly string[], rules?: VolumeRules): void
   /** A VM running on the node. */
-  machine(name: string, node: string, compute?: Partial<ComputeDemand>, rules?: Rules): void
+  vm(name: string, node: string, compute?: Partial<ComputeDemand>, rules?: Rules): void
 }
 
 type Rules = Partial<PlacementRules>
@@ -67,7 +67,7 @@ export function computeOf(changes: Partial<ComputeDemand> = {}): ComputeDemand {
 }
 
 /** A VM without volumes unless changed. */
-export function machineDemand(
+export function vmDemand(
   changes: Partial<Omit<VirtualMachineDemand, 'compute' | 'rules'>> & {
     readonly compute?: Partial<ComputeDemand>
     readonly rules?: Rules
@@ -106,13 +106,13 @@ export function volumeDemand(
 }
 
 /** Starts with an empty state. */
-export function createScene(): Scene {
+export function createPlacementFixture(): PlacementFixture {
   const state = createClusterState()
   const write = (...writes: readonly Write[]) => state.apply(writes, state.revision + 1)
-  const scene: Scene = {
+  const scene: PlacementFixture = {
     state,
     write,
-    host(name, rack, changes = {}) {
+    node(name, rack, changes = {}) {
       write({ kind: 'node', id: name, value: nodeOf(name, rack, changes) })
       scene.pool(name, 'p', 100)
     },
@@ -158,8 +158,8 @@ export function createScene(): Scene {
     volume(name, sizeGib, nodes, rules = {}) {
       write({ kind: 'volume', id: name, value: volumeOf(name, sizeGib, nodes, rules) })
     },
-    machine(name, node, compute = {}, rules = {}) {
-      write({ kind: 'virtualMachine', id: name, value: machineOf(name, node, compute, rules) })
+    vm(name, node, compute = {}, rules = {}) {
+      write({ kind: 'virtualMachine', id: name, value: vmOf(name, node, compute, rules) })
     },
   }
   return scene
@@ -170,7 +170,7 @@ function metaOf(name: string, labels: Readonly<Record<string, string>> = {}) {
   return { name, uid: `uid of ${name}`, labels, ...rest }
 }
 
-function nodeOf(name: string, rack: string, { labels, spec, status }: HostChanges): Node {
+function nodeOf(name: string, rack: string, { labels, spec, status }: NodeOverrides): Node {
   return {
     meta: metaOf(name, { ...(rack !== '' && { [RACK_LABEL]: rack }), ...labels }),
     spec: { schedulable: true, profile: '', ...spec },
@@ -251,7 +251,7 @@ function volumeOf(
   }
 }
 
-function machineOf(
+function vmOf(
   name: string,
   node: string,
   compute: Partial<ComputeDemand>,

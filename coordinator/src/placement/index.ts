@@ -6,62 +6,67 @@ export * from './balance/index.ts'
 export * from './contract.ts'
 export * from './explain/index.ts'
 export * from './explanation.ts'
-export { assignStandbys, type Breach, verifyLoss, wouldBreak } from './guarantee/index.ts'
+export {
+  assignStandbys,
+  breachesOfChoice,
+  type GuaranteeBreach,
+  verifyLoss,
+} from './guarantee/index.ts'
 export { type BrokenRule, brokenVolumeRules } from './judge-volume.ts'
 export {
   findVolumePlaces,
-  type MachineWanted,
-  placeMachine,
-  placeMachines,
+  placeVm,
+  placeVms,
   placeVolume,
+  type VmToPlace,
 } from './place.ts'
-export { brokenRules, checkRules, placeMachineAgain, placeMachineOn } from './place-again.ts'
+export { brokenRules, checkRules, rescheduleVm, rescheduleVmOn } from './place-again.ts'
 export * from './policy/index.ts'
 export {
-  type CompiledMachine,
+  type AffinitySubject,
+  type CompiledVm,
   type CompiledVolume,
-  type CpuKnowledge,
   commonModel,
-  compileMachine,
+  compileVm,
   compileVolume,
   cpuOf,
   EMULATION_LABEL,
   idOf,
   modelObstacle,
-  type PlacedThing,
-  reachingHosts,
-  SHARED,
+  type NodeCpuInfo,
+  type PlacedAffinitySubject,
+  reachingNodes,
+  SHARED_SWITCH,
   SWITCH_LABEL,
   sharedVolumeCheck,
   sharesVolume,
-  standingMachineRules,
-  type Thing,
+  staticVmRules,
   whyMtuTooLarge,
   whyUnreachable,
 } from './rules/index.ts'
 export * from './standbys.ts'
-export { betterTieBreaker, placeTieBreaker } from './tie-breaker.ts'
+export { betterTiebreaker, placeTiebreaker } from './tie-breaker.ts'
 export {
   bridgeNamed,
   bridgeTo,
+  catchUpFleetView,
   createFleetView,
-  demandOfMachine,
+  demandOfVm,
   demandOfVolume,
   type FleetView,
   fleetView,
-  followState,
   NETWORK_LABEL_PREFIX,
   networkReservations,
   prepareView,
-  promisableBytes,
+  provisionableBytes,
   reservationFor,
 } from './view/index.ts'
 export * from './warnings.ts'
 export {
-  type CapacityQuestion,
+  type CapacityQuery,
   checkGuarantee,
+  clusterModelOf,
   createFlavorCounter,
   placedRules,
-  playSteps,
-  worldOfView,
+  simulateSteps,
 } from './whatif/index.ts'

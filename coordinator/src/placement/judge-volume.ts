@@ -46,9 +46,9 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
       const why = row < 0 ? undefined : rules.flatMap(({ check }) => check(row) ?? [])[0]
       return why === undefined ? [] : [{ why: `its replica on ${node}: ${why}`, nodes: [node] }]
     })
-    const hosts = copies.map(({ node }) => node)
+    const nodes = copies.map(({ node }) => node)
     const spread = withClass(view, demand).replicaRules
-    return [...misplaced, ...spread.flatMap((rule) => brokenSpread(view, rule, hosts) ?? [])]
+    return [...misplaced, ...spread.flatMap((rule) => brokenSpread(view, rule, nodes) ?? [])]
   } catch (error) {
     if (error instanceof KeelsonError) return [{ why: error.message, nodes: [] }]
     throw error
@@ -66,7 +66,7 @@ function brokenSpread(
   const { domains } = domainRule(view, rule, true)
   const inside = new Map<number, string[]>()
   for (const node of nodes) {
-    const domain = domains[view.fleet.hostRow(node)] ?? -1
+    const domain = domains[view.fleet.nodeRow(node)] ?? -1
     inside.set(domain, [...(inside.get(domain) ?? []), node])
   }
   const short = shortLabel(failureDomain)

@@ -1,22 +1,22 @@
 import type { GuaranteeMode } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { createScene, machineDemand, type Scene, volumeDemand } from './fixture.ts'
-import { placeMachine, placeVolume } from './place.ts'
-import { placeMachineOn } from './place-again.ts'
+import { createPlacementFixture, type PlacementFixture, vmDemand, volumeDemand } from './fixture.ts'
+import { placeVm, placeVolume } from './place.ts'
+import { rescheduleVmOn } from './place-again.ts'
 import { planStandbys } from './standbys.ts'
 
 const RACK = 'topology.kubernetes.io/rack'
 const FEED = 'power/feed'
 
 /** Hosts in racks a, b, c; the feeds cut across them. */
-function createCluster(hosts: readonly (readonly [name: string, rack: string, feed: string])[]) {
-  const scene = createScene()
-  for (const [name, rack, feed] of hosts)
-    scene.host(name, rack, { labels: { [RACK]: rack, [FEED]: feed } })
+function createCluster(nodes: readonly (readonly [name: string, rack: string, feed: string])[]) {
+  const scene = createPlacementFixture()
+  for (const [name, rack, feed] of nodes)
+    scene.node(name, rack, { labels: { [RACK]: rack, [FEED]: feed } })
   return scene
 }
 
-function guarantee(scene: Scene, labels: Readonly<Record<string, GuaranteeMode>>): void {
+function guarantee(scene: PlacementFixture, labels: Readonly<Record<string, GuaranteeMode>>): void {
   const guarantees = Object.entries(labels).map(([failureDomain, mode]) => ({
     failureDomain,
     losses: 1,
@@ -41,21 +41,21 @@ describe('guarantees about labels that cut across each other', () => {
     guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce', '': 'Enforce' })
     const opposite: Record<string, string> = { n1: 'n4', n2: 'n3', n3: 'n2', n4: 'n1' }
     for (const { meta } of scene.state.nodes.values()) {
-      const demand = machineDemand({ rules: { nodes: [meta.name, opposite[meta.name]!] } })
-      const { node, standbyNode } = placeMachine(scene.state, SUBJECT, demand, [], BRIEF)
+      const demand = vmDemand({ rules: { nodes: [meta.name, opposite[meta.name]!] } })
+      const { node, standbyNode } = placeVm(scene.state, SUBJECT, demand, [], BRIEF)
       expect(standbyNode).toBe(opposite[node])
-      const on = placeMachineOn(scene.state, SUBJECT, machineDemand(), meta.name, BRIEF)
+      const on = rescheduleVmOn(scene.state, SUBJECT, vmDemand(), meta.name, BRIEF)
       expect(on.standbyNode).toBe(opposite[meta.name])
     }
-    scene.machine('old', 'n1')
-    expect(planStandbys(scene.state)).toEqual([{ machine: 'old', standbyNode: 'n4' }])
+    scene.vm('old', 'n1')
+    expect(planStandbys(scene.state)).toEqual([{ vm: 'old', standbyNode: 'n4' }])
   })
 
   it('refuse, with the reason, where no host is outside all of them', () => {
     const scene = createCluster(four.slice(0, 3))
     guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce' })
-    const demand = machineDemand({ rules: { nodes: ['n1', 'n3'] } })
-    const { node, report } = placeMachine(scene.state, SUBJECT, demand, [], BRIEF)
+    const demand = vmDemand({ rules: { nodes: ['n1', 'n3'] } })
+    const { node, report } = placeVm(scene.state, SUBJECT, demand, [], BRIEF)
     expect(node).toBe('')
     expect(report.summary).toMatch(
       /a guarantee forbids n\d: its failover node n\d would be lost together with rack=a$/,
@@ -69,7 +69,7 @@ describe('a guarantee about replicas', () => {
     ['n2', 'a', '1'],
     ['n3', 'b', '1'],
   ] as const
-  const place = (scene: Scene, replicas: number, nodes: readonly string[] = []) =>
+  const place = (scene: PlacementFixture, replicas: number, nodes: readonly string[] = []) =>
     placeVolume(scene.state, SUBJECT, volumeDemand({ replicas, rules: { nodes } }), BRIEF)
 
   const cases: [mode: GuaranteeMode, replicas: number, nodes: string[], placed: boolean][] = [
@@ -91,7 +91,7 @@ describe('a guarantee about replicas', () => {
 
   it('wants a label of hosts of which nobody knows the domain', () => {
     const scene = createCluster(three.slice(0, 2))
-    scene.host('n4', '')
+    scene.node('n4', '')
     guarantee(scene, { [RACK]: 'Enforce' })
     const { report } = place(scene, 2)
     expect(report.placeable).toBe(false)

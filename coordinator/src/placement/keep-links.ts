@@ -2,24 +2,24 @@
 import { formatBitRate, inOneUnit } from '@keelson/shared/bit-rate'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type NetworkReservation, sameData } from '@keelson/shared/model'
-import { remaining, remainingAsStandby } from './choose/index.ts'
-import type { Amount, PlacedMachine } from './fleet/index.ts'
+import { remainingAsStandby, remainingCapacity } from './choose/index.ts'
+import type { Amount, PlacedVm } from './fleet/index.ts'
 import { linkRule } from './rules/index.ts'
 import { type FleetView, linkAmounts, migrationName, networkReservations } from './view/index.ts'
 
 /** The VM's links on a node whose reservations exceed their current speed. */
-export function tightLinks(
+export function oversubscribedLinks(
   { fleet, links, state }: FleetView,
   parts: readonly NetworkReservation[],
-  host: number,
+  node: number,
 ): string[] {
   return linkAmounts(state, fleet, links, parts).flatMap(({ column }) => {
     const { capacity, name, used } = fleet.columns[column]!
-    if (used[host]! <= capacity[host]!) return []
-    const link = `link ${fleet.hosts[host]!.links?.[name]} of ${fleet.hosts[host]!.name}`
-    if (capacity[host] === 0)
-      return `${link} is down, but ${formatBitRate(used[host]!)} are reserved`
-    const { numbers, unit } = inOneUnit(used[host]!, capacity[host]!)
+    if (used[node]! <= capacity[node]!) return []
+    const link = `link ${fleet.nodes[node]!.links?.[name]} of ${fleet.nodes[node]!.name}`
+    if (capacity[node] === 0)
+      return `${link} is down, but ${formatBitRate(used[node]!)} are reserved`
+    const { numbers, unit } = inOneUnit(used[node]!, capacity[node]!)
     return `${link} has a capacity of ${numbers[1]} ${unit}, but ${numbers[0]} are reserved`
   })
 }
@@ -28,27 +28,27 @@ export function tightLinks(
  * Checks that the bandwidth fits on the VM's node, migration target and failover node. Existing
  * reservations are kept. Raises RESOURCE_EXHAUSTED with the remainder, or names an unknown link.
  */
-export function checkLinksWhereItIs(
+export function checkBandwidthInPlace(
   view: FleetView,
-  machine: string,
+  vm: string,
   parts: readonly NetworkReservation[],
 ): void {
   const { fleet, links, state } = view
-  const before = networkReservations(state.virtualMachines.get(machine)?.spec.interfaces ?? [])
+  const before = networkReservations(state.virtualMachines.get(vm)?.spec.interfaces ?? [])
   if (parts.length === 0 || sameData(parts, before)) return
   const wanted = linkAmounts(state, fleet, links, parts)
-  const placed = fleet.machines.get(machine)
-  const coming = fleet.machines.get(migrationName(machine))
+  const placed = fleet.vms.get(vm)
+  const coming = fleet.vms.get(migrationName(vm))
   for (const one of [placed, coming]) {
     if (!one) continue
     for (const part of parts) {
-      const problem = linkRule(view, part).check(one.host)
+      const problem = linkRule(view, part).check(one.node)
       if (problem !== null) refuse(problem)
     }
-    checkLinks(view, one, one.host, wanted, (column) => remaining(fleet, one.host, column))
+    checkLinks(view, one, one.node, wanted, (column) => remainingCapacity(fleet, one.node, column))
   }
   if (!placed || placed.standby < 0) return
-  const domain = fleet.lossDomains[placed.host]!
+  const domain = fleet.lossDomains[placed.node]!
   checkLinks(view, placed, placed.standby, wanted, (column) =>
     fleet.columns[column]!.standby
       ? remainingAsStandby(fleet, placed.standby, domain, column)
@@ -58,8 +58,8 @@ export function checkLinksWhereItIs(
 
 function checkLinks(
   { fleet }: FleetView,
-  { amounts }: PlacedMachine,
-  host: number,
+  { amounts }: PlacedVm,
+  node: number,
   wanted: readonly Amount[],
   left: (column: number) => number,
 ): void {
@@ -67,9 +67,9 @@ function checkLinks(
     const has = amounts.find((one) => one.column === column)?.amount ?? 0
     const free = Math.max(0, left(column) + has)
     if (amount <= has || amount <= free) continue
-    const { links, name } = fleet.hosts[host]!
+    const { links, name } = fleet.nodes[node]!
     const { capacity, name: row } = fleet.columns[column]!
-    const { numbers, unit } = inOneUnit(free, capacity[host]!, amount)
+    const { numbers, unit } = inOneUnit(free, capacity[node]!, amount)
     const [most, all, asked] = numbers
     refuse(
       `not enough bandwidth on link ${links?.[row]} of node ${name}: ${most} of ${all} ${unit} available, ${asked} ${asked === 1 ? 'is' : 'are'} requested`,

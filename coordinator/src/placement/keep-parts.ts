@@ -3,9 +3,14 @@
  * express these rules, and each choice is checked instead.
  */
 import type { Chooser } from './choose/index.ts'
-import type { Choice, Fleet } from './fleet/index.ts'
-import { chooseKeeping, type KeepingChoice } from './keep-guarantees.ts'
-import { type CompiledMachine, idOf, neighbourRules, type PlacedThing } from './rules/index.ts'
+import type { Fleet, PlacementChoice } from './fleet/index.ts'
+import { chooseWithinGuarantees, type GuaranteedChoice } from './keep-guarantees.ts'
+import {
+  type CompiledVm,
+  compileAffinityRules,
+  idOf,
+  type PlacedAffinitySubject,
+} from './rules/index.ts'
 import type { FleetView } from './view/index.ts'
 
 /** Maximum nodes tried for one VM. */
@@ -15,23 +20,23 @@ const MOST_TRIES = 8
  * The best placement that satisfies the rules between the VM and its volumes; see
  * `chooseWithinGuarantees`.
  */
-export function chooseParts(
+export function chooseWithMutualAffinity(
   view: FleetView,
   fleet: Fleet,
   chooser: Chooser,
-  machine: CompiledMachine,
-  partsOf: (choice: Choice) => readonly PlacedThing[],
-): KeepingChoice {
-  let { request } = machine
+  vm: CompiledVm,
+  partsOf: (choice: PlacementChoice) => readonly PlacedAffinitySubject[],
+): GuaranteedChoice {
+  let { request } = vm
   let refusal: string | undefined
   for (let turn = 0; turn < MOST_TRIES; turn++) {
-    const kept = chooseKeeping(view, fleet, chooser, { ...machine, request })
-    const broken = kept.choice && brokenBetween(view, machine, partsOf(kept.choice))
+    const kept = chooseWithinGuarantees(view, fleet, chooser, { ...vm, request })
+    const broken = kept.choice && brokenBetween(view, vm, partsOf(kept.choice))
     if (!kept.choice || !broken) return refusal === undefined ? kept : { choice: null, refusal }
     refusal ??= broken
-    const hosts = request.hosts?.slice() ?? new Uint8Array(fleet.hostCount).fill(1)
-    hosts[kept.choice.host] = 0
-    request = { ...request, hosts }
+    const nodes = request.nodes?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
+    nodes[kept.choice.node] = 0
+    request = { ...request, nodes }
   }
   return { choice: null, refusal: refusal! }
 }
@@ -39,19 +44,19 @@ export function chooseParts(
 /** The first rule between parts that a choice breaks, in a sentence. */
 function brokenBetween(
   view: FleetView,
-  { policy }: CompiledMachine,
-  parts: readonly PlacedThing[],
+  { policy }: CompiledVm,
+  parts: readonly PlacedAffinitySubject[],
 ): string | undefined {
   const bound = parts.some(({ rules }) => rules.affinities.length + rules.groups.length > 0)
   if (parts.length < 2 || !bound) return undefined
   const shared = policy.missingLabelAction === 'Warn'
   for (const part of parts) {
     const others = parts.filter((other) => other !== part)
-    for (const { check } of neighbourRules(view, part, shared, others).rules)
-      for (const host of part.hosts) {
-        const reason = check(host)
+    for (const { check } of compileAffinityRules(view, part, shared, others).rules)
+      for (const node of part.nodes) {
+        const reason = check(node)
         if (reason !== null)
-          return `${idOf(part)} would be on ${view.fleet.hosts[host]!.name}: ${reason}`
+          return `${idOf(part)} would be on ${view.fleet.nodes[node]!.name}: ${reason}`
       }
   }
   return undefined

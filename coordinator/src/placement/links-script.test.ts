@@ -18,9 +18,9 @@ import {
   createWorld,
   type Fields,
   helloOf,
-  machineSpec,
   showDecision,
   showRefusal,
+  vmSpec,
   type World,
 } from '../testing/index.ts'
 
@@ -28,7 +28,7 @@ const TESTDATA = fileURLToPath(new URL('./testdata', import.meta.url))
 
 function specOf(gbits: string | undefined): VirtualMachineSpec {
   const lan = { name: 'eth0', network: 'lan', macAddress: '', ipAddresses: [] }
-  return machineSpec({ interfaces: [{ ...lan, reservedBitsPerSecond: Number(gbits) * 1e9 }] })
+  return vmSpec({ interfaces: [{ ...lan, reservedBitsPerSecond: Number(gbits) * 1e9 }] })
 }
 
 function submit<T extends Command['type']>(
@@ -49,7 +49,7 @@ const creation = (name: string, gbits?: string) => ({
 })
 
 const VERBS: Readonly<Record<string, (world: World, words: readonly string[]) => string>> = {
-  host(world, [name = '', ...ports]) {
+  node(world, [name = '', ...ports]) {
     if (!world.state.nodes.has(name)) join(world, name)
     const links = ports.map((text): NetworkLink => {
       const [port = '', gbits] = text.split('=')

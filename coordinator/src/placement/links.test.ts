@@ -8,18 +8,24 @@ import type {
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { RecordTypes } from '../state/index.ts'
-import { runs } from '../testing/index.ts'
-import { computeOf, createScene, type HostChanges, machineDemand, type Scene } from './fixture.ts'
+import { walkRunOptions } from '../testing/index.ts'
+import {
+  computeOf,
+  createPlacementFixture,
+  type NodeOverrides,
+  type PlacementFixture,
+  vmDemand,
+} from './fixture.ts'
 import {
   brokenRules,
   checkRules,
   createFlavorCounter,
   createFleetView,
   fleetView,
-  placeMachine,
-  placeMachineAgain,
-  placeMachines,
+  placeVm,
+  placeVms,
   planMoves,
+  rescheduleVm,
 } from './index.ts'
 
 const GBIT = 1e9
@@ -58,13 +64,22 @@ const BONDED = (mode: string, second: Partial<NetworkLink> = {}) => [
   port('eth1', 25_000, second),
 ]
 
-function wire(scene: Scene, name: string, links: readonly NetworkLink[], changes?: HostChanges) {
+function wire(
+  scene: PlacementFixture,
+  name: string,
+  links: readonly NetworkLink[],
+  changes?: NodeOverrides,
+) {
   const status = { capabilities: ['drbd', 'kvm', 'network'], ...changes?.status }
-  scene.host(name, '', { ...changes, status })
+  scene.node(name, '', { ...changes, status })
   scene.facts(name, 'nics', { links })
 }
 
-function network(scene: Scene, name: string, spec: Partial<RecordTypes['network']['spec']>) {
+function network(
+  scene: PlacementFixture,
+  name: string,
+  spec: Partial<RecordTypes['network']['spec']>,
+) {
   const all = {
     kind: 'VLAN',
     segmentId: 7,
@@ -78,7 +93,7 @@ function network(scene: Scene, name: string, spec: Partial<RecordTypes['network'
 }
 
 const demandOf = (...parts: readonly [network: string, gbits: number][]) =>
-  machineDemand({
+  vmDemand({
     networks: [...new Set(parts.map(([name]) => name))],
     networkReservations: parts.map(([name, gbits]) => ({
       network: name,
@@ -86,24 +101,24 @@ const demandOf = (...parts: readonly [network: string, gbits: number][]) =>
     })),
   })
 
-const place = ({ state }: Scene, name: string, demand: ReturnType<typeof demandOf>) =>
-  placeMachine(state, { name, uid: name }, demand, [], BRIEF)
+const place = ({ state }: PlacementFixture, name: string, demand: ReturnType<typeof demandOf>) =>
+  placeVm(state, { name, uid: name }, demand, [], BRIEF)
 
-const reasonOf = (scene: Scene, demand: ReturnType<typeof demandOf>) => {
+const reasonOf = (scene: PlacementFixture, demand: ReturnType<typeof demandOf>) => {
   const { node, report } = place(scene, 'new', demand)
   return node === '' ? report.nodes.map(({ reason }) => reason).join('; ') : `on ${node}`
 }
 
 /** Puts a machine on a host, whether it fits or not. */
 function stand(
-  scene: Scene,
+  scene: PlacementFixture,
   name: string,
   node: string,
   parts: readonly (readonly [network: string, gbits: number])[],
   status: { readonly targetNode?: string; readonly standbyNode?: string } = {},
 ): void {
-  scene.machine(name, node)
-  const machine = scene.state.virtualMachines.get(name)!
+  scene.vm(name, node)
+  const vm = scene.state.virtualMachines.get(name)!
   const interfaces = parts.map(
     ([to, gbits], index): VirtualMachineInterface => ({
       name: `eth${index}`,
@@ -114,9 +129,9 @@ function stand(
     }),
   )
   const value = {
-    ...machine,
-    spec: { ...machine.spec, interfaces },
-    status: { ...machine.status, ...status },
+    ...vm,
+    spec: { ...vm.spec, interfaces },
+    status: { ...vm.status, ...status },
   }
   scene.write({ kind: 'virtualMachine', id: name, value })
 }
@@ -172,11 +187,11 @@ describe('the links of a host', () => {
     ['a link without signal', [bridge('lan', 'eth0'), port('eth0', undefined, DOWN)], 1, 'is down'],
   ]
   it.each(cases)('%s', (_what, links, asked, said) => {
-    const scene = createScene()
+    const scene = createPlacementFixture()
     wire(scene, 'n1', links)
     expect(reasonOf(scene, demandOf(['lan', asked]))).toContain(said)
     expect(reasonOf(scene, demandOf(['lan', 0]))).toBe('on n1')
-    expect(place(scene, 'plain', machineDemand({ networks: ['lan'] })).node).toBe('n1')
+    expect(place(scene, 'plain', vmDemand({ networks: ['lan'] })).node).toBe('n1')
   })
 
   const mapping: BridgeMapping = { nodeSelector: '', bridge: 'lan' }
@@ -185,7 +200,7 @@ describe('the links of a host', () => {
     ['of a VLAN by its mappings', { physicalNetwork: 'x', bridgeMappings: [mapping] }],
     ['of tunnels, if it is the only one', { kind: 'Geneve' as const }],
   ])('are found: that %s', (_what, spec) => {
-    const scene = createScene()
+    const scene = createPlacementFixture()
     wire(scene, 'n1', BONDED('802.3ad'))
     network(scene, 'shop', spec)
     stand(scene, 'old', 'n1', [['lan', 45]])
@@ -196,7 +211,7 @@ describe('the links of a host', () => {
   })
 
   it('are those that a bridge of ours is to have, as its bonds use them', () => {
-    const scene = createScene()
+    const scene = createPlacementFixture()
     wire(scene, 'n1', [port('eth0', 10_000), port('eth1', 10_000)])
     const keep = (mode: BondMode) => {
       const bonds = [{ name: 'up', links: ['eth0', 'eth1'], mode, lacp: 'Active' }]
@@ -208,7 +223,7 @@ describe('the links of a host', () => {
     network(scene, 'lan', { physicalNetwork: 'x', bridgeMappings: [mapping] })
     const ask = () => {
       const parts = [{ network: 'lan', bitsPerSecond: 15 * GBIT }]
-      return reasonOf(scene, machineDemand({ networkReservations: parts }))
+      return reasonOf(scene, vmDemand({ networkReservations: parts }))
     }
     expect(ask()).toContain('link of n1 for network "lan" is not known')
     keep('BalanceTcp')
@@ -218,10 +233,10 @@ describe('the links of a host', () => {
   })
 
   it('have no more columns than there are common bridges, and the others take nobody', () => {
-    const scene = createScene()
-    for (let host = 0; host < 80; host++) {
-      const own = bridge(`br-${host + 10}`, 'eth0')
-      wire(scene, `n${host + 10}`, [bridge('lan', 'eth0'), own, port('eth0', 10_000)])
+    const scene = createPlacementFixture()
+    for (let node = 0; node < 80; node++) {
+      const own = bridge(`br-${node + 10}`, 'eth0')
+      wire(scene, `n${node + 10}`, [bridge('lan', 'eth0'), own, port('eth0', 10_000)])
     }
     const { columns } = fleetView(scene.state).fleet
     expect(columns.length).toBeLessThan(70)
@@ -231,7 +246,7 @@ describe('the links of a host', () => {
   })
 
   it('of tunnels are those with the address that other hosts know', () => {
-    const scene = createScene()
+    const scene = createPlacementFixture()
     const slow = { ...port('eth0', 1_000), ipAddresses: ['10.0.0.1'] }
     const fast = { ...port('eth1', 10_000), ipAddresses: ['10.0.1.1', 'fd00::1'] }
     network(scene, 'shop', { kind: 'Geneve' })
@@ -242,7 +257,7 @@ describe('the links of a host', () => {
   })
 
   it('are named by a label where tunnels could use several', () => {
-    const scene = createScene()
+    const scene = createPlacementFixture()
     const links = [port('eth0', 1_000), port('eth1', 10_000)]
     network(scene, 'shop', { kind: 'Geneve' })
     wire(scene, 'n1', links)
@@ -256,8 +271,8 @@ describe('the links of a host', () => {
 
 describe('parts of links', () => {
   /** n1 has both networks on one link, n2 each on its own. */
-  function two(): Scene {
-    const scene = createScene()
+  function two(): PlacementFixture {
+    const scene = createPlacementFixture()
     const own = [port('eth0', 10_000), port('eth1', 10_000)]
     const shared = [vlan('eth0.1', 'eth0'), vlan('eth0.2', 'eth0')]
     wire(scene, 'n1', [bridge('lan', 'eth0.1'), bridge('san', 'eth0.2'), ...shared, own[0]!])
@@ -278,7 +293,7 @@ describe('parts of links', () => {
   it('are given once within a batch', () => {
     const scene = two()
     const names = ['a', 'b', 'c', 'd']
-    const placed = placeMachines(
+    const placed = placeVms(
       scene.state,
       names.map((name) => ({
         subject: { name, uid: name },
@@ -304,7 +319,7 @@ describe('parts of links', () => {
     ] as const)
       stand(scene, name, node, [['lan', 8]])
     const again = (gbits: number) =>
-      placeMachineAgain(scene.state, { name: 'a', uid: 'a' }, demandOf(['lan', gbits]), BRIEF).node
+      rescheduleVm(scene.state, { name: 'a', uid: 'a' }, demandOf(['lan', gbits]), BRIEF).node
     expect([again(10), again(11)]).toEqual(['n1', ''])
   })
 
@@ -324,7 +339,7 @@ describe('parts of links', () => {
     const scene = two()
     stand(scene, 'a', 'n1', [['lan', 6]])
     stand(scene, 'b', 'n2', [['lan', 1]])
-    const demand = machineDemand({ ...demandOf(['lan', 6]), rules: { nodes: ['n1'] } })
+    const demand = vmDemand({ ...demandOf(['lan', 6]), rules: { nodes: ['n1'] } })
     const { report } = place(scene, 'new', demand)
     const out = { node: 'n1', rejectedBy: 'link' }
     expect(report.nodes).toContainEqual(expect.objectContaining(out))
@@ -342,7 +357,7 @@ describe('parts of links', () => {
   })
 
   it('go along when moves make hosts more equal, and only where there is some left', () => {
-    const scene = createScene()
+    const scene = createPlacementFixture()
     wire(scene, 'n1', BONDED('802.3ad'))
     wire(scene, 'n2', [bridge('lan', 'eth0'), port('eth0', 10_000)])
     for (let index = 0; index < 10; index++) stand(scene, `m${index}`, 'n1', [['lan', 4]])
@@ -366,7 +381,7 @@ describe('parts of links', () => {
   })
 
   it('are told where a link carries less than was promised', () => {
-    const scene = createScene()
+    const scene = createPlacementFixture()
     wire(scene, 'n1', BONDED('802.3ad'))
     stand(scene, 'a', 'n1', [['lan', 20]])
     stand(scene, 'b', 'n1', [['lan', 20]])
@@ -375,7 +390,7 @@ describe('parts of links', () => {
     scene.facts('n1', 'nics', { links: BONDED('802.3ad', DOWN) })
     expect(broken()).toEqual(['link bond0 of n1 has a capacity of 25 Gbit/s, but 40 are reserved'])
     expect(place(scene, 'c', demandOf(['lan', 1])).node).toBe('')
-    expect(place(scene, 'c', machineDemand({ networks: ['lan'] })).node).toBe('n1')
+    expect(place(scene, 'c', vmDemand({ networks: ['lan'] })).node).toBe('n1')
   })
 })
 
@@ -387,11 +402,11 @@ describe('no link is promised twice', () => {
     ways: fc.tuple(fc.integer({ min: 0, max: 1 }), fc.integer({ min: 0, max: 1 })),
   })
   const part = fc.tuple(fc.constantFrom(...NETWORKS), fc.integer({ min: 1, max: 6 }))
-  const machine = fc.array(part, { minLength: 1, maxLength: 3 })
-  const batches = fc.array(fc.array(machine, { minLength: 1, maxLength: 4 }), { maxLength: 5 })
+  const vm = fc.array(part, { minLength: 1, maxLength: 3 })
+  const batches = fc.array(fc.array(vm, { minLength: 1, maxLength: 4 }), { maxLength: 5 })
 
   type Wiring = typeof wiring extends fc.Arbitrary<infer T> ? T : never
-  type Parts = typeof machine extends fc.Arbitrary<infer T> ? T : never
+  type Parts = typeof vm extends fc.Arbitrary<infer T> ? T : never
 
   const linksOf = ({ speeds, ways }: Wiring) => [
     ...speeds.map((gbits, index) =>
@@ -404,22 +419,22 @@ describe('no link is promised twice', () => {
   ]
 
   /** What machines take of both links of a host, counted without placement. */
-  const taken = ({ ways }: Wiring, machines: readonly Parts[]) =>
+  const taken = ({ ways }: Wiring, vms: readonly Parts[]) =>
     [0, 1].map((link) =>
-      machines
+      vms
         .flat()
         .filter(([name]) => ways[NETWORKS.indexOf(name)] === link)
         .reduce((sum, [, gbits]) => sum + gbits, 0),
     )
-  const fits = (host: Wiring, machines: readonly Parts[]) =>
-    taken(host, machines).every((gbits, link) => gbits <= host.speeds[link]!)
+  const fits = (node: Wiring, vms: readonly Parts[]) =>
+    taken(node, vms).every((gbits, link) => gbits <= node.speeds[link]!)
 
   it('in batches and one after the other, and what is refused fits nowhere', () => {
     fc.assert(
-      fc.property(fc.array(wiring, { minLength: 1, maxLength: 4 }), batches, (hosts, asked) => {
-        const scene = createScene()
-        for (const [index, host] of hosts.entries()) wire(scene, `n${index}`, linksOf(host))
-        const on: Parts[][] = hosts.map(() => [])
+      fc.property(fc.array(wiring, { minLength: 1, maxLength: 4 }), batches, (nodes, asked) => {
+        const scene = createPlacementFixture()
+        for (const [index, node] of nodes.entries()) wire(scene, `n${index}`, linksOf(node))
+        const on: Parts[][] = nodes.map(() => [])
         for (const [round, batch] of asked.entries()) {
           const wanted = batch.map((parts, index) => ({
             subject: { name: `m${round}-${index}`, uid: `m${round}-${index}` },
@@ -428,23 +443,23 @@ describe('no link is promised twice', () => {
           }))
           const placed =
             batch.length > 1
-              ? placeMachines(scene.state, wanted)
-              : [placeMachine(scene.state, wanted[0]!.subject, wanted[0]!.demand, [], BRIEF)]
+              ? placeVms(scene.state, wanted)
+              : [placeVm(scene.state, wanted[0]!.subject, wanted[0]!.demand, [], BRIEF)]
           for (const [index, { node }] of placed.entries()) {
             if (node === '') continue
             on[Number(node.slice(1))]!.push(batch[index]!)
             stand(scene, wanted[index]!.subject.name, node, batch[index]!)
           }
-          for (const [index, host] of hosts.entries()) expect(fits(host, on[index]!)).toBe(true)
+          for (const [index, node] of nodes.entries()) expect(fits(node, on[index]!)).toBe(true)
           for (const [index, { node }] of placed.entries())
             if (node === '')
-              for (const [row, host] of hosts.entries())
+              for (const [row, host] of nodes.entries())
                 expect(fits(host, [...on[row]!, batch[index]!])).toBe(false)
           const [kept, anew] = [fleetView(scene.state), createFleetView(scene.state)]
           expect(kept.fleet.columns).toEqual(anew.fleet.columns)
         }
       }),
-      runs(60),
+      walkRunOptions(60),
     )
   })
 })

@@ -3,12 +3,12 @@ import { NO_RULES, RACK_LABEL, type VolumeDemand } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createClusterState, type StateView } from '../state/index.ts'
-import type { Place, VolumePlacement } from './contract.ts'
+import type { PoolLocation, VolumePlacement } from './contract.ts'
 import { placeVolume } from './place.ts'
 
 const GIB = 2 ** 30
 
-interface Host {
+interface TestNode {
   readonly name: string
   /** Empty for a host without the label. */
   readonly rack: string
@@ -25,7 +25,7 @@ const meta = (name: string, labels: Readonly<Record<string, string>> = {}) => ({
   createdAt: 0,
 })
 
-function node({ name, rack }: Host): Node {
+function node({ name, rack }: TestNode): Node {
   return {
     meta: meta(name, rack === '' ? {} : { [RACK_LABEL]: rack }),
     spec: { schedulable: true, profile: '' },
@@ -61,9 +61,9 @@ function pool(host: string, name: string, sizeGib: number): StoragePool {
   }
 }
 
-function stateOf(hosts: readonly Host[]): StateView {
+function stateOf(nodes: readonly TestNode[]): StateView {
   const state = createClusterState()
-  for (const host of hosts) {
+  for (const host of nodes) {
     state.apply([{ kind: 'node', id: host.name, value: node(host) }], 1)
     for (const [index, sizeGib] of host.pools.entries()) {
       const id = `${host.name}/p${index}`
@@ -109,13 +109,14 @@ function place(state: StateView, asked: Asked = {}): VolumePlacement {
   return placeVolume(state, subject, demandOf(asked), { explain: true, full: true })
 }
 
-const where = (places: readonly Place[]) => places.map((one) => `${one.node}/${one.pool}`).sort()
+const where = (places: readonly PoolLocation[]) =>
+  places.map((one) => `${one.node}/${one.pool}`).sort()
 
-const rackOf = (state: StateView, { node: name }: Place) =>
+const rackOf = (state: StateView, { node: name }: PoolLocation) =>
   state.nodes.get(name)?.meta.labels[RACK_LABEL]
 
 /** Hosts written "a1:a a2:a b1:b x": each with a pool of 10 GiB. */
-function hosts(text: string): Host[] {
+function nodes(text: string): TestNode[] {
   return text.split(' ').map((word) => {
     const [name = '', rack = ''] = word.split(':')
     return { name, rack, pools: [10] }
@@ -126,7 +127,7 @@ describe('failure domains', () => {
   const cases: [
     mode: FailureDomainMode,
     replicas: number,
-    hosts: string,
+    nodes: string,
     /** Racks of the chosen hosts in order, "-" for none; empty if it does not fit. */
     racks: string,
   ][] = [
@@ -147,7 +148,7 @@ describe('failure domains', () => {
     ['Same', 1, 'x1', '-'],
   ]
   it.each(cases)('%s, %d replicas over "%s": "%s"', (failureDomainMode, replicas, text, racks) => {
-    const state = stateOf(hosts(text))
+    const state = stateOf(nodes(text))
     const { places, report } = place(state, { failureDomainMode, replicas })
     const found = places.map((one) => rackOf(state, one) ?? '-')
     expect(found.sort().join('')).toBe(racks)
@@ -163,14 +164,16 @@ function* choices<T>(items: readonly T[], count: number): Generator<T[]> {
 }
 
 /** All choices the rules allow, found by trying every one. */
-function allowed(state: StateView, asked: Asked): Place[][] {
+function allowed(state: StateView, asked: Asked): PoolLocation[][] {
   const { failureDomainMode, replicas = 1, sizeBytes = GIB } = asked
-  const fit = state.hosts.candidates().flatMap(({ node: host, pool: { meta: named, status } }) => {
-    const labelled = host?.meta.labels[RACK_LABEL] !== undefined
-    const binding = failureDomainMode !== 'PreferDifferent' && replicas > 1
-    if (status.freeBytes < sizeBytes || (binding && !labelled)) return []
-    return [{ node: host!.meta.name, pool: named.name }]
-  })
+  const fit = state.nodeIndex
+    .candidates()
+    .flatMap(({ node: host, pool: { meta: named, status } }) => {
+      const labelled = host?.meta.labels[RACK_LABEL] !== undefined
+      const binding = failureDomainMode !== 'PreferDifferent' && replicas > 1
+      if (status.freeBytes < sizeBytes || (binding && !labelled)) return []
+      return [{ node: host!.meta.name, pool: named.name }]
+    })
   const distinct = (keys: readonly unknown[]) => new Set(keys).size
   return [...choices(fit, replicas)].filter((chosen) => {
     if (distinct(chosen.map((one) => one.node)) < chosen.length) return false
@@ -181,14 +184,14 @@ function allowed(state: StateView, asked: Asked): Place[][] {
 }
 
 describe('every small cluster', () => {
-  const anyHost = fc.record({
+  const anyNode = fc.record({
     rack: fc.constantFrom('', 'r0', 'r1', 'r2'),
     pools: fc.array(fc.constantFrom(1, 2, 4, 8), { maxLength: 2 }),
   })
   const scenario = fc.record({
-    hosts: fc
-      .array(anyHost, { maxLength: 7 })
-      .map((all) => all.map((host, index): Host => ({ name: `n${index}`, ...host }))),
+    nodes: fc
+      .array(anyNode, { maxLength: 7 })
+      .map((all) => all.map((host, index): TestNode => ({ name: `n${index}`, ...host }))),
     changes: fc.record({
       replicas: fc.integer({ min: 1, max: 4 }),
       sizeBytes: fc.constantFrom(GIB, 2 * GIB, 4 * GIB),
@@ -203,14 +206,14 @@ describe('every small cluster', () => {
   const check = (
     property: (
       placement: VolumePlacement,
-      options: readonly Place[][],
+      options: readonly PoolLocation[][],
       state: StateView,
       asked: Asked,
-      some: readonly Host[],
+      some: readonly TestNode[],
     ) => void,
   ) =>
     fc.assert(
-      fc.property(scenario, ({ hosts: some, changes }) => {
+      fc.property(scenario, ({ nodes: some, changes }) => {
         const state = stateOf(some)
         property(place(state, changes), allowed(state, changes), state, changes, some)
       }),
@@ -229,7 +232,7 @@ describe('every small cluster', () => {
     check(({ places, report }, options, _state, { failureDomainMode }) => {
       if (places.length === 0 || failureDomainMode === 'PreferDifferent') return
       const scores = new Map(report.nodes.map((v) => [`${v.node}/${v.pool}`, v.totalScore]))
-      const total = (choice: readonly Place[]) =>
+      const total = (choice: readonly PoolLocation[]) =>
         where(choice).reduce((sum, id) => sum + scores.get(id)!, 0)
       expect(total(places)).toBeCloseTo(Math.max(...options.map(total)), 5)
     })
@@ -238,7 +241,7 @@ describe('every small cluster', () => {
   it('is spread as far as its racks allow under PreferDifferent', () => {
     check(({ places }, options, state, { failureDomainMode }) => {
       if (places.length < 2 || failureDomainMode !== 'PreferDifferent') return
-      const racks = (choice: readonly Place[]) =>
+      const racks = (choice: readonly PoolLocation[]) =>
         new Set(choice.flatMap((one) => rackOf(state, one) ?? [])).size
       expect(racks(places)).toBe(Math.max(...options.map(racks)))
     })
@@ -252,7 +255,7 @@ describe('every small cluster', () => {
 
   it('gets a report that adds up', () => {
     check(({ places, report }, _options, state) => {
-      const count = state.hosts.candidates().length
+      const count = state.nodeIndex.candidates().length
       const rejected = report.nodes.filter(({ rejectedBy }) => rejectedBy !== '')
       expect(report.nodes.length).toBe(count)
       expect(report.nodes.filter((verdict) => verdict.chosen).length).toBe(places.length)
@@ -281,7 +284,7 @@ describe('preferences', () => {
   })
 
   it('let chance decide between equals, and the seed decide chance', () => {
-    const state = stateOf(hosts('a1 b1 c1'))
+    const state = stateOf(nodes('a1 b1 c1'))
     const counts = new Map<string, number>()
     for (let seed = 0; seed < 300; seed++) {
       const [first = ''] = where(place(state, { seed }).places)
@@ -294,7 +297,7 @@ describe('preferences', () => {
 })
 
 describe('a refusal', () => {
-  const refusals: [name: string, hosts: Host[], changes: Asked, report: object][] = [
+  const refusals: [name: string, nodes: TestNode[], changes: Asked, report: object][] = [
     [
       'without any pool',
       [{ name: 'a1', rack: 'a', pools: [] }],
@@ -321,7 +324,7 @@ describe('a refusal', () => {
     ],
     [
       'for want of hosts says so when every pool fits',
-      hosts('a1:a a2:a'),
+      nodes('a1:a a2:a'),
       { replicas: 3 },
       {
         summary: '3 × 1 GiB cannot be placed: 3 replicas need 3 nodes with pools, there are 2',

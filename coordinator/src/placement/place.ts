@@ -11,28 +11,34 @@ import type {
 import type { StateView } from '../state/index.ts'
 import { placeBatch } from './batch/index.ts'
 import { applyChoice, type Chooser, createChooser } from './choose/index.ts'
-import type { MachinePlacement, Place, PlaceOptions, Subject, VolumePlacement } from './contract.ts'
-import { machineReport, volumeReport } from './explain/index.ts'
-import type { Choice, Fleet } from './fleet/index.ts'
-import type { KeepingChoice } from './keep-guarantees.ts'
-import { chooseParts } from './keep-parts.ts'
+import type {
+  PlacementSubject,
+  PlaceOptions,
+  PoolLocation,
+  VmPlacement,
+  VolumePlacement,
+} from './contract.ts'
+import { vmReport, volumeReport } from './explain/index.ts'
+import type { Fleet, PlacementChoice } from './fleet/index.ts'
+import type { GuaranteedChoice } from './keep-guarantees.ts'
+import { chooseWithMutualAffinity } from './keep-parts.ts'
 import {
   assignCpus,
   assignDevices,
   assignmentsOn,
-  type CompiledMachine,
+  type CompiledVm,
   type CompiledVolume,
-  compileMachine,
+  compileVm,
   compileVolume,
   fitNuma,
-  type PlacedThing,
+  type PlacedAffinitySubject,
 } from './rules/index.ts'
-import { createTieBreakers } from './tie-breaker.ts'
+import { createTiebreakerChooser } from './tie-breaker.ts'
 import { type FleetView, fleetView, reservationFor } from './view/index.ts'
 
 /** A VM to be placed. */
-export interface MachineWanted {
-  readonly subject: Subject
+export interface VmToPlace {
+  readonly subject: PlacementSubject
   readonly demand: VirtualMachineDemand
   /** Names of the volumes to be made with it, in the order of the demand. */
   readonly newVolumes: readonly string[]
@@ -49,7 +55,7 @@ export function placeVolume(...asked: Parameters<typeof findVolumePlaces>): Volu
 /** The same without the report, which scans all pools; `tell` builds it from the same state. */
 export function findVolumePlaces(
   state: StateView,
-  subject: Subject,
+  subject: PlacementSubject,
   demand: VolumeDemand,
   options: PlaceOptions,
 ): Omit<VolumePlacement, 'report'> & { tell(): PlacementReport } {
@@ -64,8 +70,8 @@ export function findVolumePlaces(
       tieBreaker: '',
       tell: () => volumeReport(view, fleet, volume, [], options),
     }
-  const hosts = rows.map((row) => fleet.poolHost[row]!)
-  const { node, remark } = createTieBreakers(view).choose(demand, volume.seed, hosts)
+  const nodes = rows.map((row) => fleet.poolNode[row]!)
+  const { node, remark } = createTiebreakerChooser(view).choose(demand, volume.seed, nodes)
   return {
     places: rows.map((row) => placeOf(fleet, row)),
     tieBreaker: node,
@@ -73,21 +79,21 @@ export function findVolumePlaces(
   }
 }
 
-/** Places a VM with its new volumes, all or nothing. Raises what `compileMachine` raises. */
-export function placeMachine(
+/** Places a VM with its new volumes, all or nothing. Raises what `compileVm` raises. */
+export function placeVm(
   state: StateView,
-  subject: Subject,
+  subject: PlacementSubject,
   demand: VirtualMachineDemand,
   newVolumes: readonly string[],
   options: PlaceOptions,
-): MachinePlacement {
+): VmPlacement {
   const view = fleetView(state)
-  const machine = compileMachine(view, subject, demand, newVolumes)
-  const chooser = view.chooser(machine.policy.weights)
-  const found = chooseParts(view, view.fleet, chooser, machine, (choice) =>
-    thingsOf(view, subject, demand, machine, choice, undefined),
+  const vm = compileVm(view, subject, demand, newVolumes)
+  const chooser = view.chooser(vm.policy.weights)
+  const found = chooseWithMutualAffinity(view, view.fleet, chooser, vm, (choice) =>
+    thingsOf(view, subject, demand, vm, choice, undefined),
   )
-  return placementOf({ view, fleet: view.fleet, machine, demand, ...found, others: [] }, options)
+  return placementOf({ view, fleet: view.fleet, vm, demand, ...found, others: [] }, options)
 }
 
 const BRIEF: PlaceOptions = { explain: false }
@@ -98,24 +104,21 @@ const BRIEF: PlaceOptions = { explain: false }
  * others in the order given, each seeing those before it. A rule that cannot be read refuses the VM
  * that states it.
  */
-export function placeMachines(
-  state: StateView,
-  wanted: readonly MachineWanted[],
-): readonly MachinePlacement[] {
+export function placeVms(state: StateView, wanted: readonly VmToPlace[]): readonly VmPlacement[] {
   const view = fleetView(state)
   const fleet = view.fleet.clone()
-  const placements: (MachinePlacement | undefined)[] = wanted.map(() => undefined)
-  const others: PlacedThing[] = []
-  const compile = ({ demand, newVolumes, subject }: MachineWanted) =>
-    compileMachine(view, subject, demand, newVolumes, { others })
-  const finish = (index: number, machine: CompiledMachine, kept: KeepingChoice) => {
+  const placements: (VmPlacement | undefined)[] = wanted.map(() => undefined)
+  const others: PlacedAffinitySubject[] = []
+  const compile = ({ demand, newVolumes, subject }: VmToPlace) =>
+    compileVm(view, subject, demand, newVolumes, { others })
+  const finish = (index: number, vm: CompiledVm, kept: GuaranteedChoice) => {
     const { demand, subject } = wanted[index]!
     const { choice } = kept
-    const found = placementOf({ view, fleet, machine, demand, ...kept, others }, BRIEF)
+    const found = placementOf({ view, fleet, vm, demand, ...kept, others }, BRIEF)
     placements[index] = found
     if (!choice) return
-    applyChoice(fleet, machine.request, choice)
-    others.push(...thingsOf(view, subject, demand, machine, choice, found.reserved))
+    applyChoice(fleet, vm.request, choice)
+    others.push(...thingsOf(view, subject, demand, vm, choice, found.reserved))
   }
   const attempt = (index: number, work: () => void) => {
     try {
@@ -126,41 +129,41 @@ export function placeMachines(
     }
   }
 
-  const free: { readonly index: number; readonly machine: CompiledMachine }[] = []
+  const free: { readonly index: number; readonly vm: CompiledVm }[] = []
   for (const [index, one] of wanted.entries())
-    if (!isTied(one.demand)) attempt(index, () => free.push({ index, machine: compile(one) }))
+    if (!isTied(one.demand)) attempt(index, () => free.push({ index, vm: compile(one) }))
   const { choices, order } = placeFree(fleet, free)
-  for (const at of order) finish(free[at]!.index, free[at]!.machine, { choice: choices[at]! })
-  for (const [at, { index, machine }] of free.entries())
-    if (!choices[at]) finish(index, machine, { choice: null })
+  for (const at of order) finish(free[at]!.index, free[at]!.vm, { choice: choices[at]! })
+  for (const [at, { index, vm }] of free.entries())
+    if (!choices[at]) finish(index, vm, { choice: null })
 
   const choosers = new Map<string, Chooser>()
   for (const [index, one] of wanted.entries())
     if (isTied(one.demand))
       attempt(index, () => {
-        const machine = compile(one)
-        const { weights } = machine.policy
+        const vm = compile(one)
+        const { weights } = vm.policy
         const key = JSON.stringify(weights)
         const chooser = choosers.get(key) ?? createChooser(fleet, weights)
         choosers.set(key, chooser)
-        const partsOf = (choice: Choice) =>
-          thingsOf(view, one.subject, one.demand, machine, choice, undefined)
-        finish(index, machine, chooseParts(view, fleet, chooser, machine, partsOf))
+        const partsOf = (choice: PlacementChoice) =>
+          thingsOf(view, one.subject, one.demand, vm, choice, undefined)
+        finish(index, vm, chooseWithMutualAffinity(view, fleet, chooser, vm, partsOf))
       })
   return placements.map((placement) => placement!)
 }
 
 /** Jointly places the VMs that no rule ties to others in the batch. */
-function placeFree(fleet: Fleet, free: readonly { readonly machine: CompiledMachine }[]) {
+function placeFree(fleet: Fleet, free: readonly { readonly vm: CompiledVm }[]) {
   if (free.length === 0) return { choices: [], order: [] }
-  const first = free[0]!.machine
-  const possibly = free.flatMap(({ machine }, at) => (possible(machine) ? [at] : []))
+  const first = free[0]!.vm
+  const possibly = free.flatMap(({ vm }, at) => (possible(vm) ? [at] : []))
   const batch = placeBatch(
     fleet,
-    possibly.map((at) => free[at]!.machine.request),
+    possibly.map((at) => free[at]!.vm.request),
     { seed: first.request.seed, weights: first.policy.weights },
   )
-  const choices: (Choice | null)[] = free.map(() => null)
+  const choices: (PlacementChoice | null)[] = free.map(() => null)
   for (const [index, at] of possibly.entries()) choices[at] = batch.choices[index]!
   return { choices, order: batch.order.map((index) => possibly[index]!) }
 }
@@ -174,22 +177,22 @@ function isTied({ compute, newVolumes, rules }: VirtualMachineDemand): boolean {
   )
 }
 
-function possible({ contradictions }: CompiledVolume | CompiledMachine): boolean {
+function possible({ contradictions }: CompiledVolume | CompiledVm): boolean {
   return contradictions.length === 0
 }
 
-function placeOf({ hosts, pools }: Fleet, row: number): Place {
-  const { host, name } = pools[row]!
-  return { node: hosts[host]!.name, pool: name }
+function placeOf({ nodes, pools }: Fleet, row: number): PoolLocation {
+  const { node, name } = pools[row]!
+  return { node: nodes[node]!.name, pool: name }
 }
 
 /** A decision about one VM. */
-export interface Decided extends KeepingChoice {
+export interface VmPlacementDecision extends GuaranteedChoice {
   readonly view: FleetView
   readonly fleet: Fleet
-  readonly machine: CompiledMachine
+  readonly vm: CompiledVm
   readonly demand: VirtualMachineDemand
-  readonly others: readonly PlacedThing[]
+  readonly others: readonly PlacedAffinitySubject[]
 }
 
 const NOWHERE = {
@@ -197,60 +200,63 @@ const NOWHERE = {
   standbyNode: '',
   reserved: undefined,
   volumes: [],
-  tieBreakers: [],
+  tiebreakers: [],
 } as const
 
 /** Converts a decision to its placement and report. */
-export function placementOf(decided: Decided, options: PlaceOptions): MachinePlacement {
-  const { choice, demand, fleet, machine, refusal, view } = decided
+export function placementOf(decided: VmPlacementDecision, options: PlaceOptions): VmPlacement {
+  const { choice, demand, fleet, vm, refusal, view } = decided
   const { compute } = demand
   if (!choice)
     return {
       ...NOWHERE,
-      report: machineReport(view, fleet, machine, compute, null, options, { remark: refusal }),
+      report: vmReport(view, fleet, vm, compute, null, options, { remark: refusal }),
     }
-  const tieBreakers = createTieBreakers(view)
+  const tiebreakers = createTiebreakerChooser(view)
   const { newVolumes } = options.asked ?? demand
   const witnesses = choice.pools.map((rows, index) => {
-    const hosts = rows.map((row) => fleet.poolHost[row]!)
-    return tieBreakers.choose(newVolumes[index]!, machine.request.seed, hosts)
+    const nodes = rows.map((row) => fleet.poolNode[row]!)
+    return tiebreakers.choose(newVolumes[index]!, vm.request.seed, nodes)
   })
   const ofVolumes = witnesses.map(({ remark }) => remark)
   return {
-    node: fleet.hosts[choice.host]!.name,
-    standbyNode: choice.standby < 0 ? '' : fleet.hosts[choice.standby]!.name,
-    reserved: reservationOf(decided, choice.host),
+    node: fleet.nodes[choice.node]!.name,
+    standbyNode: choice.standby < 0 ? '' : fleet.nodes[choice.standby]!.name,
+    reserved: reservationOf(decided, choice.node),
     volumes: choice.pools.map((rows) => rows.map((row) => placeOf(fleet, row))),
-    tieBreakers: witnesses.map(({ node }) => node),
-    report: machineReport(view, fleet, machine, compute, choice, options, { ofVolumes }),
+    tiebreakers: witnesses.map(({ node }) => node),
+    report: vmReport(view, fleet, vm, compute, choice, options, { ofVolumes }),
   }
 }
 
-function reservationOf({ demand, machine, others, view }: Decided, host: number): HostReservation {
+function reservationOf(
+  { demand, vm, others, view }: VmPlacementDecision,
+  node: number,
+): HostReservation {
   const { compute } = demand
-  const { cpuOvercommitPercent } = machine.policy
+  const { cpuOvercommitPercent } = vm.policy
   const { cpuPolicy, devices, numaPolicy } = compute
   const plain = reservationFor(compute, cpuOvercommitPercent)
   if (numaPolicy === 'Any' && cpuPolicy === 'Shared' && devices.length === 0) return plain
-  const { name } = machine.request
-  const assigned = assignmentsOn(view, host, name, others)
+  const { name } = vm.request
+  const assigned = assignmentsOn(view, node, name, others)
   const fit =
     numaPolicy === 'Any'
-      ? { cells: assignCpus(view, host, compute, assigned) }
-      : fitNuma(view, host, compute, cpuOvercommitPercent, name, others)
+      ? { cells: assignCpus(view, node, compute, assigned) }
+      : fitNuma(view, node, compute, cpuOvercommitPercent, name, others)
   const numaNodes = 'cells' in fit ? fit.cells : []
-  return { ...plain, numaNodes, devices: assignDevices(view, host, compute, assigned) }
+  return { ...plain, numaNodes, devices: assignDevices(view, node, compute, assigned) }
 }
 
 /** The VM and its new volumes, as seen by the affinity rules of later placements. */
 function thingsOf(
   { fleet }: FleetView,
-  { labels = {}, name }: Subject,
+  { labels = {}, name }: PlacementSubject,
   { newVolumes, rules, tenant }: VirtualMachineDemand,
-  { request }: CompiledMachine,
-  { host, pools }: Choice,
+  { request }: CompiledVm,
+  { node, pools }: PlacementChoice,
   reserved: HostReservation | undefined,
-): PlacedThing[] {
+): PlacedAffinitySubject[] {
   return [
     {
       kind: 'VirtualMachine',
@@ -258,7 +264,7 @@ function thingsOf(
       tenant,
       labels,
       rules,
-      hosts: [host],
+      nodes: [node],
       ...(reserved && { reserved }),
     },
     ...newVolumes.map((volume, index) => ({
@@ -267,12 +273,12 @@ function thingsOf(
       tenant: volume.tenant,
       labels: {},
       rules: volume.rules,
-      hosts: pools[index]!.map((row) => fleet.poolHost[row]!),
+      nodes: pools[index]!.map((row) => fleet.poolNode[row]!),
     })),
   ]
 }
 
-function refusal({ state }: FleetView, { name }: Subject, summary: string): MachinePlacement {
+function refusal({ state }: FleetView, { name }: PlacementSubject, summary: string): VmPlacement {
   const report: PlacementReport = {
     subject: `vm/${name}`,
     placeable: false,

@@ -1,13 +1,13 @@
 import type { NodeReplication } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { createScene, machineDemand, type Scene, volumeDemand } from './fixture.ts'
-import { placeMachine, placeVolume } from './index.ts'
+import { createPlacementFixture, type PlacementFixture, vmDemand, volumeDemand } from './fixture.ts'
+import { placeVm, placeVolume } from './index.ts'
 
 /** Hosts with the major version of their DRBD: "a:8 b:9". */
-function sceneOf(hosts: string): Scene {
-  const scene = createScene()
-  for (const [name = '', major = ''] of hosts.split(' ').map((word) => word.split(':')))
-    scene.host(name, name, { status: { replication: drbd(major === '8') } })
+function sceneOf(nodes: string): PlacementFixture {
+  const scene = createPlacementFixture()
+  for (const [name = '', major = ''] of nodes.split(' ').map((word) => word.split(':')))
+    scene.node(name, name, { status: { replication: drbd(major === '8') } })
   return scene
 }
 
@@ -20,13 +20,13 @@ const drbd = (isOld: boolean): NodeReplication => ({
   limits: [],
 })
 
-function place({ state }: Scene, replicas: number, seed: number) {
+function place({ state }: PlacementFixture, replicas: number, seed: number) {
   const subject = { name: 'data', uid: `uid ${seed}` }
   return placeVolume(state, subject, volumeDemand({ replicas }), { explain: false })
 }
 
 describe('volumes by the DRBD of their hosts', () => {
-  const cases: [hosts: string, replicas: number, allowed: string[], summary: string][] = [
+  const cases: [nodes: string, replicas: number, allowed: string[], summary: string][] = [
     ['a:8 b:8 c:8', 2, ['a b', 'a c', 'b c'], ''],
     ['a:9 b:9 c:9', 2, ['a b +c', 'a c +b', 'b c +a'], ''],
     ['a:8 b:9 c:8', 2, ['a c'], ''],
@@ -47,14 +47,14 @@ describe('volumes by the DRBD of their hosts', () => {
   })
 
   it('a machine is beside its data where nobody reaches data over the network', () => {
-    for (const hosts of ['a:8 b:8 c:8', 'a:9 b:9 c:9']) {
-      const { state } = sceneOf(hosts)
+    for (const nodes of ['a:8 b:8 c:8', 'a:9 b:9 c:9']) {
+      const { state } = sceneOf(nodes)
       const newVolumes = [volumeDemand({ replicas: 2 })]
-      const demand = machineDemand({ newVolumes, volumeLocality: 'Ignored' })
+      const demand = vmDemand({ newVolumes, volumeLocality: 'Ignored' })
       const subject = { name: 'vm', uid: 'vm' }
-      const { node, volumes } = placeMachine(state, subject, demand, ['disk'], { explain: false })
+      const { node, volumes } = placeVm(state, subject, demand, ['disk'], { explain: false })
       const near = volumes[0]!.map((place) => place.node)
-      if (hosts.includes('8')) expect(near).toContain(node)
+      if (nodes.includes('8')) expect(near).toContain(node)
       else expect(node).not.toBe('')
     }
   })

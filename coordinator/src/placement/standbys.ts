@@ -5,41 +5,41 @@
 import type { VirtualMachine } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../state/index.ts'
 import { canStandBy } from './choose/index.ts'
-import type { Fleet, PlacedMachine } from './fleet/index.ts'
+import type { Fleet, PlacedVm } from './fleet/index.ts'
 import {
   assignStandbys,
   bestStandby,
   createDomains,
+  describeVmNeeds,
   domainName,
-  judgeLoss,
+  evaluateLoss,
   lossOf,
   mayStandBy,
-  needText,
   type PlacedRules,
 } from './guarantee/index.ts'
 import { crossingLabels } from './keep-guarantees.ts'
-import { enforcedForMachines, guaranteedLabels } from './policy/index.ts'
+import { enforcedForVms, guaranteedLabels } from './policy/index.ts'
 import { standbyMode } from './rules/index.ts'
-import { demandOfMachine, type FleetView, fleetView } from './view/index.ts'
+import { demandOfVm, type FleetView, fleetView } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
 
 /** A VM and the node that is to reserve capacity for it; empty for none. */
 export interface StandbyChange {
-  readonly machine: string
+  readonly vm: string
   readonly standbyNode: string
 }
 
 const withStandby = createSelection(({ status }: VirtualMachine) => status.standbyNode !== '')
 
 /** Whether an enforced guarantee covers a VM where it is. */
-export function isCovered(state: StateView, machine: VirtualMachine): boolean {
-  if (machine.status.node === '') return false
-  return standbyMode(fleetView(state), demandOfMachine(machine), []) !== 'None'
+export function isCovered(state: StateView, vm: VirtualMachine): boolean {
+  if (vm.status.node === '') return false
+  return standbyMode(fleetView(state), demandOfVm(vm), []) !== 'None'
 }
 
 /** Whether there are standbys to look after: some guarantee asks for them, or some are left. */
 export function hasStandbys(state: StateView): boolean {
-  return enforcedForMachines(state).length > 0 || withStandby(state.virtualMachines).length > 0
+  return enforcedForVms(state).length > 0 || withStandby(state.virtualMachines).length > 0
 }
 
 /**
@@ -53,21 +53,21 @@ export function planStandbys(state: StateView): readonly StandbyChange[] {
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()
   const changes: StandbyChange[] = []
-  const isNeedless = ({ name, standby }: PlacedMachine) =>
-    standby >= 0 && rules.machine(name).standby === 'None'
-  for (const machine of fleet.machines.byName(isNeedless)) {
-    changes.push({ machine: machine.name, standbyNode: '' })
-    fleet.putMachine({ ...machine, standby: -1 })
+  const isNeedless = ({ name, standby }: PlacedVm) =>
+    standby >= 0 && rules.vm(name).standby === 'None'
+  for (const vm of fleet.vms.byName(isNeedless)) {
+    changes.push({ vm: vm.name, standbyNode: '' })
+    fleet.putVm({ ...vm, standby: -1 })
   }
   const { assigned, impossible } = assignStandbys(fleet, rules)
-  for (const { machine, standby } of assigned)
-    changes.push({ machine, standbyNode: fleet.hosts[standby]!.name })
-  for (const machine of impossible) changes.push({ machine, standbyNode: '' })
+  for (const { vm, standby } of assigned)
+    changes.push({ vm, standbyNode: fleet.nodes[standby]!.name })
+  for (const vm of impossible) changes.push({ vm, standbyNode: '' })
   return changes
 }
 
 /** Standbys as they can be now. */
-export interface SettledStandbys {
+export interface RevalidatedStandbys {
   readonly standbys: readonly StandbyChange[]
   /** The shortages of covered VMs without a failover node, one sentence per failure domain. */
   readonly shortages: readonly string[]
@@ -77,24 +77,23 @@ export interface SettledStandbys {
  * Changes as they still keep every rule, all at once: a node that has become useless is replaced by
  * the best there is. VMs that are not placed any more are left out.
  */
-export function settleStandbys(
+export function revalidateStandbys(
   state: StateView,
   changes: readonly StandbyChange[],
-): SettledStandbys {
+): RevalidatedStandbys {
   const view = fleetView(state)
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()
-  const placed = changes.filter(({ machine }) => fleet.machines.has(machine))
-  for (const { machine } of placed)
-    fleet.putMachine({ ...fleet.machines.get(machine)!, standby: -1 })
-  const without: PlacedMachine[] = []
-  const standbys = placed.map(({ machine: name, standbyNode }): StandbyChange => {
-    const machine = fleet.machines.get(name)!
-    if (rules.machine(name).standby === 'None') return { machine: name, standbyNode: '' }
-    const standby = settled(fleet, rules, machine, fleet.hostRow(standbyNode))
-    if (standby < 0) without.push(machine)
-    else fleet.putMachine({ ...machine, standby })
-    return { machine: name, standbyNode: standby < 0 ? '' : fleet.hosts[standby]!.name }
+  const placed = changes.filter(({ vm }) => fleet.vms.has(vm))
+  for (const { vm } of placed) fleet.putVm({ ...fleet.vms.get(vm)!, standby: -1 })
+  const without: PlacedVm[] = []
+  const standbys = placed.map(({ vm: name, standbyNode }): StandbyChange => {
+    const vm = fleet.vms.get(name)!
+    if (rules.vm(name).standby === 'None') return { vm: name, standbyNode: '' }
+    const standby = settled(fleet, rules, vm, fleet.nodeRow(standbyNode))
+    if (standby < 0) without.push(vm)
+    else fleet.putVm({ ...vm, standby })
+    return { vm: name, standbyNode: standby < 0 ? '' : fleet.nodes[standby]!.name }
   })
   return { standbys, shortages: shortagesOf(fleet, rules, without) }
 }
@@ -110,8 +109,8 @@ export function enforcedRules(view: FleetView, only?: string): PlacedRules {
   const crossing = crossingLabels(view, fleet)
   return {
     ...rules,
-    machine(name) {
-      const own = rules.machine(name)
+    vm(name) {
+      const own = rules.vm(name)
       const record = state.virtualMachines.get(name)
       if (!record || !isCovered(state, record)) return { ...own, standby: 'None' }
       const { tenant = '' } = record.meta
@@ -119,8 +118,8 @@ export function enforcedRules(view: FleetView, only?: string): PlacedRules {
       if (only !== undefined && !labels.includes(only)) return { ...own, standby: 'None' }
       const apart = crossing.filter((label) => labels.includes(label))
       if (apart.length === 0) return own
-      const from = fleet.hostRow(record.status.node)
-      return { ...own, hosts: outside(fleet, own.hosts, apart, from) }
+      const from = fleet.nodeRow(record.status.node)
+      return { ...own, nodes: outside(fleet, own.nodes, apart, from) }
     },
   }
 }
@@ -133,40 +132,36 @@ function outside(
   from: number,
 ): Uint8Array {
   const domains = labels.map((label) => fleet.domainsOf(label))
-  const hosts = mask?.slice() ?? new Uint8Array(fleet.hostCount).fill(1)
-  for (let row = 0; row < fleet.hostCount; row++)
-    if (domains.some((of) => of[row] === of[from])) hosts[row] = 0
-  return hosts
+  const nodes = mask?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
+  for (let row = 0; row < fleet.nodeCount; row++)
+    if (domains.some((of) => of[row] === of[from])) nodes[row] = 0
+  return nodes
 }
 
-function settled(fleet: Fleet, rules: PlacedRules, machine: PlacedMachine, wanted: number): number {
-  const { amounts, host } = machine
-  const domain = fleet.lossDomains[host]!
+function settled(fleet: Fleet, rules: PlacedRules, vm: PlacedVm, wanted: number): number {
+  const { amounts, node } = vm
+  const domain = fleet.lossDomains[node]!
   const fits =
     wanted >= 0 &&
-    mayStandBy(fleet, rules, machine, wanted) &&
+    mayStandBy(fleet, rules, vm, wanted) &&
     canStandBy(fleet, amounts, wanted, domain)
-  return fits ? wanted : bestStandby(fleet, rules, machine, rules.gone!)
+  return fits ? wanted : bestStandby(fleet, rules, vm, rules.gone!)
 }
 
 /** Maximum domains reported. */
 const MOST_TOLD = 3
 
-function shortagesOf(
-  fleet: Fleet,
-  rules: PlacedRules,
-  without: readonly PlacedMachine[],
-): string[] {
+function shortagesOf(fleet: Fleet, rules: PlacedRules, without: readonly PlacedVm[]): string[] {
   if (without.length === 0) return []
   const { lossLabel } = fleet
   const domains = createDomains(fleet, rules, lossLabel)
-  const lost = [...new Set(without.map(({ host }) => domains.of[host]!))]
+  const lost = [...new Set(without.map(({ node }) => domains.of[node]!))]
   return lost.slice(0, MOST_TOLD).map((index) => {
     const domain = domains.list[index]!
-    const { holds, summary } = judgeLoss(fleet, rules, lossOf(domains, [domain]))
+    const { holds, summary } = evaluateLoss(fleet, rules, lossOf(domains, [domain]))
     if (!holds) return summary
-    const one = without.find(({ host }) => domains.of[host] === index)!
+    const one = without.find(({ node }) => domains.of[node] === index)!
     const outside = `outside ${domainName(lossLabel, domain.value)}`
-    return `no node ${outside} can reserve ${needText(fleet, one)} for vm/${one.name}`
+    return `no node ${outside} can reserve ${describeVmNeeds(fleet, one)} for vm/${one.name}`
   })
 }

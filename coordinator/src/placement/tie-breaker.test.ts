@@ -3,27 +3,30 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { VolumePlacement } from './contract.ts'
 import {
-  createScene,
-  type HostChanges,
-  machineDemand,
-  type Scene,
+  createPlacementFixture,
+  type NodeOverrides,
+  type PlacementFixture,
+  vmDemand,
   volumeDemand,
 } from './fixture.ts'
 import { verifyLoss } from './guarantee/index.ts'
-import { explainVolume, placedRules, placeMachine, placeTieBreaker, placeVolume } from './index.ts'
+import { explainVolume, placedRules, placeTiebreaker, placeVm, placeVolume } from './index.ts'
 import { fleetView } from './view/index.ts'
 
 /** Hosts written "a1:a b1:b x": each in its rack. */
-function sceneOf(hosts: string, changes: Readonly<Record<string, HostChanges>> = {}): Scene {
-  const scene = createScene()
-  for (const [name = '', rack = ''] of hosts.split(' ').map((word) => word.split(':')))
-    scene.host(name, rack, changes[name])
+function sceneOf(
+  nodes: string,
+  changes: Readonly<Record<string, NodeOverrides>> = {},
+): PlacementFixture {
+  const scene = createPlacementFixture()
+  for (const [name = '', rack = ''] of nodes.split(' ').map((word) => word.split(':')))
+    scene.node(name, rack, changes[name])
   return scene
 }
 
 type Demand = Parameters<typeof volumeDemand>[0]
 
-function place({ state }: Scene, demand: Demand = {}, seed = 1): VolumePlacement {
+function place({ state }: PlacementFixture, demand: Demand = {}, seed = 1): VolumePlacement {
   const subject = { name: 'data', uid: `uid ${seed}` }
   return placeVolume(state, subject, volumeDemand({ replicas: 2, ...demand }), { explain: false })
 }
@@ -31,16 +34,16 @@ function place({ state }: Scene, demand: Demand = {}, seed = 1): VolumePlacement
 const ALL = 'a1:a a2:a b1:b b2:b c1:c'
 /** Two replicas, on a1 and b1. */
 const ON_TWO: Demand = { rules: { nodes: ['a1', 'b1', 'c1'] } }
-const full = (name: string): HostChanges => ({ labels: { full: name } })
+const full = (name: string): NodeOverrides => ({ labels: { full: name } })
 
 describe('the host of a tie-breaker', () => {
   const cases: [
     name: string,
-    hosts: string,
+    nodes: string,
     copies: string,
     tieBreaker: string,
     demand: Demand,
-    changes?: Readonly<Record<string, HostChanges>>,
+    changes?: Readonly<Record<string, NodeOverrides>>,
   ][] = [
     ['has a rack of its own', ALL, 'a1 b1', 'c1', {}],
     ['is in the rack of the fewest', 'a1:a a2:a b1:b b2:b b3:b', 'a1 b1 b2 b3', 'a2', {}],
@@ -86,7 +89,7 @@ describe('the host of a tie-breaker', () => {
     const nodes = copies.split(' ')
     const asked = volumeDemand({ replicas: nodes.length, ...demand })
     for (let seed = 0; seed < 32; seed++) {
-      const node = placeTieBreaker(scene.state, { uid: `uid ${seed}` }, asked, nodes)
+      const node = placeTiebreaker(scene.state, { uid: `uid ${seed}` }, asked, nodes)
       expect(wanted.split(' ')).toContain(node)
     }
   })
@@ -95,7 +98,7 @@ describe('the host of a tie-breaker', () => {
     const scene = sceneOf('a1:a a2:a a3:a b1:b')
     scene.storageClass('same', { failureDomainMode: 'Same' })
     const demand = volumeDemand({ replicas: 2, storageClass: 'same' })
-    expect(placeTieBreaker(scene.state, { uid: 'u' }, demand, ['a1', 'a2'])).toBe('a3')
+    expect(placeTiebreaker(scene.state, { uid: 'u' }, demand, ['a1', 'a2'])).toBe('a3')
   })
 
   it('keeps to the domains of the class and of the volume itself', () => {
@@ -110,7 +113,7 @@ describe('the host of a tie-breaker', () => {
       { failureDomain: 'zone', mode: 'Different', maximumPerDomain: 1 },
     ]
     const demand = volumeDemand({ replicas: 2, replicaRules })
-    expect(placeTieBreaker(scene.state, { uid: 'u' }, demand, ['a1', 'b1'])).toBe('d1')
+    expect(placeTiebreaker(scene.state, { uid: 'u' }, demand, ['a1', 'b1'])).toBe('d1')
   })
 
   it('is the one with the fewest volumes, and by seed one of equals', () => {
@@ -118,7 +121,7 @@ describe('the host of a tie-breaker', () => {
     const among = () => {
       const demand = volumeDemand({ replicas: 2 })
       const some = Array.from({ length: 60 }, (_, seed) =>
-        placeTieBreaker(scene.state, { uid: `uid ${seed}` }, demand, ['a1', 'b1']),
+        placeTiebreaker(scene.state, { uid: `uid ${seed}` }, demand, ['a1', 'b1']),
       )
       return [...new Set(some)].sort().join(' ')
     }
@@ -134,14 +137,14 @@ describe('the host of a tie-breaker', () => {
     )
     const names = newVolumes.map((_, index) => `data${index}`)
     const subject = { name: 'vm', uid: 'vm' }
-    const demand = machineDemand({ newVolumes })
-    const { tieBreakers, volumes } = placeMachine(state, subject, demand, names, {
+    const demand = vmDemand({ newVolumes })
+    const { tiebreakers, volumes } = placeVm(state, subject, demand, names, {
       explain: false,
     })
-    expect(tieBreakers).toHaveLength(3)
-    for (const [index, node] of tieBreakers.entries())
+    expect(tiebreakers).toHaveLength(3)
+    for (const [index, node] of tiebreakers.entries())
       expect(volumes[index]!.map((one) => one.node)).not.toContain(node)
-    expect(new Set(tieBreakers).size).toBeGreaterThan(1)
+    expect(new Set(tiebreakers).size).toBeGreaterThan(1)
   })
 
   it('is none where it would break a guarantee that two replicas alone keep', () => {
@@ -150,7 +153,7 @@ describe('the host of a tie-breaker', () => {
     scene.policy({ guarantees: [{ failureDomain: RACK_LABEL, losses: 1, mode: 'Enforce' }] })
     expect(place(scene).tieBreaker).toBe('')
     expect(place(scene, { replicas: 4 }).tieBreaker, 'no host is left').toBe('')
-    scene.host('c1', 'c')
+    scene.node('c1', 'c')
     expect(place(scene, { rules: { nodes: ['a1', 'b1', 'a2', 'c1'] } }).tieBreaker).not.toBe('')
   })
 })
@@ -179,8 +182,8 @@ describe('the report', () => {
     const { state } = sceneOf(ALL)
     const newVolumes = [volumeDemand({ replicas: 2 }), volumeDemand()]
     const subject = { name: 'vm', uid: 'vm' }
-    const demand = machineDemand({ newVolumes })
-    const { report } = placeMachine(state, subject, demand, ['d0', 'd1'], { explain: false })
+    const demand = vmDemand({ newVolumes })
+    const { report } = placeVm(state, subject, demand, ['d0', 'd1'], { explain: false })
     expect(report.parts!.map(({ summary }) => summary.includes('tie-breaker'))).toEqual([
       true,
       false,
@@ -189,7 +192,7 @@ describe('the report', () => {
 })
 
 /** Puts a volume where placement says. */
-function make(scene: Scene, { places, tieBreaker }: VolumePlacement): void {
+function make(scene: PlacementFixture, { places, tieBreaker }: VolumePlacement): void {
   scene.volume(
     'data',
     10,
@@ -209,10 +212,10 @@ describe('a volume with a tie-breaker', () => {
     fc.assert(
       fc.property(racks, fc.constantFrom(2, 4), fc.nat(99), (sizes, replicas, seed) => {
         fc.pre(sizes.length > replicas)
-        const hosts = sizes.flatMap((size, rack) =>
+        const nodes = sizes.flatMap((size, rack) =>
           Array.from({ length: size }, (_, index) => `h${rack}${index}:r${rack}`),
         )
-        const scene = sceneOf(hosts.join(' '))
+        const scene = sceneOf(nodes.join(' '))
         const placement = place(scene, { replicas }, seed)
         expect(placement.tieBreaker).not.toBe('')
         make(scene, placement)

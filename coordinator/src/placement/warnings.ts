@@ -2,19 +2,19 @@
 import type { VirtualMachineDemand, VolumeDemand } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
 import { applyChoice } from './choose/index.ts'
-import type { MachinePlacement, Subject } from './contract.ts'
-import type { Choice, Fleet } from './fleet/index.ts'
+import type { PlacementSubject, VmPlacement } from './contract.ts'
+import type { Fleet, PlacementChoice } from './fleet/index.ts'
 import {
   createDomains,
-  judgeLoss,
+  evaluateLoss,
   lossOf,
-  type MachineRules,
   type PlacedRules,
+  type VmRules,
   volumeBreach,
 } from './guarantee/index.ts'
 import { guaranteedLabels } from './policy/index.ts'
-import { compileMachine, standbyMode } from './rules/index.ts'
-import { type FleetView, fleetView, withoutMachine } from './view/index.ts'
+import { compileVm, standbyMode } from './rules/index.ts'
+import { type FleetView, fleetView, withoutVm } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
 
 /** Guarantees that only warn and that a volume with replicas on these nodes breaks, in words. */
@@ -25,19 +25,19 @@ export function volumeWarnings(
   nodes: readonly string[],
 ): readonly string[] {
   const view = fleetView(state)
-  const hosts = nodes.map((node) => view.fleet.hostRow(node))
+  const hosts = nodes.map((node) => view.fleet.nodeRow(node))
   return guaranteedLabels(view.policy(demand), 'Warn').flatMap(
     (label) => volumeBreach(view.fleet, name, hosts, label) ?? [],
   )
 }
 
 /** The same for a VM in its new place, which is not in the state yet, and its new volumes. */
-export function machineWarnings(
+export function vmWarnings(
   state: StateView,
-  subject: Subject,
+  subject: PlacementSubject,
   demand: VirtualMachineDemand,
   newVolumes: readonly string[],
-  placement: Pick<MachinePlacement, 'node' | 'standbyNode' | 'volumes'>,
+  placement: Pick<VmPlacement, 'node' | 'standbyNode' | 'volumes'>,
 ): readonly string[] {
   const view = fleetView(state)
   const labels = guaranteedLabels(view.policy(demand), 'Warn')
@@ -46,7 +46,7 @@ export function machineWarnings(
     return volumeWarnings(state, newVolumes[index]!, volume, nodes)
   })
   if (labels.length === 0 || placement.node === '') return volumes
-  const after = withMachine(view, subject, demand, newVolumes, placement)
+  const after = withVm(view, subject, demand, newVolumes, placement)
   return [...volumes, ...labels.flatMap((label) => newlyBroken(view, after, label))]
 }
 
@@ -54,42 +54,42 @@ interface World {
   readonly fleet: Fleet
   readonly rules: PlacedRules
   /** Row of the VM's node. */
-  readonly host: number
+  readonly node: number
 }
 
-function withMachine(
+function withVm(
   view: FleetView,
-  subject: Subject,
+  subject: PlacementSubject,
   demand: VirtualMachineDemand,
   newVolumes: readonly string[],
-  { node, standbyNode, volumes }: Pick<MachinePlacement, 'node' | 'standbyNode' | 'volumes'>,
+  { node, standbyNode, volumes }: Pick<VmPlacement, 'node' | 'standbyNode' | 'volumes'>,
 ): World {
   const { name } = subject
-  const machine = compileMachine(view, subject, demand, newVolumes)
+  const vm = compileVm(view, subject, demand, newVolumes)
   const fleet = view.fleet.clone()
-  withoutMachine(fleet, name)
-  const choice: Choice = {
-    host: fleet.hostRow(node),
-    standby: fleet.hostRow(standbyNode),
+  withoutVm(fleet, name)
+  const choice: PlacementChoice = {
+    node: fleet.nodeRow(node),
+    standby: fleet.nodeRow(standbyNode),
     pools: volumes.map((places) =>
       places.map((place) => view.poolRow(poolId(place.node, place.pool))),
     ),
     cost: 0,
   }
-  applyChoice(fleet, machine.request, choice)
-  const placed = fleet.machines.get(name)!
-  fleet.putMachine({ ...placed, volumes: [...demand.volumes, ...newVolumes] })
+  applyChoice(fleet, vm.request, choice)
+  const placed = fleet.vms.get(name)!
+  fleet.putVm({ ...placed, volumes: [...demand.volumes, ...newVolumes] })
   const rules = placedRules(view)
-  const own: MachineRules = {
-    hosts: machine.request.hosts,
+  const own: VmRules = {
+    nodes: vm.request.nodes,
     locality: demand.volumeLocality,
-    standby: standbyMode(view, demand, machine.volumes, 'Warn'),
+    standby: standbyMode(view, demand, vm.volumes, 'Warn'),
     priority: 0,
   }
   return {
     fleet,
-    rules: { ...rules, machine: (other) => (other === name ? own : rules.machine(other)) },
-    host: choice.host,
+    rules: { ...rules, vm: (other) => (other === name ? own : rules.vm(other)) },
+    node: choice.node,
   }
 }
 
@@ -97,16 +97,16 @@ function withMachine(
 const MOST_JUDGED = 16
 
 /** Checks losses that were survivable before: of the VM's own domain and of the fullest others. */
-function newlyBroken(view: FleetView, { fleet, host, rules }: World, label: string): string[] {
+function newlyBroken(view: FleetView, { fleet, node, rules }: World, label: string): string[] {
   const after = createDomains(fleet, rules, label)
   const before = createDomains(view.fleet, rules, label)
-  const own = after.of[host]!
-  const load = (index: number) => (index === own ? Infinity : after.list[index]!.machines.length)
+  const own = after.of[node]!
+  const load = (index: number) => (index === own ? Infinity : after.list[index]!.vms.length)
   const judged = [...after.list.keys()].sort((a, b) => load(b) - load(a)).slice(0, MOST_JUDGED)
   return judged.flatMap((index) => {
-    const verdict = judgeLoss(fleet, rules, lossOf(after, [after.list[index]!]))
+    const verdict = evaluateLoss(fleet, rules, lossOf(after, [after.list[index]!]))
     if (verdict.holds) return []
-    const held = judgeLoss(view.fleet, rules, lossOf(before, [before.list[index]!])).holds
+    const held = evaluateLoss(view.fleet, rules, lossOf(before, [before.list[index]!])).holds
     return held ? [verdict.summary] : []
   })
 }

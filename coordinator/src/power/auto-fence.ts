@@ -3,14 +3,14 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Node } from '@keelson/shared/model'
 import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
 import {
+  currentOffConfirmation,
   exceedsOfflineLimit,
   isBooting,
   isNodeAlive,
   nodesWithBmc,
-  offWord,
   whyNotFence,
 } from '../kinds/index.ts'
-import { ACTOR, type Bmcs, type PowerParts } from './bmcs.ts'
+import { ACTOR, type Bmcs, type PowerDeps } from './bmcs.ts'
 import { changePower } from './changes.ts'
 
 /** Retries slow down, because many BMCs lock an account after repeated failed logins. */
@@ -42,8 +42,8 @@ export interface AutoFence {
 }
 
 /** Does nothing between calls of `pass`, except to finish a running attempt. */
-export function createAutoFence(parts: PowerParts, bmcs: Bmcs, clock: Clock): AutoFence {
-  const { state } = parts.pipeline
+export function createAutoFence(deps: PowerDeps, bmcs: Bmcs, clock: Clock): AutoFence {
+  const { state } = deps.pipeline
   const steady = createSteadyClock(clock)
   const outages = new Map<string, Outage>()
   const attempts = { succeeded: 0, failed: 0 }
@@ -53,7 +53,7 @@ export function createAutoFence(parts: PowerParts, bmcs: Bmcs, clock: Clock): Au
     const { name } = node.meta
     const { offlineSince, phase } = node.status
     const known = outages.get(name)
-    if (phase !== 'Offline' || offWord(node)) outages.delete(name)
+    if (phase !== 'Offline' || currentOffConfirmation(node)) outages.delete(name)
     else if (!known || known.offlineSince !== offlineSince) {
       const waitingSince = steady.now()
       outages.set(name, {
@@ -70,7 +70,7 @@ export function createAutoFence(parts: PowerParts, bmcs: Bmcs, clock: Clock): Au
 
   function obstacleTo(node: Node, outage: Outage): string | undefined {
     const { name } = node.meta
-    const delays = parts.fencers.of(name).map((fencer) => fencer.bmcs.get(name)!.delaySeconds)
+    const delays = deps.fencers.of(name).map((fencer) => fencer.bmcs.get(name)!.delaySeconds)
     const power = node.status.power!.state
     const now = steady.now()
     // When a partition heals, the BMC or the other nodes may return first. Fencing the node at that
@@ -92,8 +92,8 @@ export function createAutoFence(parts: PowerParts, bmcs: Bmcs, clock: Clock): Au
       // After a failure, first find out whether the BMC is back.
       const dryRun = state.nodes.get(node)?.status.power?.state === 'Unknown'
       const change = { node, action: 'Fence', actor: ACTOR, force: false, dryRun } as const
-      await changePower(parts, bmcs, change)
-      if (offWord(state.nodes.get(node))) attempts.succeeded++
+      await changePower(deps, bmcs, change)
+      if (currentOffConfirmation(state.nodes.get(node))) attempts.succeeded++
     } catch (error) {
       attempts.failed++
       outage.failures++

@@ -12,7 +12,7 @@ const READ_TIMEOUT_MS = 20_000
 const SWITCH_TIMEOUT_MS = 60_000
 
 /** What power control works with. */
-export interface PowerParts {
+export interface PowerDeps {
   readonly pipeline: Pipeline
   readonly admission: Admission
   readonly fencers: Fencers
@@ -41,7 +41,7 @@ export interface Bmcs {
 }
 
 /** Access to all BMCs for one term. */
-export function createBmcs({ admission, fencers, pipeline }: PowerParts): Bmcs {
+export function createBmcs({ admission, fencers, pipeline }: PowerDeps): Bmcs {
   const inUse = new Set<string>()
   const checks = new Map<string, Promise<void>>()
   /** Nodes whose running check may have read the state before a power change. */

@@ -1,7 +1,7 @@
 /** Power changes, requested by a user or by automatic fencing. */
 import type { NodePowerAction } from '@keelson/shared/model'
 import { findNode, isNodeAlive } from '../kinds/index.ts'
-import type { Bmcs, PowerParts } from './bmcs.ts'
+import type { Bmcs, PowerDeps } from './bmcs.ts'
 
 /** A request to switch a node's power. */
 export interface PowerChange {
@@ -14,7 +14,7 @@ export interface PowerChange {
 
 /** Switches the power, and confirms an Offline node that the BMC reports as off. */
 export async function changePower(
-  { admission, pipeline }: PowerParts,
+  { admission, pipeline }: PowerDeps,
   bmcs: Bmcs,
   { actor, ...change }: PowerChange,
 ): Promise<void> {

@@ -2,7 +2,7 @@
 import type { Node } from '@keelson/shared/model'
 import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
 import { nodesWithBmc } from '../kinds/index.ts'
-import type { Bmcs, PowerParts } from './bmcs.ts'
+import type { Bmcs, PowerDeps } from './bmcs.ts'
 
 const CHECK_PERIOD_MS = 300_000
 /** After a failure, such as for a new node whose inventory had not arrived yet. */
@@ -10,7 +10,7 @@ const RECHECK_MS = 60_000
 const MAX_CONCURRENT_CHECKS = 8
 
 /** What the monitor needs besides the BMCs. */
-export interface MonitorOptions extends PowerParts {
+export interface MonitorOptions extends PowerDeps {
   readonly clock: Clock
   /** Whether the node's recorded state must be left alone for now. */
   isSuspended(node: string): boolean

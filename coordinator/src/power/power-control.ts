@@ -2,7 +2,7 @@
 import type { KeelsonError } from '@keelson/shared/errors'
 import { type Clock, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
 import { type AutoFence, createAutoFence } from './auto-fence.ts'
-import { type Bmcs, createBmcs, type PowerParts } from './bmcs.ts'
+import { type Bmcs, createBmcs, type PowerDeps } from './bmcs.ts'
 import { changePower, type PowerChange } from './changes.ts'
 import { createFencers, type Fencers } from './fencers.ts'
 import { createMonitor } from './monitor.ts'
@@ -10,7 +10,7 @@ import { createMonitor } from './monitor.ts'
 const PERIOD_MS = 1_000
 
 /** What power control needs of its term. */
-export interface PowerControlOptions extends Omit<PowerParts, 'fencers'> {
+export interface PowerControlOptions extends Omit<PowerDeps, 'fencers'> {
   readonly clock: Clock
   readonly rng: Rng
   /** Time for agents and fencers to find a new leader. */

@@ -13,14 +13,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { seededRng } from '@keelson/shared/runtime'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { createReadingHistory, type ReadingHistory } from './history.ts'
-import { LEVELS } from './levels.ts'
+import { createMetricsHistory, type MetricsHistory } from './history.ts'
+import { RETENTION_LEVELS } from './levels.ts'
 import type { Sample, Values } from './page.ts'
 
-const [minutes, quarters, hours] = LEVELS as [
-  (typeof LEVELS)[0],
-  (typeof LEVELS)[0],
-  (typeof LEVELS)[0],
+const [minutes, quarters, hours] = RETENTION_LEVELS as [
+  (typeof RETENTION_LEVELS)[0],
+  (typeof RETENTION_LEVELS)[0],
+  (typeof RETENTION_LEVELS)[0],
 ]
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
@@ -31,8 +31,8 @@ const START_MS = Date.parse('2026-12-24T00:00:00Z')
 let directory: string
 let seed = 0
 /** As after a start of the coordinator. */
-const openAnew = (at = directory, levels = LEVELS) =>
-  createReadingHistory(at, seededRng(++seed), levels)
+const openAnew = (at = directory, levels = RETENTION_LEVELS) =>
+  createMetricsHistory(at, seededRng(++seed), levels)
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'keelson-readings-'))
 })
@@ -45,7 +45,7 @@ const one = (of: string, values: Values): Sample => ({
 })
 
 /** Tells the load of host a every minute; it is the number of the minute. */
-async function tell(history: ReadingHistory, from: number, to: number, stepMs = MINUTE_MS) {
+async function tell(history: MetricsHistory, from: number, to: number, stepMs = MINUTE_MS) {
   for (let at = from; at < to; at += stepMs)
     await history.record(at, () => [
       one('node/a', { load: (at - START_MS) / MINUTE_MS, errors: 7 }),
@@ -54,7 +54,7 @@ async function tell(history: ReadingHistory, from: number, to: number, stepMs = 
 
 /** Values of a reading by the minute of their interval. */
 async function valuesOf(
-  history: ReadingHistory,
+  history: MetricsHistory,
   now: number,
   { level = minutes, name = 'load', of = 'node/a', since = 0 } = {},
 ) {
@@ -91,7 +91,7 @@ describe('readings in files', () => {
     expect(Object.keys(week)).toHaveLength(7 * 12 - 1)
     const weeks = await valuesOf(history, now, { level: hours, since: now - 35 * DAY_MS })
     expect(Object.keys(weeks)).toHaveLength(35 * 12 - 1)
-    const spans = LEVELS.reduce((sum, level) => sum + level.spans, 0)
+    const spans = RETENTION_LEVELS.reduce((sum, level) => sum + level.spans, 0)
     expect(await readdir(directory)).toHaveLength(spans)
   })
 
@@ -168,12 +168,12 @@ describe('what goes wrong with files', () => {
     await tell(openAnew(), START_MS, START_MS + 4 * MINUTE_MS)
     const path = await file()
     const whole = await readFile(path)
-    const readings = { load: { 0: 0, 1: 1, 2: 2, 3: 3 }, errors: { 0: 7, 1: 7, 2: 7, 3: 7 } }
+    const metrics = { load: { 0: 0, 1: 1, 2: 2, 3: 3 }, errors: { 0: 7, 1: 7, 2: 7, 3: 7 } }
     for (let at = 0; at < whole.length; at += 3) {
       const damaged = Buffer.from(whole)
       damaged[at]! ^= 1 << (at % 8)
       await writeFile(path, damaged)
-      for (const [name, told] of Object.entries(readings))
+      for (const [name, told] of Object.entries(metrics))
         expect(told, `byte ${at}`).toMatchObject(await valuesOf(openAnew(), now, { name }))
     }
   })
@@ -254,7 +254,7 @@ describe('the size of files', () => {
   const small = { ...minutes, spans: 100, mostBytes: 60_000 }
   const many = (at: number) =>
     Array.from({ length: 1_000 }, (_, n) => one(`node/${n}`, { load: Math.sin(at + n) }))
-  const sizeOf = async (history: ReadingHistory) =>
+  const sizeOf = async (history: MetricsHistory) =>
     (await history.files()).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 
   it('has a bound: the oldest go first', async () => {

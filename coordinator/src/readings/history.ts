@@ -5,8 +5,14 @@
 import { open } from 'node:fs/promises'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Rng } from '@keelson/shared/runtime'
-import { missingOf, type ReadingSource } from './copying.ts'
-import { fileNameOf, LEVELS, type Level, readFileName, spanOf } from './levels.ts'
+import { type MetricsFileSource, missingMetricsFiles } from './copying.ts'
+import {
+  fileNameOf,
+  parseMetricsFileName,
+  RETENTION_LEVELS,
+  type RetentionLevel,
+  spanOf,
+} from './levels.ts'
 import {
   changedValues,
   changesIn,
@@ -17,20 +23,25 @@ import {
   type Sample,
   type Values,
 } from './page.ts'
-import { type ReadingSeries, seriesOf } from './reading-log.ts'
-import { createShelf } from './shelf.ts'
+import { type MetricSeries, seriesOf } from './reading-log.ts'
+import { createMetricsFileStore } from './shelf.ts'
 
 /** The long-term metrics history. */
-export interface ReadingHistory extends ReadingSource {
+export interface MetricsHistory extends MetricsFileSource {
   /**
    * Records the samples at `now` where they are due. Raises RESOURCE_EXHAUSTED when out of space,
    * and file system errors.
    */
   record(now: number, samples: () => Iterable<Sample>): Promise<void>
   /** A resource's metrics after `since`, sorted by name; unknown values have no points. */
-  read(of: string, since: number, now: number, level: Level): Promise<readonly ReadingSeries[]>
+  read(
+    of: string,
+    since: number,
+    now: number,
+    level: RetentionLevel,
+  ): Promise<readonly MetricSeries[]>
   /** Takes over what another coordinator has and this one lacks. Raises as `record` does. */
-  copy(source: ReadingSource, now: number): Promise<void>
+  copy(source: MetricsFileSource, now: number): Promise<void>
 }
 
 /** Things looked at before others get their turn, which takes less than a millisecond. */
@@ -53,7 +64,7 @@ interface Book {
 
 /** A page in the making. */
 interface Draft {
-  readonly level: Level
+  readonly level: RetentionLevel
   readonly book: Book
   /** Whether it is only for what was not there when the interval began. */
   readonly isLate: boolean
@@ -61,13 +72,13 @@ interface Draft {
 }
 
 /** The history in a directory, which is made when it is first needed. */
-export function createReadingHistory(
+export function createMetricsHistory(
   directory: string,
   rng: Rng,
-  levels: readonly Level[] = LEVELS,
-): ReadingHistory {
-  const shelf = createShelf(directory)
-  const books = new Map<Level, Book>()
+  levels: readonly RetentionLevel[] = RETENTION_LEVELS,
+): MetricsHistory {
+  const shelf = createMetricsFileStore(directory)
+  const books = new Map<RetentionLevel, Book>()
   let last: Promise<unknown> = Promise.resolve()
 
   /** Writes one thing after the other. */
@@ -78,7 +89,7 @@ export function createReadingHistory(
   }
 
   /** The page that is due at a level, if one is. */
-  function begin(level: Level, now: number): readonly Draft[] {
+  function begin(level: RetentionLevel, now: number): readonly Draft[] {
     const interval = Math.floor(now / level.intervalMs)
     const look = Math.floor(now / level.lookMs)
     const from = spanOf(level, now)
@@ -128,7 +139,7 @@ export function createReadingHistory(
 
     async read(of, since, now, level) {
       const files = (await shelf.files()).flatMap(({ name }) => {
-        const { from, level: own } = readFileName(name)!
+        const { from, level: own } = parseMetricsFileName(name)!
         const isWanted = own === level.name && from <= now && from + level.spanMs > since
         return isWanted ? [name] : []
       })
@@ -144,7 +155,7 @@ export function createReadingHistory(
     },
 
     async copy(source, now) {
-      for (const { level, name } of missingOf(
+      for (const { level, name } of missingMetricsFiles(
         await shelf.files(),
         await source.files(),
         levels,

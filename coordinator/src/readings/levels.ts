@@ -4,7 +4,7 @@
  */
 
 /** One resolution of the history. */
-export interface Level {
+export interface RetentionLevel {
   /** As names of files have it. */
   readonly name: string
   /** Time between two values. */
@@ -25,7 +25,7 @@ const DAY_MS = 24 * HOUR_MS
 const GIB = 2 ** 30
 
 /** An hour by the minute, a week by the quarter of an hour, five weeks by two hours. */
-export const LEVELS: readonly Level[] = [
+export const RETENTION_LEVELS: readonly RetentionLevel[] = [
   {
     name: '1m',
     intervalMs: MINUTE_MS,
@@ -53,7 +53,7 @@ export const LEVELS: readonly Level[] = [
 ]
 
 /** An append-only file, which only its creator extends. */
-export interface ReadingFile {
+export interface MetricsFile {
   readonly name: string
   readonly sizeBytes: number
 }
@@ -76,7 +76,7 @@ export function fileNameOf({ from, level, mark }: FileName): string {
 }
 
 /** What a name says; undefined for files that are no metrics, or of a newer format. */
-export function readFileName(name: string): FileName | undefined {
+export function parseMetricsFileName(name: string): FileName | undefined {
   const [, hour, level, mark] = FILE_NAME.exec(name) ?? []
   if (hour === undefined || level === undefined || mark === undefined) return
   const from = Date.parse(`${hour}:00Z`)
@@ -84,24 +84,25 @@ export function readFileName(name: string): FileName | undefined {
 }
 
 /** The beginning of the span that a time is in. */
-export const spanOf = ({ spanMs }: Level, at: number): number => Math.floor(at / spanMs) * spanMs
+export const spanOf = ({ spanMs }: RetentionLevel, at: number): number =>
+  Math.floor(at / spanMs) * spanMs
 
 /**
  * The files to delete so that `moreBytes` fit in the current span. The spans nearest to now stay,
  * past or future, so a wrong clock costs a span and not the history.
  */
-export function surplusOf(
-  files: readonly ReadingFile[],
-  level: Level,
+export function filesToEvict(
+  files: readonly MetricsFile[],
+  level: RetentionLevel,
   now: number,
   moreBytes = 0,
-): readonly ReadingFile[] {
+): readonly MetricsFile[] {
   const present = spanOf(level, now)
   const spans = new Set([present])
   let sizeBytes = moreBytes
   return files
     .flatMap((file) => {
-      const { from, level: name } = readFileName(file.name) ?? {}
+      const { from, level: name } = parseMetricsFileName(file.name) ?? {}
       return from !== undefined && name === level.name ? [{ file, from }] : []
     })
     .toSorted((a, b) => Math.abs(a.from - present) - Math.abs(b.from - present) || b.from - a.from)

@@ -40,7 +40,7 @@ const MOST_PART_BYTES = 64 * 2 ** 20
 const pack = promisify(gzip)
 
 /** How a value is kept: seven digits are more than anybody sees, and keep a third of the bytes. */
-export const rounded = (value: number): number =>
+export const roundMetricValue = (value: number): number =>
   Number.isInteger(value) && Math.abs(value) < 1e7 ? value : Number(value.toPrecision(7))
 
 /** What became of a thing since the sample before; undefined if nothing did. */

@@ -1,9 +1,9 @@
-import { type HardwareReadings, NO_READINGS } from '@keelson/shared/model'
+import { type HardwareReadings, NO_METRICS } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { createReadingLog, READING_PERIODS } from './reading-log.ts'
+import { createRecentMetrics, METRICS_PERIODS } from './reading-log.ts'
 
-const [hour, day] = READING_PERIODS as [(typeof READING_PERIODS)[0], (typeof READING_PERIODS)[0]]
+const [hour, day] = METRICS_PERIODS as [(typeof METRICS_PERIODS)[0], (typeof METRICS_PERIODS)[0]]
 const MINUTE_MS = 60_000
 /** The tests count minutes from here, the beginning of a day. */
 const START_MS = Date.parse('2026-12-17T00:00:00Z')
@@ -13,14 +13,14 @@ function load(oneMinute: number, links: readonly string[] = []): HardwareReading
   return {
     node: 'n1',
     collectedAt: 0,
-    ...NO_READINGS,
+    ...NO_METRICS,
     load: { oneMinute, fiveMinutes: 0, fifteenMinutes: 0 },
     links: links.map((name) => ({ name, carrierChanges: 1 })),
   }
 }
 
 /** A log with one report per minute whose load is the number of the minute. */
-function logOf(minutes: number, log = createReadingLog()) {
+function logOf(minutes: number, log = createRecentMetrics()) {
   for (let minute = 1; minute <= minutes; minute++) log.add('n1', at(minute), load(minute))
   return log
 }
@@ -58,7 +58,7 @@ describe('the readings of a host', () => {
   })
 
   it('have a bound, and make room when a link is gone for a day', () => {
-    const log = createReadingLog()
+    const log = createRecentMetrics()
     const names = (prefix: string) => Array.from({ length: 60 }, (_, n) => `${prefix}${n}`)
     const count = (minute: number) => log.read('n1', at(minute), day).length
     for (const [minute, prefix] of [...'abcdefg'].entries())
@@ -75,7 +75,7 @@ describe('the readings of a host', () => {
     })
     fc.assert(
       fc.property(fc.array(report, { size: 'medium' }), (reports) => {
-        const log = createReadingLog()
+        const log = createRecentMetrics()
         const entered: { minute: number; changes: readonly (number | undefined)[] }[] = []
         let minute = 0
         for (const { changes, laterMinutes } of reports) {
@@ -87,7 +87,7 @@ describe('the readings of a host', () => {
           if (Math.floor(entered.at(-1)?.minute ?? -1) === Math.floor(minute)) entered.pop()
           entered.push({ minute, changes })
         }
-        for (const period of READING_PERIODS) {
+        for (const period of METRICS_PERIODS) {
           const { intervalMs, slots } = period
           const startOf = (one: number) => at(one) - (at(one) % intervalMs)
           const kept = entered.filter(
@@ -106,7 +106,7 @@ describe('the readings of a host', () => {
   })
 
   it('begin with the first value that is a number', () => {
-    const log = createReadingLog()
+    const log = createRecentMetrics()
     for (const [minute, value] of [Number.NaN, 1e300, 3, 4].entries())
       log.add('n1', at(minute), load(value))
     expect(loads(log, 3)).toEqual([3, 4])

@@ -1,14 +1,14 @@
-import { type HardwareReadings, NO_READINGS } from '@keelson/shared/model'
+import { type HardwareReadings, NO_METRICS } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { createClusterState } from '../state/index.ts'
-import { createPopulatedWorld, helloOf, machineSpec } from '../testing/index.ts'
+import { createPopulatedWorld, helloOf, vmSpec } from '../testing/index.ts'
 import { samplesOf } from './samples.ts'
 
-const readings: HardwareReadings = {
+const metrics: HardwareReadings = {
   node: 'n0',
   collectedAt: 1,
   uptimeSeconds: 5,
-  ...NO_READINGS,
+  ...NO_METRICS,
   load: { oneMinute: 0.123456789, fiveMinutes: 1, fifteenMinutes: 2 },
   memory: { totalBytes: 2 ** 38, freeBytes: 7, availableBytes: 123_456_789_012 },
   numa: [{ id: 0, freeBytes: 5, hugePages: [] }],
@@ -33,7 +33,7 @@ it('of a host there is what somebody asks for, in seven digits; nothing while it
     [n0, n1].map((value) => ({ kind: 'node', id: value.meta.name, value }) as never),
     1,
   )
-  const samples = [...samplesOf(state, (node) => (node === 'n0' ? readings : undefined))]
+  const samples = [...samplesOf(state, (node) => (node === 'n0' ? metrics : undefined))]
   expect(samples.map(({ of }) => of)).toEqual(['node/u0'])
   const [{ names = [], numbers = [] } = {}] = samples
   expect(Object.fromEntries(names.map((name, index) => [name, numbers[index]]))).toEqual({
@@ -57,7 +57,7 @@ it('of a machine there is what its host says that it uses', () => {
   run('CreateVirtualMachine', 'web', {
     name: 'web',
     labels: {},
-    spec: machineSpec({}),
+    spec: vmSpec({}),
     volumeUids: [],
   })
   const { uid } = state.virtualMachines.get('web')!.meta
@@ -73,7 +73,7 @@ it('of a machine there is what its host says that it uses', () => {
   }
   const used = { ...counters, cpuSeconds: 9, memoryBytes: 9, receivedBytes: 0, sentBytes: 0, rates }
   const machines = { collectedAt: 1, machines: [{ uid, ...used }] }
-  const samples = [...samplesOf(state, () => ({ ...readings, machines }))]
+  const samples = [...samplesOf(state, () => ({ ...metrics, machines }))]
   const { names = [], numbers = [] } = samples.find(({ of }) => of === `vm/${uid}`) ?? {}
   expect(Object.fromEntries(names.map((name, index) => [name, numbers[index]]))).toMatchObject({
     'used.cpuMillis': 1_200,

@@ -4,7 +4,7 @@
  */
 import type { HardwareReadings, MachineReading, ObjectMeta } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
-import { rounded, type Sample } from './page.ts'
+import { roundMetricValue, type Sample } from './page.ts'
 
 /** Scalar node metrics, by their location in the report. */
 const KEPT = {
@@ -41,21 +41,21 @@ export const subjectOf = (noun: string, { uid }: ObjectMeta): string => `${noun}
 
 /** All current samples of the cluster; an offline node has no metrics and no sample. */
 export function* samplesOf(
-  { hosts, nodes, pools, virtualMachines, volumes }: StateView,
-  readingsOf: (node: string) => HardwareReadings | undefined,
+  { nodeIndex, nodes, pools, virtualMachines, volumes }: StateView,
+  metricsOf: (node: string) => HardwareReadings | undefined,
 ): Generator<Sample> {
   const used = new Map<string, MachineReading>()
   for (const name of nodes.sortedIds()) {
-    const readings = readingsOf(name)
+    const metrics = metricsOf(name)
     const node = nodes.get(name)
-    if (node && readings) yield sampleOfHost(node.meta, readings)
-    for (const machine of readings?.machines?.machines ?? []) used.set(machine.uid, machine)
+    if (node && metrics) yield sampleOfNode(node.meta, metrics)
+    for (const vm of metrics?.machines?.machines ?? []) used.set(vm.uid, vm)
   }
   for (const id of pools.sortedIds()) {
     const pool = pools.get(id)
     if (!pool || pool.status.totalBytes === 0) continue
     const { freeBytes, totalBytes } = pool.status
-    const promisedBytes = hosts.candidate(poolId(pool.spec.node, pool.meta.name))?.promisedBytes
+    const promisedBytes = nodeIndex.candidate(poolId(pool.spec.node, pool.meta.name))?.promisedBytes
     yield sample('pool', pool.meta, { freeBytes, promisedBytes, totalBytes })
   }
   for (const name of volumes.sortedIds()) {
@@ -67,11 +67,11 @@ export function* samplesOf(
     yield sample('volume', volume.meta, { actualSizeBytes, allocatedBytes })
   }
   for (const name of virtualMachines.sortedIds()) {
-    const machine = virtualMachines.get(name)
-    if (!machine) continue
-    const { phase, reserved } = machine.status
-    const reading = used.get(machine.meta.uid)
-    yield sample('vm', machine.meta, {
+    const vm = virtualMachines.get(name)
+    if (!vm) continue
+    const { phase, reserved } = vm.status
+    const reading = used.get(vm.meta.uid)
+    yield sample('vm', vm.meta, {
       running: phase === 'Running' ? 1 : 0,
       'reserved.cpuMillis': reserved?.cpuMillis,
       'reserved.memoryBytes': reserved?.memoryBytes,
@@ -102,7 +102,7 @@ function sample(
   for (const name in values) {
     if (values[name] === undefined) continue
     names.push(name)
-    numbers.push(rounded(values[name]))
+    numbers.push(roundMetricValue(values[name]))
   }
   // Hundreds of thousands are kept, and an array that has grown holds memory for many more
   // elements.
@@ -111,7 +111,7 @@ function sample(
   return { of: subjectOf(noun, meta), names: NAME_LISTS.get(key)!, numbers: numbers.slice() }
 }
 
-function sampleOfHost(meta: ObjectMeta, readings: HardwareReadings): Sample {
+function sampleOfNode(meta: ObjectMeta, metrics: HardwareReadings): Sample {
   const names: string[] = []
   const numbers: number[] = []
   const keep = (where: string, from: object, fields: readonly string[]) => {
@@ -119,15 +119,15 @@ function sampleOfHost(meta: ObjectMeta, readings: HardwareReadings): Sample {
       const value = (from as Readonly<Record<string, unknown>>)[field]
       if (typeof value !== 'number') continue
       names.push(`${where}.${field}`)
-      numbers.push(rounded(value))
+      numbers.push(roundMetricValue(value))
     }
   }
   for (const [field, fields] of Object.entries(KEPT))
-    keep(field, readings[field as keyof typeof KEPT] ?? {}, fields)
+    keep(field, metrics[field as keyof typeof KEPT] ?? {}, fields)
   for (const [list, [key, ...fields]] of Object.entries(KEPT_OF_PARTS))
-    for (const part of readings[list as keyof typeof KEPT_OF_PARTS].slice(0, MOST_PARTS))
+    for (const part of metrics[list as keyof typeof KEPT_OF_PARTS].slice(0, MOST_PARTS))
       keep(`${list}[${(part as unknown as Readonly<Record<string, string>>)[key]}]`, part, fields)
-  for (const sensor of readings.bmc?.sensors ?? [])
+  for (const sensor of metrics.bmc?.sensors ?? [])
     if (SENSOR_UNITS.has(sensor.unit)) keep(`bmc.sensors[${sensor.name}]`, sensor, ['value'])
   return { of: subjectOf('node', meta), names, numbers }
 }

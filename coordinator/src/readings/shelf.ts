@@ -4,11 +4,16 @@ import { chmod, mkdir, open, readdir, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
-import { type Level, type ReadingFile, readFileName, surplusOf } from './levels.ts'
+import {
+  filesToEvict,
+  type MetricsFile,
+  parseMetricsFileName,
+  type RetentionLevel,
+} from './levels.ts'
 
 /** The files. */
-export interface Shelf {
-  files(): Promise<readonly ReadingFile[]>
+export interface MetricsFileStore {
+  files(): Promise<readonly MetricsFile[]>
   pathOf(name: string): string
   /** Raises RESOURCE_EXHAUSTED while the disk is nearly full. */
   checkDisk(): Promise<void>
@@ -17,24 +22,24 @@ export interface Shelf {
    * data to free space, and raises RESOURCE_EXHAUSTED if there is none. One call at a time.
    */
   append(
-    level: Level,
+    level: RetentionLevel,
     name: string,
     offset: number,
     data: Uint8Array,
     now: number,
   ): Promise<boolean>
-  /** At most `PIECE_BYTES` from `offset` on; empty at the end. Raises NOT_FOUND. */
+  /** At most `COPY_CHUNK_BYTES` from `offset` on; empty at the end. Raises NOT_FOUND. */
   piece(name: string, offset: number): Promise<Uint8Array>
 }
 
 /** Most bytes that are copied at once. */
-export const PIECE_BYTES = 256 * 1024
+export const COPY_CHUNK_BYTES = 256 * 1024
 /** Disk space reserved for the store: this much, or a tenth of a smaller disk. */
 const SPARED_BYTES = 2 ** 30
 const SPARED_PART = 0.1
 
 /** Reads the directory on first use, so that startup does not depend on it. */
-export function createShelf(directory: string): Shelf {
+export function createMetricsFileStore(directory: string): MetricsFileStore {
   let known: Promise<Map<string, number>> | undefined
   const pathOf = (name: string) => join(directory, name)
   const sizes = () => {
@@ -46,14 +51,16 @@ export function createShelf(directory: string): Shelf {
   }
   const files = async () => [...(await sizes())].map(([name, sizeBytes]) => ({ name, sizeBytes }))
 
-  async function makeRoom(level: Level, now: number, moreBytes: number): Promise<void> {
+  async function makeRoom(level: RetentionLevel, now: number, moreBytes: number): Promise<void> {
     const all = await sizes()
     await checkDisk(directory)
-    for (const { name } of surplusOf(await files(), level, now, moreBytes)) {
+    for (const { name } of filesToEvict(await files(), level, now, moreBytes)) {
       await rm(pathOf(name), { force: true })
       all.delete(name)
     }
-    const own = (await files()).filter(({ name }) => readFileName(name)?.level === level.name)
+    const own = (await files()).filter(
+      ({ name }) => parseMetricsFileName(name)?.level === level.name,
+    )
     const sizeBytes = own.reduce((sum, file) => sum + file.sizeBytes, moreBytes)
     if (sizeBytes <= level.mostBytes) return
     throw new KeelsonError(
@@ -87,7 +94,7 @@ export function createShelf(directory: string): Shelf {
       const sizeBytes = (await sizes()).get(name)
       if (sizeBytes === undefined)
         throw new KeelsonError('NOT_FOUND', `metrics history file "${name}" does not exist`)
-      const length = Math.min(PIECE_BYTES, Math.max(0, sizeBytes - offset))
+      const length = Math.min(COPY_CHUNK_BYTES, Math.max(0, sizeBytes - offset))
       await using file = await open(pathOf(name))
       const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset)
       return buffer.subarray(0, bytesRead)
@@ -117,7 +124,7 @@ async function sizesIn(directory: string): Promise<Map<string, number>> {
   await chmod(directory, 0o700)
   const sizes = new Map<string, number>()
   for (const name of await readdir(directory))
-    if (readFileName(name)) sizes.set(name, (await stat(join(directory, name))).size)
+    if (parseMetricsFileName(name)) sizes.set(name, (await stat(join(directory, name))).size)
   return sizes
 }
 

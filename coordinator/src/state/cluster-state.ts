@@ -22,7 +22,7 @@ import type {
   VirtualMachine,
   Volume,
 } from '@keelson/shared/model'
-import { createHostIndex, type HostIndex, isIndexed, type WritableHostIndex } from './host-index.ts'
+import { createNodeIndex, isIndexed, type NodeIndex, type WritableNodeIndex } from './host-index.ts'
 import { createJournal, type Journal } from './journal.ts'
 import {
   createNetworkIndex,
@@ -31,7 +31,7 @@ import {
 } from './network-index.ts'
 import { RECORD_KINDS } from './record-forms.ts'
 import type {
-  AuthorityRecord,
+  CaRecord,
   ClusterInfo,
   DiskTask,
   Generation,
@@ -51,7 +51,7 @@ export interface StateView {
   /** Revision of the last write applied. */
   readonly revision: number
   readonly cluster: ReadonlyTable<ClusterInfo>
-  readonly authority: ReadonlyTable<AuthorityRecord>
+  readonly authority: ReadonlyTable<CaRecord>
   readonly nodes: ReadonlyTable<Node>
   readonly generations: ReadonlyTable<Generation>
   readonly hostKeys: ReadonlyTable<HostKey>
@@ -81,7 +81,7 @@ export interface StateView {
   /** The table of a kind. */
   table<K extends RecordKind>(kind: K): ReadonlyTable<RecordTypes[K]>
   /** The resources and allocations on each node. */
-  readonly hosts: HostIndex
+  readonly nodeIndex: NodeIndex
   /** What tenants use, and what is set aside for them. */
   readonly tenancy: TenantIndex
   /** Who is plugged into which network. */
@@ -106,12 +106,16 @@ type Tables = { readonly [K in RecordKind]: Table<RecordTypes[K]> }
 
 /** An empty state at revision 0. */
 export function createClusterState(): ClusterState {
-  const [hosts, tenancy, plugged] = [createHostIndex(), createTenantIndex(), createNetworkIndex()]
-  return stateOf({ hosts, tenancy, plugged, running: new Map() }, undefined)
+  const [nodeIndex, tenancy, plugged] = [
+    createNodeIndex(),
+    createTenantIndex(),
+    createNetworkIndex(),
+  ]
+  return stateOf({ nodeIndex, tenancy, plugged, running: new Map() }, undefined)
 }
 
 interface Indexes {
-  readonly hosts: WritableHostIndex
+  readonly nodeIndex: WritableNodeIndex
   readonly tenancy: WritableTenantIndex
   readonly plugged: WritableNetworkIndex
   /** Names of the operations that run, by kind and subject. */
@@ -124,12 +128,12 @@ const madeOf = new WeakMap<StateView, { indexes: Indexes; origin: StateView | un
  * A copy-on-write state for trying a sequence of decisions. Creating it reads no records, and it is
  * valid until `state` changes.
  */
-export function createTrial(state: StateView): ClusterState {
+export function createTrialState(state: StateView): ClusterState {
   const below = madeOf.get(state)?.indexes
   assert(below, 'a trial begins as a whole state')
-  const { hosts, plugged, running, tenancy } = below
+  const { nodeIndex, plugged, running, tenancy } = below
   const indexes = {
-    hosts: hosts.forTrial(),
+    nodeIndex: nodeIndex.forTrial(),
     tenancy: tenancy.forTrial(),
     plugged: plugged.forTrial(),
     running: new Map(running),
@@ -138,12 +142,12 @@ export function createTrial(state: StateView): ClusterState {
 }
 
 /** The state that a trial began as; undefined for all others. */
-export function originOf(state: StateView): StateView | undefined {
+export function trialOriginOf(state: StateView): StateView | undefined {
   return madeOf.get(state)?.origin
 }
 
 function stateOf(indexes: Indexes, origin: StateView | undefined): ClusterState {
-  const { hosts, plugged, running, tenancy } = indexes
+  const { nodeIndex, plugged, running, tenancy } = indexes
   const tables = Object.fromEntries(
     RECORD_KINDS.map((kind) => [kind, createTable(origin?.table(kind))]),
   ) as unknown as Tables
@@ -166,7 +170,7 @@ function stateOf(indexes: Indexes, origin: StateView | undefined): ClusterState 
       write.kind === 'inventory'
         ? { ...write, value: shareFacts(write.value, before as HardwareSection | undefined) }
         : withVersion(write, atRevision)
-    if (isIndexed(stamped)) hosts.replace(stamped, before)
+    if (isIndexed(stamped)) nodeIndex.replace(stamped, before)
     tenancy.replace(stamped, before)
     plugged.replace(stamped)
     if (stamped.kind === 'operation') {
@@ -202,7 +206,7 @@ function stateOf(indexes: Indexes, origin: StateView | undefined): ClusterState 
     joinTokens: tables.joinToken,
     userTokens: tables.userToken,
     table: (kind) => tables[kind] as never,
-    hosts,
+    nodeIndex,
     tenancy,
     plugged,
     journal,

@@ -7,7 +7,7 @@ export type NewFeatures = {
 }
 
 /** Features that need schema version 17. */
-export const NEW_IN_FORM_17: NewFeatures = {
+export const NEW_IN_SCHEMA_17: NewFeatures = {
   // An older coordinator would give a role that it does not know every permission.
   userToken: ({ role }) => (role === 'fencer' ? 'token of the role fencer' : undefined),
   image({ meta, spec }) {
@@ -35,7 +35,7 @@ export const NEW_IN_FORM_17: NewFeatures = {
 }
 
 /** Features that need schema version 18. */
-export const NEW_IN_FORM_18: NewFeatures = {
+export const NEW_IN_SCHEMA_18: NewFeatures = {
   pool: ({ spec }) => spec.encryption && 'encrypted pool',
   class: ({ spec }) => (spec.encrypted ? 'storage class that requires encryption' : undefined),
   cluster: ({ transitEncryption }) => transitEncryption && 'setting for encryption in transit',

@@ -13,10 +13,10 @@ import {
 } from '@keelson/shared/model'
 import { createMultimap, type Multimap } from './multimap.ts'
 import { poolId, type Write } from './records.ts'
-import { type Rows, rowsOver } from './rows.ts'
+import { createOverlayMap, type MapLike } from './rows.ts'
 
 /** A pool as placement sees it, with the sums it needs. */
-export interface Candidate {
+export interface PoolCandidate {
   readonly pool: StoragePool
   /** The pool's node; absent if it was forgotten. */
   readonly node: Node | undefined
@@ -40,11 +40,11 @@ export interface Candidate {
 }
 
 /** Read access to the index. */
-export interface HostIndex {
+export interface NodeIndex {
   /** Every pool, in order of creation. */
-  candidates(): readonly Candidate[]
+  candidates(): readonly PoolCandidate[]
   /** One pool by id. */
-  candidate(id: string): Candidate | undefined
+  candidate(id: string): PoolCandidate | undefined
   /** Names of the volumes with a replica on the node. */
   volumesOn(node: string): ReadonlySet<string>
   /** Names of the snapshots with a replica on the node. */
@@ -52,9 +52,9 @@ export interface HostIndex {
   /**
    * Names of the VMs that are on the node, are migrating to it, or have it as their failover node.
    */
-  machinesOn(node: string): ReadonlySet<string>
+  vmsOn(node: string): ReadonlySet<string>
   /** Names of the VMs that use the volume. */
-  machinesOf(volume: string): ReadonlySet<string>
+  vmsOf(volume: string): ReadonlySet<string>
   /** IDs of the node's pools. */
   poolsOn(node: string): ReadonlySet<string>
   /** Names of the snapshots of a volume. */
@@ -70,15 +70,15 @@ export interface HostIndex {
 }
 
 /** The index with its one writer. */
-export interface WritableHostIndex extends HostIndex {
+export interface WritableNodeIndex extends NodeIndex {
   /** Takes `before` (the record it replaces) out and puts the write in. */
   replace(write: Write & { kind: IndexedKind }, before: unknown): void
   /** An index that begins as this one, which must not change meanwhile. */
-  forTrial(): WritableHostIndex
+  forTrial(): WritableNodeIndex
 }
 
 /** What is added up per pool. */
-type Sums = Pick<Candidate, 'promisedBytes' | 'allocatedBytes' | 'unmadeBytes' | 'replicaCount'>
+type Sums = Pick<PoolCandidate, 'promisedBytes' | 'allocatedBytes' | 'unmadeBytes' | 'replicaCount'>
 
 const NOTHING: Sums = { promisedBytes: 0, allocatedBytes: 0, unmadeBytes: 0, replicaCount: 0 }
 
@@ -94,28 +94,21 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
 /** What an index keeps. */
 interface Kept {
-  readonly candidates: Map<string, Mutable<Candidate>>
+  readonly candidates: Map<string, Mutable<PoolCandidate>>
   /** Sums of pools that have no record; the others' are in their candidates. */
-  readonly orphans: Rows<string, Mutable<Sums>>
-  readonly nodes: Rows<string, Node>
-  readonly volumeByUid: Rows<string, string>
-  readonly snapshotByUid: Rows<string, string>
+  readonly orphans: MapLike<string, Mutable<Sums>>
+  readonly nodes: MapLike<string, Node>
+  readonly volumeByUid: MapLike<string, string>
+  readonly snapshotByUid: MapLike<string, string>
   readonly names: Readonly<Record<(typeof NAMES)[number], Multimap<string>>>
   readonly minorsOn: Multimap<number>
   readonly portsOn: Multimap<number>
 }
 
-const NAMES = [
-  'volumesOn',
-  'snapshotsOn',
-  'poolsOn',
-  'snapshotsOf',
-  'machinesOn',
-  'machinesOf',
-] as const
+const NAMES = ['volumesOn', 'snapshotsOn', 'poolsOn', 'snapshotsOf', 'vmsOn', 'vmsOf'] as const
 
 /** An empty index. */
-export function createHostIndex(): WritableHostIndex {
+export function createNodeIndex(): WritableNodeIndex {
   return indexOf(keptOver(undefined))
 }
 
@@ -125,20 +118,20 @@ function keptOver(below: Kept | undefined): Kept {
   const names = NAMES.map((name) => [name, below?.names[name].forTrial() ?? createMultimap()])
   return {
     candidates,
-    orphans: rowsOver(below?.orphans, (sums) => ({ ...sums })),
-    nodes: rowsOver(below?.nodes),
-    volumeByUid: rowsOver(below?.volumeByUid),
-    snapshotByUid: rowsOver(below?.snapshotByUid),
+    orphans: createOverlayMap(below?.orphans, (sums) => ({ ...sums })),
+    nodes: createOverlayMap(below?.nodes),
+    volumeByUid: createOverlayMap(below?.volumeByUid),
+    snapshotByUid: createOverlayMap(below?.snapshotByUid),
     names: Object.fromEntries(names),
     minorsOn: below?.minorsOn.forTrial() ?? createMultimap(),
     portsOn: below?.portsOn.forTrial() ?? createMultimap(),
   }
 }
 
-function indexOf(kept: Kept): WritableHostIndex {
+function indexOf(kept: Kept): WritableNodeIndex {
   const { candidates, minorsOn, nodes, orphans, portsOn, snapshotByUid, volumeByUid } = kept
-  const { machinesOf, machinesOn, poolsOn, snapshotsOf, snapshotsOn, volumesOn } = kept.names
-  let candidateList: readonly Candidate[] | undefined
+  const { vmsOf, vmsOn, poolsOn, snapshotsOf, snapshotsOn, volumesOn } = kept.names
+  let candidateList: readonly PoolCandidate[] | undefined
 
   function add(pool: string, item: Sums, sign: 1 | -1): void {
     const candidate = candidates.get(pool)
@@ -188,10 +181,10 @@ function indexOf(kept: Kept): WritableHostIndex {
     }
   }
 
-  function indexMachine({ meta, status }: VirtualMachine, sign: 1 | -1): void {
+  function indexVm({ meta, status }: VirtualMachine, sign: 1 | -1): void {
     for (const node of [status.node, status.targetNode, status.standbyNode])
-      if (node !== '') machinesOn.update(node, meta.name, sign)
-    for (const { volume } of status.disks) machinesOf.update(volume, meta.name, sign)
+      if (node !== '') vmsOn.update(node, meta.name, sign)
+    for (const { volume } of status.disks) vmsOf.update(volume, meta.name, sign)
   }
 
   function indexPool(id: string, pool: StoragePool | undefined, before: StoragePool | undefined) {
@@ -237,8 +230,8 @@ function indexOf(kept: Kept): WritableHostIndex {
     candidate: (id) => candidates.get(id),
     volumesOn: volumesOn.get,
     snapshotsOn: snapshotsOn.get,
-    machinesOn: machinesOn.get,
-    machinesOf: machinesOf.get,
+    vmsOn: vmsOn.get,
+    vmsOf: vmsOf.get,
     poolsOn: poolsOn.get,
     snapshotsOf: snapshotsOf.get,
     minorsOn: minorsOn.get,
@@ -257,8 +250,8 @@ function indexOf(kept: Kept): WritableHostIndex {
           if (write.value) indexVolume(write.value, 1)
           return
         case 'virtualMachine':
-          if (before) indexMachine(before as VirtualMachine, -1)
-          if (write.value) indexMachine(write.value, 1)
+          if (before) indexVm(before as VirtualMachine, -1)
+          if (write.value) indexVm(write.value, 1)
           return
         case 'snapshot':
           if (before) indexSnapshot(before as Snapshot, -1)

@@ -6,10 +6,15 @@ export * from './amounts.ts'
 export * from './cluster-state.ts'
 export * from './draft.ts'
 export * from './held-compute.ts'
-export type { Candidate, HostIndex } from './host-index.ts'
+export type { NodeIndex, PoolCandidate } from './host-index.ts'
 export * from './invariants.ts'
 export type { Change, Journal } from './journal.ts'
-export { type NetworkIndex, type Plugged, type Port, tunnelAddressOf } from './network-index.ts'
+export {
+  type NetworkAllocations,
+  type NetworkIndex,
+  type Port,
+  tunnelAddressOf,
+} from './network-index.ts'
 export * from './oidc.ts'
 export * from './quorum.ts'
 export * from './record-forms.ts'
@@ -19,14 +24,14 @@ export * from './replicating.ts'
 export * from './selections.ts'
 export { createTable, lowerBound, type ReadonlyTable } from './table.ts'
 export {
-  idleIn,
   imageBytes,
-  ownUse,
-  type Standing,
+  ownUsageOf,
+  quotaUsageOf,
+  type RecordUsage,
+  type TenantAccount,
   type TenantIndex,
-  type Use,
+  unusedGrantOf,
   usedBy,
-  useOf,
 } from './tenant-index.ts'
 export * from './tenant-restrictions.ts'
 export * from './vm-engine.ts'

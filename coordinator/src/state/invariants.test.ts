@@ -6,7 +6,7 @@ import type {
   ReplicaMove,
 } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { createPopulatedWorld, faithfulReport, type World } from '../testing/index.ts'
+import { convergedReport, createPopulatedWorld, type World } from '../testing/index.ts'
 import { checkInvariants } from './invariants.ts'
 import type { RecordKind, RecordTypes, Write } from './records.ts'
 
@@ -27,7 +27,7 @@ function soundWorld(): World {
     world.run('CreateVolume', name, { name, labels: {}, spec: { ...spec, replicas: 4 } })
   world.run('CreateVolume', 'moved', { name: 'moved', labels: {}, spec: { ...spec, replicas: 2 } })
   for (const node of world.state.nodes.sortedIds())
-    world.run('RecordObserved', node, { node, observed: faithfulReport(world.state, node) })
+    world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
   world.run('CreateSnapshot', 's1', { name: 's1', labels: {}, volume: 'data' })
   world.run('ResizeVolume', 'more', { name: 'more', sizeBytes: 2 ** 21 })
   const [{ node: fromNode } = { node: '' }] = world.state.volumes.get('moved')!.status.replicas

@@ -10,11 +10,11 @@ import {
   snapshotPhase,
 } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { MACHINE_RULES } from './machine-invariants.ts'
-import { NETWORK_RULES } from './network-invariants.ts'
+import { VM_INVARIANTS } from './machine-invariants.ts'
+import { NETWORK_INVARIANTS } from './network-invariants.ts'
 import { poolId } from './records.ts'
-import { REPLICATION_RULES } from './replication-invariants.ts'
-import { TENANT_RULES } from './tenant-invariants.ts'
+import { REPLICATION_INVARIANTS } from './replication-invariants.ts'
+import { TENANT_INVARIANTS } from './tenant-invariants.ts'
 
 type Report = (rule: string, subject: string, message: string) => void
 type Rule = (state: StateView, report: Report) => void
@@ -43,7 +43,7 @@ function replicasReferToPools(state: StateView, report: Report): void {
 }
 
 /** A tiebreaker holds no data, and one is enough: only a move adds a second. */
-function tieBreakersOnlyVote(state: StateView, report: Report): void {
+function tiebreakersOnlyVote(state: StateView, report: Report): void {
   for (const volume of state.volumes.values()) {
     const witnesses = countedReplicas(volume).filter(({ role }) => role === 'TieBreaker')
     for (const { allocatedBytes, node, pool, sizeBytes } of witnesses)
@@ -210,7 +210,7 @@ function promisesAreKept(state: StateView, report: Report): void {
   for (const snapshot of state.snapshots.values())
     for (const replica of snapshot.status.replicas)
       add(poolId(replica.node, replica.pool), snapshot.status.sizeBytes)
-  for (const candidate of state.hosts.candidates()) {
+  for (const candidate of state.nodeIndex.candidates()) {
     const id = poolId(candidate.pool.spec.node, candidate.pool.meta.name)
     const counted = sums.get(id) ?? 0
     if (counted !== candidate.promisedBytes)
@@ -229,7 +229,7 @@ function namesMatchKeys(state: StateView, report: Report): void {
 const RULES: readonly Rule[] = [
   replicasAreOnDistinctNodes,
   replicasReferToPools,
-  tieBreakersOnlyVote,
+  tiebreakersOnlyVote,
   poolsReferToNodes,
   snapshotsReferToVolumes,
   volumesReferToClasses,
@@ -241,10 +241,10 @@ const RULES: readonly Rule[] = [
   phasesFollowReplicas,
   promisesAreKept,
   namesMatchKeys,
-  ...MACHINE_RULES,
-  ...REPLICATION_RULES,
-  ...TENANT_RULES,
-  ...NETWORK_RULES,
+  ...VM_INVARIANTS,
+  ...REPLICATION_INVARIANTS,
+  ...TENANT_INVARIANTS,
+  ...NETWORK_INVARIANTS,
 ]
 
 function subject(volume: Volume): string {

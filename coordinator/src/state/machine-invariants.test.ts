@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { createPopulatedWorld, machineSpec, volumeDisk, type World } from '../testing/index.ts'
+import { createPopulatedWorld, vmSpec, volumeDisk, type World } from '../testing/index.ts'
 import { checkInvariants } from './invariants.ts'
 import type { RecordTypes } from './records.ts'
 
-type Machine = RecordTypes['virtualMachine']
+type Vm = RecordTypes['virtualMachine']
 
 /** A sound cluster with two machines: "web" writes to volume "data", "db" reads it. */
 function soundWorld(): World {
@@ -18,24 +18,24 @@ function soundWorld(): World {
       name,
       labels: {},
       volumeUids: [],
-      spec: machineSpec({ disks: [volumeDisk('data', readOnly)] }),
+      spec: vmSpec({ disks: [volumeDisk('data', readOnly)] }),
     })
   return world
 }
 
 /** Changes a machine behind the back of all decisions. */
-function tamper({ state }: World, id: string, change: (machine: Machine) => Machine): void {
+function tamper({ state }: World, id: string, change: (vm: Vm) => Vm): void {
   const value = change(state.virtualMachines.get(id)!)
   state.apply([{ kind: 'virtualMachine', id, value }], state.revision + 1)
 }
 
-const status = (fields: Partial<Machine['status']>) => (machine: Machine) => ({
-  ...machine,
-  status: { ...machine.status, ...fields },
+const status = (fields: Partial<Vm['status']>) => (vm: Vm) => ({
+  ...vm,
+  status: { ...vm.status, ...fields },
 })
-const spec = (fields: Partial<Machine['spec']>) => (machine: Machine) => ({
-  ...machine,
-  spec: { ...machine.spec, ...fields },
+const spec = (fields: Partial<Vm['spec']>) => (vm: Vm) => ({
+  ...vm,
+  spec: { ...vm.spec, ...fields },
 })
 
 describe('machines', () => {
@@ -63,23 +63,19 @@ describe('machines', () => {
     [
       'migration-has-operation',
       (world) =>
-        tamper(world, 'web', (machine) => {
-          const { reserved } = machine.status
-          return status({ targetNode: 'n0', ...(reserved && { targetReserved: reserved }) })(
-            machine,
-          )
+        tamper(world, 'web', (vm) => {
+          const { reserved } = vm.status
+          return status({ targetNode: 'n0', ...(reserved && { targetReserved: reserved }) })(vm)
         }),
     ],
     [
       'migration-leads-elsewhere',
-      (world) =>
-        tamper(world, 'web', (machine) => status({ targetNode: machine.status.node })(machine)),
+      (world) => tamper(world, 'web', (vm) => status({ targetNode: vm.status.node })(vm)),
     ],
     ['machine-halted-has-no-place', (world) => tamper(world, 'web', spec({ runPolicy: 'Halted' }))],
     [
       'machine-standby-elsewhere',
-      (world) =>
-        tamper(world, 'web', (machine) => status({ standbyNode: machine.status.node })(machine)),
+      (world) => tamper(world, 'web', (vm) => status({ standbyNode: vm.status.node })(vm)),
     ],
     [
       'name-is-key',

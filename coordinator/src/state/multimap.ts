@@ -1,5 +1,5 @@
 /** A map from keys to reference-counted sets, for indexes. */
-import { type Rows, rowsOver } from './rows.ts'
+import { createOverlayMap, type MapLike } from './rows.ts'
 
 /** Sets by key. Two records may name the same pair for a moment: it stays until both have gone. */
 export interface Multimap<V> {
@@ -16,7 +16,7 @@ export function createMultimap<V>(): Multimap<V> {
 }
 
 /** `again` has members once more for each further record that names them. */
-function multimapOf<V>(sets: Rows<string, Set<V>>, again: Rows<string, V[]>): Multimap<V> {
+function multimapOf<V>(sets: MapLike<string, Set<V>>, again: MapLike<string, V[]>): Multimap<V> {
   const empty: ReadonlySet<V> = new Set<V>()
 
   function add(key: string, member: V): void {
@@ -39,8 +39,8 @@ function multimapOf<V>(sets: Rows<string, Set<V>>, again: Rows<string, V[]>): Mu
     update: (key, member, sign) => (sign > 0 ? add : remove)(key, member),
     forTrial: () =>
       multimapOf(
-        rowsOver(sets, (set) => new Set(set)),
-        rowsOver(again, (members) => [...members]),
+        createOverlayMap(sets, (set) => new Set(set)),
+        createOverlayMap(again, (members) => [...members]),
       ),
   }
 }

@@ -13,7 +13,7 @@ import {
 } from '@keelson/shared/model'
 import type { Write } from './records.ts'
 import type { NodeRecord } from './recovery.ts'
-import { type Rows, rowsOver } from './rows.ts'
+import { createOverlayMap, type MapLike } from './rows.ts'
 
 /** An interface of a VM in a network of ours. */
 export interface Port {
@@ -40,7 +40,7 @@ export interface Port {
 }
 
 /** The ports and addresses of one network. It stays the same object until they change. */
-export interface Plugged {
+export interface NetworkAllocations {
   /** VM ports, by key. */
   readonly ports: ReadonlyMap<number, Port>
   /** Numbers that are taken. */
@@ -55,7 +55,7 @@ export interface Plugged {
 
 /** Read access to the index. */
 export interface NetworkIndex {
-  of(network: string): Plugged
+  of(network: string): NetworkAllocations
   /** Whether an interface in any network has that hardware address. */
   hasMac(macAddress: string): boolean
   /** Names of the VMs that have it, also on links of nodes. Older stores can have several. */
@@ -91,7 +91,7 @@ interface RouterSeats extends Router {
   readonly probes?: Readonly<Record<string, readonly string[]>>
 }
 
-const NOTHING: Plugged = {
+const NOTHING: NetworkAllocations = {
   ports: new Map(),
   keys: new Set(),
   addresses: new Set(),
@@ -105,7 +105,7 @@ export function tunnelAddressOf(node: Node | undefined): string {
 }
 
 /** Interfaces on networks defined only on the nodes have no allocation. */
-function seatsOfMachine({ meta, spec, status }: VirtualMachine): readonly Seat[] {
+function seatsOfVm({ meta, spec, status }: VirtualMachine): readonly Seat[] {
   const { engine, node, phase, targetNode } = status
   // A VM without an engine is run externally, and is assumed to have started.
   const isUp = phase === 'Running' || phase === 'Migrating' || (phase === 'Starting' && !engine)
@@ -162,23 +162,23 @@ const SEATS = {
   node: seatsOfNode,
   loadBalancer: seatsOfBalancer,
   router: seatsOfRouter,
-  virtualMachine: seatsOfMachine,
+  virtualMachine: seatsOfVm,
 } as const
 type Seated = keyof typeof SEATS
 
 /** The record kinds that have allocations in networks. */
-export const SEATED = Object.keys(SEATS) as readonly Seated[]
+export const NETWORK_MEMBER_KINDS = Object.keys(SEATS) as readonly Seated[]
 
 const isSeated = (kind: Write['kind']): kind is Seated => kind in SEATS
 
 /** Who sits where. */
 interface Seating {
-  readonly networks: Rows<string, Set<Seat>>
-  readonly macAddresses: Rows<string, readonly string[]>
+  readonly networks: MapLike<string, Set<Seat>>
+  readonly macAddresses: MapLike<string, readonly string[]>
   /** MAC addresses by VM. */
-  readonly macsOfVms: Rows<string, readonly string[]>
+  readonly macsOfVms: MapLike<string, readonly string[]>
   /** What each record has: the very objects, to be found again. */
-  readonly seats: Rows<string, readonly Seat[]>
+  readonly seats: MapLike<string, readonly Seat[]>
 }
 
 /** An empty index. */
@@ -187,11 +187,11 @@ export function createNetworkIndex(): WritableNetworkIndex {
 }
 
 function indexOver(below: Seating | undefined): WritableNetworkIndex {
-  const networks = rowsOver(below?.networks, (own) => new Set(own))
-  const macAddresses = rowsOver(below?.macAddresses)
-  const macsOfVms = rowsOver(below?.macsOfVms)
-  const seats = rowsOver(below?.seats)
-  const kept = new Map<string, Plugged>()
+  const networks = createOverlayMap(below?.networks, (own) => new Set(own))
+  const macAddresses = createOverlayMap(below?.macAddresses)
+  const macsOfVms = createOverlayMap(below?.macsOfVms)
+  const seats = createOverlayMap(below?.seats)
+  const kept = new Map<string, NetworkAllocations>()
 
   function take(seat: Seat): void {
     networks.set(seat.network, (networks.get(seat.network) ?? new Set()).add(seat))
@@ -246,15 +246,15 @@ function indexOver(below: Seating | undefined): WritableNetworkIndex {
   }
 }
 
-function addedUp(seats: readonly Seat[]): Plugged {
+function addedUp(seats: readonly Seat[]): NetworkAllocations {
   // Sorted, so that desired states do not depend on the order in which records were loaded.
   const ports = seats.flatMap(({ port }) => port ?? []).sort((a, b) => a.key - b.key)
-  const hosts = ports.flatMap(({ node, targetNode }) => [node, targetNode])
+  const nodes = ports.flatMap(({ node, targetNode }) => [node, targetNode])
   return {
     ports: new Map(ports.map((port) => [port.key, port])),
     keys: new Set(seats.flatMap(({ key }) => key ?? [])),
     addresses: new Set(seats.flatMap(({ addresses }) => addresses)),
-    nodes: [...new Set(hosts)].filter((node) => node !== '').sort(),
+    nodes: [...new Set(nodes)].filter((node) => node !== '').sort(),
     router: seats.find(({ router }) => router !== undefined)?.router ?? '',
   }
 }

@@ -1,7 +1,7 @@
 /** State invariants for networks: keys and addresses are unique. */
 import type { Violation } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { createNetworkIndex, SEATED } from './network-index.ts'
+import { createNetworkIndex, NETWORK_MEMBER_KINDS } from './network-index.ts'
 
 type Report = (rule: Violation['rule'], subject: string, message: string) => void
 
@@ -42,7 +42,7 @@ function portsAreUnique(state: StateView, report: Report): void {
 /** The index is maintained incrementally, and must match a full rebuild. */
 function indexIsRight(state: StateView, report: Report): void {
   const anew = createNetworkIndex()
-  for (const kind of SEATED)
+  for (const kind of NETWORK_MEMBER_KINDS)
     for (const [id, value] of state.table(kind).entries())
       anew.replace({ kind, id, value } as Parameters<typeof anew.replace>[0])
   for (const name of state.table('network').sortedIds()) {
@@ -55,4 +55,4 @@ function indexIsRight(state: StateView, report: Report): void {
 }
 
 /** Checked with all others. */
-export const NETWORK_RULES = [segmentsAreUnique, portsAreUnique, indexIsRight] as const
+export const NETWORK_INVARIANTS = [segmentsAreUnique, portsAreUnique, indexIsRight] as const

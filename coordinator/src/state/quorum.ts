@@ -1,7 +1,7 @@
 /** Determines whether a volume uses DRBD quorum, and which replicas vote. */
 import type { QuorumMode, Replica, Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { connectedReplicas, replicationOf } from './replicating.ts'
+import { connectedReplicas, replicationProfileOf } from './replicating.ts'
 
 /** Quorum is enabled only if every node supports it, and by default from three voters on. */
 export function needsQuorum(state: StateView, volume: Volume): boolean {
@@ -9,7 +9,8 @@ export function needsQuorum(state: StateView, volume: Volume): boolean {
   const mode: QuorumMode = policy?.quorum ?? 'Auto'
   if (mode === 'Off') return false
   const connected = connectedReplicas(state, volume)
-  if (!connected.every(({ node }) => replicationOf(state.nodes.get(node))?.quorum)) return false
+  if (!connected.every(({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum))
+    return false
   return mode === 'Majority' || votersOf(state, volume).length >= 3
 }
 

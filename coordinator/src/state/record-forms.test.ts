@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { createRecordForms, RECORD_FORMS, RECORD_KINDS } from './record-forms.ts'
+import { createRecordSchemas, RECORD_KINDS, RECORD_SCHEMAS } from './record-forms.ts'
 import type { RecordKind } from './records.ts'
 
 describe('texts', () => {
   it('say which form they have', () => {
-    const text = RECORD_FORMS.encode({ kind: 'generation', value: { generation: 7 } }, 1)
+    const text = RECORD_SCHEMAS.encode({ kind: 'generation', value: { generation: 7 } }, 1)
     expect(text).toBe('{"v":1,"r":{"generation":7}}')
-    expect(RECORD_FORMS.decode('generation', 'n1', text)).toEqual({ generation: 7 })
+    expect(RECORD_SCHEMAS.decode('generation', 'n1', text)).toEqual({ generation: 7 })
   })
 
   const unreadable: [name: string, text: string, code: string, message: string][] = [
@@ -17,13 +17,13 @@ describe('texts', () => {
     ['a list', '[]', 'DATA_LOSS', 'record generation/n1 lacks a schema'],
     [
       'a newer form',
-      `{"v":${RECORD_FORMS.newest + 1},"r":{}}`,
+      `{"v":${RECORD_SCHEMAS.newest + 1},"r":{}}`,
       'FAILED_PRECONDITION',
-      `has schema version ${RECORD_FORMS.newest + 1}, but this release reads up to`,
+      `has schema version ${RECORD_SCHEMAS.newest + 1}, but this release reads up to`,
     ],
   ]
   it.each(unreadable)('with %s are refused by name', (_name, text, code, message) => {
-    const read = () => RECORD_FORMS.decode('generation', 'n1', text)
+    const read = () => RECORD_SCHEMAS.decode('generation', 'n1', text)
     expect(read).toThrow(expect.objectContaining({ code }))
     expect(read).toThrow(message)
   })
@@ -31,7 +31,7 @@ describe('texts', () => {
 
 it('a token of a role that older versions do not know waits for all coordinators', () => {
   const token = (role: string, form: number) =>
-    RECORD_FORMS.encode({ kind: 'userToken', value: { role } }, form)
+    RECORD_SCHEMAS.encode({ kind: 'userToken', value: { role } }, form)
   expect(() => token('kubernetes', 2)).toThrow(
     'no token of the role kubernetes can be stored until all coordinators are upgraded',
   )
@@ -43,7 +43,7 @@ it('a token of a role that older versions do not know waits for all coordinators
 
 it('a token of one tenant waits for all coordinators: older ones take it for an unlimited one', () => {
   const token = (form: number, limit: object) =>
-    RECORD_FORMS.encode({ kind: 'userToken', value: { role: 'admin', ...limit } }, form)
+    RECORD_SCHEMAS.encode({ kind: 'userToken', value: { role: 'admin', ...limit } }, form)
   expect(() => token(3, { tenant: 'shop' })).toThrow(
     'no token of tenant "shop" can be stored until all coordinators are upgraded',
   )
@@ -53,7 +53,7 @@ it('a token of one tenant waits for all coordinators: older ones take it for an 
 
 it('a machine is taken to another host once all coordinators know such operations', () => {
   const operation = (kind: string, form: number) =>
-    RECORD_FORMS.encode({ kind: 'operation', value: { kind } }, form)
+    RECORD_SCHEMAS.encode({ kind: 'operation', value: { kind } }, form)
   expect(() => operation('VirtualMachineMove', 4)).toThrow(
     'no operation of the kind VirtualMachineMove can be stored until all coordinators are upgraded',
   )
@@ -63,7 +63,7 @@ it('a machine is taken to another host once all coordinators know such operation
 
 it('a bridge with bonds waits for all coordinators: older ones would have them taken away', () => {
   const bridge = (form: number, more: object) =>
-    RECORD_FORMS.encode({ kind: 'ovsBridge', value: { spec: { node: 'n1', ...more } } }, form)
+    RECORD_SCHEMAS.encode({ kind: 'ovsBridge', value: { spec: { node: 'n1', ...more } } }, form)
   expect(() => bridge(7, { bonds: [{ name: 'bond0' }] })).toThrow('no bridge with bonds')
   expect(bridge(8, { mtuBytes: 9_000 })).toBe('{"v":8,"r":{"spec":{"node":"n1","mtuBytes":9000}}}')
   expect(bridge(7, {})).toBe('{"v":7,"r":{"spec":{"node":"n1"}}}')
@@ -71,7 +71,7 @@ it('a bridge with bonds waits for all coordinators: older ones would have them t
 
 describe('forms that follow each other', () => {
   // First a number, then its text, then an object with it.
-  const forms = createRecordForms([
+  const forms = createRecordSchemas([
     {
       kinds: ['generation'],
       upgrade: (value) => ({ generation: String((value as { generation: number }).generation) }),
@@ -104,7 +104,7 @@ describe('forms that follow each other', () => {
 })
 
 describe('kinds that older versions do not know', () => {
-  const forms = createRecordForms([
+  const forms = createRecordSchemas([
     { adds: ['settings'] },
     {
       kinds: ['settings'],
@@ -156,7 +156,7 @@ describe('kinds that older versions do not know', () => {
   it('each have the form that adds them', () => {
     const writable = (kind: RecordKind) => {
       try {
-        return RECORD_FORMS.encode({ kind, value: {} }, 1) !== ''
+        return RECORD_SCHEMAS.encode({ kind, value: {} }, 1) !== ''
       } catch {
         return false
       }

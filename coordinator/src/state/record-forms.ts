@@ -19,9 +19,9 @@ import type {
   VolumeSpec,
 } from '@keelson/shared/model'
 import {
-  NEW_IN_FORM_17,
-  NEW_IN_FORM_18,
   NEW_IN_FORM_19,
+  NEW_IN_SCHEMA_17,
+  NEW_IN_SCHEMA_18,
   type NewFeatures,
 } from './form-features.ts'
 import {
@@ -29,13 +29,13 @@ import {
   type RecordKind,
   type RecordTypes,
   recordKey,
-  type StoredForms,
+  type StoredSchemaVersions,
   type Write,
 } from './records.ts'
 import { createSectionParser } from './shared-facts.ts'
 
 /** The difference between a schema version and the previous one. */
-export type FormChange = KindsChanged | KindsAdded
+export type SchemaChange = KindsChanged | KindsAdded
 
 /** Kinds whose records are written otherwise. */
 export interface KindsChanged {
@@ -57,7 +57,7 @@ export interface KindsAdded {
 }
 
 /** Reads and writes the schema versions that a release supports. */
-export interface RecordForms {
+export interface RecordSchemas {
   /** Number of the newest; the first is 1. */
   readonly newest: number
   /**
@@ -77,12 +77,12 @@ export interface RecordForms {
 }
 
 /** The schema versions of a cluster's stored records. */
-export function storedForms(info: ClusterInfo | undefined): StoredForms {
+export function storedSchemaVersions(info: ClusterInfo | undefined): StoredSchemaVersions {
   return info?.forms ?? { written: 1, oldest: 1 }
 }
 
 /** Builds the schema versions from a list of changes, oldest first. */
-export function createRecordForms(changes: readonly FormChange[]): RecordForms {
+export function createRecordSchemas(changes: readonly SchemaChange[]): RecordSchemas {
   const newest = changes.length + 1
   const between = (from: number, to: number) =>
     changes.slice(from - 1, to - 1).filter((change) => 'kinds' in change)
@@ -171,7 +171,7 @@ interface Imaged {
 }
 
 /** No record changes. An older coordinator would send an ID such as "shop/data" to the nodes. */
-const SCOPED_NAMES: FormChange = { adds: [] }
+const SCOPED_NAMES: SchemaChange = { adds: [] }
 
 /** A change that leaves existing records as they are. */
 function additive(features: NewFeatures, adds: readonly RecordKind[]): KindsChanged & KindsAdded {
@@ -187,7 +187,7 @@ function additive(features: NewFeatures, adds: readonly RecordKind[]): KindsChan
   }
 }
 
-const FORM_17 = additive(NEW_IN_FORM_17, [
+const FORM_17 = additive(NEW_IN_SCHEMA_17, [
   'volumeExport',
   'vmSnapshot',
   'dataBackupTarget',
@@ -198,7 +198,7 @@ const FORM_17 = additive(NEW_IN_FORM_17, [
   'schedule',
 ])
 
-const FORM_18 = additive(NEW_IN_FORM_18, [
+const FORM_18 = additive(NEW_IN_SCHEMA_18, [
   'wireguard',
   'oidcProvider',
   'securityAudit',
@@ -208,7 +208,7 @@ const FORM_18 = additive(NEW_IN_FORM_18, [
 const FORM_19 = additive(NEW_IN_FORM_19, [])
 
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */
-const CHANGES: readonly FormChange[] = [
+const CHANGES: readonly SchemaChange[] = [
   { adds: ['ovsBridge'] },
   {
     kinds: ['userToken'],
@@ -327,7 +327,7 @@ const CHANGES: readonly FormChange[] = [
 ]
 
 /** The first schema version in which new objects of tenants get qualified IDs. */
-export const SCOPED_NAMES_FORM: number = CHANGES.indexOf(SCOPED_NAMES) + 2
+export const SCOPED_NAMES_SCHEMA: number = CHANGES.indexOf(SCOPED_NAMES) + 2
 
 /** Every kind that this version knows. */
 export const RECORD_KINDS: readonly RecordKind[] = [
@@ -336,7 +336,7 @@ export const RECORD_KINDS: readonly RecordKind[] = [
 ]
 
 /** What this version reads and writes. */
-export const RECORD_FORMS = createRecordForms(CHANGES)
+export const RECORD_SCHEMAS = createRecordSchemas(CHANGES)
 
 /**
  * Kind and id of a store key. Raises DATA_LOSS for what is no key, and FAILED_PRECONDITION, reason

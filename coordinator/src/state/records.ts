@@ -30,7 +30,7 @@ export interface ClusterInfo {
   readonly clusterId: string
   readonly createdAt: number
   /** The schema versions of this cluster's stored records; absent while it is the first. */
-  readonly forms?: StoredForms
+  readonly forms?: StoredSchemaVersions
   /** When the last whole backup was handed out; absent if none is known. */
   readonly lastBackupAt?: number
   /** The engine that an administrator chose for new VMs; absent for "auto". */
@@ -46,7 +46,7 @@ export interface ClusterInfo {
 }
 
 /** The schema versions of stored records; see `schema-versions.ts`. */
-export interface StoredForms {
+export interface StoredSchemaVersions {
   /** What is written has this one. */
   readonly written: number
   /** Nothing that is stored has an older one. */
@@ -56,11 +56,11 @@ export interface StoredForms {
 /**
  * The cluster's certificate authority. Secret: it is in the store so that every coordinator has it.
  */
-export interface AuthorityRecord {
+export interface CaRecord {
   readonly certificatePem: string
   readonly privateKeyPem: string
   /** The CA that will replace this one, during a rotation. */
-  readonly next?: NextAuthority
+  readonly next?: NextCa
   /** Present if this CA has replaced another. */
   readonly rotated?: {
     /** Of this CA. */
@@ -71,7 +71,7 @@ export interface AuthorityRecord {
 }
 
 /** The new CA of a rotation. */
-export interface NextAuthority {
+export interface NextCa {
   readonly certificatePem: string
   readonly privateKeyPem: string
   readonly fingerprint: string
@@ -139,7 +139,7 @@ export interface RebalanceRecord extends Rebalance {
  */
 export interface RecordTypes {
   readonly cluster: ClusterInfo
-  readonly authority: AuthorityRecord
+  readonly authority: CaRecord
   readonly node: NodeRecord
   readonly generation: Generation
   /** Under the name that the first release gave it. */

@@ -23,7 +23,7 @@ const UNLIMITED: ReplicationProfile = {
  * What the node can do; undefined for one that cannot replicate. An agent that says it can and no
  * more than that is taken to have no limits.
  */
-export function replicationOf(node: Node | undefined): ReplicationProfile | undefined {
+export function replicationProfileOf(node: Node | undefined): ReplicationProfile | undefined {
   if (!node) return undefined
   const { capabilities, replication } = node.status
   return replication ?? (capabilities.includes(REPLICATION_CAPABILITY) ? UNLIMITED : undefined)
@@ -42,7 +42,7 @@ export function replicationProblem(
   node: Node | undefined,
   { hosts, quorum }: ReplicationNeeds,
 ): string | undefined {
-  const profile = replicationOf(node)
+  const profile = replicationProfileOf(node)
   if (!profile) return 'node cannot replicate (no DRBD)'
   const { maximumReplicas, moduleVersion } = profile
   if (hosts > maximumReplicas)
@@ -52,9 +52,9 @@ export function replicationProblem(
 }
 
 /** Whether one of the volume's nodes connects two nodes at most: a third has to wait its turn. */
-export function isPair(state: StateView, { status }: Volume): boolean {
+export function isLimitedToTwoNodes(state: StateView, { status }: Volume): boolean {
   return status.replicas.some(
-    ({ node }) => (replicationOf(state.nodes.get(node))?.maximumReplicas ?? 8) <= 2,
+    ({ node }) => (replicationProfileOf(state.nodes.get(node))?.maximumReplicas ?? 8) <= 2,
   )
 }
 
@@ -65,7 +65,7 @@ export function isPair(state: StateView, { status }: Volume): boolean {
 export function parkedNode(state: StateView, volume: Volume): string | undefined {
   const { move, replicas } = volume.status
   const count = replicas.filter(({ phase }) => phase !== 'Deleting').length
-  if (!move || count <= 2 || !isPair(state, volume)) return undefined
+  if (!move || count <= 2 || !isLimitedToTwoNodes(state, volume)) return undefined
   const joining = replicas.find(({ node }) => node === move.toNode)
   return joining?.phase === 'Deleting' ? undefined : move.fromNode
 }
@@ -103,7 +103,7 @@ export function firstReplica({ status }: Volume): Replica | undefined {
 /** Nodes that have a replica of a volume of this node. */
 export function peersOf(state: StateView, node: string): readonly string[] {
   const peers = new Set<string>()
-  for (const name of state.hosts.volumesOn(node))
+  for (const name of state.nodeIndex.volumesOn(node))
     for (const replica of state.volumes.get(name)?.status.replicas ?? []) peers.add(replica.node)
   peers.delete(node)
   return [...peers].sort()

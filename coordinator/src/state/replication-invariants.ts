@@ -2,7 +2,7 @@
 import type { Volume } from '@keelson/shared/model'
 import { contentUidOf, countedReplicas } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { connectedReplicas, isPair, parkedNode } from './replicating.ts'
+import { connectedReplicas, isLimitedToTwoNodes, parkedNode } from './replicating.ts'
 
 type Report = (rule: string, subject: string, message: string) => void
 
@@ -36,7 +36,7 @@ function statusIsOneStory({ meta, status }: Volume, report: Report): void {
 
 /** If at most two nodes can connect, no third one does, and the parked replica is not attached. */
 function pairsAreTwo(state: StateView, volume: Volume, report: Report): void {
-  if (!isPair(state, volume)) return
+  if (!isLimitedToTwoNodes(state, volume)) return
   const subject = `volume/${volume.meta.name}`
   const connected = connectedReplicas(state, volume).map(({ node }) => node)
   if (connected.length > 2) report('pair-connects-two', subject, connected.join(', '))
@@ -62,14 +62,14 @@ function contentsAreUnique(state: StateView, report: Report): void {
     const other = seen.get(uid)
     const subject = `volume/${volume.meta.name}`
     if (other !== undefined) report('content-unique', subject, `${uid} is also that of ${other}`)
-    if (state.hosts.volumeByUid(uid) !== volume.meta.name)
-      report('content-index', subject, `${uid} leads to ${state.hosts.volumeByUid(uid)}`)
+    if (state.nodeIndex.volumeByUid(uid) !== volume.meta.name)
+      report('content-index', subject, `${uid} leads to ${state.nodeIndex.volumeByUid(uid)}`)
     seen.set(uid, volume.meta.name)
   }
 }
 
 /** Every rule about replication. */
-export const REPLICATION_RULES: readonly ((state: StateView, report: Report) => void)[] = [
+export const REPLICATION_INVARIANTS: readonly ((state: StateView, report: Report) => void)[] = [
   contentsAreUnique,
   (state, report) => {
     for (const volume of state.volumes.values()) {

@@ -8,7 +8,7 @@ interface Below<K, V> {
 }
 
 /** What tables and indexes ask of a Map. */
-export interface Rows<K, V> extends Below<K, V> {
+export interface MapLike<K, V> extends Below<K, V> {
   set(key: K, value: V): unknown
   delete(key: K): boolean
   values(): Iterable<V>
@@ -18,7 +18,10 @@ export interface Rows<K, V> extends Below<K, V> {
  * Rows that begin as those `below`, which must stay as they are meanwhile; an empty Map if there
  * are none. Values that are changed in place need a `copy`, which is made when one is first read.
  */
-export function rowsOver<K, V>(below: Below<K, V> | undefined, copy?: (value: V) => V): Rows<K, V> {
+export function createOverlayMap<K, V>(
+  below: Below<K, V> | undefined,
+  copy?: (value: V) => V,
+): MapLike<K, V> {
   if (!below) return new Map()
   /** Undefined for what was removed. */
   const own = new Map<K, V | undefined>()

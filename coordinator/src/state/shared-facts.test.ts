@@ -1,10 +1,10 @@
 import type { HardwareSection } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { createClusterState } from './cluster-state.ts'
-import { RECORD_FORMS } from './record-forms.ts'
+import { RECORD_SCHEMAS } from './record-forms.ts'
 import { createSectionParser } from './shared-facts.ts'
 
-function createHosts() {
+function createNodes() {
   const state = createClusterState()
   return (node: string, cpus: string | undefined) => {
     const id = `${node}/numa`
@@ -16,7 +16,7 @@ function createHosts() {
 }
 
 it('keeps equal facts once, as long as a host has them', () => {
-  const report = createHosts()
+  const report = createNodes()
   const first = report('n1', '0-7')
   expect(report('n2', '0-7')).toBe(first)
   report('n1', undefined)
@@ -26,7 +26,7 @@ it('keeps equal facts once, as long as a host has them', () => {
 })
 
 it('gives no host the facts of another that tells the same hash', () => {
-  const report = createHosts()
+  const report = createNodes()
   report('n1', '0-1')
   expect(report('n2', '0-7')).toEqual({ nodes: [{ cpus: '0-7' }] })
 })
@@ -34,8 +34,8 @@ it('gives no host the facts of another that tells the same hash', () => {
 it('reads the facts that stored sections have in common once', () => {
   const read = (node: string, cpus: string) => {
     const value = { name: 'numa', meta: { sha256: node }, facts: { nodes: [{ cpus }] } }
-    const text = RECORD_FORMS.encode({ kind: 'inventory', value }, RECORD_FORMS.newest)
-    const section = RECORD_FORMS.decode('inventory', `${node}/numa`, text)
+    const text = RECORD_SCHEMAS.encode({ kind: 'inventory', value }, RECORD_SCHEMAS.newest)
+    const section = RECORD_SCHEMAS.decode('inventory', `${node}/numa`, text)
     expect(section).toEqual(value)
     return section.facts
   }
@@ -61,6 +61,7 @@ it.each([
 })
 
 it('takes damaged facts for data loss', () => {
-  const damaged = () => RECORD_FORMS.decode('inventory', 'n1/cpu', '{"v":1,"r":{"a":1,"facts":{}}')
+  const damaged = () =>
+    RECORD_SCHEMAS.decode('inventory', 'n1/cpu', '{"v":1,"r":{"a":1,"facts":{}}')
   expect(damaged).toThrow(expect.objectContaining({ code: 'DATA_LOSS' }))
 })

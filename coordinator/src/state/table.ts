@@ -1,5 +1,5 @@
 /** The in-memory table of the records of one kind. */
-import { rowsOver } from './rows.ts'
+import { createOverlayMap } from './rows.ts'
 
 /** Read access to the records of one kind. */
 export interface ReadonlyTable<T> {
@@ -29,7 +29,7 @@ export interface Table<T> extends ReadonlyTable<T> {
 
 /** An empty table, or one that begins as the one `below`, which must not change meanwhile. */
 export function createTable<T>(below?: ReadonlyTable<T>): Table<T> {
-  const rows = rowsOver(below)
+  const rows = createOverlayMap(below)
   const ids = createIds(below?.sortedIds().slice() ?? [])
   const listeners: Listener<T>[] = []
   const table: Table<T> & { size: number } = {

@@ -19,10 +19,10 @@ import {
 import { type Amounts, addTo, amountsOf, classKey, deviceKey } from './amounts.ts'
 import { heldCompute } from './held-compute.ts'
 import type { Write } from './records.ts'
-import { type Rows, rowsOver } from './rows.ts'
+import { createOverlayMap, type MapLike } from './rows.ts'
 
 /** The quota that one record uses. */
-export interface Use {
+export interface RecordUsage {
   readonly tenant: string
   /** Asked of the coordinator. */
   readonly direct: Amounts
@@ -34,7 +34,7 @@ export interface Use {
 }
 
 /** The quota accounting of one tenant. */
-export interface Standing {
+export interface TenantAccount {
   readonly direct: Amounts
   readonly drawn: Amounts
   /** Set aside for its namespace in Kubernetes. */
@@ -52,7 +52,7 @@ export interface TenantIndex {
   /** Tenants that have a record, or own something. */
   names(): Iterable<string>
   /** Nothing at all for one that is not known. */
-  standing(tenant: string): Standing
+  standing(tenant: string): TenantAccount
   /** What it uses itself and its children are charged with. */
   load(tenant: string, key: string): number
   /** Tenants whose VMs, or also volumes, share no node or pool with those of other tenants. */
@@ -71,7 +71,7 @@ export interface WritableTenantIndex extends TenantIndex {
 
 const NOTHING: Amounts = new Map()
 const NOBODY: ReadonlySet<string> = new Set()
-const NO_STANDING: Standing = {
+const NO_STANDING: TenantAccount = {
   direct: NOTHING,
   drawn: NOTHING,
   granted: NOTHING,
@@ -81,25 +81,25 @@ const NO_STANDING: Standing = {
 }
 
 /** What a tenant uses by itself of one sort, with what its namespace may use at any moment. */
-export function ownUse(
-  { direct, drawn, granted }: Pick<Standing, 'direct' | 'drawn' | 'granted'>,
+export function ownUsageOf(
+  { direct, drawn, granted }: Pick<TenantAccount, 'direct' | 'drawn' | 'granted'>,
   key: string,
 ): number {
   return (direct.get(key) ?? 0) + Math.max(granted.get(key) ?? 0, drawn.get(key) ?? 0)
 }
 
 /** What the namespace of a tenant was granted and does not use. */
-export function idleIn({ drawn, granted, usedThere }: Standing, key: string): number {
+export function unusedGrantOf({ drawn, granted, usedThere }: TenantAccount, key: string): number {
   const used = Math.max(drawn.get(key) ?? 0, usedThere.get(key) ?? 0)
   return Math.max(0, (granted.get(key) ?? 0) - used)
 }
 
 /** What a tenant uses itself of every sort, pods and claims of its namespace included. */
-export function usedBy(standing: Standing): Map<string, number> {
+export function usedBy(standing: TenantAccount): Map<string, number> {
   const used = new Map<string, number>()
   for (const part of [standing.direct, standing.drawn, standing.usedThere])
     for (const key of part.keys()) {
-      const amount = ownUse(standing, key) - idleIn(standing, key)
+      const amount = ownUsageOf(standing, key) - unusedGrantOf(standing, key)
       const there = Math.max(amount, standing.usedThere.get(key) ?? 0)
       if (there > 0) used.set(key, there)
     }
@@ -107,7 +107,7 @@ export function usedBy(standing: Standing): Map<string, number> {
 }
 
 /** What a volume takes of its tenant; undefined for the operator's. */
-function useOfVolume({ meta, spec }: Volume): Use | undefined {
+function useOfVolume({ meta, spec }: Volume): RecordUsage | undefined {
   const { kubernetes, tenant } = meta
   if (tenant === undefined) return undefined
   const { sizeBytes, storageClass } = spec
@@ -119,7 +119,7 @@ function useOfVolume({ meta, spec }: Volume): Use | undefined {
 }
 
 /** What a snapshot takes of its tenant. */
-function useOfSnapshot({ meta, status }: Snapshot): Use | undefined {
+function useOfSnapshot({ meta, status }: Snapshot): RecordUsage | undefined {
   const { name, tenant } = meta
   if (tenant === undefined || isHidden(name)) return undefined
   const direct = new Map([
@@ -130,7 +130,7 @@ function useOfSnapshot({ meta, status }: Snapshot): Use | undefined {
 }
 
 /** A VM's quota usage: compute counts while it should run, and until it has stopped. */
-function useOfMachine(vm: VirtualMachine): Use | undefined {
+function useOfVm(vm: VirtualMachine): RecordUsage | undefined {
   const { meta, spec, status } = vm
   const { tenant } = meta
   if (tenant === undefined) return undefined
@@ -155,31 +155,31 @@ export function imageBytes({ status }: Image): number {
   return Math.max(status.sizeBytes, status.fileBytes ?? 0)
 }
 
-function useOfImage(image: Image): Use | undefined {
+function useOfImage(image: Image): RecordUsage | undefined {
   const { tenant } = image.meta
   if (tenant === undefined) return undefined
   return { tenant, direct: new Map([['storageBytes', imageBytes(image)]]), drawn: NOTHING }
 }
 
 /** What a network takes of its tenant. */
-function useOfNetwork({ meta: { tenant } }: Network): Use | undefined {
+function useOfNetwork({ meta: { tenant } }: Network): RecordUsage | undefined {
   return tenant === undefined
     ? undefined
     : { tenant, direct: new Map([['networks', 1]]), drawn: NOTHING }
 }
 
 /** What a router takes of its tenant: its own address outside, and floating ones. */
-function useOfRouter({ meta: { tenant }, status }: Router): Use | undefined {
+function useOfRouter({ meta: { tenant }, status }: Router): RecordUsage | undefined {
   const own = status.exitAddress === '' ? 0 : 1
   return useOfOutside(tenant, own + status.floatingAddresses.length)
 }
 
 /** What a load balancer takes of its tenant. */
-function useOfBalancer({ meta: { tenant }, spec }: LoadBalancer): Use | undefined {
+function useOfBalancer({ meta: { tenant }, spec }: LoadBalancer): RecordUsage | undefined {
   return useOfOutside(tenant, spec.network === '' ? 1 : 0)
 }
 
-function useOfOutside(tenant: string | undefined, count: number): Use | undefined {
+function useOfOutside(tenant: string | undefined, count: number): RecordUsage | undefined {
   if (tenant === undefined || count === 0) return undefined
   return { tenant, direct: new Map(outsideAddresses(count)), drawn: NOTHING }
 }
@@ -190,7 +190,7 @@ const outsideAddresses = (count: number): readonly (readonly [string, number])[]
 const USES = {
   volume: useOfVolume,
   snapshot: useOfSnapshot,
-  virtualMachine: useOfMachine,
+  virtualMachine: useOfVm,
   image: useOfImage,
   network: useOfNetwork,
   router: useOfRouter,
@@ -199,16 +199,19 @@ const USES = {
 type Counted = keyof typeof USES
 
 /** Kinds that use up quota. */
-export const COUNTED = Object.keys(USES) as readonly Counted[]
+export const QUOTA_KINDS = Object.keys(USES) as readonly Counted[]
 
 const isCounted = (kind: Write['kind']): kind is Counted => kind in USES
 
 /** The quota that a record uses; undefined if it has no tenant or is not counted. */
-export function useOf({ kind, value }: Pick<Write, 'kind' | 'value'>): Use | undefined {
+export function quotaUsageOf({
+  kind,
+  value,
+}: Pick<Write, 'kind' | 'value'>): RecordUsage | undefined {
   return value !== undefined && isCounted(kind) ? USES[kind](value as never) : undefined
 }
 
-type Own = { readonly [K in keyof Standing]: Map<string, number> }
+type Own = { readonly [K in keyof TenantAccount]: Map<string, number> }
 
 /** An empty index. */
 export function createTenantIndex(): WritableTenantIndex {
@@ -216,8 +219,8 @@ export function createTenantIndex(): WritableTenantIndex {
 }
 
 function indexOf(
-  standings: Rows<string, Own>,
-  children: Rows<string, Set<string>>,
+  standings: MapLike<string, Own>,
+  children: MapLike<string, Set<string>>,
   isolated: Set<string>,
 ): WritableTenantIndex {
   const standingOf = (tenant: string): Own => {
@@ -234,9 +237,9 @@ function indexOf(
     standings.set(tenant, fresh)
     return fresh
   }
-  const loadOf = (standing: Standing, key: string) =>
-    ownUse(standing, key) + (standing.children.get(key) ?? 0)
-  const chargeOf = (standing: Standing, key: string) =>
+  const loadOf = (standing: TenantAccount, key: string) =>
+    ownUsageOf(standing, key) + (standing.children.get(key) ?? 0)
+  const chargeOf = (standing: TenantAccount, key: string) =>
     Math.max(standing.quota.get(key) ?? 0, loadOf(standing, key))
 
   /** Changes a tenant, and what its ancestors are charged with. */
@@ -255,7 +258,7 @@ function indexOf(
     if (Object.values(standing).every(({ size }) => size === 0)) standings.delete(tenant)
   }
 
-  function take({ direct, drawn, tenant }: Use, sign: 1 | -1): void {
+  function take({ direct, drawn, tenant }: RecordUsage, sign: 1 | -1): void {
     change(tenant, [...direct.keys(), ...drawn.keys()], (standing) => {
       addTo(standing.direct, direct, sign)
       addTo(standing.drawn, drawn, sign)
@@ -295,14 +298,14 @@ function indexOf(
     childrenOf: (tenant) => children.get(tenant) ?? NOBODY,
     forTrial: () =>
       indexOf(
-        rowsOver(standings, (own) => structuredClone(own)),
-        rowsOver(children, (names) => new Set(names)),
+        createOverlayMap(standings, (own) => structuredClone(own)),
+        createOverlayMap(children, (names) => new Set(names)),
         new Set(isolated),
       ),
     replace(write, before) {
       if (write.kind === 'tenant') return indexTenant(write.id, write.value, before !== undefined)
-      const was = useOf({ kind: write.kind, value: before } as Write)
-      const is = useOf(write)
+      const was = quotaUsageOf({ kind: write.kind, value: before } as Write)
+      const is = quotaUsageOf(write)
       if (was && is && isSame(was, is)) return
       if (was) take(was, -1)
       if (is) take(is, 1)
@@ -310,7 +313,7 @@ function indexOf(
   }
 }
 
-function isSame(a: Use, b: Use): boolean {
+function isSame(a: RecordUsage, b: RecordUsage): boolean {
   return a.tenant === b.tenant && isEqual(a.direct, b.direct) && isEqual(a.drawn, b.drawn)
 }
 

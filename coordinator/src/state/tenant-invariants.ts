@@ -1,7 +1,7 @@
 /** State invariants for tenants. */
-import { lineOfTenant, type Violation } from '@keelson/shared/model'
+import { tenantAncestry, type Violation } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { COUNTED, createTenantIndex } from './tenant-index.ts'
+import { createTenantIndex, QUOTA_KINDS } from './tenant-index.ts'
 
 type Report = (rule: Violation['rule'], subject: string, message: string) => void
 
@@ -9,7 +9,7 @@ type Report = (rule: Violation['rule'], subject: string, message: string) => voi
 function sumsAreRight(state: StateView, report: Report): void {
   const { tenancy } = state
   const anew = createTenantIndex()
-  for (const kind of ['tenant', ...COUNTED] as const)
+  for (const kind of ['tenant', ...QUOTA_KINDS] as const)
     for (const [id, value] of state.table(kind).entries())
       anew.replace({ kind, id, value } as Parameters<typeof anew.replace>[0], undefined)
   for (const name of new Set([...anew.names(), ...tenancy.names()])) {
@@ -28,9 +28,9 @@ function sumsAreRight(state: StateView, report: Report): void {
 function ancestorsAreThere(state: StateView, report: Report): void {
   const tenants = state.table('tenant')
   for (const name of tenants.sortedIds())
-    for (const above of lineOfTenant(name))
+    for (const above of tenantAncestry(name))
       if (!tenants.has(above)) report('tenant-parent-exists', `tenant/${name}`, `no "${above}"`)
 }
 
 /** Checked with all others. */
-export const TENANT_RULES = [sumsAreRight, ancestorsAreThere] as const
+export const TENANT_INVARIANTS = [sumsAreRight, ancestorsAreThere] as const

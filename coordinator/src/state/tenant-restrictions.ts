@@ -1,5 +1,5 @@
 /** Limits that a tenant inherits besides its quotas: storage classes, VM priority and bandwidth. */
-import { lineOfTenant, parentTenant, ROOT_TENANT } from '@keelson/shared/model'
+import { parentTenant, ROOT_TENANT, tenantAncestry } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 
 /** Higher priorities are left to administrators. */
@@ -7,7 +7,7 @@ const DEFAULT_MAX_PRIORITY = 1_000
 
 /** The storage classes that a tenant and all its ancestors allow; undefined for all. */
 export function allowedClasses(state: StateView, tenant: string): ReadonlySet<string> | undefined {
-  const lists = lineOfTenant(tenant)
+  const lists = tenantAncestry(tenant)
     .map((name) => state.table('tenant').get(name)?.spec.allowedStorageClasses ?? [])
     .filter((list) => list.length > 0)
   return lists[0] && new Set(lists[0].filter((name) => lists.every((list) => list.includes(name))))
@@ -30,7 +30,7 @@ export function maxPriorityOf(state: StateView, tenant: string): number {
 
 /** The lowest limit of an interface, its tenant and their ancestors, in bit/s; 0 for none. */
 export function interfaceLimitOf(state: StateView, tenant: string, own = 0): number {
-  const limits = (tenant === '' ? [] : lineOfTenant(tenant))
+  const limits = (tenant === '' ? [] : tenantAncestry(tenant))
     .map((name) => state.table('tenant').get(name)?.spec.interfaceLimitBitsPerSecond ?? 0)
     .concat(own)
     .filter((limit) => limit > 0)

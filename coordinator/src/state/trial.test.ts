@@ -2,8 +2,15 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { commandsOf, createPopulatedWorld, NODES, runs, VOLUMES, walks } from '../testing/index.ts'
-import { createClusterState, createTrial, type StateView } from './cluster-state.ts'
+import {
+  commandsOf,
+  createPopulatedWorld,
+  NODES,
+  VOLUMES,
+  walkRunOptions,
+  walks,
+} from '../testing/index.ts'
+import { createClusterState, createTrialState, type StateView } from './cluster-state.ts'
 import { RECORD_KINDS } from './record-forms.ts'
 import type { Write } from './records.ts'
 import type { ReadonlyTable } from './table.ts'
@@ -12,14 +19,14 @@ const inOrder = <T>(table: ReadonlyTable<T>) => table.sortedIds().map((id) => ta
 
 /** All that a state says, as a copy that can be compared. */
 function contentOf(state: StateView) {
-  const { hosts, plugged, tenancy } = state
-  const onHost = [
-    hosts.volumesOn,
-    hosts.snapshotsOn,
-    hosts.machinesOn,
-    hosts.poolsOn,
-    hosts.minorsOn,
-    hosts.portsOn,
+  const { nodeIndex, plugged, tenancy } = state
+  const onNode = [
+    nodeIndex.volumesOn,
+    nodeIndex.snapshotsOn,
+    nodeIndex.vmsOn,
+    nodeIndex.poolsOn,
+    nodeIndex.minorsOn,
+    nodeIndex.portsOn,
   ]
   return structuredClone({
     counts: [state.revision, state.lastEventSequence],
@@ -27,10 +34,10 @@ function contentOf(state: StateView) {
       const table = state.table(kind)
       return [table.size, table.sortedIds(), new Map(table.entries()), [...table.values()].length]
     }),
-    candidates: new Map(hosts.candidates().map((one) => [one.pool.meta.uid, one])),
-    onHosts: NODES.map((node) => onHost.map((on) => on(node))),
-    ofVolumes: VOLUMES.map((name) => [hosts.machinesOf(name), hosts.snapshotsOf(name)]),
-    byUid: inOrder(state.volumes).map(({ meta }) => hosts.volumeByUid(meta.uid)),
+    candidates: new Map(nodeIndex.candidates().map((one) => [one.pool.meta.uid, one])),
+    onHosts: NODES.map((node) => onNode.map((on) => on(node))),
+    ofVolumes: VOLUMES.map((name) => [nodeIndex.vmsOf(name), nodeIndex.snapshotsOf(name)]),
+    byUid: inOrder(state.volumes).map(({ meta }) => nodeIndex.volumeByUid(meta.uid)),
     running: inOrder(state.operations).map((one) => state.runningOperation(one.kind, one.subject)),
     tenants: new Map(Array.from(tenancy.names(), (name) => [name, tenancy.standing(name)])),
     network: [plugged.of('lan'), plugged.hasMac('mac-1'), plugged.hasMac('mac-2')],
@@ -48,14 +55,14 @@ function expectTrialOf(all: readonly Transaction[], first: number): void {
   }
   const origin = stateAfter(all.slice(0, first))
   const before = contentOf(origin)
-  const trial = createTrial(origin)
+  const trial = createTrialState(origin)
   for (const transaction of all.slice(first)) trial.apply(...transaction)
   expect(contentOf(trial)).toEqual(contentOf(stateAfter(all)))
   expect(contentOf(origin)).toEqual(before)
 }
 
 /** A machine of a tenant with a port in a network, as far as indexes read it. */
-function machine(key: number): Write {
+function vm(key: number): Write {
   const port = { name: 'eth0', network: 'lan', portKey: key, macAddress: `mac-${key}` }
   const value = {
     meta: { name: `m${key}`, uid: `m${key}`, labels: {}, tenant: 'acme' },
@@ -94,13 +101,13 @@ describe('a trial', () => {
             }
         expectTrialOf(all, cut % all.length)
       }),
-      runs(40),
+      walkRunOptions(40),
     )
   })
 
   it('does the same with ports and with what tenants use', () => {
     const gone: Write = { kind: 'virtualMachine', id: 'm1', value: undefined }
-    const all = [machine(1), machine(2), gone].map((write, at): Transaction => [[write], at + 1])
+    const all = [vm(1), vm(2), gone].map((write, at): Transaction => [[write], at + 1])
     expectTrialOf(all.slice(0, 2), 1)
     expectTrialOf(all, 1)
     expectTrialOf(all, 2)
@@ -108,8 +115,8 @@ describe('a trial', () => {
 
   it('ends when its origin changes', () => {
     const origin = createClusterState()
-    const trial = createTrial(origin)
-    origin.apply([machine(1)], 1)
-    expect(() => trial.apply([machine(2)], 2)).toThrow('the origin of a trial has changed')
+    const trial = createTrialState(origin)
+    origin.apply([vm(1)], 1)
+    expect(() => trial.apply([vm(2)], 2)).toThrow('the origin of a trial has changed')
   })
 })

@@ -186,7 +186,7 @@ async function commitAll(
 }
 
 /** Makes a store unusable until a backup is restored into it. `why` appears in the error. */
-export async function retire(store: Store, why: string): Promise<void> {
+export async function retireStore(store: Store, why: string): Promise<void> {
   await store.commit({ guards: [], operations: [{ type: 'put', key: CLOSED_KEY, value: why }] })
 }
 

@@ -1,15 +1,15 @@
 /** Persistent storage of the cluster state: the `Store` interface, its engines and backups. */
 export * from './backup.ts'
-export type { Copier } from './etcd/index.ts'
+export type { RecordCopier } from './etcd/index.ts'
 export {
   checkOneCluster,
   createEtcdClient,
+  createSharedStore,
   type EtcdOptions,
   findLeader,
   type OwnedStore,
   register,
   type SharedStore,
-  shareStore,
 } from './etcd/index.ts'
 export * from './history.ts'
 export * from './lmdb/index.ts'

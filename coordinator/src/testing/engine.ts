@@ -3,7 +3,7 @@ import type { VirtualMachine } from '@keelson/shared/model'
 import type { Fields } from './world.ts'
 
 /** What an engine says of a VM when it has done all that the VM's record asks for. */
-export function faithfulEngine({
+export function convergedEngineReport({
   meta,
   spec,
   status,

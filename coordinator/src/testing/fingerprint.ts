@@ -6,13 +6,13 @@ import { RECORD_KINDS, type StateView } from '../state/index.ts'
  * answer every question the same way.
  */
 export function fingerprint(state: StateView): string {
-  const { hosts } = state
+  const { nodeIndex } = state
   const sorted = (set: ReadonlySet<string | number>) => [...set].sort()
   const tables = RECORD_KINDS.map((kind) => {
     const table = state.table(kind)
     return [kind, table.sortedIds().map((id) => [id, table.get(id)])]
   })
-  const pools = hosts
+  const pools = nodeIndex
     .candidates()
     .map(({ pool, node, promisedBytes, replicaCount }) =>
       JSON.stringify([pool, node, promisedBytes, replicaCount]),
@@ -22,20 +22,20 @@ export function fingerprint(state: StateView): string {
     .sortedIds()
     .map((node) => [
       node,
-      sorted(hosts.volumesOn(node)),
-      sorted(hosts.snapshotsOn(node)),
-      sorted(hosts.machinesOn(node)),
-      sorted(hosts.poolsOn(node)),
-      sorted(hosts.minorsOn(node)),
-      sorted(hosts.portsOn(node)),
+      sorted(nodeIndex.volumesOn(node)),
+      sorted(nodeIndex.snapshotsOn(node)),
+      sorted(nodeIndex.vmsOn(node)),
+      sorted(nodeIndex.poolsOn(node)),
+      sorted(nodeIndex.minorsOn(node)),
+      sorted(nodeIndex.portsOn(node)),
     ])
   const volumes = state.volumes
     .sortedIds()
     .map((name) => [
       name,
-      hosts.volumeByUid(state.volumes.get(name)!.meta.uid),
-      sorted(hosts.snapshotsOf(name)),
-      sorted(hosts.machinesOf(name)),
+      nodeIndex.volumeByUid(state.volumes.get(name)!.meta.uid),
+      sorted(nodeIndex.snapshotsOf(name)),
+      sorted(nodeIndex.vmsOf(name)),
       state.runningOperation('VolumeResize', `volume/${name}`)?.meta.name,
       state.runningOperation('SnapshotRestore', `volume/${name}`)?.meta.name,
       state.runningOperation('VolumeMove', `volume/${name}`)?.meta.name,
@@ -43,7 +43,7 @@ export function fingerprint(state: StateView): string {
   const snapshots = state.snapshots
     .sortedIds()
     .map((name) => [
-      hosts.snapshotByUid(state.snapshots.get(name)!.meta.uid),
+      nodeIndex.snapshotByUid(state.snapshots.get(name)!.meta.uid),
       state.runningOperation('SnapshotCreate', `snapshot/${name}`)?.meta.name,
     ])
   const numbers = [state.revision, state.lastEventSequence]

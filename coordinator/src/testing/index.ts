@@ -2,19 +2,19 @@
  * Test helpers for the coordinator: a small in-memory cluster, golden scripts and simulated agent
  * reports.
  */
-export { untoldCarriers } from './carriers.ts'
-export { faithfulEngine } from './engine.ts'
+export { pendingAssignments } from './carriers.ts'
+export { convergedEngineReport } from './engine.ts'
 export { fingerprint } from './fingerprint.ts'
 export { drbdOf } from './replicated.ts'
 export * from './report.ts'
-export { machineSpec, newDisk, volumeDisk } from './script-machines.ts'
+export { newDisk, vmSpec, volumeDisk } from './script-machines.ts'
 export { createDecideScript } from './script-verbs.ts'
 export * from './show.ts'
-export { type Action, NODES, runs, VOLUMES, walks } from './walk.ts'
+export { type Action, NODES, VOLUMES, walkRunOptions, walks } from './walk.ts'
 export {
   commandsOf,
   createPopulatedWorld,
-  healing,
+  healingCommands,
   populate,
   replicatingHello,
 } from './walk-commands.ts'

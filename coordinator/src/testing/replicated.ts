@@ -20,7 +20,7 @@ export function drbdOf(node: string, major: 8 | 9): NodeReplication {
 }
 
 /** Deviations from a healthy replica. */
-export interface Flaws {
+export interface ReplicationFaults {
   readonly disk?: string
   readonly role?: string
   /** Peers that are not reached, with the bytes that differ. */
@@ -41,7 +41,13 @@ export interface Flaws {
  */
 export function replicationState(
   { replication, role }: DesiredReplica,
-  { apart = new Map(), connection = 'Connecting', filling, syncing, ...flaws }: Flaws = {},
+  {
+    apart = new Map(),
+    connection = 'Connecting',
+    filling,
+    syncing,
+    ...flaws
+  }: ReplicationFaults = {},
 ): ReplicationState | undefined {
   if (!replication) return undefined
   const disk = role !== 'Diskful' ? 'Diskless' : replication.parked ? 'Unconfigured' : 'UpToDate'

@@ -85,7 +85,7 @@ const HELD_MS = 40
  * The report of a node that has reached its desired state: wanted items are Ready, and the rest are
  * gone.
  */
-export function faithfulReport(
+export function convergedReport(
   state: StateView,
   node: string,
   desired = deriveDesiredState(state, node),
@@ -129,7 +129,7 @@ export function faithfulReport(
         uid: item.uid,
         phase: phase(item),
         message: '',
-        status: item.kind === 'machine' ? fareOfMachine(item) : {},
+        status: item.kind === 'machine' ? fareOfVm(item) : {},
       })),
     }),
     ...(desired.holds && {
@@ -150,7 +150,7 @@ function receivedBy({ node, transfers }: DesiredState, uid: string) {
   return transfer && { receivedTransfer: transfer.id, phase: 'Pending' as const }
 }
 
-function fareOfMachine({ intent, spec }: DesiredItem): object {
+function fareOfVm({ intent, spec }: DesiredItem): object {
   const { isRunning, move } = validFields('machine', 'spec', spec)
   const isOn = intent === 'Present' && (isRunning || move?.role === 'Arrives')
   return { state: isOn ? 'Running' : 'Stopped' }

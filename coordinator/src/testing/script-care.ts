@@ -15,11 +15,11 @@ import { formatSize, parseSize } from '@keelson/shared/model'
 import { planMaintenance, resyncQueue } from '../kinds/index.ts'
 import { submit, type Verb } from './script-tools.ts'
 import { showDecision } from './show.ts'
-import { healing } from './walk-commands.ts'
-import { made, type World } from './world.ts'
+import { healingCommands } from './walk-commands.ts'
+import { stampedCommand, type World } from './world.ts'
 
 /** See above. */
-export const CARE_VERBS: Readonly<Record<string, Verb>> = {
+export const MAINTENANCE_VERBS: Readonly<Record<string, Verb>> = {
   heal: (world) => heal(world),
   settings: (world, _command, pairs) => {
     const settings = Object.fromEntries(
@@ -31,7 +31,7 @@ export const CARE_VERBS: Readonly<Record<string, Verb>> = {
     return submit(world, 'UpdateReplicationSettings', 'settings', { settings })
   },
   resyncs(world) {
-    const decision = world.decide(made(world, 'QueueResyncs', 'resyncs', {}))
+    const decision = world.decide(stampedCommand(world, 'QueueResyncs', 'resyncs', {}))
     const queue = resyncQueue(world.state).map(({ fromNode, remainingBytes, toNode, ...copy }) => {
       const { hasTurn, priority, state, volume } = copy
       const words = [state, formatSize(remainingBytes), priority !== 0 && `priority ${priority}`]
@@ -122,7 +122,7 @@ export const CARE_VERBS: Readonly<Record<string, Verb>> = {
 /** One pass of the controller, with what it did. */
 function heal(world: World): string {
   const lines: string[] = []
-  for (const command of healing(world)) {
+  for (const command of healingCommands(world)) {
     const decision = world.decide(command)
     if (decision.writes.length > 0) lines.push(showDecision(decision, world.state))
   }

@@ -9,21 +9,21 @@
  *     disk done n1 [failed]                 the host has done what it was asked to
  */
 import type { HardwareSection, HealthVerdict } from '@keelson/shared/model'
-import { isPoolMisjudged, poolsToLeave, tasksOf } from '../kinds/index.ts'
+import { isPoolHealthStale, poolsToDrain, tasksOf } from '../kinds/index.ts'
 import { reportOf } from './report.ts'
 import { record, submit, type Verb } from './script-tools.ts'
-import { made, type World } from './world.ts'
+import { stampedCommand, type World } from './world.ts'
 
 /** See above. */
 export const DISK_VERBS: Readonly<Record<string, Verb>> = {
   health: (world, _command, [node = '', ...verdicts]) =>
     submit(world, 'RecordInventory', node, { node, sections: [healthOf(verdicts)] }),
   judge: (world) => {
-    const pools = world.state.pools.sortedIds().filter((id) => isPoolMisjudged(world.state, id))
+    const pools = world.state.pools.sortedIds().filter((id) => isPoolHealthStale(world.state, id))
     return pools.length === 0 ? 'nothing is new' : submit(world, 'JudgePools', 'all', { pools })
   },
   leave: (world) =>
-    poolsToLeave(world.state)
+    poolsToDrain(world.state)
       .map(({ meta, spec }) => drain(world, spec.node, meta.name))
       .join('\n') || 'nothing is due',
   'pool drain': (world, _command, [node = '', pool = '']) => drain(world, node, pool),
@@ -60,7 +60,7 @@ export const DISK_VERBS: Readonly<Record<string, Verb>> = {
 function drain(world: World, node: string, pool: string): string {
   const fields = { node, pool, concurrency: 0 }
   const { drain } = world.decide({
-    ...made(world, 'DrainPool', `${node}/${pool}`, fields),
+    ...stampedCommand(world, 'DrainPool', `${node}/${pool}`, fields),
     dryRun: true,
   }).outcome
   return [

@@ -31,7 +31,7 @@ import { showDecision } from './show.ts'
 import type { Fields, World } from './world.ts'
 
 /** The verbs. */
-export const MACHINE_VERBS: Readonly<Record<string, Verb>> = {
+export const VM_VERBS: Readonly<Record<string, Verb>> = {
   'vm create': (world, command, [name = '']) =>
     submit(world, 'CreateVirtualMachine', name, creation(world, command, name)),
   'vm kubevirt-installed': (world) => submit(world, 'ReportKubeVirt', 'info', { installed: true }),
@@ -258,19 +258,19 @@ const SMALL: VirtualMachineSpec = {
 }
 
 /** A small VM's spec, for tests that change what matters to them. */
-export function machineSpec(changes: Partial<VirtualMachineSpec> = {}): VirtualMachineSpec {
+export function vmSpec(changes: Partial<VirtualMachineSpec> = {}): VirtualMachineSpec {
   return { ...SMALL, ...changes }
 }
 
 /** A disk with a volume made for it. */
 export function newDisk(
-  machine: string,
+  vm: string,
   name: string,
   fields: { readonly sizeBytes: number; readonly replicas?: number; readonly keep?: boolean },
 ): VirtualMachineDisk {
   const { keep = false, replicas = 1, sizeBytes } = fields
   const newVolume: NewVolume = {
-    name: `${machine}-${name}`,
+    name: `${vm}-${name}`,
     keep,
     spec: { sizeBytes, storageClass: '', pool: '', replicas, nodes: [], sourceSnapshot: '' },
   }
@@ -283,11 +283,11 @@ export function volumeDisk(volume: string, readOnly = false): VirtualMachineDisk
 }
 
 /** `root=10GiB/2,log=1GiB`: name, size, replicas. */
-function newDisks(machine: string, text: string | undefined, keep: boolean): VirtualMachineDisk[] {
+function newDisks(vm: string, text: string | undefined, keep: boolean): VirtualMachineDisk[] {
   return list(text).map((item) => {
     const [, name = '', size = '', replicas = '1'] = /^([^=]+)=([^/]+)(?:\/(\d))?$/.exec(item) ?? []
     const sizeBytes = parseSize(size)
-    return newDisk(machine, name, { sizeBytes, replicas: Number(replicas), keep })
+    return newDisk(vm, name, { sizeBytes, replicas: Number(replicas), keep })
   })
 }
 

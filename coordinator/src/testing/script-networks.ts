@@ -33,14 +33,14 @@ import type { ScriptCommand } from '@keelson/shared/testing'
 import {
   admitNetworkSpec,
   admitRouterSpec,
-  balancedMachines,
-  lostExits,
+  backendVms,
+  routersNeedingFailover,
   tracePackets,
 } from '../kinds/index.ts'
 import { admitLoadBalancerSpec } from '../kinds/load-balancer/resource.ts'
 import { admitSecurityGroupSpec } from '../kinds/security-group/resource.ts'
-import { untoldCarriers } from './carriers.ts'
-import { faithfulReport } from './report.ts'
+import { pendingAssignments } from './carriers.ts'
+import { convergedReport } from './report.ts'
 import { list, pairs, submit, type Verb } from './script-tools.ts'
 
 /** See above. */
@@ -61,7 +61,7 @@ export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
   'network delete': (world, _command, [name = '']) =>
     submit(world, 'DeleteNetwork', name, { name }),
   'network tell': (world) =>
-    submit(world, 'TellCarriers', 'hosts', { carriers: untoldCarriers(world.state) }),
+    submit(world, 'TellCarriers', 'hosts', { carriers: pendingAssignments(world.state) }),
   'network ports': ({ state }, _command, [name = '']) =>
     [...state.plugged.of(name).ports.values()]
       .map(({ interface: nic, ipAddresses, key, macAddress, machine, node }) =>
@@ -85,14 +85,14 @@ export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
   'router delete': (world, _command, [name = '']) => submit(world, 'DeleteRouter', name, { name }),
   'router silent'(world, _command, [name = '', node = '', ...silent]) {
     const { uid } = world.state.table('router').get(name)!.meta
-    const report = faithfulReport(world.state, node)
+    const report = convergedReport(world.state, node)
     const items = (report.items ?? []).map((item) =>
       item.uid === uid ? { ...item, status: { silent } } : item,
     )
     return submit(world, 'RecordObserved', node, { node, observed: { ...report, items } })
   },
   'router exits': (world) =>
-    submit(world, 'MoveRouterExits', 'exits', { routers: lostExits(world.state) }),
+    submit(world, 'MoveRouterExits', 'exits', { routers: routersNeedingFailover(world.state) }),
   'balancer create': (world, { flag }, [name = '']) =>
     submit(world, 'CreateLoadBalancer', name, {
       name,
@@ -110,10 +110,10 @@ export const NETWORK_VERBS: Readonly<Record<string, Verb>> = {
     submit(world, 'DeleteLoadBalancer', name, { name }),
   'balancer show': ({ state }, _command, [name = '']) => {
     const balancer = state.table('loadBalancer').get(name)!
-    const machines = balancedMachines(state, balancer).map(
+    const vms = backendVms(state, balancer).map(
       (one) => `  ${one.name} ${one.address}${one.message && `: ${one.message}`}`,
     )
-    return [balancer.status.address, ...machines].join('\n')
+    return [balancer.status.address, ...vms].join('\n')
   },
   trace({ state }, { flag }, [from = '', to = '']) {
     const [protocol = 'any', port = '0'] = flag('port')?.split(':') ?? []

@@ -1,7 +1,7 @@
 /** Helpers shared by the verbs of golden scripts. */
 import { type ObservedState, RACK_LABEL } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
-import { type Command, operationsAfter } from '../kinds/index.ts'
+import { type Command, operationsDueAfterReport } from '../kinds/index.ts'
 import { showDecision, showPlacement } from './show.ts'
 import type { Fields, World } from './world.ts'
 
@@ -23,7 +23,8 @@ export function submit<T extends Command['type']>(
 /** Records a report as dispatch does: with the steps of operations that it makes due. */
 export function record(world: World, node: string, observed: ObservedState): string {
   const lines = [submit(world, 'RecordObserved', node, { node, observed })]
-  for (const name of operationsAfter(world.state, observed)) lines.push(...advance(world, name))
+  for (const name of operationsDueAfterReport(world.state, observed))
+    lines.push(...advance(world, name))
   return lines.join('\n')
 }
 

@@ -20,13 +20,13 @@ import type {
 import { NO_RULES, parseSize, parseTaint } from '@keelson/shared/model'
 import type { ScriptCommand, ScriptHandler } from '@keelson/shared/testing'
 import { steppedOperations } from '../kinds/index.ts'
-import { faithfulReport, helloOf, observedPool, reportOf } from './report.ts'
+import { convergedReport, helloOf, observedPool, reportOf } from './report.ts'
 import { parseItems } from './report-items.ts'
 import { BRIDGE_VERBS } from './script-bridges.ts'
-import { CARE_VERBS } from './script-care.ts'
+import { MAINTENANCE_VERBS } from './script-care.ts'
 import { CLASS_VERBS } from './script-classes.ts'
 import { DISK_VERBS } from './script-disks.ts'
-import { MACHINE_VERBS } from './script-machines.ts'
+import { VM_VERBS } from './script-machines.ts'
 import { NETWORK_VERBS } from './script-networks.ts'
 import { REPLICATION_VERBS } from './script-replication.ts'
 import { TENANT_VERBS } from './script-tenants.ts'
@@ -51,10 +51,10 @@ export function createDecideScript(world: World = createWorld()): ScriptHandler 
 
 const VERBS: Readonly<Record<string, Verb>> = {
   ...BRIDGE_VERBS,
-  ...CARE_VERBS,
+  ...MAINTENANCE_VERBS,
   ...CLASS_VERBS,
   ...DISK_VERBS,
-  ...MACHINE_VERBS,
+  ...VM_VERBS,
   ...NETWORK_VERBS,
   ...REPLICATION_VERBS,
   ...TENANT_VERBS,
@@ -238,7 +238,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
       keepOperations: Number(flag('operations') ?? 1000),
     }),
 
-  report: (world, _command, [node = '']) => record(world, node, faithfulReport(world.state, node)),
+  report: (world, _command, [node = '']) => record(world, node, convergedReport(world.state, node)),
   observed: (world, _command, [node = '', ...items]) =>
     record(world, node, reportOf(parseItems(world.state, node, items))),
   advance: (world) =>

@@ -10,7 +10,7 @@ import type {
 } from '@keelson/shared/model'
 import { formatSize, formatTaint, isDiskful } from '@keelson/shared/model'
 import { deriveDesiredState } from '../dispatch/index.ts'
-import { type Decision, withSums } from '../kinds/index.ts'
+import { type Decision, withUsageTotals } from '../kinds/index.ts'
 import { amountsOf, type StateView } from '../state/index.ts'
 
 /** A decision's outcome and events, and the nodes whose desired state changes. */
@@ -79,7 +79,7 @@ const TABLES: Readonly<Record<string, (state: StateView) => string[]>> = {
   pools: (state) =>
     inOrder(state.pools).map(({ meta, spec, status }) => {
       const id = `${spec.node}/${meta.name}`
-      const sums = state.hosts.candidate(id)
+      const sums = state.nodeIndex.candidate(id)
       const sizes = `${formatSize(status.freeBytes)} of ${formatSize(status.totalBytes)} free`
       const promised = `${formatSize(sums?.promisedBytes ?? 0)} promised`
       return `${id} ${spec.kind} ${status.phase}, ${sizes}, ${promised}`
@@ -98,8 +98,8 @@ const TABLES: Readonly<Record<string, (state: StateView) => string[]>> = {
       ),
     ]),
   tenants: (state) =>
-    inOrder(state.table('tenant')).flatMap((one) => showTenant(withSums(one, state))),
-  machines: (state) => inOrder(state.virtualMachines).flatMap(showMachine),
+    inOrder(state.table('tenant')).flatMap((one) => showTenant(withUsageTotals(one, state))),
+  machines: (state) => inOrder(state.virtualMachines).flatMap(showVm),
   operations: (state) =>
     inOrder(state.operations).map(
       ({ kind, subject, phase, progressPercent, message, waiting }) =>
@@ -169,7 +169,7 @@ function showVolume({ meta, spec, status }: Volume): string[] {
   ]
 }
 
-function showMachine({ meta, spec, status }: VirtualMachine): string[] {
+function showVm({ meta, spec, status }: VirtualMachine): string[] {
   const { engine, interfaces, node, reserved, standbyNode, targetNode } = status
   const room = reserved && `${reserved.cpuMillis}m CPU, ${formatSize(reserved.memoryBytes)}`
   return [
@@ -204,7 +204,7 @@ function showReplica(replica: Replica): string {
 /** The desired state of a node. */
 export function showDesired(state: StateView, node: string): string {
   const desired: DesiredState = deriveDesiredState(state, node)
-  const snapshotName = (uid: string) => state.hosts.snapshotByUid(uid) ?? uid
+  const snapshotName = (uid: string) => state.nodeIndex.snapshotByUid(uid) ?? uid
   return [
     `${node} generation ${desired.generation}`,
     ...desired.pools.map(
@@ -229,7 +229,7 @@ export function showDesired(state: StateView, node: string): string {
       ({ intent, kind, spec }) => `  ${kind} ${JSON.stringify(spec)} ${intent}`,
     ),
     ...(desired.holds ?? []).map(({ intent, volumeUids }) => {
-      const volumes = volumeUids.map((uid) => state.hosts.volumeByUid(uid) ?? uid)
+      const volumes = volumeUids.map((uid) => state.nodeIndex.volumeByUid(uid) ?? uid)
       return `  hold writes of ${volumes.join(', ')} ${intent}`
     }),
   ].join('\n')

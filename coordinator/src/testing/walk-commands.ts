@@ -11,22 +11,31 @@ import {
   type Command,
   lostNodes,
   lostReplicas,
-  operationsAfter,
-  shortVolumes,
+  operationsDueAfterReport,
+  underReplicatedVolumes,
 } from '../kinds/index.ts'
 import type { ReadonlyTable, StateView } from '../state/index.ts'
 import { drbdOf } from './replicated.ts'
-import { faithfulReport, helloOf, observedPool } from './report.ts'
+import { convergedReport, helloOf, observedPool } from './report.ts'
 import { type Action, CLASSES, NODES, VOLUMES } from './walk.ts'
-import { machineCommand } from './walk-machines.ts'
+import { vmCommand } from './walk-machines.ts'
 import { replicationCommand } from './walk-replication.ts'
-import { createWorld, type Fields, made, type Scene, type World } from './world.ts'
+import {
+  type CommandContext,
+  createWorld,
+  type Fields,
+  stampedCommand,
+  type World,
+} from './world.ts'
 
 const GIB = 2 ** 30
 
 /** Nodes in three racks, each with a pool of 8 GiB, and three classes. */
-export function* populate(scene: Scene, nodeCount = 4): Generator<Command, void, undefined> {
-  yield made(scene, 'CreateJoinToken', TOKEN, {
+export function* populate(
+  scene: CommandContext,
+  nodeCount = 4,
+): Generator<Command, void, undefined> {
+  yield stampedCommand(scene, 'CreateJoinToken', TOKEN, {
     id: TOKEN,
     secretSha256: 'secret',
     expiresAt: Number.MAX_SAFE_INTEGER,
@@ -34,7 +43,7 @@ export function* populate(scene: Scene, nodeCount = 4): Generator<Command, void,
   })
   // Walks are short: who does not answer for three steps is gone.
   const settings = { healAfterMs: 3_000, healMaximumOfflinePercent: 60 }
-  yield made(scene, 'UpdateReplicationSettings', 'settings', { settings })
+  yield stampedCommand(scene, 'UpdateReplicationSettings', 'settings', { settings })
   for (let index = 0; index < nodeCount; index++) {
     const node = `n${index}` as (typeof NODES)[number]
     yield* commandsOf(scene, { does: 'enroll', node })
@@ -54,8 +63,11 @@ export function createPopulatedWorld(): World {
 }
 
 /** The commands an action means, each made for the state after those before it. */
-export function* commandsOf(scene: Scene, step: Action): Generator<Command, void, undefined> {
-  if (step.does === 'heal') return yield* healing(scene)
+export function* commandsOf(
+  scene: CommandContext,
+  step: Action,
+): Generator<Command, void, undefined> {
+  if (step.does === 'heal') return yield* healingCommands(scene)
   if (step.does !== 'reportAll') return yield* withSteps(scene, commandOf(scene, step))
   for (const node of NODES) {
     if (!scene.state.nodes.has(node)) continue
@@ -65,54 +77,57 @@ export function* commandsOf(scene: Scene, step: Action): Generator<Command, void
 }
 
 /** What the controller submits in one pass. */
-export function* healing(scene: Scene): Generator<Command, void, undefined> {
+export function* healingCommands(scene: CommandContext): Generator<Command, void, undefined> {
   const { state } = scene
   for (const { meta } of [...state.nodes.values()])
     for (let before = -1; before < state.revision && state.nodes.has(meta.name); ) {
       before = state.revision
       if (meta.deletionRequestedAt === undefined) break
-      yield made(scene, 'ForgetNode', meta.name, { node: meta.name })
+      yield stampedCommand(scene, 'ForgetNode', meta.name, { node: meta.name })
     }
   const lost = lostNodes(state, scene.now()).map(({ meta }) => meta.name)
-  for (const node of lost) yield made(scene, 'JudgeLostNode', node, { node })
-  for (const volume of shortVolumes(state))
-    yield made(scene, 'HealVolume', volume, { volume, node: '' })
+  for (const node of lost) yield stampedCommand(scene, 'JudgeLostNode', node, { node })
+  for (const volume of underReplicatedVolumes(state))
+    yield stampedCommand(scene, 'HealVolume', volume, { volume, node: '' })
   for (const node of lost)
     for (const volume of lostReplicas(state, node))
-      yield made(scene, 'HealVolume', volume, { volume, node })
+      yield stampedCommand(scene, 'HealVolume', volume, { volume, node })
 }
 
 /** A report with the steps of operations that it makes due, as dispatch records it. */
-export function* withSteps(scene: Scene, command: Command): Generator<Command, void, undefined> {
+export function* withSteps(
+  scene: CommandContext,
+  command: Command,
+): Generator<Command, void, undefined> {
   yield command
   if (command.type !== 'RecordObserved') return
-  for (const name of operationsAfter(scene.state, command.observed))
-    yield made(scene, 'AdvanceOperation', name, { name })
+  for (const name of operationsDueAfterReport(scene.state, command.observed))
+    yield stampedCommand(scene, 'AdvanceOperation', name, { name })
 }
 
 function commandOf(
-  scene: Scene,
+  scene: CommandContext,
   step: Exclude<Action, { readonly does: 'heal' | 'reportAll' }>,
 ): Command {
   switch (step.does) {
     case 'report':
-      return made(scene, 'RecordObserved', step.node, {
+      return stampedCommand(scene, 'RecordObserved', step.node, {
         node: step.node,
-        observed: faithfulReport(scene.state, step.node),
+        observed: convergedReport(scene.state, step.node),
       })
     case 'reportOdd':
-      return made(scene, 'RecordObserved', step.node, {
+      return stampedCommand(scene, 'RecordObserved', step.node, {
         node: step.node,
         observed: oddReport(scene.state, step.node, step.oddness),
       })
     case 'refresh':
-      return made(scene, 'RefreshVolumes', 'all', { volumes: VOLUMES })
+      return stampedCommand(scene, 'RefreshVolumes', 'all', { volumes: VOLUMES })
     case 'refreshMachines':
-      return made(scene, 'RefreshVirtualMachines', 'all', {
+      return stampedCommand(scene, 'RefreshVirtualMachines', 'all', {
         machines: scene.state.virtualMachines.sortedIds(),
       })
     case 'prune':
-      return made(scene, 'PruneHistory', 'history', {
+      return stampedCommand(scene, 'PruneHistory', 'history', {
         keepEvents: step.keepEvents,
         keepOperations: step.keepOperations,
       })
@@ -121,14 +136,14 @@ function commandOf(
       const running = namesOf(operations, ({ phase }) => phase === 'Running')
       const some = running.length > 0 ? running : operations.sortedIds()
       const name = some[step.index % Math.max(1, some.length)] ?? 'none'
-      return made(scene, 'CancelOperation', name, { name })
+      return stampedCommand(scene, 'CancelOperation', name, { name })
     }
     default:
       return (
         userCommand(scene, step) ??
         replicationCommand(scene, step) ??
-        machineCommand(scene, step) ??
-        hostCommand(scene, step)
+        vmCommand(scene, step) ??
+        nodeCommand(scene, step)
       )
   }
 }
@@ -148,11 +163,11 @@ type Rest = Exclude<
   }
 >
 
-function userCommand(scene: Scene, step: Rest): Command | undefined {
+function userCommand(scene: CommandContext, step: Rest): Command | undefined {
   const labels = {}
   switch (step.does) {
     case 'createVolume':
-      return made(scene, 'CreateVolume', step.volume, {
+      return stampedCommand(scene, 'CreateVolume', step.volume, {
         name: step.volume,
         labels,
         spec: {
@@ -165,7 +180,7 @@ function userCommand(scene: Scene, step: Rest): Command | undefined {
         },
       })
     case 'resizeVolume':
-      return made(scene, 'ResizeVolume', step.volume, {
+      return stampedCommand(scene, 'ResizeVolume', step.volume, {
         name: step.volume,
         sizeBytes: sizeOf(scene.state.volumes.get(step.volume)) + step.growthGib * GIB,
       })
@@ -174,13 +189,18 @@ function userCommand(scene: Scene, step: Rest): Command | undefined {
       const volume = oneOf(some, step.volume)
       const replicas = scene.state.volumes.get(volume)?.status.replicas ?? []
       const fromNode = replicas[step.position % Math.max(1, replicas.length)]?.node ?? 'n0'
-      return made(scene, 'MoveReplica', volume, { volume, fromNode, toNode: step.to, toPool: '' })
+      return stampedCommand(scene, 'MoveReplica', volume, {
+        volume,
+        fromNode,
+        toNode: step.to,
+        toPool: '',
+      })
     }
     case 'deleteVolume':
-      return made(scene, 'DeleteVolume', step.volume, { name: step.volume })
+      return stampedCommand(scene, 'DeleteVolume', step.volume, { name: step.volume })
     case 'createSnapshot': {
       const ready = namesOf(scene.state.volumes, ({ status }) => status.phase === 'Ready')
-      return made(scene, 'CreateSnapshot', step.snapshot, {
+      return stampedCommand(scene, 'CreateSnapshot', step.snapshot, {
         name: step.snapshot,
         labels,
         volume: oneOf(ready, step.volume),
@@ -190,7 +210,7 @@ function userCommand(scene: Scene, step: Rest): Command | undefined {
       const ready = namesOf(scene.state.snapshots, ({ status }) => status.phase === 'Ready')
       const snapshot = oneOf(ready, step.snapshot)
       const { sizeBytes = 0 } = scene.state.snapshots.get(snapshot)?.status ?? {}
-      return made(scene, 'RestoreSnapshot', snapshot, {
+      return stampedCommand(scene, 'RestoreSnapshot', snapshot, {
         snapshot,
         volume: oneOf(
           VOLUMES.filter((name) => !scene.state.volumes.has(name)),
@@ -203,14 +223,14 @@ function userCommand(scene: Scene, step: Rest): Command | undefined {
     case 'rollbackSnapshot': {
       const ready = namesOf(scene.state.snapshots, ({ status }) => status.phase === 'Ready')
       const snapshot = oneOf(ready, step.snapshot)
-      return made(scene, 'RollbackSnapshot', snapshot, { snapshot })
+      return stampedCommand(scene, 'RollbackSnapshot', snapshot, { snapshot })
     }
     case 'cloneVolume': {
       const ready = namesOf(scene.state.volumes, ({ status }) => status.phase === 'Ready')
       const free = VOLUMES.filter((name) => !scene.state.volumes.has(name))
       const name = oneOf(free, step.to)
       const { uid: snapshotUid } = scene.stamp(`source of ${name}`)
-      return made(scene, 'CloneVolume', name, {
+      return stampedCommand(scene, 'CloneVolume', name, {
         name,
         labels,
         sizeBytes: 0,
@@ -220,15 +240,15 @@ function userCommand(scene: Scene, step: Rest): Command | undefined {
       })
     }
     case 'deleteSnapshot':
-      return made(scene, 'DeleteSnapshot', step.snapshot, { name: step.snapshot })
+      return stampedCommand(scene, 'DeleteSnapshot', step.snapshot, { name: step.snapshot })
     case 'createClass':
-      return made(scene, 'CreateClass', step.storageClass, {
+      return stampedCommand(scene, 'CreateClass', step.storageClass, {
         name: step.storageClass,
         labels,
         spec: { ...CLASS_SPEC, failureDomainMode: MODES[step.storageClass] ?? 'Same' },
       })
     case 'deleteClass':
-      return made(scene, 'DeleteClass', step.storageClass, { name: step.storageClass })
+      return stampedCommand(scene, 'DeleteClass', step.storageClass, { name: step.storageClass })
     default:
       return undefined
   }
@@ -259,10 +279,10 @@ const MODES: Readonly<Record<string, FailureDomainMode>> = {
   prefer: 'PreferDifferent',
 }
 
-function hostCommand(scene: Scene, step: Rest): Command {
+function nodeCommand(scene: CommandContext, step: Rest): Command {
   switch (step.does) {
     case 'createPool':
-      return made(scene, 'CreatePool', `${step.node}/${step.pool}`, {
+      return stampedCommand(scene, 'CreatePool', `${step.node}/${step.pool}`, {
         name: step.pool,
         labels: {},
         spec: {
@@ -273,7 +293,7 @@ function hostCommand(scene: Scene, step: Rest): Command {
         },
       })
     case 'deletePool':
-      return made(scene, 'DeletePool', `${step.node}/${step.pool}`, {
+      return stampedCommand(scene, 'DeletePool', `${step.node}/${step.pool}`, {
         node: step.node,
         name: step.pool,
       })
@@ -281,24 +301,24 @@ function hostCommand(scene: Scene, step: Rest): Command {
       return enrollment(scene, step.node)
     case 'hello': {
       const hello = replicatingHello(step.node, step.ledger)
-      return made(scene, 'RecordHello', step.node, { hello, address: '' })
+      return stampedCommand(scene, 'RecordHello', step.node, { hello, address: '' })
     }
     case 'silence':
-      return made(scene, 'SetNodePhase', step.node, {
+      return stampedCommand(scene, 'SetNodePhase', step.node, {
         node: step.node,
         phase: 'Offline',
         reason: 'no heartbeat',
       })
     case 'confirmOff':
-      return made(scene, 'ConfirmNodeOff', step.node, { node: step.node, why: 'seen' })
+      return stampedCommand(scene, 'ConfirmNodeOff', step.node, { node: step.node, why: 'seen' })
     case 'cordon':
       return updated(scene, step.node, { schedulable: step.schedulable })
     case 'label':
       return updated(scene, step.node, { setLabels: { [RACK_LABEL]: step.rack } })
     case 'loseNode':
-      return made(scene, 'LoseNode', step.node, { node: step.node, acceptDataLoss: true })
+      return stampedCommand(scene, 'LoseNode', step.node, { node: step.node, acceptDataLoss: true })
     case 'deleteNode':
-      return made(scene, 'DeleteNode', step.node, { node: step.node })
+      return stampedCommand(scene, 'DeleteNode', step.node, { node: step.node })
     default:
       throw new Error(`no command for ${step.does}`)
   }
@@ -313,15 +333,24 @@ export function replicatingHello(node: string, ledgerGeneration: number): Hello 
   })
 }
 
-function updated(scene: Scene, name: string, fields: Partial<Fields<'UpdateNode'>>): Command {
-  return made(scene, 'UpdateNode', name, { node: name, setLabels: {}, removeLabels: [], ...fields })
+function updated(
+  scene: CommandContext,
+  name: string,
+  fields: Partial<Fields<'UpdateNode'>>,
+): Command {
+  return stampedCommand(scene, 'UpdateNode', name, {
+    node: name,
+    setLabels: {},
+    removeLabels: [],
+    ...fields,
+  })
 }
 
 /** The join token of all nodes in a walk. */
 const TOKEN = 'everybody'
 
-function enrollment(scene: Scene, node: string): Command {
-  return made(scene, 'EnrollNode', node, {
+function enrollment(scene: CommandContext, node: string): Command {
+  return stampedCommand(scene, 'EnrollNode', node, {
     node,
     labels: {},
     joinTokenId: TOKEN,
@@ -334,7 +363,7 @@ const PHASES: readonly ItemPhase[] = ['Pending', 'Ready', 'Failed', 'Absent']
 
 /** A distorted report: wrong phases, wrong sizes and unknown resources. */
 function oddReport(state: StateView, name: string, oddness: readonly number[]): ObservedState {
-  const honest = faithfulReport(state, name)
+  const honest = convergedReport(state, name)
   let at = 0
   const bend = <T extends { readonly phase: ItemPhase }>(item: T): T => {
     const odd = oddness[at++]

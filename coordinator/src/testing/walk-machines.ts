@@ -1,14 +1,14 @@
 /** Translates the VM actions of a random walk to commands. */
 import { NO_RULES, type VirtualMachineDisk } from '@keelson/shared/model'
 import { type Command, type CommandOf, planVirtualMachines } from '../kinds/index.ts'
-import { machineSpec, newDisk, volumeDisk } from './script-machines.ts'
+import { newDisk, vmSpec, volumeDisk } from './script-machines.ts'
 import type { Action } from './walk.ts'
-import { made, type Scene } from './world.ts'
+import { type CommandContext, stampedCommand } from './world.ts'
 
 const GIB = 2 ** 30
 
 /** The command, or undefined for actions about other things. */
-export function machineCommand(scene: Scene, step: Action): Command | undefined {
+export function vmCommand(scene: CommandContext, step: Action): Command | undefined {
   switch (step.does) {
     case 'createMachine':
       return creation(scene, step)
@@ -16,14 +16,14 @@ export function machineCommand(scene: Scene, step: Action): Command | undefined 
       return update(scene, step)
     case 'moveMachine': {
       const name = oneThatExists(scene, step.machine)
-      return made(scene, 'MoveVirtualMachine', name, { name, toNode: step.to })
+      return stampedCommand(scene, 'MoveVirtualMachine', name, { name, toNode: step.to })
     }
     case 'reportMachine':
       return report(scene, step)
     case 'deleteMachine': {
       const { keepVolumes } = step
       const name = oneThatExists(scene, step.machine)
-      return made(scene, 'DeleteVirtualMachine', name, { name, keepVolumes })
+      return stampedCommand(scene, 'DeleteVirtualMachine', name, { name, keepVolumes })
     }
     default:
       return undefined
@@ -31,17 +31,17 @@ export function machineCommand(scene: Scene, step: Action): Command | undefined 
 }
 
 /** The one drawn if it exists, else the first; the one drawn if there is none. */
-function oneThatExists({ state: { virtualMachines } }: Scene, drawn: string): string {
+function oneThatExists({ state: { virtualMachines } }: CommandContext, drawn: string): string {
   return virtualMachines.has(drawn) ? drawn : (virtualMachines.sortedIds()[0] ?? drawn)
 }
 
 type Of<T extends Action['does']> = Extract<Action, { readonly does: T }>
 
-const COMPUTE = machineSpec().compute
+const COMPUTE = vmSpec().compute
 
-function creation(scene: Scene, step: Of<'createMachine'>): Command {
+function creation(scene: CommandContext, step: Of<'createMachine'>): Command {
   const { apartFrom, halted, keep, machine, memoryGib, vcpus } = step
-  const spec = machineSpec({
+  const spec = vmSpec({
     runPolicy: halted ? 'Halted' : 'Always',
     compute: { ...COMPUTE, vcpus, memoryBytes: memoryGib * GIB },
     rules: apartFrom.length === 0 ? NO_RULES : { ...NO_RULES, affinities: [apart(apartFrom)] },
@@ -79,31 +79,34 @@ function apart(names: readonly string[]) {
 
 /** Disks of those that exist: the others would only be refused. */
 function disksOf(
-  { state }: Scene,
+  { state }: CommandContext,
   volumes: readonly string[],
   readOnly: boolean,
 ): VirtualMachineDisk[] {
   return volumes.filter((name) => state.volumes.has(name)).map((name) => volumeDisk(name, readOnly))
 }
 
-function report(scene: Scene, { machine, message, on, phase }: Of<'reportMachine'>): Command {
+function report(
+  scene: CommandContext,
+  { machine, message, on, phase }: Of<'reportMachine'>,
+): Command {
   const name = oneThatExists(scene, machine)
   const status = scene.state.virtualMachines.get(name)?.status
   const node = on === 'node' || on === 'targetNode' ? (status?.[on] ?? '') : on
   const told = phase !== 'gone' && {
     report: { name: 'KubeVirt', phase, node, message, addresses: [] },
   }
-  return made(scene, 'ReportVirtualMachine', name, { name, ...told })
+  return stampedCommand(scene, 'ReportVirtualMachine', name, { name, ...told })
 }
 
 /** A run policy alone, or a whole spec based on what is there. */
-function update(scene: Scene, step: Of<'updateMachine'>): Command {
+function update(scene: CommandContext, step: Of<'updateMachine'>): Command {
   const { machine, runPolicy, vcpus, volumes } = step
   const name = oneThatExists(scene, machine)
   const fields = { name, setLabels: {}, removeLabels: [], expectedResourceVersion: 0 }
   const before = scene.state.virtualMachines.get(name)
   if (!before || (vcpus === 0 && volumes.length === 0))
-    return made(scene, 'UpdateVirtualMachine', name, { ...fields, runPolicy })
+    return stampedCommand(scene, 'UpdateVirtualMachine', name, { ...fields, runPolicy })
   const { compute, disks } = before.spec
   const own = disks.filter(({ source }) => source.type === 'NewVolume')
   const spec = {
@@ -112,5 +115,5 @@ function update(scene: Scene, step: Of<'updateMachine'>): Command {
     compute: { ...compute, vcpus: vcpus || compute.vcpus },
     disks: volumes.length > 0 ? [...own, ...disksOf(scene, volumes, false)] : disks,
   }
-  return made(scene, 'UpdateVirtualMachine', name, { ...fields, spec })
+  return stampedCommand(scene, 'UpdateVirtualMachine', name, { ...fields, spec })
 }

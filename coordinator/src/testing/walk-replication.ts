@@ -1,28 +1,32 @@
 /** Translates the replica actions of a random walk to commands. */
 import type { Command } from '../kinds/index.ts'
 import type { Action } from './walk.ts'
-import { made, type Scene } from './world.ts'
+import { type CommandContext, stampedCommand } from './world.ts'
 
 /** The command of an action about replicas; undefined for another. */
-export function replicationCommand(scene: Scene, step: Action): Command | undefined {
+export function replicationCommand(scene: CommandContext, step: Action): Command | undefined {
   const { state } = scene
   switch (step.does) {
     case 'attachVolume': {
       const { force, node, shared, volume } = step
       const sharedMs = shared ? 10_000 : 0
-      return made(scene, 'AttachVolume', volume, { force, node, sharedMs, volume })
+      return stampedCommand(scene, 'AttachVolume', volume, { force, node, sharedMs, volume })
     }
     case 'detachVolume':
-      return made(scene, 'DetachVolume', step.volume, { volume: step.volume, node: '' })
+      return stampedCommand(scene, 'DetachVolume', step.volume, { volume: step.volume, node: '' })
     case 'addReplica':
-      return made(scene, 'AddReplica', step.volume, { volume: step.volume, node: '', pool: '' })
+      return stampedCommand(scene, 'AddReplica', step.volume, {
+        volume: step.volume,
+        node: '',
+        pool: '',
+      })
     case 'removeReplica': {
       const replicas = state.volumes.get(step.volume)?.status.replicas ?? []
       const node = replicas[step.position % Math.max(1, replicas.length)]?.node ?? 'n0'
-      return made(scene, 'RemoveReplica', step.volume, { volume: step.volume, node })
+      return stampedCommand(scene, 'RemoveReplica', step.volume, { volume: step.volume, node })
     }
     case 'verifyVolume':
-      return made(scene, 'VerifyVolume', step.volume, { volume: step.volume })
+      return stampedCommand(scene, 'VerifyVolume', step.volume, { volume: step.volume })
     default:
       return undefined
   }

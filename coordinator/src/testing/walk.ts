@@ -14,7 +14,7 @@ export const VOLUMES = ['v0', 'v1', 'v2', 'v3', 'v4'] as const
 export const CLASSES = ['different', 'same', 'prefer'] as const
 const SNAPSHOTS = ['s0', 's1', 's2'] as const
 const POOLS = ['p0', 'p1'] as const
-const MACHINES = ['m0', 'm1', 'm2', 'm3'] as const
+const VMS = ['m0', 'm1', 'm2', 'm3'] as const
 const PHASES = [
   'Running',
   'Running',
@@ -130,7 +130,7 @@ const node = fc.constantFrom(...NODES)
 const volume = fc.constantFrom(...VOLUMES)
 const snapshot = fc.constantFrom(...SNAPSHOTS)
 const pool = fc.constantFrom(...POOLS)
-const machine = fc.constantFrom(...MACHINES)
+const vm = fc.constantFrom(...VMS)
 const storageClass = fc.constantFrom(...CLASSES)
 const rarely = <T>(arbitrary: fc.Arbitrary<T>, usually: T) =>
   fc.oneof({ weight: 4, arbitrary: fc.constant(usually) }, { weight: 1, arbitrary })
@@ -175,7 +175,7 @@ const anyAction: fc.Arbitrary<Action> = fc.oneof(
   action(2, 'deleteSnapshot', { snapshot }),
   action(3, 'cancelOperation', { index: fc.nat(20) }),
   action(5, 'createMachine', {
-    machine,
+    machine: vm,
     vcpus: fc.integer({ min: 1, max: 6 }),
     memoryGib: fc.integer({ min: 1, max: 4 }),
     made: fc.array(fc.integer({ min: 1, max: 3 }), { maxLength: 2 }),
@@ -183,23 +183,23 @@ const anyAction: fc.Arbitrary<Action> = fc.oneof(
     readOnly: fc.boolean(),
     keep: fc.boolean(),
     halted: rarely(fc.constant(true), false),
-    apartFrom: rarely(fc.uniqueArray(machine, { minLength: 1, maxLength: 2 }), []),
+    apartFrom: rarely(fc.uniqueArray(vm, { minLength: 1, maxLength: 2 }), []),
     planned: fc.boolean(),
   }),
   action(4, 'updateMachine', {
-    machine,
+    machine: vm,
     vcpus: rarely(fc.integer({ min: 1, max: 6 }), 0),
     runPolicy: fc.constantFrom<RunPolicy>('Always', 'Halted', 'Manual'),
     volumes: rarely(fc.uniqueArray(volume, { maxLength: 2 }), []),
   }),
-  action(3, 'moveMachine', { machine, to: rarely(node, '') }),
+  action(3, 'moveMachine', { machine: vm, to: rarely(node, '') }),
   action(6, 'reportMachine', {
-    machine,
+    machine: vm,
     phase: fc.constantFrom(...PHASES),
     on: fc.constantFrom('node', 'node', 'targetNode', 'targetNode', ...NODES),
     message: rarely(fc.constant('trouble'), ''),
   }),
-  action(3, 'deleteMachine', { machine, keepVolumes: fc.boolean() }),
+  action(3, 'deleteMachine', { machine: vm, keepVolumes: fc.boolean() }),
   action(1, 'createPool', {
     node,
     pool,
@@ -231,6 +231,9 @@ export function walks(maxLength: number): fc.Arbitrary<Action[]> {
  * How a property of walks is checked: always the same walks, so that a suite that was green stays
  * green until the code changes. FC_SEED in the environment goes other ways.
  */
-export function runs(numRuns: number): { readonly numRuns: number; readonly seed: number } {
+export function walkRunOptions(numRuns: number): {
+  readonly numRuns: number
+  readonly seed: number
+} {
   return { numRuns, seed: Number(process.env.FC_SEED ?? 1) }
 }

@@ -7,11 +7,11 @@ import { assert } from '@keelson/shared/errors'
 import {
   type Command,
   type CommandOf,
+  createTransitionCheck,
   type Decision,
+  type DecisionOutcome,
   decide,
-  type Outcome,
   type Stamp,
-  watchOperations,
 } from '../kinds/index.ts'
 import {
   type ClusterState,
@@ -33,17 +33,17 @@ export interface Stamps {
 }
 
 /** What commands are made from: a state to look at, and stamps. */
-export interface Scene extends Stamps {
+export interface CommandContext extends Stamps {
   readonly state: StateView
 }
 
 /** A state with everything around it that a command needs. */
-export interface World extends Scene {
+export interface World extends CommandContext {
   readonly state: ClusterState
   /** Decides, applies and checks; raises what the decision raises, and for a broken invariant. */
   decide(command: Command): Decision
   /** The same for a command of its parts. */
-  run<T extends Command['type']>(type: T, subject: string, fields: Fields<T>): Outcome
+  run<T extends Command['type']>(type: T, subject: string, fields: Fields<T>): DecisionOutcome
 }
 
 /** When the world begins. */
@@ -67,14 +67,14 @@ export function createStamps(): Stamps {
 }
 
 /** The command that gives a cluster its id, "c1". */
-export function initializeCluster(scene: Scene): Command {
+export function initializeCluster(scene: CommandContext): Command {
   const authority = { certificatePem: 'certificate', privateKeyPem: 'key' }
   return { type: 'InitializeCluster', stamp: scene.stamp('cluster'), clusterId: 'c1', authority }
 }
 
 /** A command of its parts, stamped for its type and subject. */
-export function made<T extends Command['type']>(
-  scene: Scene,
+export function stampedCommand<T extends Command['type']>(
+  scene: CommandContext,
   type: T,
   subject: string,
   fields: Fields<T>,
@@ -89,7 +89,7 @@ export function createWorld(): World {
     state,
     ...createStamps(),
     decide(command) {
-      const strayed = watchOperations(state, command)
+      const strayed = createTransitionCheck(state, command)
       const decision = decide(state, command)
       if (!command.dryRun && decision.writes.length > 0)
         state.apply(decision.writes, state.revision + 1)

@@ -10,7 +10,7 @@ import { type KubeObject, keyOf, type ObjectKind, pathOf, pathOfKey } from './ob
 const MANAGER = 'keelson'
 
 /** The dry-run flag and warning callback of a write. */
-export interface Trial {
+export interface WriteOptions {
   /** Nothing is changed: the server only says what it would answer. */
   readonly isDry: boolean
   onWarning(text: string): void
@@ -41,9 +41,9 @@ export interface ApiServer {
    * Creates an object as given, or replaces the version that it names: ABORTED if that is not the
    * latest.
    */
-  write<T extends KubeObject>(kind: ObjectKind, object: T, trial: Trial): Promise<T>
+  write<T extends KubeObject>(kind: ObjectKind, object: T, trial: WriteOptions): Promise<T>
   /** Removes the object that was seen, and nothing that took its name since. */
-  remove(kind: ObjectKind, seen: KubeObject, trial?: Pick<Trial, 'isDry'>): Promise<void>
+  remove(kind: ObjectKind, seen: KubeObject, trial?: Pick<WriteOptions, 'isDry'>): Promise<void>
   /** The listable kinds of a "group/version"; empty if none are installed. */
   kindsIn(apiVersion: string): Promise<readonly ObjectKind[]>
   /** What there is and then what changes, for a mirror. It never ends by itself. */

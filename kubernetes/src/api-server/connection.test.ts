@@ -3,7 +3,12 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { type Connection, connectTo, refusal, warningIn } from './connection.ts'
+import {
+  apiServerError,
+  type Connection,
+  connectToApiServer,
+  parseWarningHeader,
+} from './connection.ts'
 
 /** Paths that were asked for, and what is answered to each. */
 const answers: Record<string, [status: number, body: string]> = {
@@ -33,7 +38,7 @@ beforeAll(async () => {
   const text = `\uFEFF${JSON.stringify(config, undefined, 2).replaceAll('\n', '\r\n')}`
   await writeFile(join(directory, 'config'), text, 'utf16le')
   await writeFile(join(directory, 'empty'), '')
-  connection = await connectTo(join(directory, 'config'))
+  connection = await connectToApiServer(join(directory, 'config'))
 })
 afterAll(async () => {
   server.close()
@@ -52,7 +57,7 @@ it('asks, and reads what comes line by line', async () => {
 })
 
 it.each(['empty', 'missing'])('says which file it cannot use: %s', async (name) => {
-  await expect(connectTo(join(directory, name))).rejects.toMatchObject({
+  await expect(connectToApiServer(join(directory, name))).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
     message: expect.stringContaining(join(directory, name)),
   })
@@ -64,12 +69,12 @@ it.each([
   [500, '<html>', 'UNAVAILABLE', '<html>'],
   [503, '', 'UNAVAILABLE', 'the API server answered 503'],
 ])('turns status %i %s into %s', (status, text, code, message) => {
-  expect(refusal(status, text)).toMatchObject({ code, message })
+  expect(apiServerError(status, text)).toMatchObject({ code, message })
 })
 
 it('reads what the server warns of', () => {
   const header = Buffer.from('299 - "spec.a is not known; did you mean \\"b\\"? …"').toString(
     'latin1',
   )
-  expect(warningIn(header)).toBe('spec.a is not known; did you mean "b"? …')
+  expect(parseWarningHeader(header)).toBe('spec.a is not known; did you mean "b"? …')
 })

@@ -12,7 +12,7 @@ import { type Code, KeelsonError } from '@keelson/shared/errors'
 import { decodeText } from '@keelson/shared/text'
 
 /** A request to the API server. */
-export interface Asked {
+export interface KubeRequest {
   readonly method?: 'DELETE' | 'GET' | 'PATCH' | 'POST' | 'PUT'
   readonly path: string
   readonly query?: Readonly<Record<string, string>>
@@ -29,9 +29,9 @@ export interface Connection {
   /** Where it is, for messages. */
   readonly server: string
   /** The answer as JSON. */
-  ask(asked: Asked): Promise<unknown>
+  ask(asked: KubeRequest): Promise<unknown>
   /** Lines of JSON for as long as the server sends some. */
-  lines(asked: Asked): AsyncGenerator<unknown, void, undefined>
+  lines(asked: KubeRequest): AsyncGenerator<unknown, void, undefined>
 }
 
 /** Longest time for an answer that is no stream. */
@@ -42,7 +42,7 @@ const SILENCE_MS = 180_000
 /**
  * Uses a kubeconfig, or the pod's service account. Raises INVALID_ARGUMENT for an unreadable file.
  */
-export async function connectTo(kubeconfig: string | 'in-cluster'): Promise<Connection> {
+export async function connectToApiServer(kubeconfig: string | 'in-cluster'): Promise<Connection> {
   // Loading it costs 80 MiB and a second, which a process that only serves volumes can save.
   const { KubeConfig } = await import('@kubernetes/client-node')
   const config = new KubeConfig()
@@ -59,7 +59,7 @@ export async function connectTo(kubeconfig: string | 'in-cluster'): Promise<Conn
   if (!server)
     throw new KeelsonError('INVALID_ARGUMENT', `kubeconfig ${kubeconfig} has no current cluster`)
 
-  async function send({ body, method = 'GET', path, query = {}, type, signal }: Asked) {
+  async function send({ body, method = 'GET', path, query = {}, type, signal }: KubeRequest) {
     const url = new URL(`${server!.replace(/\/$/, '')}${path}`)
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value)
     const options: RequestOptions = {}
@@ -83,13 +83,13 @@ export async function connectTo(kubeconfig: string | 'in-cluster'): Promise<Conn
     })
   }
 
-  async function answer(asked: Asked): Promise<IncomingMessage> {
+  async function answer(asked: KubeRequest): Promise<IncomingMessage> {
     const response = await send(asked).catch((cause) => {
       if (asked.signal?.aborted) throw asked.signal.reason
       throw new KeelsonError('UNAVAILABLE', `the API server ${server} does not answer`, { cause })
     })
     if (response.statusCode! < 300) return response
-    throw refusal(response.statusCode!, await textOf(response))
+    throw apiServerError(response.statusCode!, await textOf(response))
   }
 
   return {
@@ -99,7 +99,7 @@ export async function connectTo(kubeconfig: string | 'in-cluster'): Promise<Conn
       const signal = asked.signal ? AbortSignal.any([asked.signal, patience]) : patience
       const response = await answer({ ...asked, signal })
       for (const header of response.headersDistinct.warning ?? [])
-        asked.onWarning?.(warningIn(header))
+        asked.onWarning?.(parseWarningHeader(header))
       const text = await textOf(response)
       return text === '' ? undefined : JSON.parse(text)
     },
@@ -123,7 +123,7 @@ async function textOf(response: IncomingMessage): Promise<string> {
 }
 
 /** The text in `299 - "it does \\"nothing\\""`; headers come as if they were Latin-1. */
-export function warningIn(header: string): string {
+export function parseWarningHeader(header: string): string {
   const [, quoted = header] = /^\d{3} \S+ "(.*)"$/s.exec(header) ?? []
   return Buffer.from(quoted.replace(/\\(.)/gs, '$1'), 'latin1').toString()
 }
@@ -139,7 +139,7 @@ const CODES: Readonly<Record<number, Code>> = {
 }
 
 /** What the server said, as an error. */
-export function refusal(status: number, text: string): KeelsonError {
+export function apiServerError(status: number, text: string): KeelsonError {
   const { message, reason } = statusOf(text)
   const code = reason === 'AlreadyExists' ? 'ALREADY_EXISTS' : (CODES[status] ?? 'UNAVAILABLE')
   return new KeelsonError(code, message || `the API server answered ${status}`)

@@ -11,7 +11,7 @@ export const EVENTS: ObjectKind = {
 }
 
 /** An event to record on an object. */
-export interface Happening {
+export interface ObjectEvent {
   /** About which object; its `kind` and `apiVersion` have to be set. */
   readonly object: KubeObject
   readonly type: 'Normal' | 'Warning'
@@ -25,7 +25,7 @@ export interface Happening {
  * Builds an Event object. Repeating a reason for the same object updates the time of the same
  * event, so that a lasting problem does not flood the list.
  */
-export function eventOf({ message, object, reason, type }: Happening, now: number): KubeObject {
+export function eventOf({ message, object, reason, type }: ObjectEvent, now: number): KubeObject {
   const { name, namespace = 'default', uid = '' } = object.metadata
   const { apiVersion, kind } = object
   const time = `${new Date(now).toISOString().slice(0, 19)}Z`

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { amountOf } from './quantity.ts'
+import { quantityOrZero } from './quantity.ts'
 
 it.each([
   ['250m', 0.25],
@@ -12,5 +12,5 @@ it.each([
   [undefined, 0],
   ['many', 0],
 ])('reads %s', (quantity, amount) => {
-  expect(amountOf(quantity)).toBe(amount)
+  expect(quantityOrZero(quantity)).toBe(amount)
 })

@@ -7,7 +7,7 @@ import type { Logger } from '@keelson/shared/logging'
 import { sleep, systemClock, systemRng } from '@keelson/shared/runtime'
 import { decodeText } from '@keelson/shared/text'
 import { parse } from 'yaml'
-import { type ApiServer, connectTo, createApiServer } from '../api-server/index.ts'
+import { type ApiServer, connectToApiServer, createApiServer } from '../api-server/index.ts'
 import type { BootstrapOptions } from '../config/index.ts'
 import { refreshCaBundle, refreshSecret, tokenSecrets } from './secrets.ts'
 
@@ -21,7 +21,7 @@ export async function runBootstrap(
   log: Logger,
   signal: AbortSignal,
 ): Promise<void> {
-  const api = createApiServer(await connectTo(kubeconfig), systemRng)
+  const api = createApiServer(await connectToApiServer(kubeconfig), systemRng)
   while (!signal.aborted) {
     let pauseMs = INTERVAL_MS
     try {

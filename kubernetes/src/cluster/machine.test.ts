@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { machineNamespace, machineOfPod, recordName } from './machine.ts'
+import { recordName, vmNamespace, vmOfPod } from './machine.ts'
 import { tenantOf } from './tenant-tree.ts'
 
 it('finds tenants and names on both sides', () => {
   expect(['tenant-shop-web', 'default'].map(tenantOf)).toEqual(['shop-web', ''])
-  expect(['shop', '', undefined].map(machineNamespace)).toEqual([
+  expect(['shop', '', undefined].map(vmNamespace)).toEqual([
     'tenant-shop',
     'tenant-root',
     'tenant-root',
@@ -16,7 +16,7 @@ it('finds tenants and names on both sides', () => {
 })
 
 it('knows the pods of machines', () => {
-  const inPod = (labels: Record<string, string>) => machineOfPod({ namespace: 'shop', labels })
+  const inPod = (labels: Record<string, string>) => vmOfPod({ namespace: 'shop', labels })
   expect(inPod({})).toBeUndefined()
   expect(inPod({ 'keelson.io/machine': 'web' })).toBe('web')
   expect(inPod({ 'vm.kubevirt.io/name': 'node-1' })).toMatch(/^shop-node-1-/)

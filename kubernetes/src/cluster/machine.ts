@@ -1,10 +1,10 @@
 /** Maps VM names and namespaces between Keelson and Kubernetes, and identifies the pods of VMs. */
 import { createHash } from 'node:crypto'
-import { namespaceOf, ROOT, tenantOf } from './tenant-tree.ts'
+import { namespaceOf, ROOT_NAMESPACE, tenantOf } from './tenant-tree.ts'
 
 /** Namespace of the VMs of a tenant; those of the operator are in that of the root. */
-export function machineNamespace(tenant: string | undefined): string {
-  return tenant ? namespaceOf(tenant) : ROOT
+export function vmNamespace(tenant: string | undefined): string {
+  return tenant ? namespaceOf(tenant) : ROOT_NAMESPACE
 }
 
 const LONGEST = 63
@@ -21,18 +21,18 @@ export function recordName(kind: string, namespace: string, name: string): strin
 }
 
 /** Label of KubeVirt's objects with the name of the VM in Keelson. */
-export const MACHINE = 'keelson.io/machine'
+export const VM_NAME_LABEL = 'keelson.io/machine'
 /** The label that KubeVirt sets on a VM's pod, with the name of its VirtualMachine. */
 const OF_THEIRS = 'vm.kubevirt.io/name'
 
 /** Name in Keelson of the VM in a pod; undefined if it is no VM's. */
-export function machineOfPod({
+export function vmOfPod({
   labels = {},
   namespace = '',
 }: {
   readonly labels?: Readonly<Record<string, string>>
   readonly namespace?: string
 }): string | undefined {
-  const { [MACHINE]: ours, [OF_THEIRS]: theirs } = labels
+  const { [VM_NAME_LABEL]: ours, [OF_THEIRS]: theirs } = labels
   return ours ?? (theirs && recordName('VirtualMachine', namespace, theirs))
 }

@@ -1,5 +1,11 @@
 import { expect, it } from 'vitest'
-import { ancestorsOf, isTenantNamespace, keyFor, namespaceFor, parentOf } from './tenant-tree.ts'
+import {
+  ancestorsOf,
+  isTenantNamespace,
+  namespaceFor,
+  parentOf,
+  tenantObjectKey,
+} from './tenant-tree.ts'
 
 it.each([
   ['tenant-root', 'root', 'tenant-root', []],
@@ -8,7 +14,7 @@ it.each([
   ['tenant-acme', 'root', 'tenant-acme-root', ['tenant-root', 'tenant-acme']],
 ])('%s/%s owns the namespace %s', (parent, name, namespace, ancestors) => {
   expect(namespaceFor(parent, name)).toBe(namespace)
-  expect(keyFor(namespace)).toBe(`${parent}/${name}`)
+  expect(tenantObjectKey(namespace)).toBe(`${parent}/${name}`)
   expect(ancestorsOf(namespace)).toEqual(ancestors)
   expect(parentOf(namespace)).toBe(ancestors.at(-1))
   expect(isTenantNamespace(namespace)).toBe(true)

@@ -13,28 +13,28 @@ import {
 export { isTenantNamespace, namespaceOf, tenantOfNamespace as tenantOf }
 
 /** Name in the coordinator of the tenant that has a namespace. */
-export function recordOf(namespace: string): string {
+export function tenantNameOf(namespace: string): string {
   return namespace.slice(namespaceOf('').length)
 }
 
 /** Namespace of the tenant at the top. */
-export const ROOT = namespaceOf(ROOT_TENANT)
+export const ROOT_NAMESPACE = namespaceOf(ROOT_TENANT)
 
 /** Namespace for what a tenant owns, which is called `name` in the namespace of its parent. */
 export function namespaceFor(parent: string, name: string): string {
-  if (parent !== ROOT) return `${parent}-${name}`
+  if (parent !== ROOT_NAMESPACE) return `${parent}-${name}`
   return namespaceOf(name)
 }
 
 /** Namespace of the parent; undefined for the root. */
 export function parentOf(namespace: string): string | undefined {
-  const parent = parentTenant(recordOf(namespace))
+  const parent = parentTenant(tenantNameOf(namespace))
   return parent === '' ? undefined : namespaceOf(parent)
 }
 
 /** "namespace/name" of the Tenant that has a namespace. */
-export function keyFor(namespace: string): string {
-  return `${parentOf(namespace) ?? ROOT}/${namespace.slice(namespace.lastIndexOf('-') + 1)}`
+export function tenantObjectKey(namespace: string): string {
+  return `${parentOf(namespace) ?? ROOT_NAMESPACE}/${namespace.slice(namespace.lastIndexOf('-') + 1)}`
 }
 
 /** Namespaces of all ancestors, the root first. */

@@ -2,7 +2,7 @@
 import type { KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import { createQueue } from './queue.ts'
-import { createTurns } from './turns.ts'
+import { createTimeSlicer } from './turns.ts'
 
 /** Reconciles the objects of one kind. */
 export interface Controller {
@@ -18,7 +18,7 @@ export interface Controller {
 }
 
 /** What all controllers have in common. */
-export interface Running {
+export interface ControllerRuntime {
   readonly clock: Clock
   readonly rng: Rng
   /** Ends them. */
@@ -32,9 +32,9 @@ const CONCURRENCY = 8
 /** Lets controllers work until the signal ends them. */
 export function runControllers(
   controllers: readonly Controller[],
-  { onFailure, ...common }: Running,
+  { onFailure, ...common }: ControllerRuntime,
 ): void {
-  const turns = createTurns(common.clock)
+  const turns = createTimeSlicer(common.clock)
   for (const { follow, name, reconcile } of controllers) {
     const queue = createQueue({
       ...common,

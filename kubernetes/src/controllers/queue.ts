@@ -4,7 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { backoffMs, type Clock, type Rng, type Timer } from '@keelson/shared/runtime'
-import type { Turns } from './turns.ts'
+import type { TimeSlicer } from './turns.ts'
 
 /** How keys are looked at. */
 export interface QueueOptions {
@@ -14,7 +14,7 @@ export interface QueueOptions {
   /** Most keys looked at side by side. */
   readonly concurrency: number
   /** Shared with all other work on this thread. */
-  readonly turns: Turns
+  readonly turns: TimeSlicer
   /** Rereads the state and takes the missing steps; a returned number requeues after that delay. */
   look(key: string): Promise<number | undefined>
   /** Called on each failure, with the number of consecutive failures. */

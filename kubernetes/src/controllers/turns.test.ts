@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { createTurns } from './turns.ts'
+import { createTimeSlicer } from './turns.ts'
 
 it('lets others work when some work took long', async () => {
   let elapsedMs = 0
-  const turns = createTurns({ ...createFakeClock(), elapsed: () => elapsedMs })
+  const turns = createTimeSlicer({ ...createFakeClock(), elapsed: () => elapsedMs })
   const order: string[] = []
   void setImmediate().then(() => order.push('other'))
   for (let work = 0; work < 8; work++) {

@@ -6,13 +6,13 @@ import { setImmediate } from 'node:timers/promises'
 import type { Clock } from '@keelson/shared/runtime'
 
 /** Says when there is time for more work; undefined if there is now. */
-export type Turns = () => Promise<void> | undefined
+export type TimeSlicer = () => Promise<void> | undefined
 
 /** Longest time for which others wait. */
 const LONGEST_MS = 3
 
 /** Creates the slicer that all workers on a thread share. */
-export function createTurns(clock: Clock): Turns {
+export function createTimeSlicer(clock: Clock): TimeSlicer {
   const elapsed = () => clock.elapsed?.() ?? clock.now()
   let turn: { readonly began: number; readonly over: Promise<void> } | undefined
   return () => {

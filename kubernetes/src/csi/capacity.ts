@@ -6,15 +6,15 @@ import type { ControllerService as Methods } from '@keelson/shared/csi-api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { parseSelector } from '@keelson/shared/model'
 import type { Cluster } from '../cluster/index.ts'
-import { wishOf } from './request.ts'
-import { rulesOf } from './settle.ts'
+import { parseClassParameters } from './request.ts'
+import { storageClassRules } from './settle.ts'
 
 /** Creates the handler. */
 export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods>, 'getCapacity'> {
   return {
     async getCapacity({ accessibleTopology, parameters }) {
-      const wish = wishOf(parameters)
-      const rules = await rulesOf(cluster, wish.storageClass)
+      const wish = parseClassParameters(parameters)
+      const rules = await storageClassRules(cluster, wish.storageClass)
       const { items: pools } = await listPages(
         (pageSize, pageToken) => cluster.api.storagePools.listStoragePools({ pageSize, pageToken }),
         ({ storagePools }) => storagePools,

@@ -7,7 +7,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Cluster } from '../cluster/index.ts'
 import { capacityHandlers } from './capacity.ts'
 import { snapshotHandlers } from './snapshots.ts'
-import { useHandlers } from './use.ts'
+import { publishHandlers } from './use.ts'
 import { volumeHandlers } from './volumes.ts'
 
 const CAPABILITIES = [
@@ -26,7 +26,7 @@ const CAPABILITIES = [
 export function createControllerService(cluster: Cluster): ServiceHandlers<Methods> {
   return {
     ...volumeHandlers(cluster),
-    ...useHandlers(cluster),
+    ...publishHandlers(cluster),
     ...snapshotHandlers(cluster),
     ...capacityHandlers(cluster),
     controllerGetCapabilities: async () => ({

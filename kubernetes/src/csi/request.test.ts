@@ -1,6 +1,13 @@
 import { NODE_SEGMENT } from '@keelson/shared/csi'
 import { describe, expect, it } from 'vitest'
-import { claimLabels, hostsFor, nameFor, ownerOf, sizeFor, wishOf } from './request.ts'
+import {
+  candidateNodeSets,
+  claimLabels,
+  nameFor,
+  ownerOf,
+  parseClassParameters,
+  sizeFor,
+} from './request.ts'
 
 const GIB = 2n ** 30n
 const on = (...nodes: string[]) => nodes.map((node) => ({ segments: { [NODE_SEGMENT]: node } }))
@@ -35,9 +42,9 @@ it('knows whose volumes are, by the namespaces of their claims', () => {
 describe('a class', () => {
   it('says which class, pools and copies', () => {
     const added = { 'csi.storage.k8s.io/pvc/name': 'db-0' }
-    const wish = wishOf({ class: 'gold', pool: 'fast', replicas: '2', ...added })
+    const wish = parseClassParameters({ class: 'gold', pool: 'fast', replicas: '2', ...added })
     expect(wish).toEqual({ storageClass: 'gold', pool: 'fast', replicas: 2 })
-    expect(wishOf({})).toEqual({ storageClass: '', pool: '', replicas: 0 })
+    expect(parseClassParameters({})).toEqual({ storageClass: '', pool: '', replicas: 0 })
   })
 
   it.each([
@@ -45,7 +52,7 @@ describe('a class', () => {
     [{ replicas: 'two' }, 'replicas "two" is not a number from 1 to 8'],
     [{ replicas: '9' }, 'replicas "9"'],
   ])('is refused with %j', (parameters, problem) => {
-    expect(() => wishOf(parameters)).toThrow(problem)
+    expect(() => parseClassParameters(parameters)).toThrow(problem)
   })
 })
 
@@ -82,11 +89,11 @@ describe('a size', () => {
 })
 
 it('tries the host of the pod first, then all that will do', () => {
-  expect(hostsFor(undefined)).toEqual([[]])
-  expect(hostsFor({ requisite: on('a', 'b'), preferred: [] })).toEqual([['a', 'b']])
-  expect(hostsFor({ requisite: on('a', 'b'), preferred: on('b', 'a') })).toEqual([
+  expect(candidateNodeSets(undefined)).toEqual([[]])
+  expect(candidateNodeSets({ requisite: on('a', 'b'), preferred: [] })).toEqual([['a', 'b']])
+  expect(candidateNodeSets({ requisite: on('a', 'b'), preferred: on('b', 'a') })).toEqual([
     ['b'],
     ['a', 'b'],
   ])
-  expect(hostsFor({ requisite: on('a'), preferred: on('a') })).toEqual([['a']])
+  expect(candidateNodeSets({ requisite: on('a'), preferred: on('a') })).toEqual([['a']])
 })

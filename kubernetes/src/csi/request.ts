@@ -4,7 +4,7 @@ import { NODE_SEGMENT } from '@keelson/shared/csi'
 import type { CapacityRange, TopologyRequirement } from '@keelson/shared/csi-api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkLabels, checkName, checkNewVolumeName, formatSize } from '@keelson/shared/model'
-import { CLAIM_NAME, CLAIM_NAMESPACE, isTenantNamespace, recordOf } from '../cluster/index.ts'
+import { CLAIM_NAME, CLAIM_NAMESPACE, isTenantNamespace, tenantNameOf } from '../cluster/index.ts'
 
 /**
  * Name of what Kubernetes calls so: the same, if it can be one. Claims and snapshots of Kubernetes
@@ -25,7 +25,7 @@ function isValid(check: () => unknown): boolean {
 }
 
 /** What a StorageClass of Kubernetes says of its volumes. */
-export interface Wish {
+export interface ClassParameters {
   /** Class of Keelson; empty for none. */
   readonly storageClass: string
   /** Name of the pools; empty leaves it to the class. */
@@ -39,7 +39,9 @@ const KNOWN = ['class', 'pool', 'replicas']
 const ADDED = 'csi.storage.k8s.io/'
 
 /** Reads the parameters of a class; raises INVALID_ARGUMENT. */
-export function wishOf(parameters: Readonly<Record<string, string>>): Wish {
+export function parseClassParameters(
+  parameters: Readonly<Record<string, string>>,
+): ClassParameters {
   const stranger = Object.keys(parameters).find(
     (key) => !KNOWN.includes(key) && !key.startsWith(ADDED),
   )
@@ -86,7 +88,7 @@ export function ownerOf(
   tenants: ReadonlyMap<string, unknown>,
 ): Owner {
   const [namespace = '', name = ''] = claimIn(parameters)
-  const tenant = recordOf(namespace)
+  const tenant = tenantNameOf(namespace)
   if (!isTenantNamespace(namespace) || !tenants.has(tenant)) return {}
   const uid = asked.replace(/^pvc-/, '')
   return { tenant, kubernetes: { kind: 'PersistentVolumeClaim', name, namespace, uid } }
@@ -117,7 +119,9 @@ export function sizeFor(range: CapacityRange | undefined, leastBytes = 0n): bigi
  * Sets of nodes to try one after the other for a volume that is used where it is; one empty set if
  * any node will do.
  */
-export function hostsFor(wanted: TopologyRequirement | undefined): readonly (readonly string[])[] {
+export function candidateNodeSets(
+  wanted: TopologyRequirement | undefined,
+): readonly (readonly string[])[] {
   const names = (list: TopologyRequirement['preferred'] = []) =>
     list.flatMap(({ segments }) => segments[NODE_SEGMENT] ?? [])
   const [preferred, requisite] = [names(wanted?.preferred), names(wanted?.requisite)]

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { apartInSet } from './set.ts'
+import { statefulSetSpread } from './set.ts'
 
 it.each([
   ['shop', 'data-db-0', 'shop.data-db'],
@@ -7,7 +7,7 @@ it.each([
   ['shop', 'uploads', undefined],
   ['', 'data-db-0', undefined],
 ])('knows the set of %s/%s', (namespace, claim, set) => {
-  const { labels, rules } = apartInSet(namespace, claim)
+  const { labels, rules } = statefulSetSpread(namespace, claim)
   expect(labels).toEqual(set === undefined ? {} : { 'csi.keelson.io/set': set })
   expect(rules?.affinities.map(({ labelSelector }) => labelSelector)).toEqual(
     set && Array(2).fill(`csi.keelson.io/set=${set}`),
@@ -15,7 +15,9 @@ it.each([
 })
 
 it('keeps long names apart as well', () => {
-  const [one, other] = ['a', 'b'].map((end) => apartInSet('shop', `${'x'.repeat(70)}${end}-0`))
+  const [one, other] = ['a', 'b'].map((end) =>
+    statefulSetSpread('shop', `${'x'.repeat(70)}${end}-0`),
+  )
   expect(one).not.toEqual(other)
   expect(one!.labels['csi.keelson.io/set']).toHaveLength(40)
 })

@@ -10,7 +10,7 @@ const LONGEST_LABEL = 63
  * Label and rules for the volume of a claim. Claims of a StatefulSet are called after template, set
  * and a number; others have neither.
  */
-export function apartInSet(namespace: string, claim: string) {
+export function statefulSetSpread(namespace: string, claim: string) {
   const [, set] = /^(.+)-\d+$/.exec(claim) ?? []
   if (set === undefined || namespace === '') return { labels: {}, rules: undefined }
   const name = `${namespace}.${set}`

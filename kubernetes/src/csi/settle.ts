@@ -6,7 +6,7 @@ import type { Cluster } from '../cluster/index.ts'
 import type { Mirror, Resource } from '../mirror/index.ts'
 
 /** Rules of a class; undefined without one. Raises NOT_FOUND. */
-export async function rulesOf(
+export async function storageClassRules(
   { api }: Cluster,
   name: string,
 ): Promise<StorageClassSpec | undefined> {
@@ -15,7 +15,7 @@ export async function rulesOf(
 }
 
 /** What is waited for. */
-export interface Settling<T> {
+export interface WaitTarget<T> {
   /** "volume" or "snapshot". */
   readonly kind: string
   readonly name: string
@@ -32,9 +32,9 @@ const EARLIER_MS = 500
 const LONGEST_MS = 3_600_000
 
 /** Waits as long as the caller does. Raises DEADLINE_EXCEEDED that says what is missing. */
-export async function settle<T extends Resource>(
+export async function waitForResource<T extends Resource>(
   mirror: Mirror<T>,
-  { isSettled, kind, name, revision = 0n, troublesOf }: Settling<T>,
+  { isSettled, kind, name, revision = 0n, troublesOf }: WaitTarget<T>,
   { deadlineMs, signal }: CallContext,
 ): Promise<T | undefined> {
   const leftMs = Math.max(0, Math.min(deadlineMs - Date.now() - EARLIER_MS, LONGEST_MS))
@@ -49,12 +49,12 @@ export async function settle<T extends Resource>(
 }
 
 /** Waits until what is being deleted is gone; what gets its name afterwards is something else. */
-export async function settleGone<T extends Resource>(
+export async function waitForDeletion<T extends Resource>(
   mirror: Mirror<T>,
-  deleted: Pick<Settling<T>, 'kind' | 'name' | 'troublesOf'>,
+  deleted: Pick<WaitTarget<T>, 'kind' | 'name' | 'troublesOf'>,
   { resourceVersion: revision, uid }: ObjectMeta,
   context: CallContext,
 ): Promise<void> {
   const isSettled = (item: T | undefined) => item?.meta?.uid !== uid
-  await settle(mirror, { ...deleted, revision, isSettled }, context)
+  await waitForResource(mirror, { ...deleted, revision, isSettled }, context)
 }

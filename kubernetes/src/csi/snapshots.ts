@@ -7,7 +7,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Cluster } from '../cluster/index.ts'
 import { pageOf } from './page.ts'
 import { nameFor } from './request.ts'
-import { settle, settleGone } from './settle.ts'
+import { waitForDeletion, waitForResource } from './settle.ts'
 
 type Handlers = Pick<
   ServiceHandlers<Methods>,
@@ -26,7 +26,7 @@ export function snapshotHandlers({ api, snapshots }: Cluster): Handlers {
       const { snapshot } = await api.snapshots.createSnapshot({ name, volume })
       const deadlineMs = Math.min(context.deadlineMs, Date.now() + SOON_MS)
       const taken = { ...ofSnapshot(name), isSettled: isReady }
-      const ready = await settle(snapshots, taken, { ...context, deadlineMs }).catch(
+      const ready = await waitForResource(snapshots, taken, { ...context, deadlineMs }).catch(
         () => undefined,
       )
       return { snapshot: csiSnapshot(ready ?? snapshot!) }
@@ -35,7 +35,7 @@ export function snapshotHandlers({ api, snapshots }: Cluster): Handlers {
     async deleteSnapshot({ snapshotId }, context) {
       const name = requiredName('snapshot_id', snapshotId)
       const { snapshot } = (await ifFound(api.snapshots.deleteSnapshot({ name }))) ?? {}
-      if (snapshot) await settleGone(snapshots, ofSnapshot(name), snapshot.meta!, context)
+      if (snapshot) await waitForDeletion(snapshots, ofSnapshot(name), snapshot.meta!, context)
       return {}
     },
 

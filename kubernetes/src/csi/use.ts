@@ -1,12 +1,17 @@
 /** CSI calls that attach and detach volumes, and validate their capabilities. */
 import { ReplicaPhase, type Volume } from '@keelson/shared/api'
-import { mayShare, requiredName, useOf, useProblem } from '@keelson/shared/csi'
+import {
+  allowsDualAttach,
+  findCapabilityProblem,
+  parseVolumeCapability,
+  requiredName,
+} from '@keelson/shared/csi'
 import type { ControllerService as Methods } from '@keelson/shared/csi-api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Cluster } from '../cluster/index.ts'
-import { settle } from './settle.ts'
-import { ofVolume } from './volumes.ts'
+import { waitForResource } from './settle.ts'
+import { volumeWaitTarget } from './volumes.ts'
 
 type Handlers = Pick<
   ServiceHandlers<Methods>,
@@ -17,13 +22,13 @@ type Handlers = Pick<
 const MOVING_MS = 3_600_000
 
 /** Creates the handlers. */
-export function useHandlers({ api, volumes }: Cluster): Handlers {
+export function publishHandlers({ api, volumes }: Cluster): Handlers {
   return {
     async controllerPublishVolume({ nodeId, volumeCapability, volumeId }, context) {
       const name = requiredName('volume_id', volumeId)
       const node = requiredName('node_id', nodeId)
-      useOf(volumeCapability)
-      const sharedMs = mayShare(volumeCapability!) ? BigInt(MOVING_MS) : 0n
+      parseVolumeCapability(volumeCapability)
+      const sharedMs = allowsDualAttach(volumeCapability!) ? BigInt(MOVING_MS) : 0n
       const { volume } = await api.volumes.attachVolume({ volume: name, node, sharedMs })
       const isUsable = (item: Volume | undefined) =>
         item === undefined ||
@@ -31,8 +36,8 @@ export function useHandlers({ api, volumes }: Cluster): Handlers {
           (one) => one.node === node && one.phase === ReplicaPhase.REPLICA_PHASE_READY,
         )
       const revision = volume?.meta?.resourceVersion
-      const settling = { ...ofVolume(name), revision, isSettled: isUsable }
-      if (await settle(volumes, settling, context)) return { publishContext: {} }
+      const settling = { ...volumeWaitTarget(name), revision, isSettled: isUsable }
+      if (await waitForResource(volumes, settling, context)) return { publishContext: {} }
       throw new KeelsonError('NOT_FOUND', `volume "${name}" was deleted meanwhile`)
     },
 
@@ -44,10 +49,10 @@ export function useHandlers({ api, volumes }: Cluster): Handlers {
 
     async validateVolumeCapabilities({ volumeCapabilities, volumeId, ...given }) {
       const name = requiredName('volume_id', volumeId)
-      if (volumeCapabilities.length === 0) useOf(undefined)
+      if (volumeCapabilities.length === 0) parseVolumeCapability(undefined)
       await api.volumes.getVolume({ name })
       const { parameters, volumeContext } = given
-      const problem = volumeCapabilities.map(useProblem).find((one) => one !== undefined)
+      const problem = volumeCapabilities.map(findCapabilityProblem).find((one) => one !== undefined)
       if (problem !== undefined) return { confirmed: undefined, message: problem }
       return { confirmed: { parameters, volumeCapabilities, volumeContext }, message: '' }
     },

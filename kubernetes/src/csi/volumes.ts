@@ -6,7 +6,7 @@ import {
   type Volume,
   VolumePhase,
 } from '@keelson/shared/api'
-import { NODE_SEGMENT, requiredName, useOf } from '@keelson/shared/csi'
+import { NODE_SEGMENT, parseVolumeCapability, requiredName } from '@keelson/shared/csi'
 import type {
   Volume as CsiVolume,
   ControllerService as Methods,
@@ -14,21 +14,21 @@ import type {
 } from '@keelson/shared/csi-api'
 import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { type Cluster, isReplicated, usersOf } from '../cluster/index.ts'
+import { type Cluster, isReplicated, writerNodesOf } from '../cluster/index.ts'
 import { pageOf } from './page.ts'
 import {
+  type ClassParameters,
+  candidateNodeSets,
   claimIn,
   claimLabels,
-  hostsFor,
   nameFor,
   type Owner,
   ownerOf,
+  parseClassParameters,
   sizeFor,
-  type Wish,
-  wishOf,
 } from './request.ts'
-import { apartInSet } from './set.ts'
-import { rulesOf, settle, settleGone } from './settle.ts'
+import { statefulSetSpread } from './set.ts'
+import { storageClassRules, waitForDeletion, waitForResource } from './settle.ts'
 
 type Handlers = Pick<
   ServiceHandlers<Methods>,
@@ -41,29 +41,33 @@ export function volumeHandlers(cluster: Cluster): Handlers {
   return {
     async createVolume(request, context) {
       const name = nameFor(requiredName('name', request.name))
-      if (request.volumeCapabilities.length === 0) useOf(undefined)
-      for (const capability of request.volumeCapabilities) useOf(capability)
+      if (request.volumeCapabilities.length === 0) parseVolumeCapability(undefined)
+      for (const capability of request.volumeCapabilities) parseVolumeCapability(capability)
       const source = await sourceOf(cluster, request.volumeContentSource)
       const wanted: Wanted = {
         name,
         source,
-        wish: wishOf(request.parameters),
+        wish: parseClassParameters(request.parameters),
         ...forClaim(request.parameters),
         owner: ownerOf(request.name, request.parameters, cluster.tenants.all()),
         sizeBytes: sizeFor(request.capacityRange, source?.sizeBytes),
       }
       const { replicas, storageClass } = wanted.wish
-      const copies = replicas || (await rulesOf(cluster, storageClass))?.replicas || 1
-      const places = copies > 1 ? [[]] : hostsFor(request.accessibilityRequirements)
+      const copies = replicas || (await storageClassRules(cluster, storageClass))?.replicas || 1
+      const places = copies > 1 ? [[]] : candidateNodeSets(request.accessibilityRequirements)
       await make(cluster, wanted, places)
-      const volume = await settle(volumes, { ...ofVolume(name), isSettled: isReady }, context)
+      const volume = await waitForResource(
+        volumes,
+        { ...volumeWaitTarget(name), isSettled: isReady },
+        context,
+      )
       return { volume: { ...csiVolume(volume!), contentSource: request.volumeContentSource } }
     },
 
     async deleteVolume({ volumeId }, context) {
       const name = requiredName('volume_id', volumeId)
       const { volume } = (await ifFound(api.volumes.deleteVolume({ name }))) ?? {}
-      if (volume) await settleGone(volumes, ofVolume(name), volume.meta!, context)
+      if (volume) await waitForDeletion(volumes, volumeWaitTarget(name), volume.meta!, context)
       return {}
     },
 
@@ -72,7 +76,7 @@ export function volumeHandlers(cluster: Cluster): Handlers {
       const { items, nextToken } = pageOf(there, maxEntries, startingToken)
       const entries = items.map((volume) => ({
         volume: csiVolume(volume),
-        status: { publishedNodeIds: [...usersOf(volume)] },
+        status: { publishedNodeIds: [...writerNodesOf(volume)] },
       }))
       return { entries, nextToken }
     },
@@ -86,7 +90,11 @@ export function volumeHandlers(cluster: Cluster): Handlers {
       const hasGrown = (item: Volume | undefined) =>
         item === undefined || item.status!.actualSizeBytes >= sizeBytes
       const revision = grown.volume?.meta?.resourceVersion
-      await settle(volumes, { ...ofVolume(name), revision, isSettled: hasGrown }, context)
+      await waitForResource(
+        volumes,
+        { ...volumeWaitTarget(name), revision, isSettled: hasGrown },
+        context,
+      )
       const nodeExpansionRequired = volumeCapability?.accessType?.$case !== 'block'
       return { capacityBytes: sizeBytes, nodeExpansionRequired }
     },
@@ -131,13 +139,13 @@ interface Wanted {
   readonly rules: DeepPartial<PlacementRules> | undefined
   readonly sizeBytes: bigint
   readonly source: Source | undefined
-  readonly wish: Wish
+  readonly wish: ClassParameters
 }
 
 /** What follows from the claim that a volume is made for. */
 function forClaim(parameters: Readonly<Record<string, string>>): Pick<Wanted, 'labels' | 'rules'> {
   const [namespace = '', name = ''] = claimIn(parameters)
-  const { labels, rules } = apartInSet(namespace, name)
+  const { labels, rules } = statefulSetSpread(namespace, name)
   return { labels: { ...claimLabels(parameters), ...labels }, rules }
 }
 
@@ -180,7 +188,7 @@ function isReady(item: Volume | undefined): boolean {
 }
 
 /** What is waited for, for messages. */
-export function ofVolume(name: string) {
+export function volumeWaitTarget(name: string) {
   return {
     kind: 'volume',
     name,
@@ -193,12 +201,12 @@ export function ofVolume(name: string) {
 
 /** A volume as Kubernetes sees it: a replicated one can be reached from everywhere. */
 function csiVolume(volume: Volume): CsiVolume {
-  const hosts = isReplicated(volume) ? [] : volume.status!.replicas.map(({ node }) => node)
+  const nodes = isReplicated(volume) ? [] : volume.status!.replicas.map(({ node }) => node)
   return {
     capacityBytes: volume.spec!.sizeBytes,
     volumeId: volume.meta!.name,
     volumeContext: {},
     contentSource: undefined,
-    accessibleTopology: hosts.map((node) => ({ segments: { [NODE_SEGMENT]: node } })),
+    accessibleTopology: nodes.map((node) => ({ segments: { [NODE_SEGMENT]: node } })),
   }
 }

@@ -1,7 +1,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import type { Asked, KubeObject } from '../api-server/index.ts'
+import type { KubeObject, KubeRequest } from '../api-server/index.ts'
 import { acquireLease, type Leadership } from './lease.ts'
 
 /** Starts candidates "a" and "b" together, on an API server with optimistic concurrency. */
@@ -12,7 +12,7 @@ async function startElection() {
   const faults = new Map<string, () => Promise<never>>()
   const server: { lease?: KubeObject; version: number } = { version: 0 }
 
-  async function serve({ body, method }: Asked): Promise<unknown> {
+  async function serve({ body, method }: KubeRequest): Promise<unknown> {
     if (method !== 'POST' && !server.lease) throw new KeelsonError('NOT_FOUND', 'no lease')
     if (!method) return server.lease
     const lease = body as KubeObject
@@ -22,7 +22,7 @@ async function startElection() {
     return server.lease
   }
   async function campaign(identity: string): Promise<void> {
-    const connection = { ask: (asked: Asked) => faults.get(identity)?.() ?? serve(asked) }
+    const connection = { ask: (asked: KubeRequest) => faults.get(identity)?.() ?? serve(asked) }
     const candidate = { clock, connection, identity, lease: 'system/layer', onError() {} }
     const leadership = await acquireLease(candidate, stop.signal)
     if (!leadership) return

@@ -1,6 +1,6 @@
 import { Node, NodePhase, ReplicaPhase, ReplicaRole, Volume } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { refusalOf, scoresOf } from './judge.ts'
+import { localityScores, whyCannotMount } from './judge.ts'
 
 const { REPLICA_ROLE_DISKFUL: full, REPLICA_ROLE_DISKLESS: none } = ReplicaRole
 const { REPLICA_PHASE_READY: ready, REPLICA_PHASE_PENDING: copying } = ReplicaPhase
@@ -19,13 +19,13 @@ it.each([
   ['n4', [db, log], 0],
   ['n1', [], 0],
 ] as const)('scores %s by the data it has', (host, volumes, score) => {
-  expect(scoresOf(volumes).get(host) ?? 0).toBe(score)
+  expect(localityScores(volumes).get(host) ?? 0).toBe(score)
 })
 
 it('says why a host cannot mount', () => {
   const host = (phase: NodePhase) =>
     Node.fromPartial({ status: { phase, offlineSince: new Date(Date.UTC(2026, 0, 1)) } })
-  expect(refusalOf('n1', host(NodePhase.NODE_PHASE_ONLINE))).toBeUndefined()
-  expect(refusalOf('n1', host(NodePhase.NODE_PHASE_OFFLINE))).toMatch(/2026-01-01T00:00:00Z/)
-  expect(refusalOf('n1', undefined)).toMatch(/no Keelson agent/)
+  expect(whyCannotMount('n1', host(NodePhase.NODE_PHASE_ONLINE))).toBeUndefined()
+  expect(whyCannotMount('n1', host(NodePhase.NODE_PHASE_OFFLINE))).toMatch(/2026-01-01T00:00:00Z/)
+  expect(whyCannotMount('n1', undefined)).toMatch(/no Keelson agent/)
 })

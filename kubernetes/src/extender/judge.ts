@@ -8,7 +8,7 @@ const BEST = 10
  * Scores nodes from 0 to 10 by how much of a pod's data they hold; unlisted nodes hold none. An
  * outdated replica counts half: reads go over the network until it is in sync.
  */
-export function scoresOf(volumes: readonly Volume[]): ReadonlyMap<string, number> {
+export function localityScores(volumes: readonly Volume[]): ReadonlyMap<string, number> {
   const parts = new Map<string, number>()
   for (const { status } of volumes)
     for (const { node, phase, role } of status?.replicas ?? []) {
@@ -20,7 +20,7 @@ export function scoresOf(volumes: readonly Volume[]): ReadonlyMap<string, number
 }
 
 /** Why a node cannot mount volumes now; undefined if it can. */
-export function refusalOf(name: string, host: Node | undefined): string | undefined {
+export function whyCannotMount(name: string, host: Node | undefined): string | undefined {
   if (!host) return `node ${name} has no Keelson agent to mount the pod's volumes`
   if (host.status?.phase === NodePhase.NODE_PHASE_ONLINE) return undefined
   const since = host.status?.offlineSince

@@ -6,14 +6,14 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { Node } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { type Claimed, type Pod, volumesOf } from '../kinds/index.ts'
-import { refusalOf, scoresOf } from './judge.ts'
+import { type ClaimLookup, type Pod, volumesOf } from '../kinds/index.ts'
+import { localityScores, whyCannotMount } from './judge.ts'
 
 /** The cached state that the extender answers from. */
-export interface Picture {
+export interface ExtenderState {
   /** Resolves when all of it is known; questions wait for that. */
   readonly listed: Promise<unknown>
-  claimed(): Claimed
+  claimed(): ClaimLookup
   /** Keelson nodes by name. */
   hosts(): ReadonlyMap<string, Node>
   /** The Keelson node name of a Kubernetes node. */
@@ -33,7 +33,7 @@ const LARGEST_BYTES = 64 * 2 ** 20
 /** Answers `/filter` and `/prioritize` until the signal ends it. Raises FAILED_PRECONDITION. */
 export async function serveScheduler(
   port: number,
-  picture: Picture,
+  picture: ExtenderState,
   signal: AbortSignal,
 ): Promise<void> {
   const server = createServer((request, response) => {
@@ -59,7 +59,7 @@ function send(response: ServerResponse, status: number, body: object): void {
   response.end(JSON.stringify(body))
 }
 
-async function answer(request: IncomingMessage, picture: Picture): Promise<object> {
+async function answer(request: IncomingMessage, picture: ExtenderState): Promise<object> {
   if (request.url !== '/filter' && request.url !== '/prioritize')
     throw new KeelsonError('INVALID_ARGUMENT', 'unknown path; use /filter or /prioritize')
   const parts: Buffer[] = []
@@ -80,7 +80,7 @@ async function answer(request: IncomingMessage, picture: Picture): Promise<objec
   await picture.listed
   const volumes = volumesOf(question.Pod, picture.claimed())
   if (request.url === '/prioritize') {
-    const scores = scoresOf(volumes)
+    const scores = localityScores(volumes)
     return names.map((node) => ({ Host: node, Score: scores.get(picture.hostOf(node)) ?? 0 }))
   }
   const refusals = new Map<string, string>()
@@ -88,7 +88,7 @@ async function answer(request: IncomingMessage, picture: Picture): Promise<objec
     const hosts = picture.hosts()
     for (const node of names) {
       const host = picture.hostOf(node)
-      const refusal = refusalOf(host, hosts.get(host))
+      const refusal = whyCannotMount(host, hosts.get(host))
       if (refusal !== undefined) refusals.set(node, refusal)
     }
   }

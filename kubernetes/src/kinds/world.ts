@@ -1,12 +1,12 @@
 /** The context that all controllers share: clients, watch caches, logging and events. */
 import type { Logger } from '@keelson/shared/logging'
-import type { ApiServer, Happening, KubeObject, ObjectKind } from '../api-server/index.ts'
+import type { ApiServer, KubeObject, ObjectEvent, ObjectKind } from '../api-server/index.ts'
 import type { Cluster } from '../cluster/index.ts'
 import type { Controller } from '../controllers/index.ts'
 import type { Mirror } from '../mirror/index.ts'
 
 /** Access to Kubernetes and the coordinator. */
-export interface World {
+export interface ControllerContext {
   readonly api: ApiServer
   readonly cluster: Cluster
   /**
@@ -18,7 +18,7 @@ export interface World {
   /** Lets more controllers work; what it returns ends them. */
   run(controllers: readonly Controller[]): () => void
   /** Makes an event; one that cannot be made is not missed. */
-  tell(happening: Happening): void
+  tell(happening: ObjectEvent): void
   /** Epoch milliseconds. */
   now(): number
 }

@@ -1,15 +1,15 @@
 import { AppServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { expect, it } from 'vitest'
-import { type Answers, answerTo } from './answer.ts'
+import { type AppRequestHandlers, handleAppRequest } from './answer.ts'
 
 const { getAppKind } = AppServiceService
 
 /** What is answered when a kind is asked for. */
 async function told(answer: () => Promise<unknown>, method = 'GetAppKind') {
   const request = getAppKind.requestSerialize({ kind: 'Postgres' })
-  const answers = { getAppKind: answer } as unknown as Answers
-  return (await answerTo(answers, { id: 7n, method, request, tenant: '' })).result
+  const answers = { getAppKind: answer } as unknown as AppRequestHandlers
+  return (await handleAppRequest(answers, { id: 7n, method, request, tenant: '' })).result
 }
 
 it('answers with the response as bytes', async () => {

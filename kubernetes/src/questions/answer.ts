@@ -15,7 +15,7 @@ import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 type Methods = typeof AppServiceService
 
 /** A handler for each method. `tenant` limits the caller; empty means no limit. */
-export type Answers = {
+export type AppRequestHandlers = {
   readonly [Name in keyof Methods]: Methods[Name] extends {
     readonly requestDeserialize: (bytes: never) => infer Request
     readonly responseDeserialize: (bytes: never) => infer Response
@@ -25,7 +25,7 @@ export type Answers = {
 }
 
 /** How the coordinators are reached. */
-export interface AnsweringOptions {
+export interface AppRequestStreamOptions {
   readonly channel: Channel
   readonly clock: Clock
   readonly rng: Rng
@@ -41,7 +41,10 @@ const OLDER_MS = 300_000
 const LARGEST_BYTES = 4_000_000
 
 /** Serves requests until the signal aborts. */
-export async function answerQuestions(answers: Answers, options: AnsweringOptions): Promise<void> {
+export async function serveAppRequests(
+  answers: AppRequestHandlers,
+  options: AppRequestStreamOptions,
+): Promise<void> {
   const { channel, clock, rng, signal } = options
   let failures = 0
   while (!signal.aborted) {
@@ -50,7 +53,7 @@ export async function answerQuestions(answers: Answers, options: AnsweringOption
     try {
       const session = await openSession(channel, LayerServiceService.answerQuestions, { signal })
       for await (const question of session)
-        void answerTo(answers, question).then((answer) =>
+        void handleAppRequest(answers, question).then((answer) =>
           // Once the call has ended, the answer is no longer needed.
           session.send(answer).catch(() => undefined),
         )
@@ -66,8 +69,8 @@ export async function answerQuestions(answers: Answers, options: AnsweringOption
 }
 
 /** The response or error for one request. */
-export async function answerTo(
-  answers: Answers,
+export async function handleAppRequest(
+  answers: AppRequestHandlers,
   { id, method, request, tenant }: AnswerQuestionsResponse,
 ): Promise<AnswerQuestionsRequest> {
   try {
@@ -79,7 +82,7 @@ export async function answerTo(
     const { requestDeserialize, responseSerialize } = AppServiceService[
       name as keyof Methods
     ] as UnaryMethod<unknown, unknown>
-    const answer = answers[name as keyof Answers] as (
+    const answer = answers[name as keyof AppRequestHandlers] as (
       asked: unknown,
       tenant: string,
     ) => Promise<unknown>

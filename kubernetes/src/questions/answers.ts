@@ -12,13 +12,13 @@ import {
   type ObjectKind,
   SECRETS,
   SERVICES,
-  type Trial,
+  type WriteOptions,
 } from '../api-server/index.ts'
 import { tenantOf } from '../cluster/index.ts'
-import { appKind, isForTenants, type World } from '../kinds/index.ts'
-import type { Answers } from './answer.ts'
-import { componentsIn } from './components.ts'
-import { listedApp, type Order, type Service, wholeApp } from './orders.ts'
+import { appKind, type ControllerContext, isForTenants } from '../kinds/index.ts'
+import type { AppRequestHandlers } from './answer.ts'
+import { readFluxComponents } from './components.ts'
+import { type AppResource, presentAppDetails, presentAppSummary, type Service } from './orders.ts'
 
 /** What is in one message of a list. */
 const PAGE = 500
@@ -39,10 +39,10 @@ interface Place {
 }
 
 /** Handlers for the apps of a catalogue. */
-export function answersOf(
-  world: Pick<World, 'api' | 'objects'>,
+export function createAppRequestHandlers(
+  world: Pick<ControllerContext, 'api' | 'objects'>,
   catalogue: ReadonlyMap<string, ManagedApp>,
-): Answers {
+): AppRequestHandlers {
   const { api } = world
 
   function appCalled(name: string): ManagedApp {
@@ -72,8 +72,8 @@ export function answersOf(
     return place
   }
 
-  async function orderAt({ app, key, kind }: Place): Promise<Order> {
-    const order = await api.get<Order>(kind, key)
+  async function orderAt({ app, key, kind }: Place): Promise<AppResource> {
+    const order = await api.get<AppResource>(kind, key)
     if (order) return order
     await checkServed(kind)
     throw missing(app.kind, key)
@@ -85,7 +85,11 @@ export function answersOf(
     if (!kinds.some((one) => one.plural === plural)) throw notServed([plural])
   }
 
-  async function write({ kind }: Place, order: Order, trial: Trial): Promise<Order> {
+  async function write(
+    { kind }: Place,
+    order: AppResource,
+    trial: WriteOptions,
+  ): Promise<AppResource> {
     try {
       return await api.write(kind, order, trial)
     } catch (error) {
@@ -94,14 +98,14 @@ export function answersOf(
     }
   }
 
-  async function shown({ app }: Place, order: Order) {
+  async function shown({ app }: Place, order: AppResource) {
     const { namespace = '' } = order.metadata
     const services = await Promise.all(
       (order.status?.services ?? []).map((name) =>
         api.get<Service>(SERVICES, `${namespace}/${name}`),
       ),
     )
-    return wholeApp(
+    return presentAppDetails(
       app,
       order,
       services.filter((one) => one !== undefined),
@@ -109,10 +113,10 @@ export function answersOf(
   }
 
   /** All orders by "tenant-shop/Postgres/db". */
-  async function allOrders(): Promise<ReadonlyMap<string, readonly [ManagedApp, Order]>> {
+  async function allOrders(): Promise<ReadonlyMap<string, readonly [ManagedApp, AppResource]>> {
     const lists = [...catalogue.values()].map((app) => ({
       app,
-      there: world.objects<Order>(appKind(app.kind, app.plural)),
+      there: world.objects<AppResource>(appKind(app.kind, app.plural)),
     }))
     await allListed(lists.map(({ app, there }) => [app.plural, there.listed]))
     const orders = lists.flatMap(({ app, there }) =>
@@ -141,7 +145,7 @@ export function answersOf(
         .sort()
       const page = keys.slice(0, PAGE)
       return {
-        apps: page.map((key) => listedApp(...orders.get(key)!)),
+        apps: page.map((key) => presentAppSummary(...orders.get(key)!)),
         nextPageToken: keys.length > PAGE ? page.at(-1)! : '',
         totalSize: undefined,
       }
@@ -162,7 +166,9 @@ export function answersOf(
         throw new KeelsonError('ABORTED', `${named.kind} ${name} was modified concurrently`, {
           details: ['read it again and retry the change'],
         })
-      const order: Order = before ? { ...before, spec } : { metadata: { name, namespace }, spec }
+      const order: AppResource = before
+        ? { ...before, spec }
+        : { metadata: { name, namespace }, spec }
       const onWarning = (text: string) => void warnings.push(text.replace(POLICY, ''))
       const trial = { isDry: dryRun, onWarning }
       return { app: await shown(place, await write(place, order, trial)), warnings }
@@ -185,7 +191,7 @@ export function answersOf(
     async listBundleComponents(_, tenant) {
       if (tenant !== '')
         throw new KeelsonError('PERMISSION_DENIED', 'bundles require a cluster-wide token')
-      return { components: await componentsIn(world) }
+      return { components: await readFluxComponents(world) }
     },
   }
 }

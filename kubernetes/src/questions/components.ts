@@ -1,7 +1,7 @@
 /** Reads the status of bundle components from Flux. */
 import { type BundleComponent, ComponentState } from '@keelson/shared/api'
 import { type ComponentStatus, type KubeObject, statusOf } from '@keelson/shared/bundles'
-import type { World } from '../kinds/index.ts'
+import type { ControllerContext } from '../kinds/index.ts'
 
 /** What Flux is given, and charts, which say why one cannot be had. */
 const FLUX: Readonly<Record<string, readonly string[]>> = {
@@ -18,7 +18,9 @@ const STATES: Readonly<Record<ComponentStatus['state'], ComponentState>> = {
 }
 
 /** All components; none where Flux is not installed. */
-export async function componentsIn({ api }: Pick<World, 'api'>): Promise<BundleComponent[]> {
+export async function readFluxComponents({
+  api,
+}: Pick<ControllerContext, 'api'>): Promise<BundleComponent[]> {
   const found = await Promise.all(
     Object.entries(FLUX).map(async ([apiVersion, names]) => {
       const kinds = (await api.kindsIn(apiVersion)).filter(({ kind }) => names.includes(kind))

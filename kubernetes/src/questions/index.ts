@@ -1,3 +1,3 @@
 /** Serves the app and bundle requests that the coordinator forwards. */
 export * from './answer.ts'
-export { answersOf } from './answers.ts'
+export { createAppRequestHandlers } from './answers.ts'

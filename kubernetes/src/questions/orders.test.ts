@@ -1,9 +1,15 @@
 import { AppPhase } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { endpointsOf, listedApp, type Order, phaseOf, wholeApp } from './orders.ts'
+import {
+  type AppResource,
+  endpointsOf,
+  phaseOf,
+  presentAppDetails,
+  presentAppSummary,
+} from './orders.ts'
 
 const metadata = { name: 'db', namespace: 'tenant-shop', uid: 'u', generation: 2 }
-const ready = (status: 'False' | 'True', reason: string, message = ''): Order => ({
+const ready = (status: 'False' | 'True', reason: string, message = ''): AppResource => ({
   metadata,
   status: {
     conditions: [{ type: 'Ready', status, reason, message, lastTransitionTime: '2026-01-01' }],
@@ -38,7 +44,7 @@ it('finds where a service answers', () => {
 it('lists apps in short, and tells all of one', () => {
   const order = { ...ready('False', 'Refused', 'x'.repeat(2_000)), spec: { replicas: 2 } }
   const kind = { kind: 'Postgres' } as never
-  const [short, whole] = [listedApp(kind, order), wholeApp(kind, order, [])]
+  const [short, whole] = [presentAppSummary(kind, order), presentAppDetails(kind, order, [])]
   expect([short.meta?.tenant, short.meta?.generation, short.spec]).toEqual(['shop', 2n, ''])
   expect(short.status?.conditions[0]?.message).toHaveLength(500)
   expect(whole.status?.conditions[0]?.message).toHaveLength(2_000)

@@ -6,7 +6,7 @@ import { tenantOf } from '../cluster/index.ts'
 import type { AppObject } from '../kinds/index.ts'
 
 /** An app's Kubernetes object, with its status. */
-export type Order = AppObject & {
+export type AppResource = AppObject & {
   readonly spec?: Readonly<Record<string, unknown>>
   readonly status?: {
     readonly version?: string
@@ -44,7 +44,7 @@ const PERSON_NEEDED: readonly (string | undefined)[] = [
 ]
 
 /** How far an app is, by its condition Ready. */
-export function phaseOf({ metadata, status }: Order): AppPhase {
+export function phaseOf({ metadata, status }: AppResource): AppPhase {
   if (metadata.deletionTimestamp) return AppPhase.APP_PHASE_DELETING
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')
   if ((status?.observedGeneration ?? Infinity) < (metadata.generation ?? 0))
@@ -55,7 +55,7 @@ export function phaseOf({ metadata, status }: Order): AppPhase {
 }
 
 /** An app as lists show it. */
-export function listedApp({ kind }: Pick<ManagedApp, 'kind'>, order: Order): App {
+export function presentAppSummary({ kind }: Pick<ManagedApp, 'kind'>, order: AppResource): App {
   const { metadata, status = {} } = order
   const { creationTimestamp, deletionTimestamp, name, namespace = '', uid = '' } = metadata
   const tenant = tenantOf(namespace)
@@ -90,8 +90,12 @@ export function listedApp({ kind }: Pick<ManagedApp, 'kind'>, order: Order): App
 }
 
 /** An app with everything but its spec, which may contain passwords. */
-export function wholeApp(kind: ManagedApp, order: Order, services: readonly Service[]): App {
-  const app = listedApp(kind, order)
+export function presentAppDetails(
+  kind: ManagedApp,
+  order: AppResource,
+  services: readonly Service[],
+): App {
+  const app = presentAppSummary(kind, order)
   const { namespace = '' } = order.metadata
   const { conditions = [], objects = [] } = order.status ?? {}
   return {

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { type App, type Instance, idleFields, loadApp, unknownFields } from './index.ts'
+import { type App, findIgnoredFields, type Instance, loadApp, unknownFields } from './index.ts'
 
 const APPS = fileURLToPath(new URL('../../../bundles/apps', import.meta.url))
 const files = readdirSync(APPS)
@@ -30,10 +30,10 @@ describe.each(files)('%s', (file) => {
   const app = appOf(file)
 
   it('knows all fields of its example, and makes objects of it', () => {
-    expect([unknownFields(app.example, app.schema), idleFields(app.example, app.schema)]).toEqual([
-      [],
-      [],
-    ])
+    expect([
+      unknownFields(app.example, app.schema),
+      findIgnoredFields(app.example, app.schema),
+    ]).toEqual([[], []])
     const { objects } = app.render(instanceOf(app))
     expect(objects.size).toBeGreaterThan(0)
     for (const { apiVersion, kind } of objects.values())
@@ -182,7 +182,7 @@ it('tells of fields that nobody knows, and of those that do nothing', () => {
     'spec.replicsa is not known; did you mean "replicas"?',
     'spec.users.ann.pasword is not known; did you mean "password"?',
   ])
-  expect(idleFields(spec, postgres.schema)).toEqual(['spec.tls does nothing'])
+  expect(findIgnoredFields(spec, postgres.schema)).toEqual(['spec.tls does nothing'])
 })
 
 it('names each mistake of a file with its place', () => {

@@ -2,12 +2,12 @@
 import { Environment } from '@marcbachmann/cel-js'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 import { credentialsRole } from './credentials-role.ts'
-import { isMap, type Scope, type Types, type Variables, Waiting } from './expressions.ts'
-import { shortened, withFunctions } from './functions.ts'
-import { type Mistake, readData } from './mistakes.ts'
+import { isMap, type Scope, type Types, ValueNotReady, type Variables } from './expressions.ts'
+import { shortenObjectName, withFunctions } from './functions.ts'
+import { readData, type YamlDiagnostic } from './mistakes.ts'
 import { type Monitoring, monitoringObjects } from './monitoring.ts'
 import { createKeyring, formerUsers } from './passwords.ts'
-import { type AppSchema, entered, typeOf, wholeSchema } from './schema.ts'
+import { type AppSchema, expandSchema, toCelValueWithDefaults, typeOf } from './schema.ts'
 import { createTemplates } from './template.ts'
 
 /** An object of Kubernetes that an app becomes. */
@@ -56,11 +56,11 @@ export interface Rendered {
   readonly secrets: readonly string[]
   readonly services: readonly string[]
   /** What else is to be known at a glance; each may be empty. */
-  readonly glance: Readonly<Record<Glance, string>>
+  readonly glance: Readonly<Record<AppRuntimeSummary, string>>
 }
 
 /** What runs, what disks were asked for, and the time of the last backup that is whole. */
-export type Glance = 'lastBackup' | 'storage' | 'version'
+export type AppRuntimeSummary = 'lastBackup' | 'storage' | 'version'
 
 /** The objects of one kind in the app's namespace that have all these labels. */
 export interface Selection extends Pick<AppObject, 'apiVersion' | 'kind'> {
@@ -124,13 +124,13 @@ export function loadApp(text: string, file: string): App {
   const { content, refuse } = readData(text, file)
   const source = content as Source
   refuse(mistakesOfKeys(source))
-  const mistakes: Mistake[] = []
+  const mistakes: YamlDiagnostic[] = []
   const app = build(source, mistakes)
   refuse(mistakes)
   return app
 }
 
-function mistakesOfKeys(source: Source): Mistake[] {
+function mistakesOfKeys(source: Source): YamlDiagnostic[] {
   const known: readonly string[] = [...REQUIRED, ...OPTIONAL]
   const missing = REQUIRED.filter((key) => source[key] === undefined)
   return [
@@ -141,12 +141,12 @@ function mistakesOfKeys(source: Source): Mistake[] {
   ]
 }
 
-function build(source: Source, mistakes: Mistake[]): App {
+function build(source: Source, mistakes: YamlDiagnostic[]): App {
   const { kind, plural, prefix } = source as Readonly<Record<'kind' | 'plural' | 'prefix', string>>
   const rules = source.rules ? { 'x-kubernetes-validations': source.rules } : {}
-  const inFields: Mistake[] = []
+  const inFields: YamlDiagnostic[] = []
   const whole = { properties: source.spec, old: source.old, ...rules }
-  const schema = wholeSchema(whole, ['spec'], inFields)
+  const schema = expandSchema(whole, ['spec'], inFields)
   // Fields stand in `spec` itself.
   for (const { message, path } of inFields)
     mistakes.push({ message, path: path.filter((_, at) => at !== 1) })
@@ -160,7 +160,7 @@ function build(source: Source, mistakes: Mistake[]): App {
 
   let types = COMMON
   const values = Object.entries((source.values ?? {}) as Scope).map(([name, value]) => {
-    const render = templates.variable(entered(value), ['values', name], types)
+    const render = templates.variable(toCelValueWithDefaults(value), ['values', name], types)
     types = { ...types, [name]: 'dyn' }
     return [name, render] as const
   })
@@ -187,9 +187,9 @@ function build(source: Source, mistakes: Mistake[]): App {
       Object.entries({
         ...identityOf(instance),
         formerUsers: formerUsers(passwords, previousUsers, usersOf(instance)),
-        live: entered(live),
-        platform: entered(platform),
-        spec: entered(spec, schema),
+        live: toCelValueWithDefaults(live),
+        platform: toCelValueWithDefaults(platform),
+        spec: toCelValueWithDefaults(spec, schema),
       }),
     )
     for (const [key, render] of values) variables.set(key, render(variables))
@@ -213,7 +213,9 @@ function build(source: Source, mistakes: Mistake[]): App {
         const labels = labelsOf(kind, instance.name)
         const made = objects(variables)
         const shown = show(variables) as Partial<
-          Readonly<Record<'secrets' | 'services', readonly string[]> & Record<Glance, string>>
+          Readonly<
+            Record<'secrets' | 'services', readonly string[]> & Record<AppRuntimeSummary, string>
+          >
         >
         const { lastBackup = '', secrets = [], storage = '', version = '' } = shown
         const section = monitoring(variables) as Monitoring | undefined
@@ -221,14 +223,16 @@ function build(source: Source, mistakes: Mistake[]): App {
         const users = usersOf(instance)
         const removed = (instance.previousUsers ?? []).filter((user) => !users.includes(user))
         const finals = all.flatMap(([id, object]) =>
-          object instanceof Waiting ? [] : [[id, finished(object, instance, labels, id)] as const],
+          object instanceof ValueNotReady
+            ? []
+            : [[id, finished(object, instance, labels, id)] as const],
         )
         checkNames(finals)
         return {
           objects: new Map(finals),
           waiting: new Map(
             all.flatMap(([id, object]) =>
-              object instanceof Waiting ? [[id, object.message] as const] : [],
+              object instanceof ValueNotReady ? [[id, object.message] as const] : [],
             ),
           ),
           isReady: orElse(false, () => ready(variables) === true),
@@ -274,7 +278,7 @@ function orElse<T>(otherwise: T, work: () => T): T {
   try {
     return work()
   } catch (error) {
-    if (error instanceof Waiting) return otherwise
+    if (error instanceof ValueNotReady) return otherwise
     throw error
   }
 }
@@ -304,7 +308,13 @@ function finished(
     ...rest,
     // What leaves `stringData` stays in the Secret for ever; what leaves `data` goes.
     ...(stringData && { data: encoded(stringData) }),
-    metadata: { ...metadata, name: shortened(metadata.name), namespace, labels, annotations },
+    metadata: {
+      ...metadata,
+      name: shortenObjectName(metadata.name),
+      namespace,
+      labels,
+      annotations,
+    },
   } as AppObject
 }
 

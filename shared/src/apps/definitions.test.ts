@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { judgeBy } from './index.ts'
+import { createCrdValidator } from './index.ts'
 
 const spec = {
   type: 'object',
@@ -12,7 +12,7 @@ const spec = {
     anything: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
   },
 } as const
-const judge = judgeBy([
+const judge = createCrdValidator([
   {
     spec: {
       group: 'db.example.org',

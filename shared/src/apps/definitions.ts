@@ -17,10 +17,10 @@ export interface Definition {
 }
 
 /** Validates objects. Kinds without a CRD pass. */
-export type Judge = (object: AppObject) => readonly string[]
+export type CrdValidator = (object: AppObject) => readonly string[]
 
 /** Creates a validator for these CRDs. */
-export function judgeBy(definitions: readonly Definition[]): Judge {
+export function createCrdValidator(definitions: readonly Definition[]): CrdValidator {
   const schemas = new Map(
     definitions.flatMap(({ spec: { group, names, versions } }) =>
       versions.map(({ name, schema }) => [

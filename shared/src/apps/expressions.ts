@@ -1,6 +1,6 @@
 /** Compiles the CEL expressions in app templates: type-checked once, evaluated many times. */
 import { type Environment, EvaluationError, Optional } from '@marcbachmann/cel-js'
-import type { Mistake, Path } from './mistakes.ts'
+import type { Path, YamlDiagnostic } from './mistakes.ts'
 
 /** Variables of a template, and whatever else has keys. */
 export type Scope = Readonly<Record<string, unknown>>
@@ -12,7 +12,7 @@ export type Types = Readonly<Record<string, string>>
 export type Compute = (variables: Variables) => unknown
 
 /** A value needs something that the cluster does not have yet. */
-export class Waiting extends Error {}
+export class ValueNotReady extends Error {}
 
 /** An empty optional: its key is left out. */
 export const ABSENT = Symbol('absent')
@@ -33,7 +33,7 @@ const FIELDS = /^\s*([a-z]\w*(?:\.[a-z]\w*)*)\s*$/i
 export function createCompile(
   typed: Environment,
   untyped: Environment,
-  mistakes: Mistake[],
+  mistakes: YamlDiagnostic[],
 ): Compile {
   const environments = new WeakMap<Types, Environment>()
 
@@ -56,7 +56,7 @@ export function createCompile(
     const run = untyped.parse(source)
     const [variable, ...fields] = FIELDS.exec(source)?.[1]?.split('.') ?? []
     // Made once: an error takes longer than many expressions.
-    const waiting = /\blive\b/.test(source) ? new Waiting(source.trim()) : undefined
+    const waiting = /\blive\b/.test(source) ? new ValueNotReady(source.trim()) : undefined
     return {
       type: String(type),
       compute(variables) {

@@ -4,7 +4,7 @@ import { type Environment, Optional } from '@marcbachmann/cel-js'
 import { isMap } from './expressions.ts'
 import { hasLimits, sizingOf } from './presets.ts'
 import { amountOf } from './quantity.ts'
-import { left } from './template.ts'
+import { celToJson } from './template.ts'
 
 /** Adds the functions; `password` gives the one of a name, the same as long as the app lives. */
 export function withFunctions(
@@ -22,8 +22,8 @@ export function withFunctions(
       BigInt(Math.floor(amountOf(String(quantity)))),
     )
     .registerFunction('kebab(string): string', kebab)
-    .registerFunction('json(dyn): string', (value) => JSON.stringify(left(value)))
-    .registerFunction('merged(dyn, dyn): dyn', merged)
+    .registerFunction('json(dyn): string', (value) => JSON.stringify(celToJson(value)))
+    .registerFunction('merged(dyn, dyn): dyn', deepMergeMaps)
     .registerFunction('base64(string): string', (text) => Buffer.from(text).toString('base64'))
     .registerFunction('sha256(string): string', (text) =>
       createHash('sha256').update(text).digest('hex'),
@@ -46,11 +46,11 @@ function isEmpty(value: unknown): boolean {
 }
 
 /** The first with what the second has, map by map; lists and all else are replaced as a whole. */
-export function merged(under: unknown, over: unknown): unknown {
+export function deepMergeMaps(under: unknown, over: unknown): unknown {
   if (!isMap(under) || !isMap(over)) return over
   const result = { ...under }
   for (const [key, value] of Object.entries(over))
-    result[key] = key in under ? merged(under[key], value) : value
+    result[key] = key in under ? deepMergeMaps(under[key], value) : value
   return result
 }
 
@@ -67,7 +67,7 @@ function kebab(text: string): string {
 }
 
 /** A name of more than 253 characters, which Kubernetes would refuse, ends in its hash instead. */
-export function shortened(name: string): string {
+export function shortenObjectName(name: string): string {
   if (name.length <= 253) return name
   return name.slice(0, 200) + createHash('sha256').update(name).digest('hex').slice(0, 16)
 }

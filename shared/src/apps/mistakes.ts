@@ -6,7 +6,7 @@ import { KeelsonError } from '../errors/index.ts'
 export type Path = readonly (number | string)[]
 
 /** An error in a file. */
-export interface Mistake {
+export interface YamlDiagnostic {
   readonly path: Path
   readonly message: string
 }
@@ -15,7 +15,7 @@ export interface Mistake {
 export interface DataFile {
   readonly content: Readonly<Record<string, unknown>>
   /** Raises INVALID_ARGUMENT with a line of detail for each mistake; nothing if there are none. */
-  refuse(mistakes: readonly Mistake[]): void
+  refuse(mistakes: readonly YamlDiagnostic[]): void
 }
 
 /** Reads YAML. Raises INVALID_ARGUMENT with the place where it is none. */
@@ -43,7 +43,7 @@ export function readData(text: string, file: string): DataFile {
 
 /** "app.yaml:12:5: objects.cluster: …", from the position of what is wrong, or what holds it. */
 function placeOf(
-  { message, path }: Mistake,
+  { message, path }: YamlDiagnostic,
   document: Document,
   lines: LineCounter,
   file: string,

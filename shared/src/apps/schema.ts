@@ -4,7 +4,7 @@
  */
 import type { Environment } from '@marcbachmann/cel-js'
 import { suggestion } from '../errors/index.ts'
-import type { Mistake, Path } from './mistakes.ts'
+import type { Path, YamlDiagnostic } from './mistakes.ts'
 import { asNamedList } from './named-list.ts'
 import { PRESETS } from './presets.ts'
 
@@ -125,7 +125,7 @@ const IDLE: AppSchema = {
 }
 
 /** The whole schema of a short one; what is wrong with it comes into `mistakes`. */
-export function wholeSchema(short: Short, path: Path, mistakes: Mistake[]): AppSchema {
+export function expandSchema(short: Short, path: Path, mistakes: YamlDiagnostic[]): AppSchema {
   const { additionalProperties, is, items, old, orMapByName, properties, ...own } = short
   const known = [...OWN_KEYS, ...PLAIN_KEYS]
   for (const key of Object.keys(own))
@@ -139,7 +139,7 @@ export function wholeSchema(short: Short, path: Path, mistakes: Mistake[]): AppS
   const whole: Record<string, unknown> = { ...shared, ...own }
   if (shared?.[RULES] && own[RULES]) whole[RULES] = [shared[RULES], own[RULES]].flat()
   const inner = (value: unknown, ...more: (number | string)[]) =>
-    wholeSchema((value ?? {}) as Short, [...path, ...more], mistakes)
+    expandSchema((value ?? {}) as Short, [...path, ...more], mistakes)
   if (properties) {
     const fields = Object.entries(properties as Short).map(
       ([name, value]) => [name, inner(value, 'properties', name)] as const,
@@ -213,19 +213,19 @@ export function typeOf(schema: AppSchema, name: string, environment: Environment
 }
 
 /** A value with its defaults, as the API server fills them in, and with the types of CEL. */
-export function entered(value: unknown, schema: AppSchema = {}): unknown {
+export function toCelValueWithDefaults(value: unknown, schema: AppSchema = {}): unknown {
   if (value === undefined || value === null)
-    return schema.default === undefined ? undefined : entered(schema.default, schema)
+    return schema.default === undefined ? undefined : toCelValueWithDefaults(schema.default, schema)
   if (schema['x-kubernetes-int-or-string']) return String(value)
   if (schema.items && schema.additionalProperties)
-    return asNamedList(value).map((item) => entered(item, schema.items))
-  if (Array.isArray(value)) return value.map((item) => entered(item, schema.items))
+    return asNamedList(value).map((item) => toCelValueWithDefaults(item, schema.items))
+  if (Array.isArray(value)) return value.map((item) => toCelValueWithDefaults(item, schema.items))
   if (typeof value === 'object') {
     const { additionalProperties, properties = {} } = schema
     const fields = value as Readonly<Record<string, unknown>>
     const result: Record<string, unknown> = {}
     const enter = (name: string) => {
-      const inside = entered(fields[name], properties[name] ?? additionalProperties)
+      const inside = toCelValueWithDefaults(fields[name], properties[name] ?? additionalProperties)
       if (inside !== undefined) result[name] = inside
     }
     for (const name in fields) enter(name)
@@ -244,7 +244,7 @@ export function unknownFields(value: unknown, schema: AppSchema, path = 'spec'):
 }
 
 /** Fields that are accepted because older manifests have them, and that change nothing. */
-export function idleFields(value: unknown, schema: AppSchema, path = 'spec'): string[] {
+export function findIgnoredFields(value: unknown, schema: AppSchema, path = 'spec'): string[] {
   return eachField(value, schema, path, (name, fields) =>
     fields[name] === IDLE ? ['does nothing'] : [],
   )

@@ -17,10 +17,10 @@ import {
   isMap,
   type Scope,
   type Types,
+  ValueNotReady,
   type Variables,
-  Waiting,
 } from './expressions.ts'
-import type { Mistake, Path } from './mistakes.ts'
+import type { Path, YamlDiagnostic } from './mistakes.ts'
 
 const CONTROL = /^\$(?:if (?<condition>.+)|for (?<first>\w+)(?:, (?<second>\w+))? in (?<over>.+))$/s
 
@@ -29,12 +29,12 @@ export type Render = (scope: Scope | Variables) => unknown
 
 /** Compiles templates; all their mistakes are in one list. */
 export interface Templates {
-  readonly mistakes: Mistake[]
+  readonly mistakes: YamlDiagnostic[]
   /** Any tree. */
   tree(node: unknown, path: Path, types: Types): Render
   /** A tree that other templates compute with: what is in it stays as CEL has it. */
   variable(node: unknown, path: Path, types: Types): Render
-  /** A map whose entries wait each by itself: the value is then a `Waiting`. */
+  /** A map whose entries wait each by itself: the value is then a `ValueNotReady`. */
   entries(
     node: unknown,
     path: Path,
@@ -46,9 +46,9 @@ export interface Templates {
 
 /** `typed` knows the types and finds mistakes, `untyped` computes. */
 export function createTemplates(typed: Environment, untyped: Environment): Templates {
-  const mistakes: Mistake[] = []
+  const mistakes: YamlDiagnostic[] = []
   const compile = createCompile(typed, untyped, mistakes)
-  const trees = createTrees(compile, mistakes, left)
+  const trees = createTrees(compile, mistakes, celToJson)
   const variables = createTrees(compile, mistakes, (value) => value)
   const open =
     <T>(compute: (variables: Variables) => T) =>
@@ -70,7 +70,11 @@ type Part<T> = (variables: Variables, into: T) => void
 type Each = (variables: Variables, visit: () => void) => void
 
 /** `convert` makes what a template gives of what CEL computes. */
-function createTrees(compile: Compile, mistakes: Mistake[], convert: (value: unknown) => unknown) {
+function createTrees(
+  compile: Compile,
+  mistakes: YamlDiagnostic[],
+  convert: (value: unknown) => unknown,
+) {
   function wrong(path: Path, message: string): Compute {
     mistakes.push({ path, message })
     return () => undefined
@@ -221,7 +225,7 @@ const putEntry: Put<Map<string, unknown>> = (into, key, compute, variables) => {
     const value = compute(variables)
     if (value !== ABSENT) into.set(key, value)
   } catch (error) {
-    if (!(error instanceof Waiting)) throw error
+    if (!(error instanceof ValueNotReady)) throw error
     into.set(key, error)
   }
 }
@@ -237,13 +241,13 @@ function isPlain(node: unknown): boolean {
 }
 
 /** What CEL computes, as JSON has it. */
-export function left(value: unknown): unknown {
+export function celToJson(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value)
   if (typeof value !== 'object' || value === null) return value
-  if (Array.isArray(value)) return value.map(left)
+  if (Array.isArray(value)) return value.map(celToJson)
   const result: Record<string, unknown> = {}
   for (const [key, inner] of value instanceof Map ? value : Object.entries(value))
-    result[key] = left(inner)
+    result[key] = celToJson(inner)
   return result
 }
 

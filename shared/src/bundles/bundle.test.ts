@@ -3,8 +3,8 @@ import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { loadApp } from '../apps/index.ts'
 import { loadBundle } from './bundle.ts'
-import { choose } from './choose.ts'
-import { NOTHING } from './settings.ts'
+import { selectComponents } from './choose.ts'
+import { NO_BUNDLE_OPTIONS } from './settings.ts'
 
 const BUNDLES = fileURLToPath(new URL('../../../bundles/', import.meta.url))
 const read = (name: string) => readFileSync(`${BUNDLES}${name}.yaml`, 'utf8')
@@ -13,7 +13,7 @@ const settings = { 'root-host': 'example.org', 'keelson-registry': 'registry.exa
 it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted'])('%s is whole', (name) => {
   const bundle = loadBundle(name, read)
   const enable = [...bundle.components.keys()]
-  const chosen = choose(bundle, { ...NOTHING, enable, settings })
+  const chosen = selectComponents(bundle, { ...NO_BUNDLE_OPTIONS, enable, settings })
   expect(chosen).toHaveLength(bundle.components.size)
   const seen = new Set<string>()
   for (const { component, dependsOn } of chosen) {

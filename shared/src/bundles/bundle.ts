@@ -2,11 +2,11 @@
 import { Environment } from '@marcbachmann/cel-js'
 import {
   createTemplates,
-  type Mistake,
   type Path,
   type Render,
   readData,
   type Scope,
+  type YamlDiagnostic,
 } from '../apps/index.ts'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 
@@ -100,7 +100,7 @@ const PATCH_TYPES = { ...TYPES, values: 'map<string, dyn>' } as const
 export function loadBundle(name: string, read: (name: string) => string): Bundle {
   const file = readData(read(name), `${name}.yaml`)
   const { known, source } = wholeOf(file.content, read, [name])
-  const mistakes: Mistake[] = unknownKeys(file.content, KEYS, [])
+  const mistakes: YamlDiagnostic[] = unknownKeys(file.content, KEYS, [])
   for (const [name, part] of Object.entries(source.components)) {
     const path = ['components', name]
     mistakes.push(...unknownKeys(part, PART_KEYS, path))
@@ -204,7 +204,7 @@ function settingsIn(part: Source): readonly string[] {
   return [...names]
 }
 
-function unknownKeys(source: Source, known: readonly string[], path: Path): Mistake[] {
+function unknownKeys(source: Source, known: readonly string[], path: Path): YamlDiagnostic[] {
   return Object.keys(source ?? {}).flatMap((key) =>
     known.includes(key)
       ? []

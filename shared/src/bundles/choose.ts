@@ -1,11 +1,11 @@
 /** Resolves the user's options to a bundle's components, settings and chart values. */
-import { isMap, merged, type Scope } from '../apps/index.ts'
+import { deepMergeMaps, isMap, type Scope } from '../apps/index.ts'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 import type { Bundle, Component } from './bundle.ts'
-import { type Place, placeOf, registryPlace } from './place.ts'
+import { type ChartLocation, chartLocationOf, registryLocation } from './place.ts'
 
 /** The user's choices for a bundle. */
-export interface Wishes {
+export interface BundleOptions {
   /** Optional components to have; what they depend on comes along. */
   readonly enable: readonly string[]
   readonly disable: readonly string[]
@@ -17,14 +17,14 @@ export interface Wishes {
 }
 
 /** A component with its resolved configuration. */
-export interface Chosen {
+export interface SelectedComponent {
   readonly component: Component
   /** Names of chosen ones that must work before. */
   readonly dependsOn: readonly string[]
   readonly values: Scope
   readonly objects: readonly Scope[]
   readonly patches: readonly Scope[]
-  readonly place: Place
+  readonly place: ChartLocation
 }
 
 /**
@@ -32,11 +32,11 @@ export interface Chosen {
  * and not waited for. Raises INVALID_ARGUMENT for names that are not in the bundle, and
  * FAILED_PRECONDITION with every setting that lacks a value.
  */
-export function choose(
+export function selectComponents(
   bundle: Bundle,
-  wishes: Wishes,
+  wishes: BundleOptions,
   present: ReadonlySet<string> = new Set(),
-): readonly Chosen[] {
+): readonly SelectedComponent[] {
   const { components } = bundle
   const names = [...wishes.enable, ...wishes.disable, ...Object.keys(wishes.values)]
   refuseUnknown(names, [...components.keys()], `component of ${bundle.name}`)
@@ -47,7 +47,7 @@ export function choose(
         `values for component "${name}" must be a YAML mapping`,
       )
   const settings = settingsOf(bundle, wishes.settings)
-  const wanted = wantedOf(bundle, wishes, present)
+  const wanted = requiredComponentNames(bundle, wishes, present)
   const scope = { settings, chosen: [...wanted] }
   const parts = [...wanted].flatMap((name) => {
     const component = components.get(name)
@@ -65,28 +65,32 @@ export function choose(
         ),
       },
     )
-  return inOrder(chosen, (name) => components.get(name)?.dependsOn ?? []).map((name): Chosen => {
-    const component = components.get(name)!
-    const values = merged(
-      component.values({ settings, chosen }),
-      wishes.values[name] ?? {},
-    ) as Scope
-    const registry = component.registry && settings[component.registry]
-    return {
-      component,
-      dependsOn: component.dependsOn.filter((other) => chosen.includes(other)),
-      values,
-      place: registry ? registryPlace(registry) : placeOf(component.address, wishes.mirror),
-      patches: component.patches({ settings, chosen, values }) as readonly Scope[],
-      objects: component.objects({ settings, chosen }) as readonly Scope[],
-    }
-  })
+  return inOrder(chosen, (name) => components.get(name)?.dependsOn ?? []).map(
+    (name): SelectedComponent => {
+      const component = components.get(name)!
+      const values = deepMergeMaps(
+        component.values({ settings, chosen }),
+        wishes.values[name] ?? {},
+      ) as Scope
+      const registry = component.registry && settings[component.registry]
+      return {
+        component,
+        dependsOn: component.dependsOn.filter((other) => chosen.includes(other)),
+        values,
+        place: registry
+          ? registryLocation(registry)
+          : chartLocationOf(component.address, wishes.mirror),
+        patches: component.patches({ settings, chosen, values }) as readonly Scope[],
+        objects: component.objects({ settings, chosen }) as readonly Scope[],
+      }
+    },
+  )
 }
 
 /** The requested components and their dependencies, except those already present. */
-export function wantedOf(
+export function requiredComponentNames(
   { components }: Bundle,
-  { disable, enable }: Wishes,
+  { disable, enable }: BundleOptions,
   present: ReadonlySet<string> = new Set(),
 ): ReadonlySet<string> {
   const wanted = new Set<string>()
@@ -101,7 +105,7 @@ export function wantedOf(
 }
 
 /** The given settings and the defaults of the others. */
-function settingsOf(bundle: Bundle, given: Wishes['settings']): Wishes['settings'] {
+function settingsOf(bundle: Bundle, given: BundleOptions['settings']): BundleOptions['settings'] {
   refuseUnknown(Object.keys(given), Object.keys(bundle.settings), 'setting')
   const settings: Record<string, string> = {}
   for (const [name, setting] of Object.entries(bundle.settings)) {

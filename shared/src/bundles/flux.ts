@@ -1,8 +1,8 @@
 /** Renders a bundle as Flux sources and HelmReleases, in dependency order. */
 import type { Scope } from '../apps/index.ts'
 import type { Bundle } from './bundle.ts'
-import type { Chosen } from './choose.ts'
-import type { Place } from './place.ts'
+import type { SelectedComponent } from './choose.ts'
+import type { ChartLocation } from './place.ts'
 
 /** An object of Kubernetes. */
 export interface KubeObject {
@@ -18,9 +18,9 @@ export interface KubeObject {
 }
 
 /** Label with the name of the bundle that something belongs to. */
-export const BUNDLE = 'keelson.io/bundle'
+export const BUNDLE_LABEL = 'keelson.io/bundle'
 /** Namespace of what belongs to the bundle as a whole. */
-export const HOME = 'keelson-bundle'
+export const BUNDLE_NAMESPACE = 'keelson-bundle'
 
 const INTERVAL = '5m'
 /** After a failure, Flux uninstalls or rolls back the release before it tries again. */
@@ -33,8 +33,11 @@ const RETRY = {
 }
 
 /** What is there before any chart: namespaces, and objects that charts look for. */
-export function foundationOf(bundle: Bundle, chosen: readonly Chosen[]): readonly KubeObject[] {
-  const labels = { [BUNDLE]: bundle.name }
+export function prerequisiteObjects(
+  bundle: Bundle,
+  chosen: readonly SelectedComponent[],
+): readonly KubeObject[] {
+  const labels = { [BUNDLE_LABEL]: bundle.name }
   const spaces = Map.groupBy(chosen, ({ component }) => component.namespace)
   const namespace = (name: string, privileged: boolean): KubeObject => ({
     apiVersion: 'v1',
@@ -49,7 +52,7 @@ export function foundationOf(bundle: Bundle, chosen: readonly Chosen[]): readonl
     },
   })
   return [
-    namespace(HOME, false),
+    namespace(BUNDLE_NAMESPACE, false),
     ...[...spaces].map(([name, all]) =>
       namespace(
         name,
@@ -70,18 +73,25 @@ export function foundationOf(bundle: Bundle, chosen: readonly Chosen[]): readonl
 }
 
 /** Sources and releases, each after what it needs. */
-export function releasesOf(bundle: Bundle, chosen: readonly Chosen[]): readonly KubeObject[] {
-  const labels = { [BUNDLE]: bundle.name }
+export function releasesOf(
+  bundle: Bundle,
+  chosen: readonly SelectedComponent[],
+): readonly KubeObject[] {
+  const labels = { [BUNDLE_LABEL]: bundle.name }
   const sources = new Map<string, KubeObject>()
   const spaces = new Map(chosen.map(({ component: { name, namespace } }) => [name, namespace]))
   const releases = chosen.map(({ component, dependsOn, patches, place, values }): KubeObject => {
     const { chart, name, namespace, release, version } = component
-    const sourceRef = { kind: place.kind, name: nameOf(component.address), namespace: HOME }
+    const sourceRef = {
+      kind: place.kind,
+      name: nameOf(component.address),
+      namespace: BUNDLE_NAMESPACE,
+    }
     const isGit = place.kind === 'GitRepository'
     sources.set(sourceRef.name, {
       apiVersion: 'source.toolkit.fluxcd.io/v1',
       kind: place.kind,
-      metadata: { name: sourceRef.name, namespace: HOME, labels },
+      metadata: { name: sourceRef.name, namespace: BUNDLE_NAMESPACE, labels },
       spec: isGit ? gitSpec(place, version, chosen) : helmSpec(place),
     })
     const again = component.stateful ? RETRY : REMEDIATE
@@ -116,14 +126,14 @@ export function releasesOf(bundle: Bundle, chosen: readonly Chosen[]): readonly 
   return [...sources.values(), ...releases]
 }
 
-function gitSpec({ url }: Place, tag: string, chosen: readonly Chosen[]): Scope {
+function gitSpec({ url }: ChartLocation, tag: string, chosen: readonly SelectedComponent[]): Scope {
   const charts = chosen.filter(({ place }) => place.url === url).map(({ component }) => component)
   const folders = new Set(charts.map(({ chart }) => `!/${chart.split('/')[0]}`))
   const files = charts.flatMap(({ chart, ignore }) => ignore.map((file) => `/${chart}/${file}`))
   return { interval: '1h', url, ref: { tag }, ignore: ['/*', ...folders, ...files, ''].join('\n') }
 }
 
-function helmSpec({ insecure, url }: Place): Scope {
+function helmSpec({ insecure, url }: ChartLocation): Scope {
   const isOci = url.startsWith('oci:')
   return { interval: '1h', url, ...(isOci && { type: 'oci', ...(insecure && { insecure }) }) }
 }

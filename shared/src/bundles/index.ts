@@ -4,7 +4,7 @@
  * docs/how-to/kubernetes/bundles.md.
  */
 export { type Bundle, type Component, loadBundle, type Setting } from './bundle.ts'
-export { type Chosen, choose, type Wishes } from './choose.ts'
+export { type BundleOptions, type SelectedComponent, selectComponents } from './choose.ts'
 export * from './flux.ts'
 export * from './plan.ts'
 export * from './settings.ts'

@@ -1,7 +1,7 @@
 /** Locations of charts: upstream, on a mirror, or in the user's own registry. */
 
 /** Where a chart is. */
-export interface Place {
+export interface ChartLocation {
   readonly url: string
   readonly kind: 'GitRepository' | 'HelmRepository'
   /** Whether it speaks without encryption. */
@@ -9,7 +9,7 @@ export interface Place {
 }
 
 /** Where an address is, or its copy: "https://mirror/charts.io" for "https://charts.io". */
-export function placeOf(address: string, mirror: string): Place {
+export function chartLocationOf(address: string, mirror: string): ChartLocation {
   const kind = address.endsWith('.git') ? 'GitRepository' : 'HelmRepository'
   const [, scheme = '', path = ''] = /^(\w+):\/\/(.+)$/.exec(address) ?? []
   if (mirror === '') return { kind, url: address, insecure: false }
@@ -20,7 +20,7 @@ export function placeOf(address: string, mirror: string): Place {
 }
 
 /** The OCI registry "host:port/path". The prefix "http://" disables TLS. */
-export function registryPlace(registry: string): Place {
+export function registryLocation(registry: string): ChartLocation {
   const url = `oci://${registry.replace(/^\w+:\/\//, '')}`
   return { kind: 'HelmRepository', url, insecure: registry.startsWith('http://') }
 }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import { loadBundle } from './bundle.ts'
-import { choose } from './choose.ts'
+import { selectComponents } from './choose.ts'
 import type { KubeObject } from './flux.ts'
-import { type Found, planBundle } from './plan.ts'
-import { NOTHING, readSettings, writeSettings } from './settings.ts'
+import { type BundleClusterState, planBundle } from './plan.ts'
+import { NO_BUNDLE_OPTIONS, readSettings, writeSettings } from './settings.ts'
 import { statusOf } from './status.ts'
 
 const bundle = loadBundle(
@@ -27,8 +27,8 @@ components:
   site: { address: "https://db.io", chart: site, version: 6.0.0, namespace: d, dependsOn: [db], values: { host: '\${settings["host"]}' } }
 `,
 )
-const wishes = { ...NOTHING, settings: { host: 'example.org' } }
-const bare: Found = {
+const wishes = { ...NO_BUNDLE_OPTIONS, settings: { host: 'example.org' } }
+const bare: BundleClusterState = {
   version: 'v1.34.3',
   nodes: [{ name: 'a', isReady: false, system: 'Talos (v1.13.6)' }],
   apis: new Set(),
@@ -36,18 +36,18 @@ const bare: Found = {
   drivers: ['csi.keelson.io'],
   objects: [],
 }
-const withFlux: Found = {
+const withFlux: BundleClusterState = {
   ...bare,
   nodes: [{ name: 'a', isReady: true, system: 'Debian GNU/Linux 13 (trixie)' }],
   apis: new Set(['helm.toolkit.fluxcd.io']),
   installed: new Set(['n/net', 'f/flux']),
 }
-const outcomes = (found: Found, wanted = wishes) =>
+const outcomes = (found: BundleClusterState, wanted = wishes) =>
   planBundle(bundle, wanted, found).steps.map(({ action, component }) => `${component} ${action}`)
 
 it('chooses what is wanted, and nobody waits for what is left out', () => {
   const names = (change: Partial<typeof wishes>) =>
-    choose(bundle, { ...wishes, ...change }).map(
+    selectComponents(bundle, { ...wishes, ...change }).map(
       ({ component, dependsOn }) => `${component.name}(${dependsOn.join()})`,
     )
   expect(names({ disable: ['net'] })).toEqual(['flux()', 'db()', 'site(db)'])

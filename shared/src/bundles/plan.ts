@@ -1,12 +1,23 @@
 /** Plans the changes that a bundle makes to a Kubernetes cluster. Pure. */
 import { isMap } from '../apps/index.ts'
 import type { Bundle, Component } from './bundle.ts'
-import { type Chosen, choose, type Wishes, wantedOf } from './choose.ts'
-import { BUNDLE, foundationOf, HOME, type KubeObject, releasesOf } from './flux.ts'
+import {
+  type BundleOptions,
+  requiredComponentNames,
+  type SelectedComponent,
+  selectComponents,
+} from './choose.ts'
+import {
+  BUNDLE_LABEL,
+  BUNDLE_NAMESPACE,
+  type KubeObject,
+  prerequisiteObjects,
+  releasesOf,
+} from './flux.ts'
 import { writeSettings } from './settings.ts'
 
 /** A cluster, as far as bundles look at it. */
-export interface Found {
+export interface BundleClusterState {
   /** Version of Kubernetes, "v1.34.3". */
   readonly version: string
   readonly nodes: readonly {
@@ -37,7 +48,7 @@ export interface Step {
 }
 
 /** Something that the cluster lacks. */
-export interface Lack {
+export interface MissingPrerequisite {
   readonly what: string
   /** Whether nothing can be applied. */
   readonly isFatal: boolean
@@ -45,12 +56,12 @@ export interface Lack {
 
 /** All that would happen, in this order. */
 export interface BundlePlan {
-  readonly lacks: readonly Lack[]
+  readonly lacks: readonly MissingPrerequisite[]
   readonly steps: readonly Step[]
   /** Namespaces and the like that are not there, or are different. */
   readonly foundation: readonly KubeObject[]
   /** To be installed by helm, one after another. */
-  readonly first: readonly Chosen[]
+  readonly first: readonly SelectedComponent[]
   /** For Flux. */
   readonly releases: readonly KubeObject[]
 }
@@ -73,8 +84,8 @@ export interface Consent {
 /** Plans a bundle. Throws as `selectComponents` does. */
 export function planBundle(
   bundle: Bundle,
-  wishes: Wishes,
-  found: Found,
+  wishes: BundleOptions,
+  found: BundleClusterState,
   { replace, takeOver }: Consent = { replace: false, takeOver: [] },
 ): BundlePlan {
   const live = new Map(found.objects.map((object) => [keyOf(object), object]))
@@ -84,12 +95,16 @@ export function planBundle(
       return why === '' ? [] : [[component.name, why] as const]
     }),
   )
-  const chosen = choose(bundle, wishes, new Set(left.keys()))
+  const chosen = selectComponents(bundle, wishes, new Set(left.keys()))
   const first = found.apis.has(FLUX) ? [] : chosen.filter(({ component }) => component.first)
   const settings: KubeObject = {
     apiVersion: 'v1',
     kind: 'ConfigMap',
-    metadata: { name: 'bundle', namespace: HOME, labels: { [BUNDLE]: bundle.name } },
+    metadata: {
+      name: 'bundle',
+      namespace: BUNDLE_NAMESPACE,
+      labels: { [BUNDLE_LABEL]: bundle.name },
+    },
     data: writeSettings(bundle.name, wishes),
   }
   const differs = (object: KubeObject) => !covers(live.get(keyOf(object)), object)
@@ -106,11 +121,11 @@ export function planBundle(
     if (covers(before, after)) return { ...step, action: 'keep', message: '' }
     return { ...step, action: 'change', message: changesOf(before, after) }
   })
-  const wished = wantedOf(bundle, wishes)
+  const wished = requiredComponentNames(bundle, wishes)
   return {
     lacks: [...lacksOf(bundle, found, replace), ...storageLacks(bundle, chosen, found)],
     first,
-    foundation: [...foundationOf(bundle, chosen), settings].filter(differs),
+    foundation: [...prerequisiteObjects(bundle, chosen), settings].filter(differs),
     releases: releases.filter(differs),
     steps: [
       ...steps,
@@ -128,12 +143,14 @@ export function planBundle(
 /** A component's existing owner, unless that is a bundle; empty for none. */
 function ownerOf(
   { apis, name, namespace, network, release }: Component,
-  found: Found,
+  found: BundleClusterState,
   live: ReadonlyMap<string, KubeObject>,
 ): string {
   const known = live.get(keyOf({ kind: 'HelmRelease', metadata: { name, namespace } }))
   if (known)
-    return known.metadata.labels?.[BUNDLE] ? '' : 'another Flux HelmRelease already provides it'
+    return known.metadata.labels?.[BUNDLE_LABEL]
+      ? ''
+      : 'another Flux HelmRelease already provides it'
   if (found.installed.has(`${namespace}/${release}`)) return ''
   const served = apis.find((api) => found.apis.has(api))
   if (served) return `${served} is served already`
@@ -142,10 +159,14 @@ function ownerOf(
     : ''
 }
 
-function sparesOf(found: Found, wanted: ReadonlyMap<string, KubeObject>): readonly Step[] {
+function sparesOf(
+  found: BundleClusterState,
+  wanted: ReadonlyMap<string, KubeObject>,
+): readonly Step[] {
   return found.objects.flatMap((object): Step[] => {
     const { labels, name, namespace = '' } = object.metadata
-    if (object.kind !== 'HelmRelease' || !labels?.[BUNDLE] || wanted.has(keyOf(object))) return []
+    if (object.kind !== 'HelmRelease' || !labels?.[BUNDLE_LABEL] || wanted.has(keyOf(object)))
+      return []
     const message = `keeps running; kubectl delete helmrelease -n ${namespace} ${name} removes it`
     return [{ component: name, namespace, version: versionOf(object), action: 'spare', message }]
   })
@@ -153,10 +174,10 @@ function sparesOf(found: Found, wanted: ReadonlyMap<string, KubeObject>): readon
 
 function lacksOf(
   { name, needs }: Bundle,
-  { nodes, objects, version }: Found,
+  { nodes, objects, version }: BundleClusterState,
   replace: boolean,
-): Lack[] {
-  const lacks: Lack[] = []
+): MissingPrerequisite[] {
+  const lacks: MissingPrerequisite[] = []
   const { kubernetes, talos } = needs
   if (kubernetes && isOlder(version, kubernetes))
     lacks.push({ what: `Kubernetes is ${version}, and ${kubernetes} is needed`, isFatal: true })
@@ -165,9 +186,8 @@ function lacksOf(
     if (running && talos && isOlder(running, talos))
       lacks.push({ what: `${node.name} has Talos ${running}, not ${talos}`, isFatal: true })
   }
-  const other = objects.find((one) => keyOf(one) === `ConfigMap ${HOME}/bundle`)?.data?.[
-    'bundle-name'
-  ]
+  const other = objects.find((one) => keyOf(one) === `ConfigMap ${BUNDLE_NAMESPACE}/bundle`)
+    ?.data?.['bundle-name']
   if (other && other !== name)
     lacks.push({
       what: `the cluster has the bundle ${other}: --replace changes it`,
@@ -176,7 +196,11 @@ function lacksOf(
   return lacks
 }
 
-function storageLacks(bundle: Bundle, chosen: readonly Chosen[], { drivers }: Found): Lack[] {
+function storageLacks(
+  bundle: Bundle,
+  chosen: readonly SelectedComponent[],
+  { drivers }: BundleClusterState,
+): MissingPrerequisite[] {
   if (drivers.some((driver) => STORAGE.includes(driver))) return []
   if (chosen.some(({ component }) => component.name === KEELSON_COMPONENT)) return []
   const setting = bundle.components.get(KEELSON_COMPONENT)?.registry

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { loadBundle } from './bundle.ts'
-import type { Wishes } from './choose.ts'
+import type { BundleOptions } from './choose.ts'
 import type { KubeObject } from './flux.ts'
-import { type BundlePlan, type Found, keyOf, planBundle } from './plan.ts'
-import { NOTHING } from './settings.ts'
+import { type BundleClusterState, type BundlePlan, keyOf, planBundle } from './plan.ts'
+import { NO_BUNDLE_OPTIONS } from './settings.ts'
 
 const read = (path: string): string =>
   readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
@@ -14,9 +14,13 @@ const KEELSON = 'HelmRelease keelson/keelson'
 const CILIUM = 'HelmRelease cozy-cilium/cilium'
 const AGENTS = 'HelmRelease cozy-monitoring/monitoring-agents'
 
-function plan(wishes: Partial<Wishes> = {}, name = 'paas-full', apis: string[] = []): BundlePlan {
+function plan(
+  wishes: Partial<BundleOptions> = {},
+  name = 'paas-full',
+  apis: string[] = [],
+): BundlePlan {
   const bundle = loadBundle(name, (one) => read(`bundles/${one}.yaml`))
-  const found: Found = {
+  const found: BundleClusterState = {
     version: 'v1.34.3',
     nodes: [],
     apis: new Set(apis),
@@ -24,14 +28,14 @@ function plan(wishes: Partial<Wishes> = {}, name = 'paas-full', apis: string[] =
     drivers: [],
     objects: [],
   }
-  return planBundle(bundle, { ...NOTHING, settings: HOST, ...wishes }, found)
+  return planBundle(bundle, { ...NO_BUNDLE_OPTIONS, settings: HOST, ...wishes }, found)
 }
 
 function find({ foundation, releases }: BundlePlan, key: string): KubeObject | undefined {
   return [...foundation, ...releases].find((object) => keyOf(object) === key)
 }
 
-const withRegistry = (address: string): Partial<Wishes> => ({
+const withRegistry = (address: string): Partial<BundleOptions> => ({
   settings: { ...HOST, 'keelson-registry': address },
 })
 

@@ -3,13 +3,13 @@ import { parse, stringify } from 'yaml'
 import type { Scope } from '../apps/index.ts'
 import { KeelsonError } from '../errors/index.ts'
 import type { Bundle } from './bundle.ts'
-import type { Wishes } from './choose.ts'
+import type { BundleOptions } from './choose.ts'
 
 /** Content of a ConfigMap. */
 export type Settings = Readonly<Record<string, string>>
 
 /** The parsed content of the ConfigMap. */
-export interface Answers extends Wishes {
+export interface StoredBundleOptions extends BundleOptions {
   /** Name of the bundle; may be empty. */
   readonly bundle: string
   /** What it says and no bundle of ours has, as "bundle-enable: dashboard". */
@@ -21,7 +21,7 @@ const KEYS = { name: 'bundle-name', enable: 'bundle-enable', disable: 'bundle-di
 const MIRROR = 'bundle-mirror'
 
 /** Empty options. */
-export const NOTHING: Answers = {
+export const NO_BUNDLE_OPTIONS: StoredBundleOptions = {
   bundle: '',
   enable: [],
   disable: [],
@@ -35,7 +35,11 @@ export const NOTHING: Answers = {
  * Reads one. With `isCozystack`, values stand below the name of the chart, as its own charts want
  * them, and services have its domain. Raises INVALID_ARGUMENT for values that are no YAML.
  */
-export function readSettings(data: Settings, bundle: Bundle, isCozystack: boolean): Answers {
+export function readSettings(
+  data: Settings,
+  bundle: Bundle,
+  isCozystack: boolean,
+): StoredBundleOptions {
   const ignored: string[] = []
   const namesIn = (key: string) =>
     (data[key] ?? '').split(/[\s,]+/).filter((name) => {
@@ -71,7 +75,7 @@ export function readSettings(data: Settings, bundle: Bundle, isCozystack: boolea
 }
 
 /** What `readSettings` reads. */
-export function writeSettings(bundle: string, wishes: Wishes): Settings {
+export function writeSettings(bundle: string, wishes: BundleOptions): Settings {
   const { disable, enable, mirror, settings, values } = wishes
   return {
     [KEYS.name]: bundle,
@@ -86,7 +90,7 @@ export function writeSettings(bundle: string, wishes: Wishes): Settings {
 }
 
 /** Merges new options over earlier ones. */
-export function joined(before: Wishes, now: Wishes): Wishes {
+export function mergeBundleOptions(before: BundleOptions, now: BundleOptions): BundleOptions {
   const without = (names: readonly string[], others: readonly string[]) =>
     names.filter((name) => !others.includes(name))
   const all = (one: readonly string[], other: readonly string[]) => [...new Set([...one, ...other])]

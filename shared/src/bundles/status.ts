@@ -1,5 +1,5 @@
 /** Derives the status of a bundle's components, with the root cause of each failure. */
-import { BUNDLE, type KubeObject } from './flux.ts'
+import { BUNDLE_LABEL, type KubeObject } from './flux.ts'
 import { keyOf, versionOf } from './plan.ts'
 
 /** A component on a cluster. */
@@ -27,7 +27,7 @@ const readyOf = ({ status }: KubeObject): Condition | undefined =>
 export function statusOf(objects: readonly KubeObject[]): readonly ComponentStatus[] {
   const all = new Map(objects.map((object) => [keyOf(object), object]))
   const releases = objects.filter(
-    ({ kind, metadata }) => kind === 'HelmRelease' && metadata.labels?.[BUNDLE],
+    ({ kind, metadata }) => kind === 'HelmRelease' && metadata.labels?.[BUNDLE_LABEL],
   )
   const unready = new Set(
     releases.filter((release) => !isCurrent(release)).map((release) => keyOf(release)),

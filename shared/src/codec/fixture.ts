@@ -10,7 +10,7 @@ import {
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import fc from 'fast-check'
-import { DEFAULTS, WORDS } from '../generator/exceptions.ts'
+import { DEFAULTS, STRING_ENUMS } from '../generator/exceptions.ts'
 import { SECTION_NAMES } from '../model/index.ts'
 
 type Arbitrary = fc.Arbitrary<unknown>
@@ -81,7 +81,7 @@ function anyValue(field: DescField, above: readonly DescMessage[]): Arbitrary {
   if (field.enum) return fc.constantFrom(...field.enum.values.slice(1).map(({ number }) => number))
   if (field.message) return anyMessage(field.message, above)
   const name = `${field.parent.name}.${field.localName}`
-  const words = TEXTS[WORDS[name] ?? '']
+  const words = TEXTS[STRING_ENUMS[name] ?? '']
   if (words) return fc.constantFrom(...words)
   const least = DEFAULTS[name] === undefined ? 0 : 1
   switch (field.scalar) {

@@ -19,7 +19,7 @@ export function requestFor<Request>(
 }
 
 /** An answer of a method in proto3 JSON. */
-export function answerJson(method: Pick<Method<never, never>, 'path'>, answer: object): object {
+export function responseToJson(method: Pick<Method<never, never>, 'path'>, answer: object): object {
   return messagesOf(method).response.toJSON(answer) as object
 }
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { VolumeCapability_AccessMode_Mode as Mode, VolumeCapability } from '../csi-api/index.ts'
-import { mayShare, useProblem } from './request.ts'
+import { allowsDualAttach, findCapabilityProblem } from './request.ts'
 
 const ways = (mode: Mode, $case: 'block' | 'mount') =>
   VolumeCapability.fromPartial({ accessMode: { mode }, accessType: { $case, value: {} } })
@@ -12,6 +12,6 @@ it.each([
   [Mode.MULTI_NODE_MULTI_WRITER, 'block', true, true],
   [Mode.MULTI_NODE_READER_ONLY, 'block', false, false],
 ] as const)('knows how a volume may be used (mode %i, %s)', (mode, type, isPossible, isShared) => {
-  expect(useProblem(ways(mode, type)) === undefined).toBe(isPossible)
-  expect(mayShare(ways(mode, type))).toBe(isShared)
+  expect(findCapabilityProblem(ways(mode, type)) === undefined).toBe(isPossible)
+  expect(allowsDualAttach(ways(mode, type))).toBe(isShared)
 })

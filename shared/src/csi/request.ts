@@ -23,16 +23,16 @@ export function requiredName(what: string, text: string): string {
 }
 
 /** How a volume is to be used. */
-export type Use =
+export type CsiVolumeAccess =
   | { readonly as: 'Device' }
   | { readonly as: 'Directory'; readonly filesystem: string; readonly options: readonly string[] }
 
 /** Reads one way to use a volume; INVALID_ARGUMENT if there is none, or it is not possible. */
-export function useOf(capability: VolumeCapability | undefined): Use {
+export function parseVolumeCapability(capability: VolumeCapability | undefined): CsiVolumeAccess {
   const { accessMode, accessType } = capability ?? {}
   if (!accessType || !accessMode)
     throw new KeelsonError('INVALID_ARGUMENT', 'the volume capability is missing')
-  const problem = useProblem(capability!)
+  const problem = findCapabilityProblem(capability!)
   if (problem !== undefined) throw new KeelsonError('INVALID_ARGUMENT', problem)
   if (accessType.$case === 'block') return { as: 'Device' }
   const { fsType, mountFlags } = accessType.value
@@ -45,15 +45,18 @@ const FILESYSTEMS = ['', 'ext4', 'xfs']
  * Whether a second node may attach the volume during a live migration. Only block volumes qualify:
  * two writers would corrupt a file system.
  */
-export function mayShare({ accessMode, accessType }: VolumeCapability): boolean {
+export function allowsDualAttach({ accessMode, accessType }: VolumeCapability): boolean {
   return accessMode?.mode === Mode.MULTI_NODE_MULTI_WRITER && accessType?.$case === 'block'
 }
 
 /** Why a volume cannot be used in that way; undefined if it can. */
-export function useProblem({ accessMode, accessType }: VolumeCapability): string | undefined {
+export function findCapabilityProblem({
+  accessMode,
+  accessType,
+}: VolumeCapability): string | undefined {
   const mode = accessMode?.mode ?? Mode.UNKNOWN
   const isAlone = mode === Mode.SINGLE_NODE_WRITER || mode === Mode.SINGLE_NODE_READER_ONLY
-  if (!isAlone && !mayShare({ accessMode, accessType }))
+  if (!isAlone && !allowsDualAttach({ accessMode, accessType }))
     return 'a file system can be used on one node at a time: ask for ReadWriteOnce'
   const filesystem = accessType?.$case === 'mount' ? accessType.value.fsType : ''
   if (FILESYSTEMS.includes(filesystem)) return undefined

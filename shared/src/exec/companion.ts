@@ -22,7 +22,7 @@ export async function startCompanion(tool: Companion): Promise<ChildProcessWitho
 }
 
 /** How it has ended, in words that follow its name. */
-export function endOf(child: ChildProcess): Promise<string> {
+export function describeProcessExit(child: ChildProcess): Promise<string> {
   return new Promise((resolve) => {
     child.once('error', (error) => resolve(`could not be started: ${error.message}`))
     child.once('close', (code, signal) =>

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { openDialogue } from './dialogue.ts'
+import { startInteractiveProcess } from './dialogue.ts'
 
 async function openShell() {
-  const shell = await openDialogue({ file: 'sh', args: [] })
+  const shell = await startInteractiveProcess({ file: 'sh', args: [] })
   onTestFinished(shell.end)
   const ask = (line: string, more: object = {}) =>
     shell.ask({

@@ -1,31 +1,31 @@
 /** Keeps a tool running and sends it one command after another, to avoid its startup cost. */
 import { basename } from 'node:path'
 import { KeelsonError } from '../errors/index.ts'
-import { type Companion, endOf, startCompanion } from './companion.ts'
+import { type Companion, describeProcessExit, startCompanion } from './companion.ts'
 
 /** The output of one command. */
-export interface Answer {
+export interface InteractiveOutput {
   readonly stdout: string
   readonly stderr: string
 }
 
 /** One command. */
-export interface Question {
+export interface InteractiveCommand {
   /** What the tool reads. */
   readonly text: string
   /** Whether that is all of the answer. */
-  readonly isWhole: (answer: Answer) => boolean
+  readonly isWhole: (answer: InteractiveOutput) => boolean
   readonly timeoutMs: number
   readonly signal?: AbortSignal | undefined
 }
 
 /** A running tool that waits for commands. */
-export interface Dialogue {
+export interface InteractiveProcess {
   /**
    * Asks, when the last answer is there. Raises DEADLINE_EXCEEDED, the reason of the signal, or
    * UNAVAILABLE with its stderr as details if the tool ends; each is the end of the dialogue.
    */
-  ask(question: Question): Promise<Answer>
+  ask(question: InteractiveCommand): Promise<InteractiveOutput>
   /** False once the process has exited, or has reported an error outside a request. */
   isSound(): boolean
   /** Kills the tool; idempotent. */
@@ -33,7 +33,7 @@ export interface Dialogue {
 }
 
 /** Starts a tool. Raises FAILED_PRECONDITION when it is not installed. */
-export async function openDialogue(tool: Companion): Promise<Dialogue> {
+export async function startInteractiveProcess(tool: Companion): Promise<InteractiveProcess> {
   const child = await startCompanion(tool)
   const name = basename(tool.file)
   const said = { stdout: '', stderr: '' }
@@ -44,7 +44,7 @@ export async function openDialogue(tool: Companion): Promise<Dialogue> {
       said[stream] += text
       asking?.hear()
     })
-  void endOf(child).then((how) => {
+  void describeProcessExit(child).then((how) => {
     const details = said.stderr.split('\n').filter((line) => line !== '')
     failure = new KeelsonError('UNAVAILABLE', `${name} ${how}`, { details })
     asking?.fail(failure)
@@ -55,7 +55,7 @@ export async function openDialogue(tool: Companion): Promise<Dialogue> {
     async ask({ isWhole, signal, text, timeoutMs }) {
       signal?.throwIfAborted()
       if (failure) throw failure
-      const { promise, reject: fail, resolve } = Promise.withResolvers<Answer>()
+      const { promise, reject: fail, resolve } = Promise.withResolvers<InteractiveOutput>()
       const late = `${name} did not answer within ${timeoutMs / 1_000} s`
       const timer = setTimeout(() => fail(new KeelsonError('DEADLINE_EXCEEDED', late)), timeoutMs)
       const onAbort = () => fail(signal?.reason)

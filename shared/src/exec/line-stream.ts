@@ -5,7 +5,7 @@
 import { basename } from 'node:path'
 import { createInterface } from 'node:readline'
 import { KeelsonError } from '../errors/index.ts'
-import { endOf, startCompanion } from './companion.ts'
+import { describeProcessExit, startCompanion } from './companion.ts'
 
 /** A tool that is being listened to. */
 export interface LineStream {
@@ -38,7 +38,7 @@ export async function followLines(
   lines.on('line', onLine)
   const read = new Promise<void>((resolve) => lines.once('close', resolve))
   return {
-    ended: Promise.all([endOf(child), read]).then(([how]) => {
+    ended: Promise.all([describeProcessExit(child), read]).then(([how]) => {
       const details = errors.split('\n').filter((line) => line !== '')
       return new KeelsonError('UNAVAILABLE', `${basename(command.file)} ${how}`, { details })
     }),

@@ -8,7 +8,7 @@ import { KeelsonError } from '../errors/index.ts'
 import { toolPath } from './tools.ts'
 
 /** The endpoint to listen on. */
-export interface Place {
+export interface ListenEndpoint {
   readonly address: string
   readonly port: number
 }
@@ -17,9 +17,9 @@ export interface Place {
  * A server in the network namespace that iproute2 knows by this name. `helper` is a command that
  * calls `handOver` with the same place. Raises UNAVAILABLE with what it says.
  */
-export function listenWithin(
+export function listenInNamespace(
   namespace: string,
-  { address, port }: Place,
+  { address, port }: ListenEndpoint,
   helper: readonly string[],
 ): Promise<Server> {
   const { promise, reject, resolve } = Promise.withResolvers<Server>()
@@ -41,7 +41,7 @@ export function listenWithin(
 }
 
 /** Opens a port, and gives it to the process that has started this one. */
-export async function handOver({ address, port }: Place): Promise<void> {
+export async function handOver({ address, port }: ListenEndpoint): Promise<void> {
   const { promise, reject, resolve } = Promise.withResolvers<undefined>()
   const server = createServer().on('error', reject)
   server.listen(port, address, () =>

@@ -1,7 +1,7 @@
 /** Runs tools whose input or output is too large to hold in memory. */
 import type { Writable } from 'node:stream'
 import { KeelsonError } from '../errors/index.ts'
-import { type Companion, endOf, startCompanion } from './companion.ts'
+import { type Companion, describeProcessExit, startCompanion } from './companion.ts'
 
 /** Bytes in pieces. A producer may reuse a piece's memory once the next one is requested. */
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
@@ -25,7 +25,7 @@ export async function* streamTool(command: StreamCommand): AsyncGenerator<Buffer
   const { explain = (failure) => failure, file, signal, stallMs = 3_600_000 } = command
   signal?.throwIfAborted()
   const child = await startCompanion(command)
-  const ended = endOf(child)
+  const ended = describeProcessExit(child)
   let stderr = ''
   let stopReason: unknown
   let killer: NodeJS.Timeout | undefined

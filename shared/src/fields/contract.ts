@@ -31,6 +31,6 @@ export function jsonNameOf({ jsonName }: DescField): string {
 }
 
 /** "cluster" for POLICY_SCOPE_CLUSTER. */
-export function wordOf({ sharedPrefix = '' }: DescEnum, name: string): string {
+export function shortEnumName({ sharedPrefix = '' }: DescEnum, name: string): string {
   return name.slice(sharedPrefix.length).toLowerCase().replaceAll('_', '-')
 }

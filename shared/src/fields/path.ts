@@ -2,7 +2,7 @@
 import { type DescEnum, type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
 import { KeelsonError, suggestion } from '../errors/index.ts'
-import { jsonNameOf, typeOf, wordOf } from './contract.ts'
+import { jsonNameOf, shortEnumName, typeOf } from './contract.ts'
 
 /** One step of the way into a generated message. */
 export interface FieldStep {
@@ -102,12 +102,12 @@ function wordsOf(type: DescEnum): Pick<FieldPath, 'words' | 'numberOf'> {
   const plain = (word: string) => word.toLowerCase().replace(/[-_]/g, '')
   const numbers = new Map(
     values.flatMap(({ name, number }) => [
-      [plain(wordOf(type, name)), number],
+      [plain(shortEnumName(type, name)), number],
       [plain(name), number],
     ]),
   )
   return {
-    words: values.map(({ name }) => wordOf(type, name)),
+    words: values.map(({ name }) => shortEnumName(type, name)),
     numberOf: (word) => numbers.get(plain(word)),
   }
 }

@@ -14,7 +14,7 @@ import { BY_HAND, DEFAULTS, IN_CAPITALS, RENAMED } from './exceptions.ts'
 import { type Field, fieldsOf, literal } from './fields.ts'
 
 /** Methods and messages of all files as one module. */
-export function webOf(contract: readonly DescFile[]): string {
+export function generateWebModule(contract: readonly DescFile[]): string {
   const methods = contract
     .filter(({ proto }) => proto.package === 'keelson.v1')
     .flatMap(({ services }) => services.flatMap((service) => service.methods))

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { fitting } from './answers.ts'
+import { withResponseLimit } from './answers.ts'
 import type { CallContext } from './calls.ts'
 
 const LIMIT = 1_000
@@ -22,7 +22,7 @@ async function readAll(handler: ReturnType<typeof listing>, total: number, pageS
   const lengths: number[] = []
   const pages: number[] = []
   while (lengths.length < total) {
-    const answer = fitting({ responseSerialize }, handler, LIMIT)
+    const answer = withResponseLimit({ responseSerialize }, handler, LIMIT)
     const { bytes } = await answer({ pageSize, from: lengths.length }, {} as CallContext)
     expect(bytes.length).toBeLessThanOrEqual(LIMIT)
     const { items } = JSON.parse(bytes.toString()) as { items: string[] }
@@ -50,7 +50,8 @@ describe('a page', () => {
 
 it('what cannot be cut is refused with its size', async () => {
   const refused = (handler: ReturnType<typeof listing>, request: Request) =>
-    expect(fitting({ responseSerialize }, handler, LIMIT)(request, {} as CallContext)).rejects
+    expect(withResponseLimit({ responseSerialize }, handler, LIMIT)(request, {} as CallContext))
+      .rejects
   const error = {
     code: 'RESOURCE_EXHAUSTED',
     message: expect.stringMatching(/^the response has 2(.0)? KiB/),

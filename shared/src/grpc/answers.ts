@@ -11,7 +11,7 @@ import type { UnaryMethod } from './methods.ts'
 const FILL = 0.8
 
 /** A response with its encoding. */
-export interface FittingAnswer<Res> {
+export interface EncodedResponse<Res> {
   readonly answer: Res
   readonly bytes: Buffer
 }
@@ -20,11 +20,11 @@ export interface FittingAnswer<Res> {
  * Wraps a handler to encode its responses. An oversized page is requested again, smaller, until it
  * fits; any other response above `limitBytes` is RESOURCE_EXHAUSTED.
  */
-export function fitting<Req, Res>(
+export function withResponseLimit<Req, Res>(
   method: Pick<UnaryMethod<Req, Res>, 'responseSerialize'>,
   handler: UnaryHandler<Req, Res>,
   limitBytes: number,
-): UnaryHandler<Req, FittingAnswer<Res>> {
+): UnaryHandler<Req, EncodedResponse<Res>> {
   return async (request, context) => {
     for (let asked = request; ; ) {
       const answer = await handler(asked, context)

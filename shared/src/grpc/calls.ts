@@ -7,19 +7,19 @@
 import { AssertionError, type Code, isCode, KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
 import type { CoordinatorIdentity, Identity, NodeIdentity, UserIdentity } from '../pki/index.ts'
-import { createTurns, type Turns } from '../port/index.ts'
+import { type AdmissionQueue, createAdmissionQueue } from '../port/index.ts'
 import type { Rng } from '../runtime/index.ts'
 import type { DuplexSession, OwnedSession } from './duplex.ts'
-import { createTurnstile, type LimitOptions } from './limits.ts'
+import { createStreamLimiter, type LimitOptions } from './limits.ts'
 import { watchRevocation } from './revocation.ts'
 
 /** Request header that accepts a server's last known state if the current state is unavailable. */
-export const RECALL_HEADER = 'keelson-recall'
+export const LAST_KNOWN_HEADER = 'keelson-recall'
 /** Header of an answer that is old: the revision it shows. */
 export const REVISION_HEADER = 'keelson-revision'
 
 /** The connection that carries calls forwarded by another server. */
-export interface Way {
+export interface ForwardingLink {
   /** All that clients said there longer ago than this has been heard. */
   behindMs(): number
   /** Whether it has ended, and its calls with it. */
@@ -41,7 +41,7 @@ export interface IncomingCall {
   /** The client's certificate as DER, if TLS has verified it and the client holds its key. */
   readonly certificate: Uint8Array | undefined
   /** Undefined for a call that came to this server's own port. */
-  readonly way?: Way | undefined
+  readonly way?: ForwardingLink | undefined
   /** Calls `listener` when the client has gone away or its deadline has passed, maybe later too. */
   onGone(listener: () => void): void
 }
@@ -98,7 +98,7 @@ export interface HandlerOptions extends Pick<LimitOptions, 'maxStreams'> {
 }
 
 /** Where the responses of a stream go. */
-export interface Outlet<Response> {
+export interface ResponseSink<Response> {
   /** Sends a response; false when the buffer is full. */
   write(response: Response): boolean
   /** Resolves when the buffer has space again, or `signal` aborts. */
@@ -108,9 +108,9 @@ export interface Outlet<Response> {
 }
 
 /** Runs handlers; they share one authenticator, one log and one list of open streams. */
-export interface Calls {
+export interface CallRunner {
   /** Sessions begin in their turn. */
-  readonly turns: Turns
+  readonly turns: AdmissionQueue
   /** The handler's answer; raises only what the client may know. */
   answer<Req, Res>(handler: UnaryHandler<Req, Res>, request: Req, call: IncomingCall): Promise<Res>
   /**
@@ -120,7 +120,7 @@ export interface Calls {
     handler: StreamHandler<Req, Res>,
     request: Req,
     call: IncomingCall,
-    outlet: Outlet<Res>,
+    outlet: ResponseSink<Res>,
   ): Promise<void>
   /** Resolves when the session is over; `letIn` is called before the handler begins. */
   hold<In, Out>(
@@ -134,11 +134,11 @@ export interface Calls {
 }
 
 /** Makes what runs the handlers of one server. */
-export function createCalls(options: HandlerOptions): Calls {
+export function createCallRunner(options: HandlerOptions): CallRunner {
   const { authenticator } = options
   const open = new Set<(error: KeelsonError) => void>()
-  const enter = createTurnstile(options)
-  const turns = createTurns()
+  const enter = createStreamLimiter(options)
+  const turns = createAdmissionQueue()
   const watchToken = (call: IncomingCall, end: (error: KeelsonError) => void) =>
     call.header('authorization') === undefined
       ? undefined
@@ -183,7 +183,7 @@ export function createCalls(options: HandlerOptions): Calls {
     },
 
     async hold(handler, { session, over }, call, letIn) {
-      call.onGone(() => over(gone(call)))
+      call.onGone(() => over(callEndedError(call)))
       open.add(session.close)
       try {
         await turns.next()
@@ -260,13 +260,13 @@ function lifeOf(call: IncomingCall): Life {
   }
   // Some protocols report every call's end this way; only an end before the answer is news.
   call.onGone(() => {
-    if (!over) end(gone(call))
+    if (!over) end(callEndedError(call))
   })
   return { signal: abort.signal, end }
 }
 
 /** Why a call ended before its answer. */
-export function gone({ deadlineMs }: Pick<IncomingCall, 'deadlineMs'>): KeelsonError {
+export function callEndedError({ deadlineMs }: Pick<IncomingCall, 'deadlineMs'>): KeelsonError {
   return Date.now() >= deadlineMs
     ? new KeelsonError('DEADLINE_EXCEEDED', 'the deadline of the call has passed')
     : new KeelsonError('CANCELLED', 'the client has gone away')

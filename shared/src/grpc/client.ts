@@ -12,7 +12,7 @@ import { COORDINATORS_HEADER } from './address-book.ts'
 import type { Channel, Connection } from './channel.ts'
 import { createDuplexSession, type DuplexSession } from './duplex.ts'
 import type { DuplexMethod, StreamMethod, UnaryMethod } from './methods.ts'
-import { fromServiceError, isUntouched } from './status.ts'
+import { fromServiceError, isSafeToRetryElsewhere } from './status.ts'
 import { MAX_TRAILER_BYTES, TRAILER_LIMIT_HEADER } from './trailers.ts'
 
 /** How long to wait, and what to send along. */
@@ -193,7 +193,9 @@ async function onAnyServer<T>(
       return result
     } catch (error) {
       const known = explain(error, connection.address, channel, options)
-      const elsewhere = isServiceError(error) ? isUntouched(error) : known.code === 'UNAVAILABLE'
+      const elsewhere = isServiceError(error)
+        ? isSafeToRetryElsewhere(error)
+        : known.code === 'UNAVAILABLE'
       if (!elsewhere) throw known
       failures.push(known)
       // A standby's refusal names the other coordinators.

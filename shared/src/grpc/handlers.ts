@@ -2,16 +2,16 @@
 
 import { CODES, KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
-import type { CallHead, Lane } from '../port/index.ts'
+import type { CallHead, PortCallStream } from '../port/index.ts'
 import { COORDINATORS_HEADER, isServerAddress } from './address-book.ts'
-import type { FittingAnswer } from './answers.ts'
+import type { EncodedResponse } from './answers.ts'
 import type {
-  Calls,
+  CallRunner,
+  ForwardingLink,
   IncomingCall,
   SessionHandler,
   StreamHandler,
   UnaryHandler,
-  Way,
 } from './calls.ts'
 import { createDuplexSession, drained } from './duplex.ts'
 import type { Method } from './methods.ts'
@@ -21,30 +21,35 @@ import { TRAILER_LIMIT_HEADER, trailerLimit } from './trailers.ts'
 /** A method with what answers it, if anything does; sessions are for gRPC alone. */
 export interface ServedMethod {
   readonly method: Method<unknown, unknown>
-  readonly unary?: UnaryHandler<unknown, FittingAnswer<unknown>>
+  readonly unary?: UnaryHandler<unknown, EncodedResponse<unknown>>
   readonly stream?: StreamHandler<unknown, unknown>
   readonly session?: SessionHandler<unknown, unknown>
 }
 
 /** Dependencies of `dispatchCall`. */
-export interface Taking {
-  readonly calls: Calls
+export interface CallDispatchDeps {
+  readonly calls: CallRunner
   readonly log: Pick<Logger, 'error'>
   readonly reports?: ReportCodec
   readonly coordinators?: (() => readonly string[]) | undefined
 }
 
 /** How a call comes; the request of a session is empty. */
-export type Arrival = [head: CallHead, lane: Lane, request: Buffer, way?: Way]
+export type CallArrival = [
+  head: CallHead,
+  lane: PortCallStream,
+  request: Buffer,
+  way?: ForwardingLink,
+]
 
 /** As grpc-js refuses bytes that are not the message. */
 const UNREADABLE = 'Error deserializing request'
 
 /** Has the handler of a method answer a call; resolves when that is over. */
-export async function takeCall(
-  taking: Taking,
+export async function dispatchCall(
+  taking: CallDispatchDeps,
   { method, session, stream, unary }: ServedMethod,
-  [head, lane, bytes, way]: Arrival,
+  [head, lane, bytes, way]: CallArrival,
 ): Promise<void> {
   const { calls, reports } = taking
   const call = incoming(head, lane, way)
@@ -78,7 +83,7 @@ export async function takeCall(
 }
 
 function addressHeader(
-  { coordinators }: Taking,
+  { coordinators }: CallDispatchDeps,
   call: IncomingCall,
 ): Record<string, string> | undefined {
   if (call.header(COORDINATORS_HEADER) === undefined) return undefined
@@ -88,13 +93,13 @@ function addressHeader(
 
 interface Held {
   readonly call: IncomingCall
-  readonly lane: Lane
+  readonly lane: PortCallStream
   readonly method: Method<unknown, unknown>
   end(error?: KeelsonError): void
 }
 
 function hold(
-  { calls, log }: Taking,
+  { calls, log }: CallDispatchDeps,
   handler: SessionHandler<unknown, unknown>,
   { call, end, lane, method }: Held,
 ): Promise<void> {
@@ -130,8 +135,8 @@ function hold(
 
 function incoming(
   { certificate, deadlineMs, headers, path, peer }: CallHead,
-  lane: Lane,
-  way: Way | undefined,
+  lane: PortCallStream,
+  way: ForwardingLink | undefined,
 ) {
   return {
     method: path,

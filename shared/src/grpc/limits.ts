@@ -46,7 +46,7 @@ export function transportLimits(options: LimitOptions): ChannelOptions {
  * Counts the streams of connections. Each enters and gets what to call when it ends; one too many
  * is RESOURCE_EXHAUSTED.
  */
-export function createTurnstile({ maxStreams: most = STREAMS_PER_CONNECTION }: LimitOptions) {
+export function createStreamLimiter({ maxStreams: most = STREAMS_PER_CONNECTION }: LimitOptions) {
   const inside = new Map<string, number>()
   return (connection: string): (() => void) => {
     const before = inside.get(connection) ?? 0

@@ -4,7 +4,7 @@ import { connect as connectTcp } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import * as grpc from '@grpc/grpc-js'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { AT_ONCE, PATIENCE_MS } from '../port/index.ts'
+import { HANDSHAKE_SLOT_TIMEOUT_MS, MAX_HANDSHAKES_PER_ADDRESS } from '../port/index.ts'
 import { createCertificateSource } from './certificates.ts'
 import { callUnary } from './client.ts'
 import { createTestCluster, type TestCluster, type TestHandlers, TestService } from './fixture.ts'
@@ -62,11 +62,13 @@ describe('the port', () => {
     const { address } = await cluster.start(whoAmI)
     const [host, port] = address.split(':')
     const began = performance.now()
-    const stalled = Array.from({ length: AT_ONCE + 10 }, () => connectTcp(Number(port), host))
+    const stalled = Array.from({ length: MAX_HANDSHAKES_PER_ADDRESS + 10 }, () =>
+      connectTcp(Number(port), host),
+    )
     // The first byte of a handshake.
     await Promise.all(stalled.map((one) => new Promise((sent) => one.write('\x16', sent))))
     await presented(address)
-    expect(performance.now() - began).toBeGreaterThan(PATIENCE_MS * 0.9)
+    expect(performance.now() - began).toBeGreaterThan(HANDSHAKE_SLOT_TIMEOUT_MS * 0.9)
     for (const socket of stalled) socket.destroy()
   })
 

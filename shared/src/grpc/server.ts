@@ -8,36 +8,36 @@ import { KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
 import {
   type CallHead,
-  type Lane,
   type OpenPort,
   openPort,
+  type PortCallStream,
+  type PortHandlers,
   type PortMethod,
   type StartedPort,
   startPortHere,
-  type Takers,
 } from '../port/index.ts'
-import { fitting } from './answers.ts'
+import { withResponseLimit } from './answers.ts'
 import {
-  type Calls,
-  createCalls,
+  type CallRunner,
+  createCallRunner,
+  type ForwardingLink,
   type HandlerOptions,
   type SessionHandler,
   type StreamHandler,
   type UnaryHandler,
-  type Way,
 } from './calls.ts'
 import type { CertificateSource } from './certificates.ts'
-import { type Arrival, type ServedMethod, takeCall } from './handlers.ts'
+import { type CallArrival, dispatchCall, type ServedMethod } from './handlers.ts'
 import { KEEPALIVE, type LimitOptions, MESSAGE_LIMIT_BYTES, transportLimits } from './limits.ts'
 import type { DuplexMethod, Method, ServiceMethods, StreamMethod, UnaryMethod } from './methods.ts'
 import type { ReportCodec } from './status.ts'
-import { takeRequest, type WebListener } from './web.ts'
+import { dispatchWebRequest, type WebListener } from './web.ts'
 
 /** What a server needs. */
 export interface ServerOptions
   extends HandlerOptions,
     LimitOptions,
-    Pick<Takers, 'certificateFor'> {
+    Pick<PortHandlers, 'certificateFor'> {
   /** "host:port"; port 0 takes a free one. */
   readonly listen: string
   /** The server's own certificate, chain included, and the authority of client certificates. */
@@ -48,7 +48,7 @@ export interface ServerOptions
   /** The addresses of all coordinators, for clients that ask for them. */
   readonly coordinators?: (() => readonly string[]) | undefined
   /** Sees each call of gRPC first: passes it on to another server, or has it taken `here`. */
-  readonly divert?: ((head: CallHead, lane: Lane, here: () => void) => void) | undefined
+  readonly divert?: ((head: CallHead, lane: PortCallStream, here: () => void) => void) | undefined
   /** Makes who answers requests that are not gRPC; without it they are refused. */
   readonly web?: (served: Served) => WebListener
 }
@@ -57,7 +57,7 @@ export interface ServerOptions
 export interface Served extends Pick<ServerOptions, 'reports'> {
   /** By path: "/package.Service/Method". */
   readonly methods: ReadonlyMap<string, ServedMethod>
-  readonly calls: Calls
+  readonly calls: CallRunner
   readonly limits: Required<Pick<LimitOptions, 'maxMessageBytes' | 'keepalive'>>
 }
 
@@ -92,7 +92,7 @@ export interface Server {
   /** All that clients said at its port longer ago than this has been heard. */
   behindMs(): number
   /** Takes a session that has come by `way` from the port of another server. */
-  adopt(head: CallHead, lane: Lane, way: Way): void
+  adopt(head: CallHead, lane: PortCallStream, way: ForwardingLink): void
 }
 
 /** Makes a server; nothing listens yet. */
@@ -100,15 +100,15 @@ export function createServer(options: ServerOptions): Server {
   const { certificateFor, certificates, divert, listen, log, reports } = options
   const { keepalive = KEEPALIVE } = options
   const maxMessageBytes = options.maxMessageBytes ?? MESSAGE_LIMIT_BYTES
-  const calls = createCalls(options)
+  const calls = createCallRunner(options)
   const taking = { calls, coordinators: options.coordinators, log, ...(reports && { reports }) }
   const methods = new Map<string, ServedMethod>()
   const offered: PortMethod[] = []
   const web = options.web?.({ ...taking, limits: { keepalive, maxMessageBytes }, methods })
-  const take = (...call: Arrival) => void takeCall(taking, methods.get(call[0].path)!, call)
-  const takers: Takers = {
+  const take = (...call: CallArrival) => void dispatchCall(taking, methods.get(call[0].path)!, call)
+  const takers: PortHandlers = {
     call: divert ? (...call) => divert(call[0], call[1], () => take(...call)) : take,
-    request: web && ((head, lane) => takeRequest(web, head, lane)),
+    request: web && ((head, lane) => dispatchWebRequest(web, head, lane)),
     certificateFor,
   }
   let port: OpenPort | undefined
@@ -161,7 +161,7 @@ function servedMethod(
   if (handler === undefined) return { method }
   if (method.requestStream) return { method, session: handler }
   if (method.responseStream) return { method, stream: handler }
-  return { method, unary: fitting<unknown, unknown>(method, handler, limitBytes) }
+  return { method, unary: withResponseLimit<unknown, unknown>(method, handler, limitBytes) }
 }
 
 /** Sends the transport library's own complaints, which are global to the thread, to `log`. */

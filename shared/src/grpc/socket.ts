@@ -6,7 +6,12 @@ import { chmod, lstat, mkdir, unlink } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import * as grpc from '@grpc/grpc-js'
 import { KeelsonError } from '../errors/index.ts'
-import { type Calls, createCalls, type HandlerOptions, type UnaryHandler } from './calls.ts'
+import {
+  type CallRunner,
+  createCallRunner,
+  type HandlerOptions,
+  type UnaryHandler,
+} from './calls.ts'
 import type { ServiceMethods } from './methods.ts'
 import type { ServiceHandlers } from './server.ts'
 import { toServiceError } from './status.ts'
@@ -37,7 +42,7 @@ export function createSocketServer({ log, path, rng }: SocketServerOptions): Soc
   const refuse = (): never => {
     throw NOBODY
   }
-  const calls = createCalls({ authenticator: { user: refuse, node: refuse }, log, rng })
+  const calls = createCallRunner({ authenticator: { user: refuse, node: refuse }, log, rng })
   const server = new grpc.Server()
   return {
     serve(service, functions) {
@@ -73,7 +78,7 @@ export function createSocketServer({ log, path, rng }: SocketServerOptions): Soc
 
 /** A handler as grpc-js calls it. */
 function answering<Req, Res>(
-  calls: Calls,
+  calls: CallRunner,
   handler: UnaryHandler<Req, Res>,
 ): grpc.handleUnaryCall<Req, Res> {
   return async (call, respond) => {

@@ -1,7 +1,12 @@
 import { Metadata, type ServiceError, status } from '@grpc/grpc-js'
 import { describe, expect, it } from 'vitest'
 import { CODES, type Code, KeelsonError } from '../errors/index.ts'
-import { fromServiceError, isUntouched, type ReportCodec, toServiceError } from './status.ts'
+import {
+  fromServiceError,
+  isSafeToRetryElsewhere,
+  type ReportCodec,
+  toServiceError,
+} from './status.ts'
 import { MAX_TRAILER_BYTES } from './trailers.ts'
 
 const reports: ReportCodec = {
@@ -124,7 +129,7 @@ describe('errors of the connection', () => {
     ['a code we do not know', local(77 as status, '?'), { code: 'UNKNOWN' }, false],
   ])('%s', (_, error, expected, untouched) => {
     expect(fromServiceError(error, 'host:1')).toMatchObject(expected)
-    expect(isUntouched(error)).toBe(untouched)
+    expect(isSafeToRetryElsewhere(error)).toBe(untouched)
   })
 
   it('keep the reason as the cause', () => {
@@ -134,10 +139,10 @@ describe('errors of the connection', () => {
   })
 
   it('an UNAVAILABLE that the server itself answered may be asked elsewhere', () => {
-    expect(isUntouched(toServiceError(new KeelsonError('UNAVAILABLE', 'not the leader')))).toBe(
-      true,
-    )
-    expect(isUntouched(toServiceError(new KeelsonError('ABORTED', 'x')))).toBe(false)
+    expect(
+      isSafeToRetryElsewhere(toServiceError(new KeelsonError('UNAVAILABLE', 'not the leader'))),
+    ).toBe(true)
+    expect(isSafeToRetryElsewhere(toServiceError(new KeelsonError('ABORTED', 'x')))).toBe(false)
   })
 
   it('a trailer that cannot be read does not hide the error', () => {

@@ -102,7 +102,7 @@ export function fromServiceError(
  * Whether the server cannot have begun to act on the call, so that another may be asked: no
  * connection came about, or the server itself answered that it is not the one to ask.
  */
-export function isUntouched(error: ServiceError): boolean {
+export function isSafeToRetryElsewhere(error: ServiceError): boolean {
   if (error.code !== status.UNAVAILABLE) return false
   const answer = decodeStatus(error)
   if (answer === undefined) return UNSENT.test(error.details)
@@ -119,7 +119,8 @@ function localError(code: Code, error: ServiceError, address: string): KeelsonEr
       `the server at ${address} cannot prove that it belongs to this cluster`,
       { cause },
     )
-  if (isUntouched(error)) return new KeelsonError(code, `cannot reach ${address}`, { cause })
+  if (isSafeToRetryElsewhere(error))
+    return new KeelsonError(code, `cannot reach ${address}`, { cause })
   if (code === 'UNAVAILABLE' || BROKEN.test(said))
     return new KeelsonError(
       'UNAVAILABLE',

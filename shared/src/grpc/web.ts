@@ -1,7 +1,7 @@
 /** Dispatches plain HTTP/1.1 and HTTP/2 requests from the network thread to a listener. */
 import type { OutgoingHttpHeaders } from 'node:http'
 import { Writable } from 'node:stream'
-import type { Lane, RequestHead } from '../port/index.ts'
+import type { PortCallStream, RequestHead } from '../port/index.ts'
 
 /** A request whose body is read only on demand. */
 export interface WebRequest extends RequestHead {
@@ -21,7 +21,11 @@ export interface WebResponse extends Writable {
 export type WebListener = (request: WebRequest, response: WebResponse) => void
 
 /** Has `listener` answer a request. */
-export function takeRequest(listener: WebListener, head: RequestHead, lane: Lane): void {
+export function dispatchWebRequest(
+  listener: WebListener,
+  head: RequestHead,
+  lane: PortCallStream,
+): void {
   const told: OutgoingHttpHeaders = {}
   const body = new Writable({
     write(bytes, _, done) {

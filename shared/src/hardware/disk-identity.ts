@@ -8,7 +8,7 @@ import { byName } from '../model/index.ts'
 import { isPlaceholder } from './placeholder.ts'
 
 /** The identifying attributes that a disk reports. */
-export interface DiskMarks {
+export interface DiskIdentifiers {
   readonly kernelName: string
   /** The model as the kernel has it. */
   readonly kernelModel: string | undefined
@@ -20,7 +20,7 @@ export interface DiskMarks {
 }
 
 /** A disk with the label read from its partitions, ready to be identified. */
-export interface Candidate<M extends DiskMarks = DiskMarks> {
+export interface Candidate<M extends DiskIdentifiers = DiskIdentifiers> {
   readonly raw: M
   /** Our own label, without its prefix. */
   readonly label: string | undefined
@@ -29,7 +29,7 @@ export interface Candidate<M extends DiskMarks = DiskMarks> {
 }
 
 /** One disk with all the paths to it. */
-export interface IdentifiedDisk<M extends DiskMarks = DiskMarks> {
+export interface IdentifiedDisk<M extends DiskIdentifiers = DiskIdentifiers> {
   readonly uid: string
   readonly identity: DiskIdentity
   /** Ids that hold; a refused one is absent. */
@@ -42,7 +42,7 @@ export interface IdentifiedDisk<M extends DiskMarks = DiskMarks> {
 /** GPT names of partitions that carry our label begin like this. */
 export const LABEL_PREFIX = 'keelson-'
 
-interface Known<M extends DiskMarks> {
+interface Known<M extends DiskIdentifiers> {
   readonly members: readonly Candidate<M>[]
   readonly label: string | undefined
   readonly serial: string | undefined
@@ -50,7 +50,7 @@ interface Known<M extends DiskMarks> {
 }
 
 /** Identifies all disks of a node; `gap` gets the reason for every rejected ID. */
-export function identifyDisks<M extends DiskMarks>(
+export function identifyDisks<M extends DiskIdentifiers>(
   candidates: readonly Candidate<M>[],
   gap: (path: string, reason: string) => void,
 ): readonly IdentifiedDisk<M>[] {
@@ -65,7 +65,7 @@ function nameOf({ members }: { readonly members: readonly Candidate[] }): string
   return members[0]?.raw.kernelName ?? ''
 }
 
-function soundIds<M extends DiskMarks>(
+function soundIds<M extends DiskIdentifiers>(
   candidate: Candidate<M>,
   gap: (path: string, reason: string) => void,
 ): Known<M> {
@@ -84,7 +84,7 @@ function soundIds<M extends DiskMarks>(
 }
 
 /** Devices with the same world-wide id, serial number and size are paths to one disk. */
-function joinPaths<M extends DiskMarks>(disks: readonly Known<M>[]): readonly Known<M>[] {
+function joinPaths<M extends DiskIdentifiers>(disks: readonly Known<M>[]): readonly Known<M>[] {
   const groups = new Map<string, Known<M>>()
   for (const disk of disks) {
     const { kernelName, sizeBytes, namespaceId } = disk.members[0]!.raw
@@ -102,7 +102,7 @@ function joinPaths<M extends DiskMarks>(disks: readonly Known<M>[]): readonly Kn
 
 type IdName = 'label' | 'serial' | 'wwid'
 
-function refuseDuplicates<M extends DiskMarks>(
+function refuseDuplicates<M extends DiskIdentifiers>(
   disks: readonly Known<M>[],
   gap: (path: string, reason: string) => void,
 ): readonly Known<M>[] {
@@ -126,7 +126,7 @@ function refuseDuplicates<M extends DiskMarks>(
 }
 
 /** Serial numbers are unique per model; an NVMe disk's namespaces share one. */
-function serialId({ serial, members }: Known<DiskMarks>): string | undefined {
+function serialId({ serial, members }: Known<DiskIdentifiers>): string | undefined {
   const raw = members[0]!.raw
   if (serial === undefined) return undefined
   const model = raw.kernelModel ?? raw.transport?.toLowerCase() ?? 'disk'
@@ -150,7 +150,10 @@ export function hiddenDiskUid(
   return `serial:${kernelModel || 'disk'}:${serial}`.replaceAll(' ', '_')
 }
 
-function bestId(disk: Known<DiskMarks>): { readonly uid: string; readonly identity: DiskIdentity } {
+function bestId(disk: Known<DiskIdentifiers>): {
+  readonly uid: string
+  readonly identity: DiskIdentity
+} {
   if (disk.label !== undefined) return { uid: `label:${disk.label}`, identity: 'LABEL' }
   const serial = serialId(disk)
   if (serial !== undefined) return { uid: `serial:${serial}`, identity: 'SERIAL' }

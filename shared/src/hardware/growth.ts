@@ -22,7 +22,7 @@ const STEP_MS = 600_000
  * A counter's history after another sample. A value below the last means that the counter was
  * reset. Returns the same object if nothing changed.
  */
-export function grow(known: Growth | undefined, value: number, now: number): Growth {
+export function updateCounterGrowth(known: Growth | undefined, value: number, now: number): Growth {
   if (known === undefined) return { value, since: now, steps: [] }
   const steps = known.steps.filter(([at]) => now - at < KEPT_MS)
   const by = value - known.value

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import type { NetworkLink, PartHealth } from '../model/index.ts'
-import { type Growth, grow, grownWithin } from './growth.ts'
+import { type Growth, grownWithin, updateCounterGrowth } from './growth.ts'
 import {
+  assessBmc,
+  assessDisk,
+  assessLink,
+  assessMemoryModule,
+  assessPciDevice,
   type BmcEvidence,
   type DiskEvidence,
-  judgeBmc,
-  judgeDisk,
-  judgeLink,
-  judgeMemoryModule,
-  judgePciDevice,
 } from './health.ts'
 
 const told = ({ reasons, verdict }: PartHealth) => [verdict, ...reasons.map(({ code }) => code)]
@@ -46,7 +46,7 @@ describe('the verdict on a disk', () => {
     ],
   ]
   it.each(cases)('with %s', (_, evidence, expected) => {
-    expect(told(judgeDisk('d', { ...well, ...evidence }))).toEqual(expected)
+    expect(told(assessDisk('d', { ...well, ...evidence }))).toEqual(expected)
   })
 })
 
@@ -59,22 +59,22 @@ describe('the verdict on other parts', () => {
     ...more,
   })
   const port = (more: Partial<NetworkLink>, sibling: Partial<NetworkLink> = {}, losses = 0) =>
-    judgeLink('a', { link: link(more), siblings: [link(sibling)], lossesWithinHour: losses })
+    assessLink('a', { link: link(more), siblings: [link(sibling)], lossesWithinHour: losses })
   const pci = (linkGts: number, linkWidth: number, maxLinkWidth: number) =>
-    judgePciDevice('p', {
+    assessPciDevice('p', {
       device: { address: 'p', linkGts, linkWidth, maxLinkGts: 16, maxLinkWidth: 16 },
       port: { maxLinkGts: 16, maxLinkWidth },
     })
   const cases: [what: string, judged: PartHealth, expected: readonly string[]][] = [
-    ['memory with few corrected errors', judgeMemoryModule('A1', module), ['OK']],
+    ['memory with few corrected errors', assessMemoryModule('A1', module), ['OK']],
     [
       'memory with a burst of them',
-      judgeMemoryModule('A1', { ...module, correctedWithinDay: 10 }),
+      assessMemoryModule('A1', { ...module, correctedWithinDay: 10 }),
       ['WARN', 'memory-corrected-errors'],
     ],
     [
       'memory with an uncorrected one',
-      judgeMemoryModule('A1', { ...module, uncorrectableErrors: 1 }),
+      assessMemoryModule('A1', { ...module, uncorrectableErrors: 1 }),
       ['FAILING', 'memory-uncorrected-errors'],
     ],
     ['a link that flaps', port({ carrier: true }, {}, 5), ['WARN', 'link-flaps']],
@@ -93,10 +93,10 @@ describe('the verdict on other parts', () => {
     ['a PCI device in a slot with fewer lanes than it has', pci(16, 8, 8), ['OK']],
     ['one that lost lanes', pci(16, 4, 8), ['WARN', 'pci-link-narrow']],
     ['one that runs slower than it can', pci(8, 16, 16), ['WARN', 'pci-link-slow']],
-    ['a management controller without complaints', judgeBmc('bmc', bmc), ['OK']],
+    ['a management controller without complaints', assessBmc('bmc', bmc), ['OK']],
     [
       'one with a dead power supply and a full log',
-      judgeBmc('bmc', { critical: ['PS2 Status'], eventLogUsedPercent: 80 }),
+      assessBmc('bmc', { critical: ['PS2 Status'], eventLogUsedPercent: 80 }),
       ['WARN', 'sensor-critical', 'event-log-full'],
     ],
   ]
@@ -107,7 +107,7 @@ describe('the growth of a counter', () => {
   const HOUR = 3_600_000
   const after = (...values: readonly (readonly [hour: number, value: number])[]) =>
     values.reduce<Growth | undefined>(
-      (known, [hour, value]) => grow(known, value, hour * HOUR),
+      (known, [hour, value]) => updateCounterGrowth(known, value, hour * HOUR),
       undefined,
     )
 
@@ -124,6 +124,6 @@ describe('the growth of a counter', () => {
   it('takes one step for a storm, and none when nothing changed', () => {
     const storm = after([0, 0], [0.01, 50], [0.02, 90], [0.03, 91])
     expect(storm?.steps).toHaveLength(1)
-    expect(grow(storm, 91, HOUR)).toBe(storm)
+    expect(updateCounterGrowth(storm, 91, HOUR)).toBe(storm)
   })
 })

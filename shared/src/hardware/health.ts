@@ -280,12 +280,12 @@ function judge<E>(rules: readonly Rule<E>[]): (id: string, evidence: E) => PartH
 }
 
 /** The verdict on a disk. */
-export const judgeDisk = judge(DISK_RULES)
+export const assessDisk = judge(DISK_RULES)
 /** The verdict on a memory module. */
-export const judgeMemoryModule = judge(MEMORY_RULES)
+export const assessMemoryModule = judge(MEMORY_RULES)
 /** The verdict on a physical link. */
-export const judgeLink = judge(LINK_RULES)
+export const assessLink = judge(LINK_RULES)
 /** The verdict on a PCI device. */
-export const judgePciDevice = judge(PCI_RULES)
+export const assessPciDevice = judge(PCI_RULES)
 /** The verdict on what the management controller watches. */
-export const judgeBmc = judge(BMC_RULES)
+export const assessBmc = judge(BMC_RULES)

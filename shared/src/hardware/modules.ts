@@ -1,7 +1,7 @@
 /** The kernel modules that the inventory checks on every node. */
 
 /** Modules whose presence and version determine a node's capabilities. */
-export const HOST_MODULES = [
+export const INVENTORY_KERNEL_MODULES = [
   'dm_thin_pool',
   'drbd',
   'drbd_transport_tcp',

@@ -14,7 +14,7 @@ import {
   type ServerOptions,
   type ServiceHandlers,
 } from '../grpc/index.ts'
-import { ask, type Question, send } from './fixture.ts'
+import { fetchTestResponse, send, type TestRequest } from './fixture.ts'
 import { createHttpApi } from './index.ts'
 
 type Volumes = ServiceHandlers<typeof VolumeServiceService>
@@ -44,8 +44,9 @@ async function serve(volumes: Volumes, options: Partial<ServerOptions> = {}) {
   const { address } = started
   return {
     ...started,
-    ask: (path: string, question?: Question) => ask(address, path, { ...trust, ...question }),
-    send: (path: string, question?: Question) => send(address, path, { ...trust, ...question }),
+    ask: (path: string, question?: TestRequest) =>
+      fetchTestResponse(address, path, { ...trust, ...question }),
+    send: (path: string, question?: TestRequest) => send(address, path, { ...trust, ...question }),
   }
 }
 
@@ -64,7 +65,7 @@ const echo: Volumes = {
 describe('a call', () => {
   it('is answered in proto3 JSON, to whoever has a token, a certificate or neither', async () => {
     const { ask } = await serve(echo)
-    const labelsFor = async (question: Question) => {
+    const labelsFor = async (question: TestRequest) => {
       const { status, text } = await ask(GET, { body: { name: 'data' }, ...question })
       expect(status).toBe(200)
       const { meta } = JSON.parse(text).volume
@@ -191,68 +192,61 @@ describe('an error', () => {
 
 describe('a request is refused', () => {
   const json = { 'content-type': 'application/json' }
-  const refusals: [what: string, path: string, question: Question, status: number, why: string][] =
+  const refusals: [
+    what: string,
+    path: string,
+    question: TestRequest,
+    status: number,
+    why: string,
+  ][] = [
+    ['nowhere', '/', {}, 404, 'there is nothing at this path'],
     [
-      ['nowhere', '/', {}, 404, 'there is nothing at this path'],
-      [
-        'near a method',
-        GET.replace('Get', 'Gte'),
-        {},
-        404,
-        `there is nothing at this path; did you mean "${GET}"?`,
-      ],
-      ['at a method of others', '/test.Test/Say', {}, 404, 'there is nothing at this path'],
-      ['by GET', GET, { method: 'GET' }, 405, `${GET} takes POST only`],
-      [
-        'from a page of others',
-        GET,
-        { headers: { origin: 'https://x.test' } },
-        403,
-        'https://x.te',
-      ],
-      [
-        'from a page of nobody',
-        GET,
-        { headers: { origin: 'null' } },
-        403,
-        'cross-origin requests from null are not',
-      ],
-      ['with a wrong token', GET, { headers: { authorization: 'Bearer x' } }, 401, 'unknown token'],
-      [
-        'as a form',
-        GET,
-        { body: 'a=b', headers: { 'content-type': 'x/y' } },
-        415,
-        'the body is x/y',
-      ],
-      [
-        'compressed',
-        GET,
-        { body: 'x', headers: { 'content-encoding': 'gzip' } },
-        415,
-        'gzip is not supported',
-      ],
-      ['with half a body', GET, { body: '{"name":' }, 400, 'the body is not JSON: Unexpected end'],
-      ['in Latin-1', GET, { body: Buffer.from('"\xe4"', 'latin1') }, 400, 'it is not in UTF-8'],
-      ['with a list', GET, { body: '[]' }, 400, 'it is a list, not a mapping'],
-      ['with nothing', GET, { body: 'null' }, 400, 'the document is empty'],
-      ['misspelt', GET, { body: { nam: 'a' } }, 400, 'nam is not known; did you mean "name"?'],
-      [
-        'with too much',
-        GET,
-        { body: `"${'x'.repeat(5_000)}"` },
-        413,
-        'is larger than the limit of 4 KiB',
-      ],
-      [
-        'with too much, unannounced',
-        GET,
-        { body: `"${'x'.repeat(5_000)}"`, headers: { 'transfer-encoding': 'chunked' } },
-        413,
-        'is larger than the limit of 4 KiB',
-      ],
-      ['with a strange time', GET, { headers: { 'grpc-timeout': 'soon' } }, 400, 'not a time such'],
-    ]
+      'near a method',
+      GET.replace('Get', 'Gte'),
+      {},
+      404,
+      `there is nothing at this path; did you mean "${GET}"?`,
+    ],
+    ['at a method of others', '/test.Test/Say', {}, 404, 'there is nothing at this path'],
+    ['by GET', GET, { method: 'GET' }, 405, `${GET} takes POST only`],
+    ['from a page of others', GET, { headers: { origin: 'https://x.test' } }, 403, 'https://x.te'],
+    [
+      'from a page of nobody',
+      GET,
+      { headers: { origin: 'null' } },
+      403,
+      'cross-origin requests from null are not',
+    ],
+    ['with a wrong token', GET, { headers: { authorization: 'Bearer x' } }, 401, 'unknown token'],
+    ['as a form', GET, { body: 'a=b', headers: { 'content-type': 'x/y' } }, 415, 'the body is x/y'],
+    [
+      'compressed',
+      GET,
+      { body: 'x', headers: { 'content-encoding': 'gzip' } },
+      415,
+      'gzip is not supported',
+    ],
+    ['with half a body', GET, { body: '{"name":' }, 400, 'the body is not JSON: Unexpected end'],
+    ['in Latin-1', GET, { body: Buffer.from('"\xe4"', 'latin1') }, 400, 'it is not in UTF-8'],
+    ['with a list', GET, { body: '[]' }, 400, 'it is a list, not a mapping'],
+    ['with nothing', GET, { body: 'null' }, 400, 'the document is empty'],
+    ['misspelt', GET, { body: { nam: 'a' } }, 400, 'nam is not known; did you mean "name"?'],
+    [
+      'with too much',
+      GET,
+      { body: `"${'x'.repeat(5_000)}"` },
+      413,
+      'is larger than the limit of 4 KiB',
+    ],
+    [
+      'with too much, unannounced',
+      GET,
+      { body: `"${'x'.repeat(5_000)}"`, headers: { 'transfer-encoding': 'chunked' } },
+      413,
+      'is larger than the limit of 4 KiB',
+    ],
+    ['with a strange time', GET, { headers: { 'grpc-timeout': 'soon' } }, 400, 'not a time such'],
+  ]
 
   it.each(refusals)('%s, and the next one is not', async (_, path, question, status, why) => {
     const { ask } = await serve(echo, { maxMessageBytes: 4_096 })

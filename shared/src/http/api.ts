@@ -3,7 +3,7 @@
  */
 import { type KeelsonError, suggestion } from '../errors/index.ts'
 import {
-  gone,
+  callEndedError,
   type IncomingCall,
   publicStatus,
   type Served,
@@ -12,7 +12,7 @@ import {
   type WebRequest,
 } from '../grpc/index.ts'
 import { createIncomingCall } from './call.ts'
-import { type Elsewhere, forward, mayForward } from './forward.ts'
+import { type ForwardTarget, forward, mayForward } from './forward.ts'
 import { createLines } from './lines.ts'
 import { readMessage, writeMessage } from './message.ts'
 import type { Pages } from './pages.ts'
@@ -26,7 +26,7 @@ export interface HttpApiOptions {
   /** Whose cookies count. */
   readonly clusterId: string
   /** The server that answers instead of this one, if any. */
-  readonly elsewhere?: () => Elsewhere | undefined
+  readonly elsewhere?: () => ForwardTarget | undefined
   /** Headers that identify the client to that server. */
   readonly forwardingHeaders?: (peer: string) => Readonly<Record<string, string>>
   /** Files for browsers. */
@@ -109,7 +109,7 @@ async function call(
   const read = () => readMessage(request, method, limits.maxMessageBytes)
   // The message is read where the caller is known, and where what goes wrong is logged.
   if (unary) {
-    incoming.onGone(() => reply.isOver() || reply.refuse(gone(incoming)))
+    incoming.onGone(() => reply.isOver() || reply.refuse(callEndedError(incoming)))
     const answer = async (_: undefined, context: Parameters<typeof unary>[1]) =>
       writeMessage(method, (await unary(await read(), context)).answer)
     const before = process.threadCpuUsage()
@@ -118,7 +118,7 @@ async function call(
   }
   if (stream) {
     const lines = createLines(reply, { keepalive: limits.keepalive, reports })
-    incoming.onGone(() => reply.isOver() || lines.end(gone(incoming)))
+    incoming.onGone(() => reply.isOver() || lines.end(callEndedError(incoming)))
     const answers = async function* (_: undefined, context: Parameters<typeof stream>[1]) {
       const message = await read()
       lines.start()

@@ -4,20 +4,20 @@ import { type RequestOptions, request } from 'node:https'
 import { text } from 'node:stream/consumers'
 
 /** An answer with its whole body. */
-export interface Answer {
+export interface TestResponse {
   readonly status: number | undefined
   readonly headers: IncomingHttpHeaders
   readonly text: string
 }
 
 /** What a request has besides its path. */
-export interface Question extends RequestOptions {
+export interface TestRequest extends RequestOptions {
   /** A message, or the body as it is. */
   readonly body?: object | string | Buffer
 }
 
 /** Begins a POST of JSON; resolves with the head of the answer. */
-export function send(address: string, path: string, question: Question = {}) {
+export function send(address: string, path: string, question: TestRequest = {}) {
   const { body, headers, ...options } = question
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
   const sent = request(`https://${address}${path}`, {
@@ -35,7 +35,11 @@ export function send(address: string, path: string, question: Question = {}) {
 }
 
 /** Sends a request and reads the whole answer. */
-export async function ask(address: string, path: string, question?: Question): Promise<Answer> {
+export async function fetchTestResponse(
+  address: string,
+  path: string,
+  question?: TestRequest,
+): Promise<TestResponse> {
   const answer = await send(address, path, question).answer
   return { status: answer.statusCode, headers: answer.headers, text: await text(answer) }
 }

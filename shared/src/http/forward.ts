@@ -5,7 +5,7 @@
 import { request as send } from 'node:https'
 import { pipeline } from 'node:stream'
 import { KeelsonError } from '../errors/index.ts'
-import { RECALL_HEADER, type WebRequest } from '../grpc/index.ts'
+import { LAST_KNOWN_HEADER, type WebRequest } from '../grpc/index.ts'
 import type { Reply } from './reply.ts'
 
 /** Says that a request came this way already: two that take each other for the leader end here. */
@@ -14,7 +14,7 @@ const FORWARDED = 'keelson-forwarded'
 const OF_CONNECTION = /^(:.*|connection|keep-alive|proxy-connection|transfer-encoding|upgrade)$/
 
 /** The server to forward to, and its CA. */
-export interface Elsewhere {
+export interface ForwardTarget {
   /** "host:port". */
   readonly address: string
   readonly authorityPem: string
@@ -22,14 +22,14 @@ export interface Elsewhere {
 
 /** Whether another server may answer. Who takes what was last known gets that here. */
 export function mayForward({ headers }: WebRequest): boolean {
-  return headers[FORWARDED] === undefined && headers[RECALL_HEADER] === undefined
+  return headers[FORWARDED] === undefined && headers[LAST_KNOWN_HEADER] === undefined
 }
 
 /** Lets another server answer; it sees the request as this one does. */
 export function forward(
   request: WebRequest,
   reply: Reply,
-  { address, authorityPem }: Elsewhere,
+  { address, authorityPem }: ForwardTarget,
   added: Readonly<Record<string, string>> = {},
 ): void {
   const { response } = reply

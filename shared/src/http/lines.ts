@@ -4,7 +4,7 @@
  * now and then shows that the server lives.
  */
 import { once } from 'node:events'
-import type { Keepalive, Outlet, ReportCodec } from '../grpc/index.ts'
+import type { Keepalive, ReportCodec, ResponseSink } from '../grpc/index.ts'
 import type { Reply } from './reply.ts'
 import { statusJson } from './status.ts'
 
@@ -12,7 +12,7 @@ import { statusJson } from './status.ts'
 const LET_IN_MS = 200
 
 /** The outlet of a stream. */
-export interface Lines extends Outlet<string> {
+export interface Lines extends ResponseSink<string> {
   /** Call it once the request is read: a slow, invalid body must still get its HTTP status. */
   start(): void
 }

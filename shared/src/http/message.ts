@@ -1,7 +1,7 @@
 /** Parses and validates request bodies, and writes responses, in proto3 JSON. */
 import { messagesOf } from '../contract/index.ts'
 import { KeelsonError } from '../errors/index.ts'
-import { findFieldProblem, withFullWords } from '../fields/index.ts'
+import { expandEnumNames, findFieldProblem } from '../fields/index.ts'
 import type { Method, WebRequest } from '../grpc/index.ts'
 import { formatSize } from '../model/index.ts'
 import { HttpError } from './status.ts'
@@ -21,7 +21,7 @@ export async function readMessage(
   const name = `keelson.v1.${method.path.slice(method.path.lastIndexOf('/') + 1)}Request`
   const problem = findFieldProblem(name, value)
   if (problem) throw new KeelsonError('INVALID_ARGUMENT', `in the body ${problem}`)
-  return message.fromJSON(withFullWords(name, value))
+  return message.fromJSON(expandEnumNames(name, value))
 }
 
 /** A response as JSON. */

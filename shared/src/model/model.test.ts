@@ -52,8 +52,8 @@ describe('the phase of a volume', () => {
     [['Failed', 'Unknown'], 'Ready', 'Failed'],
     [['Failed', 'Failed'], 'Pending', 'Failed'],
   ]
-  it.each(votes)('with replicas %s and a tie-breaker %s is %s', (phases, tieBreaker, phase) => {
-    const witness = { role: 'TieBreaker', phase: tieBreaker } as Replica
+  it.each(votes)('with replicas %s and a tie-breaker %s is %s', (phases, tiebreaker, phase) => {
+    const witness = { role: 'TieBreaker', phase: tiebreaker } as Replica
     expect(volumePhase(false, [...copies(phases), witness])).toBe(phase)
   })
 

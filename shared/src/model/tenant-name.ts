@@ -25,7 +25,7 @@ export function isWithin(tenant: string, ancestor: string): boolean {
 }
 
 /** A tenant and all above it: itself first, the root last. None for the operator. */
-export function lineOfTenant(tenant: string): readonly string[] {
+export function tenantAncestry(tenant: string): readonly string[] {
   const names: string[] = []
   for (let name = tenant; name !== ''; name = parentTenant(name)) names.push(name)
   return names

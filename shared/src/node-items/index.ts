@@ -9,7 +9,7 @@ export type { BackupFailure, BackupTargetAccess, BackupTask } from './backup-job
 export { type BridgePortSpec, INTERFACE_NAME } from './bridge.ts'
 export * from './decode.ts'
 export type { ImageVolume } from './image.ts'
-export type { MoveOrder } from './migration.ts'
+export type { MigrationOrder } from './migration.ts'
 export type { DhcpSpec, NetworkSpec, SubnetSpec } from './network.ts'
 export type { PortSpec } from './port.ts'
 export type {
@@ -23,7 +23,7 @@ export type {
 export type {
   BalancedPortSpec,
   BalancerSpec,
-  ExitSpec,
+  NatGatewaySpec,
   RouterInterfaceSpec,
   RouterSpec,
 } from './router.ts'
@@ -31,11 +31,11 @@ export type { GroupRuleSpec, GroupSpec } from './security-group.ts'
 export {
   addressBitsFor,
   type InterfaceSpec,
-  type MachineState,
   VM_HARDWARE_VERSION,
   VM_TUNING,
   type VmBinding,
   type VmDiskSpec,
   type VmLayout,
+  type VmState,
 } from './vm.ts'
 export { mtuInsideWireguard, WIREGUARD_PORT } from './wireguard.ts'

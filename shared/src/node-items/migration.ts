@@ -8,7 +8,7 @@ const node = text('node name', /./)
 const peer = v.object({ node, uid: v.string(), address: ipAddressOrEmpty })
 
 /** The `move` field of a VM item. */
-export const moveOrder = v.variant('role', [
+export const migrationOrder = v.variant('role', [
   v.object({
     /** The VM runs here and migrates to `peer`. */
     role: v.literal('Leaves'),
@@ -35,4 +35,4 @@ export const moveOrder = v.variant('role', [
 ])
 
 /** Where a VM migrates from or to, or which node it waits for. */
-export type MoveOrder = Infer<typeof moveOrder>
+export type MigrationOrder = Infer<typeof migrationOrder>

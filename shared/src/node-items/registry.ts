@@ -9,7 +9,7 @@ import { network } from './network.ts'
 import { port } from './port.ts'
 import { router } from './router.ts'
 import { securityGroup } from './security-group.ts'
-import { machine } from './vm.ts'
+import { vmItemSchemas } from './vm.ts'
 import { volumeExport } from './volume-export.ts'
 import { wireguard } from './wireguard.ts'
 
@@ -34,7 +34,7 @@ export const ITEMS = {
   backupJob,
   bridge,
   image,
-  machine,
+  machine: vmItemSchemas,
   network,
   port,
   router,

@@ -83,7 +83,7 @@ export type RouterSpec = Infer<typeof spec>
 /** A router's port in a network. */
 export type RouterInterfaceSpec = Infer<typeof routerInterface>
 /** A router's NAT gateway. */
-export type ExitSpec = Infer<typeof gateway>
+export type NatGatewaySpec = Infer<typeof gateway>
 /** A load balancer. */
 export type BalancerSpec = Infer<typeof balancer>
 /** A port of a load balancer. */

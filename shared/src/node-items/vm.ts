@@ -1,7 +1,7 @@
 /** A VM that libvirt runs. Its strings end up in paths and XML. */
 import * as v from 'valibot'
 import { type Infer, integer, text } from './fields.ts'
-import { moveOrder } from './migration.ts'
+import { migrationOrder } from './migration.ts'
 
 /** XML cannot represent most control characters. */
 const label = text('name', /^\P{Cc}{1,253}$/u)
@@ -88,7 +88,7 @@ const spec = v.object({
   hardwareVersion: v.optional(integer(1)),
   generationId: v.optional(text('UUID', /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/)),
   layout: v.optional(layout),
-  move: v.optional(moveOrder),
+  move: v.optional(migrationOrder),
 })
 
 /** "Arriving": the guest still runs on the migration source. */
@@ -145,14 +145,14 @@ const summary = v.object({
 })
 
 /** The item "machine". */
-export const machine = { noun: 'VM', spec, status, removal, summary } as const
+export const vmItemSchemas = { noun: 'VM', spec, status, removal, summary } as const
 
 /** A disk of a VM item. */
 export type VmDiskSpec = Infer<typeof disk>
 /** A network interface of a VM item. */
 export type InterfaceSpec = Infer<typeof networkInterface>
 /** What a VM is doing on a node. */
-export type MachineState = Infer<typeof state>
+export type VmState = Infer<typeof state>
 /** The machine type and device addresses of a VM. */
 export type VmLayout = Infer<typeof layout>
 /** The CPUs, NUMA nodes and PCI devices that a running guest holds. */

@@ -4,7 +4,7 @@ import { Pkcs10CertificateRequestGenerator } from '@peculiar/x509'
 import { describe, expect, it } from 'vitest'
 import { type Clock, seededRng, systemRng } from '../runtime/index.ts'
 import {
-  type Authority,
+  type CertificateAuthority,
   createAuthority,
   issueCoordinatorClient,
   issueServerCertificate,
@@ -15,7 +15,7 @@ import {
   authorityFingerprint,
   BACKDATED_MS,
   identityOf,
-  isOfCoordinator,
+  isCoordinatorCertificate,
   renewalTime,
   validityOf,
 } from './certificate.ts'
@@ -35,7 +35,7 @@ function clockAt(now: number): Clock {
 
 const options = { clock: clockAt(START), rng: systemRng }
 
-async function authority(name = 'keelson'): Promise<Authority> {
+async function authority(name = 'keelson'): Promise<CertificateAuthority> {
   return loadAuthority(await createAuthority({ name, ...options }), options)
 }
 
@@ -43,7 +43,7 @@ function der(pem: string): Buffer {
   return new X509Certificate(pem).raw
 }
 
-async function agentCertificate(from: Authority, nodeName = 'n1', clusterId = 'c1') {
+async function agentCertificate(from: CertificateAuthority, nodeName = 'n1', clusterId = 'c1') {
   return signAgentCertificate(from, createSigningRequest(nodeName).csrPem, { nodeName, clusterId })
 }
 
@@ -312,14 +312,16 @@ describe('a coordinator that calls another', () => {
   it('is known as one of its cluster, as long as its certificate lasts, and is no host', async () => {
     const pair = await issueCoordinatorClient(await authority(), 'c1', DAY_MS)
     const certificate = der(pair.certificatePem)
-    expect(isOfCoordinator(certificate, 'c1', options.clock)).toBe(true)
-    expect(isOfCoordinator(certificate, 'c2', options.clock)).toBe(false)
-    expect(() => isOfCoordinator(certificate, 'c1', clockAt(START + DAY_MS + 1))).toThrow(/expired/)
+    expect(isCoordinatorCertificate(certificate, 'c1', options.clock)).toBe(true)
+    expect(isCoordinatorCertificate(certificate, 'c2', options.clock)).toBe(false)
+    expect(() => isCoordinatorCertificate(certificate, 'c1', clockAt(START + DAY_MS + 1))).toThrow(
+      /expired/,
+    )
     expect(() => identityOf(certificate, 'c1', options.clock)).toThrow(/refused: it names/)
   })
 
   it('is not a host that is called coordinator', async () => {
     const host = der(await agentCertificate(await authority(), 'coordinator'))
-    expect(isOfCoordinator(host, 'c1', options.clock)).toBe(false)
+    expect(isCoordinatorCertificate(host, 'c1', options.clock)).toBe(false)
   })
 })

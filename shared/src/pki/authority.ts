@@ -28,7 +28,7 @@ const SERIAL_NUMBER = '2.5.4.5'
 const GENERATION_QUALIFIER = '2.5.4.44'
 
 /** A CA that can sign. It does not expose its key. */
-export interface Authority {
+export interface CertificateAuthority {
   readonly certificatePem: string
   /** What join tokens pin: SHA-256 of the public key, in hex. */
   readonly fingerprint: string
@@ -89,7 +89,7 @@ export async function createAuthority(
 export async function loadAuthority(
   pair: KeyPairPem,
   { clock, rng }: AuthorityOptions,
-): Promise<Authority> {
+): Promise<CertificateAuthority> {
   const x509 = await library()
   const { certificatePem } = pair
   const { issuer, signingKey, notAfter } = await readPair(pair)
@@ -136,7 +136,7 @@ export interface ServerCertificateRequest {
  * because a joining agent recognises the authority in what the coordinator presents.
  */
 export async function issueServerCertificate(
-  authority: Authority,
+  authority: CertificateAuthority,
   request: ServerCertificateRequest,
 ): Promise<KeyPairPem> {
   const keys = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
@@ -158,7 +158,7 @@ export async function issueServerCertificate(
 
 /** A new key and certificate with which a coordinator calls others of its cluster. */
 export async function issueCoordinatorClient(
-  authority: Authority,
+  authority: CertificateAuthority,
   clusterId: string,
   validForMs: number,
 ): Promise<KeyPairPem> {
@@ -190,7 +190,7 @@ export interface AgentCertificateRequest {
  * INVALID_ARGUMENT for a request that is not one, or whose key is not P-256.
  */
 export async function signAgentCertificate(
-  authority: Authority,
+  authority: CertificateAuthority,
   csrPem: string,
   request: AgentCertificateRequest,
 ): Promise<string> {
@@ -199,7 +199,7 @@ export async function signAgentCertificate(
     commonName: request.nodeName,
     ...(request.nodeUid && { subjectId: request.nodeUid }),
     generation: request.generation,
-    publicKey: await provenKey(csrPem),
+    publicKey: await verifiedRequestKey(csrPem),
     usage: 'clientAuth',
     names: [{ type: 'url', value: uri }],
     validForMs: request.validForMs ?? AGENT_CERTIFICATE_VALID_FOR_MS,
@@ -207,7 +207,7 @@ export async function signAgentCertificate(
 }
 
 /** The key of a request that its sender holds. Raises as `signAgentCertificate` does. */
-export async function provenKey(csrPem: string): Promise<Uint8Array<ArrayBuffer>> {
+export async function verifiedRequestKey(csrPem: string): Promise<Uint8Array<ArrayBuffer>> {
   const x509 = await library()
   const problem = (why: string, cause?: unknown) =>
     new KeelsonError('INVALID_ARGUMENT', `certificate signing request refused: ${why}`, { cause })

@@ -82,7 +82,7 @@ export function identityOf(
  * Whether a client certificate, which TLS has verified, is that of a coordinator of the cluster.
  * Raises UNAUTHENTICATED for one that is out of date.
  */
-export function isOfCoordinator(
+export function isCoordinatorCertificate(
   certificateDer: Uint8Array,
   clusterId: string,
   clock: Clock,

@@ -5,7 +5,7 @@ import { createServer as createTlsServer } from 'node:tls'
 import { afterEach, describe, expect, it } from 'vitest'
 import { systemClock, systemRng } from '../runtime/index.ts'
 import {
-  type Authority,
+  type CertificateAuthority,
   createAuthority,
   issueServerCertificate,
   loadAuthority,
@@ -22,7 +22,7 @@ afterEach(async () => {
   }
 })
 
-async function authority(): Promise<Authority> {
+async function authority(): Promise<CertificateAuthority> {
   return loadAuthority(await createAuthority({ name: 'keelson', ...options }), options)
 }
 
@@ -36,7 +36,7 @@ async function listen(server: Server): Promise<string> {
 
 /** A coordinator that presents its own leaf and then `presented`; `forge` may damage the leaf. */
 async function coordinator(
-  signer: Authority,
+  signer: CertificateAuthority,
   presented: string,
   forge = (leaf: string) => leaf,
 ): Promise<string> {

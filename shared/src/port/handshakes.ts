@@ -6,14 +6,14 @@ import type { Socket } from 'node:net'
 import type { Clock, Timer } from '../runtime/index.ts'
 
 /** Handshakes under way with one address. */
-export const AT_ONCE = 64
+export const MAX_HANDSHAKES_PER_ADDRESS = 64
 /** After this long, a handshake continues but frees its slot. */
-export const PATIENCE_MS = 2_000
+export const HANDSHAKE_SLOT_TIMEOUT_MS = 2_000
 
 type Peer = Pick<Socket, 'remoteAddress' | 'remotePort'>
 
 /** Handshakes of one port. */
-export interface Handshakes {
+export interface HandshakeLimiter {
   /** Resolves when it may begin. */
   begin(peer: Peer): Promise<void>
   end(peer: Peer): void
@@ -27,7 +27,7 @@ interface Line {
 }
 
 /** None is under way yet. */
-export function createHandshakes(clock: Clock): Handshakes {
+export function createHandshakeLimiter(clock: Clock): HandshakeLimiter {
   const lines = new Map<string | undefined, Line>()
 
   function end({ remoteAddress, remotePort }: Peer): void {
@@ -47,11 +47,13 @@ export function createHandshakes(clock: Clock): Handshakes {
         lines.set(remoteAddress, line)
         const go = () => {
           line.waiting.delete(go)
-          const timer = clock.after(PATIENCE_MS, () => end({ remoteAddress, remotePort }))
+          const timer = clock.after(HANDSHAKE_SLOT_TIMEOUT_MS, () =>
+            end({ remoteAddress, remotePort }),
+          )
           line.going.set(remotePort, timer)
           resolve()
         }
-        if (line.going.size < AT_ONCE) go()
+        if (line.going.size < MAX_HANDSHAKES_PER_ADDRESS) go()
         else line.waiting.add(go)
       }),
   }

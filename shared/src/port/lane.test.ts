@@ -1,13 +1,13 @@
 import { text } from 'node:stream/consumers'
 import { expect, it } from 'vitest'
-import { type Lanes, openLane } from './lane.ts'
-import type { OfClient, OfServer } from './notes.ts'
-import { ROOM, ROOM_STEP } from './wire.ts'
+import { openPortCallStream, type PortCallStreams } from './lane.ts'
+import type { ClientFrame, ServerFrame } from './notes.ts'
+import { FLOW_WINDOW, FLOW_WINDOW_STEP } from './wire.ts'
 
 function open() {
-  const [lanes, sent]: [Lanes, OfServer[]] = [new Map(), []]
-  const lane = openLane(7, lanes, (note) => sent.push(note))
-  const hear = (...notes: OfClient[]) => {
+  const [lanes, sent]: [PortCallStreams, ServerFrame[]] = [new Map(), []]
+  const lane = openPortCallStream(7, lanes, (note) => sent.push(note))
+  const hear = (...notes: ClientFrame[]) => {
     for (const note of notes) lanes.get(7)?.(note)
   }
   return { hear, lane, lanes, sent }
@@ -22,13 +22,15 @@ it('asks for nothing before somebody reads, and for more only as it is taken', a
     taken.push(String(bytes))
     await gate.promise
   })
-  const texts = Array.from({ length: ROOM.in }, (_, number) => String(number))
-  hear(...texts.map((one): OfClient => ['data', 7, one]), ['end', 7])
-  expect([taken, sent]).toEqual([['0'], [['room', 7, ROOM.in]]])
+  const texts = Array.from({ length: FLOW_WINDOW.in }, (_, number) => String(number))
+  hear(...texts.map((one): ClientFrame => ['data', 7, one]), ['end', 7])
+  expect([taken, sent]).toEqual([['0'], [['room', 7, FLOW_WINDOW.in]]])
   gate.resolve()
   await reading
   expect(taken).toEqual(texts)
-  expect(sent.slice(1)).toEqual(Array(ROOM.in / ROOM_STEP).fill(['room', 7, ROOM_STEP]))
+  expect(sent.slice(1)).toEqual(
+    Array(FLOW_WINDOW.in / FLOW_WINDOW_STEP).fill(['room', 7, FLOW_WINDOW_STEP]),
+  )
 })
 
 it('takes nothing more after what was refused', async () => {
@@ -53,16 +55,16 @@ it.each(['the client', 'the server'])('never passes half for all when %s ends', 
 
 it('is full until the port has sent some, and says nothing after its end', () => {
   const { hear, lane, sent } = open()
-  const hadRoom = Array.from({ length: ROOM.out }, () => lane.write(Buffer.from([0, 255])))
-  expect(hadRoom.indexOf(false)).toBe(ROOM.out - 1)
+  const hadRoom = Array.from({ length: FLOW_WINDOW.out }, () => lane.write(Buffer.from([0, 255])))
+  expect(hadRoom.indexOf(false)).toBe(FLOW_WINDOW.out - 1)
   let drains = 0
   lane.on('drain', () => drains++)
-  hear(['room', 7, ROOM_STEP], ['room', 7, ROOM_STEP])
+  hear(['room', 7, FLOW_WINDOW_STEP], ['room', 7, FLOW_WINDOW_STEP])
   expect([drains, lane.writableNeedDrain]).toEqual([1, false])
   lane.end()
   lane.write(Buffer.alloc(1))
   lane.cut()
-  expect(sent.slice(ROOM.out - 1)).toEqual([
+  expect(sent.slice(FLOW_WINDOW.out - 1)).toEqual([
     ['data', 7, '\0\xff'],
     ['end', 7, undefined],
   ])

@@ -3,11 +3,18 @@
  */
 import { EventEmitter } from 'node:events'
 import type { OutgoingHttpHeaders } from 'node:http'
-import { type Bytes, type Failure, type OfClient, type OfServer, pack, unpack } from './notes.ts'
-import { ROOM, ROOM_STEP } from './wire.ts'
+import {
+  type Bytes,
+  type ClientFrame,
+  type Failure,
+  pack,
+  type ServerFrame,
+  unpack,
+} from './notes.ts'
+import { FLOW_WINDOW, FLOW_WINDOW_STEP } from './wire.ts'
 
 /** Emits "drain" when more can be sent, and "gone" when the client leaves early. */
-export interface Lane extends EventEmitter {
+export interface PortCallStream extends EventEmitter {
   /** The port's number for the call. */
   readonly id: number
   readonly writableNeedDrain: boolean
@@ -32,30 +39,34 @@ export interface Lane extends EventEmitter {
    * Raw alternative to the methods above: `listener` receives the client's frames, and the returned
    * function sends the server's. The caller handles flow control. Undefined if the client has left.
    */
-  pass(listener: (note: OfClient) => void): ((note: OfServer) => void) | undefined
+  pass(listener: (note: ClientFrame) => void): ((note: ServerFrame) => void) | undefined
 }
 
 /** The receivers of active calls, by call number. */
-export type Lanes = Map<number, (note: OfClient) => void>
+export type PortCallStreams = Map<number, (note: ClientFrame) => void>
 
 /** Opens a stream, which stays registered until it ends. */
-export function openLane(id: number, lanes: Lanes, send: (note: OfServer) => void): Lane {
+export function openPortCallStream(
+  id: number,
+  lanes: PortCallStreams,
+  send: (note: ServerFrame) => void,
+): PortCallStream {
   const waiting: Bytes[] = []
-  let room = ROOM.out
+  let room = FLOW_WINDOW.out
   let taken = 0
   let [isOver, hasEnded] = [false, false]
   let wake: (() => void) | undefined
 
-  function say(note: OfServer): void {
+  function say(note: ServerFrame): void {
     if (!isOver) send(note)
   }
-  function finish(last?: OfServer): void {
+  function finish(last?: ServerFrame): void {
     if (last) say(last)
     isOver = true
     lanes.delete(id)
     wake?.()
   }
-  function hear(note: OfClient): void {
+  function hear(note: ClientFrame): void {
     switch (note[0]) {
       case 'data':
         waiting.push(note[2])
@@ -78,11 +89,11 @@ export function openLane(id: number, lanes: Lanes, send: (note: OfServer) => voi
     if (isOver) return null
     const bytes = waiting.shift()
     if (bytes === undefined) return hasEnded ? null : undefined
-    if (++taken % ROOM_STEP === 0) say(['room', id, ROOM_STEP])
+    if (++taken % FLOW_WINDOW_STEP === 0) say(['room', id, FLOW_WINDOW_STEP])
     return unpack(bytes)
   }
   async function* incoming(): AsyncGenerator<Buffer, void, undefined> {
-    say(['room', id, ROOM.in])
+    say(['room', id, FLOW_WINDOW.in])
     for (let bytes = next(); bytes !== null; bytes = next())
       if (bytes) yield bytes
       else await new Promise<void>((resolve) => (wake = resolve))
@@ -99,7 +110,7 @@ export function openLane(id: number, lanes: Lanes, send: (note: OfServer) => voi
       else wake = goOn
     }
     const goOn = (): void => void takeAll().catch(reject)
-    say(['room', id, ROOM.in])
+    say(['room', id, FLOW_WINDOW.in])
     goOn()
     return promise
   }
@@ -118,20 +129,20 @@ export function openLane(id: number, lanes: Lanes, send: (note: OfServer) => voi
     cut: () => finish(['cut', id]),
     incoming,
     each,
-    pass: (listener: (note: OfClient) => void) => passOn(id, lanes, send, listener),
+    pass: (listener: (note: ClientFrame) => void) => passOn(id, lanes, send, listener),
   })
   lanes.set(id, hear)
   return lane
 }
 
-const LAST_NOTES: ReadonlySet<OfServer[0]> = new Set(['answer', 'end', 'cut'])
+const LAST_NOTES: ReadonlySet<ServerFrame[0]> = new Set(['answer', 'end', 'cut'])
 
 function passOn(
   id: number,
-  lanes: Lanes,
-  send: (note: OfServer) => void,
-  listener: (note: OfClient) => void,
-): ReturnType<Lane['pass']> {
+  lanes: PortCallStreams,
+  send: (note: ServerFrame) => void,
+  listener: (note: ClientFrame) => void,
+): ReturnType<PortCallStream['pass']> {
   if (!lanes.has(id)) return undefined
   lanes.set(id, (note) => {
     if (note[0] === 'gone') lanes.delete(id)

@@ -2,19 +2,19 @@
 import { once } from 'node:events'
 import { KeelsonError } from '../errors/index.ts'
 import type { KeyPairPem } from '../pki/index.ts'
-import { type Lane, type Lanes, openLane } from './lane.ts'
-import type { CallHead, FromPort, PortOrder, RequestHead, ToPort } from './notes.ts'
+import { openPortCallStream, type PortCallStream, type PortCallStreams } from './lane.ts'
+import type { CallHead, FromPort, PortConfig, RequestHead, ToPort } from './notes.ts'
 import { unpack } from './notes.ts'
 import type { StartedPort } from './start.ts'
-import { createTurns } from './turns.ts'
-import { sendTo } from './wire.ts'
+import { createAdmissionQueue } from './turns.ts'
+import { createFrameSender } from './wire.ts'
 
 /** The handlers of incoming calls and requests. */
-export interface Takers {
+export interface PortHandlers {
   /** A call of gRPC; the request of a session is empty. */
-  call(head: CallHead, lane: Lane, request: Buffer): void
+  call(head: CallHead, lane: PortCallStream, request: Buffer): void
   /** Other requests of HTTP; without it they are refused. */
-  readonly request?: ((head: RequestHead, lane: Lane) => void) | undefined
+  readonly request?: ((head: RequestHead, lane: PortCallStream) => void) | undefined
   /** Another certificate for who asks for this name; undefined for the usual one. */
   readonly certificateFor?: ((serverName: string) => KeyPairPem | undefined) | undefined
 }
@@ -31,20 +31,20 @@ export interface OpenPort {
 /** Has a port listen. Raises FAILED_PRECONDITION when it cannot be had. */
 export async function openPort(
   { line, pulse }: StartedPort,
-  order: Omit<PortOrder, 'asksNames' | 'hasWeb'>,
-  takers: Takers,
+  order: Omit<PortConfig, 'asksNames' | 'hasWeb'>,
+  takers: PortHandlers,
 ): Promise<OpenPort> {
-  const send = sendTo<ToPort>(line)
-  const lanes: Lanes = new Map()
+  const send = createFrameSender<ToPort>(line)
+  const lanes: PortCallStreams = new Map()
   const listening = Promise.withResolvers<number>()
-  const turns = createTurns()
+  const turns = createAdmissionQueue()
 
   function hear(note: FromPort): void {
     switch (note[0]) {
       case 'call':
-        return takers.call(note[2], openLane(note[1], lanes, send), unpack(note[3]))
+        return takers.call(note[2], openPortCallStream(note[1], lanes, send), unpack(note[3]))
       case 'request':
-        return takers.request?.(note[2], openLane(note[1], lanes, send))
+        return takers.request?.(note[2], openPortCallStream(note[1], lanes, send))
       case 'name':
         return send(['shown', note[1], takers.certificateFor?.(note[2])])
       case 'listening':

@@ -13,13 +13,13 @@ import {
 } from 'node:tls'
 import type { KeyPairPem } from '../pki/index.ts'
 import { systemClock } from '../runtime/index.ts'
-import { createHandshakes } from './handshakes.ts'
-import type { PortOrder } from './notes.ts'
-import { createTurns } from './turns.ts'
+import { createHandshakeLimiter } from './handshakes.ts'
+import type { PortConfig } from './notes.ts'
+import { createAdmissionQueue } from './turns.ts'
 
 /** What a listener needs. */
 export interface ListenerOptions
-  extends Pick<PortOrder, 'listen' | 'authorityPem' | 'pair' | 'idleMs'> {
+  extends Pick<PortConfig, 'listen' | 'authorityPem' | 'pair' | 'idleMs'> {
   /** Another certificate for who asks for this name; undefined for the usual one. */
   readonly contextFor: ((serverName: string) => Promise<SecureContext | undefined>) | undefined
   /** Who takes a connection, by names of ALPN; of those that a client offers the first counts. */
@@ -52,8 +52,8 @@ export function createListener(options: ListenerOptions): Listener {
   const { authorityPem, contextFor, idleMs, listen, pair, protocols } = options
   const listeners: ReturnType<typeof createTcpServer>[] = []
   const connections = new Set<Socket>()
-  const handshakes = createHandshakes(systemClock)
-  const turns = createTurns()
+  const handshakes = createHandshakeLimiter(systemClock)
+  const turns = createAdmissionQueue()
   let closing = false
   const tls = createServer({
     ALPNProtocols: Object.keys(protocols),

@@ -54,7 +54,7 @@ export interface PortMethod {
 }
 
 /** What a port is opened with. */
-export interface PortOrder {
+export interface PortConfig {
   /** "host:port"; port 0 takes a free one. */
   readonly listen: string
   /** Whose certificates of clients count. */
@@ -74,10 +74,10 @@ export interface PortOrder {
 type Flow = ['data', id: number, bytes: Bytes] | ['room', id: number, messages: number]
 
 /** What a client does with a call: `end` says that it has sent all. */
-export type OfClient = Flow | ['end', id: number] | ['gone', id: number]
+export type ClientFrame = Flow | ['end', id: number] | ['gone', id: number]
 
 /** What a server does with a call: `answer` is the one message and the end. */
-export type OfServer =
+export type ServerFrame =
   | Flow
   | ['head', id: number, status: number, headers: OutgoingHttpHeaders]
   | ['answer', id: number, bytes: Bytes]
@@ -86,7 +86,7 @@ export type OfServer =
 
 /** From the port. A call that has one request brings it along. */
 export type FromPort =
-  | OfClient
+  | ClientFrame
   | ['call', id: number, head: CallHead, request: Bytes]
   | ['request', id: number, head: RequestHead]
   | ['name', id: number, serverName: string]
@@ -96,8 +96,8 @@ export type FromPort =
 
 /** To the port. */
 export type ToPort =
-  | OfServer
-  | ['listen', order: PortOrder]
+  | ServerFrame
+  | ['listen', order: PortConfig]
   | ['certificate', pair: KeyPairPem, authorityPem: string]
   | ['shown', id: number, pair: KeyPairPem | undefined]
   | ['close', graceMs: number]

@@ -13,18 +13,18 @@ const MOST_UNHEARD = 3
 const nowMs = () => uptime() * 1_000
 
 /** The number of heartbeats that the main thread has received, in shared memory. */
-export type Heard = Int32Array<SharedArrayBuffer>
+export type HeartbeatCounter = Int32Array<SharedArrayBuffer>
 
 /** The main thread's end. */
-export interface Pulse {
-  readonly heard: Heard
+export interface ThreadHeartbeat {
+  readonly heard: HeartbeatCounter
   hear(readUntilMs: number): void
   /** All that clients said longer ago than this has been heard. */
   behindMs(): number
 }
 
 /** Creates it, not yet started. */
-export function createPulse(): Pulse {
+export function createThreadHeartbeat(): ThreadHeartbeat {
   const heard = new Int32Array(new SharedArrayBuffer(4))
   let heardUntilMs = Number.POSITIVE_INFINITY
   return {
@@ -39,7 +39,10 @@ export function createPulse(): Pulse {
 }
 
 /** The network thread's end. It blocks that thread while the main thread lags. */
-export function beat(heard: Heard, send: (readUntilMs: number) => void): void {
+export function sendThreadHeartbeats(
+  heard: HeartbeatCounter,
+  send: (readUntilMs: number) => void,
+): void {
   let sent = 0
   // Timers come before sockets: only what came before the last beat is read for certain.
   let beatenAt = nowMs()

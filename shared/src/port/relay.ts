@@ -3,8 +3,8 @@
  */
 import type { OutgoingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
-import { type Failure, type FromPort, type OfServer, pack, unpack } from './notes.ts'
-import { ROOM_STEP, type Send } from './wire.ts'
+import { type Failure, type FromPort, pack, type ServerFrame, unpack } from './notes.ts'
+import { FLOW_WINDOW_STEP, type SendFrame } from './wire.ts'
 
 /** The way to a client, by whichever protocol. */
 export interface Client {
@@ -25,7 +25,7 @@ export interface Client {
 export interface Relay {
   /** Announces a call to the server; returns the function to call when its client has left. */
   begin(client: Client, opening: (id: number) => FromPort): () => void
-  hear(note: OfServer): void
+  hear(note: ServerFrame): void
 }
 
 interface Call {
@@ -39,7 +39,7 @@ interface Call {
 }
 
 /** No call is under way yet. */
-export function createRelay(send: Send<FromPort>): Relay {
+export function createRelay(send: SendFrame<FromPort>): Relay {
   const calls = new Map<number, Call>()
   let begun = 0
 
@@ -78,7 +78,7 @@ export function createRelay(send: Send<FromPort>): Relay {
           return client.head(note[2], note[3])
         case 'data':
           return client.write(unpack(note[2]), () => {
-            if (++call.sentCount % ROOM_STEP === 0) send(['room', id, ROOM_STEP])
+            if (++call.sentCount % FLOW_WINDOW_STEP === 0) send(['room', id, FLOW_WINDOW_STEP])
           })
         case 'room':
           return client.source && giveRoom(id, call, client.source, note[2])

@@ -5,16 +5,16 @@ import type { MessagePort } from 'node:worker_threads'
 import { Server, ServerCredentials } from '@grpc/grpc-js'
 import { addMethod } from './calls.ts'
 import { createListener, type Listener } from './listener.ts'
-import type { FromPort, PortOrder, ToPort } from './notes.ts'
-import { beat, type Heard } from './pulse.ts'
+import type { FromPort, PortConfig, ToPort } from './notes.ts'
+import { type HeartbeatCounter, sendThreadHeartbeats } from './pulse.ts'
 import { createRelay } from './relay.ts'
 import { ignoreLongTimeouts } from './timeouts.ts'
 import { createWeb, passRequest } from './web.ts'
-import { sendTo } from './wire.ts'
+import { createFrameSender } from './wire.ts'
 
 /** Serves the other end of `line` until either side closes it. */
-export function servePort(line: MessagePort, heard?: Heard): void {
-  const send = sendTo<FromPort>(line)
+export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
+  const send = createFrameSender<FromPort>(line)
   const relay = createRelay(send)
   /** Handshakes waiting for the certificate to present. */
   const asking = new Map<number, (context: SecureContext | undefined) => void>()
@@ -26,7 +26,7 @@ export function servePort(line: MessagePort, heard?: Heard): void {
     return new Promise((resolve) => asking.set(asked, resolve))
   }
 
-  function listen(order: PortOrder): void {
+  function listen(order: PortConfig): void {
     ignoreLongTimeouts()
     const grpc = new Server({ ...order.limits, 'grpc.enable_channelz': 0 })
     for (const method of order.methods) addMethod(grpc, method, relay)
@@ -51,7 +51,7 @@ export function servePort(line: MessagePort, heard?: Heard): void {
       (port) => send(['listening', port]),
       (cause) => send(['refused', cause]),
     )
-    if (heard) beat(heard, (readUntilMs) => send(['pulse', readUntilMs]))
+    if (heard) sendThreadHeartbeats(heard, (readUntilMs) => send(['pulse', readUntilMs]))
   }
 
   function hear(note: ToPort): void {

@@ -4,14 +4,14 @@
  */
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
 import type { Logger } from '../logging/index.ts'
-import { createPulse, type Pulse } from './pulse.ts'
+import { createThreadHeartbeat, type ThreadHeartbeat } from './pulse.ts'
 import { servePort } from './serve.ts'
 
 /** A port that waits to be opened. It ends with its line. */
 export interface StartedPort {
   readonly line: MessagePort
   /** Of one that has a thread of its own. */
-  readonly pulse?: Pulse
+  readonly pulse?: ThreadHeartbeat
 }
 
 /** A port on this thread. */
@@ -24,7 +24,7 @@ export function startPortHere(): StartedPort {
 /** A port on its own thread. An uncaught error there ends the process. */
 export function startPortThread(log: Pick<Logger, 'debug'>): StartedPort {
   const { port1, port2 } = new MessageChannel()
-  const pulse = createPulse()
+  const pulse = createThreadHeartbeat()
   const worker = new Worker(new URL('./port-thread.ts', import.meta.url), {
     workerData: { line: port2, heard: pulse.heard },
     transferList: [port2],

@@ -1,19 +1,19 @@
 import { setImmediate as nextLoop } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { createTurns, type Turns } from './turns.ts'
+import { type AdmissionQueue, createAdmissionQueue } from './turns.ts'
 
 /** Turns whose work takes 8 ms each, the last of them some promises later. */
 function slowWork() {
   let now = 0
-  const turns = createTurns(() => now)
+  const turns = createAdmissionQueue(() => now)
   const done: string[] = []
-  async function work(how: keyof Turns, name: string): Promise<void> {
+  async function work(how: keyof AdmissionQueue, name: string): Promise<void> {
     await turns[how]()
     done.push(name)
     for (let step = 0; step < 10; step++) await undefined
     now += 8
   }
-  const ask = (how: keyof Turns, names: string) => {
+  const ask = (how: keyof AdmissionQueue, names: string) => {
     for (const name of names) void work(how, name)
   }
   const nextRound = () => nextLoop().then(() => done.splice(0).join(''))

@@ -8,7 +8,7 @@ import { nextTick } from 'node:process'
 const ROUND_MS = 20
 
 /** Each resolves in the order of asking; what the caller does until it next waits is its turn. */
-export interface Turns {
+export interface AdmissionQueue {
   /** For who is in already. */
   next(): Promise<void>
   /** For who would bring more work: after all others, but one of them in any case. */
@@ -18,7 +18,7 @@ export interface Turns {
 type Queue = Set<() => void>
 
 /** Turns on this thread. */
-export function createTurns(now = () => performance.now()): Turns {
+export function createAdmissionQueue(now = () => performance.now()): AdmissionQueue {
   const [inside, outside]: [Queue, Queue] = [new Set(), new Set()]
   let isDue = false
 

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { sendTo } from './wire.ts'
+import { createFrameSender } from './wire.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
 function open() {
   const bundles: number[][] = []
-  const send = sendTo<number>({ postMessage: (bundle) => void bundles.push(bundle) })
+  const send = createFrameSender<number>({ postMessage: (bundle) => void bundles.push(bundle) })
   const after = (ms: number) => {
     vi.advanceTimersByTime(ms)
     return bundles.splice(0)

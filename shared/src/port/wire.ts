@@ -7,10 +7,12 @@ const BUNDLE = 64
 const PATIENCE_MS = 10
 
 /** Sends a frame in order. An urgent one leaves in this turn of the event loop. */
-export type Send<Note> = (note: Note, canWait?: boolean) => void
+export type SendFrame<Note> = (note: Note, canWait?: boolean) => void
 
 /** Creates the function that sends frames to the other thread. */
-export function sendTo<Note>(line: { postMessage(bundle: Note[]): void }): Send<Note> {
+export function createFrameSender<Note>(line: {
+  postMessage(bundle: Note[]): void
+}): SendFrame<Note> {
   let bundle: Note[] = []
   let isDue = false
   /** Runs from when a note that could wait was sent. */
@@ -38,6 +40,6 @@ export function sendTo<Note>(line: { postMessage(bundle: Note[]): void }): Send<
 }
 
 /** The most messages in flight to and from a client. */
-export const ROOM = { out: 32, in: 16 }
+export const FLOW_WINDOW = { out: 32, in: 16 }
 /** Flow control credit is returned for this many messages at once. */
-export const ROOM_STEP = 8
+export const FLOW_WINDOW_STEP = 8

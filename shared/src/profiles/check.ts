@@ -10,7 +10,7 @@ import {
 } from '../model/index.ts'
 import { factOf } from './facts.ts'
 import { API_VERSION, FILE_SCHEMA, type Schema } from './schema.ts'
-import { describeWish, wishOf } from './wish.ts'
+import { describeExpectation, normalizeExpectation } from './wish.ts'
 
 /** Far more than is needed to describe a node's components. */
 const LARGEST_PROFILE_BYTES = 64 * 1024
@@ -71,7 +71,8 @@ function checkWords(spec: HardwareProfileSpec): HardwareProfileSpec {
   const facts = Object.entries({ ...match, ...expect }).flatMap(([path, wish]) =>
     factOf(path)?.kind === 'Bytes' ? [wish] : [],
   )
-  for (const wish of [...roles, ...facts]) if (wish) describeWish('Bytes', wishOf(wish))
+  for (const wish of [...roles, ...facts])
+    if (wish) describeExpectation('Bytes', normalizeExpectation(wish))
   if (reserve) parseSize(reserve.memory)
   return spec
 }

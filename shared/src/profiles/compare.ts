@@ -1,14 +1,19 @@
 /** Compares a hardware report with what a profile says. */
 import {
-  counted,
+  type FactExpectation,
+  type FactExpectations,
+  formatValueCounts,
   type HardwareProfileSpec,
   type HardwareSection,
   type Severity,
-  type Wish,
-  type Wishes,
 } from '../model/index.ts'
 import { type Device, devicesOf, type Fact, factOf, ROLE_FACTS, valueAt } from './facts.ts'
-import { describeValue, describeWish, holds, wishOf } from './wish.ts'
+import {
+  describeExpectation,
+  describeValue,
+  meetsExpectation,
+  normalizeExpectation,
+} from './wish.ts'
 
 /** One fact that is not as expected. */
 export interface Deviation {
@@ -35,19 +40,19 @@ const RANK: Readonly<Record<Severity, number>> = { block: 0, warn: 1, info: 2 }
  */
 export function deviations(
   spec: HardwareProfileSpec,
-  wishes: Wishes,
+  wishes: FactExpectations,
   sections: readonly HardwareSection[],
 ): readonly Deviation[] {
   const found = Object.keys(wishes)
     .sort()
     .flatMap((path) => {
-      const wish = wishOf(wishes[path]!)
+      const wish = normalizeExpectation(wishes[path]!)
       const fact = factOf(path)
       const actual = fact && difference(fact, path, wish, spec, sections)
       if (!fact || actual === undefined) return []
       const { severity: asked = 'warn' } = wish
       const severity = actual === NOT_KNOWN && asked === 'block' ? 'warn' : asked
-      return [{ fact: path, expected: describeWish(fact.kind, wish), actual, severity }]
+      return [{ fact: path, expected: describeExpectation(fact.kind, wish), actual, severity }]
     })
   return found.sort((a, b) => RANK[a.severity] - RANK[b.severity])
 }
@@ -56,23 +61,23 @@ export function deviations(
 function difference(
   fact: Fact,
   path: string,
-  wish: Wish,
+  wish: FactExpectation,
   spec: HardwareProfileSpec,
   sections: readonly HardwareSection[],
 ): string | undefined {
   if (fact.of === 'Host') {
     const value = valueAt(sections, path)
     if (value !== undefined)
-      return holds(fact.kind, wish, value) ? undefined : describeValue(fact.kind, value)
+      return meetsExpectation(fact.kind, wish, value) ? undefined : describeValue(fact.kind, value)
     const total = path === 'memory.installedBytes' && valueAt(sections, 'memory.totalBytes')
     if (typeof total !== 'number') return NOT_KNOWN
-    if (holds(fact.kind, wish, total, KERNEL_LACK_PERCENT)) return undefined
+    if (meetsExpectation(fact.kind, wish, total, KERNEL_LACK_PERCENT)) return undefined
     return `${describeValue(fact.kind, total)} usable`
   }
   const devices = inRole(fact, spec, sections)
   if (!devices) return NOT_KNOWN
   if (fact.field === 'count')
-    return holds('Number', wish, devices.length) ? undefined : String(devices.length)
+    return meetsExpectation('Number', wish, devices.length) ? undefined : String(devices.length)
   return deviceDifference(fact, wish, devices)
 }
 
@@ -89,26 +94,30 @@ function inRole(
 }
 
 /** Whether a disk or port matches a role; an unreported property does not match. */
-export function hasRole(device: object, devices: keyof typeof ROLE_FACTS, role: Wishes): boolean {
+export function hasRole(
+  device: object,
+  devices: keyof typeof ROLE_FACTS,
+  role: FactExpectations,
+): boolean {
   const kinds: Readonly<Record<string, Fact['kind']>> = ROLE_FACTS[devices]
   return Object.entries(role).every(([field, wish]) => {
     const value = (device as Device)[field]
-    return value !== undefined && holds(kinds[field]!, wishOf(wish), value)
+    return value !== undefined && meetsExpectation(kinds[field]!, normalizeExpectation(wish), value)
   })
 }
 
 /** "0104 (nvme3n1)" for each device that differs, or how many have what if they should agree. */
 function deviceDifference(
   { field, kind }: Fact & { of: 'Devices' },
-  wish: Wish,
+  wish: FactExpectation,
   devices: readonly Device[],
 ): string | undefined {
   const known = devices.filter((device) => device[field] !== undefined)
-  const wrong = known.filter((device) => !holds(kind, wish, device[field]))
+  const wrong = known.filter((device) => !meetsExpectation(kind, wish, device[field]))
   if (wrong.length > 0)
     return wrong.map((one) => named(one, describeValue(kind, one[field]))).join(', ')
   const values = known.map((device) => describeValue(kind, device[field]))
-  if (wish.same && new Set(values).size > 1) return counted(values)
+  if (wish.same && new Set(values).size > 1) return formatValueCounts(values)
   return known.length < devices.length ? NOT_KNOWN : undefined
 }
 

@@ -8,7 +8,7 @@ import type { HardwareSection } from '../model/index.ts'
 export type FactKind = 'Number' | 'Bytes' | 'Text' | 'Boolean' | 'Words'
 
 /** Facts about the node as a whole. */
-export const HOST_FACTS: Readonly<Record<string, FactKind>> = {
+export const NODE_FACTS: Readonly<Record<string, FactKind>> = {
   'system.vendor': 'Text',
   'system.product': 'Text',
   'system.sku': 'Text',
@@ -88,7 +88,7 @@ export type Fact =
 
 /** The fact a path names, or undefined if there is none. */
 export function factOf(path: string): Fact | undefined {
-  const kind = own(HOST_FACTS, path)
+  const kind = own(NODE_FACTS, path)
   if (kind) return { of: 'Host', kind }
   const words = path.split('.')
   const field = words.at(-1)!

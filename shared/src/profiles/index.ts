@@ -11,8 +11,8 @@ export {
 export { type Deviation, hasRole } from './compare.ts'
 export {
   type FindProfile,
-  judge,
-  matching,
+  findProfileDeviations,
+  matchingProfiles,
   mismatches,
   type ResolvedProfile,
   resolveProfile,

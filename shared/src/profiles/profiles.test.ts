@@ -1,16 +1,22 @@
 import { describe, expect, it } from 'vitest'
-import type { Dimm, HardwareSection, PhysicalDisk, Wish, Wishes } from '../model/index.ts'
+import type {
+  Dimm,
+  FactExpectation,
+  FactExpectations,
+  HardwareSection,
+  PhysicalDisk,
+} from '../model/index.ts'
 import { checkProfileFile, checkProfileSpec } from './check.ts'
 import { deviations } from './compare.ts'
 import type { FactKind } from './facts.ts'
-import { matching, resolveProfile } from './resolve.ts'
+import { matchingProfiles, resolveProfile } from './resolve.ts'
 import { API_VERSION } from './schema.ts'
-import { describeWish, fits, holds } from './wish.ts'
+import { describeExpectation, matchesWildcard, meetsExpectation } from './wish.ts'
 
 const GIB = 2 ** 30
 
 describe('a wish', () => {
-  it.each<[FactKind, Wish, unknown, boolean, string]>([
+  it.each<[FactKind, FactExpectation, unknown, boolean, string]>([
     ['Number', { is: 16 }, 16, true, '16'],
     ['Number', { is: 100, tolerancePercent: 3 }, 97, true, '100 ± 3 %'],
     ['Number', { is: 100, tolerancePercent: 3 }, 96, false, '100 ± 3 %'],
@@ -25,8 +31,8 @@ describe('a wish', () => {
     ['Words', { is: ['aes', 'avx2'] }, ['aes', 'avx', 'avx2'], true, 'aes, avx2'],
     ['Words', { is: ['aes', 'avx2'] }, ['aes'], false, 'aes, avx2'],
   ])('%s %j about %j: %s', (kind, wish, value, expected, text) => {
-    expect(holds(kind, wish, value)).toBe(expected)
-    expect(describeWish(kind, wish)).toBe(text)
+    expect(meetsExpectation(kind, wish, value)).toBe(expected)
+    expect(describeExpectation(kind, wish)).toBe(text)
   })
 
   it.each([
@@ -37,13 +43,13 @@ describe('a wish', () => {
     ['plain', 'plain text', false],
     ['*', '', true],
   ])('of the pattern %s for "%s": %s', (pattern, text, expected) => {
-    expect(fits(pattern, text)).toBe(expected)
+    expect(matchesWildcard(pattern, text)).toBe(expected)
   })
 })
 
 const meta = { collectMs: 1, status: 'OK', gaps: [], collectedAt: 0, sha256: '' } as const
 
-function host(changes: {
+function node(changes: {
   total?: number
   dimms?: Partial<Dimm>[]
   disks?: Partial<PhysicalDisk>[]
@@ -64,7 +70,7 @@ const nvme = (kernelName: string, firmware?: string) =>
   ({ kernelName, transport: 'NVME', ...(firmware && { firmware }) }) as const
 
 describe('a host', () => {
-  it.each<[string, Wishes, Parameters<typeof host>[0], string[]]>([
+  it.each<[string, FactExpectations, Parameters<typeof node>[0], string[]]>([
     [
       'that cannot read its modules may have a little less than is installed',
       { 'memory.installedBytes': '64GiB' },
@@ -102,7 +108,7 @@ describe('a host', () => {
       ['warn memory.dimms.sizeBytes: 2 × 1 GiB, 1 × 2 GiB, expected all the same'],
     ],
   ])('%s', (_, wishes, changes, expected) => {
-    const found = deviations(ROLES, wishes, host(changes))
+    const found = deviations(ROLES, wishes, node(changes))
     expect(
       found.map((one) => `${one.severity} ${one.fact}: ${one.actual}, expected ${one.expected}`),
     ).toEqual(expected)
@@ -118,7 +124,7 @@ describe('a host', () => {
       resolveProfile(name, (one) => specs[one as keyof typeof specs]),
     )
     const names = (dimms: Partial<Dimm>[]) =>
-      matching(profiles, host({ dimms })).map(({ name }) => name)
+      matchingProfiles(profiles, node({ dimms })).map(({ name }) => name)
     expect(names([{}, {}])).toEqual(['narrow'])
     expect(names([{}])).toEqual(['wide'])
     expect(names([])).toEqual([])

@@ -1,6 +1,6 @@
 /** Resolves the inheritance of hardware profiles, and matches nodes to profiles. */
 import { KeelsonError } from '../errors/index.ts'
-import type { HardwareProfileSpec, HardwareSection, Wishes } from '../model/index.ts'
+import type { FactExpectations, HardwareProfileSpec, HardwareSection } from '../model/index.ts'
 import { type Deviation, deviations } from './compare.ts'
 import { factOf, type ROLE_FACTS } from './facts.ts'
 
@@ -94,13 +94,13 @@ export function mismatches(
 }
 
 /** A node's deviations from its profile, worst first. Being a different model counts as one. */
-export function judge(
+export function findProfileDeviations(
   profile: ResolvedProfile,
   sections: readonly HardwareSection[],
 ): readonly Deviation[] {
   const { expect = {}, match = {} } = profile.spec
   const alsoExpected = (path: string) => Object.hasOwn(expect, path)
-  const kind: Wishes = Object.fromEntries(
+  const kind: FactExpectations = Object.fromEntries(
     Object.entries(match).filter(([path]) => !alsoExpected(path)),
   )
   return deviations(profile.spec, { ...kind, ...expect }, sections)
@@ -110,7 +110,7 @@ export function judge(
  * The profiles that a node matches, except those that another match extends. A profile without
  * criteria is a base for others, and matches no node.
  */
-export function matching(
+export function matchingProfiles(
   profiles: readonly ResolvedProfile[],
   sections: readonly HardwareSection[],
 ): readonly ResolvedProfile[] {

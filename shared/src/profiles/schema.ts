@@ -4,11 +4,11 @@
  */
 import type {
   HardwareProfileSpec,
-  HostReserve,
+  NodeReserve,
   ProfileBridge,
   ProfilePool,
 } from '../model/index.ts'
-import { DEVICE_FACTS, type FactKind, HOST_FACTS, ROLE_FACTS, type RoleDevices } from './facts.ts'
+import { DEVICE_FACTS, type FactKind, NODE_FACTS, ROLE_FACTS, type RoleDevices } from './facts.ts'
 
 /** A JSON Schema, or a part of one. */
 export type Schema = Readonly<Record<string, unknown>>
@@ -109,7 +109,7 @@ function roles(devices: RoleDevices, description: string): Schema {
 
 /** Wishes by the path of their fact. */
 function wishes(description: string, judged: boolean): Schema {
-  const host = Object.entries(HOST_FACTS).map(([path, kind]) => [path, wish(kind, { judged })])
+  const node = Object.entries(NODE_FACTS).map(([path, kind]) => [path, wish(kind, { judged })])
   const devices = Object.entries(DEVICE_FACTS).flatMap(([list, fields]) =>
     deviceWishes(fields, judged).map(([field, schema]) => [`${list}.${field}`, schema]),
   )
@@ -122,7 +122,7 @@ function wishes(description: string, judged: boolean): Schema {
   return {
     description,
     type: 'object',
-    properties: Object.fromEntries([...host, ...devices]),
+    properties: Object.fromEntries([...node, ...devices]),
     patternProperties: Object.fromEntries(inRoles),
     additionalProperties: false,
   }
@@ -158,7 +158,7 @@ const BRIDGE: { readonly [K in keyof Required<ProfileBridge>]: Schema } = {
   labels: LABELS,
 }
 
-const RESERVE: { readonly [K in keyof Required<HostReserve>]: Schema } = {
+const RESERVE: { readonly [K in keyof Required<NodeReserve>]: Schema } = {
   cpus: { type: 'number', minimum: 0, description: 'Logical CPUs.' },
   memory: { ...SIZE, description: 'Memory, such as 16GiB.' },
 }

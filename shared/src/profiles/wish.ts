@@ -1,24 +1,31 @@
 /** Evaluates and formats a hardware profile's expectation for one value. */
 import {
   byName,
+  type FactExpectation,
+  type FactExpectations,
   formatSize,
   parseSize,
   type Scalar,
-  type Wish,
-  type Wishes,
 } from '../model/index.ts'
 import type { FactKind } from './facts.ts'
 
 /** An expectation in its full form. */
-export function wishOf(wish: Wishes[string]): Wish {
-  return typeof wish === 'object' && !Array.isArray(wish) ? (wish as Wish) : { is: wish as Scalar }
+export function normalizeExpectation(wish: FactExpectations[string]): FactExpectation {
+  return typeof wish === 'object' && !Array.isArray(wish)
+    ? (wish as FactExpectation)
+    : { is: wish as Scalar }
 }
 
 /**
  * Whether a known value meets the expectation. `lackPercent` is the shortfall allowed for
  * measurement. `same` concerns several values and is not checked here.
  */
-export function holds(kind: FactKind, wish: Wish, value: unknown, lackPercent = 0): boolean {
+export function meetsExpectation(
+  kind: FactKind,
+  wish: FactExpectation,
+  value: unknown,
+  lackPercent = 0,
+): boolean {
   const { is, max, min, tolerancePercent = 0 } = wish
   if (kind === 'Number' || kind === 'Bytes') {
     const actual = value as number
@@ -34,19 +41,19 @@ export function holds(kind: FactKind, wish: Wish, value: unknown, lackPercent = 
   const wanted = (Array.isArray(is) ? is : is === undefined ? [] : [is]) as readonly string[]
   if (kind === 'Words') return wanted.every((word) => (value as readonly string[]).includes(word))
   return (
-    (is === undefined || wanted.some((pattern) => fits(pattern, value as string))) &&
+    (is === undefined || wanted.some((pattern) => matchesWildcard(pattern, value as string))) &&
     (min === undefined || isVersionFrom(String(min), value as string))
   )
 }
 
 /** Numbers as they are, sizes in bytes; 0 for what is not asked for. */
-function numberOf(value: Wish['is']): number {
+function numberOf(value: FactExpectation['is']): number {
   if (typeof value === 'number') return value
   return typeof value === 'string' ? parseSize(value) : 0
 }
 
 /** Whether a text fits a pattern in which `*` stands for anything. Takes time linear in both. */
-export function fits(pattern: string, text: string): boolean {
+export function matchesWildcard(pattern: string, text: string): boolean {
   const [first = '', ...others] = pattern.split('*')
   const last = others.pop()
   if (last === undefined) return text === pattern
@@ -66,7 +73,7 @@ function isVersionFrom(lowest: string, version: string): boolean {
 }
 
 /** Such as "512 GiB ± 3 %", "8 to 10", "Dell* or HPE" or "all the same". */
-export function describeWish(kind: FactKind, wish: Wish): string {
+export function describeExpectation(kind: FactKind, wish: FactExpectation): string {
   const { is, max, min, same, tolerancePercent } = wish
   const parts: string[] = []
   if (is !== undefined) {

@@ -2,7 +2,7 @@
 import { type Method, readMessage } from './shape.ts'
 
 /** A failed call, with the server's message. */
-export class Refusal extends Error {
+export class ApiCallError extends Error {
   /** Number of gRPC's code. */
   readonly code: number
   /** One word for programs; empty if there is none. */
@@ -34,9 +34,14 @@ interface StatusJson {
   readonly details?: readonly { readonly reason?: string; readonly lines?: readonly string[] }[]
 }
 
-function refusalOf({ code, details, message }: StatusJson): Refusal {
+function refusalOf({ code, details, message }: StatusJson): ApiCallError {
   const [detail] = details ?? []
-  return new Refusal(code ?? 2, message ?? 'no reason was given', detail?.reason, detail?.lines)
+  return new ApiCallError(
+    code ?? 2,
+    message ?? 'no reason was given',
+    detail?.reason,
+    detail?.lines,
+  )
 }
 
 /** How much the server's clock is ahead of the browser's, to a second. */
@@ -58,7 +63,7 @@ async function send(path: string, question: object, signal?: AbortSignal): Promi
     })
   } catch (error) {
     if (signal?.aborted) throw error
-    throw new Refusal(CODE.unavailable, 'the coordinator does not answer')
+    throw new ApiCallError(CODE.unavailable, 'the coordinator does not answer')
   }
   const told = Date.parse(response.headers.get('date') ?? '')
   const isOff = Math.abs(told - serverNow()) > 2_000
@@ -70,17 +75,17 @@ async function send(path: string, question: object, signal?: AbortSignal): Promi
 }
 
 /** A response with the server's processing time. */
-export interface CostlyAnswer<Answer> {
+export interface TimedResponse<Answer> {
   readonly answer: Answer
   readonly costMs: number
 }
 
 /** Calls a method, and also returns its processing time. Throws `ApiCallError`. */
-export async function askWithCost<Question extends object, Answer>(
+export async function callApiTimed<Question extends object, Answer>(
   method: Method<Question, Answer>,
   question: Question,
   signal?: AbortSignal,
-): Promise<CostlyAnswer<Answer>> {
+): Promise<TimedResponse<Answer>> {
   const response = await send(method.path, question, signal)
   const costMs = Number(/cpu;dur=([\d.]+)/.exec(response.headers.get('server-timing') ?? '')?.[1])
   return {
@@ -90,16 +95,16 @@ export async function askWithCost<Question extends object, Answer>(
 }
 
 /** Calls a method. Throws `ApiCallError`. */
-export async function ask<Question extends object, Answer>(
+export async function callApi<Question extends object, Answer>(
   method: Method<Question, Answer>,
   question: Question,
   signal?: AbortSignal,
 ): Promise<Answer> {
-  return (await askWithCost(method, question, signal)).answer
+  return (await callApiTimed(method, question, signal)).answer
 }
 
 /** Calls a method and returns its proto3 JSON, parts of which can be sent back as they are. */
-export async function askJson<Json>(
+export async function callApiJson<Json>(
   method: { readonly path: string },
   question: object,
 ): Promise<Json> {

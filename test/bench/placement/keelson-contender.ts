@@ -5,7 +5,7 @@ import {
   type Chooser,
   createChooser,
 } from '../../../coordinator/src/placement/choose/index.ts'
-import type { Choice, MachineRequest } from '../../../coordinator/src/placement/fleet/index.ts'
+import type { PlacementChoice, VmRequest } from '../../../coordinator/src/placement/fleet/index.ts'
 import type { OnlinePlacer, Pair, PlacementContender } from './contender.ts'
 import type { GanetiCluster, Request } from './ganeti.ts'
 import { evacuate } from './keelson-evacuate.ts'
@@ -76,7 +76,7 @@ function createPlacer(cluster: GanetiCluster): OnlinePlacer {
       if (found === undefined) return null
       count++
       applyChoice(fleet, found.request, found.choice)
-      for (const host of [found.choice.host, found.choice.standby]) {
+      for (const host of [found.choice.node, found.choice.standby]) {
         spindleUse[host]!++
         masks.filled(host)
       }
@@ -92,7 +92,7 @@ function bestChoice(
   wanted: Request,
   name: string,
   seed: number,
-): { request: MachineRequest; choice: Choice } | undefined {
+): { request: VmRequest; choice: PlacementChoice } | undefined {
   for (const masks of tiers) {
     const found = masks.flatMap((mask) => {
       const request = requestOf(wanted, mask, name, seed)

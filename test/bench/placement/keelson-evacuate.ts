@@ -28,15 +28,15 @@ export function evacuate(cluster: GanetiCluster, dead: string): GanetiInstance[]
   for (const instance of affected) putInstance(fleet, alone(instance))
   const pairs = new Map<string, Pair>()
   for (const [seed, instance] of affected.entries()) {
-    const survivor = fleet.hostRow(alone(instance).primary)
-    fleet.removeMachine(instance.name)
+    const survivor = fleet.nodeRow(alone(instance).primary)
+    fleet.removeVm(instance.name)
     fleet.removeVolume(instance.name)
     const preference = new Float64Array(nodes.length)
     preference[survivor] = STRONGLY
     const mask = masks.groupOf(survivor)
     const request = { ...requestOf(instance, mask, instance.name, seed), preference }
     const choice = chooser.choose(request)
-    if (choice?.host === survivor || choice?.standby === survivor) {
+    if (choice?.node === survivor || choice?.standby === survivor) {
       applyChoice(fleet, request, choice)
       pairs.set(instance.name, pairOf(nodes, choice))
     } else putInstance(fleet, alone(instance))

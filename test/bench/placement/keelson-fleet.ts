@@ -56,15 +56,15 @@ export function loadCluster(cluster: GanetiCluster, alike?: Request): Loaded {
     for (const index of [first, second]) diskMib[index]! += instance.diskMib
   }
   const fleet = createFleet({
-    hosts: nodes.map(({ node }, index) => ({
+    nodes: nodes.map(({ node }, index) => ({
       name: node.name,
       labels: {},
       capacity: { memory: memMib[index]! * MIB, cpu: Math.floor(vcpus[index]! * 1000) },
     })),
-    pools: nodes.map((_, host) => ({
+    pools: nodes.map((_, node) => ({
       name: 'disk',
-      host,
-      capacityBytes: diskMib[host]! * MIB,
+      node,
+      capacityBytes: diskMib[node]! * MIB,
     })),
     standbyColumns: ['memory'],
     lossLabel: '',
@@ -78,17 +78,17 @@ export function loadCluster(cluster: GanetiCluster, alike?: Request): Loaded {
 /** Puts a mirrored instance where it is. */
 export function putInstance(fleet: Fleet, instance: GanetiInstance, pinned = false): void {
   const { diskMib, memMib, name, primary, secondary, vcpus } = instance
-  const [host, second] = [fleet.hostRow(primary), fleet.hostRow(secondary)]
+  const [node, second] = [fleet.nodeRow(primary), fleet.nodeRow(secondary)]
   const takesMemory = usesMemory(instance) || reservesMemory(instance)
   fleet.putVolume({
     name,
     sizeBytes: diskMib * MIB,
-    pools: [host, second],
+    pools: [node, second],
     pinned,
   })
-  fleet.putMachine({
+  fleet.putVm({
     name,
-    host,
+    node,
     standby: reservesMemory(instance) ? second : -1,
     amounts: [
       { column: MEMORY, amount: takesMemory ? memMib * MIB : 0 },

@@ -6,9 +6,9 @@ import { CPU, MEMORY } from '../../../coordinator/src/placement/fleet/index.ts'
 import {
   type MoveRules,
   type Objective,
+  type ObjectiveTerm,
   type PlannedMove,
   planRebalance,
-  type Term,
 } from '../../../coordinator/src/placement/rebalance/index.ts'
 import { type GanetiCluster, type GanetiInstance, reservesMemory } from './ganeti.ts'
 import { evacuate } from './keelson-evacuate.ts'
@@ -78,9 +78,9 @@ function rulesOf(cluster: GanetiCluster, { fleet, nodes }: Loaded): MoveRules {
     ]),
   )
   const maskOf = (name: string) =>
-    masks.get(nodes[fleet.hostRow(instances.get(name)!.primary)]!.node.group)
+    masks.get(nodes[fleet.nodeRow(instances.get(name)!.primary)]!.node.group)
   return {
-    machineHosts: maskOf,
+    vmNodes: maskOf,
     volumePools: maskOf,
     volumeSpread: () => [],
     locality: () => 'Required',
@@ -97,10 +97,10 @@ function ganetiObjective({ fleet, nodes }: Loaded): Objective {
     row((at) => nodes[at]!.node.totalMemMib * MIB),
     row((at) => nodes[at]!.node.totalDiskMib * MIB),
   ]
-  const machines = countBy(fleet, ({ host }) => [host])
-  const places = countBy(fleet, ({ host, standby }) => [host, standby])
+  const machines = countBy(fleet, ({ node }) => [node])
+  const places = countBy(fleet, ({ node, standby }) => [node, standby])
   const count = (at: number) => nodes[at]!.primaries + nodes[at]!.secondaries
-  const terms: Term[] = [
+  const terms: ObjectiveTerm[] = [
     {
       measure: { of: 'column', column: 'memory' },
       weight: 1,
@@ -123,7 +123,7 @@ function ganetiObjective({ fleet, nodes }: Loaded): Objective {
       besides: row((at) => nodes[at]!.usedVcpus * 1000 - cpu.used[at]!),
     },
     ...(['sd', 'sum'] as const).map(
-      (kind): Term => ({
+      (kind): ObjectiveTerm => ({
         measure: { of: 'reserve', column: 'memory' },
         weight: kind === 'sd' ? 1 : 0.25,
         kind,
@@ -131,13 +131,13 @@ function ganetiObjective({ fleet, nodes }: Loaded): Objective {
       }),
     ),
     {
-      measure: { of: 'machines' },
+      measure: { of: 'vms' },
       weight: 3,
       kind: 'sd',
       besides: row((at) => nodes[at]!.primaries - machines[at]!),
     },
     ...[undefined, row((at) => nodes[at]!.spindleLimit)].map(
-      (totals): Term => ({
+      (totals): ObjectiveTerm => ({
         measure: { of: 'places' },
         weight: 1,
         kind: 'sd',
@@ -155,10 +155,10 @@ function ganetiObjective({ fleet, nodes }: Loaded): Objective {
 
 function countBy(
   fleet: Fleet,
-  rows: (machine: { host: number; standby: number }) => readonly number[],
+  rows: (machine: { node: number; standby: number }) => readonly number[],
 ): Float64Array {
-  const counts = new Float64Array(fleet.hostCount)
-  for (const machine of fleet.machines.values())
+  const counts = new Float64Array(fleet.nodeCount)
+  for (const machine of fleet.vms.values())
     for (const at of rows(machine)) if (at >= 0) counts[at]! += 1
   return counts
 }
@@ -172,9 +172,9 @@ function stepsFrom(fleet: Fleet, cluster: GanetiCluster, moves: readonly Planned
     cluster.instances.map(({ name, primary, secondary }) => [name, { primary, secondary }]),
   )
   const steps: { readonly instance: string; readonly moves: Move[] }[] = []
-  for (const { kind, subject, fromHost, toHost } of moves) {
+  for (const { kind, subject, fromNode, toNode } of moves) {
     const { primary, secondary } = at.get(subject)!
-    const [from, to] = [fleet.hosts[fromHost]?.name, fleet.hosts[toHost]?.name]
+    const [from, to] = [fleet.nodes[fromNode]?.name, fleet.nodes[toNode]?.name]
     if (kind === 'Standby' || to === undefined) continue
     if (kind === 'Migrate') assert(to === secondary, `${subject} goes to ${to}, which has its data`)
     else assert(from === secondary, `${subject} leaves ${from}, its mirror`)

@@ -1,10 +1,10 @@
 /** What is asked of the engine, and how its answers are read. */
 import {
-  type Choice,
   CPU,
   type DomainRule,
-  type MachineRequest,
   MEMORY,
+  type PlacementChoice,
+  type VmRequest,
 } from '../../../coordinator/src/placement/fleet/index.ts'
 import type { Pair } from './contender.ts'
 import { type GanetiCluster, groupTakes, type Request } from './ganeti.ts'
@@ -12,8 +12,8 @@ import { type Loaded, MIB } from './keelson-fleet.ts'
 import type { NodeLedger } from './ledger.ts'
 
 /** Names of the nodes of a choice. */
-export function pairOf(nodes: readonly NodeLedger[], { host, standby }: Choice): Pair {
-  return { primary: nodes[host]!.node.name, secondary: nodes[standby]!.node.name }
+export function pairOf(nodes: readonly NodeLedger[], { node, standby }: PlacementChoice): Pair {
+  return { primary: nodes[node]!.node.name, secondary: nodes[standby]!.node.name }
 }
 
 /** A mirrored instance as a machine with a new volume, on the hosts of a mask. */
@@ -23,14 +23,14 @@ export function requestOf(
   name: string,
   seed: number,
   spread: readonly DomainRule[] = [],
-): MachineRequest {
+): VmRequest {
   return {
     name,
     amounts: [
       { column: MEMORY, amount: wanted.memMib * MIB },
       { column: CPU, amount: wanted.vcpus * 1000 },
     ],
-    hosts: mask,
+    nodes: mask,
     volumes: [
       {
         name,

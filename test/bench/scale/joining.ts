@@ -7,7 +7,7 @@ import { createFleetView, fleetView } from '../../../coordinator/src/placement/v
 import {
   createClusterState,
   parseRecordKey,
-  RECORD_FORMS,
+  RECORD_SCHEMAS,
   type Write,
 } from '../../../coordinator/src/state/index.ts'
 import type { Note } from '../figures.ts'
@@ -30,7 +30,7 @@ export async function benchJoining(note: Note): Promise<void> {
   const write = (one: Write) => state.apply([one], state.revision + 1)
   for (const [key, text] of largeCluster(HOSTS, FOUNDERS)) {
     const { id, kind } = parseRecordKey(key)
-    write({ kind, id, value: RECORD_FORMS.decode(kind, id, text) } as Write)
+    write({ kind, id, value: RECORD_SCHEMAS.decode(kind, id, text) } as Write)
   }
   const model = fleetView(state).nodes[0]!
   const [keptMs, anewMs]: [number[], number[]] = [[], []]

@@ -13,7 +13,7 @@ import {
 } from 'node:http2'
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
 import { createConnectionMachine } from '@keelson/agent/connection/session'
-import { inventHardware } from '@keelson/agent/sim'
+import { simulateHardware } from '@keelson/agent/sim'
 import { helloOf, observedPool, observedReplica, reportOf } from '@keelson/coordinator/testing'
 import { AgentServiceService } from '@keelson/shared/agent-api'
 import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'
@@ -100,7 +100,7 @@ async function createHost(index: number) {
     names: [{ type: 'url', value: nodeUri(order.clusterId, node) }],
     validForMs: 3_600_000,
   })
-  const { cpuCount, memoryBytes, readings } = inventHardware(modelOf(index), Date.now())
+  const { cpuCount, memoryBytes, readings } = simulateHardware(modelOf(index), Date.now())
   const ca = order.authority.certificatePem
   const secureContext = createSecureContext({ ca, cert, key: privateKeyPem })
   let session: ClientHttp2Session | undefined

@@ -2,16 +2,16 @@
  * The records of a large cluster: every host with its hardware, volumes and ten machines. A few
  * hosts are decided as a coordinator would; the others are like one of them under another name.
  */
-import { inventHardware } from '@keelson/agent/sim'
+import { simulateHardware } from '@keelson/agent/sim'
 import { type Command, decide } from '@keelson/coordinator/kinds'
 import {
   type ClusterState,
   createClusterState,
-  RECORD_FORMS,
   RECORD_KINDS,
+  RECORD_SCHEMAS,
   recordKey,
 } from '@keelson/coordinator/state'
-import { faithfulReport, helloOf, machineSpec } from '@keelson/coordinator/testing'
+import { convergedReport, helloOf, vmSpec } from '@keelson/coordinator/testing'
 import { NO_RULES, RACK_LABEL } from '@keelson/shared/model'
 import type { KeyPairPem } from '@keelson/shared/pki'
 import { seededRng } from '@keelson/shared/runtime'
@@ -50,7 +50,7 @@ export function* largeCluster(
       const value = state.table(kind).get(id)
       const record: [string, string] = [
         recordKey(kind, id),
-        RECORD_FORMS.encode({ kind, value }, RECORD_FORMS.newest),
+        RECORD_SCHEMAS.encode({ kind, value }, RECORD_SCHEMAS.newest),
       ]
       const model = /^h\d{5}/.exec(id)
       if (model) own[Number(model[0].slice(1))]!.push(record)
@@ -90,7 +90,9 @@ function decideModels(
     if (writes.length > 0) state.apply(writes, state.revision + 1)
   }
   run('InitializeCluster', { clusterId, authority })
-  run('SetRecordForms', { forms: { oldest: RECORD_FORMS.newest, written: RECORD_FORMS.newest } })
+  run('SetRecordForms', {
+    forms: { oldest: RECORD_SCHEMAS.newest, written: RECORD_SCHEMAS.newest },
+  })
   run('CreateUserToken', { ...token, user: 'admin', role: 'admin' })
   run('CreateJoinToken', { ...TOKEN, expiresAt: Number.MAX_SAFE_INTEGER, node: '' })
   for (const index of range(MODELS)) {
@@ -98,12 +100,12 @@ function decideModels(
     const machineKeySha256 = rng.hex(32)
     const join = { joinTokenId: TOKEN.id, joinSecretSha256: TOKEN.secretSha256, machineKeySha256 }
     run('EnrollNode', { node, labels: { [RACK_LABEL]: rackOf(index) }, ...join })
-    const { cpuCount, inventory, memoryBytes } = inventHardware(node, Date.now())
+    const { cpuCount, inventory, memoryBytes } = simulateHardware(node, Date.now())
     run('RecordHello', { hello: helloOf(node, { cpuCount, memoryBytes }), address: '127.0.0.1' })
     run('RecordInventory', { node, sections: inventory.sections })
     const pool = { node, kind: 'FILE_THIN', path: '/srv/p', overcommitPercent: 1_000 }
     run('CreatePool', { name: 'p', labels: {}, spec: pool })
-    const report = faithfulReport(state, node)
+    const report = convergedReport(state, node)
     const pools = report.pools.map((one) => ({ ...one, ...POOL_SIZE }))
     run('RecordObserved', { node, observed: { ...report, pools } })
     for (const number of range(volumesPerHost)) {
@@ -116,10 +118,10 @@ function decideModels(
     }
     for (const number of range(PER_HOST)) {
       const name = `${node}-${number}`
-      const machine = machineSpec({ rules: { ...NO_RULES, nodes: [node] } })
+      const machine = vmSpec({ rules: { ...NO_RULES, nodes: [node] } })
       run('CreateVirtualMachine', { name, labels: {}, spec: machine, volumeUids: [] })
     }
-    run('RecordObserved', { node, observed: faithfulReport(state, node) })
+    run('RecordObserved', { node, observed: convergedReport(state, node) })
   }
   return state
 }

@@ -4,8 +4,8 @@ import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf
 import { renderMetrics, timeCommits } from '@keelson/coordinator/metrics'
 import type { HardwareReadings } from '@keelson/shared/model'
 import { clusterMetrics } from '../../../coordinator/src/metrics/cluster.ts'
-import { expose } from '../../../coordinator/src/metrics/exposition.ts'
-import { readingMetrics } from '../../../coordinator/src/metrics/readings.ts'
+import { formatExposition } from '../../../coordinator/src/metrics/exposition.ts'
+import { nodeHardwareMetrics } from '../../../coordinator/src/metrics/readings.ts'
 import { code, escapeText, type Page, table } from './page.ts'
 import type { Api } from './proto.ts'
 import { sampleTerm } from './sample-cluster.ts'
@@ -40,7 +40,7 @@ export async function metricsPage(api: Api): Promise<Page> {
       table(TITLES, rowsOf(standby)),
       '## Cluster',
       'Only the leader exports these metrics. Byte and packet counters cover the first 64 network ports of each node. Drops and errors cover all ports, once they are nonzero. VM usage is available only under libvirt.',
-      table(TITLES, rowsOf(expose(cluster))),
+      table(TITLES, rowsOf(formatExposition(cluster))),
       '## Node hardware',
       "The leader exports these gauges for connected nodes, for up to 64 devices of each type per node. Each value comes from a field of [HardwareReadings](api/hardware.md#hardwarereadings), converted to the unit in the metric's name.",
       table(['Metric', 'Labels', 'Source field'], hardwareRows(api)),
@@ -62,7 +62,7 @@ function hardwareRows(api: Api): string[][] {
     .flatMap((file) => file.messages)
     .find(({ name }) => name === 'HardwareReadings')!
   return singleValues(message).flatMap(({ field, value }) =>
-    readingMetrics([value as HardwareReadings]).map(({ name, samples }) => [
+    nodeHardwareMetrics([value as HardwareReadings]).map(({ name, samples }) => [
       code(name),
       Object.keys(samples[0]!.labels!).map(code).join(', '),
       `${code(field.name)}: ${api.commentOf(field)}`,

@@ -6,7 +6,7 @@ import {
   commandsOf,
   createPopulatedWorld,
   helloOf,
-  machineSpec,
+  vmSpec,
   type World,
 } from '@keelson/coordinator/testing'
 import { ScheduleSpec } from '@keelson/shared/api'
@@ -14,7 +14,7 @@ import { scheduleSpecCodec } from '@keelson/shared/codec'
 import {
   type HardwareReadings,
   type NetworkSpec,
-  NO_READINGS,
+  NO_METRICS,
   NO_RULES,
 } from '@keelson/shared/model'
 
@@ -62,7 +62,7 @@ function addStorage(world: World): void {
   }
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
   for (const command of commandsOf(world, { does: 'reportAll' })) world.decide(command)
-  const halted = machineSpec({
+  const halted = vmSpec({
     runPolicy: 'Halted',
     disks: [
       { name: 'root', source: { type: 'Volume', volume: 'data' }, bus: 'Virtio', readOnly: false },
@@ -123,7 +123,7 @@ function addTenantAndVm({ run }: World): void {
     labels: {},
     spec: { parent: 'root', quota, nodeSelector: '', allowedStorageClasses: [] },
   })
-  const spec = machineSpec({
+  const spec = vmSpec({
     interfaces: [{ name: 'eth0', network: 'lan', macAddress: '', ipAddresses: [] }],
     rules: { ...NO_RULES, nodes: [NODE] },
   })
@@ -176,7 +176,7 @@ function usageOf(state: StateView): HardwareReadings {
     sentErrors: 1,
   }))
   return {
-    ...NO_READINGS,
+    ...NO_METRICS,
     node: NODE,
     collectedAt: 0,
     machines: { collectedAt: 0, machines },

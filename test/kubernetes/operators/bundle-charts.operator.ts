@@ -6,12 +6,12 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
   type Bundle,
-  type Chosen,
-  choose,
-  foundationOf,
   type KubeObject,
   loadBundle,
-  NOTHING,
+  NO_BUNDLE_OPTIONS,
+  prerequisiteObjects,
+  type SelectedComponent,
+  selectComponents,
 } from '@keelson/shared/bundles'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { stringify } from 'yaml'
@@ -72,7 +72,11 @@ function withBaseline(object: KubeObject): KubeObject {
   return { ...object, metadata: { ...object.metadata, labels } }
 }
 
-async function install({ component, patches, values }: Chosen): Promise<readonly string[]> {
+async function install({
+  component,
+  patches,
+  values,
+}: SelectedComponent): Promise<readonly string[]> {
   const { chart, ignore, namespace, registry, release: name } = component
   const key = JSON.stringify([name, values])
   const known = applied.get(key)
@@ -98,9 +102,11 @@ describe.skipIf(lacksCharts('bundle charts'))('with the charts in KEELSON_CHARTS
 
   describe.each(BUNDLES)('$name', (bundle) => {
     const enable = [...bundle.components.keys()]
-    const chosen = choose(bundle, { ...NOTHING, enable, settings: SETTINGS })
+    const chosen = selectComponents(bundle, { ...NO_BUNDLE_OPTIONS, enable, settings: SETTINGS })
     const provided = [...BUNDLES[0]!.components.values()].flatMap(({ apis }) => apis)
-    const foundation = foundationOf(bundle, chosen).map((object) => stringify(withBaseline(object)))
+    const foundation = prerequisiteObjects(bundle, chosen).map((object) =>
+      stringify(withBaseline(object)),
+    )
     beforeAll(() => applyDocuments(kubernetes, 'default', foundation))
 
     it.each(chosen)('$component.name', async (one) => {

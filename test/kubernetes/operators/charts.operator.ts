@@ -2,7 +2,7 @@
 import { cp, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { choose, loadBundle, NOTHING } from '@keelson/shared/bundles'
+import { loadBundle, NO_BUNDLE_OPTIONS, selectComponents } from '@keelson/shared/bundles'
 import { expect, it } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { execute } from '../../e2e/cluster.ts'
@@ -44,8 +44,10 @@ it.each(Object.entries(CHARTS))('%s', async (name, [module = '', folder = '']) =
 
   const platform = await readFile(join(BUNDLES, 'paas-full.yaml'), 'utf8')
   const bundle = loadBundle('paas-full', () => platform)
-  const wishes = { ...NOTHING, enable: [name], settings: { 'root-host': 'example.org' } }
-  const { values } = choose(bundle, wishes).find(({ component }) => component.name === name)!
+  const wishes = { ...NO_BUNDLE_OPTIONS, enable: [name], settings: { 'root-host': 'example.org' } }
+  const { values } = selectComponents(bundle, wishes).find(
+    ({ component }) => component.name === name,
+  )!
   const given = join(temporary.path, 'values.json')
   await writeFile(given, JSON.stringify(values))
   const line = ['template', name, chart, '--values', given, '--kube-version', 'v1.34.3']

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type {
   ReplicationHarness,
-  ReplicationHost,
+  ReplicationNode,
 } from '../../../agent/src/storage/drbd/conformance/index.ts'
 import { createDrbdDriver } from '../../../agent/src/storage/drbd/index.ts'
 import type { Lab, LabHost } from '../index.ts'
@@ -42,7 +42,7 @@ export async function createLabHarness(
 export async function openReplicationHost(
   guest: LabHost,
   onWarning?: (message: string) => void,
-): Promise<ReplicationHost & { close(): Promise<void> }> {
+): Promise<ReplicationNode & { close(): Promise<void> }> {
   const shells = await openShells(guest)
   await shells.ok('modprobe loop')
   const base = await mkdtemp(join(tmpdir(), `keelson-drbd-${guest.name}-`))

@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Command, CommandRunner, LineStream } from '@keelson/shared/exec'
-import type { DrbdHost } from '../../../agent/src/storage/drbd/index.ts'
+import type { DrbdNode } from '../../../agent/src/storage/drbd/index.ts'
 import { profileOf } from '../../../agent/src/storage/drbd/versions.ts'
 import type { LabHost } from '../index.ts'
 import type { GuestShells } from './shells.ts'
@@ -30,7 +30,7 @@ export function createRemoteRunner(shells: GuestShells, stateDirectory: string):
 }
 
 /** The guest as the driver sees its host. */
-export function remoteHost({ address, name }: LabHost, shells: GuestShells): DrbdHost {
+export function remoteHost({ address, name }: LabHost, shells: GuestShells): DrbdNode {
   return {
     name,
     async prepare() {

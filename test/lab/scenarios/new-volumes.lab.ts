@@ -8,9 +8,9 @@ import { expect, it } from 'vitest'
 import {
   findState,
   MIB,
-  type Pair,
+  type ReplicaPair,
+  setDesiredConfig,
   stateOf,
-  want,
 } from '../../../agent/src/storage/drbd/conformance/harness.ts'
 import { newVolume } from '../../../agent/src/storage/drbd/conformance/index.ts'
 import { createLabHarness } from '../drbd/harness.ts'
@@ -38,7 +38,7 @@ it(`keeps the first write to ${VOLUMES} new volumes`, { timeout: VOLUMES * WAIT_
   const h = await createLabHarness(lab)
   started.defer(h.close)
   const delays = await Promise.all(lab.hosts.map(delayStateMessages))
-  const slots: Pair[] = []
+  const slots: ReplicaPair[] = []
   while (slots.length < BATCH_SIZE) slots.push({ h, wanted: await newVolume(h) })
 
   const differing: string[] = []
@@ -60,25 +60,25 @@ it(`keeps the first write to ${VOLUMES} new volumes`, { timeout: VOLUMES * WAIT_
 })
 
 /** A new volume on the backing devices of `slot`. */
-function volumeIn(slot: Pair, number: number): Pair {
-  const pair: Pair = { h: slot.h, wanted: [...slot.wanted] }
+function volumeIn(slot: ReplicaPair, number: number): ReplicaPair {
+  const pair: ReplicaPair = { h: slot.h, wanted: [...slot.wanted] }
   const name = `new-${number}`
   const numbers = { minor: 1000 + number, port: 7100 + number }
   for (const node of NODES) {
     const { replication, sizeBytes } = slot.wanted[node]
     const peers = replication.peers.map((peer) => ({ ...peer, ...numbers }))
     const volume = { uid: name, name, blankBytes: sizeBytes + MIB, ...numbers }
-    want(pair, node, volume, { peers, options: SLOW_LINK_OPTIONS })
+    setDesiredConfig(pair, node, volume, { peers, options: SLOW_LINK_OPTIONS })
   }
   return pair
 }
 
 /** Creates the volume attached to `writer`, writes with fsync, and reads on the other node. */
-async function writeAndHandOver(pair: Pair, writer: 0 | 1, text: string): Promise<string> {
+async function writeAndHandOver(pair: ReplicaPair, writer: 0 | 1, text: string): Promise<string> {
   const { hosts } = pair.h
   const reader = writer === 0 ? 1 : 0
   const setRole = async (node: 0 | 1, role: string): Promise<void> => {
-    want(pair, node, {}, { primary: role === 'Primary' })
+    setDesiredConfig(pair, node, {}, { primary: role === 'Primary' })
     await until(pair, () => findState(pair, node)?.role === role)
   }
   const done = new AbortController()
@@ -102,7 +102,7 @@ async function writeAndHandOver(pair: Pair, writer: 0 | 1, text: string): Promis
 }
 
 /** Drives one node independently of the other, and retries failed steps as the agent does. */
-async function reconcile(pair: Pair, node: 0 | 1, signal: AbortSignal): Promise<void> {
+async function reconcile(pair: ReplicaPair, node: 0 | 1, signal: AbortSignal): Promise<void> {
   const { driver, name } = pair.h.hosts[node]
   while (!signal.aborted) {
     await driver.ensureResource(pair.wanted[node]).catch(async (error) => {
@@ -113,7 +113,7 @@ async function reconcile(pair: Pair, node: 0 | 1, signal: AbortSignal): Promise<
   }
 }
 
-async function until(pair: Pair, isTrue: () => boolean): Promise<void> {
+async function until(pair: ReplicaPair, isTrue: () => boolean): Promise<void> {
   const statesUnlessTrue = (): unknown => isTrue() || NODES.map((node) => findState(pair, node))
   await expect.poll(statesUnlessTrue, { interval: 25 }).toBe(true)
 }

@@ -3,8 +3,8 @@ import { expect, it } from 'vitest'
 import {
   isHealthy,
   reconcileUntil,
+  setDesiredConfig,
   stateOf,
-  want,
 } from '../../../agent/src/storage/drbd/conformance/harness.ts'
 import { newVolume } from '../../../agent/src/storage/drbd/conformance/index.ts'
 import { createLabHarness } from '../drbd/harness.ts'
@@ -20,8 +20,8 @@ it('completes a read and a write that were in flight, and the replicas end up eq
   const { disk, uid } = pair.wanted[0]
   // Suspending this mapping keeps requests in flight.
   await primary.ok(`dmsetup create slow --table "0 $(blockdev --getsz ${disk}) linear ${disk} 0"`)
-  want(pair, 0, { disk: '/dev/mapper/slow' }, { primary: true, options: {} })
-  want(pair, 1, {}, { options: {} })
+  setDesiredConfig(pair, 0, { disk: '/dev/mapper/slow' }, { primary: true, options: {} })
+  setDesiredConfig(pair, 1, {}, { options: {} })
   await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
   const { kernelDevice } = stateOf(pair, 0)
   const write = `dd if=/dev/urandom of=${kernelDevice} bs=4k count=1 oflag=direct`

@@ -2,11 +2,11 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest'
 import {
   isHealthy,
-  type Pair,
+  type ReplicaPair,
   reconcileUntil,
+  setDesiredConfig,
   stateOf,
   TEXT,
-  want,
 } from '../../../agent/src/storage/drbd/conformance/harness.ts'
 import { newVolume } from '../../../agent/src/storage/drbd/conformance/index.ts'
 import { createLabHarness } from '../drbd/harness.ts'
@@ -14,7 +14,7 @@ import { delayStateMessages, SLOW_LINK_OPTIONS } from '../drbd/slow-link.ts'
 import { type Lab, startLab } from '../index.ts'
 
 let lab: Lab
-let pair: Pair
+let pair: ReplicaPair
 let warnings: string[]
 
 beforeAll(async () => {
@@ -30,7 +30,8 @@ beforeEach(async () => {
   pair = { h, wanted: await newVolume(h) }
   const { firstSync: _, ...replication } = pair.wanted[0].replication
   pair.wanted[0] = { ...pair.wanted[0], replication }
-  for (const node of [0, 1] as const) want(pair, node, {}, { options: SLOW_LINK_OPTIONS })
+  for (const node of [0, 1] as const)
+    setDesiredConfig(pair, node, {}, { options: SLOW_LINK_OPTIONS })
 
   // Skip the initial sync while the last message of n2's handshake is under way.
   const n1 = lab.host('n1')
@@ -48,7 +49,7 @@ function peerOfN1(): { readonly disk: string; readonly outOfSyncBytes: number } 
 
 async function readOnN2(): Promise<string> {
   await reconcileUntil(pair, 'in sync', () => isHealthy(pair) && !peerOfN1()?.outOfSyncBytes)
-  want(pair, 1, {}, { primary: true })
+  setDesiredConfig(pair, 1, {}, { primary: true })
   await reconcileUntil(pair, 'primary', () => stateOf(pair, 1).role === 'Primary')
   return pair.h.hosts[1].read(stateOf(pair, 1), 0, TEXT.length)
 }

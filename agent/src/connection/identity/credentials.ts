@@ -20,7 +20,7 @@ import {
   type Rng,
   startReconcileLoop,
 } from '@keelson/shared/runtime'
-import { enroll, renew, reportTrust, trustOf } from './enrollment.ts'
+import { enroll, renew, reportTrust, trustedCasOf } from './enrollment.ts'
 import type { Identity, IdentityStore } from './identity.ts'
 
 /** What credentials need. */
@@ -153,7 +153,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
   async function renewIfDue(signal: AbortSignal): Promise<void> {
     if (identity === undefined) return
     const handled = notice
-    const isOutdated = handled !== undefined && !sameData(handled.wanted, trustOf(identity))
+    const isOutdated = handled !== undefined && !sameData(handled.wanted, trustedCasOf(identity))
     if (isOutdated || isDue(identity, clock.now())) await replace(identity, signal)
     if (isOutdated || handled?.wantsReport) await reportTrust(identity, servers(), signal)
     if (notice === handled) notice = undefined

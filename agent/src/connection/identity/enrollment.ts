@@ -104,7 +104,7 @@ export async function renew(
 }
 
 /** The CAs of an identity. */
-export function trustOf({ authorityPem, certificatePem }: Identity): NodeTrust {
+export function trustedCasOf({ authorityPem, certificatePem }: Identity): NodeTrust {
   const issuer = findIssuer(new X509Certificate(certificatePem), parseBundle(authorityPem))
   return {
     issuer: issuer ? authorityFingerprint(issuer) : '',
@@ -118,7 +118,7 @@ export async function reportTrust(
   servers: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
-  const request = { trust: trustOf(identity) }
+  const request = { trust: trustedCasOf(identity) }
   await callOnce(asNode(identity, servers), EnrollmentServiceService.reportTrust, request, signal)
 }
 

@@ -9,7 +9,7 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import { createCertificateSource, createServer, type DuplexSession } from '@keelson/shared/grpc'
 import {
-  type Authority,
+  type CertificateAuthority,
   createAuthority,
   createJoinToken,
   identityOf,
@@ -24,7 +24,7 @@ export const CLUSTER = 'cluster-1'
 const HOUR_MS = 3_600_000
 
 /** The messages received on a session. */
-export interface ArrivedSession {
+export interface RecordedSession {
   readonly node: string
   readonly peer: string
   readonly stream: DuplexSession<SessionRequest, SessionResponse>
@@ -33,7 +33,7 @@ export interface ArrivedSession {
 /** A coordinator for one test. */
 export interface TestCoordinator {
   readonly address: string
-  readonly authority: Authority
+  readonly authority: CertificateAuthority
   /** Text of a join token that is accepted. */
   readonly token: string
   /** Another one. */
@@ -41,7 +41,7 @@ export interface TestCoordinator {
   readonly enrolled: EnrollRequest[]
   /** Nodes whose certificate was renewed. */
   readonly renewed: string[]
-  readonly sessions: ArrivedSession[]
+  readonly sessions: RecordedSession[]
   /** What certificates signed from now on are valid for. */
   validForMs: number
   /** Ends sessions with this error as soon as they begin. */

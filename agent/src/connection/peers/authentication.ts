@@ -7,13 +7,13 @@ import type { Clock } from '@keelson/shared/runtime'
 import type { Identity } from '../identity/index.ts'
 
 /** The node's certificate and key, and the CAs that verify its peers. */
-export type Proof = Pick<
+export type PeerCredentials = Pick<
   Identity,
   'authorityPem' | 'certificatePem' | 'clusterId' | 'privateKeyPem'
 >
 
 /** What both sides of a connection are set up with. */
-export function tlsOptionsOf({ authorityPem, certificatePem, privateKeyPem }: Proof) {
+export function tlsOptionsOf({ authorityPem, certificatePem, privateKeyPem }: PeerCredentials) {
   return {
     ca: authorityPem,
     cert: certificatePem,
@@ -29,9 +29,9 @@ export function tlsOptionsOf({ authorityPem, certificatePem, privateKeyPem }: Pr
  * cluster, and PERMISSION_DENIED if its UID differs from `uidOf`. Node certificates are client
  * certificates only, so the dialing side verifies them itself.
  */
-export function hostBehind(
+export function authenticatePeer(
   socket: TLSSocket,
-  { authorityPem, clusterId }: Proof,
+  { authorityPem, clusterId }: PeerCredentials,
   clock: Clock,
   uidOf: (node: string) => string | undefined,
 ): string {

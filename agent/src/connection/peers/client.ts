@@ -7,11 +7,11 @@ import { text } from 'node:stream/consumers'
 import type { TLSSocket } from 'node:tls'
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
-import { hostBehind, type Proof, tlsOptionsOf } from './authentication.ts'
-import { NEIGHBOUR_PORT } from './listener.ts'
+import { authenticatePeer, type PeerCredentials, tlsOptionsOf } from './authentication.ts'
+import { PEER_PORT } from './listener.ts'
 
 /** Another node of the cluster. */
-export interface Neighbour {
+export interface PeerEndpoint {
   readonly node: string
   /** UID of the node's record, because another node may have had the same name before. */
   readonly uid: string
@@ -22,7 +22,7 @@ export interface Neighbour {
 
 /** What a call is made with. */
 export interface CallOptions {
-  readonly proof: Proof
+  readonly proof: PeerCredentials
   readonly clock: Clock
   readonly signal: AbortSignal
 }
@@ -33,8 +33,8 @@ const ANSWER_MS = 30_000
  * Sends a request to a peer. Throws the peer's error, or UNAVAILABLE. `first` runs once connected;
  * if it throws, nothing is sent.
  */
-export async function ask(
-  to: Neighbour,
+export async function callPeer(
+  to: PeerEndpoint,
   path: string,
   options: CallOptions,
   first?: () => Promise<void>,
@@ -47,8 +47,8 @@ export async function ask(
 }
 
 /** Opens a stream to a path on a peer. Throws the peer's error, or UNAVAILABLE. */
-export async function connectTo(
-  to: Neighbour,
+export async function openPeerStream(
+  to: PeerEndpoint,
   path: string,
   options: CallOptions,
 ): Promise<Duplex> {
@@ -60,12 +60,12 @@ export async function connectTo(
 }
 
 async function send(
-  to: Neighbour,
+  to: PeerEndpoint,
   request: RequestOptions,
   { clock, proof }: CallOptions,
   first?: () => Promise<void>,
 ): Promise<IncomingMessage | Duplex> {
-  const { address: host, node, port = NEIGHBOUR_PORT, uid } = to
+  const { address: host, node, port = PEER_PORT, uid } = to
   const call = dial({
     host,
     port,
@@ -79,7 +79,9 @@ async function send(
   try {
     const [socket] = (await once(call, 'socket')) as [TLSSocket]
     await once(socket, 'secureConnect')
-    const found = hostBehind(socket, proof, clock, (name) => (name === node ? uid : undefined))
+    const found = authenticatePeer(socket, proof, clock, (name) =>
+      name === node ? uid : undefined,
+    )
     if (found !== node)
       throw new KeelsonError('UNAUTHENTICATED', `${found} answers at the address of ${node}`)
     await first?.()

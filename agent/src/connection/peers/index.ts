@@ -3,7 +3,7 @@
  * node certificate.
  */
 
-export type { Proof } from './authentication.ts'
+export type { PeerCredentials } from './authentication.ts'
 export * from './client.ts'
 export * from './listener.ts'
 export * from './splice.ts'

@@ -6,51 +6,51 @@ import type { Duplex } from 'node:stream'
 import type { TLSSocket } from 'node:tls'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
-import { hostBehind, type Proof, tlsOptionsOf } from './authentication.ts'
-import { joinStreams, type Look } from './splice.ts'
+import { authenticatePeer, type PeerCredentials, tlsOptionsOf } from './authentication.ts'
+import { type ChunkInspector, joinStreams } from './splice.ts'
 
 /** The default listening port, the same on every node. */
-export const NEIGHBOUR_PORT = 6092
+export const PEER_PORT = 6092
 
 /** After this the kernel asks whether a visitor is still there. */
 const SILENT_MS = 5_000
 
 /** The listener's address, credentials and handlers. */
-export interface DoorOptions {
+export interface PeerListenerOptions {
   readonly address: string
   /** Default: NEIGHBOUR_PORT. */
   readonly port?: number
   /** Read for each connection, because the certificate and the CAs change while it listens. */
-  readonly proof: () => Promise<Proof>
+  readonly proof: () => Promise<PeerCredentials>
   readonly clock: Clock
   /** The record UID of an expected node; undefined for any other node. */
   readonly uidOf: (node: string) => string | undefined
   /** Handles a request from `node`; errors are sent to the caller. */
   readonly answer: (node: string, path: string) => Promise<object>
   /** Connects `node` with what is at that path; raises if it may not. */
-  readonly connect: (node: string, path: string) => Promise<Passage>
+  readonly connect: (node: string, path: string) => Promise<PeerUpstream>
 }
 
 /** The local stream that a peer is connected to, with an optional inspector of the peer's data. */
-export interface Passage {
+export interface PeerUpstream {
   readonly stream: Duplex
-  readonly look?: Look
+  readonly look?: ChunkInspector
 }
 
 /** A running listener. */
-export interface Door {
+export interface PeerListener {
   /** Ends what goes through it, too. */
   close(): Promise<void>
 }
 
 /** Starts listening. Throws UNAVAILABLE if the port cannot be bound. */
-export async function openDoor(options: DoorOptions): Promise<Door> {
-  const { address, clock, port = NEIGHBOUR_PORT, uidOf } = options
+export async function listenForPeers(options: PeerListenerOptions): Promise<PeerListener> {
+  const { address, clock, port = PEER_PORT, uidOf } = options
   let proof = await options.proof()
   const visitors = new Set<Duplex>()
   /** Throws for an unexpected peer. */
   const visitorOf = (socket: Duplex) => {
-    const node = hostBehind(socket as TLSSocket, proof, clock, uidOf)
+    const node = authenticatePeer(socket as TLSSocket, proof, clock, uidOf)
     if (uidOf(node) === undefined)
       throw new KeelsonError('PERMISSION_DENIED', `no connection is expected from node ${node}`)
     return node

@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { KeelsonError } from '@keelson/shared/errors'
 import {
-  type Authority,
+  type CertificateAuthority,
   createAuthority,
   createSigningRequest,
   loadAuthority,
@@ -10,32 +10,43 @@ import {
 } from '@keelson/shared/pki'
 import { systemClock as clock, systemRng as rng } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { ask, connectTo, type Door, type Neighbour, openDoor, type Proof } from './index.ts'
+import {
+  callPeer,
+  listenForPeers,
+  openPeerStream,
+  type PeerCredentials,
+  type PeerEndpoint,
+  type PeerListener,
+} from './index.ts'
 
 const address = `127.${2 + (process.pid % 250)}.${(process.pid >> 8) % 250}.9`
-const n2: Neighbour = { node: 'n2', uid: 'uid-n2', address }
+const n2: PeerEndpoint = { node: 'n2', uid: 'uid-n2', address }
 const { signal } = new AbortController()
 
 describe('hosts of a cluster', () => {
-  let authority: Authority
-  let door: Door
-  let doorProof: Promise<Proof> | undefined
+  let authority: CertificateAuthority
+  let door: PeerListener
+  let doorProof: Promise<PeerCredentials> | undefined
   const newAuthority = async () =>
     loadAuthority(await createAuthority({ name: 'test', clock, rng }), { clock, rng })
 
-  async function proofOf(node: string, change: object = {}, by = authority): Promise<Proof> {
+  async function proofOf(
+    node: string,
+    change: object = {},
+    by = authority,
+  ): Promise<PeerCredentials> {
     const { csrPem, privateKeyPem } = createSigningRequest(node)
     const request = { nodeName: node, nodeUid: `uid-${node}`, clusterId: 'cluster-1', ...change }
     const certificatePem = await signAgentCertificate(by, csrPem, request)
     const { certificatePem: authorityPem } = authority
     return { authorityPem, certificatePem, clusterId: 'cluster-1', privateKeyPem }
   }
-  const askAs = async (proof: Promise<Proof>, to = n2) =>
-    ask(to, '/machines/web/take', { proof: await proof, clock, signal })
+  const askAs = async (proof: Promise<PeerCredentials>, to = n2) =>
+    callPeer(to, '/machines/web/take', { proof: await proof, clock, signal })
 
   beforeAll(async () => {
     authority = await newAuthority()
-    door = await openDoor({
+    door = await listenForPeers({
       address,
       proof: () => doorProof ?? proofOf('n2'),
       clock,
@@ -58,10 +69,10 @@ describe('hosts of a cluster', () => {
     expect(await askAs(proofOf('n1'))).toEqual({ node: 'n1', path: '/machines/web/take' })
     const call = { proof: await proofOf('n1'), clock, signal }
     const refusal = { code: 'NOT_FOUND', message: 'n2: the VM is not on the target node' }
-    await expect(ask(n2, '/machines/web/other', call)).rejects.toMatchObject(refusal)
+    await expect(callPeer(n2, '/machines/web/other', call)).rejects.toMatchObject(refusal)
     const never = () => Promise.reject(new KeelsonError('ABORTED', 'not after all'))
-    await expect(ask(n2, '/machines/web/take', call, never)).rejects.toThrow('not after all')
-    const way = await connectTo(n2, '/machines/web/libvirt', call)
+    await expect(callPeer(n2, '/machines/web/take', call, never)).rejects.toThrow('not after all')
+    const way = await openPeerStream(n2, '/machines/web/libvirt', call)
     way.end('there and back')
     expect(await text(way)).toBe('there and back')
   })
@@ -72,7 +83,7 @@ describe('hosts of a cluster', () => {
     })
     const next = await newAuthority()
     const both = authority.certificatePem + next.certificatePem
-    const issued = async (node: string, by: Authority, authorityPem: string) => ({
+    const issued = async (node: string, by: CertificateAuthority, authorityPem: string) => ({
       ...(await proofOf(node, {}, by)),
       authorityPem,
     })
@@ -86,7 +97,7 @@ describe('hosts of a cluster', () => {
 
   it('pass on more than is read ahead, and nothing that is forbidden', async () => {
     const call = { proof: await proofOf('n1'), clock, signal }
-    const way = await connectTo(n2, '/machines/web/libvirt', call)
+    const way = await openPeerStream(n2, '/machines/web/libvirt', call)
     const much = 'memory'.repeat(2 ** 20)
     way.write(much)
     let back = ''

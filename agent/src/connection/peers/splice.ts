@@ -2,19 +2,19 @@
 import type { Duplex } from 'node:stream'
 
 /** Sees each chunk before it is forwarded. Throwing ends both streams. */
-export type Look = (chunk: Buffer) => void
+export type ChunkInspector = (chunk: Buffer) => void
 
 /** So much is read ahead of a side that is slower. */
 const AHEAD_BYTES = 2 ** 20
 
 /** Has two streams be one; either ends with the other. `look` sees what comes from `far`. */
-export function joinStreams(far: Duplex, near: Duplex, look?: Look): void {
+export function joinStreams(far: Duplex, near: Duplex, look?: ChunkInspector): void {
   pump(far, near, look)
   pump(near, far)
 }
 
 /** TLS hands over 16 KiB at a time: what has come in one turn goes on in one write. */
-function pump(from: Duplex, to: Duplex, look?: Look): void {
+function pump(from: Duplex, to: Duplex, look?: ChunkInspector): void {
   from.on('error', () => undefined).once('close', () => to.destroy())
   from.once('end', () => to.end())
   to.on('drain', () => from.resume())

@@ -15,14 +15,14 @@ import type {
 } from '@keelson/shared/model'
 
 /** The session's access to VM consoles and screenshots. */
-export interface Consoles {
+export interface SessionConsoles {
   /** Forwards console input; `tell` resolves once the output is sent. */
   take(input: ConsoleInput, tell: (output: ConsoleOutput) => Promise<void>): void
   closeAll(): void
   /** Whether `take` also relays VNC displays. */
   readonly hasDisplays?: boolean
   /** A PNG screenshot of a VM; throws with the reason if none is available. */
-  capture(machineUid: string): Promise<Uint8Array>
+  capture(vmUid: string): Promise<Uint8Array>
 }
 
 /** The rest of the agent, as the session sees it. */
@@ -42,7 +42,7 @@ export interface SessionContent {
   /** Hardware sections as last read; empty before the first reading. */
   sections(): readonly HardwareSection[]
   /** Metrics sampled since the last call, if any. */
-  freshReadings(): HardwareReadings | undefined
+  freshMetrics(): HardwareReadings | undefined
   /**
    * Undefined until the node has been inspected. Items are immutable and replaced only when their
    * content differs, so the session detects changes by object identity.
@@ -55,5 +55,5 @@ export interface SessionContent {
   /** Returns a pool's recovery key, or unlocks the pool with the given key and returns "". */
   usePoolKey?(question: PoolKeyQuestion): Promise<string>
   /** VM consoles; absent if the node has none. */
-  readonly consoles?: Consoles
+  readonly consoles?: SessionConsoles
 }

@@ -32,7 +32,7 @@ export function createOutbox(content: SessionContent, welcome: Welcome): Outbox 
   function heartbeat(): AgentMessage[] {
     const ledgerGeneration = content.ledgerGeneration()
     if (!beatDue && ledgerGeneration <= sentGeneration) return []
-    const readings = beatDue ? content.freshReadings() : undefined
+    const readings = beatDue ? content.freshMetrics() : undefined
     beatDue = false
     sentGeneration = ledgerGeneration
     return [{ type: 'heartbeat', ledgerGeneration, ...(readings && { readings }) }]

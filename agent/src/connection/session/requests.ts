@@ -31,11 +31,11 @@ export async function sendScreenshot(
   { content }: Responder,
   link: SessionLink,
   id: number,
-  machineUid: string,
+  vmUid: string,
 ): Promise<void> {
   const none = { type: 'screen', id, png: new Uint8Array(), refusal: '' } as const
   try {
-    const png = await content.consoles?.capture(machineUid)
+    const png = await content.consoles?.capture(vmUid)
     await link.send(
       png ? { ...none, png } : { ...none, refusal: 'screenshots are not supported on this node' },
     )

@@ -5,7 +5,7 @@ import {
   deltaBetween,
   type HardwareReadings,
   type HardwareSection,
-  NO_READINGS,
+  NO_METRICS,
   type ObservedReplica,
 } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
@@ -70,7 +70,7 @@ function setup(options: { clusterId?: string; accept?: (peer: MemoryPeer) => voi
     ledgerGeneration: () => inside.generation,
     store: (desired) => inside.store(desired),
     sections: () => inside.sections,
-    freshReadings() {
+    freshMetrics() {
       const { readings } = inside
       inside.readings = undefined
       return readings
@@ -186,7 +186,7 @@ describe('a session', () => {
     welcome()
     await clock.settle()
     take()
-    inside.readings = { node: 'n1', collectedAt: 1, ...NO_READINGS }
+    inside.readings = { node: 'n1', collectedAt: 1, ...NO_METRICS }
     await clock.advance(4_000)
     expect(take()).toEqual([
       { type: 'heartbeat', ledgerGeneration: 0, readings: expect.anything() },

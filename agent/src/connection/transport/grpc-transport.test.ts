@@ -3,7 +3,7 @@ import { createCertificateSource } from '@keelson/shared/grpc'
 import { createSigningRequest, signAgentCertificate } from '@keelson/shared/pki'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { CLUSTER, startTestCoordinator, type TestCoordinator } from '../identity/fixture.ts'
-import { createGrpcTransport, type GrpcTransport, inOwnOrder } from './grpc-transport.ts'
+import { createGrpcTransport, type GrpcTransport, orderServersForNode } from './grpc-transport.ts'
 
 let coordinator: TestCoordinator
 let transport: GrpcTransport
@@ -107,8 +107,8 @@ it('spreads hosts evenly over the orders of three coordinators, however they are
   const servers = ['a:7443', 'b:7443', 'c:7443']
   const orders = Array.from({ length: 3_000 }, (_, number) => {
     const node = `n${number}`
-    const order = inOwnOrder({ node, servers })
-    expect(inOwnOrder({ node, servers: servers.toReversed() })).toEqual(order)
+    const order = orderServersForNode({ node, servers })
+    expect(orderServersForNode({ node, servers: servers.toReversed() })).toEqual(order)
     return order.join()
   })
   const counts = [...Map.groupBy(orders, String).values()].map(({ length }) => length)

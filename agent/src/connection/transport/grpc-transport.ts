@@ -13,7 +13,7 @@ import {
 } from '@keelson/shared/grpc'
 import { type AgentMessage, CA_ROTATION_CAPABILITY } from '@keelson/shared/model'
 import type { KeyPairPem } from '@keelson/shared/pki'
-import type { DriverHost } from '../../reconcile/index.ts'
+import type { NodeDriverDeps } from '../../reconcile/index.ts'
 import type { SessionLink, SessionTransport } from '../session/index.ts'
 
 /** What the transport shows when it connects. */
@@ -35,14 +35,14 @@ export interface GrpcTransportOptions {
 /** A transport, and how to give its connections up. */
 export interface GrpcTransport
   extends SessionTransport,
-    Pick<DriverHost, 'readUpload' | 'writeExport'> {
+    Pick<NodeDriverDeps, 'readUpload' | 'writeExport'> {
   close(): void
 }
 
 /** A transport to the coordinators of one cluster. */
 export function createGrpcTransport(options: GrpcTransportOptions): GrpcTransport {
   const { addressBook, credentials } = options
-  const servers = inOwnOrder(options)
+  const servers = orderServersForNode(options)
   let channel: Channel | undefined
   let shown: KeyPairPem | undefined
 
@@ -127,7 +127,10 @@ function withCapability(message: AgentMessage): AgentMessage {
  * Orders the coordinators differently for each node, regardless of the input order, to spread the
  * load.
  */
-export function inOwnOrder({ node, servers }: Omit<GrpcTransportOptions, 'credentials'>): string[] {
+export function orderServersForNode({
+  node,
+  servers,
+}: Omit<GrpcTransportOptions, 'credentials'>): string[] {
   const rankOf = (server: string) =>
     createHash('sha256').update(`${node} ${server}`).digest().readUInt32BE()
   return servers.toSorted((one, other) => rankOf(one) - rankOf(other))

@@ -5,7 +5,7 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { createSysReader } from '../index.ts'
 import { type TempTree, tempTree } from '../test-trees.ts'
-import { createHostDisks } from './host-disks.ts'
+import { createNodeDiskTools } from './host-disks.ts'
 import { setLed } from './locate-led.ts'
 
 const SAS = 'serial:ST2400MM0129:WFK0A1B2'
@@ -17,7 +17,7 @@ const noTools: CommandRunner = {
 }
 
 function disksOf(tree: TempTree) {
-  return createHostDisks({
+  return createNodeDiskTools({
     runner: noTools,
     clock: createFakeClock(),
     sysroot: tree.root,

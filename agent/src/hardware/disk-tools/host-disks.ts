@@ -7,10 +7,10 @@ import { wipeWithPartitions } from '../../storage/pools/index.ts'
 import type { DiskTools } from '../../storage/volumes/index.ts'
 import { collectInventory, createSysReader } from '../index.ts'
 import { findLed, setLed } from './locate-led.ts'
-import { createTaskNotes } from './task-records.ts'
+import { createDiskTaskStore } from './task-records.ts'
 
 /** Options of `createNodeDiskTools`. */
-export interface HostDisksOptions {
+export interface NodeDiskToolsOptions {
   readonly runner: CommandRunner
   readonly clock: Clock
   readonly sysroot: string
@@ -21,7 +21,7 @@ export interface HostDisksOptions {
 }
 
 /** Creates the disk tools of this node. */
-export function createHostDisks(options: HostDisksOptions): DiskTools {
+export function createNodeDiskTools(options: NodeDiskToolsOptions): DiskTools {
   const { clock, onWiped, runner, sysroot } = options
   const reader = createSysReader(sysroot)
 
@@ -36,7 +36,7 @@ export function createHostDisks(options: HostDisksOptions): DiskTools {
   }
 
   return {
-    notes: createTaskNotes(options.notesDirectory, clock),
+    notes: createDiskTaskStore(options.notesDirectory, clock),
     findLed: async (uid) => findLed(reader, await find(uid)),
     setLed: (led, isLit) => setLed(reader, runner, led, isLit),
     async wipe(uid, signal) {

@@ -6,7 +6,7 @@ import { writeFile } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, findTool } from '@keelson/shared/exec'
 import type { PhysicalDisk } from '@keelson/shared/model'
-import { attempt } from '../../storage/pools/index.ts'
+import { wrapSystemErrors } from '../../storage/pools/index.ts'
 import type { SysReader } from '../index.ts'
 
 const LEDCTL = 'ledctl'
@@ -54,7 +54,7 @@ export async function setLed(
   isLit: boolean,
 ): Promise<void> {
   if (led.startsWith('/sys/'))
-    return attempt(`${isLit ? 'light' : 'turn off'} the LED ${led}`, () =>
+    return wrapSystemErrors(`${isLit ? 'light' : 'turn off'} the LED ${led}`, () =>
       writeFile(hostPath(led), isLit ? '1' : '0'),
     )
   // Without the option it puts out all others.

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createFakeClock } from '@keelson/shared/testing'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { TaskNote } from '../../storage/volumes/index.ts'
-import { createTaskNotes } from './task-records.ts'
+import type { DiskTaskRecord } from '../../storage/volumes/index.ts'
+import { createDiskTaskStore } from './task-records.ts'
 
-const note: TaskNote = { id: 'w1', until: 1_000, state: 'Done', message: '' }
+const note: DiskTaskRecord = { id: 'w1', until: 1_000, state: 'Done', message: '' }
 
 describe('notes on disk tasks', () => {
   let parent: string
@@ -19,10 +19,10 @@ describe('notes on disk tasks', () => {
 
   it('outlive the agent until they are forgotten', async () => {
     const clock = createFakeClock({ now: 0 })
-    expect(await createTaskNotes(directory, clock).list()).toEqual([])
-    expect(await createTaskNotes(directory, clock).read('w1')).toBeUndefined()
-    await createTaskNotes(directory, clock).write(note)
-    const notes = createTaskNotes(directory, clock)
+    expect(await createDiskTaskStore(directory, clock).list()).toEqual([])
+    expect(await createDiskTaskStore(directory, clock).read('w1')).toBeUndefined()
+    await createDiskTaskStore(directory, clock).write(note)
+    const notes = createDiskTaskStore(directory, clock)
     expect(await notes.read('w1')).toEqual(note)
     expect(await notes.list()).toEqual([note])
     await notes.forget('w1')
@@ -31,16 +31,16 @@ describe('notes on disk tasks', () => {
   })
 
   it('count as begun when they are damaged', async () => {
-    const notes = createTaskNotes(directory, createFakeClock())
+    const notes = createDiskTaskStore(directory, createFakeClock())
     await notes.write(note)
     await writeFile(join(directory, 'w1.json'), '{"id":')
     expect(await notes.read('w1')).toMatchObject({ state: 'Begun' })
   })
 
   it('go a year after their time, but not while an LED may be lit', async () => {
-    const lit: TaskNote = { ...note, id: 't1', state: 'Begun', led: '/sys/led' }
+    const lit: DiskTaskRecord = { ...note, id: 't1', state: 'Begun', led: '/sys/led' }
     const clock = createFakeClock({ now: 400 * 86_400_000 })
-    const notes = createTaskNotes(directory, clock)
+    const notes = createDiskTaskStore(directory, clock)
     await notes.write(note)
     await notes.write(lit)
     expect(await notes.list()).toEqual([lit])
@@ -48,7 +48,7 @@ describe('notes on disk tasks', () => {
   })
 
   it('are never written outside their directory', async () => {
-    const notes = createTaskNotes(directory, createFakeClock())
+    const notes = createDiskTaskStore(directory, createFakeClock())
     await expect(notes.write({ ...note, id: '../ledger' })).rejects.toThrow(
       'is not a valid task ID',
     )

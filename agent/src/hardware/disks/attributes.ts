@@ -1,6 +1,13 @@
 /** One block device of /sys/block as the kernel describes it; no device is opened here. */
 import type { DiskBay, DiskTransport, DiskZoning, RaidVolume } from '@keelson/shared/model'
-import { filled, flag, pciAddressOf, printable, type SysReader, uint } from '../sysfs/index.ts'
+import {
+  flag,
+  nonEmptyText,
+  pciAddressOf,
+  printable,
+  type SysReader,
+  uint,
+} from '../sysfs/index.ts'
 import { readUdev, type UdevRecord } from './udev.ts'
 import { vpdAta, vpdRpm, vpdSerial } from './vpd.ts'
 
@@ -64,8 +71,8 @@ export function readDisk(reader: SysReader, kernelName: string): RawDisk | undef
   const sysPath = reader.realPath(block)
   if (sysPath === undefined || reader.text(`${block}/hidden`) === '1') return undefined
   if (sysPath.includes('/virtual/') && !sysPath.includes('/nvme-subsystem/')) return undefined
-  const text = (file: string) => filled(reader.text(`${block}/${file}`))
-  const device = (file: string) => filled(reader.text(`${block}/device/${file}`))
+  const text = (file: string) => nonEmptyText(reader.text(`${block}/${file}`))
+  const device = (file: string) => nonEmptyText(reader.text(`${block}/device/${file}`))
   const controllers = kernelName.startsWith('nvme') ? nvmeControllers(reader, block, sysPath) : []
   const pciAddress = pciAddressOf(sysPath) ?? controllers[0]?.pciAddress
   const scsiAddress = /\/(\d+:\d+:\d+:\d+)\/block\//.exec(sysPath)?.[1]
@@ -193,8 +200,8 @@ function nvmeControllers(
     return {
       name,
       pciAddress: pciAddressOf(reader.realPath(`${path}/device`)) ?? pciAddressOf(`/${address}`),
-      state: filled(reader.text(`${path}/state`)),
-      transport: filled(reader.text(`${path}/transport`)),
+      state: nonEmptyText(reader.text(`${path}/state`)),
+      transport: nonEmptyText(reader.text(`${path}/transport`)),
     }
   })
 }
@@ -239,7 +246,7 @@ const VOLUME_DRIVERS = new Set(['aacraid', 'arcmsr', '3w-9xxx', '3w-sas', 'ips',
  */
 function raidVolume({ reader, kernelName, scsiAddress, pci }: Place): RaidVolume | undefined {
   const driver = pci === undefined ? undefined : reader.linkName(`${pci}/driver`)
-  const level = filled(reader.text(`/sys/block/${kernelName}/device/raid_level`))
+  const level = nonEmptyText(reader.text(`/sys/block/${kernelName}/device/raid_level`))
   const channel = Number(scsiAddress?.split(':')[1])
   const isVolume =
     (level !== undefined && level !== 'N/A') ||

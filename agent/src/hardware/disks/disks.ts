@@ -18,7 +18,7 @@ import type {
 import { type CollectContext, compact, type SysReader } from '../sysfs/index.ts'
 import { diskNames, type RawDisk, readDisk } from './attributes.ts'
 import type { DeviceContent, DeviceProbe } from './device-probe.ts'
-import { placeOf } from './location.ts'
+import { diskLocationOf } from './location.ts'
 import { type Mounts, readMounts } from './mounts.ts'
 import { readHolders, readPartitions } from './partitions.ts'
 
@@ -26,7 +26,7 @@ import { readHolders, readPartitions } from './partitions.ts'
 const LANES = 2
 
 /** The disks behind RAID controllers, and why some could not be listed. */
-export interface DisksBehind {
+export interface RaidMemberDisks {
   readonly disks: readonly ControllerDisk[]
   readonly problems: readonly string[]
 }
@@ -35,7 +35,7 @@ export interface DisksBehind {
 export async function collectDisks(
   context: CollectContext,
   probe: DeviceProbe,
-  behind: DisksBehind,
+  behind: RaidMemberDisks,
 ): Promise<DiskFacts | undefined> {
   const { reader, gap, breathe } = context
   if (!reader.exists('/sys/block')) {
@@ -57,7 +57,7 @@ export async function collectDisks(
     found.map(({ raw, partitions }) => ({
       raw,
       label: ownLabel(partitions),
-      place: placeOf(reader, raw),
+      place: diskLocationOf(reader, raw),
     })),
     gap,
   )

@@ -1,6 +1,6 @@
 /** Partitions and holders of a block device, as reported by the kernel and udev. */
 import type { DiskHolder, DiskHolderKind, DiskPartition } from '@keelson/shared/model'
-import { assignments, byName, compact, filled, type SysReader, uint } from '../sysfs/index.ts'
+import { assignments, byName, compact, nonEmptyText, type SysReader, uint } from '../sysfs/index.ts'
 import type { RawDisk } from './attributes.ts'
 import type { Mounts } from './mounts.ts'
 import { readUdev } from './udev.ts'
@@ -32,7 +32,7 @@ function readPartition(
   const number = uint(reader.text(`${path}/partition`))
   if (number === undefined) return undefined
   const uevent = assignments(reader.text(`${path}/uevent`))
-  const { properties } = readUdev(reader, filled(reader.text(`${path}/dev`)))
+  const { properties } = readUdev(reader, nonEmptyText(reader.text(`${path}/dev`)))
   const mount = mounts.byDevice.get(kernelName)
   return compact({
     number,
@@ -41,8 +41,8 @@ function readPartition(
     sizeBytes: sectors(reader.text(`${path}/size`)),
     type: properties.get('ID_PART_ENTRY_TYPE')?.toLowerCase(),
     uuid: (uevent.get('PARTUUID') ?? properties.get('ID_PART_ENTRY_UUID'))?.toLowerCase(),
-    label: filled(uevent.get('PARTNAME') ?? properties.get('ID_PART_ENTRY_NAME')),
-    content: mount?.fileSystem ?? filled(properties.get('ID_FS_TYPE')),
+    label: nonEmptyText(uevent.get('PARTNAME') ?? properties.get('ID_PART_ENTRY_NAME')),
+    content: mount?.fileSystem ?? nonEmptyText(properties.get('ID_FS_TYPE')),
     mountPoint: mount?.mountPoint,
     holders: readHolders(reader, kernelName, mounts),
   })

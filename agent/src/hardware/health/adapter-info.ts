@@ -5,7 +5,7 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
-import { filled } from '../sysfs/index.ts'
+import { nonEmptyText } from '../sysfs/index.ts'
 
 /** What a driver says of its adapter. */
 export interface AdapterInfo {
@@ -46,7 +46,7 @@ export async function readAdapterInfos(
 /** Reads `ethtool -i`: lines "firmware-version: 22.31.6". */
 export function parseAdapterInfo(output: string): AdapterInfo {
   const value = (name: string) => new RegExp(`^${name}:(.*)$`, 'm').exec(output)?.[1]?.trim()
-  const driverVersion = filled(value('version'))
+  const driverVersion = nonEmptyText(value('version'))
   const firmware = value('firmware-version')
   return {
     ...(driverVersion !== undefined && { driverVersion }),

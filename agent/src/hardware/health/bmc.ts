@@ -5,11 +5,11 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { BmcFacts } from '@keelson/shared/model'
-import { colonLines, compact, filled, uint } from '../sysfs/index.ts'
+import { colonLines, compact, nonEmptyText, uint } from '../sysfs/index.ts'
 import { type BmcSensors, parseSensors } from './bmc-sensors.ts'
 
 /** The data that the BMC returned. */
-export interface BmcAnswer extends BmcSensors {
+export interface BmcQueryResult extends BmcSensors {
   readonly facts: BmcFacts
   readonly eventLogUsedPercent?: number
   /** Facts that the BMC did not report, by path. */
@@ -19,7 +19,10 @@ export interface BmcAnswer extends BmcSensors {
 const TIMEOUT_MS = 180_000
 
 /** Runs the queries in sequence. Throws only when aborted. */
-export async function askBmc(runner: CommandRunner, signal?: AbortSignal): Promise<BmcAnswer> {
+export async function queryBmc(
+  runner: CommandRunner,
+  signal?: AbortSignal,
+): Promise<BmcQueryResult> {
   const gaps = new Map<string, string>()
   const ask = async (path: string, ...args: readonly string[]) => {
     try {
@@ -49,7 +52,9 @@ export function parseBmc(controller: string, lan: string): BmcFacts {
   const about = colonLines(controller)
   const net = colonLines(lan)
   const known = (text: string | undefined) =>
-    text === undefined || /^(unknown\b.*|0\.0\.0\.0|[0:]+)$/i.test(text) ? undefined : filled(text)
+    text === undefined || /^(unknown\b.*|0\.0\.0\.0|[0:]+)$/i.test(text)
+      ? undefined
+      : nonEmptyText(text)
   const source = known(net.get('IP Address Source'))
   const vlan = net.get('802.1q VLAN ID')
   return compact({

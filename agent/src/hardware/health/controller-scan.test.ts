@@ -5,11 +5,11 @@ import { identifyDisks } from '@keelson/shared/hardware'
 import type { DiskFacts } from '@keelson/shared/model'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { createGrowthBook } from '../counter-history.ts'
+import { createCounterHistory } from '../counter-history.ts'
 import { createSysReader } from '../sysfs/reader.ts'
 import { type TempTree, tempTree } from '../test-trees.ts'
-import { scanControllers } from './controller-scan.ts'
-import { createDiskWatch } from './disk-watch.ts'
+import { scanRaidControllers } from './controller-scan.ts'
+import { createSmartPoller } from './disk-watch.ts'
 
 /** smartctl with answers by type of device; of others it says that nothing is there. */
 function smartctl(answers: Readonly<Record<string, object>>): CommandRunner {
@@ -100,7 +100,7 @@ describe('disks behind a controller', () => {
     using tree = tempTree()
     build(tree)
     const reader = createSysReader(tree.root)
-    const { devices, problems } = await scanControllers(reader, smartctl({ ...answers }))
+    const { devices, problems } = await scanRaidControllers(reader, smartctl({ ...answers }))
     expect(devices.map(({ path, type }) => `${path} ${type}`)).toEqual(expected)
     expect(devices.every(({ controller }) => /^0000:0[23]:00.0$/.test(controller ?? ''))).toBe(true)
     expect(problems).toEqual([])
@@ -115,7 +115,7 @@ describe('disks behind a controller', () => {
   ])('%s are a gap with the reason', async (_, driver, runner, reason) => {
     using tree = tempTree()
     addHost(tree, 2, driver)
-    const { devices, problems } = await scanControllers(createSysReader(tree.root), runner)
+    const { devices, problems } = await scanRaidControllers(createSysReader(tree.root), runner)
     expect(devices).toEqual([])
     expect(problems).toEqual([
       expect.stringContaining(
@@ -132,10 +132,10 @@ describe('one disk', () => {
     addHost(tree, 2, 'megaraid_sas')
     const scan = { devices: [{ name: '/dev/bus/2', type: 'megaraid,0' }] }
     const clock = createFakeClock()
-    const watch = createDiskWatch({
+    const watch = createSmartPoller({
       clock,
       reader: createSysReader(tree.root),
-      book: createGrowthBook(clock),
+      book: createCounterHistory(clock),
       runner: smartctl({ '--scan': scan, 'megaraid,0': answer, '-j': answer }),
     })
     await watch.ask({ disks: shown })

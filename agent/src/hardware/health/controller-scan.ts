@@ -5,7 +5,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { byName, compact, pciAddressOf, type SysReader } from '../sysfs/index.ts'
-import { EVERY_STATUS, TIMEOUT_MS } from './smart.ts'
+import { SMARTCTL_EXIT_CODES, TIMEOUT_MS } from './smart.ts'
 import { type Json, parseJson } from './tool-json.ts'
 
 /** A disk behind a RAID controller, as smartctl reaches it. */
@@ -85,7 +85,7 @@ export function isNumbered({ type }: ControllerDevice): boolean {
 }
 
 /** Looks behind all controllers. Raises only the reason of an aborted signal. */
-export async function scanControllers(
+export async function scanRaidControllers(
   reader: SysReader,
   runner: CommandRunner,
   signal?: AbortSignal,
@@ -138,7 +138,7 @@ async function scanListed(
   const output = await smartctl(runner, ['--scan', '-j'], signal)
   if (typeof output === 'string')
     return { devices: [], problems: [`disks behind RAID controllers cannot be listed: ${output}`] }
-  const devices = devicesOf(output).map((device) => {
+  const devices = parseSmartctlScan(output).map((device) => {
     const host = /^\/dev\/bus\/(\d+)$/.exec(device.path)?.[1]
     const controller = pciAddressOf(host && reader.realPath(`${HOSTS}/host${host}`))
     return compact({ ...device, controller })
@@ -147,7 +147,7 @@ async function scanListed(
 }
 
 /** Reads `smartctl --scan -j`; disks the kernel shows itself are left out. */
-export function devicesOf(scan: Json): readonly ControllerDevice[] {
+export function parseSmartctlScan(scan: Json): readonly ControllerDevice[] {
   return scan
     .at('devices')
     .list()
@@ -248,7 +248,7 @@ async function smartctl(
   signal: AbortSignal | undefined,
 ): Promise<Json | string> {
   try {
-    const options = { timeoutMs: TIMEOUT_MS, acceptExitCodes: EVERY_STATUS, signal }
+    const options = { timeoutMs: TIMEOUT_MS, acceptExitCodes: SMARTCTL_EXIT_CODES, signal }
     const { stdout } = await runner.run({ file: 'smartctl', args, ...options })
     return parseJson(stdout)
   } catch (error) {

@@ -6,19 +6,19 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import { type DiskEvidence, HEALTH_LIMITS, hiddenDiskUid } from '@keelson/shared/hardware'
 import type { ControllerDisk, DiskFacts, DiskReading, PhysicalDisk } from '@keelson/shared/model'
 import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
-import type { GrowthBook } from '../counter-history.ts'
+import type { CounterHistory } from '../counter-history.ts'
 import { compact, type SysReader } from '../sysfs/index.ts'
 import {
   type ControllerDevice,
   type ControllerScan,
   isNumbered,
-  scanControllers,
+  scanRaidControllers,
 } from './controller-scan.ts'
-import { askDisk, type SmartAnswer } from './smart.ts'
+import { querySmart, type SmartReport } from './smart.ts'
 import { ERROR_SOURCES, type ErrorCount } from './smart-reading.ts'
 
 /** The latest SMART result of each disk. */
-export interface DiskWatch {
+export interface SmartPoller {
   /** Asks the disks that are due; `disks` are all that the kernel shows. */
   ask(disks: DiskFacts, signal?: AbortSignal): Promise<void>
   /** Whether every disk was asked once. */
@@ -37,7 +37,7 @@ interface Asked {
   readonly dueAt: number
   readonly uid: string
   readonly answeredAt?: number
-  readonly answer?: SmartAnswer
+  readonly answer?: SmartReport
   readonly silence?: string
   readonly controllerDisk?: ControllerDisk
 }
@@ -66,12 +66,12 @@ const SILENT: Readonly<Record<string, string>> = {
 }
 
 /** Creates the poller for a node's disks. */
-export function createDiskWatch(options: {
+export function createSmartPoller(options: {
   readonly reader: SysReader
   readonly clock: Clock
-  readonly book: GrowthBook
+  readonly book: CounterHistory
   readonly runner: CommandRunner
-}): DiskWatch {
+}): SmartPoller {
   const { reader, clock, book, runner } = options
   const steady = createSteadyClock(clock)
   const asked = new Map<string, Asked>()
@@ -84,7 +84,7 @@ export function createDiskWatch(options: {
   async function scan(signal?: AbortSignal): Promise<void> {
     if (steady.now() < scanDueAt) return
     scanDueAt = steady.now() + PERIOD_MS
-    const found = await scanControllers(reader, runner, signal)
+    const found = await scanRaidControllers(reader, runner, signal)
     // Where disks are asked for by number, one that fell silent may have failed, or was pulled: it
     // is there until it was silent for long.
     const silent = behind.devices.filter((device) => {
@@ -114,7 +114,7 @@ export function createDiskWatch(options: {
   async function askOne(target: Target, signal?: AbortSignal): Promise<void> {
     const { controller, key, path } = target
     const before = asked.get(key)
-    const result = await askDisk(
+    const result = await querySmart(
       runner,
       { path, ...(controller && { type: controller.type }) },
       signal,
@@ -188,13 +188,13 @@ export function createDiskWatch(options: {
 }
 
 /** Why a disk is not polled at all. */
-export function silenceOf({ transport }: PhysicalDisk): string | undefined {
+export function whyNoSmartData({ transport }: PhysicalDisk): string | undefined {
   return SILENT[transport ?? '']
 }
 
 function targetOf(disk: PhysicalDisk): readonly Target[] {
   const { kernelName, uid } = disk
-  if (silenceOf(disk) !== undefined) return []
+  if (whyNoSmartData(disk) !== undefined) return []
   // The key includes the name, so a disk that reappears under another name is queried again.
   return [{ key: `${uid} ${kernelName}`, uid, path: `/dev/${kernelName}` }]
 }
@@ -208,7 +208,7 @@ function targetBehind(controller: ControllerDevice): Target {
   return { key: `${controller.path} ${controller.type}`, path: controller.path, controller }
 }
 
-function remember(book: GrowthBook, uid: string, answer: SmartAnswer): void {
+function remember(book: CounterHistory, uid: string, answer: SmartReport): void {
   for (const count of answer.errorCounts) book.note(nameOf(uid, count), count.count)
   const { isBeyondTemperature, reading, warmestCelsius = Number.POSITIVE_INFINITY } = answer
   const limit = Math.min(warmestCelsius, HEALTH_LIMITS.diskWarnCelsius)
@@ -221,7 +221,7 @@ function nameOf(uid: string, { counter, source }: Pick<ErrorCount, 'counter' | '
 }
 
 /** What a counter grew by where it grew most. */
-function grownWithinDay(book: GrowthBook, uid: string): DiskEvidence['grown'] {
+function grownWithinDay(book: CounterHistory, uid: string): DiskEvidence['grown'] {
   const grown = (counter: ErrorCount['counter']) => {
     // The first name is that of agents that knew one place for each counter.
     const names = ERROR_SOURCES.map((source) => nameOf(uid, { counter, source }))
@@ -237,7 +237,7 @@ function grownWithinDay(book: GrowthBook, uid: string): DiskEvidence['grown'] {
 
 function describe(
   { controller, path, type }: ControllerDevice,
-  { identity }: SmartAnswer,
+  { identity }: SmartReport,
 ): ControllerDisk {
   const place = `path:${controller ?? path}/${type}`
   const uid = hiddenDiskUid(identity.model, identity.serial) ?? place

@@ -3,7 +3,7 @@
  * firmware attributes to no DIMM.
  */
 import { isMemoryController, type MemoryModuleReading } from '@keelson/shared/model'
-import { byName, filled, type SysReader, uint } from '../sysfs/index.ts'
+import { byName, nonEmptyText, type SysReader, uint } from '../sysfs/index.ts'
 
 const CONTROLLERS = '/sys/devices/system/edac/mc'
 
@@ -28,7 +28,7 @@ export function readMemoryErrors(reader: SysReader): readonly MemoryModuleReadin
 }
 
 /** Drops the memory controllers that have no errors. */
-export function withoutQuiet(
+export function omitErrorFreeControllers(
   errors: readonly MemoryModuleReading[],
 ): readonly MemoryModuleReading[] {
   return errors.filter(
@@ -47,7 +47,7 @@ function readModules(reader: SysReader, controllers: readonly string[]) {
     )
     .sort((a, b) => byName(a.place, b.place))
   const labels = places.map(({ place }) =>
-    filled(reader.text(`${CONTROLLERS}/${place}/dimm_label`)),
+    nonEmptyText(reader.text(`${CONTROLLERS}/${place}/dimm_label`)),
   )
   return places.flatMap(({ controller, place }, index) => {
     const count = (kind: string) => uint(reader.text(`${CONTROLLERS}/${place}/dimm_${kind}_count`))

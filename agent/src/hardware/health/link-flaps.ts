@@ -4,7 +4,7 @@
  */
 import { HEALTH_LIMITS } from '@keelson/shared/hardware'
 import type { NetworkLink } from '@keelson/shared/model'
-import type { GrowthBook } from '../counter-history.ts'
+import type { CounterHistory } from '../counter-history.ts'
 import { type SysReader, uint } from '../sysfs/index.ts'
 
 const HOUR_MS = 3_600_000
@@ -17,13 +17,13 @@ const COUNTS = [5, 10, 20, 50, 100, 200, 500, 1_000] as const
 const counterOf = (name: string) => `link ${name}`
 const carrierOf = (name: string) => `carrier of ${name}`
 /** The carrier goes and comes again: two changes are one loss. */
-const lossesWithin = (book: GrowthBook, name: string, windowMs: number) =>
+const lossesWithin = (book: CounterHistory, name: string, windowMs: number) =>
   Math.floor(book.grownWithin(counterOf(name), windowMs) / 2)
 
 /** Records a link's current state. */
-export function noteLink(
+export function recordLinkState(
   reader: SysReader,
-  book: GrowthBook,
+  book: CounterHistory,
   { carrier, name }: NetworkLink,
 ): void {
   book.note(counterOf(name), uint(reader.text(`/sys/class/net/${name}/carrier_changes`)))
@@ -31,19 +31,19 @@ export function noteLink(
 }
 
 /** How often a link went away within an hour. */
-export const lossesWithinHour = (book: GrowthBook, name: string) =>
+export const lossesWithinHour = (book: CounterHistory, name: string) =>
   lossesWithin(book, name, HOUR_MS)
 
 /** Whether a link repeatedly loses its carrier. */
-export const isUnsteady = (book: GrowthBook, name: string) =>
+export const isLinkFlapping = (book: CounterHistory, name: string) =>
   lossesWithinHour(book, name) >= HEALTH_LIMITS.linkLossesPerHour
 
 /** How often it did so within a day, "20 times or more". */
-export function describeLosses(book: GrowthBook, name: string): string {
+export function describeLosses(book: CounterHistory, name: string): string {
   const losses = lossesWithin(book, name, DAY_MS)
   return `${COUNTS.findLast((count) => count <= losses) ?? COUNTS[0]} times or more`
 }
 
 /** Whether a link without a carrier had one within a week. */
-export const isMissed = (book: GrowthBook, { carrier, name }: NetworkLink) =>
+export const hadCarrierRecently = (book: CounterHistory, { carrier, name }: NetworkLink) =>
   carrier === false && book.seenWithin(carrierOf(name), MISSED_MS)

@@ -1,31 +1,37 @@
 /** Derives the health of network links from their state and flap history. */
-import { judgeLink } from '@keelson/shared/hardware'
+import { assessLink } from '@keelson/shared/hardware'
 import type { NetworkLink, PartHealth } from '@keelson/shared/model'
-import type { GrowthBook } from '../counter-history.ts'
+import type { CounterHistory } from '../counter-history.ts'
 import type { SysReader } from '../sysfs/index.ts'
-import { describeLosses, isMissed, isUnsteady, lossesWithinHour, noteLink } from './link-flaps.ts'
+import {
+  describeLosses,
+  hadCarrierRecently,
+  isLinkFlapping,
+  lossesWithinHour,
+  recordLinkState,
+} from './link-flaps.ts'
 
 /** Assesses all ports except those that are administratively down. */
-export function judgeLinks(
+export function assessLinkHealth(
   reader: SysReader,
   links: readonly NetworkLink[],
-  book: GrowthBook,
+  book: CounterHistory,
 ): PartHealth[] {
   const ports = links.filter(({ adminUp, kind }) => kind === 'PHYSICAL' && adminUp !== false)
   return ports.map((link) => {
     const { master, name } = link
-    noteLink(reader, book, link)
+    recordLinkState(reader, book, link)
     const isBond = links.some((other) => other.name === master && other.kind === 'BOND')
     const siblings = isBond
       ? ports.filter((other) => other !== link && other.master === master)
       : []
-    const health = judgeLink(name, {
+    const health = assessLink(name, {
       link,
       siblings,
       lossesWithinHour: lossesWithinHour(book, name),
     })
-    if (isUnsteady(book, name)) return withCount(health, describeLosses(book, name))
-    return health.verdict === 'OK' && isMissed(book, link) ? lost(name) : health
+    if (isLinkFlapping(book, name)) return withCount(health, describeLosses(book, name))
+    return health.verdict === 'OK' && hadCarrierRecently(book, link) ? lost(name) : health
   })
 }
 

@@ -9,13 +9,13 @@ import { compact } from '../sysfs/index.ts'
 import { type Json, parseJson } from './tool-json.ts'
 
 /** Neighbours by link: one, or several where a switch without LLDP stands between. */
-export type Neighbours = ReadonlyMap<string, readonly LinkNeighbour[]>
+export type LldpNeighbours = ReadonlyMap<string, readonly LinkNeighbour[]>
 
 /** Queries lldpd, or returns why that failed. */
-export async function askNeighbours(
+export async function queryLldpNeighbours(
   runner: CommandRunner,
   signal?: AbortSignal,
-): Promise<Neighbours | string> {
+): Promise<LldpNeighbours | string> {
   try {
     // "json0" has the same shape for one link and for many, which "json" has not.
     const args = ['-f', 'json0', 'show', 'neighbors', 'details']
@@ -29,7 +29,7 @@ export async function askNeighbours(
 }
 
 /** Reads `lldpcli -f json0 show neighbors details`. */
-export function parseNeighbours(output: string): Neighbours | string {
+export function parseNeighbours(output: string): LldpNeighbours | string {
   const json = parseJson(output)
   if (json.value === undefined) return 'lldpcli gave no readable answer'
   const heard = json

@@ -5,16 +5,16 @@
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { BmcFacts, DiskFacts, HardwareReadings, SectionName } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import type { GrowthBook } from '../counter-history.ts'
+import type { CounterHistory } from '../counter-history.ts'
 import { type CollectContext, compact, type SysReader } from '../sysfs/index.ts'
 import { hasManagementController } from '../system/index.ts'
 import { type AdapterInfos, readAdapterInfos } from './adapter-info.ts'
-import { askBmc, type BmcAnswer } from './bmc.ts'
-import { createDiskWatch, type DiskWatch } from './disk-watch.ts'
-import { askNeighbours, type Neighbours } from './lldp.ts'
+import { type BmcQueryResult, queryBmc } from './bmc.ts'
+import { createSmartPoller, type SmartPoller } from './disk-watch.ts'
+import { type LldpNeighbours, queryLldpNeighbours } from './lldp.ts'
 
 /** One periodic tool query. */
-export interface Probe {
+export interface ToolProbe {
   readonly name: string
   readonly periodMs: number
   /** Sections that have its answers. */
@@ -26,16 +26,16 @@ export interface Probe {
 }
 
 /** The latest result of each tool. */
-export interface ToolAnswers {
-  readonly probes: readonly Probe[]
+export interface ToolResultCache {
+  readonly probes: readonly ToolProbe[]
   /** Firmware of adapters; or why it is not known. */
   adapters(): AdapterInfos
   /** Neighbours of links; or why they are not known. */
-  neighbours(): Neighbours | string
-  readonly disks: DiskWatch
+  neighbours(): LldpNeighbours | string
+  readonly disks: SmartPoller
   hasAskedBmc(): boolean
   /** Undefined until it was asked, and where there is none. */
-  bmc(): BmcAnswer | undefined
+  bmc(): BmcQueryResult | undefined
   /** Section "bmc"; undefined until it was asked. */
   bmcFacts(context: CollectContext): BmcFacts | undefined
   readings(): Pick<HardwareReadings, 'disks' | 'bmc'>
@@ -46,22 +46,22 @@ const IPMI_DEVICES = ['/dev/ipmi0', '/dev/ipmi/0', '/dev/ipmidev/0']
 const DMI_TABLE = '/sys/firmware/dmi/tables/DMI'
 
 /** `disks` and `links` list the devices to query. */
-export function createToolAnswers(options: {
+export function createToolResultCache(options: {
   readonly reader: SysReader
   readonly clock: Clock
   readonly runner: CommandRunner
-  readonly book: GrowthBook
+  readonly book: CounterHistory
   readonly disks: () => DiskFacts | undefined
   readonly links: () => readonly string[]
-}): ToolAnswers {
+}): ToolResultCache {
   const { clock, reader, runner } = options
-  const disks = createDiskWatch(options)
+  const disks = createSmartPoller(options)
   let adapters: AdapterInfos = 'ethtool has not been run yet'
-  let neighbours: Neighbours | string = 'lldpd has not been queried yet'
-  let bmc: { readonly at: number; readonly answer: BmcAnswer | undefined } | undefined
+  let neighbours: LldpNeighbours | string = 'lldpd has not been queried yet'
+  let bmc: { readonly at: number; readonly answer: BmcQueryResult | undefined } | undefined
   const hasBmc = () => IPMI_DEVICES.some((path) => reader.exists(path))
 
-  const probes: readonly Probe[] = [
+  const probes: readonly ToolProbe[] = [
     {
       name: 'network adapters',
       periodMs: 600_000,
@@ -78,7 +78,7 @@ export function createToolAnswers(options: {
       periodMs: 60_000,
       tells: ['nics'],
       async ask(signal) {
-        neighbours = await askNeighbours(runner, signal)
+        neighbours = await queryLldpNeighbours(runner, signal)
       },
     },
     {
@@ -92,7 +92,7 @@ export function createToolAnswers(options: {
       periodMs: 600_000,
       tells: ['bmc', 'health'],
       async ask(signal) {
-        const answer = hasBmc() ? await askBmc(runner, signal) : undefined
+        const answer = hasBmc() ? await queryBmc(runner, signal) : undefined
         bmc = { at: clock.now(), answer }
       },
     },
@@ -122,6 +122,6 @@ export function createToolAnswers(options: {
   }
 }
 
-function readingOf({ eventLogUsedPercent, sensors }: BmcAnswer) {
+function readingOf({ eventLogUsedPercent, sensors }: BmcQueryResult) {
   return { sensors, eventLogUsedPercent }
 }

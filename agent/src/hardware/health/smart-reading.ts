@@ -23,7 +23,7 @@ export interface ErrorCount {
 }
 
 /** The numeric values of a SMART report. */
-export interface SmartNumbers {
+export interface SmartMetrics {
   readonly reading: Omit<DiskReading, 'uid' | 'collectedAt'>
   readonly errorCounts: readonly ErrorCount[]
   /** The disk's own limit of spare blocks; 0 for one that has none. */
@@ -38,7 +38,7 @@ const SCSI_ERRORS = 'scsi_error_counter_log'
 const NVME_UNIT_BYTES = 512_000
 
 /** Reads the numbers of `smartctl -j -x`. */
-export function numbersOf(json: Json): SmartNumbers {
+export function parseSmartMetrics(json: Json): SmartMetrics {
   const nvme = (key: string) => json.at(NVME, key).count()
   const attributes = ataAttributesOf(json)
   const statistic = statisticsOf(json)

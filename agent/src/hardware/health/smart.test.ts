@@ -1,10 +1,10 @@
 /** Answers of smartctl from releases 7.0 to 7.5, and what they say of a disk. They are made up. */
-import { type DiskEvidence, judgeDisk } from '@keelson/shared/hardware'
+import { assessDisk, type DiskEvidence } from '@keelson/shared/hardware'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { createGrowthBook } from '../counter-history.ts'
+import { createCounterHistory } from '../counter-history.ts'
 import { createSysReader } from '../sysfs/reader.ts'
-import { createDiskWatch } from './disk-watch.ts'
+import { createSmartPoller } from './disk-watch.ts'
 import { parseSmart } from './smart.ts'
 
 describe('smartctl', () => {
@@ -100,10 +100,10 @@ describe('smartctl', () => {
 async function verdictOn(...answers: readonly object[]) {
   const clock = createFakeClock()
   let answer = ''
-  const watch = createDiskWatch({
+  const watch = createSmartPoller({
     clock,
     reader: createSysReader('/nowhere'),
-    book: createGrowthBook(clock),
+    book: createCounterHistory(clock),
     runner: { run: async () => ({ exitCode: 0, stdout: answer, stderr: '', durationMs: 1 }) },
   })
   const disk = { kernelName: 'sda', paths: [], links: [], partitions: [], holders: [] }
@@ -114,7 +114,7 @@ async function verdictOn(...answers: readonly object[]) {
     evidence = watch.evidence('d', [])
     await clock.advance(3_600_000)
   }
-  const { reasons, verdict } = judgeDisk('d', evidence!)
+  const { reasons, verdict } = assessDisk('d', evidence!)
   return [verdict, ...reasons.map(({ code }) => code)]
 }
 

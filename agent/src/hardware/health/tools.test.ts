@@ -4,7 +4,7 @@ import { createSysReader } from '../sysfs/reader.ts'
 import { tempTree } from '../test-trees.ts'
 import { parseBmc } from './bmc.ts'
 import { parseSensors } from './bmc-sensors.ts'
-import { readMemoryErrors, withoutQuiet } from './edac.ts'
+import { omitErrorFreeControllers, readMemoryErrors } from './edac.ts'
 import { parseNeighbours } from './lldp.ts'
 
 describe('lldpcli', () => {
@@ -121,7 +121,11 @@ describe('errors of memory', () => {
     for (const [file, text] of Object.entries(files))
       tree.write(`/sys/devices/system/edac/mc/${file}`, `${text}\n`)
     const read = readMemoryErrors(createSysReader(tree.root))
-    return withoutQuiet(read).map((one) => [one.id, one.correctableErrors, one.uncorrectableErrors])
+    return omitErrorFreeControllers(read).map((one) => [
+      one.id,
+      one.correctableErrors,
+      one.uncorrectableErrors,
+    ])
   }
   const module = (place: string, label: string, ce: number) => ({
     [`${place}/dimm_label`]: label,

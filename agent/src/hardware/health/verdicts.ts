@@ -2,7 +2,12 @@
  * Builds the inventory section "health": a verdict for each component, from the other sections and
  * tool output.
  */
-import { judgeBmc, judgeDisk, judgeMemoryModule, judgePciDevice } from '@keelson/shared/hardware'
+import {
+  assessBmc,
+  assessDisk,
+  assessMemoryModule,
+  assessPciDevice,
+} from '@keelson/shared/hardware'
 import type {
   DiskFacts,
   HealthFacts,
@@ -12,16 +17,16 @@ import type {
   PartHealth,
   PciFacts,
 } from '@keelson/shared/model'
-import type { GrowthBook } from '../counter-history.ts'
+import type { CounterHistory } from '../counter-history.ts'
 import { portLimits } from '../pci.ts'
 import { type CollectContext, compact, type SysReader } from '../sysfs/index.ts'
-import type { BmcAnswer } from './bmc.ts'
-import { type DiskWatch, silenceOf } from './disk-watch.ts'
-import { readMemoryErrors, withoutQuiet } from './edac.ts'
-import { judgeLinks } from './links.ts'
+import type { BmcQueryResult } from './bmc.ts'
+import { type SmartPoller, whyNoSmartData } from './disk-watch.ts'
+import { omitErrorFreeControllers, readMemoryErrors } from './edac.ts'
+import { assessLinkHealth } from './links.ts'
 
 /** The node's components; a section that was not read is absent. */
-export interface KnownParts {
+export interface KnownComponents {
   readonly disks?: DiskFacts | undefined
   readonly nics?: NicFacts | undefined
   readonly pci?: PciFacts | undefined
@@ -30,10 +35,10 @@ export interface KnownParts {
 
 /** What the verdicts follow from, besides the parts. */
 export interface HealthSources {
-  readonly book: GrowthBook
+  readonly book: CounterHistory
   /** Absent where no tool may be asked. */
-  readonly disks?: DiskWatch | undefined
-  readonly bmc?: BmcAnswer | undefined
+  readonly disks?: SmartPoller | undefined
+  readonly bmc?: BmcQueryResult | undefined
   /** Whether the management controller is still to answer for the first time. */
   readonly awaitsBmc: boolean
 }
@@ -41,9 +46,9 @@ export interface HealthSources {
 const DAY_MS = 24 * 3_600_000
 
 /** Assesses all components. */
-export function judgeHost(
+export function assessNodeHealth(
   { gap, reader }: CollectContext,
-  known: KnownParts,
+  known: KnownComponents,
   sources: HealthSources,
 ): HealthFacts | undefined {
   if (known.disks === undefined && known.nics === undefined && known.pci === undefined) {
@@ -59,10 +64,12 @@ export function judgeHost(
   if (sources.awaitsBmc) gap('bmc', 'the management controller has not answered yet')
   return compact({
     disks: judgeDisks(known.disks, sources),
-    memoryModules: withoutQuiet(memory).map((module) => judgeModule(module, sources.book)),
-    links: judgeLinks(reader, known.nics?.links ?? [], sources.book),
+    memoryModules: omitErrorFreeControllers(memory).map((module) =>
+      judgeModule(module, sources.book),
+    ),
+    links: assessLinkHealth(reader, known.nics?.links ?? [], sources.book),
     pciDevices: judgePci(reader, known.pci),
-    bmc: sources.bmc && judgeBmc('bmc', sources.bmc),
+    bmc: sources.bmc && assessBmc('bmc', sources.bmc),
   })
 }
 
@@ -72,20 +79,20 @@ function judgeDisks(facts: DiskFacts | undefined, { disks }: HealthSources): Par
     const states = disk.paths.flatMap(({ state }) => state ?? [])
     const silence = disks?.tells(disk.uid)
       ? undefined
-      : (silenceOf(disk) ?? (disks ? undefined : 'requires smartctl, which was not run'))
+      : (whyNoSmartData(disk) ?? (disks ? undefined : 'requires smartctl, which was not run'))
     const evidence = silence === undefined ? disks?.evidence(disk.uid, states) : undefined
-    return judgeDisk(disk.uid, evidence ?? compact({ states, silence, ...notAsked }))
+    return assessDisk(disk.uid, evidence ?? compact({ states, silence, ...notAsked }))
   })
   const behind = (disks?.controllerDisks() ?? []).flatMap(({ uid }) => {
     const evidence = disks?.evidence(uid, [])
-    return evidence ? [judgeDisk(uid, evidence)] : []
+    return evidence ? [assessDisk(uid, evidence)] : []
   })
   return [...shown, ...behind]
 }
 
-function judgeModule(module: MemoryModuleReading, book: GrowthBook): PartHealth {
+function judgeModule(module: MemoryModuleReading, book: CounterHistory): PartHealth {
   const correctedWithinDay = book.grownWithin(`memory ${module.id}`, DAY_MS)
-  return judgeMemoryModule(module.id, { ...module, correctedWithinDay })
+  return assessMemoryModule(module.id, { ...module, correctedWithinDay })
 }
 
 const BRIDGE_CLASS = /^0x06/
@@ -95,6 +102,6 @@ function judgePci(reader: SysReader, facts: PciFacts | undefined): PartHealth[] 
     (device) => device.maxLinkWidth !== undefined && !BRIDGE_CLASS.test(device.class ?? ''),
   )
   return connected.map((device) =>
-    judgePciDevice(device.address, { device, port: portLimits(reader, device.address) }),
+    assessPciDevice(device.address, { device, port: portLimits(reader, device.address) }),
   )
 }

@@ -4,11 +4,11 @@ import type { Command, CommandRunner } from '@keelson/shared/exec'
 import type { DiskFacts } from '@keelson/shared/model'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { createGrowthBook } from '../counter-history.ts'
+import { createCounterHistory } from '../counter-history.ts'
 import { collectPci } from '../pci.ts'
 import { createSysReader } from '../sysfs/reader.ts'
 import { tempTree } from '../test-trees.ts'
-import { createDiskWatch } from './disk-watch.ts'
+import { createSmartPoller } from './disk-watch.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -53,8 +53,8 @@ describe('the watch over disks', () => {
     const clock = createFakeClock()
     const script = scripted()
     const reader = createSysReader('/nowhere')
-    const book = createGrowthBook(clock)
-    return { clock, ...script, watch: createDiskWatch({ ...script, clock, reader, book }) }
+    const book = createCounterHistory(clock)
+    return { clock, ...script, watch: createSmartPoller({ ...script, clock, reader, book }) }
   }
 
   it('asks all at first, then one at a time when its turn has come', async () => {
@@ -113,18 +113,18 @@ describe('the memory of growth', () => {
     using tree = tempTree()
     const path = `${tree.root}/growth.json`
     const clock = createFakeClock()
-    const book = createGrowthBook(clock, path)
+    const book = createCounterHistory(clock, path)
     book.note('errors', 5)
     await clock.advance(HOUR_MS)
     book.note('errors', 7)
     book.mark('hot')
     await book.save()
     await clock.advance(HOUR_MS)
-    const next = createGrowthBook(clock, path)
+    const next = createCounterHistory(clock, path)
     expect(next.grownWithin('errors', 24 * HOUR_MS)).toBe(2)
     expect([1, 2].map((hours) => next.seenWithin('hot', hours * HOUR_MS))).toEqual([false, true])
     tree.write('/growth.json', '{"version":1,"coun')
-    expect(createGrowthBook(clock, path).grownWithin('errors', 24 * HOUR_MS)).toBe(0)
+    expect(createCounterHistory(clock, path).grownWithin('errors', 24 * HOUR_MS)).toBe(0)
   })
 })
 
@@ -133,7 +133,7 @@ it('a PCI link at rest is no slow one, until it was not seen faster for a day', 
   const device = (address: string, file: string, text: string) =>
     tree.write(`/sys/bus/pci/devices/${address}/${file}`, text)
   const clock = createFakeClock()
-  const book = createGrowthBook(clock)
+  const book = createCounterHistory(clock)
   const context = {
     reader: createSysReader(tree.root),
     gap: () => undefined,

@@ -11,13 +11,13 @@ import type {
   NicFacts,
 } from '@keelson/shared/model'
 import type { AdapterInfos } from '../health/adapter-info.ts'
-import type { Neighbours } from '../health/index.ts'
+import type { LldpNeighbours } from '../health/index.ts'
 import {
   byName,
   type CollectContext,
   compact,
-  filled,
   flag,
+  nonEmptyText,
   pciAddressOf,
   type SysReader,
   uint,
@@ -44,7 +44,7 @@ export interface LinkSources {
   readonly addresses: ReadonlyMap<string, readonly string[]>
   /** Or why they are not known. */
   readonly adapters: AdapterInfos
-  readonly neighbours: Neighbours | string
+  readonly neighbours: LldpNeighbours | string
   /** Whether a link comes and goes. */
   readonly isUnsteady: (name: string) => boolean
 }
@@ -111,7 +111,7 @@ async function readLink(
   adapters: AdapterInfos,
 ): Promise<NetworkLink> {
   const path = `${NET}/${name}`
-  const text = (file: string) => filled(reader.text(`${path}/${file}`))
+  const text = (file: string) => nonEmptyText(reader.text(`${path}/${file}`))
   const kind = linkKind(reader, name, (each) => isOvsInternal(each, ovs))
   const flags = Number(text('flags') ?? Number.NaN)
   const adminUp = Number.isNaN(flags) ? undefined : (flags & 1) === 1
@@ -169,7 +169,7 @@ function readDevice(reader: SysReader, path: string) {
   const pciAddress = pciAddressOf(reader.realPath(`${path}/device`))
   const pci = `/sys/bus/pci/devices/${pciAddress}`
   const pciText = (file: string) =>
-    pciAddress === undefined ? undefined : filled(reader.text(`${pci}/${file}`))
+    pciAddress === undefined ? undefined : nonEmptyText(reader.text(`${pci}/${file}`))
   const total = uint(pciText('sriov_totalvfs'))
   const sriov =
     total === undefined || total === 0
@@ -187,17 +187,19 @@ function readDevice(reader: SysReader, path: string) {
 }
 
 function driverVersion(reader: SysReader, driver: string | undefined): string | undefined {
-  return driver === undefined ? undefined : filled(reader.text(`/sys/module/${driver}/version`))
+  return driver === undefined
+    ? undefined
+    : nonEmptyText(reader.text(`/sys/module/${driver}/version`))
 }
 
 /** RDMA adapters expose their firmware version in sysfs. */
 function rdmaFirmware(reader: SysReader, path: string): string | undefined {
   const [device] = reader.names(`${path}/device/infiniband`)
-  return device && filled(reader.text(`${path}/device/infiniband/${device}/fw_ver`))
+  return device && nonEmptyText(reader.text(`${path}/device/infiniband/${device}/fw_ver`))
 }
 
 function readBond(reader: SysReader, path: string): LinkBond {
-  const text = (file: string) => filled(reader.text(`${path}/bonding/${file}`))
+  const text = (file: string) => nonEmptyText(reader.text(`${path}/bonding/${file}`))
   // Settings with a name and a number, "802.3ad 4", are known by name.
   const word = (file: string) => text(file)?.split(' ')[0]
   return compact({

@@ -6,14 +6,14 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Command } from '@keelson/shared/exec'
 import type { DeviceContent, PartitionContent, ProbeResult } from '../disks/index.ts'
 import type { GpuDetails } from '../pci.ts'
-import type { Sources } from '../source-kinds.ts'
+import type { InventorySources } from '../source-kinds.ts'
 import type { SysReader } from '../sysfs/index.ts'
 
 /** Path of the file in the tree. */
-export const ANSWERS_FILE = '/answers.json'
+export const RECORDED_OUTPUTS_FILE = '/answers.json'
 
 /** How a tool ended. */
-export interface ToolAnswer {
+export interface RecordedToolResult {
   /** Name and arguments. */
   readonly command: readonly string[]
   readonly exitCode?: number
@@ -23,9 +23,9 @@ export interface ToolAnswer {
 }
 
 /** The file's content. */
-export interface Answers {
+export interface RecordedOutputs {
   /** Absent if none were asked. */
-  readonly tools?: readonly ToolAnswer[]
+  readonly tools?: readonly RecordedToolResult[]
   /** What was found on disks, by kernel name; never the content itself. */
   readonly disks: Readonly<Record<string, RecordedProbe>>
   /** Details of GPUs by PCI address, or why there are none. */
@@ -57,19 +57,19 @@ function probeResult(recorded: RecordedProbe): ProbeResult {
 }
 
 /** Undefined if the recording has none. Throws INVALID_ARGUMENT for a damaged file. */
-export function readAnswers(reader: SysReader): Answers | undefined {
-  const text = reader.bytes(ANSWERS_FILE, 64 * 2 ** 20)?.toString('utf8')
+export function readRecordedOutputs(reader: SysReader): RecordedOutputs | undefined {
+  const text = reader.bytes(RECORDED_OUTPUTS_FILE, 64 * 2 ** 20)?.toString('utf8')
   if (text === undefined) return undefined
   try {
-    return JSON.parse(text) as Answers
+    return JSON.parse(text) as RecordedOutputs
   } catch (cause) {
-    const path = reader.hostPath(ANSWERS_FILE)
+    const path = reader.hostPath(RECORDED_OUTPUTS_FILE)
     throw new KeelsonError('INVALID_ARGUMENT', `${path} is damaged`, { cause })
   }
 }
 
 /** Inventory sources that replay the recording. */
-export function replayAnswers(answers: Answers): Omit<Sources, 'reader'> {
+export function replayRecordedOutputs(answers: RecordedOutputs): Omit<InventorySources, 'reader'> {
   const { disks, gpus, tools } = answers
   const runner = tools && {
     async run({ args, file }: Command) {

@@ -8,11 +8,11 @@ import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock } from '@keelson/shared/runtime'
-import { attempt, ifExists } from '../../storage/pools/index.ts'
+import { ifExists, wrapSystemErrors } from '../../storage/pools/index.ts'
 import { openSources } from '../sources.ts'
 import { collectInventory } from '../watch.ts'
-import { ANSWERS_FILE } from './answers.ts'
-import { createVeil } from './pseudonyms.ts'
+import { RECORDED_OUTPUTS_FILE } from './answers.ts'
+import { createPseudonymizer } from './pseudonyms.ts'
 import { type Recording, recordSources } from './recorder.ts'
 import { createRedactor, type Redact } from './redactor.ts'
 import { findSecrets } from './secrets.ts'
@@ -33,17 +33,17 @@ export interface RecordOptions {
  * Makes a report and writes down what it was made from. Returns how many files that are. Raises
  * FAILED_PRECONDITION when there is something in the directory.
  */
-export async function recordHost(options: RecordOptions): Promise<number> {
+export async function recordNode(options: RecordOptions): Promise<number> {
   const { clock, directory, isRedacted, sysroot } = options
-  const present = await attempt(`read ${directory}`, () => ifExists(readdir(directory)))
+  const present = await wrapSystemErrors(`read ${directory}`, () => ifExists(readdir(directory)))
   if (present !== undefined && present.length > 0)
     throw new KeelsonError('FAILED_PRECONDITION', `${directory} is not empty`)
   const { recording, sources } = recordSources(openSources(options))
   const report = await collectInventory({ sysroot, clock, node: 'recorded', sources })
   const redact = isRedacted
-    ? createRedactor(findSecrets(report, recording), createVeil(randomBytes(32)))
+    ? createRedactor(findSecrets(report, recording), createPseudonymizer(randomBytes(32)))
     : (text: string) => text
-  return attempt(`write ${directory}`, () => writeTree(directory, recording, redact))
+  return wrapSystemErrors(`write ${directory}`, () => writeTree(directory, recording, redact))
 }
 
 async function writeTree(root: string, recording: Recording, redact: Redact): Promise<number> {
@@ -64,6 +64,6 @@ async function writeTree(root: string, recording: Recording, redact: Redact): Pr
   const redacted = JSON.parse(JSON.stringify(answers), (_, value) =>
     typeof value === 'string' ? redact(value) : value,
   )
-  await writeFile(join(root, ANSWERS_FILE), `${JSON.stringify(redacted, undefined, 1)}\n`)
+  await writeFile(join(root, RECORDED_OUTPUTS_FILE), `${JSON.stringify(redacted, undefined, 1)}\n`)
   return files.size + 1
 }

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { createVeil } from './pseudonyms.ts'
+import { createPseudonymizer } from './pseudonyms.ts'
 import { createRedactor } from './redactor.ts'
 import { trimFile } from './trim.ts'
 
-const veil = createVeil('key')
+const veil = createPseudonymizer('key')
 
 describe('a veiled text', () => {
   it('is another of the same kind, and the same for the same', () => {
@@ -11,7 +11,7 @@ describe('a veiled text', () => {
     expect(serial).toMatch(/^[A-Z]{2}-[A-Z]{3}\d[A-Z]\d$/)
     expect(serial).not.toBe('WD-WCC4E1')
     expect(veil.word('wd_wcc4e1')).toBe(serial.toLowerCase().replace('-', '_'))
-    expect(createVeil('another').word('WD-WCC4E1')).not.toBe(serial)
+    expect(createPseudonymizer('another').word('WD-WCC4E1')).not.toBe(serial)
   })
   it('stays a neighbour of its neighbours', () => {
     const ports = ['b8:ce:f6:00:00:10', 'b8:ce:f6:00:00:11'].map((mac) => veil.hex(mac, 6))

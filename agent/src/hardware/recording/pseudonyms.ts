@@ -7,7 +7,7 @@
 import { createHmac } from 'node:crypto'
 
 /** Pseudonymizes text with one key, regardless of letter case and separators. */
-export interface Veil {
+export interface Pseudonymizer {
   /** A serial number or a name: letters become letters, digits digits. */
   word(text: string): string
   /** Hexadecimal digits with any separators; the first `kept`, such as a maker's, stay. */
@@ -17,7 +17,7 @@ export interface Veil {
 }
 
 /** Its pseudonyms cannot be reversed without the key, and match those of no other recording. */
-export function createVeil(key: string | Buffer): Veil {
+export function createPseudonymizer(key: string | Buffer): Pseudonymizer {
   /** From 1 to `size` - 1: never 0, so that no character stays. */
   function distance(size: number, before: string): number {
     return 1 + (createHmac('sha256', key).update(before).digest().readUInt32BE(0) % (size - 1))

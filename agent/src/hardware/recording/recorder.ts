@@ -5,9 +5,14 @@
 import { lstatSync, readlinkSync, statSync } from 'node:fs'
 import { posix } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Sources } from '../source-kinds.ts'
+import type { InventorySources } from '../source-kinds.ts'
 import type { SysReader } from '../sysfs/index.ts'
-import { type Answers, type RecordedProbe, recordedProbe, type ToolAnswer } from './answers.ts'
+import {
+  type RecordedOutputs,
+  type RecordedProbe,
+  type RecordedToolResult,
+  recordedProbe,
+} from './answers.ts'
 import { trimFile, trimOutput } from './trim.ts'
 
 /** A recording of a node. Paths are absolute, as on the node, and contain no symlinks. */
@@ -19,19 +24,19 @@ export interface Recording {
   readonly names: ReadonlySet<string>
   /** Times of change that were asked for, in epoch milliseconds. */
   readonly times: ReadonlyMap<string, number>
-  readonly answers: Answers
+  readonly answers: RecordedOutputs
 }
 
 /** Sources that note what they are asked, and what they have noted so far. */
-export function recordSources(sources: Sources): {
-  readonly sources: Sources
+export function recordSources(sources: InventorySources): {
+  readonly sources: InventorySources
   readonly recording: Recording
 } {
   const { reader, recording } = recordReader(sources.reader)
-  const tools: ToolAnswer[] = []
+  const tools: RecordedToolResult[] = []
   const disks: Record<string, RecordedProbe> = {}
   const { askGpus, probe, runner } = sources
-  const answers: { -readonly [K in keyof Answers]: Answers[K] } = {
+  const answers: { -readonly [K in keyof RecordedOutputs]: RecordedOutputs[K] } = {
     ...(runner && { tools }),
     disks,
   }

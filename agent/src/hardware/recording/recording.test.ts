@@ -6,12 +6,12 @@ import { systemClock } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
 import { fixture, readSection, tempTree } from '../test-trees.ts'
 import { collectInventory } from '../watch.ts'
-import { recordHost } from './index.ts'
+import { recordNode } from './index.ts'
 
 const clock = systemClock
 
 async function record(sysroot: string, directory: string, isRedacted: boolean, runner = noRunner) {
-  await recordHost({ sysroot, clock, directory, isRedacted, runner })
+  await recordNode({ sysroot, clock, directory, isRedacted, runner })
 }
 
 const noRunner: CommandRunner | undefined = undefined
@@ -95,8 +95,8 @@ describe('a recorded host', () => {
 
   it('says again what tools said, without passwords and addresses', async () => {
     using copy = tempTree()
-    using host = tempTree('r660-2s')
-    host.write('/dev/ipmi0', '')
+    using node = tempTree('r660-2s')
+    node.write('/dev/ipmi0', '')
     const outputs: Readonly<Record<string, string>> = {
       'ipmitool mc info': 'Firmware Revision : 7.10\nManufacturer Name : DELL\n',
       'ipmitool lan print':
@@ -108,7 +108,7 @@ describe('a recorded host', () => {
         return { stdout, stderr: '', exitCode: 0, durationMs: 0 }
       },
     }
-    await recordHost({ sysroot: host.root, clock, directory: copy.root, isRedacted: true, runner })
+    await recordNode({ sysroot: node.root, clock, directory: copy.root, isRedacted: true, runner })
     const { facts } = await readSection(copy.root, 'bmc')
     expect(facts).toMatchObject({ present: true, firmware: '7.10', vendor: 'DELL' })
     expect(facts.address).toMatch(/^10\.\d\d\.\d\d\.\d\d$/)

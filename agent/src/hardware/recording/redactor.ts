@@ -2,7 +2,7 @@
  * Replaces secrets wherever they stand: in texts, in names of files, in tables with bytes. Pure.
  */
 
-import type { Veil } from './pseudonyms.ts'
+import type { Pseudonymizer } from './pseudonyms.ts'
 import type { SecretKind, Secrets } from './secrets.ts'
 
 /** Replaces every secret in a text. */
@@ -12,7 +12,7 @@ export type Redact = (text: string) => string
 const KEPT = { hex: 0, mac: 6, wwn: 7 } as const
 
 /** A function that replaces `secrets`. */
-export function createRedactor(secrets: Secrets, veil: Veil): Redact {
+export function createRedactor(secrets: Secrets, veil: Pseudonymizer): Redact {
   const kinds = new Map<string, SecretKind | 'coded'>()
   const patterns: string[] = []
   // The longest first: one may be part of another.

@@ -2,7 +2,7 @@
  * Strips a hardware recording of sensitive data that the report does not need: passwords, remote
  * mounts and serial numbers of unreported components. Pure.
  */
-import { HOST_MODULES } from '@keelson/shared/hardware'
+import { INVENTORY_KERNEL_MODULES } from '@keelson/shared/hardware'
 import { parseMountinfo } from '../../storage/pools/index.ts'
 import { hideSecrets, memoryStructures } from '../system/index.ts'
 
@@ -56,7 +56,7 @@ function isMountOfDisk(line: string): boolean {
 
 function isHostModule(line: string): boolean {
   const name = /([^/:]+)\.ko/.exec(line)?.[1]?.replaceAll('-', '_')
-  return HOST_MODULES.some((known) => known === name)
+  return INVENTORY_KERNEL_MODULES.some((known) => known === name)
 }
 
 const OVS_TABLES = /^(Bridge|Port|Interface|_is_diff)$/

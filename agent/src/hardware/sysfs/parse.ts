@@ -16,7 +16,7 @@ export function flag(text: string | undefined): boolean | undefined {
 }
 
 /** Text with at least one character. */
-export function filled(text: string | undefined): string | undefined {
+export function nonEmptyText(text: string | undefined): string | undefined {
   return text === undefined || text === '' ? undefined : text
 }
 
@@ -24,7 +24,7 @@ export function filled(text: string | undefined): string | undefined {
 export function printable(raw: Buffer | string | undefined): string | undefined {
   if (raw === undefined) return undefined
   const text = typeof raw === 'string' ? raw : raw.toString('latin1')
-  return filled(
+  return nonEmptyText(
     text
       .replace(/[^\x20-\x7e]+/g, ' ')
       .replace(/ +/g, ' ')

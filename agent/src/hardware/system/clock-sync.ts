@@ -25,7 +25,7 @@ const SERVICES: readonly (readonly [file: string, service: string])[] = [
 ]
 
 /** Reads the time service and its synchronization state. */
-export function clockService(reader: SysReader): ClockState {
+export function readClockState(reader: SysReader): ClockState {
   const timesync = hostFile(reader, TIMESYNC)
   if (reader.exists(timesync)) {
     // timesyncd touches this file each time it sets the clock, and only then makes it.

@@ -7,7 +7,7 @@ import {
   type CollectContext,
   colonLines,
   compact,
-  filled,
+  nonEmptyText,
   numberList,
   type SysReader,
   sizeBytes,
@@ -43,7 +43,7 @@ export async function collectCpu(context: CollectContext): Promise<CpuFacts | un
     caches: await readCaches(context, online),
     flags: commonFlags(info),
     vulnerabilities: readVulnerabilities(context),
-    smt: filled(reader.text(`${CPU}/smt/control`)),
+    smt: nonEmptyText(reader.text(`${CPU}/smt/control`)),
     physicalAddressBits: uint(bits?.[1]),
     virtualAddressBits: uint(bits?.[2]),
   })
@@ -71,7 +71,7 @@ async function readThreads(
         numaNode: nodeOf.get(id),
         isolated: isolated.has(id),
         tickless: tickless.has(id),
-        governor: filled(reader.text(`${CPU}/cpu${id}/cpufreq/scaling_governor`)),
+        governor: nonEmptyText(reader.text(`${CPU}/cpu${id}/cpufreq/scaling_governor`)),
       }),
     )
     await breathe()
@@ -113,13 +113,13 @@ function readPackages(
     const memberIds = new Set(members.map((cpu) => String(cpu.id)))
     const blocks = info.filter((block) => memberIds.has(block.get('processor') ?? ''))
     const block = blocks[0]
-    const modelName = filled(block?.get('model name'))
+    const modelName = nonEmptyText(block?.get('model name'))
     if (block !== undefined && modelName === undefined)
       gap(`packages[${id}].modelName`, '/proc/cpuinfo does not name the model')
     const frequency = `${CPU}/cpu${first}/cpufreq`
     return compact({
       id,
-      vendor: filled(block?.get('vendor_id') ?? block?.get('CPU implementer')),
+      vendor: nonEmptyText(block?.get('vendor_id') ?? block?.get('CPU implementer')),
       modelName,
       family: uint(block?.get('cpu family')),
       model: uint(block?.get('model')),
@@ -136,11 +136,11 @@ function readPackages(
 /** Cores of one socket that differ here were not all updated: worth seeing, so both are shown. */
 function microcode(blocks: readonly Cpuinfo[]): string | undefined {
   const revisions = blocks.flatMap((block) => block.get('microcode') ?? [])
-  return filled([...new Set(revisions)].sort().join(','))
+  return nonEmptyText([...new Set(revisions)].sort().join(','))
 }
 
 function architecture(reader: SysReader, block: Cpuinfo | undefined): string | undefined {
-  const named = filled(reader.text('/proc/sys/kernel/arch'))
+  const named = nonEmptyText(reader.text('/proc/sys/kernel/arch'))
   if (named !== undefined) return named
   if (block?.has('vendor_id')) return /\blm\b/.test(block.get('flags') ?? '') ? 'x86_64' : 'i686'
   return block?.has('CPU implementer') ? 'aarch64' : undefined
@@ -186,7 +186,7 @@ async function readCaches(
 function readVulnerabilities({ reader, gap }: CollectContext): Readonly<Record<string, string>> {
   const path = `${CPU}/vulnerabilities`
   const entries = reader.names(path).flatMap((name) => {
-    const verdict = filled(reader.text(`${path}/${name}`))
+    const verdict = nonEmptyText(reader.text(`${path}/${name}`))
     return verdict === undefined ? [] : [[name, verdict] as const]
   })
   if (entries.length === 0) gap('vulnerabilities', reader.problem(path))

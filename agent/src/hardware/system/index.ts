@@ -1,5 +1,5 @@
 /** CPUs, memory, NUMA topology, firmware and operating system. */
-export { clockService } from './clock-sync.ts'
+export { readClockState } from './clock-sync.ts'
 export { collectCpu } from './cpu.ts'
 export { hasManagementController, memoryStructures } from './dmi-table.ts'
 export { readHugePages } from './huge-pages.ts'

@@ -1,17 +1,17 @@
 /** Section "os": the running kernel, the modules storage and network need, the clock. */
-import { HOST_MODULES } from '@keelson/shared/hardware'
+import { INVENTORY_KERNEL_MODULES } from '@keelson/shared/hardware'
 import type { ClockFacts, KernelModule, KernelModuleState, OsFacts } from '@keelson/shared/model'
 import {
   assignments,
   type CollectContext,
   compact,
-  filled,
   flag,
   hostFile,
   hostText,
+  nonEmptyText,
   type SysReader,
 } from '../sysfs/index.ts'
-import { clockService } from './clock-sync.ts'
+import { readClockState } from './clock-sync.ts'
 
 /** Reads the installed modules of a kernel, again only when their index changed. */
 export interface ModuleIndex {
@@ -28,7 +28,7 @@ interface InstalledModules {
 export async function collectOs(context: CollectContext, index: ModuleIndex): Promise<OsFacts> {
   const { reader, gap } = context
   const read = (path: string, file: string) => {
-    const text = filled(hostText(reader, file))
+    const text = nonEmptyText(hostText(reader, file))
     if (text === undefined) gap(path, reader.problem(file))
     return text
   }
@@ -118,7 +118,7 @@ export function createModuleIndex(): ModuleIndex {
 
 /** Names of lines such as "updates/drbd.ko.xz: kernel/lib/…"; "-" and "_" are one in names. */
 function modulesIn(text: string | undefined): ReadonlySet<string> {
-  const wanted: ReadonlySet<string> = new Set(HOST_MODULES)
+  const wanted: ReadonlySet<string> = new Set(INVENTORY_KERNEL_MODULES)
   const found = new Set<string>()
   for (const line of (text ?? '').split('\n')) {
     const name = /([^/:]+)\.ko/.exec(line.split(':')[0] ?? '')?.[1]?.replaceAll('-', '_')
@@ -133,9 +133,9 @@ function readModules(
   release: string | undefined,
 ): readonly KernelModule[] {
   const installed = release === undefined ? undefined : moduleIndex.read(reader, release)
-  const modules = HOST_MODULES.map((name) => {
+  const modules = INVENTORY_KERNEL_MODULES.map((name) => {
     const path = `/sys/module/${name}`
-    const version = filled(reader.text(`${path}/version`))
+    const version = nonEmptyText(reader.text(`${path}/version`))
     return compact({ name, state: moduleState(reader, path, name, installed), version })
   })
   const unknown = modules.filter((each) => each.state === undefined).map((each) => each.name)
@@ -160,10 +160,10 @@ function moduleState(
 }
 
 function readClock({ reader, gap }: CollectContext): ClockFacts {
-  const source = filled(
+  const source = nonEmptyText(
     reader.text('/sys/devices/system/clocksource/clocksource0/current_clocksource'),
   )
-  const { service, synchronized, problem } = clockService(reader)
+  const { service, synchronized, problem } = readClockState(reader)
   if (problem !== undefined) gap('clock.synchronized', problem)
   return compact({ source, service, synchronized })
 }

@@ -1,7 +1,13 @@
 /** Collects the inventory section "system": the server's DMI data and its hypervisor, if any. */
 import { isPlaceholder } from '@keelson/shared/hardware'
 import type { Bios, Board, BootMode, Chassis, SystemFacts } from '@keelson/shared/model'
-import { type CollectContext, compact, filled, printable, type SysReader } from '../sysfs/index.ts'
+import {
+  type CollectContext,
+  compact,
+  nonEmptyText,
+  printable,
+  type SysReader,
+} from '../sysfs/index.ts'
 
 const DMI = '/sys/class/dmi/id'
 const EFI = '/sys/firmware/efi'
@@ -61,7 +67,7 @@ function collectDmi(context: CollectContext): SystemFacts {
 
 /** A text the firmware should have; a placeholder is a gap that quotes it. */
 function dmiText(context: CollectContext, path: string, file: string): string | undefined {
-  const text = filled(context.reader.text(file))
+  const text = nonEmptyText(context.reader.text(file))
   if (text === undefined) context.gap(path, context.reader.problem(file))
   else if (isPlaceholder(text)) context.gap(path, `the firmware has the placeholder "${text}"`)
   else return text
@@ -155,7 +161,7 @@ const HYPERVISOR_VENDORS: readonly (readonly [RegExp, string])[] = [
 async function hypervisor({ reader, gap }: CollectContext): Promise<string | undefined> {
   const cpuinfo = await reader.slowText('/proc/cpuinfo')
   const flags = /^flags\s*:(.*)$/m.exec(cpuinfo ?? '')?.[1]
-  const named = filled(reader.text('/sys/hypervisor/type'))
+  const named = nonEmptyText(reader.text('/sys/hypervisor/type'))
   if (named !== undefined && named !== '(null)') return named
   if (flags === undefined) {
     gap('hypervisor', 'hypervisor detection requires an x86 CPU')

@@ -10,10 +10,10 @@ const silent = { debug() {}, info() {}, warn() {} }
 export const COORDINATOR = '192.0.2.1:7443'
 
 /** Starts a runner that knows only its desired state. */
-export function startBridges(host: TestSwitch): Runner {
+export function startBridges(node: TestSwitch): Runner {
   const parts = { clock: systemClock, rng: seededRng(1) }
-  const readLinks = () => host.readLinks([COORDINATOR])
-  const { runner, socket } = host
+  const readLinks = () => node.readLinks([COORDINATOR])
+  const { runner, socket } = node
   const driver: CreateDriver = ({ wake }) =>
     createBridgeDriver({ ...parts, runner, socket, readLinks, clusterId: () => 'c1' }, () => wake())
   return startRunner([driver], { ...parts, log: silent, onChange: () => undefined })
@@ -31,7 +31,7 @@ export function bridgeItem(
 }
 
 /** A bridge item that is marked for deletion. */
-export function gone(item: DesiredItem): DesiredItem {
+export function absentBridgeItem(item: DesiredItem): DesiredItem {
   return { ...item, intent: 'Absent' }
 }
 

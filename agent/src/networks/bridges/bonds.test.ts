@@ -1,14 +1,14 @@
 import type { ObservedItem } from '@keelson/shared/model'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { Runner } from '../../reconcile/index.ts'
-import { bridgeItem, gone, settingsOf, startBridges } from './agent-fixture.ts'
+import { absentBridgeItem, bridgeItem, settingsOf, startBridges } from './agent-fixture.ts'
 import { createTestSwitch, type TestSwitch } from './switch-fixture.ts'
 
-let host: TestSwitch
+let node: TestSwitch
 let running: Runner | undefined
 
 function agent(): Runner {
-  running = startBridges(host)
+  running = startBridges(node)
   return running
 }
 
@@ -18,11 +18,11 @@ async function seen(runner: Runner, wanted: Partial<ObservedItem>): Promise<void
 
 /** Settings of a port, as ovs-vsctl writes them. */
 const port = (name: string, ...columns: string[]) =>
-  host
+  node
     .vsctl('get', 'Port', name, ...columns)
     .trim()
     .split('\n')
-const linksOf = (name: string) => host.vsctl('list-ifaces', name).trim().split('\n')
+const linksOf = (name: string) => node.vsctl('list-ifaces', name).trim().split('\n')
 
 const bond = (over: object = {}) => ({
   name: 'bond0',
@@ -34,20 +34,20 @@ const bond = (over: object = {}) => ({
 const withPorts = (...ports: unknown[]) => bridgeItem('u1', 'br-lan', ports)
 
 beforeAll(async () => {
-  host = await createTestSwitch()
-  await host.start('server')
-  await host.start('daemon')
-  host.vsctl('--no-wait', 'init')
+  node = await createTestSwitch()
+  await node.start('server')
+  await node.start('daemon')
+  node.vsctl('--no-wait', 'init')
   for (const name of ['eth1', 'eth2', 'eth3']) {
-    host.ip('link', 'add', name, 'type', 'veth', 'peer', 'name', `${name}-far`)
-    host.ip('link', 'set', `${name}-far`, 'up')
+    node.ip('link', 'add', name, 'type', 'veth', 'peer', 'name', `${name}-far`)
+    node.ip('link', 'set', `${name}-far`, 'up')
   }
 })
 afterEach(async () => {
   await running?.stop()
-  for (const name of host.vsctl('list-br').split('\n').filter(Boolean)) host.vsctl('del-br', name)
+  for (const name of node.vsctl('list-br').split('\n').filter(Boolean)) node.vsctl('del-br', name)
 })
-afterAll(() => host.stop())
+afterAll(() => node.stop())
 
 describe('a bond', () => {
   it('comes, changes and goes as the document says', async () => {
@@ -58,14 +58,14 @@ describe('a bond', () => {
     runner.offer([withPorts(bond({ mode: 'BalanceSlb', links: ['eth2', 'eth3'] }), 'eth1')])
     await seen(runner, { phase: 'Ready', message: '' })
     expect(port('bond0', 'bond_mode')).toEqual(['balance-slb'])
-    expect(host.vsctl('list-ports', 'br-lan')).toBe('bond0\neth1\n')
+    expect(node.vsctl('list-ports', 'br-lan')).toBe('bond0\neth1\n')
     expect(linksOf('br-lan')).toEqual(['eth1', 'eth2', 'eth3'])
     runner.offer([withPorts('eth1', 'eth2')])
     await seen(runner, { phase: 'Ready', message: '' })
-    expect(host.vsctl('list-ports', 'br-lan')).toBe('eth1\neth2\n')
-    runner.offer([gone(withPorts())])
+    expect(node.vsctl('list-ports', 'br-lan')).toBe('eth1\neth2\n')
+    runner.offer([absentBridgeItem(withPorts())])
     await seen(runner, { phase: 'Absent' })
-    expect(host.vsctl('list-br')).toBe('')
+    expect(node.vsctl('list-br')).toBe('')
   })
 
   it('agrees with a switch by LACP, and says so while it does not', async () => {
@@ -73,7 +73,7 @@ describe('a bond', () => {
     runner.offer([withPorts(bond({ mode: 'BalanceTcp', lacp: 'Active' }))])
     const lacks = 'LACP negotiation has failed on eth1 and eth2'
     await seen(runner, { phase: 'Pending', message: `bond bond0 carries no traffic: ${lacks}` })
-    host.vsctl(
+    node.vsctl(
       'add-br',
       'tor',
       '--',
@@ -95,19 +95,19 @@ describe('a bond', () => {
   it('says which link is down or gone, and that a device takes no larger packets', async () => {
     const runner = agent()
     // It takes no more than the link below it.
-    host.ip('link', 'add', 'eth4', 'link', 'eth3', 'type', 'macvlan')
+    node.ip('link', 'add', 'eth4', 'link', 'eth3', 'type', 'macvlan')
     const links = ['eth2', 'eth4']
     runner.offer([withPorts(bond({ links, mtuBytes: 9_000 }))])
-    host.ip('link', 'set', 'eth3', 'up')
+    node.ip('link', 'set', 'eth3', 'up')
     const packets = 'eth4 has MTU 1500, not 9000'
     await seen(runner, { phase: 'Ready', message: packets })
-    host.ip('link', 'set', 'eth2-far', 'down')
+    node.ip('link', 'set', 'eth2-far', 'down')
     await seen(runner, { phase: 'Ready', message: `bond bond0: eth2 is down; ${packets}` })
-    host.ip('link', 'set', 'eth2-far', 'up')
+    node.ip('link', 'set', 'eth2-far', 'up')
     runner.offer([withPorts(bond({ links }))])
     await seen(runner, { phase: 'Ready', message: '' })
-    expect(host.vsctl('get', 'Interface', 'eth2', 'mtu_request')).toBe('[]\n')
-    host.ip('link', 'delete', 'eth4')
+    expect(node.vsctl('get', 'Interface', 'eth2', 'mtu_request')).toBe('[]\n')
+    node.ip('link', 'delete', 'eth4')
     const error = 'port eth4 is gone: this node has no such device'
     await seen(runner, { phase: 'Failed', message: error })
   })
@@ -119,7 +119,7 @@ describe('the VLAN of a port', () => {
     runner.offer([withPorts({ name: 'eth1', vlanId: 100 }, 'eth2')])
     await seen(runner, { phase: 'Ready' })
     expect(port('eth1', 'tag')).toEqual(['100'])
-    host.vsctl('set', 'Port', 'eth1', 'tag=7', '--', 'set', 'Port', 'eth2', 'tag=8')
+    node.vsctl('set', 'Port', 'eth1', 'tag=7', '--', 'set', 'Port', 'eth2', 'tag=8')
     await expect.poll(() => port('eth1', 'tag')).toEqual(['100'])
     runner.offer([withPorts('eth1', 'eth2')])
     await expect.poll(() => port('eth1', 'tag')).toEqual(['[]'])
@@ -140,8 +140,8 @@ it('leaves alone what OVN has made, also when our own bridge goes', async () => 
     name,
     'external_ids:ovn-localnet-port=lan',
   ]
-  host.vsctl('set', 'Open_vSwitch', '.', 'external_ids:ovn-bridge=br-int')
-  host.vsctl(
+  node.vsctl('set', 'Open_vSwitch', '.', 'external_ids:ovn-bridge=br-int')
+  node.vsctl(
     'add-br',
     'br-int',
     '--',
@@ -163,19 +163,19 @@ it('leaves alone what OVN has made, also when our own bridge goes', async () => 
     '--',
     ...patch('int-lan', 'lan-int'),
   )
-  const before = settingsOf(host, 'br-int')
+  const before = settingsOf(node, 'br-int')
   const runner = agent()
   runner.offer([withPorts(bond())])
   const owner = 'bond uplink of bridge br-int, which Keelson does not manage'
   await seen(runner, { phase: 'Failed', message: `port eth2 is in ${owner}` })
   runner.offer([withPorts('eth1')])
   await seen(runner, { phase: 'Ready' })
-  host.vsctl('add-port', 'br-lan', 'lan-int', '--', ...patch('lan-int', 'int-lan'))
-  runner.offer([gone(withPorts())])
+  node.vsctl('add-port', 'br-lan', 'lan-int', '--', ...patch('lan-int', 'int-lan'))
+  runner.offer([absentBridgeItem(withPorts())])
   const message = 'bridge br-lan has ports that Keelson does not manage: lan-int'
   await seen(runner, { phase: 'Failed', message })
-  host.vsctl('del-port', 'br-lan', 'lan-int')
+  node.vsctl('del-port', 'br-lan', 'lan-int')
   await seen(runner, { phase: 'Absent' })
-  expect(settingsOf(host, 'br-int')).toBe(before)
-  expect(host.vsctl('get', 'Open_vSwitch', '.', 'external_ids:ovn-bridge')).toBe('br-int\n')
+  expect(settingsOf(node, 'br-int')).toBe(before)
+  expect(node.vsctl('get', 'Open_vSwitch', '.', 'external_ids:ovn-bridge')).toBe('br-int\n')
 })

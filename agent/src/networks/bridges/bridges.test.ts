@@ -1,14 +1,19 @@
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { Runner } from '../../reconcile/index.ts'
-import { bridgeItem as bridge, gone, settingsOf, startBridges } from './agent-fixture.ts'
+import {
+  absentBridgeItem,
+  bridgeItem as bridge,
+  settingsOf,
+  startBridges,
+} from './agent-fixture.ts'
 import { createTestSwitch, type TestSwitch } from './switch-fixture.ts'
 
-let host: TestSwitch
+let node: TestSwitch
 let running: Runner | undefined
 
 function agent(): Runner {
-  running = startBridges(host)
+  running = startBridges(node)
   return running
 }
 
@@ -17,21 +22,21 @@ async function seen(runner: Runner, wanted: Partial<ObservedItem>): Promise<void
 }
 
 beforeAll(async () => {
-  host = await createTestSwitch()
-  await host.start('server')
-  await host.start('daemon')
+  node = await createTestSwitch()
+  await node.start('server')
+  await node.start('daemon')
   for (const name of ['eth0', 'eth1', 'eth2', 'eth3'])
-    host.ip('link', 'add', name, 'type', 'veth', 'peer', 'name', `${name}-far`)
-  host.ip('address', 'add', '192.0.2.7/24', 'dev', 'eth0')
-  host.ip('link', 'set', 'eth0', 'up')
-  host.ip('link', 'set', 'eth0-far', 'up')
-  host.ip('route', 'add', 'default', 'via', '192.0.2.254')
+    node.ip('link', 'add', name, 'type', 'veth', 'peer', 'name', `${name}-far`)
+  node.ip('address', 'add', '192.0.2.7/24', 'dev', 'eth0')
+  node.ip('link', 'set', 'eth0', 'up')
+  node.ip('link', 'set', 'eth0-far', 'up')
+  node.ip('route', 'add', 'default', 'via', '192.0.2.254')
 })
 afterEach(async () => {
   await running?.stop()
-  for (const name of host.vsctl('list-br').split('\n').filter(Boolean)) host.vsctl('del-br', name)
+  for (const name of node.vsctl('list-br').split('\n').filter(Boolean)) node.vsctl('del-br', name)
 })
-afterAll(() => host.stop())
+afterAll(() => node.stop())
 
 describe('a bridge', () => {
   const lan = bridge('u1', 'br-lan', ['eth1', 'eth2'])
@@ -41,42 +46,42 @@ describe('a bridge', () => {
     runner.offer([lan])
     const message = 'Open vSwitch has not been set up: ovs-vsctl init'
     await seen(runner, { phase: 'Pending', message })
-    host.vsctl('--no-wait', 'init')
+    node.vsctl('--no-wait', 'init')
     await seen(runner, { phase: 'Ready', message: '' })
   })
 
   it('is made with its marks, its links are switched on, and it goes without a trace', async () => {
-    const links = () => host.ip('-brief', 'link').match(/^\S+/gm)
-    host.vsctl('add-br', 'br-ext', '--', 'set', 'Bridge', 'br-ext', 'datapath_type=netdev')
-    const before = [host.vsctl('show'), links()]
+    const links = () => node.ip('-brief', 'link').match(/^\S+/gm)
+    node.vsctl('add-br', 'br-ext', '--', 'set', 'Bridge', 'br-ext', 'datapath_type=netdev')
+    const before = [node.vsctl('show'), links()]
     const runner = agent()
     await expect.poll(() => runner.capabilities()).toEqual(['bridge'])
     runner.offer([lan])
     await seen(runner, { phase: 'Ready', status: { ports: [{ name: 'eth1' }, { name: 'eth2' }] } })
-    const marks = host.vsctl('get', 'Bridge', 'br-lan', 'external_ids')
+    const marks = node.vsctl('get', 'Bridge', 'br-lan', 'external_ids')
     expect(marks.trim()).toBe('{keelson-cluster=c1, keelson-uid=u1}')
-    await expect.poll(() => host.ip('link', 'show', 'eth1')).toMatch(/[<,]UP[,>]/)
-    runner.offer([gone(lan)])
+    await expect.poll(() => node.ip('link', 'show', 'eth1')).toMatch(/[<,]UP[,>]/)
+    runner.offer([absentBridgeItem(lan)])
     await seen(runner, { phase: 'Absent' })
-    await expect.poll(() => [host.vsctl('show'), links()]).toEqual(before)
+    await expect.poll(() => [node.vsctl('show'), links()]).toEqual(before)
   })
 
   it('is put right when somebody changes it, and changed when the document does', async () => {
     const runner = agent()
     runner.offer([lan])
     await seen(runner, { phase: 'Ready' })
-    host.vsctl('del-port', 'br-lan', 'eth1')
-    await expect.poll(() => host.vsctl('list-ports', 'br-lan')).toBe('eth1\neth2\n')
-    host.vsctl('--no-wait', 'set', 'Bridge', 'br-lan', 'datapath_type=system')
-    const type = () => host.vsctl('get', 'Bridge', 'br-lan', 'datapath_type').trim()
+    node.vsctl('del-port', 'br-lan', 'eth1')
+    await expect.poll(() => node.vsctl('list-ports', 'br-lan')).toBe('eth1\neth2\n')
+    node.vsctl('--no-wait', 'set', 'Bridge', 'br-lan', 'datapath_type=system')
+    const type = () => node.vsctl('get', 'Bridge', 'br-lan', 'datapath_type').trim()
     await expect.poll(type).toBe('netdev')
-    host.vsctl('add-port', 'br-lan', 'eth3')
+    node.vsctl('add-port', 'br-lan', 'eth3')
     runner.offer([bridge('u1', 'br-lan', ['eth2'])])
-    await expect.poll(() => host.vsctl('list-ports', 'br-lan')).toBe('eth2\neth3\n')
-    runner.offer([gone(lan)])
+    await expect.poll(() => node.vsctl('list-ports', 'br-lan')).toBe('eth2\neth3\n')
+    runner.offer([absentBridgeItem(lan)])
     const message = 'bridge br-lan has ports that Keelson does not manage: eth3'
     await seen(runner, { phase: 'Failed', message })
-    host.vsctl('del-port', 'br-lan', 'eth3')
+    node.vsctl('del-port', 'br-lan', 'eth3')
     await seen(runner, { phase: 'Absent' })
   })
 
@@ -86,36 +91,36 @@ describe('a bridge', () => {
     const error = 'could not open network device eth9 (No such device)'
     const ports = [{ name: 'eth1' }, { name: 'eth9', error }]
     await seen(runner, { phase: 'Failed', message: `port eth9: ${error}`, status: { ports } })
-    host.ip('link', 'add', 'eth9', 'type', 'veth', 'peer', 'name', 'eth9-far')
+    node.ip('link', 'add', 'eth9', 'type', 'veth', 'peer', 'name', 'eth9-far')
     await seen(runner, { phase: 'Ready' })
-    host.ip('link', 'delete', 'eth9')
+    node.ip('link', 'delete', 'eth9')
   })
 
   it('outlives the death of agent, daemon and server', async () => {
     const first = agent()
     first.offer([lan])
     await seen(first, { phase: 'Ready' })
-    const before = settingsOf(host, 'br-lan')
+    const before = settingsOf(node, 'br-lan')
     await first.stop()
-    await host.kill('daemon')
+    await node.kill('daemon')
     const second = agent()
     second.offer([lan])
     await seen(second, { phase: 'Ready' })
-    await host.start('daemon')
+    await node.start('daemon')
     await seen(second, { phase: 'Ready' })
-    expect(settingsOf(host, 'br-lan')).toBe(before)
-    await host.kill('server')
+    expect(settingsOf(node, 'br-lan')).toBe(before)
+    await node.kill('server')
     await expect.poll(() => second.capabilities()).toEqual([])
-    await host.start('server')
+    await node.start('server')
     await expect.poll(() => second.capabilities()).toEqual(['bridge'])
     await seen(second, { phase: 'Ready', message: '' })
-    expect(settingsOf(host, 'br-lan')).toBe(before)
+    expect(settingsOf(node, 'br-lan')).toBe(before)
   })
 })
 
 describe('what is not ours', () => {
   it('is named in the refusal and stays as it is, byte by byte', async () => {
-    host.vsctl(
+    node.vsctl(
       'add-br',
       'br-ext',
       '--',
@@ -135,7 +140,7 @@ describe('what is not ours', () => {
       'eth2',
       'eth3',
     )
-    const before = settingsOf(host, 'br-ext')
+    const before = settingsOf(node, 'br-ext')
     const runner = agent()
     const cases: [DesiredItem, string][] = [
       [bridge('u1', 'br-ext', []), 'bridge br-ext already exists and is not managed by Keelson'],
@@ -162,19 +167,19 @@ describe('what is not ours', () => {
           }),
         ),
       )
-    runner.offer(cases.map(([item]) => gone(item)))
+    runner.offer(cases.map(([item]) => absentBridgeItem(item)))
     await expect
       .poll(() => runner.observed().map(({ phase }) => phase))
       .toEqual(cases.map(() => 'Absent'))
-    expect(settingsOf(host, 'br-ext')).toBe(before)
+    expect(settingsOf(node, 'br-ext')).toBe(before)
   })
 
   it('is no longer in the way as soon as somebody has removed it', async () => {
-    host.vsctl('add-br', 'br-lan')
+    node.vsctl('add-br', 'br-lan')
     const runner = agent()
     runner.offer([bridge('u1', 'br-lan', [])])
     await seen(runner, { phase: 'Failed' })
-    host.vsctl('del-br', 'br-lan')
+    node.vsctl('del-br', 'br-lan')
     await seen(runner, { phase: 'Ready' })
   })
 })
@@ -186,15 +191,15 @@ describe('the way to the coordinator', () => {
     const way = 'port eth0 carries management traffic: the route to 192.0.2.1 is eth0'
     const message = `${way}; use --trial to move it with 192.0.2.7 and its routes, with automatic rollback`
     await seen(runner, { phase: 'Failed', message })
-    expect(host.vsctl('list-br')).toBe('')
+    expect(node.vsctl('list-br')).toBe('')
   })
 
   it('is found in what the kernel tells', async () => {
-    host.ip('link', 'add', 'br-host', 'type', 'bridge')
-    host.ip('link', 'set', 'eth3', 'master', 'br-host')
-    host.ip('link', 'set', 'br-host', 'up')
-    host.ip('-6', 'address', 'add', '2001:db8::7/64', 'dev', 'br-host')
-    const links = await host.readLinks(['[2001:db8::1]:7443', 'localhost:7443'])
+    node.ip('link', 'add', 'br-host', 'type', 'bridge')
+    node.ip('link', 'set', 'eth3', 'master', 'br-host')
+    node.ip('link', 'set', 'br-host', 'up')
+    node.ip('-6', 'address', 'add', '2001:db8::7/64', 'dev', 'br-host')
+    const links = await node.readLinks(['[2001:db8::1]:7443', 'localhost:7443'])
     expect(links.lower.get('br-host')).toEqual(['eth3'])
     expect(links.master.get('eth3')).toBe('br-host')
     expect(links.addresses.get('eth0')).toEqual(['192.0.2.7'])
@@ -208,6 +213,6 @@ describe('the way to the coordinator', () => {
         { ...route, address: '2001:db8::', prefixLength: 64 },
       ]),
     )
-    host.ip('link', 'delete', 'br-host')
+    node.ip('link', 'delete', 'br-host')
   })
 })

@@ -1,7 +1,7 @@
 /** Reads the LLDP neighbours of bond members from lldpd. */
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock } from '@keelson/shared/runtime'
-import { askNeighbours } from '../../hardware/index.ts'
+import { queryLldpNeighbours } from '../../hardware/index.ts'
 import type { Cabling } from './port-warnings.ts'
 import type { SwitchBridge } from './switch.ts'
 
@@ -20,7 +20,7 @@ export function createCablingReader(
       uid !== undefined && ports.some(({ links }) => links.length > 1)
     if (!bridges.some(hasBond)) return NOTHING
     if (last === undefined || clock.now() - last.at >= FRESH_MS) {
-      const heard = await askNeighbours(runner, signal)
+      const heard = await queryLldpNeighbours(runner, signal)
       last = { at: clock.now(), cabling: typeof heard === 'string' ? NOTHING : heard }
     }
     return last.cabling

@@ -5,23 +5,23 @@ import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { ItemDriver, StepContext } from '../../reconcile/index.ts'
 import { openOvsDatabase } from '../ovsdb/index.ts'
 import { createCablingReader } from './cabling.ts'
-import { type HostLinks, readAddresses } from './host-links.ts'
-import { planBridgeItem, seenBridges } from './plan-bridge.ts'
-import { checkStep, wayPortOf, withoutPort } from './port-check.ts'
-import { createSettling } from './settling.ts'
+import { type NodeLinks, readAddresses } from './host-links.ts'
+import { observeBridges, planBridgeItem } from './plan-bridge.ts'
+import { checkStep, findManagementPort, withoutPort } from './port-check.ts'
+import { createGracePeriod } from './settling.ts'
 import type { BridgeStep } from './step.ts'
 import { COLUMNS, DATABASE, readSwitch, type SwitchBridge } from './switch.ts'
-import { changeBridge, isSwitchedOn, makeBridge, removeBridge } from './transactions.ts'
-import { createTrials, seenTrial, type TrialParts } from './trial/index.ts'
+import { changeBridge, makeBridge, removeBridge, waitForLinkUpOperations } from './transactions.ts'
+import { createTrialRunner, observeTrial, type TrialDeps } from './trial/index.ts'
 
 /** What bridges are made with. */
-export interface BridgeParts {
+export interface BridgeDeps {
   /** Socket of the database server. */
   readonly socket: string
-  readonly readLinks: () => Promise<HostLinks>
+  readonly readLinks: () => Promise<NodeLinks>
   readonly clusterId: () => string
   /** Absent where nothing is carried out: then nothing is put back either. */
-  readonly trial?: Pick<TrialParts, 'path' | 'servers' | 'patienceMs'>
+  readonly trial?: Pick<TrialDeps, 'path' | 'servers' | 'patienceMs'>
   readonly runner: CommandRunner
   readonly clock: Clock
   readonly rng: Rng
@@ -29,10 +29,10 @@ export interface BridgeParts {
 
 /** The bridge driver; `onNews` is called when the database says something new. */
 export function createBridgeDriver(
-  parts: BridgeParts,
+  deps: BridgeDeps,
   onNews: () => void,
 ): ItemDriver<'bridge', BridgeStep> {
-  const { clock, clusterId, readLinks, rng, runner, socket } = parts
+  const { clock, clusterId, readLinks, rng, runner, socket } = deps
   const database = openOvsDatabase({
     path: socket,
     name: DATABASE,
@@ -42,11 +42,11 @@ export function createBridgeDriver(
     onChange: onNews,
   })
   const readCabling = createCablingReader(runner, clock)
-  const settle = createSettling(clock)
+  const settle = createGracePeriod(clock)
   const trials =
-    parts.trial &&
-    createTrials({
-      ...parts.trial,
+    deps.trial &&
+    createTrialRunner({
+      ...deps.trial,
       runner,
       clock,
       rng,
@@ -71,7 +71,7 @@ export function createBridgeDriver(
     const links = await readLinks()
     const bridges = bridgesNow()
     const isTrial = step.type === 'Make' ? step.spec.trial : step.type === 'Change' && step.trial
-    const way = isTrial && trials ? wayPortOf(step, links, bridges) : undefined
+    const way = isTrial && trials ? findManagementPort(step, links, bridges) : undefined
     const rest = way ? withoutPort(step, way.port) : step
     if (rest !== undefined) return changeNow(rest, links, bridges)
     const bridge = bridges.find(({ uid }) => 'uid' in step && uid === step.uid)
@@ -85,7 +85,7 @@ export function createBridgeDriver(
   /** The guards of the transaction see what changes between the check and the change. */
   async function changeNow(
     step: BridgeStep,
-    links: HostLinks,
+    links: NodeLinks,
     bridges: readonly SwitchBridge[],
   ): Promise<void> {
     checkStep(step, links, bridges)
@@ -116,7 +116,7 @@ export function createBridgeDriver(
         timeoutMs: 10_000,
         signal,
       })
-      await database.transact(isSwitchedOn(link))
+      await database.transact(waitForLinkUpOperations(link))
     }
     const gone = links.find((name) => !names.includes(name))
     if (gone !== undefined)
@@ -134,8 +134,8 @@ export function createBridgeDriver(
       await database.tried
       const cabling = await readCabling(bridgesNow(), signal)
       const note = await trials?.note()
-      const trial = note && seenTrial(note, await readAddresses(runner))
-      return planBridgeItem(item, settle(seenBridges(bridgesNow(), cabling, trial)))
+      const trial = note && observeTrial(note, await readAddresses(runner))
+      return planBridgeItem(item, settle(observeBridges(bridgesNow(), cabling, trial)))
     },
     async perform(step, call) {
       if (step.type === 'SwitchOn') return switchOn(step.links, call.signal)

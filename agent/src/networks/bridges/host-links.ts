@@ -21,7 +21,7 @@ export interface Route {
 }
 
 /** The node's network configuration, as far as bridges depend on it. */
-export interface HostLinks {
+export interface NodeLinks {
   readonly names: readonly string[]
   /** Names of the links that a bond, bridge or VLAN stands on. */
   readonly lower: ReadonlyMap<string, readonly string[]>
@@ -48,7 +48,7 @@ export interface LinkSources {
 }
 
 /** Throws UNAVAILABLE if the kernel cannot be queried, because no change could then be checked. */
-export async function readHostLinks(sources: LinkSources): Promise<HostLinks> {
+export async function readNodeLinks(sources: LinkSources): Promise<NodeLinks> {
   const { clock, links, runner, servers, tables } = sources
   const table = (name: string) => readFile(join(tables, name), 'utf8')
   try {
@@ -63,7 +63,7 @@ export async function readHostLinks(sources: LinkSources): Promise<HostLinks> {
       master: new Map(known.flatMap(([name, { master }]) => (master ? [[name, master]] : []))),
       addresses: await readAddresses(runner),
       routes: [...readRoutes4(await table('route')), ...readRoutes6(routes6)],
-      coordinators: (await endsOf(servers, clock)).map(({ address }) => address),
+      coordinators: (await resolveCoordinators(servers, clock)).map(({ address }) => address),
     }
   } catch (cause) {
     throw new KeelsonError('UNAVAILABLE', 'the links of this node cannot be read', { cause })
@@ -148,13 +148,16 @@ function address6(digits: string): string {
 const LOOKUP_MS = 3_000
 
 /** An address of a coordinator, and the port that it listens on. */
-export interface End {
+export interface CoordinatorEndpoint {
   readonly address: string
   readonly port: number
 }
 
 /** Resolves "host:port" addresses, omitting names that do not resolve. */
-export async function endsOf(servers: readonly string[], clock: Clock): Promise<readonly End[]> {
+export async function resolveCoordinators(
+  servers: readonly string[],
+  clock: Clock,
+): Promise<readonly CoordinatorEndpoint[]> {
   const { promise: patience, resolve } = Promise.withResolvers<readonly LookupAddress[]>()
   const timer = clock.after(LOOKUP_MS, () => resolve([]))
   const found = servers.map(async (server) => {

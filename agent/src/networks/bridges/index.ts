@@ -1,8 +1,13 @@
 /** Manages Open vSwitch bridges on this node. Only rows tagged as Keelson's are changed. */
 import { join } from 'node:path'
-import type { DriverContext, DriverHost, DriverModule, ItemDriver } from '../../reconcile/index.ts'
+import type {
+  DriverContext,
+  DriverModule,
+  ItemDriver,
+  NodeDriverDeps,
+} from '../../reconcile/index.ts'
 import { createBridgeDriver } from './driver.ts'
-import { readHostLinks } from './host-links.ts'
+import { readNodeLinks } from './host-links.ts'
 import { simulateBridges } from './simulated.ts'
 
 export { simulateBridges } from './simulated.ts'
@@ -11,19 +16,19 @@ export { simulateBridges } from './simulated.ts'
 const TRIAL_MS = 60_000
 
 /** Without a data directory, the driver neither starts nor rolls back a trial. */
-type BridgeHost = Pick<DriverHost, 'clusterId' | 'runner' | 'servers' | 'sysroot'> & {
+type BridgeNode = Pick<NodeDriverDeps, 'clusterId' | 'runner' | 'servers' | 'sysroot'> & {
   readonly dataDirectory?: string
 }
 
 /** Connects to the Open vSwitch of a real node. */
 export function openBridgeDriver(
-  { clusterId, dataDirectory, runner, servers, sysroot }: BridgeHost,
+  { clusterId, dataDirectory, runner, servers, sysroot }: BridgeNode,
   { clock, rng, wake }: Pick<DriverContext, 'clock' | 'rng' | 'wake'>,
 ): ItemDriver<'bridge'> {
   const parts = { clock, clusterId, rng, runner }
   const links = join(sysroot, 'sys/class/net')
   const tables = join(sysroot, 'proc/net')
-  const readLinks = () => readHostLinks({ ...parts, links, tables, servers })
+  const readLinks = () => readNodeLinks({ ...parts, links, tables, servers })
   const socket = join(sysroot, 'run/openvswitch/db.sock')
   const trial = dataDirectory !== undefined && {
     path: join(dataDirectory, 'bridge-trial.json'),
@@ -34,8 +39,8 @@ export function openBridgeDriver(
 }
 
 /** The driver module for the item kind "bridge". */
-export const bridges: DriverModule = {
-  real: (host) => (context) => openBridgeDriver(host, context),
+export const bridgeModule: DriverModule = {
+  real: (node) => (context) => openBridgeDriver(node, context),
   simulated({ links }) {
     // The bridges outlive a restart of the simulated agent.
     const driver = simulateBridges(links)

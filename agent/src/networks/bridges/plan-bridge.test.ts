@@ -1,6 +1,6 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { planBridge, seenBridges } from './plan-bridge.ts'
+import { observeBridges, planBridge } from './plan-bridge.ts'
 import { linkRow, portRow } from './rows-fixture.ts'
 import type { BridgeStep } from './step.ts'
 import type { SwitchBridge, SwitchLink, SwitchPort } from './switch.ts'
@@ -124,7 +124,7 @@ describe('the next step', () => {
       wanted === 'Absent'
         ? { ...item, intent: 'Absent', spec: {} }
         : { ...item, spec: { ...spec, ...wanted } }
-    expect(planBridge(desired, seenBridges(bridge ? [bridge] : []).get('u1'))).toEqual(step)
+    expect(planBridge(desired, observeBridges(bridge ? [bridge] : []).get('u1'))).toEqual(step)
   })
 
   it.each([
@@ -167,7 +167,7 @@ describe('with the link that leads to the coordinator', () => {
     ['the bridge is to go', gone, [there(both)], {}, leave],
     ['the bridge is to go, and somebody has deleted it', gone, [], {}, leave],
   ])('when %s', (_what, desired, bridges, over, step) => {
-    const seen = seenBridges(bridges, new Map(), { ...trial, ...over }).get('u1')
+    const seen = observeBridges(bridges, new Map(), { ...trial, ...over }).get('u1')
     const next = planBridge(desired, seen)
     if (step === undefined) expect(next).toBeUndefined()
     else expect(next).toMatchObject(step)
@@ -175,7 +175,7 @@ describe('with the link that leads to the coordinator', () => {
 })
 
 describe('how a bridge fares', () => {
-  const fate = (...ports: SwitchPort[]) => seenBridges([there(ports)]).get('u1')
+  const fate = (...ports: SwitchPort[]) => observeBridges([there(ports)]).get('u1')
 
   it('names the ports that Open vSwitch could not take in', () => {
     expect(fate(port('eth1'), port('eth2', { number: -1, error: 'no such device' }))).toMatchObject(
@@ -194,6 +194,6 @@ describe('how a bridge fares', () => {
   })
 
   it('tells nothing of bridges that are not ours', () => {
-    expect(seenBridges([there([], { uid: undefined })]).size).toBe(0)
+    expect(observeBridges([there([], { uid: undefined })]).size).toBe(0)
   })
 })

@@ -1,18 +1,18 @@
 /** Plans the next step that brings an Open vSwitch bridge to its desired state. */
 import type { DesiredItem } from '@keelson/shared/model'
 import { type FoundItem, type ItemPlan, stepOrReport } from '../../reconcile/index.ts'
-import { isAsAsked } from './port-settings.ts'
-import { type Cabling, remarksOn } from './port-warnings.ts'
+import { portMatchesSpec } from './port-settings.ts'
+import { type Cabling, findPortWarnings } from './port-warnings.ts'
 import { type Datapath, readBridgeSpec } from './spec.ts'
 import type { BridgeStep } from './step.ts'
 import type { SwitchBridge, SwitchLink, SwitchPort } from './switch.ts'
-import type { SeenTrial } from './trial/index.ts'
+import type { ObservedTrial } from './trial/index.ts'
 
 /** The current state of a managed bridge. */
-export interface SeenBridge extends FoundItem<'bridge'> {
+export interface ObservedBridge extends FoundItem<'bridge'> {
   /** Undefined if the bridge was deleted while it had the node's addresses. */
   readonly bridge: SwitchBridge | undefined
-  readonly trial?: SeenTrial
+  readonly trial?: ObservedTrial
   /** What is wrong with it passes by itself if its links have only just been switched on. */
   readonly mayPass?: true
 }
@@ -20,7 +20,7 @@ export interface SeenBridge extends FoundItem<'bridge'> {
 /** The plan for one item, given our bridges by UID. */
 export function planBridgeItem(
   item: DesiredItem,
-  bridges: ReadonlyMap<string, SeenBridge>,
+  bridges: ReadonlyMap<string, ObservedBridge>,
 ): ItemPlan<'bridge', BridgeStep> {
   const seen = bridges.get(item.uid)
   return stepOrReport<'bridge', BridgeStep>(item, seen ?? { status: {} }, planBridge(item, seen))
@@ -29,7 +29,7 @@ export function planBridgeItem(
 /** The next step; undefined if none is left. Raises INVALID_ARGUMENT for a spec that is wrong. */
 export function planBridge(
   { intent, spec, uid }: DesiredItem,
-  seen: SeenBridge | undefined,
+  seen: ObservedBridge | undefined,
 ): BridgeStep | undefined {
   const { bridge, trial } = seen ?? {}
   if (trial?.state === 'Trying') return undefined
@@ -42,7 +42,7 @@ export function planBridge(
   if (bridge.name !== name) return { type: 'Remove', uid }
   const ours = bridge.ports.filter((port) => port.uid === uid)
   const set = ports.filter(
-    (port) => !ours.some((own) => own.name === port.name && isAsAsked(own, port)),
+    (port) => !ours.some((own) => own.name === port.name && portMatchesSpec(own, port)),
   )
   const names = new Set(ports.map((port) => port.name))
   const remove = ours.map((port) => port.name).filter((port) => !names.has(port))
@@ -69,12 +69,12 @@ function datapathOf({ datapathType }: SwitchBridge): Datapath | undefined {
 }
 
 /** The managed bridges by UID. `cabling` has the LLDP neighbours of their links. */
-export function seenBridges(
+export function observeBridges(
   bridges: readonly SwitchBridge[],
   cabling: Cabling = new Map(),
-  trial?: SeenTrial,
-): ReadonlyMap<string, SeenBridge> {
-  const ours = bridges.flatMap((bridge): [string, SeenBridge][] =>
+  trial?: ObservedTrial,
+): ReadonlyMap<string, ObservedBridge> {
+  const ours = bridges.flatMap((bridge): [string, ObservedBridge][] =>
     bridge.uid ? [[bridge.uid, seenBridge(bridge, cabling)]] : [],
   )
   const seen = new Map(ours)
@@ -90,7 +90,7 @@ export function seenBridges(
 }
 
 /** How a bridge of ours fares: Open vSwitch takes links in by itself when they come. */
-function seenBridge(bridge: SwitchBridge, cabling: Cabling): SeenBridge {
+function seenBridge(bridge: SwitchBridge, cabling: Cabling): ObservedBridge {
   const ours = bridge.ports.filter(({ uid }) => uid === bridge.uid)
   // The database has no order.
   const inOrder = linksOf(ours).toSorted((a, b) => (a.name < b.name ? -1 : 1))
@@ -109,7 +109,7 @@ function seenBridge(bridge: SwitchBridge, cabling: Cabling): SeenBridge {
     }
   const remarks = ours
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-    .flatMap((port) => remarksOn(port, cabling))
+    .flatMap((port) => findPortWarnings(port, cabling))
   if (remarks.length === 0) return seen
   const message = remarks.map((remark) => remark.message).join('; ')
   const isDead = remarks.some((remark) => remark.isDead)

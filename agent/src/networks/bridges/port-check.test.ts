@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { HostLinks } from './host-links.ts'
+import type { NodeLinks } from './host-links.ts'
 import { checkStep } from './port-check.ts'
 import { linkRow, portRow } from './rows-fixture.ts'
 import type { SwitchBridge } from './switch.ts'
@@ -11,7 +11,7 @@ const way = (address: string, prefixLength: number, link: string, metric = 0) =>
   metric,
 })
 /** eth0 and eth1 are bond0, below VLAN 5 and a bridge of the kernel with the host's address. */
-const host: HostLinks = {
+const node: NodeLinks = {
   names: ['eth0', 'eth1', 'eth2', 'eth3', 'bond0', 'bond0.5', 'br0', 'lo'],
   lower: new Map([
     ['bond0', ['eth0', 'eth1']],
@@ -30,10 +30,10 @@ const host: HostLinks = {
 
 const datapath = 'System'
 
-function refusal(links: Partial<HostLinks>, port: string, bridges: readonly SwitchBridge[] = []) {
+function refusal(links: Partial<NodeLinks>, port: string, bridges: readonly SwitchBridge[] = []) {
   const spec = { name: 'br-new', ports: [{ name: port, links: [port] }], datapath } as const
   try {
-    checkStep({ type: 'Make', uid: 'u1', spec }, { ...host, ...links }, bridges)
+    checkStep({ type: 'Make', uid: 'u1', spec }, { ...node, ...links }, bridges)
   } catch (error) {
     return (error as Error).message
   }
@@ -44,7 +44,7 @@ const none = { master: new Map(), addresses: new Map() }
 const leads = (address: string, path: string) =>
   `carries management traffic: the route to ${address} is ${path}`
 
-const CASES: readonly [string, Partial<HostLinks>, string, string | undefined][] = [
+const CASES: readonly [string, Partial<NodeLinks>, string, string | undefined][] = [
   ['a free link', {}, 'eth2', undefined],
   ['a link in a bond', {}, 'eth0', 'port eth0 is in bond0 of the kernel'],
   [
@@ -102,7 +102,7 @@ describe('a bridge that the host itself uses', () => {
   const own = portRow('br-lan', [linkRow('br-lan', { isInternal: true })], { uid: undefined })
   const ports = [own, portRow('eth2')]
   const ours = { row: 'r', name: 'br-lan', datapathType: 'system', uid: 'u1', ports }
-  const links = { ...host, ...none, routes: [way('0.0.0.0', 0, 'br-lan')] }
+  const links = { ...node, ...none, routes: [way('0.0.0.0', 0, 'br-lan')] }
   const message = `bridge br-lan ${leads('192.0.2.1', 'br-lan')}`
 
   it('is neither removed nor moved to another datapath, nor does it lose ports', () => {

@@ -5,7 +5,7 @@
  */
 import { BlockList, isIPv6 } from 'node:net'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { HostLinks, Route } from './host-links.ts'
+import type { NodeLinks, Route } from './host-links.ts'
 import type { PortSpec } from './spec.ts'
 import type { BridgeStep } from './step.ts'
 import type { SwitchBridge, SwitchPort } from './switch.ts'
@@ -16,7 +16,7 @@ import type { SwitchBridge, SwitchPort } from './switch.ts'
  */
 export function checkStep(
   step: BridgeStep,
-  links: HostLinks,
+  links: NodeLinks,
   bridges: readonly SwitchBridge[],
 ): void {
   if (step.type === 'SwitchOn' || step.type === 'Enter' || step.type === 'Leave') return
@@ -48,17 +48,17 @@ export function checkStep(
 }
 
 /** A port whose link directly carries the route to the coordinator. */
-export interface WayPort {
+export interface ManagementPort {
   readonly port: PortSpec
   readonly link: string
 }
 
 /** The port with which a step would add the management link, if any. */
-export function wayPortOf(
+export function findManagementPort(
   step: BridgeStep,
-  links: HostLinks,
+  links: NodeLinks,
   bridges: readonly SwitchBridge[],
-): WayPort | undefined {
+): ManagementPort | undefined {
   const ports = step.type === 'Make' ? step.spec.ports : step.type === 'Change' ? step.set : []
   for (const port of ports) {
     const link = port.links.find((one) => isWay(one, links) && !ownerOf(one, links, bridges))
@@ -78,7 +78,7 @@ export function withoutPort(step: BridgeStep, port: PortSpec): BridgeStep | unde
 }
 
 /** Whether packets to a coordinator leave by this very link, and by nothing that stands on it. */
-function isWay(link: string, { addresses, coordinators, routes }: HostLinks): boolean {
+function isWay(link: string, { addresses, coordinators, routes }: NodeLinks): boolean {
   const hasAddress = (addresses.get(link) ?? []).length > 0
   return hasAddress && coordinators.some((one) => routeTo(one, routes)?.link === link)
 }
@@ -87,7 +87,7 @@ function isWay(link: string, { addresses, coordinators, routes }: HostLinks): bo
 function checkPorts(
   wanted: readonly PortSpec[],
   own: readonly SwitchPort[],
-  links: HostLinks,
+  links: NodeLinks,
   bridges: readonly SwitchBridge[],
 ): void {
   const there = new Set(own.flatMap((port) => port.links.map(({ name }) => name)))
@@ -107,7 +107,7 @@ function refuseIf(why: string | undefined): void {
 
 function whyNoBridge(
   name: string,
-  links: HostLinks,
+  links: NodeLinks,
   bridges: readonly SwitchBridge[],
 ): string | undefined {
   const other = bridges.find((bridge) => bridge.name === name)
@@ -121,7 +121,7 @@ function whyNoBridge(
 /** Why a link cannot become a port of a bridge of ours; undefined if it can. */
 function whyNoLink(
   link: string,
-  links: HostLinks,
+  links: NodeLinks,
   bridges: readonly SwitchBridge[],
 ): string | undefined {
   const owner = ownerOf(link, links, bridges)
@@ -143,7 +143,7 @@ function whyNoLink(
  */
 function whyNeeded(
   link: string,
-  links: HostLinks,
+  links: NodeLinks,
   bridges: readonly SwitchBridge[],
 ): string | undefined {
   const users = pathsUp(link, links, bridges)
@@ -161,7 +161,7 @@ function whyNeeded(
 /** Who has a link already, in words. */
 function ownerOf(
   link: string,
-  { master }: HostLinks,
+  { master }: NodeLinks,
   bridges: readonly SwitchBridge[],
 ): string | undefined {
   for (const bridge of bridges) {
@@ -180,7 +180,7 @@ function ownerOf(
 /** A link and all that stands on it, each with the way down to it: "br0 → bond0 → eth0". */
 function pathsUp(
   link: string,
-  { lower }: HostLinks,
+  { lower }: NodeLinks,
   bridges: readonly SwitchBridge[],
 ): ReadonlyMap<string, string> {
   const paths = new Map([[link, link]])

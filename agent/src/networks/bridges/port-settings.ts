@@ -20,7 +20,7 @@ const LACP: Readonly<Record<LacpMode, string>> = {
 const NOTHING = setOf([])
 
 /** The value of the tag that lists the requested settings; empty if there are none. */
-export function askedOf({ mtuBytes, vlanId }: PortSpec): string {
+export function managedSettingsTag({ mtuBytes, vlanId }: PortSpec): string {
   return [mtuBytes && 'mtu', vlanId && 'vlan'].filter(Boolean).join(' ')
 }
 
@@ -30,12 +30,12 @@ export function bondSettings({ bond }: PortSpec): Pick<SwitchPort, 'bondMode' | 
 }
 
 /** Whether a port has the desired links and settings. */
-export function isAsAsked(port: SwitchPort, spec: PortSpec): boolean {
+export function portMatchesSpec(port: SwitchPort, spec: PortSpec): boolean {
   const { bond, links, mtuBytes, vlanId } = spec
   const { bondMode, lacp } = bondSettings(spec)
   const there = port.links.map(({ name }) => name)
   return (
-    port.asked === askedOf(spec) &&
+    port.asked === managedSettingsTag(spec) &&
     there.length === links.length &&
     links.every((link) => there.includes(link)) &&
     (!bond || (port.bondMode === bondMode && port.lacp === lacp)) &&

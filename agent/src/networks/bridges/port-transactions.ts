@@ -1,24 +1,24 @@
 /** Builds the OVSDB operations that insert and update bridge ports. */
 import {
+  assertNoRow,
   CLUSTER_KEY,
-  changeOf,
-  isRow,
   type Mutation,
   mapOf,
-  newRow,
-  noneOf,
+  mutateOperation,
+  namedUuidRef,
   type Operation,
-  rowOf,
   setOf,
   UID_KEY,
-  updateOf,
+  updateOperation,
+  uuidCondition,
+  uuidRef,
 } from '../ovsdb/index.ts'
-import { askedOf, linkColumns, portColumns } from './port-settings.ts'
+import { linkColumns, managedSettingsTag, portColumns } from './port-settings.ts'
 import type { PortSpec } from './spec.ts'
-import { ASKED_KEY, type SwitchPort } from './switch.ts'
+import { MANAGED_SETTINGS_KEY, type SwitchPort } from './switch.ts'
 
 /** Identifies the owner of a bridge. */
-export interface Owner {
+export interface BridgeOwner {
   readonly uid: string
   readonly clusterId: string
 }
@@ -30,18 +30,18 @@ export interface Owner {
 export function insertPort(
   port: PortSpec,
   index: number,
-  owner: Owner,
+  owner: BridgeOwner,
   moving: ReadonlySet<string> = new Set(),
 ): readonly Operation[] {
   const { links, name } = port
   const row = {
     name,
-    interfaces: setOf(links.map((_, each) => newRow(`link${index}_${each}`))),
+    interfaces: setOf(links.map((_, each) => namedUuidRef(`link${index}_${each}`))),
     external_ids: marksOf(port, owner),
     ...portColumns(port),
   }
   return [
-    noneOf('Port', name),
+    assertNoRow('Port', name),
     ...links.flatMap((link, each) => insertLink(port, link, `link${index}_${each}`, moving)),
     { op: 'insert', table: 'Port', 'uuid-name': `port${index}`, row },
   ]
@@ -52,31 +52,33 @@ export function updatePort(
   before: SwitchPort,
   port: PortSpec,
   index: number,
-  owner: Owner,
+  owner: BridgeOwner,
   moving: ReadonlySet<string>,
 ): readonly Operation[] {
-  const self = isRow(before.row)
+  const self = uuidCondition(before.row)
   const kept = before.links.filter(({ name }) => port.links.includes(name))
   const gone = before.links.filter((link) => !kept.includes(link))
   const fresh = port.links.filter((name) => !kept.some((link) => link.name === name))
   const name = (each: number) => `link${index}_${each}`
   // A port without any link is refused, even for a moment.
   const moves: readonly Mutation[] = [
-    ['interfaces', 'insert', setOf(fresh.map((_, each) => newRow(name(each))))],
-    ['interfaces', 'delete', setOf(gone.map(({ row }) => rowOf(row)))],
+    ['interfaces', 'insert', setOf(fresh.map((_, each) => namedUuidRef(name(each))))],
+    ['interfaces', 'delete', setOf(gone.map(({ row }) => uuidRef(row)))],
   ]
   return [
     ...fresh.flatMap((link, each) => insertLink(port, link, name(each), moving)),
-    changeOf(
+    mutateOperation(
       'Port',
       [self],
       // A key that is there keeps its value when it is inserted again.
-      ['external_ids', 'delete', setOf([UID_KEY, CLUSTER_KEY, ASKED_KEY])],
+      ['external_ids', 'delete', setOf([UID_KEY, CLUSTER_KEY, MANAGED_SETTINGS_KEY])],
       ['external_ids', 'insert', marksOf(port, owner)],
       ...moves,
     ),
-    ...updateOf('Port', self, portColumns(port, before)),
-    ...kept.flatMap(({ row }) => updateOf('Interface', isRow(row), linkColumns(port, before))),
+    ...updateOperation('Port', self, portColumns(port, before)),
+    ...kept.flatMap(({ row }) =>
+      updateOperation('Interface', uuidCondition(row), linkColumns(port, before)),
+    ),
   ]
 }
 
@@ -88,12 +90,16 @@ function insertLink(
 ): readonly Operation[] {
   const row = { name, type: '', ...linkColumns(port) }
   return [
-    ...(moving.has(name) ? [] : [noneOf('Interface', name)]),
+    ...(moving.has(name) ? [] : [assertNoRow('Interface', name)]),
     { op: 'insert', table: 'Interface', 'uuid-name': id, row },
   ]
 }
 
-function marksOf(port: PortSpec, { clusterId, uid }: Owner): unknown {
-  const asked = askedOf(port)
-  return mapOf({ [UID_KEY]: uid, [CLUSTER_KEY]: clusterId, ...(asked && { [ASKED_KEY]: asked }) })
+function marksOf(port: PortSpec, { clusterId, uid }: BridgeOwner): unknown {
+  const asked = managedSettingsTag(port)
+  return mapOf({
+    [UID_KEY]: uid,
+    [CLUSTER_KEY]: clusterId,
+    ...(asked && { [MANAGED_SETTINGS_KEY]: asked }),
+  })
 }

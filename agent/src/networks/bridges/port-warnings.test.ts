@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type Cabling, remarksOn } from './port-warnings.ts'
+import { type Cabling, findPortWarnings } from './port-warnings.ts'
 import { linkRow, portRow } from './rows-fixture.ts'
 import type { SwitchLink, SwitchPort } from './switch.ts'
 
@@ -82,7 +82,7 @@ it.each<[string, SwitchPort, Cabling, string[]]>([
     ['eth1 has MTU 1500, not 9000'],
   ],
 ])('%s', (_what, port, cabling, messages) => {
-  const remarks = remarksOn(port, cabling)
+  const remarks = findPortWarnings(port, cabling)
   expect(remarks.map(({ message }) => message)).toEqual(messages)
   expect(remarks.some(({ isDead }) => isDead)).toBe(messages.join().includes('carries no traffic'))
 })

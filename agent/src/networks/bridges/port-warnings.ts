@@ -6,14 +6,14 @@ import type { SwitchLink, SwitchPort } from './switch.ts'
 export type Cabling = ReadonlyMap<string, readonly LinkNeighbour[]>
 
 /** A deviation from the port's spec. */
-export interface Remark {
+export interface PortWarning {
   readonly message: string
   /** No packet gets through the port. It may pass: links and LACP take some time to come up. */
   readonly isDead: boolean
 }
 
 /** A port's warnings, most severe first. */
-export function remarksOn(port: SwitchPort, cabling: Cabling): readonly Remark[] {
+export function findPortWarnings(port: SwitchPort, cabling: Cabling): readonly PortWarning[] {
   const remark = (message: string) => ({ message, isDead: false })
   return [
     ...(port.links.length > 1 ? bondRemarks(port, cabling) : []),
@@ -25,7 +25,7 @@ export function remarksOn(port: SwitchPort, cabling: Cabling): readonly Remark[]
   ]
 }
 
-function bondRemarks({ lacp, links, name }: SwitchPort, cabling: Cabling): readonly Remark[] {
+function bondRemarks({ lacp, links, name }: SwitchPort, cabling: Cabling): readonly PortWarning[] {
   const usesLacp = lacp === 'active' || lacp === 'passive'
   const down = links.filter((link) => link.isDown || !link.hasCarrier)
   const up = links.filter((link) => !down.includes(link))

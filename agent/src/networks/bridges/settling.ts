@@ -1,14 +1,14 @@
 /** A grace period before reporting problems of bridges whose links have just come up or failed. */
 import type { Clock } from '@keelson/shared/runtime'
-import type { SeenBridge } from './plan-bridge.ts'
+import type { ObservedBridge } from './plan-bridge.ts'
 
 /** Switches that ask for LACP slowly do so every 30 s. */
 const SETTLING_MS = 60_000
 
 /** Reports a possibly transient problem as "Pending" until it has lasted a minute. */
-export function createSettling(
+export function createGracePeriod(
   clock: Clock,
-): (seen: ReadonlyMap<string, SeenBridge>) => ReadonlyMap<string, SeenBridge> {
+): (seen: ReadonlyMap<string, ObservedBridge>) => ReadonlyMap<string, ObservedBridge> {
   const since = new Map<string, number>()
   return (seen) => {
     for (const uid of since.keys()) if (!seen.get(uid)?.mayPass) since.delete(uid)

@@ -3,17 +3,17 @@
  * carry no packets.
  */
 import type { ItemDriver } from '../../reconcile/index.ts'
-import type { HostLinks } from './host-links.ts'
-import { planBridgeItem, type SeenBridge, seenBridges } from './plan-bridge.ts'
-import { checkStep, wayPortOf, withoutPort } from './port-check.ts'
-import { askedOf, bondSettings } from './port-settings.ts'
+import type { NodeLinks } from './host-links.ts'
+import { type ObservedBridge, observeBridges, planBridgeItem } from './plan-bridge.ts'
+import { checkStep, findManagementPort, withoutPort } from './port-check.ts'
+import { bondSettings, managedSettingsTag } from './port-settings.ts'
 import type { PortSpec } from './spec.ts'
 import type { BridgeStep } from './step.ts'
 import type { SwitchBridge, SwitchLink, SwitchPort } from './switch.ts'
 
 /** A bridge driver whose bridges tests can list. */
 export interface SimulatedBridges extends ItemDriver<'bridge', BridgeStep> {
-  list(): ReadonlyMap<string, SeenBridge>
+  list(): ReadonlyMap<string, ObservedBridge>
 }
 
 /** Simulates bridges in memory, on a node whose first link in `names` leads to the coordinator. */
@@ -29,7 +29,7 @@ export function simulateBridges(names: readonly string[]): SimulatedBridges {
       uid,
       vlanId,
       ...bondSettings(spec),
-      asked: askedOf(spec),
+      asked: managedSettingsTag(spec),
       links: spec.links.map((link) => linkOf(link, spec)),
     }
   }
@@ -67,12 +67,12 @@ export function simulateBridges(names: readonly string[]): SimulatedBridges {
     mode: 'Item',
     kind: 'bridge',
     capabilities: () => ['bridge'],
-    list: () => seenBridges(bridges),
-    plan: async (item) => planBridgeItem(item, seenBridges(bridges)),
+    list: () => observeBridges(bridges),
+    plan: async (item) => planBridgeItem(item, observeBridges(bridges)),
     async perform(step) {
       const isTrial = step.type === 'Make' ? step.spec.trial : step.type === 'Change' && step.trial
       // Simulated nodes can always reach their coordinators.
-      const way = isTrial ? wayPortOf(step, links, bridges) : undefined
+      const way = isTrial ? findManagementPort(step, links, bridges) : undefined
       const checked = way ? withoutPort(step, way.port) : step
       if (checked) checkStep(checked, links, bridges)
       if (step.type === 'Make') {
@@ -89,7 +89,7 @@ export function simulateBridges(names: readonly string[]): SimulatedBridges {
   }
 }
 
-function inventLinks(names: readonly string[]): HostLinks {
+function inventLinks(names: readonly string[]): NodeLinks {
   const [first = ''] = names
   const exit = { address: '0.0.0.0', prefixLength: 0, metric: 0, link: first }
   return {

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type CommandRunner, createLocalRunner, findTool, toolPath } from '@keelson/shared/exec'
 import { systemClock } from '@keelson/shared/runtime'
-import { type HostLinks, readHostLinks } from './host-links.ts'
+import { type NodeLinks, readNodeLinks } from './host-links.ts'
 
 type Process = ReturnType<typeof spawn>
 
@@ -25,7 +25,7 @@ export interface TestSwitch {
   ip(...args: readonly string[]): string
   /** Runs a tool in the switch's network namespace, as the node's agent would. */
   readonly runner: CommandRunner
-  readLinks(servers: readonly string[]): Promise<HostLinks>
+  readLinks(servers: readonly string[]): Promise<NodeLinks>
   /** Starts server or daemon; returns when it answers. */
   start(which: 'server' | 'daemon'): Promise<void>
   /** As `kill -9`. */
@@ -52,9 +52,9 @@ export async function createTestSwitch(): Promise<TestSwitch> {
   // host's, and would keep other tests' mounted volumes in use.
   const disks = `awk '$1 ~ "^/dev/" && $2 != "/" { print $2 }' /proc/mounts`
   const script = `${disks} | xargs -r umount -l; mount -t sysfs sysfs ${sys} && ip link set lo up && exec sleep 3600`
-  const host = spawn('unshare', ['--net', '--mount', 'sh', '-c', script], { env, stdio: 'ignore' })
-  await until(() => readlinkSync(`/proc/${host.pid}/exe`).endsWith('sleep'))
-  const inside = ['--net', `--target=${host.pid}`]
+  const node = spawn('unshare', ['--net', '--mount', 'sh', '-c', script], { env, stdio: 'ignore' })
+  await until(() => readlinkSync(`/proc/${node.pid}/exe`).endsWith('sleep'))
+  const inside = ['--net', `--target=${node.pid}`]
   const ip = (...args: readonly string[]) => run('nsenter', [...inside, 'ip', ...args])
   const local = createLocalRunner({ clock: systemClock })
   const runner: CommandRunner = {
@@ -73,14 +73,14 @@ export async function createTestSwitch(): Promise<TestSwitch> {
 
   return {
     socket,
-    pid: host.pid!,
+    pid: node.pid!,
     ip,
     vsctl: (...args) => run('ovs-vsctl', [`--db=unix:${socket}`, '--timeout=20', ...args]),
     runner,
     readLinks: (servers) =>
-      readHostLinks({
-        links: join(`/proc/${host.pid}/root`, sys, 'class/net'),
-        tables: `/proc/${host.pid}/net`,
+      readNodeLinks({
+        links: join(`/proc/${node.pid}/root`, sys, 'class/net'),
+        tables: `/proc/${node.pid}/net`,
         runner,
         servers,
         clock: systemClock,
@@ -107,8 +107,8 @@ export async function createTestSwitch(): Promise<TestSwitch> {
     async stop() {
       await kill('daemon')
       await kill('server')
-      host.kill('SIGKILL')
-      await once(host, 'exit')
+      node.kill('SIGKILL')
+      await once(node, 'exit')
       rmSync(directory, { recursive: true, force: true })
     },
   }

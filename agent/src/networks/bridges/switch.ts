@@ -1,5 +1,5 @@
 /** Reads bridges, their ports and their ownership from the Open vSwitch database. */
-import { membersOf, type OvsRow, type OvsTables, textsByKey, UID_KEY } from '../ovsdb/index.ts'
+import { decodeStringMap, membersOf, type OvsRow, type OvsTables, UID_KEY } from '../ovsdb/index.ts'
 
 /** Name of the database. */
 export const DATABASE = 'Open_vSwitch'
@@ -25,7 +25,7 @@ export const COLUMNS = {
  * The port tag that lists the settings from the desired state. Other settings may belong to other
  * tools.
  */
-export const ASKED_KEY = 'keelson-asked'
+export const MANAGED_SETTINGS_KEY = 'keelson-asked'
 
 /** A link in a port: a port with several is a bond. */
 export interface SwitchLink {
@@ -62,7 +62,7 @@ export interface SwitchPort {
   /** The database value, such as "active"; undefined if unset. */
   readonly lacp: string | undefined
   readonly vlanId: number | undefined
-  /** Value of the mark `ASKED_KEY`. */
+  /** Value of the mark `MANAGED_SETTINGS_KEY`. */
   readonly asked: string
 }
 
@@ -92,7 +92,7 @@ export function readSwitch(tables: OvsTables): readonly SwitchBridge[] {
     row,
     name: String(bridge.name),
     datapathType: String(bridge.datapath_type ?? ''),
-    uid: textsByKey(bridge.external_ids).get(UID_KEY),
+    uid: decodeStringMap(bridge.external_ids).get(UID_KEY),
     ports: rows('Port', bridge.ports).map(([id, port]) => ({
       ...readPort(id, port),
       links: rows('Interface', port.interfaces).map((link) => readLink(link, bridge.name)),
@@ -101,7 +101,7 @@ export function readSwitch(tables: OvsTables): readonly SwitchBridge[] {
 }
 
 function readPort(row: string, port: OvsRow): Omit<SwitchPort, 'links'> {
-  const marks = textsByKey(port.external_ids)
+  const marks = decodeStringMap(port.external_ids)
   return {
     row,
     name: String(port.name),
@@ -109,7 +109,7 @@ function readPort(row: string, port: OvsRow): Omit<SwitchPort, 'links'> {
     bondMode: only(port.bond_mode),
     lacp: only(port.lacp),
     vlanId: only(port.tag),
-    asked: marks.get(ASKED_KEY) ?? '',
+    asked: marks.get(MANAGED_SETTINGS_KEY) ?? '',
   }
 }
 

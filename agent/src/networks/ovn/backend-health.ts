@@ -1,10 +1,10 @@
 /** Finds the load balancer backends on this node that fail OVN's health checks. */
 import type { OvsTables } from '../ovsdb/index.ts'
 import type { Router } from './desired-state.ts'
-import { endOf } from './northbound/index.ts'
+import { formatEndpoint } from './northbound/index.ts'
 
 /** The address and port of each failing backend, by router UID. */
-export function silentEnds(
+export function findUnhealthyBackends(
   tables: OvsTables,
   routers: readonly Router[],
 ): ReadonlyMap<string, readonly string[]> {
@@ -19,7 +19,7 @@ export function silentEnds(
         interfaces.flatMap(({ network }) => network.ports.map((one) => one.uid)),
       )
       const own = silent.filter(({ logical_port }) => ports.has(String(logical_port)))
-      return [uid, own.map(({ ip, port }) => endOf(String(ip), port)).sort()]
+      return [uid, own.map(({ ip, port }) => formatEndpoint(String(ip), port)).sort()]
     }),
   )
 }

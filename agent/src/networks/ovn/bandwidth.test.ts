@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { createTenant, createTestHosts, type Guest, type TestHosts } from './testing/index.ts'
+import { createTenant, createTestNodes, type Guest, type TestNodes } from './testing/index.ts'
 
 const PACKETS = 400
 const red = createTenant('red', 51)
-let world: TestHosts
+let world: TestNodes
 
 beforeAll(async () => {
-  world = await createTestHosts(2)
+  world = await createTestNodes(2)
 })
 afterAll(() => world.stop())
 
@@ -20,7 +20,7 @@ async function flood(from: Guest, to: Guest, address: string): Promise<number> {
 it('limits a port in both directions, until the limit is removed', async () => {
   const [h1, h2] = world.hosts
   const limit = (limitKbps?: number) =>
-    world.want((host) => [red.network(host), red.port(11, h1!, { limitKbps }), red.port(12, h2!)])
+    world.want((node) => [red.network(node), red.port(11, h1!, { limitKbps }), red.port(12, h2!)])
   await limit(1_000_000)
   const [limited, peer] = await Promise.all([red.plug(11, h1!), red.plug(12, h2!)])
   await expect.poll(() => peer.ask('10.1.0.11')).toBe(limited.name)

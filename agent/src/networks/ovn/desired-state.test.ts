@@ -1,13 +1,13 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { readDocument } from './desired-state.ts'
-import { createTenant, exitBy, routerItem } from './testing/index.ts'
+import { readDesiredNetworking } from './desired-state.ts'
+import { createTenant, gatewayVia, routerItem } from './testing/index.ts'
 
 const h1 = { node: 'h1', tunnelAddress: '10.77.0.1' }
 const h2 = { node: 'h2', tunnelAddress: '10.77.0.2' }
 const red = createTenant('red', 51)
 const blue = createTenant('blue', 52)
-const read = (...items: DesiredItem[]) => readDocument(items, 'h1')
+const read = (...items: DesiredItem[]) => readDesiredNetworking(items, 'h1')
 
 it('gives each network its ports, and says which are here', () => {
   const leaving: DesiredItem = { kind: 'network', uid: 'gone', intent: 'Absent', spec: {} }
@@ -39,7 +39,7 @@ it('says which port of another host a network does not reach', () => {
 })
 
 it('has a router without its exit when that is not reached', () => {
-  const exit = exitBy({ ...h1, node: 'h3' }, 81)
+  const exit = gatewayVia({ ...h1, node: 'h3' }, 81)
   const { routers, unreached } = read(red.network(h1), routerItem(71, [red], h1, exit))
   expect(routers.map(({ interfaces, spec }) => [interfaces.length, spec.exit])).toEqual([
     [1, undefined],

@@ -27,7 +27,7 @@ export interface Network {
 }
 
 /** A router's connection to a network. */
-export interface Interface {
+export interface RouterInterface {
   readonly spec: RouterInterfaceSpec
   readonly network: Network
 }
@@ -36,13 +36,13 @@ export interface Interface {
 export interface Router {
   readonly uid: string
   readonly spec: RouterSpec
-  readonly interfaces: readonly Interface[]
+  readonly interfaces: readonly RouterInterface[]
   /** Routers on this node that are peered with this one. */
   readonly peers: readonly Pick<Router, 'uid' | 'spec' | 'interfaces'>[]
 }
 
 /** A security group with its ports on this node. */
-export interface Group {
+export interface DesiredSecurityGroup {
   readonly uid: string
   /** Uids. */
   readonly ports: readonly string[]
@@ -50,7 +50,7 @@ export interface Group {
 }
 
 /** The decoded items. A network that is not listed is left alone. */
-export interface Wanted {
+export interface DesiredNetworking {
   /** Those that should be there: with these ports, and no others. */
   readonly networks: readonly Network[]
   /** Uids of those that should go. */
@@ -58,7 +58,7 @@ export interface Wanted {
   /** All that should be there. */
   readonly routers: readonly Router[]
   /** All that should be there. */
-  readonly groups: readonly Group[]
+  readonly groups: readonly DesiredSecurityGroup[]
   /**
    * What is wrong with items, by uid. Networks stay as they were, ports and routers go, and a group
    * lets nothing in. A router may lack only some of its networks.
@@ -74,7 +74,10 @@ export const KINDS = ['network', 'port', 'router', 'securityGroup'] as const
 export type NetworkKind = (typeof KINDS)[number]
 
 /** Decodes the desired items of `node`. */
-export function readDocument(items: readonly DesiredItem[], node: string): Wanted {
+export function readDesiredNetworking(
+  items: readonly DesiredItem[],
+  node: string,
+): DesiredNetworking {
   const refusals = new Map<string, string>()
   const unreached = new Map<string, string>()
   // Packets carry only numbers: what shares one would get what is meant for another.
@@ -140,7 +143,7 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
       isReached = false
       unreached.set(uid, `exit: ${(error as Error).message}`)
     }
-    const interfaces = spec.interfaces.flatMap((each): Interface[] => {
+    const interfaces = spec.interfaces.flatMap((each): RouterInterface[] => {
       try {
         const network = byUid.get(each.network)
         if (network === undefined) throw new Error('it is not on this host')
@@ -164,7 +167,7 @@ export function readDocument(items: readonly DesiredItem[], node: string): Wante
   })
 
   const here = new Set(networks.flatMap((network) => network.ports.flatMap(uidIfOurs)))
-  const groups = present('securityGroup').map((item): Group => {
+  const groups = present('securityGroup').map((item): DesiredSecurityGroup => {
     const members = specField('securityGroup', item.spec, 'ports') ?? []
     const known = members.filter((port) => here.has(port))
     const [rules = []] = read([item], ({ spec }) => decodeItem('securityGroup', 'spec', spec).rules)

@@ -4,31 +4,31 @@ import type { DesiredItem } from '@keelson/shared/model'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   createTenant,
-  createTestHosts,
+  createTestNodes,
   type Guest,
-  type TestHost,
-  type TestHosts,
+  type TestNode,
+  type TestNodes,
 } from './testing/index.ts'
 
 const red = createTenant('red', 51)
 const blue = createTenant('blue', 52)
 
 describe('networks of two hosts', () => {
-  let world: TestHosts
-  let [h1, h2]: readonly TestHost[] = []
+  let world: TestNodes
+  let [h1, h2]: readonly TestNode[] = []
   let guests: readonly Guest[]
   /** Blue has a guest on the first host only. */
-  const document = (host: TestHost) => [
-    red.network(host),
+  const document = (node: TestNode) => [
+    red.network(node),
     red.port(11, h1!),
     red.port(12, h2!),
-    ...(host === h1 ? [blue.network(host), blue.port(11, host)] : []),
+    ...(node === h1 ? [blue.network(node), blue.port(11, node)] : []),
   ]
   const reached = () => Promise.all([guests[0]!.ask('10.1.0.12'), guests[1]!.ask('fd00:1::11')])
   const NAMES = ['red-12', 'red-11']
 
   beforeAll(async () => {
-    world = await createTestHosts(2)
+    world = await createTestNodes(2)
     ;[h1, h2] = world.hosts
     await world.want(document)
     guests = await Promise.all([red.plug(11, h1!), red.plug(12, h2!)])
@@ -95,11 +95,11 @@ describe('networks of two hosts', () => {
 
   it('follow a port to another host', async () => {
     await guests[1]!.unplug()
-    const moved = (host: TestHost) => [
-      red.network(host),
+    const moved = (node: TestNode) => [
+      red.network(node),
       red.port(11, h1!),
       red.port(12, h1!),
-      ...(host === h1 ? [blue.network(host), blue.port(11, host)] : []),
+      ...(node === h1 ? [blue.network(node), blue.port(11, node)] : []),
     ]
     await world.want(moved)
     const guest = await red.plug(12, h1!)
@@ -121,11 +121,11 @@ describe('networks of two hosts', () => {
     }
     move(before, after)
     const there = { tunnelAddress: after }
-    await world.want((host) => [
-      red.network(host, host === h2 ? there : {}),
+    await world.want((node) => [
+      red.network(node, node === h2 ? there : {}),
       red.port(11, h1!),
       red.port(12, h2!, there),
-      ...(host === h1 ? [blue.network(host), blue.port(11, host)] : []),
+      ...(node === h1 ? [blue.network(node), blue.port(11, node)] : []),
     ])
     await expect.poll(reached).toEqual(NAMES)
     move(after, before)

@@ -1,12 +1,12 @@
 import { decodeItem } from '@keelson/shared/node-items'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { createTenant, createTestHosts, type Guest, type TestHosts } from './testing/index.ts'
+import { createTenant, createTestNodes, type Guest, type TestNodes } from './testing/index.ts'
 
 const red = createTenant('red', 51)
 const blue = createTenant('blue', 52)
 
 describe('two tenants with the same addresses on three hosts', () => {
-  let world: TestHosts
+  let world: TestNodes
   let reds: readonly Guest[]
   let blues: readonly Guest[]
   let lonelyBlue: Guest
@@ -14,16 +14,16 @@ describe('two tenants with the same addresses on three hosts', () => {
   /** Gives every host the document, with what is special about the network of red. */
   async function want(rest: Parameters<typeof red.network>[1] = {}): Promise<void> {
     const { hosts } = world
-    const everywhere = [red, blue].flatMap(({ port }) => hosts.map((host, n) => port(11 + n, host)))
+    const everywhere = [red, blue].flatMap(({ port }) => hosts.map((node, n) => port(11 + n, node)))
     const ports = [...everywhere, blue.port(21, hosts[0]!), red.port(31, hosts[1]!)]
-    await world.want((host) => [red.network(host, rest), blue.network(host), ...ports])
+    await world.want((node) => [red.network(node, rest), blue.network(node), ...ports])
   }
 
   beforeAll(async () => {
-    world = await createTestHosts(3)
+    world = await createTestNodes(3)
     const { hosts } = world
     await want()
-    const all = (tenant: typeof red) => hosts.map((host, index) => tenant.plug(11 + index, host))
+    const all = (tenant: typeof red) => hosts.map((node, index) => tenant.plug(11 + index, node))
     reds = await Promise.all(all(red))
     blues = await Promise.all(all(blue))
     lonelyBlue = await blue.plug(21, hosts[0]!)
@@ -90,40 +90,40 @@ describe('two tenants with the same addresses on three hosts', () => {
   })
 
   it('are not harmed by items that are wrong', async () => {
-    const [host] = world.hosts
-    const good = [red.network(host!), red.port(11, host!)]
+    const [node] = world.hosts
+    const good = [red.network(node!), red.port(11, node!)]
     const bad = createTenant('bad', 53)
-    host!.want([
-      bad.network(host!, { key: 0 }),
-      bad.port(11, host!),
+    node!.want([
+      bad.network(node!, { key: 0 }),
+      bad.port(11, node!),
       ...good,
-      red.port(41, host!, { key: 11 }),
-      red.port(42, host!, { addresses: ['10.1.0.300'] }),
+      red.port(41, node!, { key: 11 }),
+      red.port(42, node!, { addresses: ['10.1.0.300'] }),
     ])
-    await host!.settled()
-    expect(host!.told().observed.map(({ message, phase }) => [phase, message])).toEqual([
+    await node!.settled()
+    expect(node!.told().observed.map(({ message, phase }) => [phase, message])).toEqual([
       ['Failed', 'network refused: key 0 is below 1'],
       ['Failed', 'its network is not on this node'],
       ['Ready', ''],
       ['Ready', ''],
-      ['Failed', `tunnel key 11 is already used by ${red.port(11, host!).uid}`],
+      ['Failed', `tunnel key 11 is already used by ${red.port(11, node!).uid}`],
       ['Failed', 'port refused: addresses[0] "10.1.0.300" is not a valid IP address'],
     ])
   })
 
   it('may be on a wire, among others who are there', async () => {
-    const host = world.hosts[2]!
+    const node = world.hosts[2]!
     const green = createTenant('green', 54)
     const physical = { bridge: 'br-lan', vlanId: 7 }
-    host.want([green.network(host, { physical }), green.port(11, host)])
-    const told = () => host.told().observed.map(({ message, phase }) => [phase, message])
+    node.want([green.network(node, { physical }), green.port(11, node)])
+    const told = () => node.told().observed.map(({ message, phase }) => [phase, message])
     await expect.poll(told).toEqual([
       ['Pending', 'there is no bridge br-lan yet'],
       ['Ready', ''],
     ])
-    host.vswitch.vsctl('add-br', 'br-lan', '--', 'set', 'Bridge', 'br-lan', 'datapath_type=netdev')
-    await host.settled()
-    const guest = await green.plug(11, host)
+    node.vswitch.vsctl('add-br', 'br-lan', '--', 'set', 'Bridge', 'br-lan', 'datapath_type=netdev')
+    await node.settled()
+    const guest = await green.plug(11, node)
     const others = [7, 8].map((vlanId) => ({
       name: `vlan-${vlanId}`,
       bridge: 'br-lan',
@@ -131,18 +131,18 @@ describe('two tenants with the same addresses on three hosts', () => {
       macAddress: `02:00:00:00:00:0${vlanId}`,
       addresses: [`10.1.0.${vlanId}/24`],
     }))
-    await Promise.all(others.map((other) => host.plug(other)))
+    await Promise.all(others.map((other) => node.plug(other)))
     await expect.poll(() => guest.ask('10.1.0.7')).toBe('vlan-7')
     expect(await guest.ask('10.1.0.8')).toBe('')
   })
   it('go on while nobody names them, until another has their number', async () => {
-    const host = world.hosts[2]!
+    const node = world.hosts[2]!
     const other = createTenant('other', 55)
-    host.want([other.network(host)])
-    await host.settled()
+    node.want([other.network(node)])
+    await node.settled()
     await expect.poll(() => reds[2]!.ask('10.1.0.12')).toBe(reds[1]!.name)
-    host.want([other.network(host, { key: 51 })])
-    await host.settled()
+    node.want([other.network(node, { key: 51 })])
+    await node.settled()
     expect(await reds[2]!.ask('10.1.0.12')).toBe('')
     await expect.poll(() => blues[2]!.ask('10.1.0.12')).toBe(blues[1]!.name)
   })

@@ -9,20 +9,25 @@ import {
   type OvsTables,
   openOvsDatabase,
 } from '../ovsdb/index.ts'
-import { silentEnds } from './backend-health.ts'
+import { findUnhealthyBackends } from './backend-health.ts'
 import type { DaemonOptions } from './daemons.ts'
-import { KINDS, type NetworkKind, readDocument, type Wanted } from './desired-state.ts'
 import {
-  leaveSwitch,
+  type DesiredNetworking,
+  KINDS,
+  type NetworkKind,
+  readDesiredNetworking,
+} from './desired-state.ts'
+import {
+  type ChassisConfig,
   missingBridges,
+  planSwitchCleanup,
+  planSwitchSetup,
   SWITCH,
   SWITCH_COLUMNS,
-  type SwitchUser,
-  useSwitch,
 } from './host-switch.ts'
 import { changingNetworks, NORTHBOUND, northboundRows } from './northbound/index.ts'
 import { createOvn, type Databases, tablesOf } from './ovn.ts'
-import { createProgress, type Items } from './progress.ts'
+import { createOvnProgress, type Items } from './progress.ts'
 import { networksIn, rowChanges } from './rows.ts'
 import {
   hasChassis,
@@ -31,10 +36,10 @@ import {
   SOUTHBOUND,
   southboundChanges,
 } from './southbound.ts'
-import { type Known, NOTHING_KNOWN, reportOf } from './status.ts'
+import { NO_OBSERVED_NETWORKING, type ObservedNetworking, reportOf } from './status.ts'
 
 /** Dependencies of the OVN driver. */
-export interface NetworksHost extends Omit<DaemonOptions, 'clock'> {
+export interface OvnDriverDeps extends Omit<DaemonOptions, 'clock'> {
   /** UUID of the cluster whose desired state is applied; empty for none. */
   readonly clusterId: () => string
   /** As Open vSwitch calls it: "system" for the kernel's, "netdev" for its own. */
@@ -50,13 +55,13 @@ const COUNT = { op: 'mutate', table: 'NB_Global', where: [], mutations: [['nb_cf
 
 /** The driver of networks, ports, routers and security groups on a real node. */
 export function createOvnDriver(
-  host: NetworksHost,
+  host: OvnDriverDeps,
   { clock, log, rng, wake }: DriverContext,
 ): BatchDriver<NetworkKind> {
   const { clusterId, datapath, node, runDirectory: directory, switchSocket } = host
   const onNews = () => wake()
   const ovn = createOvn({ ...host, clock, rng, onChange: onNews })
-  const hostSwitch = openOvsDatabase({
+  const nodeSwitch = openOvsDatabase({
     path: switchSocket,
     name: SWITCH,
     columns: SWITCH_COLUMNS,
@@ -64,13 +69,13 @@ export function createOvnDriver(
     rng,
     onChange: onNews,
   })
-  const progress = createProgress()
+  const progress = createOvnProgress()
   let isInstalled = false
   /** The daemons have been started, and have not counted yet. */
   let isFresh = false
   let items: Items = new Set()
-  let wanted = readDocument([], node)
-  let known = NOTHING_KNOWN
+  let wanted = readDesiredNetworking([], node)
+  let known = NO_OBSERVED_NETWORKING
   /** How far OVN had come, and when that was last seen to be enough or more than before. */
   let last: { readonly step: number | undefined; readonly at: number } = {
     step: undefined,
@@ -78,15 +83,19 @@ export function createOvnDriver(
   }
 
   async function changeSwitch(
-    plan: (tables: OvsTables, user: SwitchUser) => readonly Operation[],
+    plan: (tables: OvsTables, user: ChassisConfig) => readonly Operation[],
   ): Promise<void> {
     const user = { node, clusterId: clusterId(), directory, datapath: datapath() }
-    const operations = plan(tablesOf(hostSwitch, SWITCH), user)
-    if (operations.length > 0) await hostSwitch.transact(operations)
+    const operations = plan(tablesOf(nodeSwitch, SWITCH), user)
+    if (operations.length > 0) await nodeSwitch.transact(operations)
   }
 
   /** Writes what differs; returns the items that are in force. */
-  async function write(all: Items, document: Wanted, { north, south }: Databases): Promise<Items> {
+  async function write(
+    all: Items,
+    document: DesiredNetworking,
+    { north, south }: Databases,
+  ): Promise<Items> {
     const northTables = tablesOf(north, NORTHBOUND)
     const changing = changingNetworks(northTables, document)
     const above = rowChanges(northTables, northboundRows(document, node), changing)
@@ -104,22 +113,26 @@ export function createOvnDriver(
       log.info({ networks: document.networks.length, changes }, 'networks written')
     }
     const counts = countsIn(north)
-    if (!isCounted || counts === undefined) return NOTHING_KNOWN.settled
+    if (!isCounted || counts === undefined) return NO_OBSERVED_NETWORKING.settled
     if (below.isWhole) progress.wrote(counts.written, all)
     return progress.reached(counts.carriedOut)
   }
 
   /** Reconciles the node with the desired state, and returns the resulting observed state. */
-  async function bring(all: Items, document: Wanted, signal: AbortSignal): Promise<Known> {
+  async function bring(
+    all: Items,
+    document: DesiredNetworking,
+    signal: AbortSignal,
+  ): Promise<ObservedNetworking> {
     const { networks } = document
     if (networks.length === 0 && !(await ovn.isThere())) {
-      if (hostSwitch.tables()) await changeSwitch(leaveSwitch)
-      return { ...NOTHING_KNOWN, settled: all }
+      if (nodeSwitch.tables()) await changeSwitch(planSwitchCleanup)
+      return { ...NO_OBSERVED_NETWORKING, settled: all }
     }
     // Objects that the desired state does not mention are left unchanged.
     const isNamed = networks.length > 0 || [...all].some(({ intent }) => intent === 'Absent')
-    if (!isNamed) return NOTHING_KNOWN
-    await changeSwitch((tables, user) => useSwitch(tables, user, document))
+    if (!isNamed) return NO_OBSERVED_NETWORKING
+    await changeSwitch((tables, user) => planSwitchSetup(tables, user, document))
     const databases = await ovn.open(signal)
     if (databases.isFresh) {
       isFresh = true
@@ -128,15 +141,15 @@ export function createOvnDriver(
     const settled = await write(all, document, databases)
     const southTables = tablesOf(databases.south, SOUTHBOUND)
     const plugged = pluggedPorts(southTables)
-    const silent = silentEnds(southTables, document.routers)
+    const silent = findUnhealthyBackends(southTables, document.routers)
     const isSettled = [...all].every((item) => settled.has(item))
     const step = countsIn(databases.north)?.carriedOut
     if (isSettled || step !== last.step) last = { step, at: clock.now() }
     const isLate = clock.now() - last.at > LATE_MS
-    const missing = missingBridges(tablesOf(hostSwitch, SWITCH), document, node)
+    const missing = missingBridges(tablesOf(nodeSwitch, SWITCH), document, node)
     if (isSettled && networksIn(tablesOf(databases.north, NORTHBOUND)).size === 0) {
       await ovn.remove()
-      await changeSwitch(leaveSwitch)
+      await changeSwitch(planSwitchCleanup)
     }
     return { settled, plugged, missing, silent, isLate }
   }
@@ -146,19 +159,19 @@ export function createOvnDriver(
     name: 'networks',
     kinds: KINDS,
     periodMs: PERIOD_MS,
-    capabilities: () => (isInstalled && hostSwitch.tables() ? KINDS : []),
+    capabilities: () => (isInstalled && nodeSwitch.tables() ? KINDS : []),
     accept(desired) {
       items = new Set(desired)
-      wanted = readDocument(desired, node)
+      wanted = readDesiredNetworking(desired, node)
     },
     async apply(signal) {
       isInstalled = await ovn.isInstalled()
-      await hostSwitch.tried
+      await nodeSwitch.tried
       known = await bring(items, wanted, signal)
     },
     report: (item) => reportOf(item, wanted, known, node),
     async close() {
-      await Promise.all([ovn.stop(), hostSwitch.stop()])
+      await Promise.all([ovn.stop(), nodeSwitch.stop()])
     },
   }
 }

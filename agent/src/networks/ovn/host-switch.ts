@@ -5,23 +5,23 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
 import {
+  assertNoRow,
   CLUSTER_KEY,
-  changeOf,
-  isRow,
+  decodeStringMap,
   type Mutation,
   mapOf,
   membersOf,
-  newRow,
-  noneOf,
+  mutateOperation,
+  namedUuidRef,
   type Operation,
   type OvsTables,
-  rowOf,
   setOf,
-  textsByKey,
   UID_KEY,
+  uuidCondition,
+  uuidRef,
 } from '../ovsdb/index.ts'
 import { chassisOf } from './chassis.ts'
-import type { Wanted } from './desired-state.ts'
+import type { DesiredNetworking } from './desired-state.ts'
 
 /** Name of the database. */
 export const SWITCH = 'Open_vSwitch'
@@ -40,7 +40,7 @@ const PATCH = new RegExp(`^patch-(${BRIDGE}-to-.*|.*-to-${BRIDGE})$`)
 const NO_ADDRESS = '127.0.0.1'
 
 /** Identifies the OVN instance that uses the switch. */
-export interface SwitchUser {
+export interface ChassisConfig {
   /** The node's name. */
   readonly node: string
   readonly clusterId: string
@@ -51,7 +51,7 @@ export interface SwitchUser {
 }
 
 /** What may be on a wire. */
-type Wires = Pick<Wanted, 'networks' | 'routers'>
+type Wires = Pick<DesiredNetworking, 'networks' | 'routers'>
 
 /** Every setting that we make. */
 const SETTINGS = [
@@ -71,9 +71,9 @@ type Setting = (typeof SETTINGS)[number]
  * The operations that create the bridge and settings. Throws FAILED_PRECONDITION for an unmanaged
  * bridge of that name, or for another OVN instance unless sharing is allowed.
  */
-export function useSwitch(
+export function planSwitchSetup(
   tables: OvsTables,
-  user: SwitchUser,
+  user: ChassisConfig,
   wanted: Wires,
 ): readonly Operation[] {
   const bridge = findBridge(tables)
@@ -96,7 +96,7 @@ export function useSwitch(
 }
 
 /** The operations that remove the bridge and settings. A bridge that still has VM ports stays. */
-export function leaveSwitch(tables: OvsTables, user: SwitchUser): readonly Operation[] {
+export function planSwitchCleanup(tables: OvsTables, user: ChassisConfig): readonly Operation[] {
   const bridge = findBridge(tables)
   if (bridge && bridge.owner !== user.directory) return changeSettings(settingsIn(tables, user), {})
   const patches = findPatches(tables)
@@ -105,7 +105,7 @@ export function leaveSwitch(tables: OvsTables, user: SwitchUser): readonly Opera
   return [
     ...changeSettings(settingsIn(tables, user), {}),
     ...unplug(tables, patches),
-    ...(isFree ? [changeSwitch([['bridges', 'delete', rowOf(bridge.uuid)]])] : []),
+    ...(isFree ? [changeSwitch([['bridges', 'delete', uuidRef(bridge.uuid)]])] : []),
   ]
 }
 
@@ -124,7 +124,7 @@ function changeSettings(
 }
 
 function settingsOf(
-  { datapath, directory, node }: SwitchUser,
+  { datapath, directory, node }: ChassisConfig,
   wanted: Wires,
 ): Readonly<Record<string, string>> {
   const wires = [...new Set(wiresOf(wanted, node).map(({ bridge }) => bridge))].toSorted()
@@ -173,14 +173,16 @@ export function missingBridges(
 /** Where an OVN has its database that calls the whole switch its own. */
 function otherOvn(tables: OvsTables): string | undefined {
   const [row] = tables.get(SWITCH)?.values() ?? []
-  return textsByKey(row?.external_ids).get('ovn-remote')
+  return decodeStringMap(row?.external_ids).get('ovn-remote')
 }
 
 /** Our settings as they are. */
-function settingsIn(tables: OvsTables, { node }: SwitchUser): Readonly<Record<string, string>> {
+function settingsIn(tables: OvsTables, { node }: ChassisConfig): Readonly<Record<string, string>> {
   const [row] = tables.get(SWITCH)?.values() ?? []
   const ours = new Set(SETTINGS.map((setting) => `${setting}-${chassisOf(node)}`))
-  return Object.fromEntries([...textsByKey(row?.external_ids)].filter(([key]) => ours.has(key)))
+  return Object.fromEntries(
+    [...decodeStringMap(row?.external_ids)].filter(([key]) => ours.has(key)),
+  )
 }
 
 /** The bridge with Keelson's bridge name, regardless of its creator. */
@@ -188,7 +190,7 @@ function findBridge(tables: OvsTables) {
   const [found] = [...(tables.get('Bridge') ?? [])].filter(([, { name }]) => name === BRIDGE)
   if (found === undefined) return undefined
   const [uuid, { external_ids, ports }] = found
-  const owner = textsByKey(external_ids).get(UID_KEY)
+  const owner = decodeStringMap(external_ids).get(UID_KEY)
   return { uuid, owner, ports: membersOf(ports) }
 }
 
@@ -203,23 +205,23 @@ function unplug(tables: OvsTables, ports: ReadonlySet<unknown>): readonly Operat
   return [...(tables.get('Bridge') ?? [])].flatMap(([uuid, row]) => {
     const gone = membersOf(row.ports).filter((port) => ports.has(port))
     if (gone.length === 0) return []
-    const rows = setOf(gone.map((port) => rowOf(String(port))))
-    return [changeOf('Bridge', [isRow(uuid)], ['ports', 'delete', rows])]
+    const rows = setOf(gone.map((port) => uuidRef(String(port))))
+    return [mutateOperation('Bridge', [uuidCondition(uuid)], ['ports', 'delete', rows])]
   })
 }
 
 /** OVN's controller fills it with rules; until then nothing passes. */
-function makeBridge({ clusterId, datapath, directory }: SwitchUser): readonly Operation[] {
+function makeBridge({ clusterId, datapath, directory }: ChassisConfig): readonly Operation[] {
   const marks = mapOf({ [UID_KEY]: directory, [CLUSTER_KEY]: clusterId })
   const row = {
     name: BRIDGE,
     datapath_type: datapath,
     fail_mode: 'secure',
     external_ids: marks,
-    ports: newRow('port'),
+    ports: namedUuidRef('port'),
   }
   return [
-    noneOf('Bridge', BRIDGE),
+    assertNoRow('Bridge', BRIDGE),
     {
       op: 'insert',
       table: 'Interface',
@@ -230,13 +232,13 @@ function makeBridge({ clusterId, datapath, directory }: SwitchUser): readonly Op
       op: 'insert',
       table: 'Port',
       'uuid-name': 'port',
-      row: { name: BRIDGE, interfaces: newRow('link') },
+      row: { name: BRIDGE, interfaces: namedUuidRef('link') },
     },
     { op: 'insert', table: 'Bridge', 'uuid-name': 'bridge', row },
-    changeSwitch([['bridges', 'insert', newRow('bridge')]]),
+    changeSwitch([['bridges', 'insert', namedUuidRef('bridge')]]),
   ]
 }
 
 function changeSwitch(mutations: readonly Mutation[]): Operation {
-  return changeOf(SWITCH, [], ...mutations)
+  return mutateOperation(SWITCH, [], ...mutations)
 }

@@ -14,17 +14,17 @@ import { createOvnDriver } from './driver.ts'
 import { simulateNetworks } from './simulated.ts'
 
 /** The driver module for the item kinds "network", "port", "router" and "securityGroup". */
-export const networks: DriverModule = {
-  real({ dataDirectory, networksDirectory, sysroot, ...host }) {
+export const networkModule: DriverModule = {
+  real({ dataDirectory, networksDirectory, sysroot, ...node }) {
     const module = join(sysroot, 'sys/module/openvswitch')
     const parts = {
-      ...host,
+      ...node,
       stateDirectory: join(dataDirectory, 'networks'),
       runDirectory: networksDirectory,
       switchSocket: join(sysroot, 'run/openvswitch/db.sock'),
       // The module may come later, with the package of Open vSwitch. The userspace datapath
       // ignores routing rules, and would bypass WireGuard.
-      datapath: () => (existsSync(module) || host.requiresEncryption() ? 'system' : 'netdev'),
+      datapath: () => (existsSync(module) || node.requiresEncryption() ? 'system' : 'netdev'),
     }
     return (context) => createOvnDriver(parts, context)
   },

@@ -2,11 +2,11 @@ import type { DesiredItem } from '@keelson/shared/model'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import {
   createTenant,
-  createTestHosts,
+  createTestNodes,
   type Guest,
   groupItem,
-  type TestHost,
-  type TestHosts,
+  type TestNode,
+  type TestNodes,
 } from './testing/index.ts'
 
 const red = createTenant('red', 51)
@@ -14,15 +14,15 @@ const red = createTenant('red', 51)
 const ADDRESSES = ['10.1.0.12', 'fd00:1::12']
 const HTTP_ONLY = { direction: 'Ingress', protocol: 'Tcp', fromPort: 80, toPort: 80 } as const
 
-let world: TestHosts
-let [h1, h2, h3]: readonly TestHost[] = []
+let world: TestNodes
+let [h1, h2, h3]: readonly TestNode[] = []
 let callers: readonly Guest[] = []
 let places: readonly Guest[] = []
 
 beforeAll(async () => {
-  world = await createTestHosts(3)
+  world = await createTestNodes(3)
   ;[h1, h2, h3] = world.hosts
-  await world.want((host) => items(host, { node: 'h2', tunnelAddress: h2!.tunnelAddress }))
+  await world.want((node) => items(node, { node: 'h2', tunnelAddress: h2!.tunnelAddress }))
   const guests = [red.plug(21, h1!), red.plug(22, h2!), red.plug(23, h3!)]
   callers = await Promise.all(guests)
   places = [await plugAt(h1!), await plugAt(h2!)]
@@ -30,23 +30,23 @@ beforeAll(async () => {
 })
 afterAll(() => world.stop())
 
-function items(host: TestHost, next?: { node: string; tunnelAddress: string }): DesiredItem[] {
+function items(node: TestNode, next?: { node: string; tunnelAddress: string }): DesiredItem[] {
   return [
-    red.network(host),
+    red.network(node),
     red.port(21, h1!),
     red.port(22, h2!),
     red.port(23, h3!),
     red.port(12, h1!, next && { next }),
-    ...(host === h3 ? [] : [groupItem(0, [red.port(12, h1!)], [HTTP_ONLY])]),
+    ...(node === h3 ? [] : [groupItem(0, [red.port(12, h1!)], [HTTP_ONLY])]),
   ]
 }
 
 /** As an engine has it that moves a guest: the same one on both hosts. */
-function plugAt(host: TestHost): Promise<Guest> {
-  const { uid } = red.port(12, host)
+function plugAt(node: TestNode): Promise<Guest> {
+  const { uid } = red.port(12, node)
   const macAddress = '02:00:00:00:51:12'
   const addresses = ['10.1.0.12/24', 'fd00:1::12/64']
-  return host.plug({ name: `place-${host.node}`, port: uid, macAddress, addresses })
+  return node.plug({ name: `place-${node.node}`, port: uid, macAddress, addresses })
 }
 
 const answers = () =>

@@ -5,7 +5,7 @@ import { toolPath } from '@keelson/shared/exec'
 import type { GroupRuleSpec } from '@keelson/shared/node-items'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { createTenant, createTestHosts, groupItem, routerItem } from './testing/index.ts'
+import { createTenant, createTestNodes, groupItem, routerItem } from './testing/index.ts'
 
 const run = promisify(execFile)
 const tenants = [createTenant('red', 51, 1), createTenant('blue', 52, 2)] as const
@@ -91,8 +91,8 @@ function passes(
 }
 
 it('pass exactly as the groups of both ends say, also through a router', async () => {
-  const world = await createTestHosts(1)
-  const [host] = world.hosts
+  const world = await createTestNodes(1)
+  const [node] = world.hosts
   /** Whether the packet arrives by the flows that OVN has made. */
   async function arrives({ from, port, protocol, to, version }: Packet): Promise<boolean> {
     const isNear = from.tenant === to.tenant
@@ -109,7 +109,7 @@ it('pass exactly as the groups of both ends say, also through a router', async (
       'ip.ttl == 64',
       kind,
     ].join(' && ')
-    const database = `--db=unix:${host!.runDirectory}/sb.sock`
+    const database = `--db=unix:${node!.runDirectory}/sb.sock`
     const args = [database, '--minimal', ...Array(6).fill('--ct=new'), from.tenant.uid, flow]
     const { stdout } = await run('ovn-trace', args, { env: { ...process.env, PATH: toolPath() } })
     return stdout.includes(`output("${to.uid}")`)

@@ -11,17 +11,17 @@ import { plugGuest } from './testing/index.ts'
 const root = mkdtempSync(join(tmpdir(), 'keelson-ports-'))
 const counters = createPortCounters(createSysReader(root), systemClock)
 const idOf = (digit: number) => `${String(digit).repeat(8)}-0000-4000-8000-000000000000-eth0`
-let host: TestSwitch
+let node: TestSwitch
 
 beforeAll(async () => {
-  host = await createTestSwitch()
-  await host.start('server')
-  await host.start('daemon')
-  host.vsctl('--no-wait', 'init')
-  host.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
+  node = await createTestSwitch()
+  await node.start('server')
+  await node.start('daemon')
+  node.vsctl('--no-wait', 'init')
+  node.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
 })
 afterAll(async () => {
-  await host.stop()
+  await node.stop()
   rmSync(root, { recursive: true, force: true })
 })
 
@@ -32,10 +32,10 @@ it('tells nothing of a host without a switch', async () => {
 
 it('counts as the machine sees it, and tells each count once', async () => {
   mkdirSync(join(root, 'run/openvswitch'), { recursive: true })
-  symlinkSync(host.socket, join(root, 'run/openvswitch/db.sock'))
+  symlinkSync(node.socket, join(root, 'run/openvswitch/db.sock'))
   const [one, other] = await Promise.all(
     [1, 2].map((number) =>
-      plugGuest(host, join(root, `guest-${number}`), {
+      plugGuest(node, join(root, `guest-${number}`), {
         name: `tap${number}`,
         bridge: 'br0',
         port: idOf(number),
@@ -48,7 +48,7 @@ it('counts as the machine sees it, and tells each count once', async () => {
   const flood = 'for i in {1..50}; do head -c 1000 /dev/zero >/dev/udp/10.9.0.2/9; done'
   await one!.run('busybox', 'ping', '-c1', '-W5', '10.9.0.2')
   await one!.run('bash', '-c', flood)
-  host.vsctl('add-port', 'br0', 'other', '--', 'set', 'Interface', 'other', 'type=internal')
+  node.vsctl('add-port', 'br0', 'other', '--', 'set', 'Interface', 'other', 'type=internal')
   await expect
     .poll(
       async () => {
@@ -68,7 +68,7 @@ it('counts as the machine sees it, and tells each count once', async () => {
 })
 
 it('says why when the switch does not answer', async () => {
-  await host.kill('server')
+  await node.kill('server')
   await counters.probe.ask()
   expect(counters.take()).toBeUndefined()
   expect(counters.problem()).toMatch(/db\.sock/)

@@ -6,7 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { PortReading, PortReadings } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import { byName, type PortCounters, type SysReader } from '../../hardware/index.ts'
-import { connect, type OvsRow, textsByKey } from '../ovsdb/index.ts'
+import { connect, decodeStringMap, type OvsRow } from '../ovsdb/index.ts'
 
 /** Where the server of Open vSwitch listens. */
 const SOCKET = '/run/openvswitch/db.sock'
@@ -67,8 +67,8 @@ async function askSwitch(path: string, clock: Clock): Promise<readonly OvsRow[]>
 function readPorts(rows: readonly OvsRow[]): readonly PortReading[] {
   return rows
     .flatMap((row) => {
-      const id = textsByKey(row.external_ids).get('iface-id') ?? ''
-      return PORT_ID.test(id) ? countersOf(id, textsByKey(row.statistics)) : []
+      const id = decodeStringMap(row.external_ids).get('iface-id') ?? ''
+      return PORT_ID.test(id) ? countersOf(id, decodeStringMap(row.statistics)) : []
     })
     .sort((a, b) => byName(a.id, b.id))
 }

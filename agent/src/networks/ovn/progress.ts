@@ -8,7 +8,7 @@ import type { DesiredItem } from '@keelson/shared/model'
 export type Items = ReadonlySet<DesiredItem>
 
 /** What was written, and how far the daemons are with it. */
-export interface Progress {
+export interface OvnProgress {
   /** These items are in the databases as they should be, at this number. */
   wrote(number: number, items: Items): void
   /** Those that are in force at this number. */
@@ -18,7 +18,7 @@ export interface Progress {
 }
 
 /** Nothing is written yet. */
-export function createProgress(): Progress {
+export function createOvnProgress(): OvnProgress {
   let steps: readonly { readonly number: number; readonly items: Items }[] = []
   return {
     wrote(number, items) {

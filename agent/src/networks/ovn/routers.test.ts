@@ -5,12 +5,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   connectBridges,
   createTenant,
-  createTestHosts,
-  exitBy,
+  createTestNodes,
   type Guest,
+  gatewayVia,
   routerItem,
-  type TestHost,
-  type TestHosts,
+  type TestNode,
+  type TestNodes,
 } from './testing/index.ts'
 
 const run = promisify(execFile)
@@ -20,28 +20,28 @@ const [red, redToo] = [createTenant('red', 51, 1), createTenant('red-too', 52, 2
 const [blue, blueToo] = [createTenant('blue', 61, 1), createTenant('blue-too', 62, 2)]
 
 describe('routers of two tenants on three hosts', () => {
-  let world: TestHosts
-  let [h1, h2, h3]: readonly TestHost[] = []
+  let world: TestNodes
+  let [h1, h2, h3]: readonly TestNode[] = []
   let [first, second, third, outside]: readonly Guest[] = []
 
-  function items(host: TestHost, exitNode?: TestHost): readonly DesiredItem[] {
-    const exit = exitNode && exitBy(exitNode, 81)
+  function items(node: TestNode, exitNode?: TestNode): readonly DesiredItem[] {
+    const exit = exitNode && gatewayVia(exitNode, 81)
     return [
-      ...[red, redToo, blue, blueToo].map(({ network }) => network(host)),
+      ...[red, redToo, blue, blueToo].map(({ network }) => network(node)),
       red.port(11, h1!),
       red.port(12, h2!),
       redToo.port(13, h3!),
       blue.port(11, h1!),
       blueToo.port(21, h3!),
-      routerItem(71, [red, redToo], host, exit),
-      routerItem(72, [blue, blueToo], host),
+      routerItem(71, [red, redToo], node, exit),
+      routerItem(72, [blue, blueToo], node),
     ]
   }
 
   beforeAll(async () => {
-    world = await createTestHosts(3)
+    world = await createTestNodes(3)
     ;[h1, h2, h3] = world.hosts
-    await world.want((host) => items(host))
+    await world.want((node) => items(node))
     const guests = [red.plug(11, h1!), red.plug(12, h2!), redToo.plug(13, h3!)]
     ;[first, second, third] = await Promise.all(guests)
   })
@@ -70,7 +70,7 @@ describe('routers of two tenants on three hosts', () => {
 
   it('lead outside from every host, by the one that has the exit', async () => {
     connectBridges(h1!, h2!)
-    await world.want((host) => items(host, h1))
+    await world.want((node) => items(node, h1))
     outside = await h1!.plug({
       name: 'outside',
       bridge: 'br-ext',
@@ -116,16 +116,16 @@ describe('routers of two tenants on three hosts', () => {
   })
 
   it('lead outside again when another host has the exit', async () => {
-    await world.want((host) => items(host, h2))
+    await world.want((node) => items(node, h2))
     for (const from of [first!, second!])
       await expect.poll(() => from.shownTo('192.0.2.1')).toBe('192.0.2.10')
     await expect.poll(() => outside!.ask('192.0.2.11')).toBe(third!.name)
   })
 
   it('are no way round the isolation of ports', async () => {
-    const isolated = (host: TestHost) => [
-      red.network(host, { isolatePorts: true }),
-      ...items(host, h2).slice(1),
+    const isolated = (node: TestNode) => [
+      red.network(node, { isolatePorts: true }),
+      ...items(node, h2).slice(1),
     ]
     await first!.run('ip', 'route', 'add', '10.1.0.12', 'via', '10.1.0.1')
     await expect.poll(() => first!.ask('10.1.0.12')).toBe(second!.name)
@@ -136,7 +136,7 @@ describe('routers of two tenants on three hosts', () => {
   })
 
   it('go when nobody names them', async () => {
-    await world.want((host) => items(host).filter(({ uid }) => uid !== 'router-71'))
+    await world.want((node) => items(node).filter(({ uid }) => uid !== 'router-71'))
     const ask = () =>
       Promise.all([
         first!.ask('10.2.0.13'),
@@ -148,7 +148,7 @@ describe('routers of two tenants on three hosts', () => {
   })
 
   it('leave nothing in bridges of others', async () => {
-    await world.want((host) => items(host, h2))
+    await world.want((node) => items(node, h2))
     const portsOutside = () => h2!.vswitch.vsctl('list-ports', 'br-ext').trim().split('\n')
     await expect.poll(portsOutside).toHaveLength(2)
     const gone = { kind: 'network', intent: 'Absent', spec: {} } as const

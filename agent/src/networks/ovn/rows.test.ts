@@ -8,23 +8,23 @@ import { seededRng, systemClock } from '@keelson/shared/runtime'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import {
+  decodeStringMap,
   membersOf,
   type OvsDatabase,
   openOvsDatabase,
-  textsByKey,
   UID_KEY,
 } from '../ovsdb/index.ts'
-import { readDocument } from './desired-state.ts'
+import { readDesiredNetworking } from './desired-state.ts'
 import { NORTHBOUND, NORTHBOUND_COLUMNS, northboundRows } from './northbound/northbound.ts'
 import { rowChanges } from './rows.ts'
-import { createTenant, exitBy, groupItem, routerItem } from './testing/index.ts'
+import { createTenant, gatewayVia, groupItem, routerItem } from './testing/index.ts'
 
 const h1 = { node: 'h1', tunnelAddress: '10.77.0.1' }
 const h2 = { node: 'h2', tunnelAddress: '10.77.0.2' }
 const tenants = [createTenant('red', 51, 1), createTenant('blue', 52, 2)]
 const ALL = new Set(tenants.map(({ uid }) => uid))
 
-const host = fc.constantFrom(h1, h2)
+const node = fc.constantFrom(h1, h2)
 const some = <T>(...values: readonly T[]) => fc.subarray([...values])
 const rule = fc.record({
   direction: fc.constantFrom('Ingress' as const, 'Egress' as const),
@@ -43,8 +43,8 @@ const document: fc.Arbitrary<readonly DesiredItem[]> = fc
   .record({
     networks: some(...tenants),
     special,
-    ports: fc.dictionary(fc.constantFrom('11', '12', '13'), host),
-    exit: fc.option(host),
+    ports: fc.dictionary(fc.constantFrom('11', '12', '13'), node),
+    exit: fc.option(node),
     hasRouter: fc.boolean(),
     rules: fc.array(fc.array(rule)),
   })
@@ -55,7 +55,7 @@ const document: fc.Arbitrary<readonly DesiredItem[]> = fc
     return [
       ...networks.map(({ network }) => network(h1, JSON.parse(JSON.stringify(special)))),
       ...plugged,
-      ...(hasRouter ? [routerItem(71, networks, h1, exit ? exitBy(exit, 81) : undefined)] : []),
+      ...(hasRouter ? [routerItem(71, networks, h1, exit ? gatewayVia(exit, 81) : undefined)] : []),
       ...rules.map((own, index) => groupItem(index, plugged.slice(index), own)),
     ]
   })
@@ -85,7 +85,7 @@ afterAll(async () => {
 
 /** Writes what differs, and nothing else: a second look finds no difference. */
 async function bring(items: readonly DesiredItem[]): Promise<void> {
-  const rows = northboundRows(readDocument(items, 'h1'), 'h1')
+  const rows = northboundRows(readDesiredNetworking(items, 'h1'), 'h1')
   const changes = rowChanges(database.tables()!, rows, ALL)
   if (changes.length > 0) await database.transact(changes)
   expect(rowChanges(database.tables()!, rows, ALL)).toEqual([])
@@ -96,11 +96,11 @@ function content(): readonly string[] {
   const tables = [...database.tables()!]
   const marks = new Map(
     tables.flatMap(([, rows]) =>
-      [...rows].map(([uuid, row]) => [uuid, textsByKey(row.external_ids).get(UID_KEY)]),
+      [...rows].map(([uuid, row]) => [uuid, decodeStringMap(row.external_ids).get(UID_KEY)]),
     ),
   )
   const textOf = (value: unknown) => {
-    const members = [...membersOf(value), ...textsByKey(value)]
+    const members = [...membersOf(value), ...decodeStringMap(value)]
     return members.map((member) => marks.get(String(member)) ?? String(member)).toSorted()
   }
   return tables

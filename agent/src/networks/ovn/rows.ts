@@ -3,17 +3,17 @@
  * their tags; untagged rows are left alone.
  */
 import {
-  isRow,
+  decodeStringMap,
   mapOf,
   membersOf,
-  newRow,
+  namedUuidRef,
   type Operation,
   type OvsRow,
   type OvsTables,
-  rowOf,
   setOf,
-  textsByKey,
   UID_KEY,
+  uuidCondition,
+  uuidRef,
 } from '../ovsdb/index.ts'
 
 /** Mark of a row: uid of the network that it belongs to. */
@@ -47,7 +47,7 @@ function knownRows(tables: OvsTables): ReadonlyMap<string, KnownRow> {
   const known = new Map<string, KnownRow>()
   for (const [table, rows] of tables)
     for (const [uuid, row] of rows) {
-      const marks = textsByKey(row.external_ids)
+      const marks = decodeStringMap(row.external_ids)
       const uid = marks.get(UID_KEY)
       if (uid !== undefined) known.set(uid, { table, uuid, row, network: marks.get(NETWORK_KEY) })
     }
@@ -75,7 +75,7 @@ export function rowChanges(
   const names = new Map([...rows.keys()].map((uid, index) => [uid, `row${index}`]))
   const linkTo = (uid: string) => {
     const row = known.get(uid)
-    return row ? rowOf(row.uuid) : newRow(names.get(uid)!)
+    return row ? uuidRef(row.uuid) : namedUuidRef(names.get(uid)!)
   }
   const changes = [...rows.values()].flatMap((row) => {
     const there = known.get(row.uid)
@@ -91,7 +91,11 @@ export function rowChanges(
   )
   return [
     ...changes,
-    ...leaving.map(([, { table, uuid }]) => ({ op: 'delete', table, where: [isRow(uuid)] })),
+    ...leaving.map(([, { table, uuid }]) => ({
+      op: 'delete',
+      table,
+      where: [uuidCondition(uuid)],
+    })),
   ]
 }
 
@@ -124,7 +128,7 @@ function changeRow(
   const whole = different.filter(([, value]) => !isMembers(value))
   const update = Object.fromEntries(whole.map(([name, value]) => [name, written(value)]))
   const all = [...mutations, ...linkChanges]
-  const where = [isRow(uuid)]
+  const where = [uuidCondition(uuid)]
   return [
     ...(whole.length > 0 ? [{ op: 'update', table, where, row: update }] : []),
     ...(all.length > 0 ? [{ op: 'mutate', table, where, mutations: all }] : []),
@@ -163,7 +167,7 @@ function isSame(there: unknown, value: Row['columns'][string]): boolean {
     return members.size === own.size && [...own].every((member) => members.has(member))
   }
   if (typeof value !== 'object') return there === value
-  const texts = textsByKey(there)
+  const texts = decodeStringMap(there)
   const entries = Object.entries(value)
   return texts.size === entries.length && entries.every(([key, text]) => texts.get(key) === text)
 }

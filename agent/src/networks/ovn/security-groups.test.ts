@@ -2,11 +2,11 @@ import type { GroupRuleSpec } from '@keelson/shared/node-items'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   createTenant,
-  createTestHosts,
+  createTestNodes,
   type Guest,
   groupItem,
-  type TestHost,
-  type TestHosts,
+  type TestNode,
+  type TestNodes,
 } from './testing/index.ts'
 
 const red = createTenant('red', 51)
@@ -19,15 +19,15 @@ const everything = { protocol: 'Tcp', fromPort: 1, toPort: 65_535 } as const
 
 /** Guest 11 is guarded, 12 is on the same host, 13 on another; neither of these is in a group. */
 describe('the groups of a port', () => {
-  let world: TestHosts
-  let [h1, h2]: readonly TestHost[] = []
+  let world: TestNodes
+  let [h1, h2]: readonly TestNode[] = []
   let [guarded, near, far]: readonly Guest[] = []
 
   /** Puts the guarded port into a group for each of these lists. */
   async function want(...groups: readonly (readonly GroupRuleSpec[])[]): Promise<void> {
     const all = groups.map((rules, index) => groupItem(index, [red.port(11, h1!)], rules))
     const ports = [red.port(11, h1!), red.port(12, h1!), red.port(13, h2!)]
-    await world.want((host) => [red.network(host), ...ports, ...(host === h1 ? all : [])])
+    await world.want((node) => [red.network(node), ...ports, ...(node === h1 ? all : [])])
   }
   /** Which ports answer: of the guarded one when the others ask it, and of another when it asks. */
   async function answers() {
@@ -41,7 +41,7 @@ describe('the groups of a port', () => {
   }
 
   beforeAll(async () => {
-    world = await createTestHosts(2)
+    world = await createTestNodes(2)
     ;[h1, h2] = world.hosts
     await want()
     const guests = [red.plug(11, h1!), red.plug(12, h1!), red.plug(13, h2!)]

@@ -4,12 +4,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   connectBridges,
   createTenant,
-  createTestHosts,
-  exitBy,
+  createTestNodes,
   type Guest,
+  gatewayVia,
   routerItem,
-  type TestHost,
-  type TestHosts,
+  type TestNode,
+  type TestNodes,
 } from './testing/index.ts'
 
 const web = createTenant('web', 51, 1)
@@ -44,37 +44,37 @@ function withProbes(item: DesiredItem): DesiredItem {
 }
 
 describe('what networks do for their guests, on two hosts', () => {
-  let world: TestHosts
-  let [h1, h2]: readonly TestHost[] = []
+  let world: TestNodes
+  let [h1, h2]: readonly TestNode[] = []
   let [first, second, third, stranger]: readonly Guest[] = []
   /** Numbers of the guests that share the work. */
   let members: readonly number[] = [11, 12]
   let peers: readonly string[] = []
 
-  function items(host: TestHost): readonly DesiredItem[] {
+  function items(node: TestNode): readonly DesiredItem[] {
     const balancers = [
       balancer('10.1.0.200', members),
       balancer('fd00:1::200', members),
       balancer('192.0.2.12', members, ''),
     ]
-    const farInterfaces = routerItem(72, [far], host, undefined, { peers: ['router-71'] })
+    const farInterfaces = routerItem(72, [far], node, undefined, { peers: ['router-71'] })
     const [own] = decodeItem('router', 'spec', farInterfaces.spec).interfaces
     const interfaces = [{ ...own, addresses: ['10.3.0.1/24', 'fd00:3::1/64'] }]
     return [
-      web.network(host, { domain: 'shop.internal', subnets: NAMELESS }),
-      data.network(host),
-      far.network(host),
+      web.network(node, { domain: 'shop.internal', subnets: NAMELESS }),
+      data.network(node),
+      far.network(node),
       web.port(11, h1!),
       web.port(12, h2!),
       data.port(13, h1!),
       far.port(21, h2!),
-      withProbes(routerItem(71, [web, data], host, exitBy(h1!, 81), { balancers, peers })),
+      withProbes(routerItem(71, [web, data], node, gatewayVia(h1!, 81), { balancers, peers })),
       { ...farInterfaces, spec: { ...farInterfaces.spec, interfaces } },
     ]
   }
 
   beforeAll(async () => {
-    world = await createTestHosts(2)
+    world = await createTestNodes(2)
     ;[h1, h2] = world.hosts
     connectBridges(h1!, h2!)
     await world.want(items)

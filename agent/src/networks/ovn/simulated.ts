@@ -2,25 +2,30 @@
  * The network driver of simulated nodes. It validates like the real one, and carries no packets.
  */
 import type { BatchDriver } from '../../reconcile/index.ts'
-import { KINDS, type NetworkKind, readDocument, type Wanted } from './desired-state.ts'
-import { NOTHING_KNOWN, reportOf } from './status.ts'
+import {
+  type DesiredNetworking,
+  KINDS,
+  type NetworkKind,
+  readDesiredNetworking,
+} from './desired-state.ts'
+import { NO_OBSERVED_NETWORKING, reportOf } from './status.ts'
 
 /** Reports every valid item as applied at once. No port has an interface. */
 export function simulateNetworks(node: string): BatchDriver<NetworkKind> {
   // Simulated nodes share one tunnel address, which must not count as unreachable.
-  let problems: Pick<Wanted, 'refusals' | 'unreached'> = {
+  let problems: Pick<DesiredNetworking, 'refusals' | 'unreached'> = {
     refusals: new Map(),
     unreached: new Map(),
   }
-  let known = NOTHING_KNOWN
+  let known = NO_OBSERVED_NETWORKING
   return {
     mode: 'Batch',
     name: 'networks',
     kinds: KINDS,
     capabilities: () => KINDS,
     accept(items) {
-      problems = { ...problems, refusals: readDocument(items, node).refusals }
-      known = { ...NOTHING_KNOWN, settled: new Set(items) }
+      problems = { ...problems, refusals: readDesiredNetworking(items, node).refusals }
+      known = { ...NO_OBSERVED_NETWORKING, settled: new Set(items) }
     },
     report: (item) => reportOf(item, problems, known, node),
   }

@@ -3,20 +3,20 @@
  * database. OVN before 23.06 does not derive those bindings itself.
  */
 import {
-  isRow,
+  decodeStringMap,
   mapOf,
   membersOf,
-  newRow,
+  namedUuidRef,
   type Operation,
   type OvsTables,
-  rowOf,
   setOf,
-  textsByKey,
   UID_KEY,
+  uuidCondition,
+  uuidRef,
 } from '../ovsdb/index.ts'
 import { chassisOf } from './chassis.ts'
-import type { Wanted } from './desired-state.ts'
-import { exitPortOf } from './northbound/index.ts'
+import type { DesiredNetworking } from './desired-state.ts'
+import { gatewayTransitPortName } from './northbound/index.ts'
 
 /** Name of the database. */
 export const SOUTHBOUND = 'OVN_Southbound'
@@ -56,13 +56,16 @@ export interface RemotePort {
 }
 
 /** All ports on other nodes, except on physical networks, where normal switching finds them. */
-export function remotePorts({ networks, routers }: Wanted, here: string): readonly RemotePort[] {
+export function remotePorts(
+  { networks, routers }: DesiredNetworking,
+  here: string,
+): readonly RemotePort[] {
   const guests = networks
     .filter(({ spec }) => spec.physical === undefined)
     .flatMap(({ ports }) => ports)
     .map(({ spec, uid }) => ({ uid, ends: [spec, ...(spec.next ? [spec.next] : [])] }))
   const exits = routers.flatMap(({ spec: { exit }, uid }) =>
-    exit ? [{ uid: exitPortOf(uid), ends: [exit] }] : [],
+    exit ? [{ uid: gatewayTransitPortName(uid), ends: [exit] }] : [],
   )
   return [...guests, ...exits].flatMap(({ ends, uid }): RemotePort[] => {
     const others = ends.filter((end) => end.node !== here && end.tunnelAddress !== '')
@@ -83,12 +86,12 @@ export function southboundChanges(
       .map(({ node, tunnelAddress }) => [chassisOf(node), tunnelAddress]),
   )
   const names = new Map([...ends.keys()].map((chassis, index) => [chassis, `host${index}`]))
-  const known = remoteHosts(tables)
+  const known = remoteNodes(tables)
   const linkTo = (chassis: string) => {
     const uuid = known.get(chassis)
-    return uuid === undefined ? newRow(names.get(chassis)!) : rowOf(uuid)
+    return uuid === undefined ? namedUuidRef(names.get(chassis)!) : uuidRef(uuid)
   }
-  const hosts = [...ends].flatMap(([chassis, ip]) => {
+  const nodes = [...ends].flatMap(([chassis, ip]) => {
     const uuid = known.get(chassis)
     const isSame = uuid !== undefined && endOf(tables, uuid) === ip
     return isSame ? [] : tunnelTo(chassis, ip, names.get(chassis)!, uuid)
@@ -116,7 +119,7 @@ export function southboundChanges(
     if (next === undefined ? places.has(second) : !second || second !== known.get(next))
       row.additional_chassis = setOf(next === undefined ? [] : [linkTo(next)])
     if (Object.keys(row).length === 0) return []
-    return [{ op: 'update', table: 'Port_Binding', where: [isRow(uuid)], row }]
+    return [{ op: 'update', table: 'Port_Binding', where: [uuidCondition(uuid)], row }]
   })
   // Networks missing from the desired state also have remote ports.
   const used = new Set(bindings.flatMap(({ place, second }) => [place, second]))
@@ -124,8 +127,12 @@ export function southboundChanges(
   const there = new Set(bindings.map(({ port }) => port))
   return {
     operations: [
-      ...hosts,
-      ...leaving.map(([, uuid]) => ({ op: 'delete', table: 'Chassis', where: [isRow(uuid)] })),
+      ...nodes,
+      ...leaving.map(([, uuid]) => ({
+        op: 'delete',
+        table: 'Chassis',
+        where: [uuidCondition(uuid)],
+      })),
       ...changes,
     ],
     isWhole: ports.every(({ uid }) => there.has(uid)),
@@ -133,15 +140,15 @@ export function southboundChanges(
 }
 
 /** Chassis rows of other nodes, by name. Only the agent writes them. */
-function remoteHosts(tables: OvsTables): ReadonlyMap<string, string> {
+function remoteNodes(tables: OvsTables): ReadonlyMap<string, string> {
   const rows = [...(tables.get('Chassis') ?? [])]
-  const ours = rows.filter(([, row]) => textsByKey(row.external_ids).has(UID_KEY))
+  const ours = rows.filter(([, row]) => decodeStringMap(row.external_ids).has(UID_KEY))
   return new Map(ours.map(([uuid, row]) => [String(row.name), uuid]))
 }
 
 /** The tunnel endpoint of a node. */
-function endOf(tables: OvsTables, host: string): unknown {
-  const [end] = membersOf(tables.get('Chassis')?.get(host)?.encaps)
+function endOf(tables: OvsTables, node: string): unknown {
+  const [end] = membersOf(tables.get('Chassis')?.get(node)?.encaps)
   return tables.get('Encap')?.get(String(end))?.ip
 }
 
@@ -154,17 +161,17 @@ function tunnelTo(
   name: string,
   uuid: string | undefined,
 ): readonly Operation[] {
-  const encaps = newRow(`${name}_end`)
+  const encaps = namedUuidRef(`${name}_end`)
   const options = mapOf({ csum: 'true', dst_port: GENEVE_PORT })
   const end = { type: 'geneve', ip, chassis_name: chassis, options }
   const marks = mapOf({ [UID_KEY]: chassis })
-  const host = { name: chassis, encaps, other_config: mapOf({ 'is-remote': 'true' }) }
+  const node = { name: chassis, encaps, other_config: mapOf({ 'is-remote': 'true' }) }
   const table = 'Chassis'
   return [
     { op: 'insert', table: 'Encap', 'uuid-name': `${name}_end`, row: end },
     uuid === undefined
-      ? { op: 'insert', table, 'uuid-name': name, row: { ...host, external_ids: marks } }
-      : { op: 'update', table, where: [isRow(uuid)], row: { encaps } },
+      ? { op: 'insert', table, 'uuid-name': name, row: { ...node, external_ids: marks } }
+      : { op: 'update', table, where: [uuidCondition(uuid)], row: { encaps } },
   ]
 }
 

@@ -1,7 +1,7 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { readDocument } from './desired-state.ts'
-import { type Known, NOTHING_KNOWN, reportOf } from './status.ts'
+import { readDesiredNetworking } from './desired-state.ts'
+import { NO_OBSERVED_NETWORKING, type ObservedNetworking, reportOf } from './status.ts'
 import { createTenant } from './testing/index.ts'
 
 const [h1, h2] = [1, 2].map((n) => ({ node: `h${n}`, tunnelAddress: `10.77.0.${n}` }))
@@ -11,7 +11,9 @@ const port = red.port(11, h1!)
 const leaving: DesiredItem = { ...network, intent: 'Absent', spec: {} }
 const items = (...settled: DesiredItem[]) => ({ settled: new Set(settled) })
 
-it.each<[what: string, item: DesiredItem, known: Partial<Known>, fate: object | undefined]>([
+it.each<
+  [what: string, item: DesiredItem, known: Partial<ObservedNetworking>, fate: object | undefined]
+>([
   ['new', network, {}, { phase: 'Pending', message: 'being set up' }],
   [
     'new for a long time',
@@ -43,8 +45,8 @@ it.each<[what: string, item: DesiredItem, known: Partial<Known>, fate: object | 
   ],
   ['a port of another host', red.port(12, h2!), {}, undefined],
 ])('%s', (_, item, known, fate) => {
-  const document = readDocument(item.kind === 'port' ? [network, item] : [item], 'h1')
-  const told = reportOf(item, document, { ...NOTHING_KNOWN, ...known }, 'h1')
+  const document = readDesiredNetworking(item.kind === 'port' ? [network, item] : [item], 'h1')
+  const told = reportOf(item, document, { ...NO_OBSERVED_NETWORKING, ...known }, 'h1')
   if (fate === undefined) expect(told).toBeUndefined()
   else expect(told).toMatchObject(fate)
 })

@@ -2,10 +2,10 @@
 
 import type { DesiredItem } from '@keelson/shared/model'
 import { type ItemReport, type ItemStatus, specField } from '@keelson/shared/node-items'
-import type { NetworkKind, Wanted } from './desired-state.ts'
+import type { DesiredNetworking, NetworkKind } from './desired-state.ts'
 
 /** The observed network state of the node. */
-export interface Known {
+export interface ObservedNetworking {
   /** Items whose current version all of the node's daemons have applied. */
   readonly settled: ReadonlySet<DesiredItem>
   /** Uids of ports that something is plugged into. */
@@ -19,7 +19,7 @@ export interface Known {
 }
 
 /** The state before anything is observed. */
-export const NOTHING_KNOWN: Known = {
+export const NO_OBSERVED_NETWORKING: ObservedNetworking = {
   settled: new Set(),
   plugged: new Set(),
   missing: new Map(),
@@ -32,8 +32,8 @@ const LATE = 'OVN has not applied the configuration: see journalctl -t ovn-north
 /** Undefined for a port on another node, which that node reports. */
 export function reportOf(
   item: DesiredItem,
-  { refusals, unreached }: Pick<Wanted, 'refusals' | 'unreached'>,
-  known: Known,
+  { refusals, unreached }: Pick<DesiredNetworking, 'refusals' | 'unreached'>,
+  known: ObservedNetworking,
   node: string,
 ): ItemReport<NetworkKind> | undefined {
   const { intent, kind, spec, uid } = item
@@ -54,11 +54,14 @@ export function reportOf(
   return { phase: intent === 'Absent' ? 'Absent' : 'Ready', message: '', status }
 }
 
-function portStatus({ intent, uid }: DesiredItem, { plugged }: Known): ItemStatus<'port'> {
+function portStatus(
+  { intent, uid }: DesiredItem,
+  { plugged }: ObservedNetworking,
+): ItemStatus<'port'> {
   return intent === 'Present' ? { plugged: plugged.has(uid) } : {}
 }
 
 /** Empty for networks and security groups. */
-function routerStatus({ uid }: DesiredItem, { silent }: Known): ItemStatus<'router'> {
+function routerStatus({ uid }: DesiredItem, { silent }: ObservedNetworking): ItemStatus<'router'> {
   return silent.get(uid)?.length ? { silent: silent.get(uid) } : {}
 }

@@ -1,14 +1,14 @@
 /** Builders for common OVSDB operations and conditions. */
 import type { Operation } from './database.ts'
-import { rowOf } from './values.ts'
+import { uuidRef } from './values.ts'
 
 /** Ends the transaction if there is a row of that name. */
-export function noneOf(table: string, name: string): Operation {
-  return waitFor(table, [['name', '==', name]], [])
+export function assertNoRow(table: string, name: string): Operation {
+  return assertRows(table, [['name', '==', name]], [])
 }
 
 /** Ends the transaction unless exactly these rows are there. */
-export function waitFor(
+export function assertRows(
   table: string,
   where: readonly unknown[],
   rows: readonly object[],
@@ -18,7 +18,7 @@ export function waitFor(
 }
 
 /** Writes columns of the rows that are meant; nothing if there are none to write. */
-export function updateOf(table: string, where: unknown, row: object): readonly Operation[] {
+export function updateOperation(table: string, where: unknown, row: object): readonly Operation[] {
   return Object.keys(row).length === 0 ? [] : [{ op: 'update', table, where: [where], row }]
 }
 
@@ -26,7 +26,7 @@ export function updateOf(table: string, where: unknown, row: object): readonly O
 export type Mutation = readonly [column: string, how: 'insert' | 'delete', value: unknown]
 
 /** Changes columns that have several values. */
-export function changeOf(
+export function mutateOperation(
   table: string,
   where: readonly unknown[],
   ...mutations: readonly Mutation[]
@@ -35,6 +35,6 @@ export function changeOf(
 }
 
 /** The condition that it is the row with this UUID. */
-export function isRow(uuid: string): unknown {
-  return ['_uuid', '==', rowOf(uuid)]
+export function uuidCondition(uuid: string): unknown {
+  return ['_uuid', '==', uuidRef(uuid)]
 }

@@ -12,7 +12,7 @@ export function membersOf(value: unknown): readonly unknown[] {
 }
 
 /** A column with texts by key. */
-export function textsByKey(value: unknown): ReadonlyMap<string, string> {
+export function decodeStringMap(value: unknown): ReadonlyMap<string, string> {
   const pairs = Array.isArray(value) && value[0] === 'map' ? (value[1] as [string, string][]) : []
   return new Map(pairs)
 }
@@ -28,11 +28,11 @@ export function setOf(values: readonly unknown[]): unknown {
 }
 
 /** A reference to an existing row. */
-export function rowOf(uuid: string): unknown {
+export function uuidRef(uuid: string): unknown {
   return ['uuid', uuid]
 }
 
 /** A reference to the row that the same transaction inserts as `name`. */
-export function newRow(name: string): unknown {
+export function namedUuidRef(name: string): unknown {
   return ['named-uuid', name]
 }

@@ -35,8 +35,8 @@ beforeEach(async () => {
 })
 
 function open(ledger: Ledger, through: CommandRunner = runner): ReturnType<typeof openWireguard> {
-  const host = { clock, dataDirectory, node: 'n1', servers: ['192.0.2.2:7443'], sysroot: '/' }
-  return openWireguard(ledger, { ...host, runner: through })
+  const node = { clock, dataDirectory, node: 'n1', servers: ['192.0.2.2:7443'], sysroot: '/' }
+  return openWireguard(ledger, { ...node, runner: through })
 }
 
 function desired(address = '192.0.2.2', port = 7001, intent: Intent = 'Present'): DesiredState {

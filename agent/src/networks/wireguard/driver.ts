@@ -9,9 +9,9 @@ import { type Ledger, requiresEncryption, successorOf, wireguardItem } from '../
 import { type BatchDriver, describeError } from '../../reconcile/index.ts'
 import { removeRules, runBatch } from './ip.ts'
 import { blockingCommands } from './routing.ts'
-import { createTunnel, type TunnelHost } from './tunnel.ts'
+import { createTunnel, type TunnelDeps } from './tunnel.ts'
 
-interface WireguardHost extends TunnelHost {
+interface WireguardNode extends TunnelDeps {
   readonly node: string
   /** "host:port" of the coordinators. */
   readonly servers: readonly string[]
@@ -27,7 +27,7 @@ interface Wireguard {
 const PERIOD_MS = 5_000
 
 /** Blocks plain text if the stored desired state requires it, and throws if it cannot. */
-export async function openWireguard(ledger: Ledger, host: WireguardHost): Promise<Wireguard> {
+export async function openWireguard(ledger: Ledger, host: WireguardNode): Promise<Wireguard> {
   const { node, runner, servers, sysroot } = host
   const controlPorts = servers.map((server) => Number(server.split(':').at(-1)))
   const tunnel = createTunnel(host)

@@ -10,7 +10,7 @@ import { ensureKeyPair } from './keys.ts'
 import { INTERFACE, tunnelCommands } from './routing.ts'
 
 /** What the tunnel uses on the node. */
-export interface TunnelHost {
+export interface TunnelDeps {
   readonly runner: CommandRunner
   readonly clock: Clock
   readonly sysroot: string
@@ -31,7 +31,7 @@ const HANDSHAKE_AGE_MS = 240_000
 const MAX_REPORTED_PEERS = 50
 
 /** Changes nothing until it is called. */
-export function createTunnel({ clock, dataDirectory, runner, sysroot }: TunnelHost): Tunnel {
+export function createTunnel({ clock, dataDirectory, runner, sysroot }: TunnelDeps): Tunnel {
   const directory = join(dataDirectory, 'wireguard')
   let loadedConfig = ''
 

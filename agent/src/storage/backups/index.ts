@@ -7,7 +7,7 @@ import { simulateBackups } from './simulated.ts'
 export { createBackupDriver }
 
 /** The driver module for the item kind "backupJob". */
-export const backups: DriverModule = {
-  real: (host) => (context) => createBackupDriver(join(host.dataDirectory, 'backups'), context),
+export const backupModule: DriverModule = {
+  real: (node) => (context) => createBackupDriver(join(node.dataDirectory, 'backups'), context),
   simulated: () => simulateBackups,
 }

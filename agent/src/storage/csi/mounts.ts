@@ -8,13 +8,13 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Filesystem } from '@keelson/shared/model'
 import {
-  attempt,
   deviceNumberOf,
   ensureFilesystem,
   findContent,
   ifExists,
   type MountEntry,
   readOwnMounts,
+  wrapSystemErrors,
 } from '../pools/index.ts'
 
 /** Longest run of a tool that only changes mounts; replaying a journal takes part of it. */
@@ -22,7 +22,7 @@ const MOUNT_MS = 300_000
 const GROW_MS = 3_600_000
 
 /** The path as the mount table has it; undefined if its directory is missing. */
-export function placeOf(path: string): Promise<string | undefined> {
+export function resolveMountPath(path: string): Promise<string | undefined> {
   return ifExists(realpath(dirname(path)).then((parent) => join(parent, basename(path))))
 }
 
@@ -55,12 +55,14 @@ export async function unmount(runner: CommandRunner, place: string): Promise<voi
  * Removes a pod's mount point if it is empty. Any files in it were written while nothing was
  * mounted.
  */
-export async function removePlace(place: string): Promise<void> {
+export async function removeMountPoint(place: string): Promise<void> {
   const found = await ifExists(stat(place))
   if (found === undefined) return
   if (found.isFile() && found.size > 0)
     throw new KeelsonError('FAILED_PRECONDITION', `${place} is a file with ${found.size} bytes`)
-  await attempt(`remove ${place}`, () => (found.isDirectory() ? rmdir(place) : unlink(place)))
+  await wrapSystemErrors(`remove ${place}`, () =>
+    found.isDirectory() ? rmdir(place) : unlink(place),
+  )
 }
 
 /**
@@ -73,9 +75,9 @@ export async function prepareFilesystem(
   wanted: string,
 ): Promise<Filesystem> {
   // A device that cannot be read would pass for an empty one. While it is open, it stays readable.
-  const handle = await attempt(`open ${device}`, () => open(device))
+  const handle = await wrapSystemErrors(`open ${device}`, () => open(device))
   try {
-    await attempt(`read ${device}`, () => handle.read(Buffer.alloc(4096), 0, 4096, 0))
+    await wrapSystemErrors(`read ${device}`, () => handle.read(Buffer.alloc(4096), 0, 4096, 0))
     const filesystem = (wanted || (await findContent(runner, device))) === 'xfs' ? 'xfs' : 'ext4'
     await ensureFilesystem(runner, device, filesystem)
     return filesystem

@@ -9,7 +9,7 @@ import {
 } from '@keelson/shared/csi-api'
 import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { before, runTool } from '../pools/file/testing.ts'
+import { runnerWithHook, runTool } from '../pools/file/testing.ts'
 import { unmount } from './mounts.ts'
 import { createNodeService } from './node-service.ts'
 
@@ -55,7 +55,7 @@ const mountedMiB = (): Promise<number> =>
 
 it('fails each retry until the file system has grown', async () => {
   await makeSmallXfs()
-  const failing = before('xfs_growfs', () => Promise.reject(new Error('cannot grow')))
+  const failing = runnerWithHook('xfs_growfs', () => Promise.reject(new Error('cannot grow')))
   await expect(stage(failing)).rejects.toThrow('cannot grow')
   await expect(stage(failing)).rejects.toThrow('cannot grow')
   await stage()

@@ -3,7 +3,13 @@
  * Started work finishes even if the call is cancelled, so no file system is left half created.
  */
 import { mkdir, open, stat, statfs } from 'node:fs/promises'
-import { NODE_SEGMENT, required, requiredName, type Use, useOf } from '@keelson/shared/csi'
+import {
+  type CsiVolumeAccess,
+  NODE_SEGMENT,
+  parseVolumeCapability,
+  required,
+  requiredName,
+} from '@keelson/shared/csi'
 import {
   type NodeService as Methods,
   NodeServiceCapability_RPC_Type as Rpc,
@@ -15,16 +21,16 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { ObservedReplica } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
-import { attempt, ifExists } from '../pools/index.ts'
+import { ifExists, wrapSystemErrors } from '../pools/index.ts'
 import {
   checkSectorSize,
   growFilesystem,
   isMounted,
   mount,
   mountedAt,
-  placeOf,
   prepareFilesystem,
-  removePlace,
+  removeMountPoint,
+  resolveMountPath,
   unmount,
 } from './mounts.ts'
 
@@ -58,7 +64,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
     async nodeStageVolume({ stagingTargetPath, volumeCapability, volumeId }) {
       const name = requiredName('volume_id', volumeId)
       const path = required('staging_target_path', stagingTargetPath)
-      const use = useOf(volumeCapability)
+      const use = parseVolumeCapability(volumeCapability)
       await run(name, async () => {
         const volume = find(name)
         if (use.as === 'Device') deviceOf(name, volume)
@@ -75,7 +81,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const name = requiredName('volume_id', volumeId)
       const path = required('staging_target_path', stagingTargetPath)
       await run(name, async () => {
-        const place = await placeOf(path)
+        const place = await resolveMountPath(path)
         if (place !== undefined) await unmount(runner, place)
       })
       return {}
@@ -84,7 +90,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
     async nodePublishVolume({ readonly, stagingTargetPath, targetPath, ...request }) {
       const name = requiredName('volume_id', request.volumeId)
       const target = required('target_path', targetPath)
-      const use = useOf(request.volumeCapability)
+      const use = parseVolumeCapability(request.volumeCapability)
       await run(name, async () => {
         const volume = find(name)
         if (use.as === 'Device')
@@ -105,10 +111,10 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const name = requiredName('volume_id', volumeId)
       const target = required('target_path', targetPath)
       await run(name, async () => {
-        const place = await placeOf(target)
+        const place = await resolveMountPath(target)
         if (place === undefined) return
         await unmount(runner, place)
-        await removePlace(place)
+        await removeMountPoint(place)
       })
       return {}
     },
@@ -171,7 +177,7 @@ async function stage(
   runner: CommandRunner,
   device: string,
   place: string,
-  use: Extract<Use, { readonly as: 'Directory' }>,
+  use: Extract<CsiVolumeAccess, { readonly as: 'Directory' }>,
 ): Promise<void> {
   const filesystem = await prepareFilesystem(runner, device, use.filesystem)
   // A restored snapshot has the UUID of its volume, and XFS mounts only one of them.
@@ -196,7 +202,7 @@ async function showDirectory(
   place: string,
   isReadonly: boolean,
 ): Promise<void> {
-  await attempt(`make ${place}`, () => mkdir(place, { recursive: true, mode: 0o750 }))
+  await wrapSystemErrors(`make ${place}`, () => mkdir(place, { recursive: true, mode: 0o750 }))
   if (!(await isMounted(device, place))) await mount(runner, ['--bind', staged, place])
   if (isReadonly) await mount(runner, ['-o', 'remount,bind,ro', place])
 }
@@ -204,19 +210,19 @@ async function showDirectory(
 /** The pod gets the device as a file of its own. */
 async function showDevice(runner: CommandRunner, device: string, place: string): Promise<void> {
   if (await mountedAt(place)) return
-  const handle = await attempt(`make ${place}`, () => open(place, 'a', 0o600))
+  const handle = await wrapSystemErrors(`make ${place}`, () => open(place, 'a', 0o600))
   await handle.close()
   await mount(runner, ['--bind', device, place])
 }
 
 async function existing(path: string): Promise<string> {
-  const place = await placeOf(path)
+  const place = await resolveMountPath(path)
   if (place !== undefined) return place
   throw new KeelsonError('FAILED_PRECONDITION', `there is no directory for ${path}`)
 }
 
 async function mountPointAt(path: string): Promise<string> {
-  const place = await placeOf(path)
+  const place = await resolveMountPath(path)
   if (place !== undefined && (await ifExists(mountedAt(place)))) return place
   throw new KeelsonError('NOT_FOUND', `no volume is mounted at ${path}`)
 }

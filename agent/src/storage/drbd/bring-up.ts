@@ -1,6 +1,6 @@
 /** Brings up DRBD resources in batches, because all of them start together after a boot. */
 import { type Clock, createKeyedQueue } from '@keelson/shared/runtime'
-import { gatherCalls } from '../pools/index.ts'
+import { batchCalls } from '../pools/index.ts'
 import type { ConfigFiles } from './config-files.ts'
 import type { DrbdTools } from './tools.ts'
 
@@ -11,7 +11,7 @@ export function createBringUp(
   files: ConfigFiles,
 ): (name: string) => Promise<void> {
   const queue = createKeyedQueue(1)
-  return gatherCalls({
+  return batchCalls({
     clock,
     together: (take) =>
       queue.run('tools', async () => {

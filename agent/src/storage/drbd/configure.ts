@@ -3,11 +3,11 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { isLinked } from '@keelson/shared/model'
 import { ensureDeviceLink, removeLinkTo } from '../pools/index.ts'
 import { adjust } from './adjust.ts'
-import { type DrbdContext, renderNow, type Subject } from './context.ts'
+import { type DrbdContext, type ResourceContext, renderDesiredConfig } from './context.ts'
 import { limitDiscards } from './discards.ts'
 import type { ResourceConfig } from './driver.ts'
 import { requireClosed } from './in-use.ts'
-import { checkMetadata, followDisk, isAttached } from './make-metadata.ts'
+import { checkMetadata, isAttached, relocateMetadata } from './make-metadata.ts'
 import { isIsolatedPrimary } from './plan-role.ts'
 import { checkPort } from './port.ts'
 import type { ResourceRecord } from './records.ts'
@@ -20,15 +20,15 @@ const PEERS_MS = 15_000
  * Validates, writes and applies the configuration with the DRBD tools. On failure, restores the
  * previous configuration so that the files match the kernel.
  */
-export async function configure(subject: Subject): Promise<void> {
+export async function configure(subject: ResourceContext): Promise<void> {
   const { context, config, record, kernel, signal } = subject
   const { files } = context
-  const { text, hash } = renderNow(context, config)
+  const { text, hash } = renderDesiredConfig(context, config)
   const returns = kernel() === undefined && record().wasUpToDate
   const gone = formerPeers(record(), config)
   // One that is simply brought up shows by itself that its metadata is gone.
   const isSimple = kernel() === undefined && gone.length === 0
-  if (isSimple && config.disk !== undefined && record().hasMetadata) await followDisk(subject)
+  if (isSimple && config.disk !== undefined && record().hasMetadata) await relocateMetadata(subject)
   if (config.disk !== undefined && !isSimple && !isAttached(subject)) await checkMetadata(subject)
   if (kernel() === undefined && !config.replication.parked) await checkPort(config)
   if (config.disk !== undefined && config.discardsZeros) await limitDiscards(config.disk)
@@ -63,14 +63,19 @@ export async function configure(subject: Subject): Promise<void> {
  * The volume may have failed over while this node was down, and without a coordinator only the
  * peers know. Using it before they connect would cause split brain.
  */
-export async function awaitPeers({ config, context, kernel, signal }: Subject): Promise<void> {
+export async function awaitPeers({
+  config,
+  context,
+  kernel,
+  signal,
+}: ResourceContext): Promise<void> {
   const count = connectedPeers(config).length
   const areLinked = (): boolean => (kernel()?.peers.filter(isLinked).length ?? 0) >= count
   await context.watch.until(areLinked, PEERS_MS, signal)
 }
 
 /** Raises DATA_LOSS if the disk could not be attached because its metadata is gone. */
-async function explainFailure(subject: Subject): Promise<void> {
+async function explainFailure(subject: ResourceContext): Promise<void> {
   const { context, config, kernel } = subject
   if (isAttached(subject)) return
   await checkMetadata(subject).catch(async (loss) => {
@@ -94,7 +99,7 @@ function formerPeers(record: ResourceRecord, config: ResourceConfig): FormerPeer
  * peer and must forget this one. 8.4 tracks only one: without a new data generation, the next peer
  * would take the former one's place, and the former one would be assumed to have all later writes.
  */
-async function partFrom(subject: Subject, gone: FormerPeers): Promise<void> {
+async function partFrom(subject: ResourceContext, gone: FormerPeers): Promise<void> {
   const { context, config, kernel, signal } = subject
   const { tools, files, profile } = context
   if (profile.kind === 'Full') {
@@ -108,7 +113,7 @@ async function partFrom(subject: Subject, gone: FormerPeers): Promise<void> {
     return
   }
   const alone = { ...config, replication: { ...config.replication, peers: [] } }
-  await files.write(config.name, renderNow(context, alone).text)
+  await files.write(config.name, renderDesiredConfig(context, alone).text)
   await adjust(context, config.name, signal)
   await tools.adm(files.pathOf(config.name), ['disconnect', config.name], { signal })
   await subject.settle(
@@ -122,7 +127,7 @@ async function partFrom(subject: Subject, gone: FormerPeers): Promise<void> {
 }
 
 /** As long as the disk knows a former peer, that one has a vote. */
-async function forgetPeer(subject: Subject, nodeId: string): Promise<void> {
+async function forgetPeer(subject: ResourceContext, nodeId: string): Promise<void> {
   const { context, config, signal } = subject
   if (isAttached(subject))
     return void (await context.tools.setup(['forget-peer', config.name, nodeId], { signal }))
@@ -134,7 +139,7 @@ async function forgetPeer(subject: Subject, nodeId: string): Promise<void> {
 }
 
 /** Takes a resource out of the kernel; data and files stay. Raises `in-use` while it is open. */
-export async function takeDown(subject: Subject): Promise<void> {
+export async function takeDown(subject: ResourceContext): Promise<void> {
   const { context, config } = subject
   await downByName(context, subject.record(), subject.signal)
   await subject.settle((kernel) => kernel === undefined)
@@ -177,7 +182,10 @@ async function removeLink({ deviceDirectory }: DrbdContext, record: ResourceReco
 }
 
 /** Revokes dual-primary mode when it expires, regardless of other work. */
-export async function endTwoPrimaries(context: DrbdContext, record: ResourceRecord): Promise<void> {
+export async function expireDualPrimary(
+  context: DrbdContext,
+  record: ResourceRecord,
+): Promise<void> {
   const { files, records } = context
   const before = await files.read(record.name)
   if (before === undefined) return records.save({ ...record, twoPrimariesUntil: 0 })

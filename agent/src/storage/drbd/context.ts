@@ -9,15 +9,15 @@ import type { LinkSpeeds } from './link-speeds.ts'
 import type { StepName } from './plan.ts'
 import type { RecordStore, ResourceRecord } from './records.ts'
 import { hashOf, renderResource } from './render.ts'
-import type { Attempts } from './retries.ts'
+import type { RetryTracker } from './retries.ts'
 import type { DrbdTools } from './tools.ts'
-import type { Profile } from './versions.ts'
+import type { DrbdProfile } from './versions.ts'
 
 /** The driver's parts. */
 export interface DrbdContext {
   readonly runner: CommandRunner
   readonly clock: Clock
-  readonly profile: Profile
+  readonly profile: DrbdProfile
   /** What `uname -n` says. */
   readonly hostName: string
   readonly linkSpeeds: LinkSpeeds
@@ -30,14 +30,14 @@ export interface DrbdContext {
   readonly files: ConfigFiles
   readonly records: RecordStore
   readonly watch: KernelWatch
-  readonly attempts: Attempts
+  readonly attempts: RetryTracker
   /** Brings up a resource that the kernel does not have, together with others that wait. */
   readonly bringUp: (name: string) => Promise<void>
   readonly warn: (message: string) => void
 }
 
 /** One resource during a driver call. */
-export interface Subject {
+export interface ResourceContext {
   readonly context: DrbdContext
   readonly config: ResourceConfig
   readonly signal: AbortSignal | undefined
@@ -55,11 +55,11 @@ export interface Subject {
 const SETTLE_MS = 3_000
 
 /** Creates the resource's record if there is none. */
-export function subjectOf(
+export function resourceContextOf(
   context: DrbdContext,
   config: ResourceConfig,
   signal?: AbortSignal,
-): Subject {
+): ResourceContext {
   const { records, watch } = context
   const record = () => records.get(config.uid) ?? newRecord(config)
   const kernel = () => watch.find(config.name)
@@ -112,7 +112,7 @@ interface Rendered {
 const lastRendered = new WeakMap<object, Rendered & { readonly of: unknown }>()
 
 /** The configuration that is wanted now. A device never shrinks, whatever is asked for. */
-export function renderNow(context: DrbdContext, config: ResourceConfig): Rendered {
+export function renderDesiredConfig(context: DrbdContext, config: ResourceConfig): Rendered {
   const { profile, hostName, records } = context
   const sizeBytes = Math.max(config.sizeBytes, records.get(config.uid)?.sizeBytes ?? 0)
   const twoPrimaries = allowsTwoPrimaries(context, config)
@@ -130,6 +130,6 @@ export function renderNow(context: DrbdContext, config: ResourceConfig): Rendere
 }
 
 /** Key of a resource's attempts at a step. */
-export function attemptOf(uid: string, step: StepName): string {
+export function retryKeyOf(uid: string, step: StepName): string {
   return `${uid} ${step}`
 }

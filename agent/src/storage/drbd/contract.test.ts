@@ -7,7 +7,7 @@ import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createLocalRunner } from '@keelson/shared/exec'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { Subject } from './context.ts'
+import type { ResourceContext } from './context.ts'
 import { checkMetadata, makeMetadata } from './make-metadata.ts'
 import { backingBytes, dataBytes } from './metadata.ts'
 import { renderResource, withoutTwoPrimaries } from './render.ts'
@@ -102,7 +102,7 @@ it.each(KINDS)('the tool of $kind finds metadata again after its disk grew', asy
     const other = KINDS.find((one) => one.format !== format)!
     const context = { runner, profile: other.profile, tools: createDrbdTools(runner) }
     const config = configFixture(1, { disk: device, minor: 1_048_001, provisioned: true })
-    const subject = { context, config, hasSeenMetadata: false } as unknown as Subject
+    const subject = { context, config, hasSeenMetadata: false } as unknown as ResourceContext
     await expect(checkMetadata(subject)).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
       message: expect.stringMatching(/has DRBD \S+ metadata, but this node runs \d/),
@@ -129,7 +129,11 @@ it.each(KINDS)(
       await run('losetup', '--set-capacity', device)
       const config = configFixture(1, { disk: device, snapshotBytes: 64 * MIB, minor: 1_048_002 })
       const context = { runner, profile: one.profile, tools: createDrbdTools(runner) }
-      const subject = { context, config, remember: async () => undefined } as unknown as Subject
+      const subject = {
+        context,
+        config,
+        remember: async () => undefined,
+      } as unknown as ResourceContext
       await makeMetadata(subject)
       const data = await readFile(image)
       const end = dataBytes(one.kind, 64 * MIB)

@@ -9,25 +9,31 @@ import {
   systemRng,
   type Timer,
 } from '@keelson/shared/runtime'
-import { createStillRunner, writeOut } from '../pools/index.ts'
+import { createFreezingRunner, syncFilesystems } from '../pools/index.ts'
 import { createBringUp } from './bring-up.ts'
 import { createConfigFiles, writeHostInclude } from './config-files.ts'
-import { endTwoPrimaries, removeRecorded } from './configure.ts'
-import { allowsTwoPrimaries, attemptOf, type DrbdContext, renderNow, subjectOf } from './context.ts'
+import { expireDualPrimary, removeRecorded } from './configure.ts'
+import {
+  allowsTwoPrimaries,
+  type DrbdContext,
+  renderDesiredConfig,
+  resourceContextOf,
+  retryKeyOf,
+} from './context.ts'
 import type { ReplicationDriver, ResourceCallOptions, ResourceConfig } from './driver.ts'
 import { watchKernel } from './kernel/index.ts'
 import { watchLinkSpeeds } from './link-speeds.ts'
 import { backingBytes } from './metadata.ts'
-import { type DrbdHost, thisHost } from './module.ts'
-import { findLack, type Lack } from './plan.ts'
+import { type DrbdNode, thisNode } from './module.ts'
+import { type PendingResourceStep, planResourceStep } from './plan.ts'
 import { openRecords } from './records.ts'
-import { takeCare } from './recovery.ts'
+import { startRecoveryLoop } from './recovery.ts'
 import { listResources } from './resource-state.ts'
-import { createAttempts } from './retries.ts'
+import { createRetryTracker } from './retries.ts'
 import { STEPS } from './steps.ts'
 import { createSuspensions } from './suspend.ts'
 import { createDrbdTools } from './tools.ts'
-import { checkAbilities, findRefusal } from './versions.ts'
+import { requireDrbdSupport, whyUnsupported } from './versions.ts'
 
 /** What the driver needs. */
 export interface DrbdDriverOptions {
@@ -39,7 +45,7 @@ export interface DrbdDriverOptions {
   /** The file that points the host's tools to the configurations. Default: none. */
   readonly hostInclude?: string
   /** Default: the local node. */
-  readonly host?: DrbdHost
+  readonly host?: DrbdNode
   readonly clock?: Clock
   readonly rng?: Rng
   /** Called when the state changes on its own, which may change the pending steps. */
@@ -57,17 +63,17 @@ const RETRY_MS = 5_000
 export async function createDrbdDriver(options: DrbdDriverOptions): Promise<ReplicationDriver> {
   const { runner, stateDirectory, deviceDirectory, clock = systemClock, hostInclude } = options
   const warn = options.warn ?? (() => undefined)
-  const host = options.host ?? thisHost(runner)
-  const profile = await host.prepare()
+  const node = options.host ?? thisNode(runner)
+  const profile = await node.prepare()
   const records = await openRecords(stateDirectory)
   const tools = createDrbdTools(runner)
   const problem = hostInclude && (await writeHostInclude(hostInclude, stateDirectory))
   if (problem) warn(problem)
-  const links = await watchLinkSpeeds(clock, host.readLinkSpeeds, warn)
+  const links = await watchLinkSpeeds(clock, node.readLinkSpeeds, warn)
   const watch = watchKernel({
     tools,
     clock,
-    follow: (onLine) => host.follow(['events2', '--statistics'], onLine),
+    follow: (onLine) => node.follow(['events2', '--statistics'], onLine),
     onChange() {
       suspensions.resumeLeftOver()
       options.onChange?.()
@@ -84,7 +90,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     clock,
     profile,
     get hostName() {
-      return host.name
+      return node.name
     },
     linkSpeeds: links.speeds,
     deviceDirectory,
@@ -93,17 +99,17 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
       const devices = [`/dev/drbd${minor}`]
       if (profile.freezesOnSuspend) {
         // The kernel's freeze cannot be interrupted, so leave it little to write.
-        await writeOut(runner, devices)
+        await syncFilesystems(runner, devices)
         return tools
       }
-      const still = await createStillRunner(runner, devices)
+      const still = await createFreezingRunner(runner, devices)
       return still ? createDrbdTools(still) : tools
     },
-    findHolders: host.findHolders,
+    findHolders: node.findHolders,
     files,
     records,
     watch,
-    attempts: createAttempts(clock, options.rng ?? systemRng),
+    attempts: createRetryTracker(clock, options.rng ?? systemRng),
     bringUp: createBringUp(clock, tools, files),
     warn,
   }
@@ -120,17 +126,17 @@ function driverOf(
   const { profile, records, watch } = context
   const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
   const sharing = watchSharing(context, queue.run)
-  const endCare = takeCare(context, queue.run)
+  const endCare = startRecoveryLoop(context, queue.run)
   return {
     abilities: profile.abilities,
     backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
     list: () => (watch.isComplete() ? listResources(context) : undefined),
     lacks(config) {
-      if (findRefusal(profile, config) !== undefined) return findRefusal(profile, config)
+      if (whyUnsupported(profile, config) !== undefined) return whyUnsupported(profile, config)
       return watch.isComplete() ? lackOf(context, config)?.text : undefined
     },
     async ensureResource(config, call = {}) {
-      checkAbilities(profile, config)
+      requireDrbdSupport(profile, config)
       // A call that failed half way may have allowed two primaries all the same.
       await queue.run(config.uid, () => ensure(context, config, call)).finally(sharing.follow)
     },
@@ -157,15 +163,15 @@ function driverOf(
   }
 }
 
-function lackOf(context: DrbdContext, config: ResourceConfig): Lack | undefined {
-  return findLack({
+function lackOf(context: DrbdContext, config: ResourceConfig): PendingResourceStep | undefined {
+  return planResourceStep({
     config,
     profile: context.profile,
-    configHash: renderNow(context, config).hash,
+    configHash: renderDesiredConfig(context, config).hash,
     twoPrimaries: allowsTwoPrimaries(context, config),
     record: context.records.get(config.uid),
     kernel: context.watch.find(config.name),
-    isDue: (step) => context.attempts.isDue(attemptOf(config.uid, step)),
+    isDue: (step) => context.attempts.isDue(retryKeyOf(config.uid, step)),
   })
 }
 
@@ -195,7 +201,7 @@ async function ensure(
 ): Promise<void> {
   await awaitAccount(context, signal)
   checkName(context, config)
-  const subject = subjectOf(context, config, signal)
+  const subject = resourceContextOf(context, config, signal)
   const done = new Set<string>()
   for (;;) {
     signal?.throwIfAborted()
@@ -239,7 +245,7 @@ function watchSharing(
         const record = records.get(uid)
         // The permission may have been renewed in the meantime.
         if (record && record.twoPrimariesUntil <= clock.now())
-          await endTwoPrimaries(context, record)
+          await expireDualPrimary(context, record)
       }).catch((error) => {
         failed = true
         warn(`volume ${name} may still have two primaries: ${errorChain(error)}`)

@@ -51,7 +51,7 @@ export interface ResourceState extends ReplicationState {
 }
 
 /** The features of the installed DRBD module and tools. */
-export interface ReplicationAbilities {
+export interface ReplicationCapabilities {
   /** Such as `8.4.11`. */
   readonly moduleVersion: string
   /** Such as `9.22.0`. */
@@ -71,7 +71,7 @@ export interface ResourceCallOptions {
 
 /** Keeps replicated devices. */
 export interface ReplicationDriver {
-  readonly abilities: ReplicationAbilities
+  readonly abilities: ReplicationCapabilities
 
   /** Bytes a backing device needs so that `sizeBytes` are left for data. */
   backingBytes(sizeBytes: number): number

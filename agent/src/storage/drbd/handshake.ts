@@ -7,18 +7,18 @@
  */
 import { isLinked } from '@keelson/shared/model'
 import { awaitPeers } from './configure.ts'
-import type { DrbdContext, Subject } from './context.ts'
+import type { DrbdContext, ResourceContext } from './context.ts'
 import { findDisputedPeer } from './kernel/index.ts'
 
 /** Replaces the connection on which the initial sync was skipped. */
-export async function confirmFirstSync(subject: Subject): Promise<void> {
+export async function confirmFirstSync(subject: ResourceContext): Promise<void> {
   const [peer] = subject.kernel()?.peers.filter(isLinked) ?? []
   if (peer) await repeatHandshake(subject, peer.nodeId)
   await subject.remember({ needsHandshake: false })
 }
 
 /** Reconnects to a disputed peer, unless DRBD starts the resync by itself within a moment. */
-export async function resolveDispute(subject: Subject): Promise<boolean> {
+export async function resolveDispute(subject: ResourceContext): Promise<boolean> {
   await subject.settle((kernel) => findDisputedPeer(kernel) === undefined)
   const peer = findDisputedPeer(subject.kernel())
   if (peer === undefined) return true
@@ -47,14 +47,14 @@ export async function reconnect(
 }
 
 /** Whether no block differs from the only peer. Events do not tell after a disconnect. */
-export async function isUnwritten({ config, context, signal }: Subject): Promise<boolean> {
+export async function isUnwritten({ config, context, signal }: ResourceContext): Promise<boolean> {
   const now = await context.tools.setup(['events2', '--now', '--statistics', config.name], {
     signal,
   })
   return now.match(/(?<= out-of-sync:)\d+/g)?.join() === '0'
 }
 
-async function repeatHandshake(subject: Subject, nodeId: number): Promise<void> {
+async function repeatHandshake(subject: ResourceContext, nodeId: number): Promise<void> {
   await reconnect(subject.context, subject.config.name, nodeId, async () => {
     await protectUnsentWrites(subject)
     // Until its event arrives, the old connection would pass for the new one.
@@ -70,7 +70,7 @@ async function repeatHandshake(subject: Subject, nodeId: number): Promise<void> 
  * Starts a data generation for unsent writes, which DRBD 8.4 omits for an Inconsistent peer. This
  * node then becomes the resync source. If the peer has written too, DRBD reports a split brain.
  */
-async function protectUnsentWrites(subject: Subject): Promise<void> {
+async function protectUnsentWrites(subject: ResourceContext): Promise<void> {
   const { config, context, kernel } = subject
   if (context.profile.kind === 'Full' || subject.record().needsHandshake) return
   if (kernel()?.role !== 'Primary' && (await isUnwritten(subject))) return

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { hasKeptItsSize } from './known-size.ts'
+import { matchesLastKnownSize } from './known-size.ts'
 
 it('is in doubt about a disk that the tools have never seen, and nothing fails aside', async () => {
-  expect(await hasKeptItsSize(1_048_575, '/dev/null')).toBe(false)
+  expect(await matchesLastKnownSize(1_048_575, '/dev/null')).toBe(false)
 })

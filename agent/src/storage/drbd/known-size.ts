@@ -6,7 +6,7 @@ import { readDeviceBytes } from '../pools/index.ts'
  * Whether a disk is as large as the tools last saw it; false in any doubt. After a boot this saves
  * a process for each volume.
  */
-export async function hasKeptItsSize(minor: number, disk: string): Promise<boolean> {
+export async function matchesLastKnownSize(minor: number, disk: string): Promise<boolean> {
   try {
     const known = await readFile(`/var/lib/drbd/drbd-minor-${minor}.lkbd`, 'utf8')
     return known.startsWith(`${await readDeviceBytes(disk)}\t${disk}\n`)

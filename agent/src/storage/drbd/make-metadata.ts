@@ -3,8 +3,8 @@
  * history, DRBD could mistake old data for new or new for old.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { DrbdContext, Subject } from './context.ts'
-import { hasKeptItsSize } from './known-size.ts'
+import type { DrbdContext, ResourceContext } from './context.ts'
+import { matchesLastKnownSize } from './known-size.ts'
 import { dataBytes } from './metadata.ts'
 import { peerSlots } from './versions.ts'
 
@@ -15,7 +15,7 @@ const FORMATS = { Full: 'v09', TwoReplicas: 'v08' } as const
  * would see an old replica of that volume. Throws DATA_LOSS if the replica is recorded as existing
  * but its metadata is missing.
  */
-export async function makeMetadata(subject: Subject): Promise<void> {
+export async function makeMetadata(subject: ResourceContext): Promise<void> {
   const { context, config, signal } = subject
   const disk = config.disk as string
   await checkSize(subject, disk)
@@ -35,7 +35,10 @@ export async function makeMetadata(subject: Subject): Promise<void> {
   await subject.remember({ hasMetadata: true })
 }
 
-async function wipeMetadata({ context, config, signal }: Subject, disk: string): Promise<void> {
+async function wipeMetadata(
+  { context, config, signal }: ResourceContext,
+  disk: string,
+): Promise<void> {
   const minor = String(config.minor)
   for (const format of ['v08', 'v09'] as const)
     if (await hasMetadata(context, config.minor, disk, format, signal))
@@ -47,7 +50,7 @@ async function wipeMetadata({ context, config, signal }: Subject, disk: string):
  * That metadata differs between nodes, but all replicas must read the same.
  */
 async function zeroMetadata(
-  { context: { runner }, signal }: Subject,
+  { context: { runner }, signal }: ResourceContext,
   disk: string,
   snapshotBytes: number,
 ): Promise<void> {
@@ -68,19 +71,23 @@ async function zeroMetadata(
  * Before the kernel gets the disk: moves the metadata to the end of one that grew without DRBD.
  * The tool knows the size of before by itself. Whether there is metadata at all shows afterwards.
  */
-export async function followDisk({ context, config, signal }: Subject): Promise<void> {
-  if (await hasKeptItsSize(config.minor, config.disk as string)) return
+export async function relocateMetadata({
+  context,
+  config,
+  signal,
+}: ResourceContext): Promise<void> {
+  if (await matchesLastKnownSize(config.minor, config.disk as string)) return
   const place = [FORMATS[context.profile.kind], config.disk as string, 'internal']
   await context.tools.meta([String(config.minor), ...place, 'check-resize'], { signal })
 }
 
 /** Raises DATA_LOSS unless the disk of a known replica has its metadata. */
-export async function checkMetadata(subject: Subject): Promise<void> {
+export async function checkMetadata(subject: ResourceContext): Promise<void> {
   if (subject.hasSeenMetadata) return
   const { context, config, signal } = subject
   const disk = config.disk as string
   const format = FORMATS[context.profile.kind]
-  await followDisk(subject)
+  await relocateMetadata(subject)
   subject.hasSeenMetadata = await hasMetadata(context, config.minor, disk, format, signal)
   if (subject.hasSeenMetadata) return
   const other = format === 'v09' ? 'v08' : 'v09'
@@ -93,7 +100,7 @@ export async function checkMetadata(subject: Subject): Promise<void> {
 }
 
 /** Nothing is lost: another DRBD was installed since the replica was last in use. */
-function refuseFormat({ context, config }: Subject, format: 'v08' | 'v09'): never {
+function refuseFormat({ context, config }: ResourceContext, format: 'v08' | 'v09'): never {
   const { moduleVersion } = context.profile.abilities
   const former = format === 'v08' ? '8.4' : '9'
   const convert = `drbdmeta ${config.minor} v09 ${config.disk} internal create-md 1`
@@ -110,7 +117,7 @@ function refuseFormat({ context, config }: Subject, format: 'v08' | 'v09'): neve
 }
 
 /** Whether the kernel has the backing device at the moment. */
-export function isAttached({ kernel }: Subject): boolean {
+export function isAttached({ kernel }: ResourceContext): boolean {
   return ![undefined, 'Diskless'].includes(kernel()?.device?.disk)
 }
 
@@ -126,7 +133,10 @@ async function hasMetadata(
   return (await tools.meta(args, { signal })) !== undefined
 }
 
-async function checkSize({ context, config, signal }: Subject, disk: string): Promise<void> {
+async function checkSize(
+  { context, config, signal }: ResourceContext,
+  disk: string,
+): Promise<void> {
   const command = { file: 'blockdev', args: ['--getsize64', disk], timeoutMs: 10_000, signal }
   const grossBytes = config.blankBytes ?? Number((await context.runner.run(command)).stdout)
   const room = dataBytes(context.profile.kind, grossBytes)

@@ -8,17 +8,17 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, followLines, type LineStream } from '@keelson/shared/exec'
 import { findHolders, ifExists } from '../pools/index.ts'
 import { type LinkSpeeds, readLinkSpeeds } from './link-speeds.ts'
-import { type Profile, parseAlgorithms, parseToolsVersion, profileOf } from './versions.ts'
+import { type DrbdProfile, parseAlgorithms, parseToolsVersion, profileOf } from './versions.ts'
 
 /** The node whose kernel is controlled; tests substitute another one. */
-export interface DrbdHost {
+export interface DrbdNode {
   /** The output of `uname -n`, by which the DRBD tools identify the node. */
   readonly name: string
   /**
    * Loads the module and reads what it and the tools can do. Raises FAILED_PRECONDITION when either
    * is missing or too old.
    */
-  prepare(): Promise<Profile>
+  prepare(): Promise<DrbdProfile>
   /** Mounts and processes that keep a device open. */
   findHolders(devicePath: string): Promise<readonly string[]>
   readLinkSpeeds(): Promise<LinkSpeeds>
@@ -27,7 +27,7 @@ export interface DrbdHost {
 }
 
 /** The local node. */
-export function thisHost(runner: CommandRunner): DrbdHost {
+export function thisNode(runner: CommandRunner): DrbdNode {
   return {
     // The hostname may change while the agent runs.
     get name() {
@@ -44,7 +44,7 @@ const VERSION = '/sys/module/drbd/version'
 const HELPER = '/sys/module/drbd/parameters/usermode_helper'
 const ALGORITHMS = ['crc32c', 'hmac(sha256)']
 
-async function prepareModule(runner: CommandRunner): Promise<Profile> {
+async function prepareModule(runner: CommandRunner): Promise<DrbdProfile> {
   const moduleVersion = (await readVersion()) ?? (await loadModule(runner))
   const { stdout } = await runner.run({ file: 'drbdadm', args: ['--version'], timeoutMs: 10_000 })
   const profile = profileOf(moduleVersion, parseToolsVersion(stdout) ?? 'unknown')
@@ -74,10 +74,10 @@ async function loadModule(runner: CommandRunner): Promise<string> {
  * version ignores a missing helper, and newer ones recognize this keyword.
  */
 async function keepHelperAway(): Promise<string | undefined> {
-  const [own, host] = await Promise.all(
+  const [own, node] = await Promise.all(
     ['self', '1'].map((pid) => readlink(`/proc/${pid}/ns/mnt`).catch(() => undefined)),
   )
-  if (own === host) return undefined
+  if (own === node) return undefined
   const helper = (await ifExists(readFile(HELPER, 'utf8')))?.trim()
   if (helper === 'disabled') return undefined
   return writeFile(HELPER, 'disabled').then(

@@ -2,12 +2,12 @@
  * Steps that DRBD 9 applies to each peer separately. `drbdadm` stops at the first peer that is
  * already in the requested state, so these address only the peers that need the change.
  */
-import type { Subject } from './context.ts'
+import type { ResourceContext } from './context.ts'
 import type { KernelPeer } from './kernel/index.ts'
 import { isSyncPaused, isVerifying, peersToVerify } from './plan.ts'
 
 /** Pauses or resumes resync with every peer. */
-export async function setSyncPaused(subject: Subject, paused: boolean): Promise<void> {
+export async function setSyncPaused(subject: ResourceContext, paused: boolean): Promise<void> {
   const needsChange = (peer: KernelPeer): boolean =>
     peer.connection !== 'StandAlone' && isSyncPaused(peer) !== paused
   for (const peer of subject.kernel()?.peers.filter(needsChange) ?? [])
@@ -16,7 +16,7 @@ export async function setSyncPaused(subject: Subject, paused: boolean): Promise<
 }
 
 /** Starts an online verify with the peers that this node is responsible for. */
-export async function verify(subject: Subject): Promise<boolean> {
+export async function verify(subject: ResourceContext): Promise<boolean> {
   const { config, context, kernel } = subject
   for (const peer of peersToVerify(config, context.profile, kernel())) {
     if (peer === undefined || isVerifying(peer)) continue
@@ -31,7 +31,7 @@ export async function verify(subject: Subject): Promise<boolean> {
 }
 
 async function runForPeer(
-  { config, context, signal }: Subject,
+  { config, context, signal }: ResourceContext,
   command: string,
   { nodeId }: KernelPeer,
 ): Promise<void> {

@@ -2,12 +2,12 @@
 import type { ResourceConfig } from './driver.ts'
 import type { KernelResource } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
-import type { Profile } from './versions.ts'
+import type { DrbdProfile } from './versions.ts'
 
 /** What these decisions depend on. */
 export interface RoleSituation {
   readonly config: ResourceConfig
-  readonly profile: Profile
+  readonly profile: DrbdProfile
   readonly record: ResourceRecord | undefined
   readonly kernel: KernelResource | undefined
 }
@@ -36,7 +36,7 @@ export function overridesQuorum({ config, record }: RoleSituation): boolean {
 }
 
 /** Whether the local data is Outdated, and an administrator has given up the newer data. */
-export function isTakenAsIs(situation: RoleSituation): boolean {
+export function acceptsOutdatedData(situation: RoleSituation): boolean {
   const { config, kernel } = situation
   const isOrdered = config.replication.useOldData || overridesQuorum(situation)
   return isOrdered && kernel?.device?.disk === 'Outdated'

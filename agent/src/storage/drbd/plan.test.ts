@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { ResourceConfig } from './driver.ts'
 import type { KernelPeer, KernelResource } from './kernel/index.ts'
-import { findLack, findNews, type Situation } from './plan.ts'
+import { findRecordUpdates, planResourceStep, type ResourcePlanInput } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 import { configFixture } from './testing.ts'
 import { profileOf } from './versions.ts'
@@ -56,8 +56,8 @@ type Wanted = Partial<ResourceConfig['replication']>
 function situation(
   state: string | undefined,
   wanted: Wanted = {},
-  change: Partial<Situation> = {},
-): Situation {
+  change: Partial<ResourcePlanInput> = {},
+): ResourcePlanInput {
   return {
     config: configFixture(1, {}, wanted),
     profile: profileOf('9.2.19', '9.22.0'),
@@ -118,7 +118,7 @@ describe('what is done in a state', () => {
       undefined,
     ],
   ])('%s, %j: %s', (state, wanted, step) => {
-    expect(findLack(situation(state, wanted))?.step).toBe(step)
+    expect(planResourceStep(situation(state, wanted))?.step).toBe(step)
   })
 
   it.each<[string, string | undefined]>([
@@ -132,23 +132,25 @@ describe('what is done in a state', () => {
   ])('the first sync of %s: %s', (state, step) => {
     const record = { ...RECORD, wasUpToDate: false }
     for (const firstSync of ['Skip', 'Full'] as const)
-      expect(findLack(situation(state, { firstSync }, { record }))?.step).toBe(step)
-    expect(findLack(situation(state, {}, { record }))?.step).toBe(undefined)
+      expect(planResourceStep(situation(state, { firstSync }, { record }))?.step).toBe(step)
+    expect(planResourceStep(situation(state, {}, { record }))?.step).toBe(undefined)
     // Whoever once had the data is not new, whatever its disk says now.
-    expect(findLack(situation(state, { firstSync: 'Full' }))?.step).toBe(undefined)
+    expect(planResourceStep(situation(state, { firstSync: 'Full' }))?.step).toBe(undefined)
   })
 
   it('metadata comes before everything, and only once', () => {
     const fresh = { ...RECORD, hasMetadata: false }
-    expect(findLack(situation(undefined, {}, { record: undefined }))?.step).toBe('makeMetadata')
-    expect(findLack(situation(undefined, {}, { record: fresh }))?.step).toBe('makeMetadata')
+    expect(planResourceStep(situation(undefined, {}, { record: undefined }))?.step).toBe(
+      'makeMetadata',
+    )
+    expect(planResourceStep(situation(undefined, {}, { record: fresh }))?.step).toBe('makeMetadata')
     const config = configFixture(1, { disk: undefined })
-    expect(findLack(situation(undefined, {}, { record: undefined, config }))?.step).toBe(
+    expect(planResourceStep(situation(undefined, {}, { record: undefined, config }))?.step).toBe(
       'configure',
     )
   })
   it('another configuration is applied, also while in use', () => {
-    const lack = findLack(situation(HEALTHY, {}, { configHash: 'another' }))
+    const lack = planResourceStep(situation(HEALTHY, {}, { configHash: 'another' }))
     expect(lack).toEqual({
       step: 'configure',
       text: 'has an outdated configuration',
@@ -156,59 +158,60 @@ describe('what is done in a state', () => {
   })
   it('it grows when every disk is there and nothing is being copied', () => {
     const config = configFixture(1, { sizeBytes: 2 * SIZE })
-    expect(findLack(situation(HEALTHY, {}, { config }))?.step).toBe('resize')
+    expect(planResourceStep(situation(HEALTHY, {}, { config }))?.step).toBe('resize')
     const copying = 'Secondary UpToDate; Connected SyncSource Secondary Inconsistent'
-    expect(findLack(situation(copying, {}, { config }))).toBe(undefined)
+    expect(planResourceStep(situation(copying, {}, { config }))).toBe(undefined)
     const smaller = configFixture(1, { sizeBytes: SIZE / 2 })
-    expect(findLack(situation(HEALTHY, {}, { config: smaller }))).toBe(undefined)
+    expect(planResourceStep(situation(HEALTHY, {}, { config: smaller }))).toBe(undefined)
   })
   it('what failed waits until it is due again', () => {
     const isDue = () => false
     const states = ['Secondary UpToDate; StandAlone', 'Secondary Diskless; Connecting']
-    for (const state of states) expect(findLack(situation(state, {}, { isDue }))).toBe(undefined)
+    for (const state of states)
+      expect(planResourceStep(situation(state, {}, { isDue }))).toBe(undefined)
   })
   it('without quorum nobody becomes primary', () => {
     const state = kernel(HEALTHY)
     const device = state.device && { ...state.device, quorum: false }
     const change = { kernel: { ...state, device } }
-    expect(findLack(situation(HEALTHY, { primary: true }, change))).toBe(undefined)
+    expect(planResourceStep(situation(HEALTHY, { primary: true }, change))).toBe(undefined)
   })
 })
 
 it('gives way to another primary when the time of two is over', () => {
   const both = 'Primary UpToDate; Connected Established Primary UpToDate'
-  const step = (change: Partial<Situation> = {}) =>
-    findLack(situation(both, { primary: true }, change))?.step
+  const step = (change: Partial<ResourcePlanInput> = {}) =>
+    planResourceStep(situation(both, { primary: true }, change))?.step
   // Its configuration cannot change before that: the module refuses it.
   expect(step({ configHash: 'another' })).toBe('yield')
   expect(step({ twoPrimaries: true })).toBe(undefined)
   expect(step({ configHash: 'another', isDue: () => false })).toBe(undefined)
   const left = situation(both, { primary: false }, { configHash: 'another' })
-  expect(findLack(left)?.step).toBe('demote')
+  expect(planResourceStep(left)?.step).toBe('demote')
 })
 
 it('takes no role on a lease while it hears nobody', () => {
   const step = (state: string) =>
-    findLack(situation(state, { primary: true }, { twoPrimaries: true }))?.step
+    planResourceStep(situation(state, { primary: true }, { twoPrimaries: true }))?.step
   expect(step('Secondary UpToDate; Connecting')).toBe(undefined)
   expect(step('Secondary UpToDate; Connected Established Primary UpToDate')).toBe('promote')
 })
 
 describe('what is remembered', () => {
   const news = (state: string, wanted: Wanted, record: Partial<ResourceRecord> = {}) =>
-    findNews(situation(state, wanted, { record: { ...RECORD, ...record } }))
+    findRecordUpdates(situation(state, wanted, { record: { ...RECORD, ...record } }))
   it('an order to give up changes is good for one time', () => {
     expect(news(HEALTHY, { discardChanges: true })).toMatchObject({ discarded: true })
     const later = { ...RECORD, discarded: true }
     const apart = 'Secondary UpToDate; Connecting'
     const again = situation(apart, { discardChanges: true }, { record: later })
-    expect(findLack(again)).toBe(undefined)
+    expect(planResourceStep(again)).toBe(undefined)
     const alone = situation(
       'Secondary UpToDate; StandAlone',
       { discardChanges: true },
       { record: later },
     )
-    expect(findLack(alone)?.step).toBe('connect')
+    expect(planResourceStep(alone)?.step).toBe('connect')
     expect(news(apart, {}, { discarded: true })).toMatchObject({ discarded: false })
     // The histories are still being compared.
     const early = 'Secondary UpToDate; Connected Off'
@@ -218,7 +221,7 @@ describe('what is remembered', () => {
     const state = 'Secondary UpToDate; Connected VerifyT Secondary UpToDate'
     const old = situation(state, { verifyToken: 'one' }, { profile: profileOf('8.4.11', '9.22.0') })
     expect(news(state, { verifyToken: 'one' })).toBe(undefined)
-    expect(findNews(old)).toMatchObject({ verifyToken: 'one' })
+    expect(findRecordUpdates(old)).toMatchObject({ verifyToken: 'one' })
     expect(news(HEALTHY, { verifyToken: 'one' })).toBe(undefined)
   })
   it('two hosts may write for longer than was said first', () => {
@@ -238,14 +241,14 @@ describe('what is remembered', () => {
 describe('a node without quorum', () => {
   const alone = kernel('Secondary UpToDate; Connecting')
   const isolated = { ...alone, device: { ...alone.device!, quorum: false } }
-  const stepOf = (wanted: Wanted, change: Partial<Situation> = {}) =>
-    findLack(situation(undefined, wanted, { kernel: isolated, ...change }))?.step
+  const stepOf = (wanted: Wanted, change: Partial<ResourcePlanInput> = {}) =>
+    planResourceStep(situation(undefined, wanted, { kernel: isolated, ...change }))?.step
 
   it('is promoted once for each quorum override', () => {
     const ordered = { primary: true, quorumOverride: 'one' }
     expect(stepOf({ primary: true, useOldData: true })).toBe(undefined)
     expect(stepOf(ordered)).toBe('promote')
-    const news = findNews(situation('Primary UpToDate; Connecting', ordered))
+    const news = findRecordUpdates(situation('Primary UpToDate; Connecting', ordered))
     expect(stepOf(ordered, { record: { ...RECORD, ...news } })).toBe(undefined)
   })
 
@@ -261,15 +264,15 @@ describe('an online verify', () => {
   it('starts again after it lost its connection', () => {
     const record = { ...RECORD, ...ordered }
     const cut = situation('Secondary UpToDate; Connecting', ordered, { record })
-    expect(findNews(cut)).toMatchObject({ verifyToken: '' })
+    expect(findRecordUpdates(cut)).toMatchObject({ verifyToken: '' })
   })
 
   it('waits while stale out-of-sync marks would falsify its result', () => {
     const peers = [{ ...kernel(HEALTHY).peers[0]!, outOfSyncBytes: 4096, isUnverified: true }]
-    expect(findLack(situation(HEALTHY, ordered))?.step).toBe('verify')
-    expect(findLack(situation(HEALTHY, ordered, { kernel: kernel(HEALTHY, { peers }) }))).toBe(
-      undefined,
-    )
+    expect(planResourceStep(situation(HEALTHY, ordered))?.step).toBe('verify')
+    expect(
+      planResourceStep(situation(HEALTHY, ordered, { kernel: kernel(HEALTHY, { peers }) })),
+    ).toBe(undefined)
   })
 })
 
@@ -281,18 +284,18 @@ describe.each(['8.4.11', '9.3.3'])(
     const disputed = `Secondary UpToDate; ${peer}`
 
     it('is reconnected before a promotion', () => {
-      const lack = findLack(situation(disputed, { primary: true }, { profile }))
+      const lack = planResourceStep(situation(disputed, { primary: true }, { profile }))
       expect(lack?.step).toBe('resolveDispute')
     })
 
     it('prevents a promotion and a resize until the next reconnect', () => {
       const config = configFixture(1, { sizeBytes: 2 * SIZE }, { primary: true })
       const isDue = (step: string): boolean => step !== 'resolveDispute'
-      expect(findLack(situation(disputed, {}, { config, profile, isDue }))).toBe(undefined)
+      expect(planResourceStep(situation(disputed, {}, { config, profile, isDue }))).toBe(undefined)
     })
 
     it('is reconnected before a demotion if it has missed writes', () => {
-      const lack = findLack(situation(`Primary UpToDate; ${peer}`, {}, { profile }))
+      const lack = planResourceStep(situation(`Primary UpToDate; ${peer}`, {}, { profile }))
       expect(lack?.step).toBe(profile.kind === 'Full' ? 'demote' : 'resolveDispute')
     })
   },
@@ -300,10 +303,12 @@ describe.each(['8.4.11', '9.3.3'])(
 
 it('promotes beside an Inconsistent peer that a third node can resync', () => {
   const state = `${HEALTHY}; Connected Established Secondary Inconsistent`
-  expect(findLack(situation(state, { primary: true }))?.step).toBe('promote')
+  expect(planResourceStep(situation(state, { primary: true }))?.step).toBe('promote')
 })
 
 it('confirms a skipped initial sync before a promotion, also after an agent restart', () => {
   const record = { ...RECORD, needsHandshake: true }
-  expect(findLack(situation(HEALTHY, { primary: true }, { record }))?.step).toBe('confirmFirstSync')
+  expect(planResourceStep(situation(HEALTHY, { primary: true }, { record }))?.step).toBe(
+    'confirmFirstSync',
+  )
 })

@@ -11,10 +11,10 @@ import {
   type KernelResource,
   ONLY_PEER,
 } from './kernel/index.ts'
-import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
+import { acceptsOutdatedData, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
 import { connectedPeers } from './render.ts'
-import type { Profile } from './versions.ts'
+import type { DrbdProfile } from './versions.ts'
 
 /** One thing to do; `ensureResource` does each at most once in a call. */
 export type StepName =
@@ -38,15 +38,15 @@ export type StepName =
   | 'verify'
 
 /** A step and its reason, worded to follow the resource's name. */
-export interface Lack {
+export interface PendingResourceStep {
   readonly step: StepName
   readonly text: string
 }
 
 /** Everything a decision depends on. */
-export interface Situation {
+export interface ResourcePlanInput {
   readonly config: ResourceConfig
-  readonly profile: Profile
+  readonly profile: DrbdProfile
   /** Fingerprint of the configuration that is wanted now. */
   readonly configHash: string
   /** Whether another node may currently be primary too. */
@@ -58,7 +58,7 @@ export interface Situation {
 }
 
 /** The first needed step that can run now, if any. */
-export function findLack(situation: Situation): Lack | undefined {
+export function planResourceStep(situation: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, kernel } = situation
   if (config.replication.parked)
     return kernel && { step: 'takeDown', text: 'is parked, but still up' }
@@ -80,7 +80,7 @@ export function findLack(situation: Situation): Lack | undefined {
 }
 
 /** Dual-primary mode has expired with two primaries: DRBD rejects changes until one is demoted. */
-function isOverstay({ kernel, twoPrimaries }: Situation): boolean {
+function isOverstay({ kernel, twoPrimaries }: ResourcePlanInput): boolean {
   const isBeside = kernel?.peers.some((peer) => peer.role === 'Primary') === true
   return kernel?.role === 'Primary' && isBeside && !twoPrimaries
 }
@@ -88,13 +88,19 @@ function isOverstay({ kernel, twoPrimaries }: Situation): boolean {
 /**
  * A node that is not using the device demotes itself, leaving one primary without a coordinator.
  */
-function findYield({ isDue }: Situation): Lack | undefined {
+function findYield({ isDue }: ResourcePlanInput): PendingResourceStep | undefined {
   if (!isDue('yield')) return undefined
   return { step: 'yield', text: 'is still dual-primary after the allowed period' }
 }
 
 /** Metadata, configuration, the attached disk. */
-function findMissing({ config, configHash, record, kernel, isDue }: Situation): Lack | undefined {
+function findMissing({
+  config,
+  configHash,
+  record,
+  kernel,
+  isDue,
+}: ResourcePlanInput): PendingResourceStep | undefined {
   if (config.disk !== undefined && !record?.hasMetadata)
     return { step: 'makeMetadata', text: 'has no metadata yet' }
   if (kernel?.device === undefined) return { step: 'configure', text: 'is not up' }
@@ -106,7 +112,9 @@ function findMissing({ config, configHash, record, kernel, isDue }: Situation): 
 }
 
 /** New facts to persist, and requests that have completed. */
-export function findNews(situation: Situation): Partial<ResourceRecord> | undefined {
+export function findRecordUpdates(
+  situation: ResourcePlanInput,
+): Partial<ResourceRecord> | undefined {
   const { config, record, kernel } = situation
   if (record === undefined || kernel === undefined) return undefined
   const { discardChanges, quorumOverride, twoPrimariesUntil } = config.replication
@@ -127,7 +135,10 @@ export function findNews(situation: Situation): Partial<ResourceRecord> | undefi
 }
 
 /** The token of the verify that counts as started. One that lost its connection starts again. */
-function startedVerify({ config, kernel, profile }: Situation, record: ResourceRecord): string {
+function startedVerify(
+  { config, kernel, profile }: ResourcePlanInput,
+  record: ResourceRecord,
+): string {
   const { verifyToken } = config.replication
   const peers = peersToVerify(config, profile, kernel)
   if (verifyToken === '' || !peers.every((peer) => peer && isLinked(peer))) return ''
@@ -135,13 +146,19 @@ function startedVerify({ config, kernel, profile }: Situation, record: ResourceR
   return isStartedByPeer ? verifyToken : record.verifyToken
 }
 
-function findUnremembered(situation: Situation): Lack | undefined {
+function findUnremembered(situation: ResourcePlanInput): PendingResourceStep | undefined {
   const text = 'has state changes to record'
-  return findNews(situation) && { step: 'remember', text }
+  return findRecordUpdates(situation) && { step: 'remember', text }
 }
 
 /** Comes before a demotion, so that unsent writes are resynced before the peer can be promoted. */
-function findHandshake({ config, profile, record, kernel, isDue }: Situation): Lack | undefined {
+function findHandshake({
+  config,
+  profile,
+  record,
+  kernel,
+  isDue,
+}: ResourcePlanInput): PendingResourceStep | undefined {
   if (record?.needsHandshake && kernel?.device?.disk === 'UpToDate')
     return { step: 'confirmFirstSync', text: 'has not confirmed its initial sync' }
   const peer = findDisputedPeer(kernel)
@@ -153,7 +170,7 @@ function findHandshake({ config, profile, record, kernel, isDue }: Situation): L
   return { step: 'resolveDispute', text: 'has an Inconsistent peer, but no resync is running' }
 }
 
-function findWrongRole({ config, kernel }: Situation): Lack | undefined {
+function findWrongRole({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
   if (config.replication.primary || kernel?.role !== 'Primary') return undefined
   return { step: 'demote', text: 'is primary, but is not to be used here' }
 }
@@ -163,7 +180,7 @@ function findWrongRole({ config, kernel }: Situation): Lack | undefined {
  * and disconnects, until one side is set to discard its changes. That side must find its peer
  * waiting, so the peer keeps trying.
  */
-function findUnconnected(situation: Situation): Lack | undefined {
+function findUnconnected(situation: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, record, kernel, isDue } = situation
   const wanted = connectedPeers(config)
   const peers = kernel?.peers ?? []
@@ -190,18 +207,22 @@ function findUnconnected(situation: Situation): Lack | undefined {
  * DRBD sees a split brain when two primaries disconnect, even if one wrote nothing. That one
  * resyncs from the other automatically; this returns whether it would.
  */
-export function mayFollow({
+export function canAutoResolveSplitBrain({
   config,
   kernel,
   record,
-}: Pick<Situation, 'config' | 'kernel' | 'record'>) {
+}: Pick<ResourcePlanInput, 'config' | 'kernel' | 'record'>) {
   const { peers, primary, useOldData } = config.replication
   const isIdle = !primary && kernel?.role === 'Secondary'
   return record?.wasShared === true && isIdle && !useOldData && peers.length === 1
 }
 
 /** Only if no node can have data yet: all are connected, and none has ever been in use. */
-function findFirstSync({ config, record, kernel }: Situation): Lack | undefined {
+function findFirstSync({
+  config,
+  record,
+  kernel,
+}: ResourcePlanInput): PendingResourceStep | undefined {
   if (config.replication.firstSync === undefined) return undefined
   if (kernel?.device?.disk !== 'Inconsistent') return undefined
   if (record === undefined || record.wasUpToDate) return undefined
@@ -211,7 +232,7 @@ function findFirstSync({ config, record, kernel }: Situation): Lack | undefined 
   return { step: 'firstSync', text: 'has not started its initial sync' }
 }
 
-function findSize({ config, kernel, isDue }: Situation): Lack | undefined {
+function findSize({ config, kernel, isDue }: ResourcePlanInput): PendingResourceStep | undefined {
   if (kernel?.device?.disk !== 'UpToDate') return undefined
   const { device } = kernel
   if (device.sizeBytes >= config.sizeBytes) return undefined
@@ -222,7 +243,7 @@ function findSize({ config, kernel, isDue }: Situation): Lack | undefined {
   return { step: 'resize', text }
 }
 
-function findRole(situation: Situation): Lack | undefined {
+function findRole(situation: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, kernel, twoPrimaries, isDue } = situation
   if (!config.replication.primary || kernel?.role !== 'Secondary') return undefined
   if (findDisputedPeer(kernel)) return undefined
@@ -230,7 +251,7 @@ function findRole(situation: Situation): Lack | undefined {
   const hasData =
     device?.disk === 'UpToDate' ||
     device?.disk === 'Consistent' ||
-    isTakenAsIs(situation) ||
+    acceptsOutdatedData(situation) ||
     peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
   const isTaken = peers.some((peer) => peer.role === 'Primary') && !twoPrimaries
   // In dual-primary mode, a node with no connected peer cannot know that its data is current.
@@ -240,7 +261,13 @@ function findRole(situation: Situation): Lack | undefined {
   return { step: 'promote', text: 'is not primary' }
 }
 
-function findCopying({ config, profile, record, kernel, isDue }: Situation): Lack | undefined {
+function findCopying({
+  config,
+  profile,
+  record,
+  kernel,
+  isDue,
+}: ResourcePlanInput): PendingResourceStep | undefined {
   const { syncPaused, verifyToken } = config.replication
   // Includes disconnected peers, so that no resync starts when they reconnect.
   const known = kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
@@ -273,7 +300,7 @@ export function isVerifying({ replication }: KernelPeer): boolean {
 /** On DRBD 9 the lower node ID of each pair starts the verify, so every pair is compared once. */
 export function peersToVerify(
   config: ResourceConfig,
-  profile: Profile,
+  profile: DrbdProfile,
   kernel: KernelResource | undefined,
 ): readonly (KernelPeer | undefined)[] {
   return diskfulPeers(config, kernel).filter(
@@ -299,6 +326,6 @@ export function findPeer(
   return first?.name === ONLY_PEER ? first : kernel?.peers.find((peer) => peer.nodeId === nodeId)
 }
 
-function isInTouch({ kernel }: Situation): boolean {
+function isInTouch({ kernel }: ResourcePlanInput): boolean {
   return kernel !== undefined && kernel.peers.length > 0 && kernel.peers.every(isLinked)
 }

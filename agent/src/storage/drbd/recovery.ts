@@ -13,7 +13,7 @@ const LOOK_MS = 30_000
  * Starts the checks. The returned function stops them and waits for a running recovery. A recovery
  * waits for other work on its resource.
  */
-export function takeCare(
+export function startRecoveryLoop(
   context: DrbdContext,
   run: (uid: string, task: () => Promise<void>) => Promise<void>,
 ): () => Promise<void> {

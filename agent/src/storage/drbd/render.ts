@@ -8,11 +8,11 @@ import { pairSecret } from '@keelson/shared/pki'
 import type { ResourceConfig } from './driver.ts'
 import { OPTION_SECTIONS, type OptionSection, sortOptions } from './options.ts'
 import { resyncOptions } from './resync-rate.ts'
-import type { Profile } from './versions.ts'
+import type { DrbdProfile } from './versions.ts'
 
 /** Inputs that depend on the node and the time rather than on the volume. */
 export interface RenderContext {
-  readonly profile: Profile
+  readonly profile: DrbdProfile
   /** The output of `uname -n`, by which the DRBD tools identify the node. */
   readonly hostName: string
   /** Whether dual-primary mode is currently allowed. */
@@ -122,7 +122,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
 }
 
 /** The coordinator sends the pair's secret to a DRBD 9 node whose peer runs 8.4. */
-function secretOf(config: ResourceConfig, profile: Profile): string {
+function secretOf(config: ResourceConfig, profile: DrbdProfile): string {
   const { secret, peers } = config.replication
   return profile.kind === 'Full' ? secret : pairSecret(config.uid, secret, [config, ...peers])
 }

@@ -8,7 +8,7 @@ import {
 } from '@keelson/shared/runtime'
 
 /** Attempts by key. */
-export interface Attempts {
+export interface RetryTracker {
   isDue(key: string): boolean
   /** An attempt was made; the next one is due later each time. */
   note(key: string, longestMs?: number): void
@@ -19,7 +19,7 @@ export interface Attempts {
 const LIMITS: BackoffOptions = { initialMs: 4_000, maximumMs: 10 * 60_000 }
 
 /** No attempts yet. */
-export function createAttempts(wall: Clock, rng: Rng): Attempts {
+export function createRetryTracker(wall: Clock, rng: Rng): RetryTracker {
   const clock = createSteadyClock(wall)
   const made = new Map<string, { readonly failures: number; readonly nextAt: number }>()
   return {

@@ -4,17 +4,22 @@ import { isLinked } from '@keelson/shared/model'
 import { ensureDeviceLink } from '../pools/index.ts'
 import { adjust } from './adjust.ts'
 import { configure, takeDown } from './configure.ts'
-import { attemptOf, type Subject } from './context.ts'
+import { type ResourceContext, retryKeyOf } from './context.ts'
 import { confirmFirstSync, isUnwritten, resolveDispute } from './handshake.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
 import { makeMetadata } from './make-metadata.ts'
 import { setSyncPaused, verify } from './peer-steps.ts'
-import { findNews, mayFollow, type Situation, type StepName } from './plan.ts'
-import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
+import {
+  canAutoResolveSplitBrain,
+  findRecordUpdates,
+  type ResourcePlanInput,
+  type StepName,
+} from './plan.ts'
+import { acceptsOutdatedData, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
 import { checkPort } from './port.ts'
 
 /** Does one step; resolves when its effect is seen, or when others have to do their part first. */
-export type Step = (subject: Subject) => Promise<void>
+export type Step = (subject: ResourceContext) => Promise<void>
 
 /** A node that is using the volume should reconnect quickly. */
 const CONNECT_IN_USE_MS = 15_000
@@ -25,7 +30,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   makeMetadata,
   configure,
   attach: (subject) => patiently(subject, 'attach', () => attach(subject)),
-  remember: (subject) => subject.remember(findNews(situationOf(subject)) ?? {}),
+  remember: (subject) => subject.remember(findRecordUpdates(situationOf(subject)) ?? {}),
   demote,
   yield: (subject) => patiently(subject, 'yield', () => giveWay(subject)),
   discard: (subject) => patiently(subject, 'discard', () => discard(subject)),
@@ -44,19 +49,19 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   verify: (subject) => patiently(subject, 'verify', () => verify(subject)),
 }
 
-type Kernel = ReturnType<Subject['kernel']>
+type Kernel = ReturnType<ResourceContext['kernel']>
 
 const isStandingAlone = (kernel: Kernel) =>
   !!kernel?.peers.every((peer) => peer.connection === 'StandAlone')
 
 /** Runs a step whose next try is due later each time; one that succeeds is forgotten. */
 async function patiently(
-  subject: Subject,
+  subject: ResourceContext,
   step: StepName,
   action: () => Promise<boolean>,
 ): Promise<void> {
   const { attempts } = subject.context
-  const key = attemptOf(subject.config.uid, step)
+  const key = retryKeyOf(subject.config.uid, step)
   const isInUse = subject.config.replication.primary
   attempts.note(key, isInUse ? CONNECT_IN_USE_MS : undefined)
   // A step that fails is the caller's to try again, and stays lacking so that the error is seen.
@@ -67,17 +72,17 @@ async function patiently(
   if (hadEffect) attempts.forget(key)
 }
 
-function adm({ context, config, signal }: Subject, command: string, ...options: string[]) {
+function adm({ context, config, signal }: ResourceContext, command: string, ...options: string[]) {
   const args = options.length === 0 ? [command] : ['--', ...options, command]
   return context.tools.adm(context.files.pathOf(config.name), [...args, config.name], { signal })
 }
 
-async function attach(subject: Subject): Promise<boolean> {
+async function attach(subject: ResourceContext): Promise<boolean> {
   await configure(subject)
   return subject.settle((kernel) => kernel?.device?.disk !== 'Diskless')
 }
 
-async function demote(subject: Subject): Promise<void> {
+async function demote(subject: ResourceContext): Promise<void> {
   const { config, context, signal } = subject
   if (needsForcedDemotion(situationOf(subject))) {
     context.warn(`forcing volume ${config.name} to Secondary: its pending I/O will fail`)
@@ -90,7 +95,7 @@ async function demote(subject: Subject): Promise<void> {
 }
 
 /** A node that has the device open is using it, and stays primary. */
-async function giveWay(subject: Subject): Promise<boolean> {
+async function giveWay(subject: ResourceContext): Promise<boolean> {
   try {
     await demote(subject)
     return true
@@ -100,9 +105,9 @@ async function giveWay(subject: Subject): Promise<boolean> {
   }
 }
 
-async function promote(subject: Subject): Promise<boolean> {
+async function promote(subject: ResourceContext): Promise<boolean> {
   const situation = situationOf(subject)
-  const force = isTakenAsIs(situation) || overridesQuorum(situation) ? ['--force'] : []
+  const force = acceptsOutdatedData(situation) || overridesQuorum(situation) ? ['--force'] : []
   await adm(subject, 'primary', ...force).catch((error) =>
     rethrowWithHolders(subject.config, error),
   )
@@ -111,15 +116,18 @@ async function promote(subject: Subject): Promise<boolean> {
 }
 
 /** Points the path that consumers know to the device. */
-async function linkDevice({ context, config }: Subject): Promise<void> {
+async function linkDevice({ context, config }: ResourceContext): Promise<void> {
   await ensureDeviceLink(context.deviceDirectory, config, `/dev/drbd${config.minor}`)
 }
 
-async function connect(subject: Subject): Promise<boolean> {
+async function connect(subject: ResourceContext): Promise<boolean> {
   const { config, context, kernel, record } = subject
   // One that has given up all its connections does not listen any more.
   if (isStandingAlone(kernel())) await checkPort(config)
-  if (mayFollow({ config, kernel: kernel(), record: record() }) && (await isUnwritten(subject)))
+  if (
+    canAutoResolveSplitBrain({ config, kernel: kernel(), record: record() }) &&
+    (await isUnwritten(subject))
+  )
     return discard(subject)
   // Connects what is not connected, and leaves the others as they are.
   await adjust(context, config.name, subject.signal)
@@ -128,7 +136,7 @@ async function connect(subject: Subject): Promise<boolean> {
 }
 
 /** Discards local writes made since the split brain. */
-async function discard(subject: Subject): Promise<boolean> {
+async function discard(subject: ResourceContext): Promise<boolean> {
   const { config, kernel } = subject
   if (kernel()?.role === 'Primary') {
     const problem = `volume ${config.name} is in use on this node, so its changes cannot be discarded`
@@ -143,7 +151,7 @@ async function discard(subject: Subject): Promise<boolean> {
 }
 
 /** Makes this node the source of the initial sync. */
-async function firstSync(subject: Subject): Promise<void> {
+async function firstSync(subject: ResourceContext): Promise<void> {
   const { context, config, signal } = subject
   const { firstSync: wanted, primary, peers } = config.replication
   const isAlone = !peers.some((peer) => peer.role === 'Diskful')
@@ -162,7 +170,7 @@ async function firstSync(subject: Subject): Promise<void> {
  * Grows the device to the size that all backing devices allow. DRBD needs a primary for this; if
  * there is none, the diskful node with the lowest ID is promoted briefly.
  */
-async function resize(subject: Subject): Promise<boolean> {
+async function resize(subject: ResourceContext): Promise<boolean> {
   const { context, config, kernel, signal } = subject
   const isUsed = [kernel()?.role, ...(kernel()?.peers ?? []).map((peer) => peer.role)]
   const needsPrimary = !isUsed.includes('Primary')
@@ -180,7 +188,7 @@ async function resize(subject: Subject): Promise<boolean> {
   return subject.settle((state) => (state?.device?.sizeBytes ?? 0) >= config.sizeBytes)
 }
 
-function situationOf({ context, config, record, kernel }: Subject): Situation {
+function situationOf({ context, config, record, kernel }: ResourceContext): ResourcePlanInput {
   return {
     config,
     profile: context.profile,

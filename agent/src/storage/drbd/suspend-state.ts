@@ -2,7 +2,7 @@
 import type { KernelResource } from './kernel/index.ts'
 import { findPeer } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
-import type { Profile } from './versions.ts'
+import type { DrbdProfile } from './versions.ts'
 
 /** Whether `suspend-io` is in effect. */
 export function isUserSuspended(kernel: KernelResource | undefined): boolean {
@@ -18,7 +18,7 @@ export function isDrained({ device, peers }: KernelResource): boolean {
  * DRBD 8.4 withholds the completion of requests that were in flight at `suspend-io`. `resume-io`
  * releases them only if the peer is disconnected; otherwise their application waits for ever.
  */
-export function hasStuckRequests({ kind }: Profile, { device }: KernelResource): boolean {
+export function hasStuckRequests({ kind }: DrbdProfile, { device }: KernelResource): boolean {
   return kind === 'TwoReplicas' && (device?.upperPending ?? 0) > 0
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { configFixture } from './testing.ts'
-import { findRefusal, parseToolsVersion, profileOf } from './versions.ts'
+import { parseToolsVersion, profileOf, whyUnsupported } from './versions.ts'
 
 describe('what a version can do', () => {
   it.each([
@@ -27,12 +27,12 @@ describe('what a version can do', () => {
     const old = profileOf('8.4.11', '9.22.0')
     const full = profileOf('9.2.17', '9.22.0')
     const noData = { disk: undefined }
-    expect(findRefusal(old, configFixture(1))).toBe(undefined)
-    expect(findRefusal(old, configFixture(2))).toMatch(/diskless peer/)
-    expect(findRefusal(old, configFixture(1, {}, { quorum: true }))).toMatch(/quorum/)
-    expect(findRefusal(old, configFixture(3))).toMatch(/3 replicas/)
-    expect(findRefusal(full, configFixture(2, noData))).toBe(undefined)
-    expect(findRefusal(full, configFixture(2, noData, { primary: true }))).toMatch(/9\.2\.17/)
+    expect(whyUnsupported(old, configFixture(1))).toBe(undefined)
+    expect(whyUnsupported(old, configFixture(2))).toMatch(/diskless peer/)
+    expect(whyUnsupported(old, configFixture(1, {}, { quorum: true }))).toMatch(/quorum/)
+    expect(whyUnsupported(old, configFixture(3))).toMatch(/3 replicas/)
+    expect(whyUnsupported(full, configFixture(2, noData))).toBe(undefined)
+    expect(whyUnsupported(full, configFixture(2, noData, { primary: true }))).toMatch(/9\.2\.17/)
   })
   it('reads the version of the tools', () => {
     expect(parseToolsVersion('DRBD_KERNEL_VERSION=0\nDRBDADM_VERSION=9.22.0\n')).toBe('9.22.0')

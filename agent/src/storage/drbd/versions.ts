@@ -3,15 +3,15 @@
  * version differences are decided here. Pure.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { ReplicationAbilities, ResourceConfig } from './driver.ts'
+import type { ReplicationCapabilities, ResourceConfig } from './driver.ts'
 
 /** `Full`: DRBD 9, with many nodes and quorum. `TwoReplicas`: the in-tree DRBD 8.4. */
 export type ProfileKind = 'Full' | 'TwoReplicas'
 
 /** The DRBD features and syntax of this node. */
-export interface Profile {
+export interface DrbdProfile {
   readonly kind: ProfileKind
-  readonly abilities: ReplicationAbilities
+  readonly abilities: ReplicationCapabilities
   /** Whether replicas may begin as equal without a copy. */
   readonly canSkipFirstSync: boolean
   /** Whether a diskless node may be primary. */
@@ -52,7 +52,7 @@ const OLDEST_FULL = [9, 1, 0]
  * The profile of a module version such as `8.4.11` and a tools version such as `9.22.0`. Raises
  * FAILED_PRECONDITION for a module that is too old to be trusted with data.
  */
-export function profileOf(moduleVersion: string, toolsVersion: string): Profile {
+export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProfile {
   const module = numbersOf(moduleVersion)
   const versions = { moduleVersion, toolsVersion }
   if (module[0] === 8 && module[1] === 4) return twoReplicas(versions)
@@ -95,7 +95,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): Profile 
   }
 }
 
-function twoReplicas(versions: { moduleVersion: string; toolsVersion: string }): Profile {
+function twoReplicas(versions: { moduleVersion: string; toolsVersion: string }): DrbdProfile {
   const limits = [
     `DRBD ${versions.moduleVersion} supports at most 2 replicas, without quorum or ` +
       'tie-breakers; these need DRBD 9',
@@ -111,8 +111,8 @@ function twoReplicas(versions: { moduleVersion: string; toolsVersion: string }):
 }
 
 /** Raises FAILED_PRECONDITION for what the installed module cannot do. */
-export function checkAbilities(profile: Profile, config: ResourceConfig): void {
-  const refusal = findRefusal(profile, config)
+export function requireDrbdSupport(profile: DrbdProfile, config: ResourceConfig): void {
+  const refusal = whyUnsupported(profile, config)
   if (refusal === undefined) return
   throw new KeelsonError('FAILED_PRECONDITION', `volume ${config.name} ${refusal}`, {
     details: profile.abilities.limits,
@@ -120,7 +120,7 @@ export function checkAbilities(profile: Profile, config: ResourceConfig): void {
 }
 
 /** Why the module cannot do what is wanted, in words that follow the volume's name. */
-export function findRefusal(profile: Profile, config: ResourceConfig): string | undefined {
+export function whyUnsupported(profile: DrbdProfile, config: ResourceConfig): string | undefined {
   const { replication, disk } = config
   const { moduleVersion, maximumReplicas } = profile.abilities
   const others = replication.peers.filter((peer) => peer.role === 'Diskful').length

@@ -2,9 +2,9 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { decodeItem, type ItemSpec } from '@keelson/shared/node-items'
 import {
-  type DriverHost,
   type Environment,
   type ItemDriver,
+  type NodeDriverDeps,
   stepOrReport,
 } from '../../reconcile/index.ts'
 import { sendSnapshot } from './send.ts'
@@ -16,7 +16,7 @@ interface SendStep extends ItemSpec<'volumeExport'> {
 
 /** The export driver of a real node. */
 export function createExportDriver(
-  write: DriverHost['writeExport'],
+  write: NodeDriverDeps['writeExport'],
   { storage }: Environment,
 ): ItemDriver<'volumeExport', SendStep> {
   const runs = new Map<string, { readonly cancel: AbortController; isDone: boolean }>()

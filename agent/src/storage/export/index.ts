@@ -3,6 +3,6 @@ import type { DriverModule } from '../../reconcile/index.ts'
 import { createExportDriver } from './driver.ts'
 
 /** The kind "volumeExport". Simulated nodes have no data to export. */
-export const volumeExports: DriverModule = {
-  real: (host) => (context) => createExportDriver(host.writeExport, context),
+export const volumeExportModule: DriverModule = {
+  real: (node) => (context) => createExportDriver(node.writeExport, context),
 }

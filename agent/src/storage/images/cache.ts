@@ -8,7 +8,7 @@ import { writeFileDurably } from '@keelson/shared/exec'
 import type { ImageFacts } from './inspect.ts'
 
 /** The record of an inspected image. */
-export interface Notes {
+export interface CachedImageRecord {
   readonly checksum: string
   /** Uids of volumes that have all of it. */
   readonly written: readonly string[]
@@ -19,13 +19,13 @@ export interface Notes {
 }
 
 /** The directory of images. */
-export interface ImageShelf {
+export interface ImageFileCache {
   /** Where its file is, or is to be. */
   pathOf(uid: string): string
   /** Whether the file is there. */
   hasFile(uid: string): Promise<boolean>
-  read(): Promise<ReadonlyMap<string, Notes>>
-  write(uid: string, notes: Notes): Promise<void>
+  read(): Promise<ReadonlyMap<string, CachedImageRecord>>
+  write(uid: string, notes: CachedImageRecord): Promise<void>
   remove(uid: string): Promise<void>
   /** Frees space: removes the files of all images but `kept`. Their notes stay. */
   evict(kept: ReadonlySet<string>): Promise<void>
@@ -36,7 +36,7 @@ export interface ImageShelf {
 const NOTES = '.json'
 
 /** Opens the cache in a directory, which is created with the first image. */
-export function openImageShelf(directory: string): ImageShelf {
+export function openImageFileCache(directory: string): ImageFileCache {
   const pathOf = (uid: string) => join(directory, uid)
   const names = () => readdir(directory).catch((): string[] => [])
   const drop = (path: string) =>
@@ -53,7 +53,7 @@ export function openImageShelf(directory: string): ImageShelf {
     async read() {
       const all = (await names()).filter((name) => name.endsWith(NOTES) && !name.startsWith('.'))
       const entries = all.map(async (name) => {
-        const notes = JSON.parse(await readFile(join(directory, name), 'utf8')) as Notes
+        const notes = JSON.parse(await readFile(join(directory, name), 'utf8')) as CachedImageRecord
         return [name.slice(0, -NOTES.length), notes] as const
       })
       return new Map(await Promise.all(entries))

@@ -4,10 +4,10 @@ import { open, stat } from 'node:fs/promises'
 import { PassThrough } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { KeelsonError } from '@keelson/shared/errors'
-import { endOf, startCompanion } from '@keelson/shared/exec'
+import { describeProcessExit, startCompanion } from '@keelson/shared/exec'
 import type { StepContext } from '../../reconcile/index.ts'
-import { checkRoom, roomBeside } from './download.ts'
-import { type Compression, refusal, type SizeLimit } from './inspect.ts'
+import { freeBytesAt, requireFreeSpace } from './download.ts'
+import { type Compression, invalidImageError, type SizeLimit } from './inspect.ts'
 import { sandboxed, timeLimitMs } from './sandbox.ts'
 
 /** A file to decompress. */
@@ -37,7 +37,7 @@ export async function decompress(
   const { compression, from } = job
   const { size } = await stat(from)
   const child = await startCompanion(await sandboxed(compression, ['--decompress', '--stdout']))
-  const ended = endOf(child)
+  const ended = describeProcessExit(child)
   let stderr = ''
   child.stderr.on('data', (text) => (stderr = `${stderr}${text}`.slice(-300)))
   const input = createReadStream(from)
@@ -79,16 +79,16 @@ async function writeSparse(
   output: AsyncIterable<Buffer>,
   { limit, to }: Decompression,
 ): Promise<void> {
-  const roomBytes = await roomBeside(to)
+  const roomBytes = await freeBytesAt(to)
   await using file = await open(to, 'w', 0o600)
   let offsetBytes = 0
   let storedBytes = 0
   for await (const chunk of output) {
     if (offsetBytes + chunk.length > limit.bytes * OVERHEAD_FACTOR + OVERHEAD_BYTES)
-      throw refusal(`it expands past the limit of ${limit.text}`)
+      throw invalidImageError(`it expands past the limit of ${limit.text}`)
     if (!chunk.equals(ZEROS.subarray(0, chunk.length))) {
       storedBytes += chunk.length
-      checkRoom(storedBytes, roomBytes)
+      requireFreeSpace(storedBytes, roomBytes)
       for (let done = 0; done < chunk.length; )
         done += (await file.write(chunk, done, chunk.length - done, offsetBytes + done))
           .bytesWritten

@@ -5,14 +5,14 @@ import { open, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
-import type { DriverHost } from '../../reconcile/index.ts'
+import type { NodeDriverDeps } from '../../reconcile/index.ts'
 import { displayUrl, openUrl } from './http.ts'
 
 /** What is to be got. */
 export interface Download {
   /** Empty for a file that the coordinator has. */
   readonly url: string
-  readonly readUpload: DriverHost['readUpload']
+  readonly readUpload: NodeDriverDeps['readUpload']
   /** SHA-256 or SHA-512 in lower-case hexadecimal. */
   readonly checksum: string
   readonly path: string
@@ -40,13 +40,13 @@ export async function download(wanted: Download): Promise<void> {
   const stall = new AbortController()
   const watch = setTimeout(() => stall.abort(), STALL_MS)
   const either = AbortSignal.any([signal, stall.signal])
-  const room = await roomBeside(path)
+  const room = await freeBytesAt(path)
   const hash = createHash(checksum.length > SHORT_SUM ? 'sha512' : 'sha256')
   let bytes = 0
   let told = 0
   try {
     const { parts, totalBytes: total } = await begin(wanted, either)
-    checkRoom(total, room)
+    requireFreeSpace(total, room)
     // Until the server answers, the error of the last attempt stays the image's message.
     onProgress(0)
     await using file = await open(path, 'w', 0o600)
@@ -55,7 +55,7 @@ export async function download(wanted: Download): Promise<void> {
       hash.update(part)
       await file.writeFile(part)
       bytes += part.length
-      checkRoom(bytes, room)
+      requireFreeSpace(bytes, room)
       const percent = total > 0 ? Math.floor((100 * bytes) / total) : 0
       if (percent < told + STEP_PERCENT) continue
       told = percent
@@ -104,13 +104,13 @@ async function begin(
 }
 
 /** Bytes that can be written next to a path. */
-export async function roomBeside(path: string): Promise<number> {
+export async function freeBytesAt(path: string): Promise<number> {
   const { bavail, bsize } = await statfs(dirname(path))
   return bavail * bsize - KEPT_BYTES
 }
 
 /** Raises RESOURCE_EXHAUSTED if the bytes do not fit. */
-export function checkRoom(bytes: number, room: number): void {
+export function requireFreeSpace(bytes: number, room: number): void {
   if (bytes <= room) return
   const left = `only ${formatSize(Math.max(0, room))} free above its reserve of ${formatSize(KEPT_BYTES)}`
   throw new KeelsonError(

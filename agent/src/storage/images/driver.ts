@@ -5,18 +5,18 @@ import { findTool } from '@keelson/shared/exec'
 import type { DesiredItem } from '@keelson/shared/model'
 import { decodeItem, type ImageVolume } from '@keelson/shared/node-items'
 import {
-  type DriverHost,
   type Environment,
   type FoundItem,
   type ItemDriver,
+  type NodeDriverDeps,
   stepOrReport,
 } from '../../reconcile/index.ts'
-import { type Notes, openImageShelf } from './cache.ts'
+import { type CachedImageRecord, openImageFileCache } from './cache.ts'
 import { sizeLimit } from './inspect.ts'
-import { fetchImage, type ImageSource, type ImagesHost, writeImage } from './steps.ts'
+import { fetchImage, type ImageSource, type ImageStepDeps, writeImage } from './steps.ts'
 
 interface CachedImage extends FoundItem<'image'> {
-  readonly notes: Notes
+  readonly notes: CachedImageRecord
   readonly hasFile: boolean
 }
 
@@ -34,11 +34,11 @@ const SWEEP_MS = 60_000
 
 /** The image driver of a real node. */
 export function createImageDriver(
-  node: Pick<DriverHost, 'dataDirectory' | 'deviceDirectory' | 'readUpload' | 'runner'>,
+  node: Pick<NodeDriverDeps, 'dataDirectory' | 'deviceDirectory' | 'readUpload' | 'runner'>,
   { clock, log }: Environment,
 ): ItemDriver<'image', ImageStep> {
-  const shelf = openImageShelf(join(node.dataDirectory, 'images'))
-  const host: ImagesHost = { ...node, clock, shelf }
+  const shelf = openImageFileCache(join(node.dataDirectory, 'images'))
+  const host: ImageStepDeps = { ...node, clock, shelf }
   let hasQemuImg = false
   let desiredUids: ReadonlySet<string> = new Set()
   const running = new Map<string, AbortController>()
@@ -87,7 +87,7 @@ export function createImageDriver(
 }
 
 async function findCached(
-  { clock, shelf }: ImagesHost,
+  { clock, shelf }: ImageStepDeps,
   uid: string,
 ): Promise<CachedImage | undefined> {
   const notes = (await shelf.read()).get(uid)

@@ -15,10 +15,10 @@ import { gzipSync } from 'node:zlib'
 import { createLocalRunner, toolPath } from '@keelson/shared/exec'
 import { systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { openImageShelf } from './cache.ts'
+import { openImageFileCache } from './cache.ts'
 import { sizeLimit } from './inspect.ts'
 import { SANDBOX_ID, sandboxed } from './sandbox.ts'
-import { fetchImage, type ImagesHost, writeImage } from './steps.ts'
+import { fetchImage, type ImageStepDeps, writeImage } from './steps.ts'
 
 const MIB = 2 ** 20
 const DISK = Buffer.alloc(4 * MIB)
@@ -44,8 +44,8 @@ function converted(format: string, filter = 'cat'): Buffer {
 
 async function fetchFile(file: Buffer) {
   const uid = randomUUID()
-  const shelf = openImageShelf(join(directory, uid))
-  const host: ImagesHost = {
+  const shelf = openImageFileCache(join(directory, uid))
+  const host: ImageStepDeps = {
     runner,
     shelf,
     clock: systemClock,

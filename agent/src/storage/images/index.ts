@@ -9,7 +9,7 @@ import { simulateImages } from './simulated.ts'
 export { createImageDriver }
 
 /** The driver module for the item kind "image". */
-export const images: DriverModule = {
-  real: (host) => (context) => createImageDriver(host, context),
+export const imageModule: DriverModule = {
+  real: (node) => (context) => createImageDriver(node, context),
   simulated: () => simulateImages,
 }

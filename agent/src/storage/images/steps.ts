@@ -8,9 +8,9 @@ import { dirname, join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { ImageVolume } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
-import { type DriverHost, describeError, type StepContext } from '../../reconcile/index.ts'
+import { describeError, type NodeDriverDeps, type StepContext } from '../../reconcile/index.ts'
 import { findHolders } from '../pools/index.ts'
-import type { ImageShelf } from './cache.ts'
+import type { ImageFileCache } from './cache.ts'
 import { decompress } from './decompress.ts'
 import { download } from './download.ts'
 import {
@@ -24,9 +24,10 @@ import {
 import { convertImage, readVirtualSize, verifyImage } from './qemu-img.ts'
 
 /** What the steps need. */
-export interface ImagesHost extends Pick<DriverHost, 'deviceDirectory' | 'readUpload' | 'runner'> {
+export interface ImageStepDeps
+  extends Pick<NodeDriverDeps, 'deviceDirectory' | 'readUpload' | 'runner'> {
   readonly clock: Clock
-  readonly shelf: ImageShelf
+  readonly shelf: ImageFileCache
 }
 
 /** Where an image comes from. */
@@ -43,12 +44,12 @@ const PERMANENT = ['DATA_LOSS', 'INVALID_ARGUMENT'] as const
 
 /** Downloads and verifies an image. An invalid file is recorded as refused. */
 export async function fetchImage(
-  host: ImagesHost,
+  node: ImageStepDeps,
   uid: string,
   source: ImageSource,
   call: StepContext,
 ): Promise<void> {
-  const { clock, shelf } = host
+  const { clock, shelf } = node
   const { checksum } = source
   const path = `${shelf.pathOf(uid)}.part`
   const original = `${shelf.pathOf(uid)}.original`
@@ -62,7 +63,7 @@ export async function fetchImage(
         call.onProgress(`being downloaded: ${percent} %`)
       await download({
         ...source,
-        readUpload: host.readUpload,
+        readUpload: node.readUpload,
         path,
         signal: call.signal,
         onProgress,
@@ -74,7 +75,7 @@ export async function fetchImage(
     if (compression)
       await decompress({ compression, from: original, to: path, limit: source.limit }, call)
     const plain = compression ? path : original
-    const facts = { ...(await examine(host, plain, source.limit, call)), compression }
+    const facts = { ...(await examine(node, plain, source.limit, call)), compression }
     await rename(plain, shelf.pathOf(uid))
     await rm(original, { force: true })
     await shelf.write(uid, { ...before, facts })
@@ -93,7 +94,7 @@ export async function fetchImage(
 
 /** Raises DATA_LOSS or INVALID_ARGUMENT unless the uncompressed file is a usable image. */
 async function examine(
-  { runner }: ImagesHost,
+  { runner }: ImageStepDeps,
   path: string,
   limit: SizeLimit,
   { onProgress, signal }: StepContext,
@@ -116,7 +117,7 @@ async function readHead(path: string): Promise<Buffer> {
 
 /** Writes a verified image to a cache volume. */
 export async function writeImage(
-  { deviceDirectory, runner, shelf }: ImagesHost,
+  { deviceDirectory, runner, shelf }: ImageStepDeps,
   uid: string,
   volume: ImageVolume,
   { onProgress, signal }: StepContext,

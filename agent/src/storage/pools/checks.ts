@@ -81,7 +81,7 @@ export function checkSpace(
 }
 
 /** The error for a volume whose data disappeared without being deleted. */
-export function lostVolume(
+export function lostVolumeError(
   pool: PoolConfig,
   uid: string,
   details: readonly string[],
@@ -94,12 +94,12 @@ export function lostVolume(
 }
 
 /** The error for a snapshot that is not in its pool. */
-export function missingSnapshot(pool: PoolConfig, uid: string): KeelsonError {
+export function missingSnapshotError(pool: PoolConfig, uid: string): KeelsonError {
   return new KeelsonError('NOT_FOUND', `snapshot ${uid} is not in pool ${pool.name}`)
 }
 
 /** What the path of a pool names, for messages: `<word> <path> has vanished`. */
-export function placeOf(kind: PoolKind): string {
+export function poolPathNoun(kind: PoolKind): string {
   return PLACES[kind]
 }
 
@@ -113,8 +113,8 @@ const PLACES: Readonly<Record<PoolKind, string>> = {
 }
 
 /** The error of a pool that was prepared once and is not in its place any more. */
-export function vanishedPool(pool: PoolConfig): KeelsonError {
-  const problem = `${placeOf(pool.kind)} ${pool.path} has vanished`
+export function vanishedPoolError(pool: PoolConfig): KeelsonError {
+  const problem = `${poolPathNoun(pool.kind)} ${pool.path} has vanished`
   return new KeelsonError('FAILED_PRECONDITION', problem, {
     details: [
       `pool ${pool.name} was prepared there, and its marker is gone`,

@@ -7,7 +7,7 @@ import { basename, dirname, isAbsolute, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { readDeviceBytes } from './device-size.ts'
-import { attempt, errnoOf } from './errno.ts'
+import { errnoOf, wrapSystemErrors } from './errno.ts'
 import { describeHolders, findOpeners } from './holders.ts'
 import { describeGroupUse } from './lvm/disk-use.ts'
 
@@ -97,7 +97,7 @@ export async function wipeWithPartitions(
   }
   const left = await eraseSignatures(runner, device, signal)
   if (left.length > 0) throw signed(disk, device, left)
-  await attempt(`write zeros to ${nameOf(disk, device)}`, () => blankEnds(device))
+  await wrapSystemErrors(`write zeros to ${nameOf(disk, device)}`, () => blankEnds(device))
   if ((await listPartitions(device)).length === 0) return
   // The kernel keeps the partitions if the disk was open when wipefs requested a rescan.
   const args = ['--rereadpt', device]
@@ -162,8 +162,8 @@ export function parseSignatures(text: string): DiskSignature[] {
 async function resolveDisk(disk: string): Promise<string> {
   if (!isAbsolute(disk))
     throw new KeelsonError('INVALID_ARGUMENT', `disk ${JSON.stringify(disk)} is not a path`)
-  const device = await attempt(`find disk ${disk}`, () => realpath(disk))
-  const facts = await attempt(`look at disk ${disk}`, () => stat(device))
+  const device = await wrapSystemErrors(`find disk ${disk}`, () => realpath(disk))
+  const facts = await wrapSystemErrors(`look at disk ${disk}`, () => stat(device))
   if (facts.isBlockDevice()) return device
   throw new KeelsonError('INVALID_ARGUMENT', `disk ${disk} is not a block device`)
 }
@@ -191,7 +191,8 @@ async function checkUnclaimed(disk: string, device: string): Promise<void> {
     const claim = await open(device, constants.O_RDWR | constants.O_EXCL)
     await claim.close()
   } catch (error) {
-    if (errnoOf(error) !== 'EBUSY') return attempt(`open disk ${name}`, () => Promise.reject(error))
+    if (errnoOf(error) !== 'EBUSY')
+      return wrapSystemErrors(`open disk ${name}`, () => Promise.reject(error))
     throw inUse(disk, device, await describeHolders(device))
   }
 }

@@ -2,7 +2,7 @@
 import type { CommandRunner } from '@keelson/shared/exec'
 import { type Clock, systemClock } from '@keelson/shared/runtime'
 import type { StorageDriver } from './driver.ts'
-import { attempt } from './errno.ts'
+import { wrapSystemErrors } from './errno.ts'
 
 /** What a driver needs. */
 export interface DriverOptions {
@@ -46,7 +46,7 @@ export function driverContext(options: DriverOptions): DriverContext {
 }
 
 /** The calls of a driver as its parts have them: the context comes first, nothing is optional. */
-type DriverParts<Context> = {
+type DriverDeps<Context> = {
   readonly [Call in keyof StorageDriver]: (
     context: Context,
     ...args: Required<Parameters<StorageDriver[Call]>>
@@ -54,31 +54,40 @@ type DriverParts<Context> = {
 }
 
 /** Builds a driver from its operations, and names the failed operation in system errors. */
-export function driverOf<Context>(context: Context, parts: DriverParts<Context>): StorageDriver {
+export function assembleStorageDriver<Context>(
+  context: Context,
+  deps: DriverDeps<Context>,
+): StorageDriver {
   return {
     preparePool: (pool, call = {}) =>
-      attempt(`prepare pool ${pool.name}`, () => parts.preparePool(context, pool, call)),
+      wrapSystemErrors(`prepare pool ${pool.name}`, () => deps.preparePool(context, pool, call)),
     removePool: (pool, call = {}) =>
-      attempt(`remove pool ${pool.name}`, () => parts.removePool(context, pool, call)),
+      wrapSystemErrors(`remove pool ${pool.name}`, () => deps.removePool(context, pool, call)),
     listPool: (pool, call = {}) =>
-      attempt(`list pool ${pool.name}`, () => parts.listPool(context, pool, call)),
+      wrapSystemErrors(`list pool ${pool.name}`, () => deps.listPool(context, pool, call)),
     ensureVolume: (pool, volume, call = {}) =>
-      attempt(`ensure volume ${volume.name}`, () =>
-        parts.ensureVolume(context, pool, volume, call),
+      wrapSystemErrors(`ensure volume ${volume.name}`, () =>
+        deps.ensureVolume(context, pool, volume, call),
       ),
     removeVolume: (pool, uid, call = {}) =>
-      attempt(`remove volume ${uid}`, () => parts.removeVolume(context, pool, uid, call)),
+      wrapSystemErrors(`remove volume ${uid}`, () => deps.removeVolume(context, pool, uid, call)),
     createSnapshot: (pool, snapshot, call = {}) =>
-      attempt(`create snapshot ${snapshot.name}`, () =>
-        parts.createSnapshot(context, pool, snapshot, call),
+      wrapSystemErrors(`create snapshot ${snapshot.name}`, () =>
+        deps.createSnapshot(context, pool, snapshot, call),
       ),
     readSnapshot: (pool, uid, read) =>
-      attempt(`read snapshot ${uid}`, () => parts.readSnapshot(context, pool, uid, read)),
+      wrapSystemErrors(`read snapshot ${uid}`, () => deps.readSnapshot(context, pool, uid, read)),
     scanSnapshot: (pool, uid, options) =>
-      attempt(`scan snapshot ${uid}`, () => parts.scanSnapshot(context, pool, uid, options)),
+      wrapSystemErrors(`scan snapshot ${uid}`, () =>
+        deps.scanSnapshot(context, pool, uid, options),
+      ),
     removeSnapshot: (pool, uid, call = {}) =>
-      attempt(`remove snapshot ${uid}`, () => parts.removeSnapshot(context, pool, uid, call)),
+      wrapSystemErrors(`remove snapshot ${uid}`, () =>
+        deps.removeSnapshot(context, pool, uid, call),
+      ),
     reclaim: (pool, call = {}) =>
-      attempt(`reclaim space of pool ${pool.name}`, () => parts.reclaim(context, pool, call)),
+      wrapSystemErrors(`reclaim space of pool ${pool.name}`, () =>
+        deps.reclaim(context, pool, call),
+      ),
   }
 }

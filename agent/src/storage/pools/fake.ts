@@ -12,10 +12,10 @@ import {
   checkSource,
   checkUid,
   checkVolume,
-  lostVolume,
-  missingSnapshot,
+  lostVolumeError,
+  missingSnapshotError,
   sameSnapshot,
-  vanishedPool,
+  vanishedPoolError,
 } from './checks.ts'
 import type {
   CallOptions,
@@ -104,7 +104,7 @@ export function createFakeStorage(options: FakeStorageOptions): StorageDriver {
     removeVolume: ofItem('removeVolume', removeVolume),
     createSnapshot: ofItem('createSnapshot', createSnapshot),
     async readSnapshot(pool, uid, read) {
-      if (!openPool(context, pool).snapshots.has(uid)) throw missingSnapshot(pool, uid)
+      if (!openPool(context, pool).snapshots.has(uid)) throw missingSnapshotError(pool, uid)
       await read(`/dev/fake-${uid}`)
     },
     async scanSnapshot(pool) {
@@ -119,7 +119,7 @@ function preparePool(context: FakeContext, config: PoolConfig): PoolState {
   checkUid('pool', config.uid)
   const present = disk.pools.get(config.path)
   if (present === undefined) {
-    if (disk.prepared.has(config.uid)) throw vanishedPool(config)
+    if (disk.prepared.has(config.uid)) throw vanishedPoolError(config)
     disk.pools.set(config.path, {
       config,
       volumes: new Map(),
@@ -136,7 +136,7 @@ function preparePool(context: FakeContext, config: PoolConfig): PoolState {
 function removePool(context: FakeContext, config: PoolConfig, options: RemovePoolOptions): void {
   const { disk } = context
   if (!disk.pools.has(config.path)) {
-    if (disk.prepared.has(config.uid) && !options.lost) throw vanishedPool(config)
+    if (disk.prepared.has(config.uid) && !options.lost) throw vanishedPoolError(config)
     disk.prepared.delete(config.uid)
     return
   }
@@ -192,7 +192,7 @@ function createVolume(
   options: CallOptions,
 ): FakeVolume {
   if (wanted.provisioned || pool.records.has(wanted.uid))
-    throw lostVolume(pool.config, wanted.uid, [])
+    throw lostVolumeError(pool.config, wanted.uid, [])
   const sourceUid = wanted.sourceSnapshotUid
   const source = sourceUid === undefined ? undefined : pool.snapshots.get(sourceUid)
   if (sourceUid !== undefined && source === undefined) {
@@ -291,7 +291,7 @@ function reclaim(context: FakeContext, config: PoolConfig): ReclaimResult {
 
 function openPool(context: FakeContext, config: PoolConfig): FakePool {
   const pool = context.disk.pools.get(config.path)
-  if (pool === undefined) throw vanishedPool(config)
+  if (pool === undefined) throw vanishedPoolError(config)
   const { uid, clusterId, name, kind } = pool.config
   if (uid === config.uid && clusterId === config.clusterId && kind === config.kind) return pool
   const problem = `pool directory ${config.path} belongs to pool ${name} (${uid}) of cluster ${clusterId}`

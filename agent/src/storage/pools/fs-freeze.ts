@@ -28,7 +28,7 @@ exit "$code"`
  * A runner that freezes the file systems on `devices` during each command; undefined if none is
  * mounted. A command that blocks writers too long throws DEADLINE_EXCEEDED.
  */
-export async function createStillRunner(
+export async function createFreezingRunner(
   runner: CommandRunner,
   devices: readonly string[],
 ): Promise<CommandRunner | undefined> {
@@ -46,7 +46,10 @@ export async function createStillRunner(
 }
 
 /** Flushes the file systems on `devices` without freezing them. */
-export async function writeOut(runner: CommandRunner, devices: readonly string[]): Promise<void> {
+export async function syncFilesystems(
+  runner: CommandRunner,
+  devices: readonly string[],
+): Promise<void> {
   for (const path of await pathsOf(devices))
     await runner.run({ file: 'sync', args: ['--file-system', path], timeoutMs: 600_000 })
 }

@@ -1,7 +1,7 @@
 import { type Clock, createKeyedQueue, systemClock } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { gatherCalls } from './gather-calls.ts'
+import { batchCalls } from './gather-calls.ts'
 
 /** Calls that wait for each other, and fail when `broken` is among their keys. */
 function createCalls(clock: Clock = systemClock) {
@@ -11,7 +11,7 @@ function createCalls(clock: Clock = systemClock) {
     calls.push(keys.join(' '))
     if (keys.includes('broken')) throw new Error(`cannot do ${keys.join(' ')}`)
   }
-  const ask = gatherCalls({
+  const ask = batchCalls({
     clock,
     together: (take) => queue.run('tool', () => call(take())),
     alone: (key) => queue.run('tool', () => call([key])),

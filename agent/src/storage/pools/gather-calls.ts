@@ -5,7 +5,7 @@
 import { type Clock, sleep } from '@keelson/shared/runtime'
 
 /** How calls are made. */
-export interface GatheredCall {
+export interface BatchedCall {
   readonly clock: Clock
   /**
    * Makes one call for all waiting callers. It takes their keys once, as late as possible; later
@@ -22,11 +22,11 @@ const GATHER_MS = 10
 const MOST_WAITS = 20
 
 /** A call for one thing that is made together with others. */
-export function gatherCalls({
+export function batchCalls({
   alone,
   clock,
   together,
-}: GatheredCall): (key: string) => Promise<void> {
+}: BatchedCall): (key: string) => Promise<void> {
   let open: { readonly keys: string[]; readonly done: Promise<void> } | undefined
   const begin = () => {
     const keys: string[] = []

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 import type { PoolConfig } from './driver.ts'
-import { attempt, ifExists } from './errno.ts'
+import { ifExists, wrapSystemErrors } from './errno.ts'
 
 const VERSION = 1
 
@@ -40,11 +40,11 @@ export async function writePoolRecord(
   pool: PoolConfig,
   phase: PoolRecord['phase'],
 ): Promise<void> {
-  await attempt(`create ${stateDirectory}`, () =>
+  await wrapSystemErrors(`create ${stateDirectory}`, () =>
     mkdir(stateDirectory, { recursive: true, mode: 0o700 }),
   )
   const record: PoolRecord = { version: VERSION, path: pool.path, phase }
-  await attempt(`record pool ${pool.name}`, () =>
+  await wrapSystemErrors(`record pool ${pool.name}`, () =>
     writeFileDurably(recordPath(stateDirectory, pool), `${JSON.stringify(record)}\n`),
   )
 }
@@ -61,7 +61,7 @@ function recordPath(stateDirectory: string, pool: PoolConfig): string {
 
 /** The object in a JSON file, or undefined when there is no file; DATA_LOSS when it is damaged. */
 export async function readJsonFile<T extends object>(path: string): Promise<T | undefined> {
-  const text = await attempt(`read ${path}`, () => ifExists(readFile(path, 'utf8')))
+  const text = await wrapSystemErrors(`read ${path}`, () => ifExists(readFile(path, 'utf8')))
   if (text === undefined) return undefined
   let cause: unknown
   try {

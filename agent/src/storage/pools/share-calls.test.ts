@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { shareCalls } from './share-calls.ts'
+import { coalesceCalls } from './share-calls.ts'
 
 it('shares a call among those who came before it began, and no others', async () => {
   const endings: (() => void)[] = []
   let count = 0
-  const shared = shareCalls(async () => {
+  const shared = coalesceCalls(async () => {
     const number = ++count
     await new Promise<void>((resolve) => endings.push(resolve))
     return number

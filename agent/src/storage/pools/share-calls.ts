@@ -8,7 +8,7 @@
  * request: callers that arrive during a call share the next one. For reads whose cost does not
  * depend on the query.
  */
-export function shareCalls<T>(call: (key: string) => Promise<T>): (key: string) => Promise<T> {
+export function coalesceCalls<T>(call: (key: string) => Promise<T>): (key: string) => Promise<T> {
   const running = new Map<string, Promise<T>>()
   const next = new Map<string, Promise<T>>()
   const start = (key: string) => {

@@ -7,7 +7,7 @@ import type { PoolConfig, ReclaimResult } from './driver.ts'
  * A cutoff that empties the whole trash, including entries dated in the future after a clock
  * change.
  */
-export const EVER = Number.POSITIVE_INFINITY
+export const ALL_TRASH_CUTOFF = Number.POSITIVE_INFINITY
 
 /** What is about to be written. */
 export interface SpaceRequest {

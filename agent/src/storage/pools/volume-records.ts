@@ -6,7 +6,7 @@ import { mkdir, open, readdir, rm, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncDirectory } from '@keelson/shared/exec'
 import type { PoolConfig } from './driver.ts'
-import { attempt, errnoOf, ifExists } from './errno.ts'
+import { errnoOf, ifExists, wrapSystemErrors } from './errno.ts'
 
 /** Where a driver keeps its records. */
 interface Keeper {
@@ -16,13 +16,13 @@ interface Keeper {
 /** Uids of the volumes that were created and not removed. */
 export async function listRecords(keeper: Keeper, pool: PoolConfig): Promise<string[]> {
   const directory = recordsOf(keeper, pool)
-  return (await attempt(`list ${directory}`, () => ifExists(readdir(directory)))) ?? []
+  return (await wrapSystemErrors(`list ${directory}`, () => ifExists(readdir(directory)))) ?? []
 }
 
 /** Records that a volume exists; idempotent, and on the disk when it returns. */
 export async function recordVolume(keeper: Keeper, pool: PoolConfig, uid: string): Promise<void> {
   const directory = recordsOf(keeper, pool)
-  await attempt(`record volume ${uid}`, async () => {
+  await wrapSystemErrors(`record volume ${uid}`, async () => {
     if ((await mkdir(directory, { recursive: true, mode: 0o700 })) !== undefined)
       await syncDirectory(keeper.stateDirectory)
     if (await createEmpty(join(directory, uid))) await syncDirectory(directory)
@@ -32,7 +32,7 @@ export async function recordVolume(keeper: Keeper, pool: PoolConfig, uid: string
 /** Forgets a volume that was removed; idempotent. */
 export async function forgetVolume(keeper: Keeper, pool: PoolConfig, uid: string): Promise<void> {
   const directory = recordsOf(keeper, pool)
-  await attempt(`forget volume ${uid}`, async () => {
+  await wrapSystemErrors(`forget volume ${uid}`, async () => {
     if (await ifExists(unlink(join(directory, uid)).then(() => true)))
       await syncDirectory(directory)
   })

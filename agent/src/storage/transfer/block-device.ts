@@ -1,7 +1,7 @@
 /** Direct I/O on a device or image file, so that verification reads the disk and not the cache. */
 import { constants, open } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
-import { attempt, errnoOf, readDeviceBytes } from '../pools/index.ts'
+import { errnoOf, readDeviceBytes, wrapSystemErrors } from '../pools/index.ts'
 
 /** An open device. Buffers come from `alignedBuffer`; offsets are multiples of 4 KiB. */
 export interface BlockDevice extends AsyncDisposable {
@@ -29,7 +29,7 @@ export async function openBlockDevice(
   mode: keyof typeof OPEN_FLAGS,
 ): Promise<BlockDevice> {
   const flags = OPEN_FLAGS[mode]
-  const file = await attempt(`open ${path}`, () =>
+  const file = await wrapSystemErrors(`open ${path}`, () =>
     open(path, flags | constants.O_DIRECT).catch((error) => {
       if (errnoOf(error) !== 'EINVAL') throw error
       return open(path, flags)
@@ -42,15 +42,19 @@ export async function openBlockDevice(
     },
     async read(buffer, offsetBytes) {
       const action = `read ${path} at offset ${offsetBytes}`
-      const result = await attempt(action, () => file.read(buffer, 0, buffer.length, offsetBytes))
+      const result = await wrapSystemErrors(action, () =>
+        file.read(buffer, 0, buffer.length, offsetBytes),
+      )
       requireComplete(action, result.bytesRead, buffer)
     },
     async write(buffer, offsetBytes) {
       const action = `write ${path} at offset ${offsetBytes}`
-      const result = await attempt(action, () => file.write(buffer, 0, buffer.length, offsetBytes))
+      const result = await wrapSystemErrors(action, () =>
+        file.write(buffer, 0, buffer.length, offsetBytes),
+      )
       requireComplete(action, result.bytesWritten, buffer)
     },
-    flush: () => attempt(`flush ${path}`, () => file.sync()),
+    flush: () => wrapSystemErrors(`flush ${path}`, () => file.sync()),
     [Symbol.asyncDispose]: () => file.close(),
   }
 }

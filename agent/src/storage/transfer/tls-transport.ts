@@ -4,7 +4,12 @@ import { addAbortSignal } from 'node:stream'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock } from '@keelson/shared/runtime'
-import { connectTo, type Door, openDoor, type Proof } from '../../connection/peers/index.ts'
+import {
+  listenForPeers,
+  openPeerStream,
+  type PeerCredentials,
+  type PeerListener,
+} from '../../connection/peers/index.ts'
 import type { CallOptions } from '../pools/index.ts'
 import { openBlockDevice } from './block-device.ts'
 import { receiveBlocks } from './block-sync.ts'
@@ -21,7 +26,7 @@ export interface TlsTransportOptions {
   /** IP address to listen on. */
   readonly address: string
   /** This node's current certificate and key. */
-  readonly proof: () => Promise<Proof>
+  readonly proof: () => Promise<PeerCredentials>
   readonly runner: CommandRunner
   readonly clock: Clock
   readonly warn: (error: unknown) => void
@@ -31,7 +36,7 @@ export interface TlsTransportOptions {
 export function createTlsTransport(options: TlsTransportOptions): TransferTransport {
   const { address, clock, warn } = options
   const senders = new Map<string, Sender>()
-  let listener: Door | undefined
+  let listener: PeerListener | undefined
   let updating = Promise.resolve()
 
   async function updateListener(): Promise<void> {
@@ -40,7 +45,7 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
       listener = undefined
       return
     }
-    listener ??= await openDoor({
+    listener ??= await listenForPeers({
       address,
       port: TRANSFER_PORT,
       proof: options.proof,
@@ -88,7 +93,7 @@ async function pull(
   await using device = await openBlockDevice(path, 'write')
   const source = { ...transfer.source, port: TRANSFER_PORT }
   const call = { proof: await proof(), clock, signal }
-  const stream = await connectTo(source, `/transfers/${transfer.id}/${uid}`, call).catch(
+  const stream = await openPeerStream(source, `/transfers/${transfer.id}/${uid}`, call).catch(
     (cause) => {
       if (!isCode(cause, 'PERMISSION_DENIED')) throw cause
       // The source may get its desired state later than the target.

@@ -12,7 +12,7 @@ import { STOP_GRACE_MS } from './executor.ts'
 import { waitAtMost } from './timeout.ts'
 
 /** The node's record of a task. */
-export interface TaskNote {
+export interface DiskTaskRecord {
   readonly id: string
   /** Epoch milliseconds, as in the task. */
   readonly until: number
@@ -25,11 +25,11 @@ export interface TaskNote {
 }
 
 /** Keeps task records across agent restarts. */
-export interface TaskNotes {
-  list(): Promise<readonly TaskNote[]>
-  read(id: string): Promise<TaskNote | undefined>
+export interface DiskTaskStore {
+  list(): Promise<readonly DiskTaskRecord[]>
+  read(id: string): Promise<DiskTaskRecord | undefined>
   /** The note is on the disk when the promise resolves. */
-  write(note: TaskNote): Promise<void>
+  write(note: DiskTaskRecord): Promise<void>
   forget(id: string): Promise<void>
 }
 
@@ -41,7 +41,7 @@ export interface DiskTools {
   setLed(led: string, isLit: boolean): Promise<void>
   /** Destroys the signatures of a disk. Raises FAILED_PRECONDITION when it is in use. */
   wipe(diskUid: string, signal: AbortSignal): Promise<void>
-  readonly notes: TaskNotes
+  readonly notes: DiskTaskStore
 }
 
 /** For nodes that do not support disk operations. */
@@ -153,7 +153,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
   async function wipe({ diskUid, id, until }: DesiredDiskTask): Promise<void> {
     const before = await notes.read(id)
     if (before !== undefined) return tellNoted(before)
-    const note: TaskNote = { id, until, state: 'Begun', message: '' }
+    const note: DiskTaskRecord = { id, until, state: 'Begun', message: '' }
     await notes.write(note)
     try {
       if (clock.now() >= until)
@@ -173,7 +173,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     tell(id, 'Ready')
   }
 
-  function tellNoted({ id, message, state }: TaskNote): void {
+  function tellNoted({ id, message, state }: DiskTaskRecord): void {
     if (state === 'Done') tell(id, 'Ready')
     else
       tell(id, 'Failed', state === 'Failed' ? message : 'the disk task was interrupted; try again')

@@ -10,13 +10,13 @@ import { RETRY } from '../../reconcile/index.ts'
 import type { CallOptions, CopyProgress } from '../pools/driver.ts'
 import type { StepResult } from './perform.ts'
 import {
+  type ConcurrencyClass,
+  concurrencyClassOf,
   type ItemKey,
-  type Lane,
-  laneOf,
   locksOf,
   type Step,
   type StepLocks,
-  wishOf,
+  stepFingerprint,
 } from './step.ts'
 import { waitAtMost } from './timeout.ts'
 
@@ -74,7 +74,12 @@ export interface Executor {
   stop(): Promise<void>
 }
 
-const STEPS_AT_ONCE: Readonly<Record<Lane, number>> = { Copy: 4, Return: 128, Transfer: 4, Work: 8 }
+const STEPS_AT_ONCE: Readonly<Record<ConcurrencyClass, number>> = {
+  Copy: 4,
+  Return: 128,
+  Transfer: 4,
+  Work: 8,
+}
 /** How long a stop waits for what is under way. */
 export const STOP_GRACE_MS = 5_000
 /** How often the progress of a copy is news. */
@@ -101,23 +106,23 @@ export function createExecutor(options: ExecutorOptions): Executor {
 
   function failureOf(step: Step): FailedStep | undefined {
     const failure = failed.get(step.item)
-    return failure && wishOf(failure.step) === wishOf(step) ? failure : undefined
+    return failure && stepFingerprint(failure.step) === stepFingerprint(step) ? failure : undefined
   }
 
   function wasJustDone(step: Step): boolean {
     const last = done.get(step.item)
     if (last === undefined || clock.now() - last.at >= REPEAT_MS) return false
-    return last.wish === wishOf(step)
+    return last.wish === stepFingerprint(step)
   }
 
   function canStart(step: Step): boolean {
     if (running.has(step.item) || wasJustDone(step)) return false
     if ((failureOf(step)?.retryAt ?? 0) > clock.now()) return false
     const locks = locksOf(step)
-    const lane = laneOf(step)
+    const lane = concurrencyClassOf(step)
     let sameLane = 0
     for (const other of running.values()) {
-      if (laneOf(other.step) === lane) sameLane++
+      if (concurrencyClassOf(other.step) === lane) sameLane++
       if (exclude(locks, other.locks)) return false
     }
     return sameLane < STEPS_AT_ONCE[lane]
@@ -164,7 +169,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
   function remember(step: Step, outcome: StepOutcome): void {
     const before = failureOf(step)
     failed.delete(step.item)
-    if (outcome.ok) done.set(step.item, { wish: wishOf(step), at: clock.now() })
+    if (outcome.ok) done.set(step.item, { wish: stepFingerprint(step), at: clock.now() })
     if (outcome.ok || outcome.cancelled) return
     const failures = (before?.failures ?? 0) + 1
     const retryAt = clock.now() + backoffMs(failures, backoff, rng)

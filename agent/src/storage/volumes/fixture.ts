@@ -6,13 +6,13 @@ import type {
   DesiredState,
 } from '@keelson/shared/model'
 import type { PoolState, SnapshotState, VolumeState } from '../pools/driver.ts'
-import { plan, stepsOf } from './plan.ts'
-import type { Abilities } from './plan-context.ts'
-import type { HostView, PoolListing, PoolView } from './view.ts'
+import { planStorage, stepsOf } from './plan.ts'
+import type { StorageCapabilities } from './plan-context.ts'
+import type { NodeStorageView, PoolListing, PoolView } from './view.ts'
 
 export const MIB = 2 ** 20
 
-export const abilities: Abilities = {
+export const abilities: StorageCapabilities = {
   poolKinds: new Set(['FILE', 'FILE_THIN']),
   replication: false,
 }
@@ -50,7 +50,7 @@ export function desiredSnapshot(uid: string, more: Partial<DesiredSnapshot> = {}
   }
 }
 
-export function document(more: Partial<DesiredState> = {}): DesiredState {
+export function desiredStateFixture(more: Partial<DesiredState> = {}): DesiredState {
   return {
     clusterId: 'c1',
     node: 'n1',
@@ -62,7 +62,7 @@ export function document(more: Partial<DesiredState> = {}): DesiredState {
   }
 }
 
-export const roomyPool: PoolState = {
+export const poolWithFreeSpace: PoolState = {
   totalBytes: 1024 * MIB,
   freeBytes: 512 * MIB,
   trashBytes: 0,
@@ -99,7 +99,7 @@ export function snapshot(uid: string, more: Partial<SnapshotState> = {}): Snapsh
 }
 
 /** What a listing is written as: items as arrays. */
-export interface ListingParts {
+export interface ListingInput {
   readonly repair?: string
   readonly volumes?: readonly VolumeState[]
   readonly snapshots?: readonly SnapshotState[]
@@ -109,9 +109,9 @@ export interface ListingParts {
   readonly uncertain?: readonly string[]
 }
 
-export function listed(parts: ListingParts = {}): PoolView {
+export function listedPoolFixture(parts: ListingInput = {}): PoolView {
   const listing: PoolListing = {
-    state: { ...roomyPool, ...(parts.repair && { repair: parts.repair }) },
+    state: { ...poolWithFreeSpace, ...(parts.repair && { repair: parts.repair }) },
     volumes: new Map((parts.volumes ?? []).map((each) => [each.uid, each])),
     snapshots: new Map((parts.snapshots ?? []).map((each) => [each.uid, each])),
     missing: new Set(parts.missing ?? []),
@@ -122,13 +122,13 @@ export function listed(parts: ListingParts = {}): PoolView {
   return { kind: 'Listed', listing }
 }
 
-export function host(pools: Readonly<Record<string, PoolView>>): HostView {
+export function storageViewFixture(pools: Readonly<Record<string, PoolView>>): NodeStorageView {
   return new Map(Object.entries(pools))
 }
 
 /** A plan as text: a line per step, then a line per item. */
-export function showPlan(desired: DesiredState, view: HostView, can = abilities): string[] {
-  const planned = plan(desired, view, can)
+export function showPlan(desired: DesiredState, view: NodeStorageView, can = abilities): string[] {
+  const planned = planStorage(desired, view, can)
   const items = [...planned.pools, ...planned.replicas, ...planned.snapshots]
   return [
     ...stepsOf(planned).map(({ type, item, reason }) => `${type} ${item}: ${reason}`),

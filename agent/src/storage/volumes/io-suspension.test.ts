@@ -1,7 +1,7 @@
 import type { DesiredHold } from '@keelson/shared/model'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { createHolder } from './io-suspension.ts'
+import { createIoSuspender } from './io-suspension.ts'
 
 const hold: DesiredHold = { uid: 'm1', volumeUids: ['v1'], leaseMs: 10_000, intent: 'Present' }
 const release: DesiredHold = { ...hold, intent: 'Absent' }
@@ -11,7 +11,7 @@ function setup(inherited: DesiredHold[] = []) {
   const clock = createFakeClock({ now: 0 })
   const log: string[] = []
   const lease = { expired: false }
-  const holder = createHolder({
+  const holder = createIoSuspender({
     clock,
     inherited,
     onChange: () => undefined,

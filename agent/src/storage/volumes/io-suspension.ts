@@ -8,7 +8,7 @@ import type { Clock } from '@keelson/shared/runtime'
 import type { ReplicationDriver, SuspendLease } from '../drbd/index.ts'
 
 /** Suspends and resumes writes. */
-export interface Holder {
+export interface IoSuspender {
   /** Holds what is to be held and lets go of the rest. */
   offer(wanted: readonly DesiredHold[]): void
   /** How each hold of the last offer fares. */
@@ -25,14 +25,14 @@ interface Hold {
 }
 
 /** Starts with nothing suspended. */
-export function createHolder(options: {
+export function createIoSuspender(options: {
   readonly replication: Pick<ReplicationDriver, 'suspend'>
   readonly clock: Clock
   /** Holds in the ledger at start. An earlier process may have begun them, and I/O has resumed. */
   readonly inherited?: readonly DesiredHold[] | undefined
   /** Called when a hold fares differently. */
   readonly onChange: () => void
-}): Holder {
+}): IoSuspender {
   const { clock, onChange, replication } = options
   const holds = new Map<string, Hold>(
     options.inherited?.map(({ uid }) => [uid, forgotten(uid, clock.now())]),

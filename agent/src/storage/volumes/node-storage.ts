@@ -2,14 +2,14 @@
 import type { DesiredState } from '@keelson/shared/model'
 import type { NodeStorage } from '../../reconcile/index.ts'
 import type { StorageDriver } from '../pools/driver.ts'
-import type { ItemBook } from './observed-items.ts'
-import { configOf } from './plan.ts'
+import type { ObservedItemStore } from './observed-items.ts'
+import { toPoolConfig } from './plan.ts'
 
 /** Follows the desired and the observed state. */
 export function createNodeStorage(
   driver: StorageDriver,
   desired: () => DesiredState | undefined,
-  observed: ItemBook,
+  observed: ObservedItemStore,
 ): NodeStorage {
   return {
     snapshot(uid) {
@@ -17,7 +17,7 @@ export function createNodeStorage(
       const snapshot = state?.snapshots.find((one) => one.uid === uid && one.intent === 'Present')
       const pool = state?.pools.find((one) => one.uid === snapshot?.poolUid)
       if (!state || !pool || observed.snapshots.get(uid)?.phase !== 'Ready') return undefined
-      const config = configOf(state, pool)
+      const config = toPoolConfig(state, pool)
       return {
         read: (use) => driver.readSnapshot(config, uid, use),
         scan: (options) => driver.scanSnapshot(config, uid, options),

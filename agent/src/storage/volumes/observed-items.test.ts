@@ -1,6 +1,6 @@
 import type { ObservedPool, ObservedReplica } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { createItemBook } from './observed-items.ts'
+import { createObservedItemStore } from './observed-items.ts'
 
 const GIB = 2 ** 30
 const pool = (more: Partial<ObservedPool> = {}): ObservedPool => ({
@@ -40,7 +40,7 @@ describe('the book of items', () => {
     ['an orphan', { orphans: ['x'] }, true],
   ]
   it.each(news)('tells whether %s is news of a pool', (_, more, expected) => {
-    const book = createItemBook()
+    const book = createObservedItemStore()
     expect(book.update(state([pool()]))).toBe(true)
     const before = book.pools.get('p1')
     expect(book.update(state([pool(more)]))).toBe(expected)
@@ -48,7 +48,7 @@ describe('the book of items', () => {
   })
 
   it('notices free space that creeps', () => {
-    const book = createItemBook()
+    const book = createObservedItemStore()
     book.update(state([pool()]))
     let reports = 0
     for (let used = 0; used < 10 * GIB; used += GIB / 10)
@@ -63,13 +63,13 @@ describe('the book of items', () => {
     ['a volume that grew', { sizeBytes: 11 * GIB }, true],
     ['another device', { kernelDevice: '/dev/loop2' }, true],
   ])('tells whether %s is news of a replica', (_, more, expected) => {
-    const book = createItemBook()
+    const book = createObservedItemStore()
     book.update(state([], [replica()]))
     expect(book.update(state([], [replica(more)]))).toBe(expected)
   })
 
   it('forgets what is not named any more, and notes a generation that was carried out', () => {
-    const book = createItemBook()
+    const book = createObservedItemStore()
     book.update(state([pool()], [replica()]))
     expect(book.update(state([pool()], []))).toBe(true)
     expect(book.replicas.size).toBe(0)
@@ -78,7 +78,7 @@ describe('the book of items', () => {
   })
 
   it('bounds what is sent', () => {
-    const book = createItemBook()
+    const book = createObservedItemStore()
     const orphans = Array.from({ length: 1_000 }, (_, index) => `file${index}`)
     book.update(state([pool({ orphans, message: 'x'.repeat(5_000) })]))
     expect(book.pools.get('p1')?.orphans).toHaveLength(51)

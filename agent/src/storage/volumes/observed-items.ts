@@ -16,7 +16,7 @@ import type {
 import { sameData } from '@keelson/shared/model'
 
 /** All that was observed. An item is replaced, never changed. */
-export interface ItemBook extends ObservedItems {
+export interface ObservedItemStore extends ObservedItems {
   /** Replaces everything; true when anything changed. */
   update(next: ObservedLists & { readonly appliedGeneration: number }): boolean
 }
@@ -32,7 +32,7 @@ const ALLOCATED_BYTES = 16 * 2 ** 20
 const COPIED_PART = 0.02
 
 /** Creates an empty store. */
-export function createItemBook(): ItemBook {
+export function createObservedItemStore(): ObservedItemStore {
   const pools = new Map<string, ObservedPool>()
   const replicas = new Map<string, ObservedReplica>()
   const snapshots = new Map<string, ObservedSnapshot>()

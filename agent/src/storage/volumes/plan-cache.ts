@@ -3,26 +3,26 @@
  */
 import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
 import type { VolumeState } from '../pools/driver.ts'
-import type { PlanContext, Planned } from './plan-context.ts'
+import type { PlanContext, StorageItemPlan } from './plan-context.ts'
 import { planReplica } from './plan-replica.ts'
 import { volumeTransfer } from './plan-transfer.ts'
 
 /** The plans of idle replicas, with their other inputs. */
-export type AtRest = WeakMap<
+export type ReplicaPlanCache = WeakMap<
   DesiredReplica,
   {
     readonly volume: VolumeState
     readonly filesystem: string | undefined
-    readonly planned: Planned<ObservedReplica>
+    readonly planned: StorageItemPlan<ObservedReplica>
   }
 >
 
 /** Gives what `planReplica` would. */
-export function planUnlessAtRest(
+export function planReplicaCached(
   context: PlanContext,
   wanted: DesiredReplica,
-  atRest: AtRest,
-): Planned<ObservedReplica> {
+  atRest: ReplicaPlanCache,
+): StorageItemPlan<ObservedReplica> {
   const { drbdNodeId, intent, poolUid, replication, volumeUid } = wanted
   const view = context.view.get(poolUid)
   // What is replicated also depends on the kernel, and on the time.

@@ -6,14 +6,14 @@ import type {
   ItemPhase,
   ObservedReplica,
 } from '@keelson/shared/model'
-import type { MadeItem } from '../../ledger/index.ts'
+import type { ProvisionedItem } from '../../ledger/index.ts'
 import type { ReplicationDriver } from '../drbd/index.ts'
 import type { PoolConfig } from '../pools/driver.ts'
 import type { ItemKey, Step } from './step.ts'
-import type { HostView, PoolListing, PoolView } from './view.ts'
+import type { NodeStorageView, PoolListing, PoolView } from './view.ts'
 
 /** The node's storage features. */
-export interface Abilities {
+export interface StorageCapabilities {
   readonly poolKinds: ReadonlySet<string>
   /** The node's missing requirement for each other pool kind, as the end of a sentence. */
   readonly missing?: ReadonlyMap<string, string>
@@ -25,21 +25,21 @@ export interface Abilities {
 export type ReplicationView = Pick<ReplicationDriver, 'list' | 'lacks' | 'backingBytes'>
 
 /** An item's default report and the work that it needs. */
-export interface Planned<T> {
+export interface StorageItemPlan<T> {
   readonly item: ItemKey
   readonly observed: T
   readonly step?: Step
   /** The view is inconclusive, so the last reported status still applies. */
   readonly uncertain?: true
   /** The item exists but is not marked in the desired state; record it before reporting it. */
-  readonly made?: MadeItem
+  readonly made?: ProvisionedItem
 }
 
 /** What the parts of a plan are made from. */
 export interface PlanContext {
   readonly desired: DesiredState
-  readonly view: HostView
-  readonly abilities: Abilities
+  readonly view: NodeStorageView
+  readonly abilities: StorageCapabilities
   /** Undefined where the agent drives no DRBD. */
   readonly replication: ReplicationView | undefined
   /** File systems made or found on volumes that were to get one, by uid of the volume. */
@@ -59,16 +59,16 @@ export interface PlanPool {
 }
 
 /** An item's pool, or what to report while the pool cannot be read. */
-export type Place =
+export type PoolLookup =
   | { readonly pool: PlanPool; readonly listing: PoolListing }
   | { readonly phase: ItemPhase; readonly message: string; readonly uncertain?: true }
 
 /** Finds the pool of a replica or snapshot. */
-export function placeOf(
+export function lookUpPool(
   context: PlanContext,
   item: ItemKey,
   { poolUid, intent, provisioned }: DesiredReplica | DesiredSnapshot,
-): Place {
+): PoolLookup {
   const pool = context.pool(poolUid)
   const removing = intent === 'Absent'
   if (pool === undefined)
@@ -89,18 +89,18 @@ export function placeOf(
 }
 
 /** The key of a replica among all items. */
-export function keyOf({ volumeUid }: DesiredReplica): ItemKey {
+export function replicaItemKey({ volumeUid }: DesiredReplica): ItemKey {
   return `replica/${volumeUid}`
 }
 
 /** A replica of which nothing is known but this. */
-export function only(
+export function minimalReplicaPlan(
   wanted: DesiredReplica,
   phase: ObservedReplica['phase'],
   message: string,
-): Planned<ObservedReplica> {
+): StorageItemPlan<ObservedReplica> {
   return {
-    item: keyOf(wanted),
+    item: replicaItemKey(wanted),
     observed: {
       volumeUid: wanted.volumeUid,
       phase,

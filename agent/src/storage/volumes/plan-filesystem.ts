@@ -1,7 +1,7 @@
 /** Plans the file system of a new volume, which is created once, before first use. */
 import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
 import type { ResourceConfig } from '../drbd/index.ts'
-import type { PlanContext, Planned } from './plan-context.ts'
+import type { PlanContext, StorageItemPlan } from './plan-context.ts'
 
 /** Whether the volume is to get a file system that is not known to be on it. */
 export function lacksFilesystem(
@@ -18,10 +18,10 @@ export function lacksFilesystem(
 export function withFilesystem(
   context: PlanContext,
   wanted: DesiredReplica,
-  planned: Planned<ObservedReplica>,
+  planned: StorageItemPlan<ObservedReplica>,
   device: string | undefined,
   resource?: ResourceConfig,
-): Planned<ObservedReplica> {
+): StorageItemPlan<ObservedReplica> {
   const { item, observed, step } = planned
   const made = context.filesystems.get(wanted.volumeUid)
   if (made !== undefined) return { ...planned, observed: { ...observed, filesystem: made } }

@@ -1,10 +1,16 @@
 import { describe, expect, it } from 'vitest'
-import { abilities, desiredReplica, document, host, listed } from './fixture.ts'
-import { plan } from './plan.ts'
+import {
+  abilities,
+  desiredReplica,
+  desiredStateFixture,
+  listedPoolFixture,
+  storageViewFixture,
+} from './fixture.ts'
+import { planStorage } from './plan.ts'
 
 describe('a tie-breaker', () => {
   const witness = { role: 'TieBreaker', poolUid: '', drbdNodeId: 2 } as const
-  const desired = document({
+  const desired = desiredStateFixture({
     replicas: [
       desiredReplica('v1', witness),
       desiredReplica('v2', { ...witness, intent: 'Absent' }),
@@ -16,7 +22,10 @@ describe('a tie-breaker', () => {
     ['is refused without replication, but let go of', false, ['Failed', 'Absent', 'Failed']],
   ]
   it.each(cases)('%s', (_name, replication, phases) => {
-    const planned = plan(desired, host({ p1: listed() }), { ...abilities, replication })
+    const planned = planStorage(desired, storageViewFixture({ p1: listedPoolFixture() }), {
+      ...abilities,
+      replication,
+    })
     expect(planned.replicas.map(({ observed }) => observed.phase)).toEqual(phases)
     for (const { made, observed, step } of planned.replicas) {
       expect({ made, step }).toEqual({ made: undefined, step: undefined })

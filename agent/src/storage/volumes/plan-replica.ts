@@ -3,22 +3,22 @@ import type { DesiredReplica, ObservedReplica } from '@keelson/shared/model'
 import { alignUp, formatSize, VOLUME_ALIGNMENT_BYTES } from '@keelson/shared/model'
 import type { PoolConfig, VolumeConfig, VolumeState } from '../pools/driver.ts'
 import {
-  keyOf,
-  only,
+  lookUpPool,
+  minimalReplicaPlan,
   type PlanContext,
-  type Planned,
   type PlanPool,
-  placeOf,
+  replicaItemKey,
+  type StorageItemPlan,
 } from './plan-context.ts'
 import { withFilesystem } from './plan-filesystem.ts'
 import {
-  asLargeAsPossible,
   backingOf,
   isReplicated,
   planResource,
   planResourceRemoval,
+  planWithoutBacking,
   type Replicated,
-  withoutBacking,
+  withAttainableSize,
 } from './plan-resource.ts'
 import { planMovingReplica } from './plan-transfer.ts'
 import type { EnsureReplica } from './step.ts'
@@ -28,21 +28,22 @@ import type { PoolListing } from './view.ts'
 export function planReplica(
   context: PlanContext,
   wanted: DesiredReplica,
-): Planned<ObservedReplica> {
+): StorageItemPlan<ObservedReplica> {
   const removing = wanted.intent === 'Absent'
   const refusal = removing ? undefined : refusalOf(context, wanted)
-  if (refusal !== undefined) return only(wanted, 'Failed', refusal)
+  if (refusal !== undefined) return minimalReplicaPlan(wanted, 'Failed', refusal)
   if (removing) {
     const first = planResourceRemoval(context, wanted)
     if (first !== undefined) return first
   }
   if (!removing && isReplicated(wanted)) return planReplicated(context, wanted)
   // Without replication a witness has nothing to do: it is there as soon as it is wanted.
-  if (wanted.role !== 'Diskful') return only(wanted, removing ? 'Absent' : 'Ready', '')
-  const place = placeOf(context, keyOf(wanted), wanted)
+  if (wanted.role !== 'Diskful')
+    return minimalReplicaPlan(wanted, removing ? 'Absent' : 'Ready', '')
+  const place = lookUpPool(context, replicaItemKey(wanted), wanted)
   if ('phase' in place) {
     const { phase, message, ...doubt } = place
-    return { ...only(wanted, phase, message), ...doubt }
+    return { ...minimalReplicaPlan(wanted, phase, message), ...doubt }
   }
   const { pool, listing } = place
   if (removing) return planRemoval(wanted, pool.config, listing)
@@ -53,25 +54,31 @@ export function planReplica(
 }
 
 /** The backing device first, then the replicated device on it. */
-function planReplicated(context: PlanContext, wanted: Replicated): Planned<ObservedReplica> {
+function planReplicated(
+  context: PlanContext,
+  wanted: Replicated,
+): StorageItemPlan<ObservedReplica> {
   const { replication } = context
   if (wanted.role !== 'Diskful' || replication === undefined)
     return planResource(context, wanted, undefined)
-  const place = placeOf(context, keyOf(wanted), wanted)
+  const place = lookUpPool(context, replicaItemKey(wanted), wanted)
   if ('phase' in place) {
     const { phase, message, ...doubt } = place
-    return withoutBacking(context, wanted, { ...only(wanted, phase, message), ...doubt })
+    return planWithoutBacking(context, wanted, {
+      ...minimalReplicaPlan(wanted, phase, message),
+      ...doubt,
+    })
   }
   const { pool, listing } = place
   const volume = listing.volumes.get(wanted.volumeUid)
-  const possible = volume ? asLargeAsPossible(wanted, replication) : wanted
+  const possible = volume ? withAttainableSize(wanted, replication) : wanted
   const backing = planPresence(context, backingOf(possible, replication), pool, listing)
   if (volume?.ready !== true) {
     // The backing device is not the volume yet, so no path or size is reported.
     const { phase, message } = backing.observed
     const { item, step } = backing
-    const planned = { ...only(wanted, phase, message), item, ...(step && { step }) }
-    return withoutBacking(context, wanted, planned)
+    const planned = { ...minimalReplicaPlan(wanted, phase, message), item, ...(step && { step }) }
+    return planWithoutBacking(context, wanted, planned)
   }
   const planned = planResource(context, possible, volume)
   return backing.step ? { ...planned, step: backing.step } : planned
@@ -94,13 +101,14 @@ function planRemoval(
   wanted: DesiredReplica,
   pool: PoolConfig,
   listing: PoolListing,
-): Planned<ObservedReplica> {
+): StorageItemPlan<ObservedReplica> {
   const uid = wanted.volumeUid
-  if (!listing.volumes.has(uid) && !listing.missing.has(uid)) return only(wanted, 'Absent', '')
-  const item = keyOf(wanted)
+  if (!listing.volumes.has(uid) && !listing.missing.has(uid))
+    return minimalReplicaPlan(wanted, 'Absent', '')
+  const item = replicaItemKey(wanted)
   const reason = 'its removal was requested'
   return {
-    ...only(wanted, 'Pending', 'being removed'),
+    ...minimalReplicaPlan(wanted, 'Pending', 'being removed'),
     step: { type: 'RemoveReplica', item, pool, volumeUid: uid, reason },
   }
 }
@@ -110,17 +118,17 @@ function planPresence(
   wanted: DesiredReplica,
   { config: pool, leaving }: PlanPool,
   listing: PoolListing,
-): Planned<ObservedReplica> {
+): StorageItemPlan<ObservedReplica> {
   const volume = listing.volumes.get(wanted.volumeUid)
   if (volume !== undefined) {
     const planned = planExisting(wanted, pool, volume)
     if (wanted.provisioned) return planned
     const made = { kind: 'Replica', uid: volume.uid, poolUid: wanted.poolUid } as const
-    return { ...planned, ...only(wanted, 'Pending', makingOf(wanted)), made }
+    return { ...planned, ...minimalReplicaPlan(wanted, 'Pending', makingOf(wanted)), made }
   }
   if (wanted.provisioned || listing.missing.has(wanted.volumeUid))
-    return only(wanted, 'Failed', lossOf(wanted, pool, listing))
-  if (leaving) return only(wanted, 'Failed', `its pool ${pool.name} is being removed`)
+    return minimalReplicaPlan(wanted, 'Failed', lossOf(wanted, pool, listing))
+  if (leaving) return minimalReplicaPlan(wanted, 'Failed', `its pool ${pool.name} is being removed`)
   const source = wanted.sourceSnapshotUid
   if (source !== '' && !listing.snapshots.has(source)) {
     // A snapshot that was already taken but is missing is lost, and is never retaken.
@@ -128,11 +136,11 @@ function planPresence(
       ({ uid, intent, provisioned }) => uid === source && intent === 'Present' && !provisioned,
     )
     return expected
-      ? only(wanted, 'Pending', `waiting for snapshot ${source}`)
-      : only(wanted, 'Failed', `snapshot ${source} is not on this node`)
+      ? minimalReplicaPlan(wanted, 'Pending', `waiting for snapshot ${source}`)
+      : minimalReplicaPlan(wanted, 'Failed', `snapshot ${source} is not on this node`)
   }
   return {
-    ...only(wanted, 'Pending', makingOf(wanted)),
+    ...minimalReplicaPlan(wanted, 'Pending', makingOf(wanted)),
     step: ensure(wanted, pool, 'it does not exist yet', true),
   }
 }
@@ -146,9 +154,9 @@ function planExisting(
   wanted: DesiredReplica,
   pool: PoolConfig,
   volume: VolumeState,
-): Planned<ObservedReplica> {
+): StorageItemPlan<ObservedReplica> {
   const { devicePath, kernelDevice = '', sizeBytes, allocatedBytes } = volume
-  const base = { ...only(wanted, 'Ready', ''), item: keyOf(wanted) }
+  const base = { ...minimalReplicaPlan(wanted, 'Ready', ''), item: replicaItemKey(wanted) }
   const seen = { ...base.observed, devicePath, kernelDevice, sizeBytes, allocatedBytes }
   if (!volume.ready)
     return {
@@ -183,7 +191,7 @@ function ensure(
   const backing = isReplicated(wanted) && { backing: true }
   const kept = { provisioned: !creates, ...fromSnapshot, ...backing }
   const volume: VolumeConfig = { uid, name, sizeBytes, ...kept }
-  return { type: 'EnsureReplica', item: keyOf(wanted), pool, volume, creates, reason }
+  return { type: 'EnsureReplica', item: replicaItemKey(wanted), pool, volume, creates, reason }
 }
 
 /** The data is gone: says so, and where the driver still sees a trace of it. */

@@ -1,8 +1,16 @@
 import type { DesiredReplica, DesiredReplication, PeerState } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import type { ResourceState } from '../drbd/index.ts'
-import { desiredReplica, desiredSnapshot, document, host, listed, MIB, volume } from './fixture.ts'
-import { plan, stepsOf } from './plan.ts'
+import {
+  desiredReplica,
+  desiredSnapshot,
+  desiredStateFixture,
+  listedPoolFixture,
+  MIB,
+  storageViewFixture,
+  volume,
+} from './fixture.ts'
+import { planStorage, stepsOf } from './plan.ts'
 import type { ReplicationView } from './plan-context.ts'
 
 const METADATA_BYTES = 4096
@@ -76,11 +84,16 @@ function planOne(
   volumes = [made],
   filesystems = new Map<string, string>(),
 ) {
-  const desired = document({ replicas: [replica] })
-  const planned = plan(desired, host({ p1: listed({ volumes }) }), able, {
-    replication: seen,
-    filesystems,
-  })
+  const desired = desiredStateFixture({ replicas: [replica] })
+  const planned = planStorage(
+    desired,
+    storageViewFixture({ p1: listedPoolFixture({ volumes }) }),
+    able,
+    {
+      replication: seen,
+      filesystems,
+    },
+  )
   const [step] = stepsOf(planned)
   return { step, one: planned.replicas[0]!, observed: planned.replicas[0]!.observed }
 }
@@ -105,10 +118,13 @@ describe('a replicated replica', () => {
 
   it('says that it is in use while its pool does not answer, and nothing of its data', () => {
     const used = wanted({ replication: { ...replication, primary: true } })
-    const silent = host({ p1: { kind: 'Unlisted', problem: 'no answer', state: 'Silent' } })
+    const silent = storageViewFixture({
+      p1: { kind: 'Unlisted', problem: 'no answer', state: 'Silent' },
+    })
     const observe = (role: ResourceState['role']) =>
-      plan(document({ replicas: [used] }), silent, able, { replication: view(resource({ role })) })
-        .replicas[0]!.observed
+      planStorage(desiredStateFixture({ replicas: [used] }), silent, able, {
+        replication: view(resource({ role })),
+      }).replicas[0]!.observed
     expect(observe('Primary')).toMatchObject({
       phase: 'Failed',
       replication: { role: 'Primary', disk: 'DUnknown' },
@@ -266,9 +282,14 @@ describe('a replica without data', () => {
 describe('a part of a moment in which nobody may write', () => {
   const snapshots = [desiredSnapshot('s1', { quiet: true })]
   const taking = (state: ResourceState) => {
-    const desired = document({ replicas: [wanted()], snapshots })
+    const desired = desiredStateFixture({ replicas: [wanted()], snapshots })
     const seen = { replication: view(state), filesystems: new Map<string, string>() }
-    return plan(desired, host({ p1: listed({ volumes: [made] }) }), able, seen).snapshots[0]!
+    return planStorage(
+      desired,
+      storageViewFixture({ p1: listedPoolFixture({ volumes: [made] }) }),
+      able,
+      seen,
+    ).snapshots[0]!
   }
 
   it.each([

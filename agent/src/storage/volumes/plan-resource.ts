@@ -13,11 +13,11 @@ import { formatSize, isThin } from '@keelson/shared/model'
 import type { ResourceConfig, ResourceState } from '../drbd/index.ts'
 import type { VolumeState } from '../pools/driver.ts'
 import {
-  keyOf,
-  only,
+  minimalReplicaPlan,
   type PlanContext,
-  type Planned,
   type ReplicationView,
+  replicaItemKey,
+  type StorageItemPlan,
 } from './plan-context.ts'
 import { lacksFilesystem, withFilesystem } from './plan-filesystem.ts'
 
@@ -38,7 +38,7 @@ export function backingOf(wanted: Replicated, replication: ReplicationView): Des
  * The replica in the size it can have now. DRBD keeps its metadata at the end of the disk and moves
  * it when that grows, but only as long as it has the disk: after a boot it gets the disk first.
  */
-export function asLargeAsPossible(wanted: Replicated, replication: ReplicationView): Replicated {
+export function withAttainableSize(wanted: Replicated, replication: ReplicationView): Replicated {
   const state = replication.list()?.get(wanted.volumeUid)
   if (state ? hasDisk(state) : !wanted.provisioned) return wanted
   return { ...wanted, sizeBytes: Math.min(wanted.sizeBytes, state?.sizeBytes ?? 0) }
@@ -48,12 +48,12 @@ export function asLargeAsPossible(wanted: Replicated, replication: ReplicationVi
 export function planResourceRemoval(
   { replication }: PlanContext,
   wanted: DesiredReplica,
-): Planned<ObservedReplica> | undefined {
+): StorageItemPlan<ObservedReplica> | undefined {
   const resources = replication?.list()
   if (replication === undefined) return undefined
   if (resources === undefined) return pending(wanted, 'DRBD has not reported its resources yet')
   if (!resources.has(wanted.volumeUid)) return undefined
-  const item = keyOf(wanted)
+  const item = replicaItemKey(wanted)
   const reason = 'its removal was requested'
   return {
     ...pending(wanted, 'being taken down'),
@@ -66,11 +66,11 @@ export function planResourceRemoval(
  * would be given to another node. Once a replica without a disk should no longer be used here, its
  * device is taken down, because no other node can be primary while it is.
  */
-export function withoutBacking(
+export function planWithoutBacking(
   { replication }: PlanContext,
   wanted: Replicated,
-  planned: Planned<ObservedReplica>,
-): Planned<ObservedReplica> {
+  planned: StorageItemPlan<ObservedReplica>,
+): StorageItemPlan<ObservedReplica> {
   const state = replication?.list()?.get(wanted.volumeUid)
   if (state?.role !== 'Primary') return planned
   // DRBD detects a lost disk only on the next write; until then this replica must not be trusted.
@@ -81,7 +81,7 @@ export function withoutBacking(
   const reason = 'its disk is gone, and it is not to be used here'
   return {
     ...told,
-    step: { type: 'RemoveResource', item: keyOf(wanted), uid: wanted.volumeUid, reason },
+    step: { type: 'RemoveResource', item: replicaItemKey(wanted), uid: wanted.volumeUid, reason },
   }
 }
 
@@ -90,7 +90,7 @@ export function planResource(
   context: PlanContext,
   wanted: Replicated,
   backing: VolumeState | undefined,
-): Planned<ObservedReplica> {
+): StorageItemPlan<ObservedReplica> {
   const { replication } = context
   const resources = replication?.list()
   if (replication === undefined || resources === undefined)
@@ -99,10 +99,10 @@ export function planResource(
   const formats = lacksFilesystem(context, wanted) && state?.disk === 'UpToDate'
   const config = resourceConfig(context, wanted, backing, formats)
   const lack = replication.lacks(config)
-  const item = keyOf(wanted)
+  const item = replicaItemKey(wanted)
   const seen = state === undefined ? pending(wanted, 'being set up') : observe(wanted, state)
   const allocatedBytes = backing?.allocatedBytes ?? 0
-  const planned: Planned<ObservedReplica> = {
+  const planned: StorageItemPlan<ObservedReplica> = {
     ...seen,
     observed: {
       ...seen.observed,
@@ -179,10 +179,10 @@ function hasDisk({ disk }: ResourceState): boolean {
   return ['Inconsistent', 'Outdated', 'Consistent', 'UpToDate'].includes(disk)
 }
 
-function observe(wanted: Replicated, state: ResourceState): Planned<ObservedReplica> {
+function observe(wanted: Replicated, state: ResourceState): StorageItemPlan<ObservedReplica> {
   const { devicePath, kernelDevice, sizeBytes } = state
   const { phase, message } = judge(wanted, state)
-  const { item, observed } = only(wanted, phase, message)
+  const { item, observed } = minimalReplicaPlan(wanted, phase, message)
   const seen = {
     devicePath,
     kernelDevice,
@@ -247,12 +247,15 @@ function whoIsMissing({ peers }: ResourceState): string {
   return away.length === 0 ? 'not in sync with its peers yet' : `waiting for ${away.join(', ')}`
 }
 
-function waiting(planned: Planned<ObservedReplica>, message: string): Planned<ObservedReplica> {
+function waiting(
+  planned: StorageItemPlan<ObservedReplica>,
+  message: string,
+): StorageItemPlan<ObservedReplica> {
   const { observed } = planned
   // Reporting a size would imply that the replica has been created.
   return { ...planned, observed: { ...observed, phase: 'Pending', message, sizeBytes: 0 } }
 }
 
-function pending(wanted: DesiredReplica, message: string): Planned<ObservedReplica> {
-  return only(wanted, 'Pending', message)
+function pending(wanted: DesiredReplica, message: string): StorageItemPlan<ObservedReplica> {
+  return minimalReplicaPlan(wanted, 'Pending', message)
 }

@@ -1,7 +1,12 @@
 /** Plans the next step for one snapshot. See `plan.ts` for the rules. */
 import type { DesiredSnapshot, ObservedSnapshot } from '@keelson/shared/model'
 import type { PoolConfig, SnapshotState } from '../pools/driver.ts'
-import { type PlanContext, type Planned, type PlanPool, placeOf } from './plan-context.ts'
+import {
+  lookUpPool,
+  type PlanContext,
+  type PlanPool,
+  type StorageItemPlan,
+} from './plan-context.ts'
 import { planIncomingSnapshot } from './plan-transfer.ts'
 import type { ItemKey } from './step.ts'
 import type { PoolListing } from './view.ts'
@@ -13,8 +18,8 @@ const MAKING = 'being taken'
 export function planSnapshot(
   context: PlanContext,
   wanted: DesiredSnapshot,
-): Planned<ObservedSnapshot> {
-  const place = placeOf(context, keyOf(wanted), wanted)
+): StorageItemPlan<ObservedSnapshot> {
+  const place = lookUpPool(context, keyOf(wanted), wanted)
   if ('phase' in place) {
     const { phase, message, ...doubt } = place
     return { ...only(wanted, phase, message), ...doubt }
@@ -36,7 +41,7 @@ function planRemoval(
   wanted: DesiredSnapshot,
   pool: PoolConfig,
   snapshot: SnapshotState | undefined,
-): Planned<ObservedSnapshot> {
+): StorageItemPlan<ObservedSnapshot> {
   if (snapshot === undefined) return only(wanted, 'Absent', '')
   const { uid: snapshotUid, volumeUid } = snapshot
   const item = keyOf(wanted)
@@ -52,7 +57,7 @@ function planCreation(
   wanted: DesiredSnapshot,
   { config: pool, leaving }: PlanPool,
   listing: PoolListing,
-): Planned<ObservedSnapshot> {
+): StorageItemPlan<ObservedSnapshot> {
   // Taking it again would pass today's data off as that of back then.
   if (wanted.provisioned || listing.everSeen.has(wanted.uid))
     return only(wanted, 'Failed', `its data is gone from pool ${pool.name}; it is not taken again`)
@@ -92,7 +97,7 @@ function only(
   { uid }: DesiredSnapshot,
   phase: ObservedSnapshot['phase'],
   message: string,
-): Planned<ObservedSnapshot> {
+): StorageItemPlan<ObservedSnapshot> {
   return {
     item: `snapshot/${uid}`,
     observed: { uid, phase, message, sizeBytes: 0, allocatedBytes: 0, copiedBytes: 0 },

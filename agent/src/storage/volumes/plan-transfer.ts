@@ -13,7 +13,12 @@ import type {
 } from '@keelson/shared/model'
 import { presentSpecs } from '@keelson/shared/node-items'
 import { type PoolConfig, SCRATCH_PREFIX, type VolumeConfig } from '../pools/driver.ts'
-import { keyOf, only, type PlanContext, type Planned } from './plan-context.ts'
+import {
+  minimalReplicaPlan,
+  type PlanContext,
+  replicaItemKey,
+  type StorageItemPlan,
+} from './plan-context.ts'
 import type { Receive, RemoveReplica } from './step.ts'
 import type { PoolListing } from './view.ts'
 
@@ -28,15 +33,15 @@ export function planMovingReplica(
   wanted: DesiredReplica,
   pool: PoolConfig,
   listing: PoolListing,
-): Planned<ObservedReplica> | undefined {
+): StorageItemPlan<ObservedReplica> | undefined {
   const { provisioned, volumeUid: uid } = wanted
   const transfer = volumeTransfer(desired, uid)
   const found = listing.volumes.get(uid)
   if (!transfer || (provisioned && !found)) return undefined
   const isSource = transfer.source.node === desired.node
   const message = isSource ? `offline while it moves to ${transfer.target.node}` : ''
-  const planned = only(wanted, 'Pending', message)
-  const item = keyOf(wanted)
+  const planned = minimalReplicaPlan(wanted, 'Pending', message)
+  const item = replicaItemKey(wanted)
   const next = isSource ? -1 : nextSnapshot(transfer, listing)
   // Volumes cannot shrink, so the target starts at the size of the smallest snapshot.
   const sizeBytes = transfer.snapshotSizesBytes[next] ?? wanted.sizeBytes
@@ -63,7 +68,7 @@ export function planIncomingSnapshot(
   { name, provisioned, uid }: DesiredSnapshot,
   pool: PoolConfig,
   listing: PoolListing,
-): Pick<Planned<ObservedSnapshot>, 'step'> | undefined {
+): Pick<StorageItemPlan<ObservedSnapshot>, 'step'> | undefined {
   const transfer = desired.transfers?.find(({ snapshotUids }) => snapshotUids.includes(uid))
   if (provisioned || transfer?.target.node !== desired.node) return undefined
   const next = nextSnapshot(transfer, listing)

@@ -7,15 +7,15 @@ import {
   desiredPool,
   desiredReplica,
   desiredSnapshot,
-  host,
-  listed,
+  listedPoolFixture,
   MIB,
   snapshot,
+  storageViewFixture,
   volume,
 } from './fixture.ts'
-import { type Plan, plan, stepsOf } from './plan.ts'
-import { isMaking, isStorageStep, type Step, type StorageStep } from './step.ts'
-import type { HostView, PoolListing, PoolView } from './view.ts'
+import { planStorage, type StoragePlan, stepsOf } from './plan.ts'
+import { isProvisioningStep, isStorageStep, type Step, type StorageStep } from './step.ts'
+import type { NodeStorageView, PoolListing, PoolView } from './view.ts'
 
 const POOLS = ['p1', 'p2']
 const VOLUMES = ['v1', 'v2', 'v3', 'v4']
@@ -99,25 +99,33 @@ function listing(): fc.Arbitrary<PoolView> {
     })
     .map((parts) => {
       const present = new Set(parts.volumes.map(({ uid }) => uid))
-      return listed({ ...parts, missing: parts.missing.filter((uid) => !present.has(uid)) })
+      return listedPoolFixture({
+        ...parts,
+        missing: parts.missing.filter((uid) => !present.has(uid)),
+      })
     })
 }
 
-const hostView: fc.Arbitrary<HostView> = fc
+const nodeView: fc.Arbitrary<NodeStorageView> = fc
   .record({ p1: poolView, p2: poolView }, { requiredKeys: [] })
-  .map((pools) => host(pools as Record<string, PoolView>))
+  .map((pools) => storageViewFixture(pools as Record<string, PoolView>))
 
 /** Without replication there are no others. */
-function storageStepsOf(planned: Plan): StorageStep[] {
+function storageStepsOf(planned: StoragePlan): StorageStep[] {
   return stepsOf(planned).filter(isStorageStep)
 }
 
 function always(
-  check: (steps: readonly StorageStep[], desired: DesiredState, view: HostView, all: Plan) => void,
+  check: (
+    steps: readonly StorageStep[],
+    desired: DesiredState,
+    view: NodeStorageView,
+    all: StoragePlan,
+  ) => void,
 ) {
   fc.assert(
-    fc.property(desiredState, hostView, (desired, view) => {
-      const all = plan(desired, view, abilities)
+    fc.property(desiredState, nodeView, (desired, view) => {
+      const all = planStorage(desired, view, abilities)
       check(storageStepsOf(all), desired, view, all)
     }),
     { numRuns: 2_000 },
@@ -132,7 +140,7 @@ function intentOf(desired: DesiredState, step: Step): string | undefined {
   return desired.snapshots.find((each) => each.uid === uid)?.intent
 }
 
-function listingOf(view: HostView, uid: string): PoolListing | undefined {
+function listingOf(view: NodeStorageView, uid: string): PoolListing | undefined {
   const seen = view.get(uid)
   return seen?.kind === 'Listed' ? seen.listing : undefined
 }
@@ -147,7 +155,8 @@ describe('every plan', () => {
 
   it('makes nothing whose intent is not Present', () => {
     always((steps, desired) => {
-      for (const step of steps) if (isMaking(step)) expect(intentOf(desired, step)).toBe('Present')
+      for (const step of steps)
+        if (isProvisioningStep(step)) expect(intentOf(desired, step)).toBe('Present')
     })
   })
 
@@ -251,19 +260,19 @@ describe('every plan', () => {
     always((_, desired, view) => {
       let now = view
       for (let round = 0; round < 6; round++) {
-        const steps = storageStepsOf(plan(desired, now, abilities))
+        const steps = storageStepsOf(planStorage(desired, now, abilities))
         if (steps.length === 0) return
         now = steps.reduce(achieve, now)
       }
-      expect(stepsOf(plan(desired, now, abilities))).toEqual([])
+      expect(stepsOf(planStorage(desired, now, abilities))).toEqual([])
     })
   })
 })
 
 /** The host after a step did what it is for. */
-function achieve(view: HostView, step: StorageStep): HostView {
+function achieve(view: NodeStorageView, step: StorageStep): NodeStorageView {
   const next = new Map(view)
-  if (step.type === 'PreparePool') return next.set(step.pool.uid, listed())
+  if (step.type === 'PreparePool') return next.set(step.pool.uid, listedPoolFixture())
   if (step.type === 'RemovePool') return next.set(step.pool.uid, { kind: 'Removed' })
   const before = listingOf(view, step.pool.uid)!
   const volumes = new Map(before.volumes)

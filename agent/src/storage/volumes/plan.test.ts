@@ -5,16 +5,16 @@ import {
   desiredPool,
   desiredReplica,
   desiredSnapshot,
-  document,
-  host,
-  listed,
+  desiredStateFixture,
+  listedPoolFixture,
   MIB,
   showPlan as show,
   snapshot,
+  storageViewFixture,
   volume,
 } from './fixture.ts'
-import { madeBy, plan, stepsOf } from './plan.ts'
-import type { HostView } from './view.ts'
+import { newlyProvisionedItems, planStorage, stepsOf } from './plan.ts'
+import type { NodeStorageView } from './view.ts'
 
 const vanished = { kind: 'Unlisted', problem: 'gone', state: 'Lost' } as const
 const fresh = { kind: 'Unlisted', problem: 'not there', state: 'New' } as const
@@ -24,60 +24,64 @@ const asked = 'its removal was requested'
 interface Case {
   readonly title: string
   readonly desired: DesiredState
-  readonly view: HostView
+  readonly view: NodeStorageView
   readonly expected: readonly string[]
 }
 
 const pools: readonly Case[] = [
   {
     title: 'prepares a pool that is not there yet',
-    desired: document(),
-    view: host({ p1: fresh }),
+    desired: desiredStateFixture(),
+    view: storageViewFixture({ p1: fresh }),
     expected: ['PreparePool pool/p1: it is not in its place yet', 'pool/p1 Pending being prepared'],
   },
   {
     title: 'reports a pool that vanished, and tries to see it again',
-    desired: document(),
-    view: host({ p1: vanished }),
+    desired: desiredStateFixture(),
+    view: storageViewFixture({ p1: vanished }),
     expected: ['PreparePool pool/p1: gone', 'pool/p1 Failed gone'],
   },
   {
     title: 'leaves a pool alone that does not answer',
-    desired: document({ pools: [desiredPool('p1'), desiredPool('p2', { intent: 'Absent' })] }),
-    view: host({ p1: silent, p2: silent }),
+    desired: desiredStateFixture({
+      pools: [desiredPool('p1'), desiredPool('p2', { intent: 'Absent' })],
+    }),
+    view: storageViewFixture({ p1: silent, p2: silent }),
     expected: ['pool/p1 Failed stuck', 'pool/p2 Pending cannot be removed: stuck'],
   },
   {
     title: 'does nothing about a pool before it was looked at',
-    desired: document({ replicas: [desiredReplica('v1')] }),
-    view: host({}),
+    desired: desiredStateFixture({ replicas: [desiredReplica('v1')] }),
+    view: storageViewFixture({}),
     expected: ['pool/p1 Pending not checked yet', 'replica/v1 Pending waiting for pool p1'],
   },
   {
     title: 'adds to a pool what it lacks, while it works',
-    desired: document(),
-    view: host({ p1: listed({ repair: '/dev/sdc is not part of it yet' }) }),
+    desired: desiredStateFixture(),
+    view: storageViewFixture({
+      p1: listedPoolFixture({ repair: '/dev/sdc is not part of it yet' }),
+    }),
     expected: ['PreparePool pool/p1: /dev/sdc is not part of it yet', 'pool/p1 Ready'],
   },
   {
     title: 'says which kinds of pool it cannot do',
-    desired: document({ pools: [desiredPool('p1', { kind: 'ZFS' })] }),
-    view: host({ p1: fresh }),
+    desired: desiredStateFixture({ pools: [desiredPool('p1', { kind: 'ZFS' })] }),
+    view: storageViewFixture({ p1: fresh }),
     expected: ['pool/p1 Failed this node does not support ZFS pools'],
   },
   {
     title: 'removes an empty pool, which may be lost as nothing is known to be in it',
-    desired: document({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
-    view: host({ p1: listed() }),
+    desired: desiredStateFixture({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
+    view: storageViewFixture({ p1: listedPoolFixture() }),
     expected: [`RemovePool pool/p1: ${asked}`, 'pool/p1 Pending being removed'],
   },
   {
     title: 'removes a pool only after what is in it',
-    desired: document({
+    desired: desiredStateFixture({
       pools: [desiredPool('p1', { intent: 'Absent' })],
       replicas: [desiredReplica('v1', { intent: 'Absent' })],
     }),
-    view: host({ p1: listed({ volumes: [volume('v1')] }) }),
+    view: storageViewFixture({ p1: listedPoolFixture({ volumes: [volume('v1')] }) }),
     expected: [
       `RemoveReplica replica/v1: ${asked}`,
       'pool/p1 Pending waiting for 1 volume(s) and snapshot(s)',
@@ -86,17 +90,17 @@ const pools: readonly Case[] = [
   },
   {
     title: 'leaves a pool that holds what no document names',
-    desired: document({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
-    view: host({ p1: listed({ missing: ['v9'] }) }),
+    desired: desiredStateFixture({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
+    view: storageViewFixture({ p1: listedPoolFixture({ missing: ['v9'] }) }),
     expected: ['pool/p1 Failed holds, and no document names, 1 volume(s) and snapshot(s)'],
   },
   {
     title: 'confirms a removed pool and what was in it',
-    desired: document({
+    desired: desiredStateFixture({
       pools: [desiredPool('p1', { intent: 'Absent' })],
       replicas: [desiredReplica('v1', { intent: 'Absent' })],
     }),
-    view: host({ p1: { kind: 'Removed' } }),
+    view: storageViewFixture({ p1: { kind: 'Removed' } }),
     expected: ['pool/p1 Absent', 'replica/v1 Absent'],
   },
 ]
@@ -104,8 +108,8 @@ const pools: readonly Case[] = [
 const replicas: readonly Case[] = [
   {
     title: 'creates a replica',
-    desired: document({ replicas: [desiredReplica('v1')] }),
-    view: host({ p1: listed() }),
+    desired: desiredStateFixture({ replicas: [desiredReplica('v1')] }),
+    view: storageViewFixture({ p1: listedPoolFixture() }),
     expected: [
       'EnsureReplica replica/v1: it does not exist yet',
       'pool/p1 Ready',
@@ -114,14 +118,16 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'leaves a good replica alone',
-    desired: document({ replicas: [desiredReplica('v1', { provisioned: true })] }),
-    view: host({ p1: listed({ volumes: [volume('v1')] }) }),
+    desired: desiredStateFixture({ replicas: [desiredReplica('v1', { provisioned: true })] }),
+    view: storageViewFixture({ p1: listedPoolFixture({ volumes: [volume('v1')] }) }),
     expected: ['pool/p1 Ready', 'replica/v1 Ready'],
   },
   {
     title: 'attaches a replica after a reboot',
-    desired: document({ replicas: [desiredReplica('v1', { provisioned: true })] }),
-    view: host({ p1: listed({ volumes: [volume('v1', { ready: false })] }) }),
+    desired: desiredStateFixture({ replicas: [desiredReplica('v1', { provisioned: true })] }),
+    view: storageViewFixture({
+      p1: listedPoolFixture({ volumes: [volume('v1', { ready: false })] }),
+    }),
     expected: [
       'EnsureReplica replica/v1: it is not attached',
       'pool/p1 Ready',
@@ -130,10 +136,10 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'grows a replica, which stays usable meanwhile',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: [desiredReplica('v1', { sizeBytes: 2 * MIB, provisioned: true })],
     }),
-    view: host({ p1: listed({ volumes: [volume('v1')] }) }),
+    view: storageViewFixture({ p1: listedPoolFixture({ volumes: [volume('v1')] }) }),
     expected: [
       'EnsureReplica replica/v1: it has 1 MiB, but 2 MiB is requested',
       'pool/p1 Ready',
@@ -142,19 +148,21 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'never shrinks a replica, and knows sizes are rounded up',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: [
         desiredReplica('v1', { sizeBytes: 4096, provisioned: true }),
         desiredReplica('v2', { sizeBytes: MIB - 1, provisioned: true }),
       ],
     }),
-    view: host({ p1: listed({ volumes: [volume('v1'), volume('v2')] }) }),
+    view: storageViewFixture({ p1: listedPoolFixture({ volumes: [volume('v1'), volume('v2')] }) }),
     expected: ['pool/p1 Ready', 'replica/v1 Ready', 'replica/v2 Ready'],
   },
   {
     title: 'lets the driver repair what works all the same',
-    desired: document({ replicas: [desiredReplica('v1', { provisioned: true })] }),
-    view: host({ p1: listed({ volumes: [volume('v1', { repair: 'its blocks are not kept' })] }) }),
+    desired: desiredStateFixture({ replicas: [desiredReplica('v1', { provisioned: true })] }),
+    view: storageViewFixture({
+      p1: listedPoolFixture({ volumes: [volume('v1', { repair: 'its blocks are not kept' })] }),
+    }),
     expected: [
       'EnsureReplica replica/v1: its blocks are not kept',
       'pool/p1 Ready',
@@ -163,10 +171,12 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'never makes a replica anew whose data was there, and says where a trace of it is',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')],
     }),
-    view: host({ p1: listed({ missing: ['v2'], orphans: ['/dev/loop7 over v2.img (deleted)'] }) }),
+    view: storageViewFixture({
+      p1: listedPoolFixture({ missing: ['v2'], orphans: ['/dev/loop7 over v2.img (deleted)'] }),
+    }),
     expected: [
       'pool/p1 Ready',
       'replica/v1 Failed the data of volume v1 is gone from pool p1; it is not created again',
@@ -175,10 +185,10 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'waits for the pool of a new replica, and misses the pool of one that was there',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: [desiredReplica('v1'), desiredReplica('v2', { provisioned: true })],
     }),
-    view: host({ p1: vanished }),
+    view: storageViewFixture({ p1: vanished }),
     expected: [
       'PreparePool pool/p1: gone',
       'pool/p1 Failed gone',
@@ -188,8 +198,8 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'does not confirm a removal while the pool cannot be seen',
-    desired: document({ replicas: [desiredReplica('v1', { intent: 'Absent' })] }),
-    view: host({ p1: vanished }),
+    desired: desiredStateFixture({ replicas: [desiredReplica('v1', { intent: 'Absent' })] }),
+    view: storageViewFixture({ p1: vanished }),
     expected: [
       'PreparePool pool/p1: gone',
       'pool/p1 Failed gone',
@@ -198,10 +208,12 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'removes what is there or was, and confirms the rest',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: ['v1', 'v2', 'v3'].map((uid) => desiredReplica(uid, { intent: 'Absent' })),
     }),
-    view: host({ p1: listed({ volumes: [volume('v1')], missing: ['v2'] }) }),
+    view: storageViewFixture({
+      p1: listedPoolFixture({ volumes: [volume('v1')], missing: ['v2'] }),
+    }),
     expected: [
       `RemoveReplica replica/v1: ${asked}`,
       `RemoveReplica replica/v2: ${asked}`,
@@ -213,11 +225,13 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'decides nothing about an item whose last step failed, until it was looked at',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: [desiredReplica('v1', { intent: 'Absent' }), desiredReplica('v2')],
       snapshots: [desiredSnapshot('s1', { volumeUid: 'v2' })],
     }),
-    view: host({ p1: listed({ uncertain: ['replica/v1', 'replica/v2', 'snapshot/s1'] }) }),
+    view: storageViewFixture({
+      p1: listedPoolFixture({ uncertain: ['replica/v1', 'replica/v2', 'snapshot/s1'] }),
+    }),
     expected: [
       'pool/p1 Ready',
       'replica/v1 ? Pending being checked again',
@@ -227,7 +241,7 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'restores a snapshot that is here, waits for one to come, and says when none will',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: [
         desiredReplica('v1', { provisioned: true }),
         desiredReplica('v2', { sourceSnapshotUid: 's1' }),
@@ -241,7 +255,9 @@ const replicas: readonly Case[] = [
         desiredSnapshot('s4', { provisioned: true }),
       ],
     }),
-    view: host({ p1: listed({ volumes: [volume('v1')], snapshots: [snapshot('s1')] }) }),
+    view: storageViewFixture({
+      p1: listedPoolFixture({ volumes: [volume('v1')], snapshots: [snapshot('s1')] }),
+    }),
     expected: [
       'EnsureReplica replica/v2: it does not exist yet',
       'CreateSnapshot snapshot/s2: it does not exist yet',
@@ -258,12 +274,14 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'makes nothing in a pool that is to go, and goes on serving what is in it',
-    desired: document({
+    desired: desiredStateFixture({
       pools: [desiredPool('p1', { intent: 'Absent' })],
       replicas: [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')],
       snapshots: [desiredSnapshot('s1')],
     }),
-    view: host({ p1: listed({ volumes: [volume('v1', { ready: false })] }) }),
+    view: storageViewFixture({
+      p1: listedPoolFixture({ volumes: [volume('v1', { ready: false })] }),
+    }),
     expected: [
       'EnsureReplica replica/v1: it is not attached',
       'pool/p1 Pending waiting for 1 volume(s) and snapshot(s)',
@@ -274,7 +292,7 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'says so when it cannot replicate, rather than serve data that has no copy',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: [
         desiredReplica('v1', { drbdNodeId: 0 }),
         desiredReplica('v2', { role: 'TieBreaker', poolUid: '' }),
@@ -282,7 +300,7 @@ const replicas: readonly Case[] = [
         desiredReplica('v4', { drbdNodeId: 1, intent: 'Absent' }),
       ],
     }),
-    view: host({ p1: listed({ volumes: [volume('v4')] }) }),
+    view: storageViewFixture({ p1: listedPoolFixture({ volumes: [volume('v4')] }) }),
     expected: [
       `RemoveReplica replica/v4: ${asked}`,
       'pool/p1 Ready',
@@ -294,8 +312,8 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'reports a replica of a pool that no document names',
-    desired: document({ replicas: [desiredReplica('v1', { poolUid: 'p9' })] }),
-    view: host({ p1: listed() }),
+    desired: desiredStateFixture({ replicas: [desiredReplica('v1', { poolUid: 'p9' })] }),
+    view: storageViewFixture({ p1: listedPoolFixture() }),
     expected: ['pool/p1 Ready', 'replica/v1 Failed its pool p9 is not in the desired state'],
   },
 ]
@@ -303,8 +321,11 @@ const replicas: readonly Case[] = [
 const snapshots: readonly Case[] = [
   {
     title: 'waits for the volume of a snapshot',
-    desired: document({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
-    view: host({ p1: listed() }),
+    desired: desiredStateFixture({
+      replicas: [desiredReplica('v1')],
+      snapshots: [desiredSnapshot('s1')],
+    }),
+    view: storageViewFixture({ p1: listedPoolFixture() }),
     expected: [
       'EnsureReplica replica/v1: it does not exist yet',
       'pool/p1 Ready',
@@ -314,11 +335,11 @@ const snapshots: readonly Case[] = [
   },
   {
     title: 'takes no snapshot of a volume that is elsewhere, or on its way out',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: [desiredReplica('v2', { intent: 'Absent' })],
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { volumeUid: 'v2' })],
     }),
-    view: host({ p1: listed() }),
+    view: storageViewFixture({ p1: listedPoolFixture() }),
     expected: [
       'pool/p1 Ready',
       'replica/v2 Absent',
@@ -328,11 +349,13 @@ const snapshots: readonly Case[] = [
   },
   {
     title: 'does not take a snapshot anew that was here before',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: [desiredReplica('v1', { provisioned: true })],
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { provisioned: true })],
     }),
-    view: host({ p1: listed({ volumes: [volume('v1')], everSeen: ['s1'] }) }),
+    view: storageViewFixture({
+      p1: listedPoolFixture({ volumes: [volume('v1')], everSeen: ['s1'] }),
+    }),
     expected: [
       'pool/p1 Ready',
       'replica/v1 Ready',
@@ -342,10 +365,10 @@ const snapshots: readonly Case[] = [
   },
   {
     title: 'misses a snapshot with its pool',
-    desired: document({
+    desired: desiredStateFixture({
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { provisioned: true })],
     }),
-    view: host({ p1: vanished }),
+    view: storageViewFixture({ p1: vanished }),
     expected: [
       'PreparePool pool/p1: gone',
       'pool/p1 Failed gone',
@@ -355,14 +378,16 @@ const snapshots: readonly Case[] = [
   },
   {
     title: 'removes snapshots before volumes',
-    desired: document({
+    desired: desiredStateFixture({
       replicas: [desiredReplica('v1', { intent: 'Absent' })],
       snapshots: [
         desiredSnapshot('s1', { intent: 'Absent' }),
         desiredSnapshot('s2', { intent: 'Absent' }),
       ],
     }),
-    view: host({ p1: listed({ volumes: [volume('v1')], snapshots: [snapshot('s1')] }) }),
+    view: storageViewFixture({
+      p1: listedPoolFixture({ volumes: [volume('v1')], snapshots: [snapshot('s1')] }),
+    }),
     expected: [
       `RemoveSnapshot snapshot/s1: ${asked}`,
       `RemoveReplica replica/v1: ${asked}`,
@@ -386,15 +411,19 @@ describe.each([
 
 describe('a plan', () => {
   it('reports what no document names and plans nothing for it', () => {
-    const view = host({
-      p1: listed({
+    const view = storageViewFixture({
+      p1: listedPoolFixture({
         volumes: [volume('v1'), volume('v8')],
         snapshots: [snapshot('s8')],
         missing: ['v9'],
         orphans: ['notes.txt'],
       }),
     })
-    const planned = plan(document({ replicas: [desiredReplica('v1')] }), view, abilities)
+    const planned = planStorage(
+      desiredStateFixture({ replicas: [desiredReplica('v1')] }),
+      view,
+      abilities,
+    )
     expect(stepsOf(planned)).toEqual([])
     expect(planned.pools[0]?.observed.orphans).toEqual([
       'volume v8 (v8)',
@@ -405,7 +434,7 @@ describe('a plan', () => {
   })
 
   it('goes on with what is not recorded as made, but calls nothing of it ready', () => {
-    const desired = document({
+    const desired = desiredStateFixture({
       replicas: [
         desiredReplica('v1'),
         desiredReplica('v2', { sourceSnapshotUid: 's1' }),
@@ -414,7 +443,9 @@ describe('a plan', () => {
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2')],
     })
     const volumes = [volume('v1'), volume('v2', { ready: false }), volume('v3')]
-    const view = host({ p1: listed({ volumes, snapshots: [snapshot('s1')] }) })
+    const view = storageViewFixture({
+      p1: listedPoolFixture({ volumes, snapshots: [snapshot('s1')] }),
+    })
     expect(show(desired, view)).toEqual([
       `RemoveReplica replica/v3: ${asked}`,
       'EnsureReplica replica/v2: it is not attached',
@@ -426,7 +457,7 @@ describe('a plan', () => {
       'snapshot/s1 Pending being taken',
       'snapshot/s2 Pending being taken',
     ])
-    expect(madeBy(plan(desired, view, abilities))).toEqual([
+    expect(newlyProvisionedItems(planStorage(desired, view, abilities))).toEqual([
       { kind: 'Replica', uid: 'v1', poolUid: 'p1' },
       { kind: 'Replica', uid: 'v2', poolUid: 'p1' },
       { kind: 'Snapshot', uid: 's1', poolUid: 'p1' },
@@ -434,7 +465,7 @@ describe('a plan', () => {
   })
 
   it('starts removals, then pools, then what exists, then what is new, then snapshots', () => {
-    const desired = document({
+    const desired = desiredStateFixture({
       pools: [desiredPool('p1'), desiredPool('p2')],
       replicas: [
         desiredReplica('new'),
@@ -444,14 +475,16 @@ describe('a plan', () => {
       ],
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { intent: 'Absent' })],
     })
-    const view = host({
-      p1: listed({
+    const view = storageViewFixture({
+      p1: listedPoolFixture({
         volumes: [volume('old'), volume('v1'), volume('detached', { ready: false })],
         snapshots: [snapshot('s2')],
       }),
       p2: fresh,
     })
-    const steps = stepsOf(plan(desired, view, abilities, { reclaimDue: new Set(['p1', 'p2']) }))
+    const steps = stepsOf(
+      planStorage(desired, view, abilities, { reclaimDue: new Set(['p1', 'p2']) }),
+    )
     expect(steps.map(({ item }) => item)).toEqual([
       'snapshot/s2',
       'replica/old',
@@ -465,19 +498,25 @@ describe('a plan', () => {
 
   it('lets only an empty pool be forgotten as lost', () => {
     const lost = (desired: DesiredState) =>
-      stepsOf(plan(desired, host({ p1: vanished }), abilities)).map((step) =>
+      stepsOf(planStorage(desired, storageViewFixture({ p1: vanished }), abilities)).map((step) =>
         step.type === 'RemovePool' ? step.lost : step.type,
       )
     const leaving = [desiredPool('p1', { intent: 'Absent' })]
-    expect(lost(document({ pools: leaving }))).toEqual([true])
-    expect(lost(document({ pools: leaving, replicas: [desiredReplica('v1')] }))).toEqual([false])
-    expect(lost(document({ pools: leaving, snapshots: [desiredSnapshot('s1')] }))).toEqual([false])
+    expect(lost(desiredStateFixture({ pools: leaving }))).toEqual([true])
+    expect(lost(desiredStateFixture({ pools: leaving, replicas: [desiredReplica('v1')] }))).toEqual(
+      [false],
+    )
+    expect(
+      lost(desiredStateFixture({ pools: leaving, snapshots: [desiredSnapshot('s1')] })),
+    ).toEqual([false])
   })
 
   it('tells the driver that what was seen must not be made anew', () => {
-    const desired = document({ replicas: [desiredReplica('v1'), desiredReplica('v2')] })
-    const view = host({ p1: listed({ volumes: [volume('v1', { ready: false })] }) })
-    const provisioned = stepsOf(plan(desired, view, abilities)).map((step) =>
+    const desired = desiredStateFixture({ replicas: [desiredReplica('v1'), desiredReplica('v2')] })
+    const view = storageViewFixture({
+      p1: listedPoolFixture({ volumes: [volume('v1', { ready: false })] }),
+    })
+    const provisioned = stepsOf(planStorage(desired, view, abilities)).map((step) =>
       step.type === 'EnsureReplica' ? [step.volume.uid, step.volume.provisioned] : [],
     )
     expect(provisioned).toEqual([
@@ -487,8 +526,10 @@ describe('a plan', () => {
   })
 
   it('serves replicated volumes where replication is simulated', () => {
-    const desired = document({ replicas: [desiredReplica('v1', { drbdNodeId: 0 })] })
+    const desired = desiredStateFixture({ replicas: [desiredReplica('v1', { drbdNodeId: 0 })] })
     const can = { ...abilities, replication: true }
-    expect(show(desired, host({ p1: listed() }), can)[0]).toContain('EnsureReplica replica/v1')
+    expect(show(desired, storageViewFixture({ p1: listedPoolFixture() }), can)[0]).toContain(
+      'EnsureReplica replica/v1',
+    )
   })
 })

@@ -16,22 +16,28 @@ import type {
   ObservedReplica,
   ObservedSnapshot,
 } from '@keelson/shared/model'
-import type { MadeItem } from '../../ledger/index.ts'
+import type { ProvisionedItem } from '../../ledger/index.ts'
 import { type PoolConfig, SCRATCH_PREFIX } from '../pools/driver.ts'
-import { type AtRest, planUnlessAtRest } from './plan-cache.ts'
-import type { Abilities, PlanContext, Planned, PlanPool, ReplicationView } from './plan-context.ts'
+import { planReplicaCached, type ReplicaPlanCache } from './plan-cache.ts'
+import type {
+  PlanContext,
+  PlanPool,
+  ReplicationView,
+  StorageCapabilities,
+  StorageItemPlan,
+} from './plan-context.ts'
 import { planSnapshot } from './plan-snapshot.ts'
 import { planScratchRemoval } from './plan-transfer.ts'
-import { NO_ROOM, roomOf } from './pool-capacity.ts'
+import { NO_CAPACITY, poolCapacityOf } from './pool-capacity.ts'
 import type { ItemKey, Reclaim, RemoveReplica, Step } from './step.ts'
-import type { HostView, PoolListing, PoolView } from './view.ts'
+import type { NodeStorageView, PoolListing, PoolView } from './view.ts'
 
 /** The plan for the whole node. */
-export interface Plan {
+export interface StoragePlan {
   readonly generation: number
-  readonly pools: readonly Planned<ObservedPool>[]
-  readonly replicas: readonly Planned<ObservedReplica>[]
-  readonly snapshots: readonly Planned<ObservedSnapshot>[]
+  readonly pools: readonly StorageItemPlan<ObservedPool>[]
+  readonly replicas: readonly StorageItemPlan<ObservedReplica>[]
+  readonly snapshots: readonly StorageItemPlan<ObservedSnapshot>[]
   readonly reclaims: readonly (Reclaim | RemoveReplica)[]
 }
 
@@ -45,16 +51,16 @@ export interface PlanInputs {
   /** Ids of the transfers whose volume was received. */
   readonly received?: ReadonlySet<string>
   /** Kept from plan to plan, it saves time and changes nothing. */
-  readonly atRest?: AtRest
+  readonly atRest?: ReplicaPlanCache
 }
 
 /** Plans all storage items of the node. */
-export function plan(
+export function planStorage(
   desired: DesiredState,
-  view: HostView,
-  abilities: Abilities,
+  view: NodeStorageView,
+  abilities: StorageCapabilities,
   inputs: PlanInputs = {},
-): Plan {
+): StoragePlan {
   const {
     atRest = new WeakMap(),
     reclaimDue = new Set(),
@@ -66,7 +72,7 @@ export function plan(
     desired.pools.map((pool): [string, PlanPool] => {
       const { intent, uid } = pool
       const leaving = intent === 'Absent'
-      return [uid, { config: configOf(desired, pool), view: view.get(uid), leaving }]
+      return [uid, { config: toPoolConfig(desired, pool), view: view.get(uid), leaving }]
     }),
   )
   const context: PlanContext = {
@@ -81,7 +87,7 @@ export function plan(
   return {
     generation: desired.generation,
     pools: desired.pools.map((pool) => planPool(context, pool)),
-    replicas: desired.replicas.map((replica) => planUnlessAtRest(context, replica, atRest)),
+    replicas: desired.replicas.map((replica) => planReplicaCached(context, replica, atRest)),
     snapshots: desired.snapshots.map((snapshot) => planSnapshot(context, snapshot)),
     reclaims: desired.pools.flatMap((pool) => [
       ...planScratchRemoval(context, pool.uid),
@@ -101,7 +107,7 @@ function listedOnce(replication: ReplicationView): ReplicationView {
 }
 
 /** The items that exist and must be recorded before they are reported. */
-export function madeBy({ replicas, snapshots }: Plan): MadeItem[] {
+export function newlyProvisionedItems({ replicas, snapshots }: StoragePlan): ProvisionedItem[] {
   return [...replicas, ...snapshots].filter(({ made }) => made).map(({ made }) => made!)
 }
 
@@ -109,7 +115,7 @@ export function madeBy({ replicas, snapshots }: Plan): MadeItem[] {
  * The steps of a plan in the order to start them: removals first, because they give space back;
  * then what brings existing volumes to their users; what makes new things last.
  */
-export function stepsOf({ pools, replicas, snapshots, reclaims }: Plan): Step[] {
+export function stepsOf({ pools, replicas, snapshots, reclaims }: StoragePlan): Step[] {
   const steps = [...pools, ...replicas, ...snapshots]
     .filter(({ step }) => step)
     .map(({ step }) => step!)
@@ -147,21 +153,21 @@ function rankOf(step: Step): number {
 }
 
 /** A pool as the driver wants it. */
-export function configOf(desired: DesiredState, pool: DesiredPool): PoolConfig {
+export function toPoolConfig(desired: DesiredState, pool: DesiredPool): PoolConfig {
   const { encrypted, intent: _, ...config } = pool
   return { ...config, ...encrypted, clusterId: desired.clusterId }
 }
 
-function planPool(context: PlanContext, wanted: DesiredPool): Planned<ObservedPool> {
+function planPool(context: PlanContext, wanted: DesiredPool): StorageItemPlan<ObservedPool> {
   const { desired, view, abilities } = context
   const item: ItemKey = `pool/${wanted.uid}`
-  const config = configOf(desired, wanted)
+  const config = toPoolConfig(desired, wanted)
   const seen = view.get(wanted.uid)
   const report = (phase: ObservedPool['phase'], message: string): ObservedPool => ({
     uid: wanted.uid,
     phase,
     message,
-    ...(seen?.kind === 'Listed' ? roomOf(view, seen.listing) : NO_ROOM),
+    ...(seen?.kind === 'Listed' ? poolCapacityOf(view, seen.listing) : NO_CAPACITY),
     orphans: seen?.kind === 'Listed' ? orphansOf(desired, wanted, seen.listing) : [],
   })
   // A pool of a kind that this node does not support can still be removed.
@@ -189,7 +195,7 @@ function planPool(context: PlanContext, wanted: DesiredPool): Planned<ObservedPo
   }
 }
 
-function whyNot({ missing }: Abilities, kind: string): string {
+function whyNot({ missing }: StorageCapabilities, kind: string): string {
   const lack = missing?.get(kind)
   return `this node does not support ${kind} pools${lack ? `: ${lack}` : ''}`
 }
@@ -199,7 +205,7 @@ function planPoolRemoval(
   wanted: DesiredPool,
   seen: PoolView,
   report: (phase: ObservedPool['phase'], message: string) => ObservedPool,
-): Planned<ObservedPool> {
+): StorageItemPlan<ObservedPool> {
   const item: ItemKey = `pool/${wanted.uid}`
   if (seen.kind === 'Removed') return { item, observed: report('Absent', '') }
   const named = [...desired.replicas, ...desired.snapshots].filter(
@@ -220,7 +226,7 @@ function planPoolRemoval(
     step: {
       type: 'RemovePool',
       item,
-      pool: configOf(desired, wanted),
+      pool: toPoolConfig(desired, wanted),
       lost: named === 0,
       reason: 'its removal was requested',
     },
@@ -264,6 +270,6 @@ function planReclaim(
 ): Reclaim[] {
   if (!due.has(pool.uid) || pool.intent === 'Absent') return []
   if (view.get(pool.uid)?.kind !== 'Listed') return []
-  const config = configOf(desired, pool)
+  const config = toPoolConfig(desired, pool)
   return [{ type: 'Reclaim', item: `reclaim/${pool.uid}`, pool: config, reason: 'cleanup is due' }]
 }

@@ -1,17 +1,17 @@
 /** Computes the pool capacity that is reported to the coordinator. Pure. */
 import type { ObservedPool } from '@keelson/shared/model'
-import type { HostView, PoolListing } from './view.ts'
+import type { NodeStorageView, PoolListing } from './view.ts'
 
 type Room = Omit<ObservedPool, 'uid' | 'phase' | 'message' | 'orphans'>
 
 /** Of a pool that was not listed. */
-export const NO_ROOM: Room = { totalBytes: 0, freeBytes: 0, reflink: false }
+export const NO_CAPACITY: Room = { totalBytes: 0, freeBytes: 0, reflink: false }
 
 /**
  * The capacity of a listed pool. Shared backing storage counts once: each pool gets its usage plus
  * an equal share of the rest.
  */
-export function roomOf(view: HostView, listing: PoolListing): Room {
+export function poolCapacityOf(view: NodeStorageView, listing: PoolListing): Room {
   const { metadata, supportsReflink: reflink, unzeroed } = listing.state
   return {
     ...shareOf(sharing(view, listing), listing),
@@ -25,7 +25,7 @@ export function roomOf(view: HostView, listing: PoolListing): Room {
 }
 
 /** Listings of all pools that live on the same as this one, itself among them. */
-function sharing(view: HostView, listing: PoolListing): readonly PoolListing[] {
+function sharing(view: NodeStorageView, listing: PoolListing): readonly PoolListing[] {
   const { sharedSpace } = listing.state
   if (sharedSpace === undefined) return [listing]
   return [...view.values()].flatMap((pool) =>

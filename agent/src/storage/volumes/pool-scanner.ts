@@ -17,26 +17,26 @@ import type {
 import type { StepOutcome } from './executor.ts'
 import type { ItemKey, StorageStep } from './step.ts'
 import { waitAtMost } from './timeout.ts'
-import type { HostView, PoolListing, PoolView } from './view.ts'
+import type { NodeStorageView, PoolListing, PoolView } from './view.ts'
 
 /** Keeps the observed state of the pools current. */
-export interface Survey {
+export interface PoolScanner {
   /**
    * Looks at the pools that need it; resolves when they have answered, or had time enough: to false
    * if there was nothing to look at or to forget.
    */
   refresh(pools: readonly PoolConfig[]): Promise<boolean>
-  view(): HostView
+  view(): NodeStorageView
   /** Takes in what a step brought about. */
   settled(step: StorageStep, outcome: StepOutcome): void
-  /** Whether any pool is so low on space that it must be rescanned after `LOW_AGE_MS`. */
+  /** Whether any pool is so low on space that it must be rescanned after `LOW_SPACE_MAX_AGE_MS`. */
   hasLow(): boolean
   /** Whether `refresh` would look at the pool for more than its age. */
   isDoubtful(uid: string): boolean
 }
 
 /** Options of `createPoolScanner`. */
-export interface SurveyOptions {
+export interface PoolScannerOptions {
   readonly driver: StorageDriver
   readonly clock: Clock
   /** Whether steps are at work. Looking would slow them down, and see half of what they do. */
@@ -51,7 +51,7 @@ const MAXIMUM_AGE_MS = 10_000
  * The maximum age of a nearly full pool's listing: its volumes depend on the free space, and new
  * ones are refused.
  */
-export const LOW_AGE_MS = 3_000
+export const LOW_SPACE_MAX_AGE_MS = 3_000
 /** Part of a pool below which its free space is little. */
 const LOW = 0.2
 /** The same while steps are at work, whose results keep the listing up to date. */
@@ -86,7 +86,7 @@ function isLow({ view }: PoolRecord): boolean {
 }
 
 /** Starts with no pool scanned. */
-export function createSurvey(options: SurveyOptions): Survey {
+export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
   const { clock, driver, isBusy = () => false, onLateAnswer } = options
   const records = new Map<string, PoolRecord>()
 
@@ -102,7 +102,7 @@ export function createSurvey(options: SurveyOptions): Survey {
   function needsLook(record: PoolRecord): boolean {
     if (record.view?.kind === 'Removed' || record.look !== undefined) return false
     if (record.doubtful) return true
-    const maximumMs = isBusy() ? BUSY_AGE_MS : isLow(record) ? LOW_AGE_MS : MAXIMUM_AGE_MS
+    const maximumMs = isBusy() ? BUSY_AGE_MS : isLow(record) ? LOW_SPACE_MAX_AGE_MS : MAXIMUM_AGE_MS
     return clock.now() - record.listedAt >= maximumMs
   }
 

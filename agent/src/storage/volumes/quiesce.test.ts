@@ -1,6 +1,6 @@
 import type { DesiredState } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { performQuietly, suspendOrPause, suspendQuietly } from './quiesce.ts'
+import { performQuiesced, quiesceAndSuspend, suspendOrPause } from './quiesce.ts'
 import type { Step } from './step.ts'
 
 const SNAPSHOT = { type: 'CreateSnapshot', snapshot: { volumeUid: 'a' } } as Step
@@ -21,21 +21,23 @@ function begin(holds: readonly object[] = []) {
 it('has guests still before writes are held back, and until they go on', async () => {
   const { options, story, tell } = begin()
   const suspend = () => tell('held').then(() => ({ resume: () => tell('resumed') }))
-  await (await suspendQuietly({ suspend }, options).suspend(['a'], 1)).resume()
+  await (await quiesceAndSuspend({ suspend }, options).suspend(['a'], 1)).resume()
   expect(story).toEqual(['still root', 'held', 'resumed', 'goes on'])
 })
 
 it('lets them go on when it fails', async () => {
   const { options, story } = begin()
   const fail = () => Promise.reject(new Error('no'))
-  await expect(suspendQuietly({ suspend: fail }, options).suspend(['a'], 1)).rejects.toThrow('no')
-  await expect(performQuietly(SNAPSHOT, fail, options)).rejects.toThrow('no')
+  await expect(quiesceAndSuspend({ suspend: fail }, options).suspend(['a'], 1)).rejects.toThrow(
+    'no',
+  )
+  await expect(performQuiesced(SNAPSHOT, fail, options)).rejects.toThrow('no')
   expect(story).toEqual(['still root', 'goes on', 'still root', 'goes on'])
 })
 
 it('does not ask a guest whose writes are held back: it could not answer', async () => {
   const { options, story, tell } = begin([{ volumeUids: ['a'] }])
-  await performQuietly(SNAPSHOT, () => tell('taken'), options)
+  await performQuiesced(SNAPSHOT, () => tell('taken'), options)
   expect(story).toEqual(['taken'])
 })
 

@@ -6,15 +6,15 @@ import type { ReplicationDriver } from '../drbd/index.ts'
 import type { Step } from './step.ts'
 
 /** How to freeze guests, and how to identify their volumes. */
-export interface QuietOptions {
+export interface QuiesceOptions {
   readonly quiesce: Runner['quiesce']
   readonly desired: () => DesiredState | undefined
 }
 
 /** Suspends writes after the guests have flushed theirs. */
-export function suspendQuietly(
+export function quiesceAndSuspend(
   { suspend }: Pick<ReplicationDriver, 'suspend'>,
-  options: QuietOptions,
+  options: QuiesceOptions,
 ): Pick<ReplicationDriver, 'suspend'> {
   return {
     async suspend(uids, leaseMs) {
@@ -32,7 +32,7 @@ export function suspendQuietly(
 export function suspendOrPause(
   replication: Pick<ReplicationDriver, 'suspend'> | undefined,
   pause: Runner['pause'],
-  desired: QuietOptions['desired'],
+  desired: QuiesceOptions['desired'],
 ): Pick<ReplicationDriver, 'suspend'> {
   const suspend: ReplicationDriver['suspend'] = async (uids, leaseMs) => {
     if (replication) return replication.suspend(uids, leaseMs)
@@ -67,10 +67,10 @@ export function suspendOrPause(
 }
 
 /** Performs a step. A snapshot without an I/O suspension freezes the guests itself. */
-export function performQuietly<T>(
+export function performQuiesced<T>(
   step: Step,
   perform: () => Promise<T>,
-  options: QuietOptions,
+  options: QuiesceOptions,
 ): Promise<T> {
   if (step.type !== 'CreateSnapshot') return perform()
   const { volumeUid } = step.snapshot
@@ -79,7 +79,7 @@ export function performQuietly<T>(
   return quiesceUsers([volumeUid], options).then((release) => perform().finally(release))
 }
 
-function quiesceUsers(uids: readonly string[], { desired, quiesce }: QuietOptions) {
+function quiesceUsers(uids: readonly string[], { desired, quiesce }: QuiesceOptions) {
   const replicas = desired()?.replicas.filter(({ volumeUid }) => uids.includes(volumeUid)) ?? []
   return quiesce(replicas.map(({ volume }) => volume))
 }

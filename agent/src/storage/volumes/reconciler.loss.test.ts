@@ -4,7 +4,7 @@ import { sleep } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
 import { createMemoryLedger, type Ledger } from '../../ledger/index.ts'
 import { writeFakeVolume } from '../pools/index.ts'
-import { desiredReplica, desiredSnapshot, document } from './fixture.ts'
+import { desiredReplica, desiredSnapshot, desiredStateFixture } from './fixture.ts'
 import { HOUR_MS, setup } from './reconciler-fixture.ts'
 
 const LOST_SNAPSHOT = 'its data is gone from pool p1; it is not taken again'
@@ -12,42 +12,42 @@ const LOST_SNAPSHOT = 'its data is gone from pool p1; it is not taken again'
 describe('data that is gone', () => {
   it('reports a pool that vanishes, makes nothing in its place, and takes it back', async () => {
     const wanted = [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')]
-    const host = setup(document({ replicas: [desiredReplica('v1')] }))
-    await host.clock.advance(1)
-    const hidden = host.disk.pools.get('/srv/p1')!
-    host.disk.pools.delete('/srv/p1')
-    host.want(document({ generation: 2, replicas: wanted }))
-    await host.clock.advance(20_000)
-    expect(host.pool()).toMatchObject({ phase: 'Failed' })
-    expect(host.pool()?.message).toContain('pool directory /srv/p1 has vanished')
-    expect(host.replica('v1')?.phase).toBe('Failed')
-    expect(host.replica('v2')?.phase).not.toBe('Ready')
-    expect(host.disk.pools.size).toBe(0)
-    host.disk.pools.set('/srv/p1', hidden)
-    await host.clock.advance(70_000)
-    expect(host.pool()).toMatchObject({ phase: 'Ready' })
-    expect(host.replica('v1')?.phase).toBe('Ready')
-    expect(host.replica('v2')?.phase).toBe('Ready')
-    await host.reconciler.stop()
+    const node = setup(desiredStateFixture({ replicas: [desiredReplica('v1')] }))
+    await node.clock.advance(1)
+    const hidden = node.disk.pools.get('/srv/p1')!
+    node.disk.pools.delete('/srv/p1')
+    node.want(desiredStateFixture({ generation: 2, replicas: wanted }))
+    await node.clock.advance(20_000)
+    expect(node.pool()).toMatchObject({ phase: 'Failed' })
+    expect(node.pool()?.message).toContain('pool directory /srv/p1 has vanished')
+    expect(node.replica('v1')?.phase).toBe('Failed')
+    expect(node.replica('v2')?.phase).not.toBe('Ready')
+    expect(node.disk.pools.size).toBe(0)
+    node.disk.pools.set('/srv/p1', hidden)
+    await node.clock.advance(70_000)
+    expect(node.pool()).toMatchObject({ phase: 'Ready' })
+    expect(node.replica('v1')?.phase).toBe('Ready')
+    expect(node.replica('v2')?.phase).toBe('Ready')
+    await node.reconciler.stop()
   })
 
   it('never replaces lost data by an empty volume', async () => {
-    const host = setup(document({ replicas: [desiredReplica('v1')] }))
-    await host.clock.advance(1)
-    const volume = host.disk.pools.get('/srv/p1')?.volumes.get('v1')
+    const node = setup(desiredStateFixture({ replicas: [desiredReplica('v1')] }))
+    await node.clock.advance(1)
+    const volume = node.disk.pools.get('/srv/p1')?.volumes.get('v1')
     writeFakeVolume(volume!, 0, 'precious')
-    host.disk.pools.get('/srv/p1')?.volumes.delete('v1')
-    await host.clock.advance(20_000)
-    expect(host.replica('v1')?.phase).toBe('Failed')
-    expect(host.replica('v1')?.message).toContain('is gone from pool p1; it is not created again')
-    await host.clock.advance(HOUR_MS)
-    expect(host.disk.pools.get('/srv/p1')?.volumes.size).toBe(0)
-    await host.reconciler.stop()
+    node.disk.pools.get('/srv/p1')?.volumes.delete('v1')
+    await node.clock.advance(20_000)
+    expect(node.replica('v1')?.phase).toBe('Failed')
+    expect(node.replica('v1')?.message).toContain('is gone from pool p1; it is not created again')
+    await node.clock.advance(HOUR_MS)
+    expect(node.disk.pools.get('/srv/p1')?.volumes.size).toBe(0)
+    await node.reconciler.stop()
   })
 
   it('never takes a lost snapshot again, also after it was started anew', async () => {
     const replicas = [desiredReplica('v1')]
-    const first = setup(document({ replicas, snapshots: [desiredSnapshot('s1')] }))
+    const first = setup(desiredStateFixture({ replicas, snapshots: [desiredSnapshot('s1')] }))
     await first.clock.advance(1)
     expect(first.snapshot('s1')?.phase).toBe('Ready')
     const { disk } = first
@@ -56,12 +56,12 @@ describe('data that is gone', () => {
     expect(first.snapshot('s1')).toMatchObject({ phase: 'Failed', message: LOST_SNAPSHOT })
     await first.reconciler.stop()
     const snapshots = [desiredSnapshot('s1', { provisioned: true })]
-    const second = setup(document({ generation: 2, replicas, snapshots }), { disk })
+    const second = setup(desiredStateFixture({ generation: 2, replicas, snapshots }), { disk })
     await second.clock.advance(HOUR_MS)
     expect(second.snapshot('s1')).toMatchObject({ phase: 'Failed', message: LOST_SNAPSHOT })
     expect(disk.pools.get('/srv/p1')?.snapshots.size).toBe(0)
     second.want(
-      document({
+      desiredStateFixture({
         generation: 3,
         replicas,
         snapshots: [desiredSnapshot('s1', { intent: 'Absent' })],
@@ -74,7 +74,7 @@ describe('data that is gone', () => {
 })
 
 describe('what was made', () => {
-  const wanted = document({
+  const wanted = desiredStateFixture({
     replicas: [desiredReplica('v1')],
     snapshots: [desiredSnapshot('s1')],
   })
@@ -91,38 +91,38 @@ describe('what was made', () => {
 
   it('is recorded before it is reported, in one write for all that came meanwhile', async () => {
     let writes = 0
-    const host = setup(wanted, {
+    const node = setup(wanted, {
       ledger: ledgerWith(async (record) => {
         writes++
-        await sleep(host.clock, 1_000)
+        await sleep(node.clock, 1_000)
         await record()
       }),
     })
-    await host.clock.advance(500)
-    expect(host.disk.pools.get('/srv/p1')?.snapshots.has('s1')).toBe(true)
-    expect(host.replica('v1')).toMatchObject({ phase: 'Pending', message: 'being created' })
-    expect(host.replica('v1')).toMatchObject({ sizeBytes: 0, devicePath: '' })
-    expect(host.snapshot('s1')).toMatchObject({ phase: 'Pending', message: 'being taken' })
-    expect(host.snapshot('s1')?.method).toBeUndefined()
-    await host.clock.advance(600)
-    expect(marks(host)).toEqual([true, false])
-    expect(host.replica('v1')?.phase).toBe('Ready')
-    expect(host.snapshot('s1')?.phase).toBe('Pending')
-    host.want(
-      document({
+    await node.clock.advance(500)
+    expect(node.disk.pools.get('/srv/p1')?.snapshots.has('s1')).toBe(true)
+    expect(node.replica('v1')).toMatchObject({ phase: 'Pending', message: 'being created' })
+    expect(node.replica('v1')).toMatchObject({ sizeBytes: 0, devicePath: '' })
+    expect(node.snapshot('s1')).toMatchObject({ phase: 'Pending', message: 'being taken' })
+    expect(node.snapshot('s1')?.method).toBeUndefined()
+    await node.clock.advance(600)
+    expect(marks(node)).toEqual([true, false])
+    expect(node.replica('v1')?.phase).toBe('Ready')
+    expect(node.snapshot('s1')?.phase).toBe('Pending')
+    node.want(
+      desiredStateFixture({
         generation: 2,
         replicas: ['v1', 'v2', 'v3'].map((uid) => desiredReplica(uid)),
         snapshots: wanted.snapshots,
       }),
     )
-    await host.clock.advance(3_000)
-    expect(marks(host)).toEqual([true, true, true, true])
-    for (const uid of ['v1', 'v2', 'v3']) expect(host.replica(uid)?.phase).toBe('Ready')
-    expect(host.snapshot('s1')?.phase).toBe('Ready')
+    await node.clock.advance(3_000)
+    expect(marks(node)).toEqual([true, true, true, true])
+    for (const uid of ['v1', 'v2', 'v3']) expect(node.replica(uid)?.phase).toBe('Ready')
+    expect(node.snapshot('s1')?.phase).toBe('Ready')
     expect(writes).toBe(3)
-    await host.clock.advance(HOUR_MS)
+    await node.clock.advance(HOUR_MS)
     expect(writes).toBe(3)
-    await host.reconciler.stop()
+    await node.reconciler.stop()
   })
 
   it('is missed by the next agent, though no coordinator has ever said that it was made', async () => {
@@ -165,29 +165,29 @@ describe('what was made', () => {
   it('waits for a disk that cannot take the record, and holds nothing else up', async () => {
     let full = true
     const tries: number[] = []
-    const host = setup(wanted, {
+    const node = setup(wanted, {
       ledger: ledgerWith(async (record) => {
-        tries.push(host.clock.now())
+        tries.push(node.clock.now())
         if (full) throw new KeelsonError('UNAVAILABLE', 'cannot write the ledger: no space')
         await record()
       }),
     })
-    await host.clock.advance(1)
+    await node.clock.advance(1)
     const message = 'made, but not recorded: cannot write the ledger: no space'
-    expect(host.replica('v1')).toMatchObject({ phase: 'Pending', message })
-    await host.clock.advance(300_000)
-    expect(host.replica('v1')).toMatchObject({ phase: 'Pending', message })
-    expect(host.snapshot('s1')).toMatchObject({ phase: 'Pending', message })
-    expect(host.applied()).toBe(1)
+    expect(node.replica('v1')).toMatchObject({ phase: 'Pending', message })
+    await node.clock.advance(300_000)
+    expect(node.replica('v1')).toMatchObject({ phase: 'Pending', message })
+    expect(node.snapshot('s1')).toMatchObject({ phase: 'Pending', message })
+    expect(node.applied()).toBe(1)
     const waits = tries.slice(1).map((at, index) => at - tries[index]!)
     expect(waits.length).toBeGreaterThan(8)
     expect(waits.length).toBeLessThan(16)
     for (const [index, wait] of waits.entries())
       expect(wait).toBeGreaterThanOrEqual(Math.min(60_000, 1_000 * 2 ** index) / 2)
     full = false
-    await host.clock.advance(60_000)
-    expect(host.replica('v1')).toMatchObject({ phase: 'Ready', message: '' })
-    expect(host.snapshot('s1')).toMatchObject({ phase: 'Ready', message: '' })
-    await host.reconciler.stop()
+    await node.clock.advance(60_000)
+    expect(node.replica('v1')).toMatchObject({ phase: 'Ready', message: '' })
+    expect(node.snapshot('s1')).toMatchObject({ phase: 'Ready', message: '' })
+    await node.reconciler.stop()
   })
 })

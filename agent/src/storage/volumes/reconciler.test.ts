@@ -2,7 +2,13 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
 import { createFakeDisk, rebootFakeDisk } from '../pools/index.ts'
-import { desiredPool, desiredReplica, desiredSnapshot, document, MIB } from './fixture.ts'
+import {
+  desiredPool,
+  desiredReplica,
+  desiredSnapshot,
+  desiredStateFixture,
+  MIB,
+} from './fixture.ts'
 import { HOUR_MS, setup } from './reconciler-fixture.ts'
 
 const names = (prefix: string, count: number) =>
@@ -10,41 +16,41 @@ const names = (prefix: string, count: number) =>
 
 describe('the reconciler', () => {
   it('makes the host what its document says, and then is still', async () => {
-    const host = setup(
-      document({
+    const node = setup(
+      desiredStateFixture({
         generation: 3,
         replicas: [desiredReplica('v1')],
         snapshots: [desiredSnapshot('s1')],
       }),
     )
-    expect(host.reconciler.observed()).toBeUndefined()
-    await host.clock.advance(10)
-    expect(host.pool()).toMatchObject({ phase: 'Ready', totalBytes: 1024 * MIB })
-    expect(host.replica('v1')).toMatchObject({ phase: 'Ready', devicePath: '/dev/fake/v1' })
-    expect(host.snapshot('s1')).toMatchObject({ phase: 'Ready', method: 'Reflink' })
-    expect(host.applied()).toBe(3)
-    const changes = host.changes()
-    const calls = host.calls.length
-    await host.clock.advance(50_000)
-    expect(host.changes()).toBe(changes)
-    expect(host.calls.slice(calls)).toEqual([])
-    await host.reconciler.stop()
+    expect(node.reconciler.observed()).toBeUndefined()
+    await node.clock.advance(10)
+    expect(node.pool()).toMatchObject({ phase: 'Ready', totalBytes: 1024 * MIB })
+    expect(node.replica('v1')).toMatchObject({ phase: 'Ready', devicePath: '/dev/fake/v1' })
+    expect(node.snapshot('s1')).toMatchObject({ phase: 'Ready', method: 'Reflink' })
+    expect(node.applied()).toBe(3)
+    const changes = node.changes()
+    const calls = node.calls.length
+    await node.clock.advance(50_000)
+    expect(node.changes()).toBe(changes)
+    expect(node.calls.slice(calls)).toEqual([])
+    await node.reconciler.stop()
   })
 
   it('reports what became of disk tasks beside everything else', async () => {
     const diskTasks = [{ id: 't1', diskUid: 'd1', type: 'Wipe', until: HOUR_MS }] as const
-    const host = setup(document({ diskTasks }))
-    await host.clock.advance(10)
+    const node = setup(desiredStateFixture({ diskTasks }))
+    await node.clock.advance(10)
     const task = { id: 't1', phase: 'Failed', message: 'this agent does not support disk tasks' }
-    expect([...(host.reconciler.observed()?.diskTasks.values() ?? [])]).toEqual([task])
-    host.want(document({ generation: 2 }))
-    await host.clock.advance(10)
-    expect(host.reconciler.observed()?.diskTasks.size).toBe(0)
-    await host.reconciler.stop()
+    expect([...(node.reconciler.observed()?.diskTasks.values() ?? [])]).toEqual([task])
+    node.want(desiredStateFixture({ generation: 2 }))
+    await node.clock.advance(10)
+    expect(node.reconciler.observed()?.diskTasks.size).toBe(0)
+    await node.reconciler.stop()
   })
 
   it('keeps a pool in use that cannot get the disk it lacks, and says why', async () => {
-    const host = setup(document(), {
+    const node = setup(desiredStateFixture(), {
       wrap: (driver) => ({
         ...driver,
         async listPool(pool) {
@@ -57,15 +63,15 @@ describe('the reconciler', () => {
         },
       }),
     })
-    await host.clock.advance(60_000)
-    expect(host.pool()).toMatchObject({ phase: 'Ready', message: 'disk /dev/sdc is in use' })
-    await host.reconciler.stop()
+    await node.clock.advance(60_000)
+    expect(node.pool()).toMatchObject({ phase: 'Ready', message: 'disk /dev/sdc is in use' })
+    await node.reconciler.stop()
   })
 
   it('looks at a pool with little room every few seconds', async () => {
     const looks = async (freeBytes: number) => {
       let count = 0
-      const host = setup(document(), {
+      const node = setup(desiredStateFixture(), {
         wrap: (driver) => ({
           ...driver,
           async listPool(pool) {
@@ -75,8 +81,8 @@ describe('the reconciler', () => {
           },
         }),
       })
-      await host.clock.advance(60_000)
-      await host.reconciler.stop()
+      await node.clock.advance(60_000)
+      await node.reconciler.stop()
       return count
     }
     expect(await looks(50)).toBeLessThan(8)
@@ -85,112 +91,121 @@ describe('the reconciler', () => {
 
   it('touches nothing without a document, and says that it has looked', async () => {
     const disk = createFakeDisk({ totalBytes: MIB })
-    const host = setup(undefined, { disk })
-    await host.clock.advance(HOUR_MS)
-    expect(host.calls).toEqual([])
-    expect(host.reconciler.observed()).toMatchObject({ appliedGeneration: 0 })
-    host.want(document())
-    await host.clock.advance(1)
-    expect(host.pool()).toMatchObject({ phase: 'Ready' })
-    await host.reconciler.stop()
+    const node = setup(undefined, { disk })
+    await node.clock.advance(HOUR_MS)
+    expect(node.calls).toEqual([])
+    expect(node.reconciler.observed()).toMatchObject({ appliedGeneration: 0 })
+    node.want(desiredStateFixture())
+    await node.clock.advance(1)
+    expect(node.pool()).toMatchObject({ phase: 'Ready' })
+    await node.reconciler.stop()
   })
 
   it('brings devices back after a reboot with nothing but its document', async () => {
     const disk = createFakeDisk({ totalBytes: 1024 * MIB })
-    const before = setup(document({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }), {
-      disk,
-    })
+    const before = setup(
+      desiredStateFixture({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }),
+      {
+        disk,
+      },
+    )
     await before.clock.advance(10)
     await before.reconciler.stop()
     rebootFakeDisk(disk)
     const provisioned = { provisioned: true }
-    const host = setup(
-      document({
+    const node = setup(
+      desiredStateFixture({
         replicas: [desiredReplica('v1', provisioned), desiredReplica('v2', provisioned)],
       }),
       { disk },
     )
-    await host.clock.advance(10)
-    expect(host.replica('v1')).toMatchObject({ phase: 'Ready', kernelDevice: '/dev/fake-v1' })
-    expect(host.replica('v2')?.phase).toBe('Ready')
-    expect(host.calls).toEqual(['0 ensureVolume v1', '0 ensureVolume v2', '0 reclaim'])
+    await node.clock.advance(10)
+    expect(node.replica('v1')).toMatchObject({ phase: 'Ready', kernelDevice: '/dev/fake-v1' })
+    expect(node.replica('v2')?.phase).toBe('Ready')
+    expect(node.calls).toEqual(['0 ensureVolume v1', '0 ensureVolume v2', '0 reclaim'])
     rebootFakeDisk(disk)
-    await host.clock.advance(16_000)
-    expect(host.replica('v1')?.phase).toBe('Ready')
+    await node.clock.advance(16_000)
+    expect(node.replica('v1')?.phase).toBe('Ready')
     expect(disk.pools.get('/srv/p1')?.volumes.get('v1')?.attached).toBe(true)
-    await host.reconciler.stop()
+    await node.reconciler.stop()
   })
 
   it('is not held up by copies, however many and long', async () => {
     const volumes = names('v', 20)
-    const host = setup(
-      document({
+    const node = setup(
+      desiredStateFixture({
         replicas: volumes.map((uid) => desiredReplica(uid)),
         snapshots: volumes.map((volumeUid) => desiredSnapshot(`s-${volumeUid}`, { volumeUid })),
       }),
       {
         async before({ method }) {
-          if (method === 'createSnapshot') await sleep(host.clock, HOUR_MS)
+          if (method === 'createSnapshot') await sleep(node.clock, HOUR_MS)
         },
       },
     )
-    await host.clock.advance(1_000)
-    expect(host.calls.filter((call) => call.includes('createSnapshot'))).toHaveLength(4)
-    expect(host.replica('v19')?.phase).toBe('Ready')
-    host.want(
-      document({
+    await node.clock.advance(1_000)
+    expect(node.calls.filter((call) => call.includes('createSnapshot'))).toHaveLength(4)
+    expect(node.replica('v19')?.phase).toBe('Ready')
+    node.want(
+      desiredStateFixture({
         generation: 2,
         replicas: [...volumes, 'new'].map((uid) => desiredReplica(uid)),
         snapshots: volumes.map((volumeUid) => desiredSnapshot(`s-${volumeUid}`, { volumeUid })),
       }),
     )
-    await host.clock.advance(1_000)
-    expect(host.replica('new')?.phase).toBe('Ready')
-    await host.clock.advance(6 * HOUR_MS)
-    for (const uid of volumes) expect(host.snapshot(`s-${uid}`)?.phase).toBe('Ready')
-    await host.reconciler.stop()
+    await node.clock.advance(1_000)
+    expect(node.replica('new')?.phase).toBe('Ready')
+    await node.clock.advance(6 * HOUR_MS)
+    for (const uid of volumes) expect(node.snapshot(`s-${uid}`)?.phase).toBe('Ready')
+    await node.reconciler.stop()
   })
 
   it('runs eight steps at once, and none twice', async () => {
     const volumes = names('v', 30)
     const running = new Map<string, number>()
     let most = 0
-    const host = setup(document({ replicas: volumes.map((uid) => desiredReplica(uid)) }), {
-      async before({ method, uid }) {
-        if (method !== 'ensureVolume') return
-        expect(running.has(uid)).toBe(false)
-        running.set(uid, 1)
-        most = Math.max(most, running.size)
-        await sleep(host.clock, 5_000)
-        running.delete(uid)
+    const node = setup(
+      desiredStateFixture({ replicas: volumes.map((uid) => desiredReplica(uid)) }),
+      {
+        async before({ method, uid }) {
+          if (method !== 'ensureVolume') return
+          expect(running.has(uid)).toBe(false)
+          running.set(uid, 1)
+          most = Math.max(most, running.size)
+          await sleep(node.clock, 5_000)
+          running.delete(uid)
+        },
       },
-    })
+    )
     for (let i = 0; i < 20; i++) {
-      host.reconciler.trigger()
-      await host.clock.advance(1_000)
+      node.reconciler.trigger()
+      await node.clock.advance(1_000)
     }
     expect(most).toBe(8)
-    for (const uid of volumes) expect(host.replica(uid)?.phase).toBe('Ready')
-    expect(host.calls.filter((call) => call.includes('ensureVolume'))).toHaveLength(30)
-    await host.reconciler.stop()
+    for (const uid of volumes) expect(node.replica(uid)?.phase).toBe('Ready')
+    expect(node.calls.filter((call) => call.includes('ensureVolume'))).toHaveLength(30)
+    await node.reconciler.stop()
   })
 
   it('reports a failure, tries again with growing waits, and at once when something else is wanted', async () => {
     let broken = true
-    const host = setup(document({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }), {
-      before({ method, uid }) {
-        if (broken && method === 'ensureVolume' && uid === 'v1')
-          throw new KeelsonError('RESOURCE_EXHAUSTED', 'no space', { details: ['1 MiB missing'] })
+    const node = setup(
+      desiredStateFixture({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }),
+      {
+        before({ method, uid }) {
+          if (broken && method === 'ensureVolume' && uid === 'v1')
+            throw new KeelsonError('RESOURCE_EXHAUSTED', 'no space', { details: ['1 MiB missing'] })
+        },
       },
-    })
-    await host.clock.advance(300_000)
-    expect(host.replica('v1')).toMatchObject({
+    )
+    await node.clock.advance(300_000)
+    expect(node.replica('v1')).toMatchObject({
       phase: 'Failed',
       message: 'no space; 1 MiB missing',
     })
-    expect(host.replica('v2')?.phase).toBe('Ready')
-    expect(host.applied()).toBe(1)
-    const tries = host.calls
+    expect(node.replica('v2')?.phase).toBe('Ready')
+    expect(node.applied()).toBe(1)
+    const tries = node.calls
       .filter((call) => call.endsWith('ensureVolume v1'))
       .map((call) => Number(call.split(' ')[0]))
     const waits = tries.slice(1).map((at, index) => at - tries[index]!)
@@ -203,50 +218,54 @@ describe('the reconciler', () => {
     }
     // Seen as failed all the while: a try under way is no reason to hope.
     broken = false
-    host.want(
-      document({
+    node.want(
+      desiredStateFixture({
         generation: 2,
         replicas: [desiredReplica('v1', { sizeBytes: 2 * MIB }), desiredReplica('v2')],
       }),
     )
-    await host.clock.advance(1)
-    expect(host.replica('v1')).toMatchObject({ phase: 'Ready', sizeBytes: 2 * MIB })
-    await host.reconciler.stop()
+    await node.clock.advance(1)
+    expect(node.replica('v1')).toMatchObject({ phase: 'Ready', sizeBytes: 2 * MIB })
+    await node.reconciler.stop()
   })
 
   it('tries again, and looks again, in time although the clock is set back meanwhile', async () => {
     let broken = true
-    const host = setup(document({ replicas: [desiredReplica('v1')] }), {
+    const node = setup(desiredStateFixture({ replicas: [desiredReplica('v1')] }), {
       before({ method }) {
         if (broken && method === 'ensureVolume') throw new KeelsonError('UNAVAILABLE', 'booting')
       },
     })
-    await host.clock.advance(1)
-    expect(host.replica('v1')?.phase).toBe('Failed')
+    await node.clock.advance(1)
+    expect(node.replica('v1')?.phase).toBe('Failed')
     broken = false
-    host.clock.set(-2 * HOUR_MS)
-    await host.clock.advance(2_000)
-    expect(host.replica('v1')?.phase).toBe('Ready')
-    host.clock.set(-2 * HOUR_MS)
-    rebootFakeDisk(host.disk)
-    await host.clock.advance(31_000)
-    expect(host.disk.pools.get('/srv/p1')?.volumes.get('v1')?.attached).toBe(true)
-    await host.reconciler.stop()
+    node.clock.set(-2 * HOUR_MS)
+    await node.clock.advance(2_000)
+    expect(node.replica('v1')?.phase).toBe('Ready')
+    node.clock.set(-2 * HOUR_MS)
+    rebootFakeDisk(node.disk)
+    await node.clock.advance(31_000)
+    expect(node.disk.pools.get('/srv/p1')?.volumes.get('v1')?.attached).toBe(true)
+    await node.reconciler.stop()
   })
 
   it('keeps a volume that cannot grow in service, and says why it cannot', async () => {
-    const host = setup(document({ replicas: [desiredReplica('v1')] }), {
+    const node = setup(desiredStateFixture({ replicas: [desiredReplica('v1')] }), {
       disk: createFakeDisk({ totalBytes: 4 * MIB }),
     })
-    await host.clock.advance(1)
+    await node.clock.advance(1)
     const pools = [desiredPool('p1', { kind: 'FILE' })]
-    await host.reconciler.stop()
-    const thick = setup(document({ pools, replicas: [desiredReplica('v1')] }), {
+    await node.reconciler.stop()
+    const thick = setup(desiredStateFixture({ pools, replicas: [desiredReplica('v1')] }), {
       disk: createFakeDisk({ totalBytes: 4 * MIB }),
     })
     await thick.clock.advance(1)
     thick.want(
-      document({ generation: 2, pools, replicas: [desiredReplica('v1', { sizeBytes: 9 * MIB })] }),
+      desiredStateFixture({
+        generation: 2,
+        pools,
+        replicas: [desiredReplica('v1', { sizeBytes: 9 * MIB })],
+      }),
     )
     await thick.clock.advance(1)
     expect(thick.replica('v1')).toMatchObject({ phase: 'Ready', sizeBytes: MIB })
@@ -255,49 +274,49 @@ describe('the reconciler', () => {
   })
 
   describe('when what is being made is to go', () => {
-    const making = document({
+    const making = desiredStateFixture({
       replicas: [desiredReplica('v1')],
       snapshots: [desiredSnapshot('s1')],
     })
-    const leaving = document({
+    const leaving = desiredStateFixture({
       generation: 2,
       replicas: [desiredReplica('v1')],
       snapshots: [desiredSnapshot('s1', { intent: 'Absent' })],
     })
 
     it('stops making it, and confirms that it is gone only after it has stopped', async () => {
-      const host = setup(making, {
+      const node = setup(making, {
         wrap: (driver) => ({
           ...driver,
           async createSnapshot(pool, wanted, call) {
-            await sleep(host.clock, HOUR_MS, call?.signal).catch(() => undefined)
+            await sleep(node.clock, HOUR_MS, call?.signal).catch(() => undefined)
             // Tidying up takes its time.
-            await sleep(host.clock, 3_000)
+            await sleep(node.clock, 3_000)
             call?.signal?.throwIfAborted()
             return driver.createSnapshot(pool, wanted, call)
           },
         }),
       })
-      await host.clock.advance(1_000)
-      expect(host.snapshot('s1')).toMatchObject({ phase: 'Pending', message: 'being taken' })
-      host.want(leaving)
-      await host.clock.advance(2_000)
-      expect(host.snapshot('s1')).toMatchObject({ phase: 'Pending', message: 'being stopped' })
-      await host.clock.advance(2_000)
-      expect(host.snapshot('s1')).toMatchObject({ phase: 'Absent' })
-      host.want(document({ generation: 3, replicas: [desiredReplica('v1')] }))
-      await host.clock.advance(1)
-      expect(host.snapshot('s1')).toBeUndefined()
-      await host.reconciler.stop()
+      await node.clock.advance(1_000)
+      expect(node.snapshot('s1')).toMatchObject({ phase: 'Pending', message: 'being taken' })
+      node.want(leaving)
+      await node.clock.advance(2_000)
+      expect(node.snapshot('s1')).toMatchObject({ phase: 'Pending', message: 'being stopped' })
+      await node.clock.advance(2_000)
+      expect(node.snapshot('s1')).toMatchObject({ phase: 'Absent' })
+      node.want(desiredStateFixture({ generation: 3, replicas: [desiredReplica('v1')] }))
+      await node.clock.advance(1)
+      expect(node.snapshot('s1')).toBeUndefined()
+      await node.reconciler.stop()
     })
 
     it.each([
       ['succeeds all the same', false],
       ['has its effect but fails', true],
     ])('removes it when the step %s', async (_, fails) => {
-      const host = setup(making, {
+      const node = setup(making, {
         async before({ method }) {
-          if (method === 'createSnapshot') await sleep(host.clock, 5_000)
+          if (method === 'createSnapshot') await sleep(node.clock, 5_000)
         },
         after({ method }) {
           if (fails && method === 'createSnapshot') throw new KeelsonError('CANCELLED', 'stopped')
@@ -308,105 +327,107 @@ describe('the reconciler', () => {
           createSnapshot: (pool, wanted) => driver.createSnapshot(pool, wanted),
         }),
       })
-      await host.clock.advance(1_000)
-      host.want(leaving)
+      await node.clock.advance(1_000)
+      node.want(leaving)
       const phases = new Set<string | undefined>()
       for (let i = 0; i < 60; i++) {
-        await host.clock.advance(100)
-        const isThere = host.disk.pools.get('/srv/p1')?.snapshots.has('s1')
-        if (host.snapshot('s1')?.phase === 'Absent') expect(isThere).toBe(false)
-        phases.add(host.snapshot('s1')?.phase)
+        await node.clock.advance(100)
+        const isThere = node.disk.pools.get('/srv/p1')?.snapshots.has('s1')
+        if (node.snapshot('s1')?.phase === 'Absent') expect(isThere).toBe(false)
+        phases.add(node.snapshot('s1')?.phase)
       }
-      expect(host.snapshot('s1')?.phase).toBe('Absent')
+      expect(node.snapshot('s1')?.phase).toBe('Absent')
       expect(phases).toEqual(new Set(['Pending', 'Absent']))
-      await host.reconciler.stop()
+      await node.reconciler.stop()
     })
   })
 
   it('is not held up by a pool that does not answer', async () => {
     let hangs = true
-    const host = setup(
-      document({
+    const node = setup(
+      desiredStateFixture({
         pools: [desiredPool('p1'), desiredPool('p2')],
         replicas: [desiredReplica('v1'), desiredReplica('v2', { poolUid: 'p2' })],
       }),
       {
         async before({ method, poolUid }) {
-          if (method === 'listPool' && poolUid === 'p2' && hangs) await sleep(host.clock, HOUR_MS)
+          if (method === 'listPool' && poolUid === 'p2' && hangs) await sleep(node.clock, HOUR_MS)
         },
       },
     )
-    await host.clock.advance(11_000)
-    expect(host.replica('v1')?.phase).toBe('Ready')
-    expect(host.pool('p2')?.message).toContain('has not answered')
+    await node.clock.advance(11_000)
+    expect(node.replica('v1')?.phase).toBe('Ready')
+    expect(node.pool('p2')?.message).toContain('has not answered')
     hangs = false
-    host.want(
-      document({
+    node.want(
+      desiredStateFixture({
         generation: 2,
         pools: [desiredPool('p1'), desiredPool('p2')],
         replicas: [desiredReplica('v3'), desiredReplica('v2', { poolUid: 'p2' })],
       }),
     )
-    await host.clock.advance(1)
-    expect(host.replica('v3')?.phase).toBe('Ready')
-    await host.clock.advance(HOUR_MS)
-    expect(host.replica('v2')?.phase).toBe('Ready')
-    await host.reconciler.stop()
+    await node.clock.advance(1)
+    expect(node.replica('v3')?.phase).toBe('Ready')
+    await node.clock.advance(HOUR_MS)
+    expect(node.replica('v2')?.phase).toBe('Ready')
+    await node.reconciler.stop()
   })
 
   it('tells of the progress of a copy at most every two seconds', async () => {
-    const host = setup(
-      document({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
+    const node = setup(
+      desiredStateFixture({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
       {
         wrap: (driver) => ({
           ...driver,
           async createSnapshot(pool, wanted, call) {
             for (let copied = 0; copied <= 100; copied++) {
               call?.onProgress?.({ copiedBytes: copied * MIB, totalBytes: 100 * MIB })
-              await sleep(host.clock, 100, call?.signal)
+              await sleep(node.clock, 100, call?.signal)
             }
             return driver.createSnapshot(pool, wanted, call)
           },
         }),
       },
     )
-    await host.clock.advance(500)
-    const before = host.changes()
-    await host.clock.advance(8_000)
-    expect(host.changes() - before).toBe(4)
-    expect(host.snapshot('s1')).toMatchObject({ phase: 'Pending', copiedBytes: 80 * MIB })
-    expect(host.snapshot('s1')?.message).toBe('copied 80 MiB of 100 MiB')
-    await host.reconciler.stop()
+    await node.clock.advance(500)
+    const before = node.changes()
+    await node.clock.advance(8_000)
+    expect(node.changes() - before).toBe(4)
+    expect(node.snapshot('s1')).toMatchObject({ phase: 'Pending', copiedBytes: 80 * MIB })
+    expect(node.snapshot('s1')?.message).toBe('copied 80 MiB of 100 MiB')
+    await node.reconciler.stop()
   })
 
   it('empties the trash in time, and removes a pool with everything in it when asked to', async () => {
-    const host = setup(
-      document({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
+    const node = setup(
+      desiredStateFixture({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
     )
-    await host.clock.advance(1)
-    host.want(
-      document({
+    await node.clock.advance(1)
+    node.want(
+      desiredStateFixture({
         generation: 2,
         replicas: [desiredReplica('v1', { intent: 'Absent' })],
         snapshots: [desiredSnapshot('s1', { intent: 'Absent' })],
       }),
     )
-    await host.clock.advance(1)
-    expect(host.replica('v1')?.phase).toBe('Absent')
-    expect(host.disk.pools.get('/srv/p1')?.trash).toHaveLength(2)
-    await host.clock.advance(100_000)
-    expect(host.disk.pools.get('/srv/p1')?.trash).toHaveLength(0)
-    host.want(document({ generation: 3, pools: [desiredPool('p1', { intent: 'Absent' })] }))
-    await host.clock.advance(1)
-    expect(host.pool()?.phase).toBe('Absent')
-    expect(host.disk.pools.size).toBe(0)
-    await host.clock.advance(100_000)
-    expect(host.pool()?.phase).toBe('Absent')
-    await host.reconciler.stop()
+    await node.clock.advance(1)
+    expect(node.replica('v1')?.phase).toBe('Absent')
+    expect(node.disk.pools.get('/srv/p1')?.trash).toHaveLength(2)
+    await node.clock.advance(100_000)
+    expect(node.disk.pools.get('/srv/p1')?.trash).toHaveLength(0)
+    node.want(
+      desiredStateFixture({ generation: 3, pools: [desiredPool('p1', { intent: 'Absent' })] }),
+    )
+    await node.clock.advance(1)
+    expect(node.pool()?.phase).toBe('Absent')
+    expect(node.disk.pools.size).toBe(0)
+    await node.clock.advance(100_000)
+    expect(node.pool()?.phase).toBe('Absent')
+    await node.reconciler.stop()
   })
 
   it('does not repeat for ever what never comes true', async () => {
-    const host = setup(document({ replicas: [desiredReplica('v1')] }), {
+    const node = setup(desiredStateFixture({ replicas: [desiredReplica('v1')] }), {
       wrap: (driver) => ({
         ...driver,
         ensureVolume: async (pool, volume, call) => ({
@@ -415,31 +436,31 @@ describe('the reconciler', () => {
         }),
       }),
     })
-    await host.clock.advance(30_000)
-    const tries = host.calls.filter((call) => call.includes('ensureVolume')).length
+    await node.clock.advance(30_000)
+    const tries = node.calls.filter((call) => call.includes('ensureVolume')).length
     expect(tries).toBeGreaterThanOrEqual(1)
     expect(tries).toBeLessThan(8)
-    await host.reconciler.stop()
+    await node.reconciler.stop()
   })
 
   it('stops what is under way, and leaves volumes as they are', async () => {
-    const host = setup(
-      document({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
+    const node = setup(
+      desiredStateFixture({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
       {
         wrap: (driver) => ({
           ...driver,
           async createSnapshot(pool, wanted, call) {
-            await sleep(host.clock, HOUR_MS, call?.signal)
+            await sleep(node.clock, HOUR_MS, call?.signal)
             return driver.createSnapshot(pool, wanted, call)
           },
         }),
       },
     )
-    await host.clock.advance(1_000)
-    await host.reconciler.stop()
-    expect(host.disk.pools.get('/srv/p1')?.volumes.get('v1')?.attached).toBe(true)
-    expect(host.disk.pools.get('/srv/p1')?.snapshots.size).toBe(0)
-    await host.clock.advance(HOUR_MS)
-    expect(host.clock.nextTimerAt()).toBeUndefined()
+    await node.clock.advance(1_000)
+    await node.reconciler.stop()
+    expect(node.disk.pools.get('/srv/p1')?.volumes.get('v1')?.attached).toBe(true)
+    expect(node.disk.pools.get('/srv/p1')?.snapshots.size).toBe(0)
+    await node.clock.advance(HOUR_MS)
+    expect(node.clock.nextTimerAt()).toBeUndefined()
   })
 })

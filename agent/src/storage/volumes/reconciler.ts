@@ -20,27 +20,33 @@ import {
   startReconcileLoop,
   type Timer,
 } from '@keelson/shared/runtime'
-import type { MadeItem } from '../../ledger/index.ts'
+import type { ProvisionedItem } from '../../ledger/index.ts'
 import { type CreateDriver, describeError, startRunner } from '../../reconcile/index.ts'
 import { createDiskTasks, type DiskTools, NO_DISK_TOOLS } from './disk-tasks.ts'
 import { createExecutor, type Executor, type StepOutcome } from './executor.ts'
-import { createHolder } from './io-suspension.ts'
+import { createIoSuspender } from './io-suspension.ts'
 import { createNodeStorage } from './node-storage.ts'
-import { createItemBook, type ItemBook } from './observed-items.ts'
+import { createObservedItemStore, type ObservedItemStore } from './observed-items.ts'
 import { performStep, type StepTools } from './perform.ts'
-import { configOf, madeBy, type Plan, plan, stepsOf } from './plan.ts'
-import type { AtRest } from './plan-cache.ts'
-import type { Abilities, Planned } from './plan-context.ts'
-import { createSurvey, LOW_AGE_MS } from './pool-scanner.ts'
-import { performQuietly, suspendOrPause, suspendQuietly } from './quiesce.ts'
-import { createRecorder } from './recorder.ts'
-import { type ItemKey, isMaking, isStorageStep, type Step } from './step.ts'
+import {
+  newlyProvisionedItems,
+  planStorage,
+  type StoragePlan,
+  stepsOf,
+  toPoolConfig,
+} from './plan.ts'
+import type { ReplicaPlanCache } from './plan-cache.ts'
+import type { StorageCapabilities, StorageItemPlan } from './plan-context.ts'
+import { createPoolScanner, LOW_SPACE_MAX_AGE_MS } from './pool-scanner.ts'
+import { performQuiesced, quiesceAndSuspend, suspendOrPause } from './quiesce.ts'
+import { createProvisioningRecorder } from './recorder.ts'
+import { type ItemKey, isProvisioningStep, isStorageStep, type Step } from './step.ts'
 import { createTransferSource } from './transfer-source.ts'
-import { findApart, standingsOf } from './volume-access.ts'
+import { findDisconnectedVolume, volumeAccessByName } from './volume-access.ts'
 
 /** What a reconciler needs. */
 export interface ReconcilerOptions extends StepTools {
-  readonly abilities: Abilities
+  readonly abilities: StorageCapabilities
   /** Absent where nothing can be done to disks. */
   readonly disks?: DiskTools | undefined
   /** What makes the things of other kinds. */
@@ -52,7 +58,7 @@ export interface ReconcilerOptions extends StepTools {
    */
   readonly isCurrent?: () => boolean
   /** Marks items `provisioned` in the desired state, and resolves once that is durable. */
-  readonly recordMade: (items: readonly MadeItem[]) => Promise<void>
+  readonly recordMade: (items: readonly ProvisionedItem[]) => Promise<void>
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>
@@ -76,7 +82,7 @@ export interface Reconciler {
   /** Replans after a replication state change, without rescanning the pools. */
   replan(): void
   /** The node's items; undefined until the first inspection. */
-  observed(): ItemBook | undefined
+  observed(): ObservedItemStore | undefined
   /** The item kinds that this node currently supports. */
   itemKinds(): readonly string[]
   hypervisor(): NodeHypervisor | undefined
@@ -95,10 +101,10 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   const { abilities, driver, isCurrent = () => true, log, replication, rng } = options
   // Setting the clock back must not delay retries of earlier failures.
   const clock = createSteadyClock(options.clock)
-  const book = createItemBook()
+  const book = createObservedItemStore()
   const filesystems = new Map<string, string>()
   const received = new Set<string>()
-  const atRest: AtRest = new WeakMap()
+  const atRest: ReplicaPlanCache = new WeakMap()
   const reclaimedAt = new Map<string, number>()
   let lookedOnce = false
   let isStopped = false
@@ -110,15 +116,15 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
   const cluster = {
     isHeard: () => isOfferCurrent && isCurrent(),
-    standings: () => standingsOf(options.desired(), book.replicas),
+    standings: () => volumeAccessByName(options.desired(), book.replicas),
     findApart: (volumes: readonly string[], node: string) =>
-      findApart(options.desired(), replication, volumes, node),
+      findDisconnectedVolume(options.desired(), replication, volumes, node),
   }
   const storage = createNodeStorage(driver, options.desired, book)
   const runnerOptions = { clock, cluster, storage, rng, log, onChange: replanSoon }
   const itemRunner = startRunner(options.itemDrivers ?? [], runnerOptions)
   const quiet = { quiesce: itemRunner.quiesce, desired: options.desired }
-  const survey = createSurvey({
+  const survey = createPoolScanner({
     driver,
     clock,
     isBusy: () => executor.status().running.length > 0,
@@ -128,7 +134,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     clock,
     rng,
     perform: (step, call) =>
-      performQuietly(step, () => performStep({ ...options, clock }, step, call), quiet),
+      performQuiesced(step, () => performStep({ ...options, clock }, step, call), quiet),
     onSettled,
     onProgress: replan,
   })
@@ -138,7 +144,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     executor,
     survey,
   })
-  const recorder = createRecorder({
+  const recorder = createProvisioningRecorder({
     clock,
     rng,
     log,
@@ -146,8 +152,8 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     onSettled: replanSoon,
   })
 
-  const holder = createHolder({
-    replication: suspendQuietly(
+  const holder = createIoSuspender({
+    replication: quiesceAndSuspend(
       suspendOrPause(replication, itemRunner.pause, options.desired),
       quiet,
     ),
@@ -205,7 +211,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     diskTasks.offer(desired.diskTasks ?? [])
     const outgoing = desired.transfers?.filter(({ source }) => source.node === desired.node)
     if (!isStopped) options.transfers?.serve(outgoing ?? [], transferSource)
-    const planned = plan(desired, survey.view(), abilities, {
+    const planned = planStorage(desired, survey.view(), abilities, {
       reclaimDue: reclaimDue(desired),
       atRest,
       filesystems,
@@ -217,13 +223,13 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       .filter((item) => item.uncertain)
       .map(({ item }) => item)
     executor.offer(stepsOf(planned), new Set(uncertain))
-    recorder.offer(madeBy(planned))
+    recorder.offer(newlyProvisionedItems(planned))
     scheduleRetry()
     const applied = executor.untried() === 0 ? planned.generation : book.appliedGeneration
     report(planned, applied)
   }
 
-  function report(planned: Plan | undefined, appliedGeneration: number): void {
+  function report(planned: StoragePlan | undefined, appliedGeneration: number): void {
     const seen = { executor, unrecorded: recorder.failure() }
     const shown = {
       appliedGeneration,
@@ -273,7 +279,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       const desired = options.desired()
       // A new desired state is applied with cached listings, because scanning pools can be slow.
       replan()
-      const pools = (desired?.pools ?? []).map((pool) => configOf(desired!, pool))
+      const pools = (desired?.pools ?? []).map((pool) => toPoolConfig(desired!, pool))
       isSurveying = true
       const hasLooked = await survey.refresh(pools)
       isSurveying = false
@@ -282,7 +288,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       lookedOnce = true
       if (first || hasLooked) replan()
       again?.cancel()
-      if (survey.hasLow()) again = clock.after(LOW_AGE_MS, () => loop.trigger())
+      if (survey.hasLow()) again = clock.after(LOW_SPACE_MAX_AGE_MS, () => loop.trigger())
       if (first) options.onChange()
     },
   })
@@ -322,7 +328,8 @@ function cancelUnwanted(desired: DesiredState, executor: Executor): void {
   ]
   for (const item of leaving) {
     const running = executor.running(item)
-    if (running && isMaking(running.step)) executor.cancel(item, 'its removal was requested')
+    if (running && isProvisioningStep(running.step))
+      executor.cancel(item, 'its removal was requested')
   }
 }
 
@@ -334,7 +341,7 @@ type Reported = ObservedPool | ObservedReplica | ObservedSnapshot
 
 /** The item as planned, with what its step and the record of it have come to. */
 function show<T extends Reported>(
-  { item, observed, step, uncertain, made }: Planned<T>,
+  { item, observed, step, uncertain, made }: StorageItemPlan<T>,
   { executor, unrecorded }: { executor: Executor; unrecorded: KeelsonError | undefined },
   before: ReadonlyMap<string, T>,
 ): T {
@@ -367,7 +374,7 @@ function portOf(step: Step): number | undefined {
 /** Peers are added to the kernel one by one, so a missing peer is not yet StandAlone. */
 function whileConnecting(
   shown: ObservedReplica,
-  { item }: Planned<ObservedReplica>,
+  { item }: StorageItemPlan<ObservedReplica>,
   executor: Executor,
 ): ObservedReplica {
   const { replication } = shown
@@ -385,7 +392,7 @@ function whileConnecting(
 
 function withProgress<T extends ObservedReplica | ObservedSnapshot>(
   shown: T,
-  { item }: Planned<T>,
+  { item }: StorageItemPlan<T>,
   executor: Executor,
 ): T {
   const progress = executor.running(item)?.progress

@@ -5,26 +5,26 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import { backoffMs, type Clock, type Rng } from '@keelson/shared/runtime'
-import type { MadeItem } from '../../ledger/index.ts'
+import type { ProvisionedItem } from '../../ledger/index.ts'
 import { RETRY } from '../../reconcile/index.ts'
 import { STOP_GRACE_MS } from './executor.ts'
 import { waitAtMost } from './timeout.ts'
 
 /** What a recorder needs. */
-export interface RecorderOptions {
+export interface ProvisioningRecorderOptions {
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Pick<Logger, 'warn'>
   /** Records items; they are on the disk when the promise resolves. */
-  readonly recordMade: (items: readonly MadeItem[]) => Promise<void>
+  readonly recordMade: (items: readonly ProvisionedItem[]) => Promise<void>
   /** Called when a write has ended, well or not. */
   readonly onSettled: () => void
 }
 
 /** Records provisioned items. */
-export interface Recorder {
+export interface ProvisioningRecorder {
   /** Records `due`, unless a write is under way or the last one failed a moment ago. */
-  offer(due: readonly MadeItem[]): void
+  offer(due: readonly ProvisionedItem[]): void
   /** Why what is due is not recorded; undefined if nothing speaks against it. */
   failure(): KeelsonError | undefined
   /** When a failed write may be tried again. */
@@ -34,14 +34,16 @@ export interface Recorder {
 }
 
 /** A recorder with nothing to do. */
-export function createRecorder(options: RecorderOptions): Recorder {
+export function createProvisioningRecorder(
+  options: ProvisioningRecorderOptions,
+): ProvisioningRecorder {
   const { clock, rng, log } = options
   let writing: Promise<void> | undefined
   let failed: { readonly error: KeelsonError; readonly retryAt: number } | undefined
   let failures = 0
   let stopped = false
 
-  async function write(items: readonly MadeItem[]): Promise<void> {
+  async function write(items: readonly ProvisionedItem[]): Promise<void> {
     try {
       await options.recordMade(items)
       forgive()

@@ -168,10 +168,10 @@ function keysOf(step: Step): readonly string[] {
  * `Return` reactivates existing volumes, which drivers batch. `Transfer` copies from other nodes.
  * `Work` is everything else.
  */
-export type Lane = 'Copy' | 'Return' | 'Transfer' | 'Work'
+export type ConcurrencyClass = 'Copy' | 'Return' | 'Transfer' | 'Work'
 
 /** The concurrency class of a step. */
-export function laneOf(step: Step): Lane {
+export function concurrencyClassOf(step: Step): ConcurrencyClass {
   if (step.type === 'CreateSnapshot') return 'Copy'
   if (step.type === 'Receive') return 'Transfer'
   if (step.type === 'EnsureResource') return step.resource.provisioned ? 'Return' : 'Work'
@@ -181,7 +181,7 @@ export function laneOf(step: Step): Lane {
 }
 
 /** Whether the step makes or keeps something, and so is pointless once the item is to go. */
-export function isMaking(step: Step): boolean {
+export function isProvisioningStep(step: Step): boolean {
   return !['RemovePool', 'RemoveReplica', 'RemoveSnapshot', 'RemoveResource', 'Reclaim'].includes(
     step.type,
   )
@@ -191,6 +191,6 @@ export function isMaking(step: Step): boolean {
  * Equal for a retry, and different when the desired configuration changes. DRBD takes several steps
  * for one configuration, so there it includes the reason.
  */
-export function wishOf(step: Step): string {
+export function stepFingerprint(step: Step): string {
   return JSON.stringify(step.type === 'EnsureResource' ? step : { ...step, reason: '' })
 }

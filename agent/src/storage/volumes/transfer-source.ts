@@ -4,23 +4,23 @@ import type { DesiredState } from '@keelson/shared/model'
 import type { StorageDriver } from '../pools/driver.ts'
 import type { TransferSource } from '../transfer/index.ts'
 import type { Executor } from './executor.ts'
-import { configOf } from './plan.ts'
-import type { Survey } from './pool-scanner.ts'
+import { toPoolConfig } from './plan.ts'
+import type { PoolScanner } from './pool-scanner.ts'
 
 /** The parts of the reconciler that a transfer source reads. */
-export interface TransferSourceParts {
+export interface TransferSourceDeps {
   readonly desired: () => DesiredState | undefined
   readonly driver: StorageDriver
   readonly executor: Executor
-  readonly survey: Survey
+  readonly survey: PoolScanner
 }
 
 /** Creates the source for all transfers of a node. */
-export function createTransferSource(parts: TransferSourceParts): TransferSource {
-  const { driver, executor, survey } = parts
+export function createTransferSource(deps: TransferSourceDeps): TransferSource {
+  const { driver, executor, survey } = deps
   return {
     volumeDevice(uid) {
-      const replica = parts.desired()?.replicas.find(({ volumeUid }) => volumeUid === uid)
+      const replica = deps.desired()?.replicas.find(({ volumeUid }) => volumeUid === uid)
       const view = replica && survey.view().get(replica.poolUid)
       const volume = view?.kind === 'Listed' ? view.listing.volumes.get(uid) : undefined
       if (volume?.kernelDevice === undefined || volume.ready || executor.running(`replica/${uid}`))
@@ -28,12 +28,12 @@ export function createTransferSource(parts: TransferSourceParts): TransferSource
       return volume.kernelDevice
     },
     async readSnapshot(uid, read) {
-      const desired = parts.desired()
+      const desired = deps.desired()
       const snapshot = desired?.snapshots.find((one) => one.uid === uid)
       const pool = desired?.pools.find((one) => one.uid === snapshot?.poolUid)
       if (!desired || !pool || survey.view().get(pool.uid)?.kind !== 'Listed')
         throw new KeelsonError('UNAVAILABLE', 'the source pool is not available')
-      await driver.readSnapshot(configOf(desired, pool), uid, read)
+      await driver.readSnapshot(toPoolConfig(desired, pool), uid, read)
     },
   }
 }

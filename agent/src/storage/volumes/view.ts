@@ -35,4 +35,4 @@ export type PoolView =
   | { readonly kind: 'Removed' }
 
 /** Pools by UID. A missing pool has not been scanned yet. */
-export type HostView = ReadonlyMap<string, PoolView>
+export type NodeStorageView = ReadonlyMap<string, PoolView>

@@ -1,6 +1,6 @@
 import type { DesiredState, ObservedReplica } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { findApart, standingsOf } from './volume-access.ts'
+import { findDisconnectedVolume, volumeAccessByName } from './volume-access.ts'
 
 const peers = [{ node: 'n2' }, { node: 'n3' }]
 const linked = (node: string) => ({ node, connection: 'Connected', replication: 'Established' })
@@ -15,7 +15,7 @@ it.each([
 ])('a volume that %s', (_, wanted, seen, consent) => {
   const replica = { volume: 'root', volumeUid: 'a', intent: 'Present', replication: wanted }
   const observed = new Map([['a', { replication: seen } as unknown as ObservedReplica]])
-  const standings = standingsOf({ replicas: [replica] } as unknown as DesiredState, observed)
+  const standings = volumeAccessByName({ replicas: [replica] } as unknown as DesiredState, observed)
   expect(standings.get('root')?.consent).toBe(consent)
 })
 
@@ -24,7 +24,7 @@ it('asks the kernel anew whether writes reach a host', async () => {
   const seen = [linked('n2'), { ...linked('n3'), connection: 'Connecting' }]
   const driver = { read: async () => ({ peers: seen }) as never }
   const apart = (volumes: readonly string[], node: string) =>
-    findApart({ replicas } as unknown as DesiredState, driver, volumes, node)
+    findDisconnectedVolume({ replicas } as unknown as DesiredState, driver, volumes, node)
   expect(await apart(['local', 'root'], 'n3')).toBe('root')
   expect(await apart(['local', 'root'], 'n2')).toBeUndefined()
   expect(await apart(['local'], 'n3')).toBeUndefined()

@@ -6,14 +6,14 @@ import {
   isLinked,
   type ObservedReplica,
 } from '@keelson/shared/model'
-import type { Consent, Standing } from '../../reconcile/index.ts'
+import type { LocalVolumeAccess, PeerConsent } from '../../reconcile/index.ts'
 import type { ReplicationDriver } from '../drbd/index.ts'
 
 /** The access state of each desired volume; `observed` is by UID. */
-export function standingsOf(
+export function volumeAccessByName(
   desired: DesiredState | undefined,
   observed: ReadonlyMap<string, ObservedReplica>,
-): ReadonlyMap<string, Standing> {
+): ReadonlyMap<string, LocalVolumeAccess> {
   const present = desired?.replicas.filter(({ intent }) => intent === 'Present') ?? []
   return new Map(
     present.map((wanted) => {
@@ -28,7 +28,10 @@ export function standingsOf(
   )
 }
 
-function consentOf({ replication }: DesiredReplica, seen: ObservedReplica | undefined): Consent {
+function consentOf(
+  { replication }: DesiredReplica,
+  seen: ObservedReplica | undefined,
+): PeerConsent {
   if (!replication) return 'Given'
   const { peers = [], quorum } = seen?.replication ?? {}
   if (replication.quorum && quorum !== undefined) return quorum ? 'Given' : 'Refused'
@@ -37,7 +40,7 @@ function consentOf({ replication }: DesiredReplica, seen: ObservedReplica | unde
 }
 
 /** A replicated one of `volumes` that is not connected to `node`, as the kernel says now. */
-export async function findApart(
+export async function findDisconnectedVolume(
   desired: DesiredState | undefined,
   driver: Pick<ReplicationDriver, 'read'> | undefined,
   volumes: readonly string[],

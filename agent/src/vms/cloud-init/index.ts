@@ -6,7 +6,7 @@ import { chmod } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
 import { makePublicDirectory } from '../../storage/pools/index.ts'
-import { makeDisk } from './iso9660.ts'
+import { buildIsoImage } from './iso9660.ts'
 
 /** By this label cloud-init finds them. */
 const LABEL = 'cidata'
@@ -26,5 +26,5 @@ export async function writeSeed(path: string, files: SeedFiles): Promise<void> {
   // QEMU is not root on most nodes; libvirt grants it this one file, which it must be able to
   // reach.
   await chmod(directory, 0o711)
-  await writeFileDurably(path, makeDisk(LABEL, files))
+  await writeFileDurably(path, buildIsoImage(LABEL, files))
 }

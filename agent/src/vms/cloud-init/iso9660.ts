@@ -17,7 +17,7 @@ const FILE = { flags: 0, mode: 0o100444 }
 const ROCK_RIDGE = 'SP\x07\x01\xbe\xef\0ER\x12\x01\x0a\0\0\x01RRIP_1991A'
 
 /** A disk with this label and these files, whose names are of letters, digits and "-". */
-export function makeDisk(label: string, files: Readonly<Record<string, string>>): Buffer {
+export function buildIsoImage(label: string, files: Readonly<Record<string, string>>): Buffer {
   let sector = FILES_SECTOR
   const contents = Object.entries(files).map(([name, text]) => {
     const content = Buffer.from(text)

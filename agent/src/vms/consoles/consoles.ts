@@ -8,12 +8,12 @@ import type { ConsoleInput, ConsoleOutput } from '@keelson/shared/model'
 import { connectToQemu } from './connect.ts'
 
 /** Sends console output; resolves when more can be sent. */
-export type Tell = (output: ConsoleOutput) => Promise<void>
+export type SendConsoleOutput = (output: ConsoleOutput) => Promise<void>
 
 /** A node's VM consoles. */
 export interface Consoles {
   /** Opens a console, types into it, or closes it. */
-  take(input: ConsoleInput, tell: Tell): void
+  take(input: ConsoleInput, tell: SendConsoleOutput): void
   /** Called when no client is listening any more. */
   closeAll(): void
   readonly hasDisplays: true
@@ -22,7 +22,7 @@ export interface Consoles {
 interface Open {
   readonly id: number
   readonly socket: Socket
-  end(why: keyof typeof WHY_OVER): void
+  end(why: keyof typeof CONSOLE_CLOSE_REASONS): void
   acknowledge(bytes: number): void
 }
 
@@ -32,7 +32,7 @@ const MOST_BYTES = 16_384
 const DISPLAY_WINDOW_BYTES = 512 * 1024
 const MAX_UNREAD_INPUT_BYTES = 16 * 2 ** 20
 /** Messages that explain why a console closed. */
-export const WHY_OVER = {
+export const CONSOLE_CLOSE_REASONS = {
   none: 'the VM has no console; check that it is running',
   noDisplay: 'the VM has no VNC display; if it was started before an upgrade, restart it',
   overrun: 'the VM has left more than 16 MiB of input unread',
@@ -52,7 +52,7 @@ export function openConsoles(directory: string): Consoles {
   /** Largest id that was opened: what is typed into a console that is over opens no other. */
   let newest = 0
 
-  function start(input: ConsoleInput, tell: Tell): Open {
+  function start(input: ConsoleInput, tell: SendConsoleOutput): Open {
     const { display, id } = input
     const name = socketName(input)
     open.get(name)?.end('taken')
@@ -61,15 +61,18 @@ export function openConsoles(directory: string): Consoles {
     let isSending = false
     let hasConnected = false
     let isOver = false
-    const end = (why: keyof typeof WHY_OVER) => {
+    const end = (why: keyof typeof CONSOLE_CLOSE_REASONS) => {
       if (isOver) return
       isOver = true
       if (open.get(name)?.id === id) open.delete(name)
       socket.destroy()
       const stopped = why === 'stopped' && { stopped: true }
-      void tell({ id, data: new Uint8Array(), ended: WHY_OVER[why], ...stopped }).catch(
-        () => undefined,
-      )
+      void tell({
+        id,
+        data: new Uint8Array(),
+        ended: CONSOLE_CLOSE_REASONS[why],
+        ...stopped,
+      }).catch(() => undefined)
     }
     const resume = () => {
       if (!isSending && window > 0) socket.resume()
@@ -122,7 +125,7 @@ export function openConsoles(directory: string): Consoles {
   }
 }
 
-async function tellAll(id: number, data: Uint8Array, tell: Tell): Promise<void> {
+async function tellAll(id: number, data: Uint8Array, tell: SendConsoleOutput): Promise<void> {
   for (let from = 0; from < data.length; from += MOST_BYTES)
     await tell({ id, data: data.subarray(from, from + MOST_BYTES), ended: '' })
 }

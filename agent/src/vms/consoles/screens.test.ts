@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { isPng } from './png.ts'
-import { openScreens } from './screens.ts'
+import { createScreenshotCapture } from './screens.ts'
 
 let directory: string
 beforeEach(() => {
@@ -21,7 +21,10 @@ function screensOf(file: Uint8Array | undefined, stderr = '') {
     return { exitCode: file ? 0 : 1, stdout: '', stderr } as never
   }
   const runner = { run } as CommandRunner
-  return { capture: openScreens(runner, 'test:///default', join(directory, 'run')), started }
+  return {
+    capture: createScreenshotCapture(runner, 'test:///default', join(directory, 'run')),
+    started,
+  }
 }
 
 it('an old libvirt writes PPM, which becomes a PNG; no file stays', async () => {

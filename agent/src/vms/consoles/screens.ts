@@ -7,7 +7,7 @@ import { formatSize } from '@keelson/shared/model'
 import { encodePng, isPng, readPpm } from './png.ts'
 
 /** Returns a VM's screenshot as PNG, or throws the reason why it cannot. */
-export type Capture = (machineUid: string) => Promise<Uint8Array>
+export type CaptureScreenshot = (vmUid: string) => Promise<Uint8Array>
 
 /** Under AppArmor libvirt recompiles the profile of the VM first, which is slow on a busy node. */
 const TIMEOUT_MS = 25_000
@@ -15,14 +15,18 @@ const TIMEOUT_MS = 25_000
 const MOST_BYTES = 3 * 2 ** 20
 
 /** Uses the libvirt at `libvirtUri`, with temporary files in `directory`. */
-export function openScreens(runner: CommandRunner, libvirtUri: string, directory: string): Capture {
+export function createScreenshotCapture(
+  runner: CommandRunner,
+  libvirtUri: string,
+  directory: string,
+): CaptureScreenshot {
   const underWay = new Map<string, Promise<Uint8Array>>()
   let files = 0
 
-  async function capture(machineUid: string): Promise<Uint8Array> {
+  async function capture(vmUid: string): Promise<Uint8Array> {
     await mkdir(directory, { recursive: true, mode: 0o700 })
     const file = join(directory, `${process.pid}-${files++}.screen`)
-    const args = ['-q', '-c', libvirtUri, 'screenshot', machineUid, file]
+    const args = ['-q', '-c', libvirtUri, 'screenshot', vmUid, file]
     try {
       const options = { timeoutMs: TIMEOUT_MS, acceptExitCodes: [0, 1] }
       const { exitCode, stderr } = await runner.run({ file: 'virsh', args, ...options })
@@ -33,12 +37,12 @@ export function openScreens(runner: CommandRunner, libvirtUri: string, directory
     }
   }
 
-  return (machineUid) => {
+  return (vmUid) => {
     // Concurrent requests for one VM share a screenshot.
-    const known = underWay.get(machineUid)
+    const known = underWay.get(vmUid)
     if (known) return known
-    const taken = capture(machineUid).finally(() => underWay.delete(machineUid))
-    underWay.set(machineUid, taken)
+    const taken = capture(vmUid).finally(() => underWay.delete(vmUid))
+    underWay.set(vmUid, taken)
     return taken
   }
 }

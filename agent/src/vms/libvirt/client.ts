@@ -7,14 +7,14 @@ import type { KeelsonError } from '@keelson/shared/errors'
 import { followLines, type LineStream } from '@keelson/shared/exec'
 import type { Clock } from '@keelson/shared/runtime'
 import {
-  type Power,
-  powerOf,
+  type DomainPowerState,
+  type ObservedDomain,
+  parseDomain,
+  powerStateOf,
   readAddresses,
-  readMachine,
   readMachineTypes,
   readStats,
   readVirtualization,
-  type SeenMachine,
 } from './domain-state.ts'
 import { openVirsh } from './virsh.ts'
 
@@ -25,9 +25,9 @@ export interface Libvirt {
   /** The Q35 machine types, with the default first. */
   machineTypes(signal: AbortSignal): Promise<readonly string[]>
   /** The power state of every VM, including unmanaged ones, by name. */
-  states(signal: AbortSignal): Promise<ReadonlyMap<string, Power>>
+  states(signal: AbortSignal): Promise<ReadonlyMap<string, DomainPowerState>>
   /** Inspects one VM; undefined if there is none with this name. */
-  look(name: string, signal: AbortSignal): Promise<SeenMachine | undefined>
+  look(name: string, signal: AbortSignal): Promise<ObservedDomain | undefined>
   /** Addresses by MAC address, from the guest agent; none if it does not answer. */
   addresses(name: string, signal: AbortSignal): Promise<ReadonlyMap<string, readonly string[]>>
   /** Asks the guest to shut down, as far as it hears. */
@@ -59,7 +59,7 @@ export interface Libvirt {
    * How much of its memory has been copied; undefined if it is not on its way. Allows a longer
    * pause to a move that gets no further.
    */
-  moveProgress(name: string, signal: AbortSignal): Promise<Progress | undefined>
+  moveProgress(name: string, signal: AbortSignal): Promise<MigrationJobProgress | undefined>
   /** Has it stay. */
   abortMove(name: string): Promise<void>
   /** Calls back with the VM's name for each libvirt event. */
@@ -69,7 +69,7 @@ export interface Libvirt {
 }
 
 /** The memory transfer progress of a live migration. */
-export interface Progress {
+export interface MigrationJobProgress {
   readonly doneBytes: number
   readonly totalBytes: number
 }
@@ -112,7 +112,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     return use(file).finally(() => unlink(file))
   }
 
-  async function look(name: string, signal: AbortSignal): Promise<SeenMachine> {
+  async function look(name: string, signal: AbortSignal): Promise<ObservedDomain> {
     const commands = [
       ['domstats', '--raw', '--state', name],
       ['dumpxml', name],
@@ -121,7 +121,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     const text = await run(commands, TIMEOUT_MS, signal)
     const [state = '', live = '', defined = ''] = text.split(/^(?=<domain )/m)
     const statsOf = (numbers: string) => readStats(numbers).get(name) ?? new Map()
-    const power = powerOf(statsOf(state))
+    const power = powerStateOf(statsOf(state))
     const pausedBy = power.is === 'Paused' ? power.by : undefined
     // For an incoming VM whose source node is unreachable, libvirt would wait 30 s for disk sizes.
     const disks =
@@ -129,7 +129,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
         ? ''
         : await askQemu(signal, ['domstats', '--raw', '--nowait', '--block', name])
     const errors = pausedBy === 'Disk' ? await askQemu(signal, ['domblkerror', name]) : ''
-    const seen = readMachine(new Map([...statsOf(state), ...statsOf(disks)]), live, defined, errors)
+    const seen = parseDomain(new Map([...statsOf(state), ...statsOf(disks)]), live, defined, errors)
     // libvirt has no pause reason for a KVM internal error. Reason 0 is "unknown".
     if (pausedBy !== 'Libvirt' || statsOf(state).get('state.reason') !== '0') return seen
     const status = await askQemu(signal, [
@@ -151,7 +151,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     machineTypes: async (signal) => readMachineTypes(await virsh(signal, ['capabilities'])),
     async states(signal) {
       const all = readStats(await virsh(signal, ['domstats', '--raw', '--state']))
-      return new Map([...all].map(([name, stats]) => [name, powerOf(stats)]))
+      return new Map([...all].map(([name, stats]) => [name, powerStateOf(stats)]))
     },
     look: (name, signal) =>
       look(name, signal).catch((error: KeelsonError) => {

@@ -1,6 +1,6 @@
 /** The CPUs, memory, firmware and clock of a libvirt domain. */
 import { addressBitsFor } from '@keelson/shared/node-items'
-import type { MachineSpec } from '../spec.ts'
+import type { VmSpec } from '../spec.ts'
 import { escapeXml } from './xml.ts'
 
 /** A guest can grow to so many times what it began with: each place that is kept costs it some. */
@@ -26,7 +26,7 @@ const WINDOWS_CLOCK = [
 
 /** The elements that come before the devices. */
 export function renderCompute(
-  spec: MachineSpec,
+  spec: VmSpec,
   machineType: string,
   virtualization: keyof typeof HYPER_V,
 ): string {
@@ -64,23 +64,23 @@ function renderHyperV(features: readonly string[]): string {
 }
 
 /** The guest has one NUMA node for each host NUMA node. */
-function cellCount({ numaNodes }: MachineSpec): number {
+function cellCount({ numaNodes }: VmSpec): number {
   return numaNodes?.length ?? 1
 }
 
-function maxVcpus(spec: MachineSpec): number {
+function maxVcpus(spec: VmSpec): number {
   const { cpuIds, vcpus } = spec
   if (cpuIds.length > 0 || cellCount(spec) > 1) return vcpus
   return Math.max(vcpus, Math.min(GROWTH * vcpus, MOST_GROWN_VCPUS))
 }
 
-function maxMemoryBytes(spec: MachineSpec): number {
+function maxMemoryBytes(spec: VmSpec): number {
   const { hugepageSizeBytes, memoryBytes } = spec
   const isFixed = hugepageSizeBytes > 0 || cellCount(spec) > 1 || memoryBytes < GROWING_BYTES.least
   return isFixed ? memoryBytes : Math.min(GROWTH * memoryBytes, GROWING_BYTES.most)
 }
 
-function renderCpu(spec: MachineSpec): string {
+function renderCpu(spec: VmSpec): string {
   const { cpuModel, memoryBytes } = spec
   const model =
     cpuModel === 'host-model' || cpuModel === 'host-passthrough'
@@ -99,19 +99,19 @@ function renderCpu(spec: MachineSpec): string {
  * libvirt refuses to migrate such a guest between them. Cores remain for guests that never migrate,
  * and for Windows, whose desktop editions use at most two sockets.
  */
-function socketCount(spec: MachineSpec): number {
+function socketCount(spec: VmSpec): number {
   const { cpuIds, hardwareVersion = 1, isWindows, numaNodes } = spec
   const hasCores = hardwareVersion < 2 || isWindows || cpuIds.length > 0 || numaNodes !== undefined
   return hasCores ? cellCount(spec) : maxVcpus(spec)
 }
 
 /** A host-passthrough guest already has the width of its node. */
-function renderAddressWidth({ cpuModel, memoryBytes }: MachineSpec): string {
+function renderAddressWidth({ cpuModel, memoryBytes }: VmSpec): string {
   const bits = cpuModel === 'host-passthrough' ? undefined : addressBitsFor(memoryBytes)
   return bits === undefined ? '' : `<maxphysaddr mode='emulate' bits='${bits}'/>`
 }
 
-function renderCells(spec: MachineSpec): string {
+function renderCells(spec: VmSpec): string {
   const count = cellCount(spec)
   const cores = maxVcpus(spec) / count
   const unitBytes = Math.max(2 ** 20, spec.hugepageSizeBytes)
@@ -125,14 +125,14 @@ function renderCells(spec: MachineSpec): string {
 }
 
 /** Without CPUs of their own, QEMU's other threads share those of the vCPUs. */
-function renderPinning({ cpuIds, vcpus }: MachineSpec): string {
+function renderPinning({ cpuIds, vcpus }: VmSpec): string {
   if (cpuIds.length === 0) return ''
   const pins = cpuIds.slice(0, vcpus).map((id, vcpu) => `<vcpupin vcpu='${vcpu}' cpuset='${id}'/>`)
   const cpuset = `cpuset='${(cpuIds.length > vcpus ? cpuIds.slice(vcpus) : cpuIds).join()}'`
   return `<cputune>${pins.join('')}<emulatorpin ${cpuset}/><iothreadpin iothread='1' ${cpuset}/></cputune>`
 }
 
-function renderNumaBinding({ numaNodes }: MachineSpec): string {
+function renderNumaBinding({ numaNodes }: VmSpec): string {
   if (numaNodes === undefined) return ''
   const cells = numaNodes.map(
     (id, cell) => `<memnode cellid='${cell}' mode='strict' nodeset='${id}'/>`,
@@ -142,7 +142,7 @@ function renderNumaBinding({ numaNodes }: MachineSpec): string {
 }
 
 /** libvirt selects the UEFI firmware files, and stores each VM's variables on its node. */
-function renderFirmware({ firmware }: MachineSpec, machineType: string): string {
+function renderFirmware({ firmware }: VmSpec, machineType: string): string {
   const type = `<type arch='x86_64' machine='${escapeXml(machineType)}'>hvm</type>`
   if (firmware === undefined) return `<os>${type}</os>`
   const enabled = firmware === 'UefiSecureBoot' ? 'yes' : 'no'

@@ -4,13 +4,13 @@
  */
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { readMachine, readStats, readVirtualization } from './domain-state.ts'
+import { parseDomain, readStats, readVirtualization } from './domain-state.ts'
 
 const recorded = (name: string) =>
   readFileSync(new URL(`./testdata/${name}`, import.meta.url), 'utf8')
 const [live, inactive] = [recorded('live.xml'), recorded('inactive.xml')]
 const [stats] = readStats(recorded('domstats.txt')).values()
-const read = (edit = (xml: string) => xml) => readMachine(stats!, edit(live), edit(inactive), '')
+const read = (edit = (xml: string) => xml) => parseDomain(stats!, edit(live), edit(inactive), '')
 const MIB = 2 ** 20
 
 it('reads the disks, interfaces, size and metadata of a VM', () => {

@@ -1,23 +1,23 @@
 /** Parses virsh output into the observed state of a VM. */
 import type { VmBinding, VmDiskSpec, VmLayout } from '@keelson/shared/node-items'
 import { readBinding, readLayout } from './domain-hardware.ts'
-import type { DomainDisk, Mark } from './domain-xml.ts'
+import type { DomainDisk, DomainMetadata } from './domain-xml.ts'
 import { attributeAt, findAll, parseRoot, textAt, type XmlElement } from './xml.ts'
 
 /** A domain's state and its reason. */
-export type Power =
+export type DomainPowerState =
   | { readonly is: 'Running' }
   /** The guest has suspended itself. */
   | { readonly is: 'Asleep' }
   /** "Kvm" is an internal error, from which the guest cannot resume. */
   | { readonly is: 'Paused'; readonly by: 'Disk' | 'Person' | 'Libvirt' | 'Kvm' }
-  | { readonly is: 'Off'; readonly why: End }
+  | { readonly is: 'Off'; readonly why: ShutoffReason }
 
 /** Why a domain stopped; "Unknown" after a libvirtd restart. */
-export type End = 'Unknown' | 'ShutDown' | 'Destroyed' | 'Crashed' | 'Failed' | 'Moved'
+export type ShutoffReason = 'Unknown' | 'ShutDown' | 'Destroyed' | 'Crashed' | 'Failed' | 'Moved'
 
 /** A disk, with its size while the VM runs. */
-export interface SeenDisk extends DomainDisk {
+export interface ObservedVmDisk extends DomainDisk {
   /** In libvirt's words, such as "virtio". */
   readonly bus: string
   /** As the guest sees it. */
@@ -26,7 +26,7 @@ export interface SeenDisk extends DomainDisk {
 }
 
 /** A network card. */
-export interface SeenCard {
+export interface ObservedVmNic {
   /** In libvirt's words: "bridge" for one that it has plugged in by itself. */
   readonly type: string
   readonly macAddress: string
@@ -36,7 +36,7 @@ export interface SeenCard {
 }
 
 /** A VM's current CPUs and memory, and their hotplug limits. */
-export interface SeenSize {
+export interface ObservedVmSize {
   readonly vcpus: number
   readonly mostVcpus: number
   readonly memoryBytes: number
@@ -45,17 +45,17 @@ export interface SeenSize {
 }
 
 /** A VM as libvirt reports it. */
-export interface SeenMachine {
-  readonly power: Power
+export interface ObservedDomain {
+  readonly power: DomainPowerState
   /** From the definition used at the next start; undefined for unmanaged VMs. */
-  readonly mark: Mark | undefined
+  readonly mark: DomainMetadata | undefined
   /** `compute` of what runs, or of the definition while it is off. */
   readonly compute: string | undefined
   /** Of what runs, or of the definition while it is off. */
-  readonly disks: readonly SeenDisk[]
+  readonly disks: readonly ObservedVmDisk[]
   /** The same. */
-  readonly cards: readonly SeenCard[]
-  readonly size: SeenSize
+  readonly cards: readonly ObservedVmNic[]
+  readonly size: ObservedVmSize
   readonly layout: VmLayout
   /** Absent while it is off. */
   readonly binding?: VmBinding | undefined
@@ -73,7 +73,7 @@ export interface SeenMachine {
 
 /** Numbers of libvirt's virDomainState and of the reasons that belong to them. */
 const STATE = { paused: 3, off: 5, crashed: 6, asleep: 7 }
-const ENDS: Readonly<Record<number, End>> = {
+const ENDS: Readonly<Record<number, ShutoffReason>> = {
   1: 'ShutDown',
   2: 'Destroyed',
   3: 'Crashed',
@@ -96,7 +96,7 @@ export function readStats(text: string): ReadonlyMap<string, ReadonlyMap<string,
 }
 
 /** A domain's state, from its statistics. */
-export function powerOf(stats: ReadonlyMap<string, string>): Power {
+export function powerStateOf(stats: ReadonlyMap<string, string>): DomainPowerState {
   const [state, reason] = [Number(stats.get('state.state')), Number(stats.get('state.reason'))]
   if (state === STATE.off) return { is: 'Off', why: ENDS[reason] ?? 'Unknown' }
   if (state === STATE.asleep) return { is: 'Asleep' }
@@ -109,12 +109,12 @@ export function powerOf(stats: ReadonlyMap<string, string>): Power {
  * Parses a domain's statistics, its live and persistent XML, which can differ, and the output of
  * `domblkerror`.
  */
-export function readMachine(
+export function parseDomain(
   stats: ReadonlyMap<string, string>,
   liveXml: string,
   definedXml: string,
   errors: string,
-): SeenMachine {
+): ObservedDomain {
   const live = parseRoot(liveXml)
   const defined = parseRoot(definedXml)
   const sizes = new Map<string | undefined, number>()
@@ -122,7 +122,7 @@ export function readMachine(
     const capacity = Number(stats.get(`block.${index}.capacity`))
     if (capacity > 0) sizes.set(stats.get(`block.${index}.name`), capacity)
   }
-  const disks = findAll(live, 'devices/disk').map((disk): SeenDisk => {
+  const disks = findAll(live, 'devices/disk').map((disk): ObservedVmDisk => {
     const device = attributeAt(disk, 'source', 'dev')
     const target = attributeAt(disk, 'target', 'dev')
     const bus = attributeAt(disk, 'target', 'bus')
@@ -134,7 +134,7 @@ export function readMachine(
   const cards = cardsOf(live)
   const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')
   return {
-    power: powerOf(stats),
+    power: powerStateOf(stats),
     mark: markOf(defined),
     compute: markOf(live)?.compute,
     disks,
@@ -142,7 +142,7 @@ export function readMachine(
     cards,
     size: sizeOf(live),
     layout: readLayout(live),
-    binding: powerOf(stats).is === 'Off' ? undefined : readBinding(live),
+    binding: powerStateOf(stats).is === 'Off' ? undefined : readBinding(live),
     displaySocket: attributeAt(live, 'devices/graphics/listen', 'socket') || undefined,
     links: [...new Set(plugged.map(({ link }) => link))],
     isEmulated: live.attributes.type === 'qemu',
@@ -153,7 +153,7 @@ export function readMachine(
   }
 }
 
-function cardsOf(domain: XmlElement): readonly SeenCard[] {
+function cardsOf(domain: XmlElement): readonly ObservedVmNic[] {
   return findAll(domain, 'devices/interface').map((card) => {
     const alias = attributeAt(card, 'alias', 'name')
     return {
@@ -167,7 +167,7 @@ function cardsOf(domain: XmlElement): readonly SeenCard[] {
 }
 
 /** libvirt prints memory in KiB, whatever unit the definition used. */
-function sizeOf(domain: XmlElement): SeenSize {
+function sizeOf(domain: XmlElement): ObservedVmSize {
   const mostVcpus = Number(textAt(domain, 'vcpu'))
   const memoryBytes = 1_024 * Number(textAt(domain, 'memory'))
   const dimms = findAll(domain, 'devices/memory').filter(
@@ -182,7 +182,7 @@ function sizeOf(domain: XmlElement): SeenSize {
   }
 }
 
-function markOf(domain: XmlElement): Mark | undefined {
+function markOf(domain: XmlElement): DomainMetadata | undefined {
   const [mark] = findAll(domain, 'metadata/keelson:machine')
   if (mark === undefined) return undefined
   const { definition = '', compute = '', 'stop-seconds': stopSeconds = '0' } = mark.attributes
@@ -202,11 +202,11 @@ export function readVirtualization(xml: string): 'kvm' | 'qemu' {
 
 /** The Q35 machine types in the output of `capabilities`, with the default first. */
 export function readMachineTypes(xml: string): readonly string[] {
-  const machines = findAll(parseRoot(xml), 'guest/arch')
+  const vms = findAll(parseRoot(xml), 'guest/arch')
     .filter(({ attributes }) => attributes.name === 'x86_64')
     .flatMap((arch) => findAll(arch, 'machine'))
-  const newest = machines.find(({ text }) => text === 'q35')?.attributes.canonical ?? 'q35'
-  const all = machines.map(({ text }) => text).filter((name) => name.startsWith('pc-q35-'))
+  const newest = vms.find(({ text }) => text === 'q35')?.attributes.canonical ?? 'q35'
+  const all = vms.map(({ text }) => text).filter((name) => name.startsWith('pc-q35-'))
   return [...new Set([newest, ...all])]
 }
 

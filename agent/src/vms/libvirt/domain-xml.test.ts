@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { readMachineSpec } from '../spec.ts'
+import { readVmSpec } from '../spec.ts'
 import { renderDomain } from './domain-xml.ts'
 import { assignLayout } from './layout.ts'
 
 const uid = '00000000-0000-4000-8000-000000000001'
-const machine = {
+const vm = {
   name: 'web',
   isRunning: true,
   restarts: 'Always',
@@ -18,7 +18,7 @@ const machine = {
   disks: [{ name: 'root', volume: 'root', bus: 'Virtio', isReadOnly: false }],
   stopSeconds: 1,
 }
-const host = {
+const node = {
   deviceDirectory: '/run/volumes',
   consoleDirectory: '/run/machines',
   virtualization: 'kvm' as const,
@@ -26,8 +26,8 @@ const host = {
   kernelBridges: new Set<string>(),
 }
 const render = (change: object) => {
-  const spec = readMachineSpec({ ...machine, ...change })
-  const { mark, xml } = renderDomain(uid, spec, assignLayout(spec, [], host.machineTypes), host)
+  const spec = readVmSpec({ ...vm, ...change })
+  const { mark, xml } = renderDomain(uid, spec, assignLayout(spec, [], node.machineTypes), node)
   return { mark, os: /<os.*<\/os>/.exec(xml)?.[0], xml }
 }
 
@@ -45,7 +45,7 @@ it('starts from BIOS, from UEFI, or from UEFI that knows who signed the system',
 it('has its seed as a CD, which is no reason to define it anew', () => {
   const seed = { name: 'cloud-init', volume: `cloud-init.${uid}`, bus: 'Scsi', isReadOnly: true }
   const withSeed = (text: string) =>
-    render({ disks: [...machine.disks, { ...seed, files: { 'user-data': text } }] })
+    render({ disks: [...vm.disks, { ...seed, files: { 'user-data': text } }] })
   const { mark, xml } = withSeed('one')
   expect(xml).toContain(`file='/run/volumes/.seeds/cloud-init.${uid}' startupPolicy='requisite'`)
   expect(xml).not.toContain("boot order='2'")
@@ -60,7 +60,7 @@ it('pins the emulator to the CPU that follows those of the vCPUs', () => {
 
 it("falls back to the node's machine type if its QEMU lacks the stored one", () => {
   const stored = { machineType: 'pc-q35-10.0', pciBuses: { 'disk/root': 9 }, diskTargets: {} }
-  const layout = assignLayout(readMachineSpec(machine), [stored], host.machineTypes)
+  const layout = assignLayout(readVmSpec(vm), [stored], node.machineTypes)
   expect(layout).toMatchObject({ ...stored, machineType: 'pc-q35-7.2' })
 })
 

@@ -10,13 +10,13 @@ import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import type { InterfaceSpec, VmLayout } from '@keelson/shared/node-items'
 import { seedPath } from '../cloud-init/index.ts'
-import type { DiskSpec, MachineSpec, Seed } from '../spec.ts'
+import type { DiskSpec, Seed, VmSpec } from '../spec.ts'
 import { renderCompute } from './compute-xml.ts'
 import { diskKey, interfaceKey, SEED_TARGET } from './layout.ts'
 import { escapeXml } from './xml.ts'
 
 /** The node's settings that a domain definition uses. */
-export interface DomainHost {
+export interface DomainNodeSettings {
   /** Where the devices of volumes are, by their names. */
   readonly deviceDirectory: string
   /** Where the sockets of serial consoles are, as "<uid>.console". */
@@ -30,7 +30,7 @@ export interface DomainHost {
 }
 
 /** Keelson's metadata in a domain. */
-export interface Mark {
+export interface DomainMetadata {
   /** Changes with any part of the libvirt definition. */
   readonly definition: string
   /** Changes with what takes effect at the next start only. */
@@ -66,24 +66,29 @@ const DISPLAY = [
 /** A VM's domain definition, with Keelson's metadata marker. */
 export function renderDomain(
   uid: string,
-  spec: MachineSpec,
+  spec: VmSpec,
   layout: VmLayout,
-  host: DomainHost,
-): { readonly xml: string; readonly mark: Mark } {
+  node: DomainNodeSettings,
+): { readonly xml: string; readonly mark: DomainMetadata } {
   const { stopSeconds } = spec
-  const body = renderBody(uid, spec, layout, host)
+  const body = renderBody(uid, spec, layout, node)
   const plugs = spec.disks.flatMap((disk, index) => [
-    renderDisk(disk, layout, host, `<boot order='${index + 1}'/>`),
-    ...(disk.seed ? [renderSeed(disk.seed, host)] : []),
+    renderDisk(disk, layout, node, `<boot order='${index + 1}'/>`),
+    ...(disk.seed ? [renderSeed(disk.seed, node)] : []),
   ])
   const title = `<title>${escapeXml(spec.name)}</title>`
-  const fixed = renderBody(uid, { ...spec, ...WHILE_RUNNING }, NO_LAYOUT, host)
-  const compute = digest(host.virtualization, ...fixed)
+  const fixed = renderBody(uid, { ...spec, ...WHILE_RUNNING }, NO_LAYOUT, node)
+  const compute = digest(node.virtualization, ...fixed)
   const nvram = spec.firmware && !spec.firmwareVolume ? " nvram='keep'" : ''
   const definition = digest(compute, title, String(stopSeconds), nvram, ...body, ...plugs)
-  const mark: Mark = { definition, compute, stopSeconds, ...(nvram && { keepsNvram: true }) }
+  const mark: DomainMetadata = {
+    definition,
+    compute,
+    stopSeconds,
+    ...(nvram && { keepsNvram: true }),
+  }
   const xml = [
-    `<domain type='${host.virtualization}'>`,
+    `<domain type='${node.virtualization}'>`,
     `<name>${escapeXml(uid)}</name><uuid>${escapeXml(uid)}</uuid>${title}`,
     `<metadata><keelson:machine xmlns:keelson='urn:keelson:machine' definition='${mark.definition}'`,
     ` compute='${mark.compute}' stop-seconds='${stopSeconds}'${nvram}/></metadata>`,
@@ -101,7 +106,7 @@ export function renderDomain(
 export function renderDisk(
   { bus, isReadOnly, limits, name, volume }: DiskSpec,
   layout: VmLayout,
-  { deviceDirectory }: DomainHost,
+  { deviceDirectory }: DomainNodeSettings,
   boot = '',
 ): string {
   // There are no SATA disks that cannot be written, but there are CD-ROMs.
@@ -132,7 +137,7 @@ function renderScsiAddress(target: string): string {
 }
 
 /** The seed is a CD-ROM, so a VM that migrates to a node without the seed continues without it. */
-function renderSeed({ name }: Seed, { deviceDirectory }: DomainHost): string {
+function renderSeed({ name }: Seed, { deviceDirectory }: DomainNodeSettings): string {
   const file = escapeXml(seedPath(deviceDirectory, name))
   return [
     `<disk type='file' device='cdrom'><driver name='qemu' type='raw'/>`,
@@ -150,9 +155,9 @@ function renderAddress({ pciBuses }: VmLayout, key: string): string {
 /** Everything but disks: what stands before the devices, and the devices. */
 function renderBody(
   uid: string,
-  spec: MachineSpec,
+  spec: VmSpec,
   layout: VmLayout,
-  { consoleDirectory, kernelBridges, virtualization }: DomainHost,
+  { consoleDirectory, kernelBridges, virtualization }: DomainNodeSettings,
 ): readonly [string, string] {
   const { devices, interfaces } = spec
   const at = (key: string): string => renderAddress(layout, key)
@@ -181,7 +186,7 @@ function renderBody(
 }
 
 /** The name of an interface's tap device. */
-export function linkOf({ macAddress }: InterfaceSpec): string {
+export function tapNameOf({ macAddress }: InterfaceSpec): string {
   return `vm${macAddress.replaceAll(':', '').toLowerCase()}`
 }
 
@@ -193,7 +198,7 @@ export function aliasOf({ bridge, macAddress, model, mtuBytes, port }: Interface
 /** The element of a network card. */
 export function renderInterface(
   one: InterfaceSpec,
-  { hardwareVersion = 1, vcpus }: MachineSpec,
+  { hardwareVersion = 1, vcpus }: VmSpec,
   layout: VmLayout,
   kernelBridges: ReadonlySet<string>,
 ): string {
@@ -203,7 +208,7 @@ export function renderInterface(
     ? `type='bridge'><source bridge='${escapeXml(bridge)}'/>`
     : "type='ethernet'>"
   return [
-    `<interface ${place}<mac address='${escapeXml(macAddress)}'/><target dev='${linkOf(one)}'/>`,
+    `<interface ${place}<mac address='${escapeXml(macAddress)}'/><target dev='${tapNameOf(one)}'/>`,
     `<alias name='${aliasOf(one)}'/>${renderAddress(layout, interfaceKey(macAddress))}`,
     queues > 1 ? `<driver queues='${queues}'/>` : '',
     `<model type='${model.toLowerCase()}'/>${mtuBytes > 0 ? `<mtu size='${mtuBytes}'/>` : ''}</interface>`,

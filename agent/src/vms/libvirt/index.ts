@@ -3,20 +3,20 @@ export { queryCpuCapabilities, queryGuestFeatures } from './capabilities.ts'
 export { type Libvirt, openLibvirt } from './client.ts'
 export { renderMemory } from './compute-xml.ts'
 export {
-  type End,
-  type Power,
+  type DomainPowerState,
+  type ObservedDomain,
+  type ObservedVmDisk,
+  type ObservedVmNic,
   readStats,
-  type SeenCard,
-  type SeenDisk,
-  type SeenMachine,
+  type ShutoffReason,
 } from './domain-state.ts'
 export {
   aliasOf,
-  type DomainHost,
-  linkOf,
+  type DomainNodeSettings,
   renderDisk,
   renderDomain,
   renderInterface,
+  tapNameOf,
 } from './domain-xml.ts'
 export { assignLayout } from './layout.ts'
 export { openVirsh } from './virsh.ts'

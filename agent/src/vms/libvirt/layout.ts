@@ -1,6 +1,6 @@
 /** Keeps a VM's machine type and device addresses over edits, migrations and upgrades. Pure. */
 import type { VmLayout } from '@keelson/shared/node-items'
-import type { DiskSpec, MachineSpec } from '../spec.ts'
+import type { DiskSpec, VmSpec } from '../spec.ts'
 
 /** The target of the cloud-init disk. */
 export const SEED_TARGET = 'sdo'
@@ -20,7 +20,7 @@ export function interfaceKey(macAddress: string): string {
  * `machineTypes` are those of the node's QEMU, with its default first.
  */
 export function assignLayout(
-  spec: MachineSpec,
+  spec: VmSpec,
   known: readonly VmLayout[],
   machineTypes: readonly string[],
 ): VmLayout {
@@ -40,7 +40,7 @@ export function assignLayout(
 }
 
 /** In libvirt's own order, so that a VM which was stopped without a layout finds its addresses. */
-function pciKeys({ devices, disks, interfaces }: MachineSpec): readonly string[] {
+function pciKeys({ devices, disks, interfaces }: VmSpec): readonly string[] {
   return [
     ...interfaces.map(({ macAddress }) => interfaceKey(macAddress)),
     'scsi/0',

@@ -3,7 +3,11 @@
  * most commands. A hung command is ended by killing its process.
  */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
-import { type Answer, type Dialogue, openDialogue } from '@keelson/shared/exec'
+import {
+  type InteractiveOutput,
+  type InteractiveProcess,
+  startInteractiveProcess,
+} from '@keelson/shared/exec'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 
 /** A command with its arguments. */
@@ -30,17 +34,17 @@ const NO_FIRMWARE = /Unable to find (any|'efi') firmware/
 
 /** The libvirt at `uri`. */
 export function openVirsh(uri: string, clock: Clock): Virsh {
-  const idle = new Map<Dialogue, Timer>()
+  const idle = new Map<InteractiveProcess, Timer>()
   let isClosed = false
 
-  function leave(dialogue: Dialogue): void {
+  function leave(dialogue: InteractiveProcess): void {
     idle.get(dialogue)?.cancel()
     idle.delete(dialogue)
     dialogue.end()
   }
 
   /** The one that was used last, so that the others end when there is little to do. */
-  async function take(): Promise<Dialogue> {
+  async function take(): Promise<InteractiveProcess> {
     for (const [dialogue, timer] of [...idle].reverse()) {
       timer.cancel()
       idle.delete(dialogue)
@@ -48,7 +52,11 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
       dialogue.end()
     }
     // Its line editor is to take bytes as they are, whatever root likes in his shell.
-    return openDialogue({ file: 'virsh', args: ['-q', '-c', uri], env: { INPUTRC: '/dev/null' } })
+    return startInteractiveProcess({
+      file: 'virsh',
+      args: ['-q', '-c', uri],
+      env: { INPUTRC: '/dev/null' },
+    })
   }
 
   return {
@@ -89,7 +97,7 @@ function questionOf(commands: readonly VirshCommand[]): string {
   return lines.map((line) => `${line.join('; ')}\n`).join('')
 }
 
-function isWhole({ stderr, stdout }: Answer): boolean {
+function isWhole({ stderr, stdout }: InteractiveOutput): boolean {
   return stderr.endsWith(`${OVER}\n`) && stdout.includes(OVER, Math.max(0, stdout.length - 100))
 }
 

@@ -4,12 +4,17 @@
  */
 import { createHash } from 'node:crypto'
 import type { Server } from 'node:net'
-import { type CommandRunner, findTool, listenWithin, type Place } from '@keelson/shared/exec'
+import {
+  type CommandRunner,
+  findTool,
+  type ListenEndpoint,
+  listenInNamespace,
+} from '@keelson/shared/exec'
 import { METADATA_ADDRESS, metadataMacOf, metadataPortOf } from '../../networks/ovn/index.ts'
-import type { AskedNetwork } from './guests.ts'
+import type { MetadataNetwork } from './guests.ts'
 
 /** Dependencies of the endpoints. */
-export interface DoorHost {
+export interface MetadataEndpointDeps {
   readonly node: string
   readonly runner: CommandRunner
   /** The directory of the agent's OVN daemons, which is unique among the agents on a computer. */
@@ -22,21 +27,21 @@ export interface DoorHost {
 }
 
 /** An existing endpoint. */
-export interface Door {
-  listen(place: Place): Promise<Server>
+export interface MetadataEndpoint {
+  listen(place: ListenEndpoint): Promise<Server>
   /** When its namespace was made: who listens in another one is not heard here. */
   readonly made: string
 }
 
 /** What has to be known of a network. */
-type About = Pick<AskedNetwork, 'key' | 'subnets'>
+type About = Pick<MetadataNetwork, 'key' | 'subnets'>
 
 /** The endpoints of a node. */
-export interface Doors {
+export interface MetadataEndpoints {
   /** Takes away what is not for one of these networks. */
   keepOnly(networks: readonly string[], signal: AbortSignal): Promise<void>
   /** Makes the door to a network, or what lacks of it. */
-  make(network: string, about: About, signal: AbortSignal): Promise<Door>
+  make(network: string, about: About, signal: AbortSignal): Promise<MetadataEndpoint>
 }
 
 const TIMEOUT_MS = 15_000
@@ -46,18 +51,18 @@ const digest = (text: string, length: number) =>
   createHash('sha256').update(text).digest('hex').slice(0, length)
 
 /** Manages the endpoints of a real node. */
-export function openDoors(host: DoorHost): Doors {
-  const prefix = `keelson-${digest(host.directory, 4)}-`
+export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpoints {
+  const prefix = `keelson-${digest(node.directory, 4)}-`
   const nameOf = (network: string) => `${prefix}${digest(network, 6)}`
   const linkOf = (name: string) => `md${name.replaceAll('-', '').slice(-10)}`
 
   async function run(signal: AbortSignal, file: string, ...args: string[]): Promise<string> {
-    const { stdout } = await host.runner.run({ file, args, timeoutMs: TIMEOUT_MS, signal })
+    const { stdout } = await node.runner.run({ file, args, timeoutMs: TIMEOUT_MS, signal })
     return stdout
   }
 
   const change = (signal: AbortSignal, ...args: string[]) =>
-    run(signal, 'ovs-vsctl', `--db=unix:${host.switchSocket}`, '--timeout=10', '--no-wait', ...args)
+    run(signal, 'ovs-vsctl', `--db=unix:${node.switchSocket}`, '--timeout=10', '--no-wait', ...args)
 
   async function list(signal: AbortSignal): Promise<readonly string[]> {
     if (!(await findTool('ip'))) return []
@@ -72,7 +77,7 @@ export function openDoors(host: DoorHost): Doors {
     await run(signal, 'ip', 'link', 'add', link, ...peer)
     await run(signal, 'ip', 'link', 'set', link, 'up')
     // Open vSwitch does not finish checksums that were left to the hardware.
-    if (host.isUserspace())
+    if (node.isUserspace())
       await run(signal, 'ip', 'netns', 'exec', name, 'ethtool', '-K', 'eth0', 'tx', 'off')
     const own = ['address', 'add', `${METADATA_ADDRESS}/32`, 'dev', 'eth0']
     await run(signal, 'ip', '-n', name, ...own)
@@ -103,7 +108,7 @@ export function openDoors(host: DoorHost): Doors {
       const made = await run(signal, 'stat', '--format=%i %w', `${NAMESPACES}/${name}`)
       return {
         made,
-        listen: (place) => listenWithin(name, place, host.helper),
+        listen: (place) => listenInNamespace(name, place, node.helper),
       }
     },
   }

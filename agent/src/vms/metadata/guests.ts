@@ -14,7 +14,7 @@ export interface Guest {
 }
 
 /** A network with the metadata service. */
-export interface AskedNetwork {
+export interface MetadataNetwork {
   readonly key: number
   /** Those of IPv4. */
   readonly subnets: readonly string[]
@@ -23,10 +23,10 @@ export interface AskedNetwork {
 }
 
 /** The networks, by UID, with guests on `node` that may use the service. */
-export function askedNetworks(
+export function findMetadataNetworks(
   items: readonly DesiredItem[],
   node: string,
-): ReadonlyMap<string, AskedNetwork> {
+): ReadonlyMap<string, MetadataNetwork> {
   const served = [...presentSpecs('network', items)].filter(([, spec]) => spec.hasMetadata)
   if (served.length === 0) return new Map()
   const files = new Map(

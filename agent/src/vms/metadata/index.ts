@@ -9,7 +9,7 @@ import type { DriverModule } from '../../reconcile/index.ts'
 import { createMetadataDriver } from './metadata.ts'
 
 /** Reads the items of other drivers, and reports none. */
-export const metadata: DriverModule = {
+export const metadataModule: DriverModule = {
   real: ({ networksDirectory, node, runner, sysroot }) => {
     const program = isSea() ? [process.execPath] : [process.execPath, process.argv[1]!]
     const host = {

@@ -6,9 +6,9 @@ import { MINIMAL_VM } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   createTenant,
-  createTestHosts,
+  createTestNodes,
   type Guest,
-  type TestHosts,
+  type TestNodes,
 } from '../../networks/ovn/testing/index.ts'
 import { type Runner, startRunner } from '../../reconcile/index.ts'
 import { createMetadataDriver } from './metadata.ts'
@@ -23,18 +23,18 @@ const FILES = {
 }
 
 describe('guests ask who they are', () => {
-  let world: TestHosts
+  let world: TestNodes
   let service: Runner
   let [first, second]: readonly Guest[] = []
   let items: readonly DesiredItem[]
 
   beforeAll(async () => {
-    world = await createTestHosts(1)
-    const [host] = world.hosts
+    world = await createTestNodes(1)
+    const [node] = world.hosts
     items = [
       ...[red, blue].flatMap((tenant) => [
-        tenant.network(host!, { hasMetadata: true }),
-        tenant.port(11, host!),
+        tenant.network(node!, { hasMetadata: true }),
+        tenant.port(11, node!),
       ]),
       {
         kind: 'machine',
@@ -49,9 +49,9 @@ describe('guests ask who they are', () => {
     ]
     await world.want(() => items.filter(({ kind }) => kind !== 'machine'))
     const { directory, switchSocket, pid } = {
-      directory: host!.runDirectory,
-      switchSocket: host!.switchSocket,
-      pid: host!.vswitch.pid,
+      directory: node!.runDirectory,
+      switchSocket: node!.switchSocket,
+      pid: node!.vswitch.pid,
     }
     const local = createLocalRunner()
     // The test is not in the network of the host.
@@ -65,7 +65,7 @@ describe('guests ask who they are', () => {
       [
         (context) =>
           createMetadataDriver(
-            { node: host!.node, runner, directory, switchSocket, helper, isUserspace: () => true },
+            { node: node!.node, runner, directory, switchSocket, helper, isUserspace: () => true },
             context,
           ),
       ],
@@ -77,7 +77,7 @@ describe('guests ask who they are', () => {
       },
     )
     service.offer(items)
-    ;[first, second] = await Promise.all([red.plug(11, host!), blue.plug(11, host!)])
+    ;[first, second] = await Promise.all([red.plug(11, node!), blue.plug(11, node!)])
     for (const guest of [first!, second!])
       await guest.run('ip', 'route', 'add', '169.254.169.254', 'dev', 'eth0')
   })

@@ -7,15 +7,22 @@ import type { Server } from 'node:net'
 import { METADATA_ADDRESS } from '../../networks/ovn/index.ts'
 import type { BatchDriver, Environment } from '../../reconcile/index.ts'
 import { serveGuests } from './connections.ts'
-import { type Door, type DoorHost, openDoors } from './endpoints.ts'
-import { type AskedNetwork, askedNetworks } from './guests.ts'
-import { answerTo } from './responses.ts'
+import {
+  type MetadataEndpoint,
+  type MetadataEndpointDeps,
+  openMetadataEndpoints,
+} from './endpoints.ts'
+import { findMetadataNetworks, type MetadataNetwork } from './guests.ts'
+import { metadataResponse } from './responses.ts'
 
 /** Serves metadata on a real node. */
-export function createMetadataDriver(host: DoorHost, { clock, log }: Environment): BatchDriver {
-  const doors = openDoors(host)
-  const open = new Map<string, { readonly door: Door; readonly server: Server }>()
-  let networks: ReadonlyMap<string, AskedNetwork> = new Map()
+export function createMetadataDriver(
+  node: MetadataEndpointDeps,
+  { clock, log }: Environment,
+): BatchDriver {
+  const doors = openMetadataEndpoints(node)
+  const open = new Map<string, { readonly door: MetadataEndpoint; readonly server: Server }>()
+  let networks: ReadonlyMap<string, MetadataNetwork> = new Map()
   /** Whether the endpoints of networks that no longer use the service have been removed. */
   let isTidy = false
 
@@ -30,7 +37,7 @@ export function createMetadataDriver(host: DoorHost, { clock, log }: Environment
     kinds: ['network', 'port', 'machine'],
     capabilities: () => [],
     accept(items) {
-      networks = askedNetworks(items, host.node)
+      networks = findMetadataNetworks(items, node.node)
     },
     async apply(signal) {
       if (networks.size === 0 && isTidy) return
@@ -59,12 +66,12 @@ export function createMetadataDriver(host: DoorHost, { clock, log }: Environment
 function respond(
   { headers, method, socket, url = '/' }: IncomingMessage,
   response: ServerResponse,
-  guests: AskedNetwork['guests'] = new Map(),
+  guests: MetadataNetwork['guests'] = new Map(),
 ): void {
   const guest = guests.get((socket.remoteAddress ?? '').replace(/^::ffff:/, ''))
   // A forwarded request, as from a proxy in the guest, does not count as the guest's own.
   const isItself = method === 'GET' && headers['x-forwarded-for'] === undefined
-  const answer = guest && isItself ? answerTo(guest, url) : undefined
+  const answer = guest && isItself ? metadataResponse(guest, url) : undefined
   response.writeHead(answer === undefined ? 404 : 200, { 'content-type': 'text/plain' })
   response.end(answer)
 }

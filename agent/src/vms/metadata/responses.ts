@@ -10,7 +10,7 @@ interface Told {
 }
 
 /** The response to a guest's request; undefined for an unknown path. */
-export function answerTo(guest: Guest, url: string): string | undefined {
+export function metadataResponse(guest: Guest, url: string): string | undefined {
   const path = url.replace(/[?#].*/s, '').replace(/^\/(latest|20\d\d-\d\d-\d\d)\//, '/latest/')
   const answers = answersFor(guest)
   return answers.get(path) ?? answers.get(`${path}/`)

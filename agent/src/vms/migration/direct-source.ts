@@ -5,7 +5,7 @@ import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { MIGRATION_SERVER_NAME } from '@keelson/shared/pki'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
-import { ask, type Neighbour, type Proof } from '../../connection/peers/index.ts'
+import { callPeer, type PeerCredentials, type PeerEndpoint } from '../../connection/peers/index.ts'
 import type { DirectOffer } from './direct-target.ts'
 import type { TlsDirectory } from './tls-directory.ts'
 
@@ -15,7 +15,7 @@ export interface DirectOptions {
   readonly runner: CommandRunner
   readonly clock: Clock
   readonly rng: Rng
-  readonly proof: () => Promise<Proof>
+  readonly proof: () => Promise<PeerCredentials>
 }
 
 /** A reachable port on the target, with certificates in place on both nodes. */
@@ -44,7 +44,7 @@ const RETRY = { initialMs: 50, maximumMs: 500 }
 /** Negotiates a route with the target. The error says why there is none. */
 export async function openDirectRoute(
   uid: string,
-  peer: Neighbour,
+  peer: PeerEndpoint,
   options: DirectOptions,
   signal: AbortSignal,
 ): Promise<DirectRoute> {
@@ -64,14 +64,18 @@ export async function openDirectRoute(
 /** Takes both nodes' leases or neither, so migrations in opposite directions cannot deadlock. */
 async function negotiate(
   uid: string,
-  peer: Neighbour,
+  peer: PeerEndpoint,
   { clock, proof, runner, tlsDirectory }: DirectOptions,
   signal: AbortSignal,
 ): Promise<DirectRoute> {
   const lease = tlsDirectory.lease()
   try {
     const call = { proof: await proof(), clock, signal }
-    const { credentials, port } = (await ask(peer, `/machines/${uid}/direct`, call)) as DirectOffer
+    const { credentials, port } = (await callPeer(
+      peer,
+      `/machines/${uid}/direct`,
+      call,
+    )) as DirectOffer
     await probe(peer, port, signal)
     await lease.install('client', credentials)
     const endpoint = `${isIPv6(peer.address) ? `[${peer.address}]` : peer.address}:${port}`
@@ -95,7 +99,7 @@ async function negotiate(
 
 /** Behind a firewall that drops packets, QEMU would try to connect for two minutes. */
 async function probe(
-  { address, node }: Neighbour,
+  { address, node }: PeerEndpoint,
   port: number,
   signal: AbortSignal,
 ): Promise<void> {

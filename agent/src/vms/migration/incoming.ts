@@ -9,32 +9,37 @@ import { access, mkdir, open } from 'node:fs/promises'
 import { createConnection } from 'node:net'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { MoveOrder } from '@keelson/shared/node-items'
+import type { MigrationOrder } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
-import { type Door, openDoor, type Passage, type Proof } from '../../connection/peers/index.ts'
+import {
+  listenForPeers,
+  type PeerCredentials,
+  type PeerListener,
+  type PeerUpstream,
+} from '../../connection/peers/index.ts'
 import { seedPath, writeSeed } from '../cloud-init/index.ts'
-import { type Libvirt, linkOf } from '../libvirt/index.ts'
-import type { Readiness } from '../migration-state.ts'
-import { findKernelBridges, type Plugs } from '../ports.ts'
-import { type Notebook, readBootId } from '../records.ts'
-import { type MachineSpec, volumesOf } from '../spec.ts'
+import { type Libvirt, tapNameOf } from '../libvirt/index.ts'
+import type { TargetReadiness } from '../migration-state.ts'
+import { findKernelBridges, type VmSwitchPorts } from '../ports.ts'
+import { readBootId, type VmRecordStore } from '../records.ts'
+import { type VmSpec, volumesOf } from '../spec.ts'
 import { readSizes } from '../volumes.ts'
 import { type DirectOffer, type Reservation, reserveDirect } from './direct-target.ts'
-import { createGate, watchPrepare } from './rpc-filter.ts'
+import { createRpcFilter, watchPrepare } from './rpc-filter.ts'
 import type { TlsDirectory } from './tls-directory.ts'
 
 /** Options of `createIncomingMigrations`. */
-export interface ArrivalsOptions {
+export interface IncomingMigrationOptions {
   readonly libvirt: Libvirt
   readonly libvirtUri: string
-  readonly notebook: Notebook
-  readonly plugs: Plugs
+  readonly notebook: VmRecordStore
+  readonly plugs: VmSwitchPorts
   readonly tlsDirectory: TlsDirectory
   readonly clock: Clock
   readonly deviceDirectory: string
   readonly consoleDirectory: string
   readonly sysroot: string
-  readonly proof: () => Promise<Proof>
+  readonly proof: () => Promise<PeerCredentials>
   /** Runs a task with exclusive access to a VM. */
   readonly run: <T>(uid: string, task: () => Promise<T>) => Promise<T>
   readonly onNews: (uid: string) => void
@@ -42,16 +47,16 @@ export interface ArrivalsOptions {
 }
 
 /** A VM that is to migrate to this node. */
-export interface Expected {
+export interface ExpectedVm {
   readonly uid: string
-  readonly spec: MachineSpec
-  readonly order: Extract<MoveOrder, { role: 'Arrives' }>
+  readonly spec: VmSpec
+  readonly order: Extract<MigrationOrder, { role: 'Arrives' }>
 }
 
 /** All migrations to this node. */
-export interface Arrivals {
+export interface IncomingMigrations {
   /** All that are to come now. */
-  expect(machines: readonly Expected[]): void
+  expect(vms: readonly ExpectedVm[]): void
   /** Whether another node is migrating the VM here, or may still hand it over. */
   isComing(uid: string): boolean
   /** Whether it is copied at this moment; the end of that is news. */
@@ -61,7 +66,7 @@ export interface Arrivals {
   stop(): Promise<void>
 }
 
-interface Guest extends Expected {
+interface Guest extends ExpectedVm {
   /** It was announced, and is not any more. */
   isOver: boolean
   ways: number
@@ -77,11 +82,11 @@ const WORD_MS = 15_000
 const SOCKETS = ['/run/libvirt/libvirt-sock', '/run/libvirt/virtqemud-sock']
 
 /** Creates the target side of a node. */
-export function createArrivals(options: ArrivalsOptions): Arrivals {
+export function createIncomingMigrations(options: IncomingMigrationOptions): IncomingMigrations {
   const { clock, libvirt, notebook, onNews, plugs, proof, run, sysroot, warn } = options
   const guests = new Map<string, Guest>()
   const signal = new AbortController()
-  let door: Promise<Door | undefined> = Promise.resolve(undefined)
+  let door: Promise<PeerListener | undefined> = Promise.resolve(undefined)
   let address = ''
 
   const isComing = (uid: string) => {
@@ -98,7 +103,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
   }
 
   /** Has everything ready that the guest finds here. */
-  async function makeReady({ order, spec, uid }: Guest): Promise<Readiness> {
+  async function makeReady({ order, spec, uid }: Guest): Promise<TargetReadiness> {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal.signal), notebook.read(uid)])
     if (notes.arrival?.takenAt !== undefined)
       throw new KeelsonError('ALREADY_EXISTS', 'the VM is already running on the target node')
@@ -121,7 +126,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
     const bridges = await findKernelBridges(spec.interfaces, sysroot)
     const own = spec.interfaces.filter(({ bridge }) => !bridges.has(bridge))
     await plugs.plug(own, signal.signal)
-    await notebook.write(uid, { arrival: { from: order.peer.node }, links: own.map(linkOf) })
+    await notebook.write(uid, { arrival: { from: order.peer.node }, links: own.map(tapNameOf) })
     return { sizesBytes: Object.fromEntries(await readSizes(volumesOf(spec), options)) }
   }
 
@@ -163,7 +168,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
     return guest.reservation.offer
   }
 
-  async function connect(guest: Guest, endpoint: string): Promise<Passage> {
+  async function connect(guest: Guest, endpoint: string): Promise<PeerUpstream> {
     await checkExpected(guest)
     const socket = createConnection(await socketOf(options.libvirtUri))
     const { order, reservation } = guest
@@ -179,7 +184,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
       guest.quietSince = clock.now()
       onNews(guest.uid)
     })
-    return { stream: socket, look: createGate(reservation?.claim()) }
+    return { stream: socket, look: createRpcFilter(reservation?.claim()) }
   }
 
   async function setDoor(next: string): Promise<void> {
@@ -190,7 +195,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
       .then((open) => open?.close())
       .then(async () => {
         if (next === '') return undefined
-        return openDoor({
+        return listenForPeers({
           address: next,
           proof,
           clock,
@@ -224,8 +229,8 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
     isComing,
     isCopied: (uid) => (guests.get(uid)?.ways ?? 0) > 0,
     relayReason: (uid) => guests.get(uid)?.relayReason,
-    expect(machines) {
-      const named = new Set(machines.map(({ uid }) => uid))
+    expect(vms) {
+      const named = new Set(vms.map(({ uid }) => uid))
       for (const [uid, guest] of guests) {
         guest.isOver = !named.has(uid)
         if (!guest.isOver) continue
@@ -233,7 +238,7 @@ export function createArrivals(options: ArrivalsOptions): Arrivals {
         if (guest.ways === 0) void guest.reservation?.release()
         if (!isComing(uid)) guests.delete(uid)
       }
-      for (const one of machines) {
+      for (const one of vms) {
         // Ways that are open count themselves in this very record.
         const guest = guests.get(one.uid) ?? { ways: 0, quietSince: 0 }
         guests.set(one.uid, Object.assign(guest, one, { isOver: false }))

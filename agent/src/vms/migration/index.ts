@@ -1,5 +1,5 @@
 /** Live migration: its planner, both ends, and the proxy between their libvirt daemons. */
-export { type Arrivals, createArrivals, type Expected } from './incoming.ts'
-export { createDepartures, type Departures } from './outgoing.ts'
-export { planMove } from './plan.ts'
+export { createIncomingMigrations, type ExpectedVm, type IncomingMigrations } from './incoming.ts'
+export { createOutgoingMigrations, type OutgoingMigrations } from './outgoing.ts'
+export { planMigration } from './plan.ts'
 export { openTlsDirectory } from './tls-directory.ts'

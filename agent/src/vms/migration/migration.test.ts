@@ -8,19 +8,19 @@ import { decodeItem } from '@keelson/shared/node-items'
 import { createMigrationCredentials, MIGRATION_SERVER_NAME } from '@keelson/shared/pki'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { seedPath } from '../cloud-init/index.ts'
-import type { MachineSpec } from '../spec.ts'
+import type { VmSpec } from '../spec.ts'
 import {
-  createTwoHosts,
+  createTwoNodes,
   issueIdentities,
-  type MovingHost,
-  type TwoHosts,
+  type MigrationTestNode,
+  type TwoNodes,
 } from '../testing/index.ts'
 import { openTlsDirectory } from './tls-directory.ts'
 
 /** Agents find QEMU by this UID in /proc, which also lists the guests of other test files. */
 const uid = crypto.randomUUID()
 const disk = { bus: 'Virtio', isReadOnly: false } as const
-const spec: MachineSpec = {
+const spec: VmSpec = {
   name: 'web',
   isRunning: true,
   restarts: 'Always',
@@ -53,38 +53,38 @@ const present = (change: object = {}): DesiredItem => ({
 })
 const absent: DesiredItem = { kind: 'machine', uid, intent: 'Absent', spec: {} }
 
-let two: TwoHosts
+let two: TwoNodes
 let moves = 0
 const directory = mkdtempSync(join(tmpdir(), 'keelson-moves-'))
-const stateOf = (host: MovingHost) =>
-  decodeItem('machine', 'status', host.told()?.status ?? {}).state
+const stateOf = (node: MigrationTestNode) =>
+  decodeItem('machine', 'status', node.told()?.status ?? {}).state
 const goesOn = (after = two.counted()) =>
   // One that starts anew counts on only after its boot.
   expect.poll(two.counted).toBeGreaterThan(after)
 
-const leaves = (to: MovingHost): object => ({
+const leaves = (to: MigrationTestNode): object => ({
   move: { role: 'Leaves', peer: to.place, id: String(++moves) },
 })
-const arrives = (from: MovingHost, to: MovingHost): object => ({
+const arrives = (from: MigrationTestNode, to: MigrationTestNode): object => ({
   isRunning: false,
   move: { role: 'Arrives', peer: from.place, address: to.place.address },
 })
 
 /** What a coordinator tells both hosts. */
-function send(from: MovingHost, to: MovingHost): void {
+function send(from: MigrationTestNode, to: MigrationTestNode): void {
   to.want(present(arrives(from, to)))
   from.want(present(leaves(to)))
 }
 
 /** Where the guest is by what both say; undefined while it is on its way. */
-function whereIs(from: MovingHost, to: MovingHost): MovingHost | undefined {
+function whereIs(from: MigrationTestNode, to: MigrationTestNode): MigrationTestNode | undefined {
   const state = stateOf(from)
   if (stateOf(to) === 'Running' || state === 'Stopped') return to
   return state === 'Running' && from.told()?.message !== '' ? from : undefined
 }
 
 /** Follows a move to its end, as a coordinator does; returns the host that has the guest. */
-async function follow(from: MovingHost, to: MovingHost): Promise<MovingHost> {
+async function follow(from: MigrationTestNode, to: MigrationTestNode): Promise<MigrationTestNode> {
   await expect.poll(() => whereIs(from, to)).toBeDefined()
   const on = whereIs(from, to)!
   const off = on === from ? to : from
@@ -105,12 +105,12 @@ async function follow(from: MovingHost, to: MovingHost): Promise<MovingHost> {
   return on
 }
 
-function limitSpeed(from: MovingHost, mibPerSecond: number): void {
+function limitSpeed(from: MigrationTestNode, mibPerSecond: number): void {
   from.libvirt.virsh('migrate-setspeed', uid, String(mibPerSecond))
 }
 
 /** Sends the guest, and returns what it does while a part of it has been copied. */
-async function stateOnTheWay(from: MovingHost, to: MovingHost): Promise<string> {
+async function stateOnTheWay(from: MigrationTestNode, to: MigrationTestNode): Promise<string> {
   await sendSlowly(from, to)
   const state = from.state()
   limitSpeed(from, 10_000)
@@ -118,31 +118,31 @@ async function stateOnTheWay(from: MovingHost, to: MovingHost): Promise<string> 
 }
 
 beforeAll(async () => {
-  two = await createTwoHosts(directory, uid)
+  two = await createTwoNodes(directory, uid)
 })
 afterAll(() => two.stop())
 
-const rootOf = (host: MovingHost): string => `/proc/${host.libvirt.pid}/root`
-const certificatesOf = (host: MovingHost): string[] =>
-  readdirSync(join(rootOf(host), 'etc/pki/qemu'))
-const relayReasonOf = (host: MovingHost, vm = uid): string | undefined =>
-  decodeItem('machine', 'status', host.told(vm)?.status ?? {}).relayReason
+const rootOf = (node: MigrationTestNode): string => `/proc/${node.libvirt.pid}/root`
+const certificatesOf = (node: MigrationTestNode): string[] =>
+  readdirSync(join(rootOf(node), 'etc/pki/qemu'))
+const relayReasonOf = (node: MigrationTestNode, vm = uid): string | undefined =>
+  decodeItem('machine', 'status', node.told(vm)?.status ?? {}).relayReason
 
 /** The node that runs the guest, and the other. */
-function sourceAndTarget(): readonly [MovingHost, MovingHost] {
+function sourceAndTarget(): readonly [MigrationTestNode, MigrationTestNode] {
   const [n1, n2] = two.hosts
   return n1.state().startsWith('running') ? [n1, n2] : [n2, n1]
 }
 
 /** Starts a migration that is too slow to finish, and returns when memory flows. */
-async function sendSlowly(from: MovingHost, to: MovingHost): Promise<void> {
+async function sendSlowly(from: MigrationTestNode, to: MigrationTestNode): Promise<void> {
   limitSpeed(from, 1)
   send(from, to)
   await expect.poll(() => from.told()?.message).toMatch(/^\d+ % of /)
 }
 
 /** Returns when the guest is paused for the switchover, with most of its memory still to send. */
-async function sendUntilSwitchover(from: MovingHost, to: MovingHost): Promise<void> {
+async function sendUntilSwitchover(from: MigrationTestNode, to: MigrationTestNode): Promise<void> {
   const tc = (args: string): void => void from.libvirt.run('tc', ...args.split(' '))
   tc('qdisc add dev cluster root tbf rate 8mbit burst 64k latency 100ms')
   onTestFinished(() => tc('qdisc delete dev cluster root'))
@@ -151,7 +151,7 @@ async function sendUntilSwitchover(from: MovingHost, to: MovingHost): Promise<vo
   await expect.poll(from.state).toMatch(/^paused/)
 }
 
-async function expectDirect(from: MovingHost, to: MovingHost): Promise<void> {
+async function expectDirect(from: MigrationTestNode, to: MigrationTestNode): Promise<void> {
   send(from, to)
   await expect.poll(() => from.told()?.status).toMatchObject({ movedTo: to.place.node })
   expect(relayReasonOf(from)).toBeUndefined()
@@ -159,7 +159,11 @@ async function expectDirect(from: MovingHost, to: MovingHost): Promise<void> {
 }
 
 /** Expects the migration to fail, and the source's QEMU to run on. */
-async function expectToStay(from: MovingHost, to: MovingHost, pid: string): Promise<void> {
+async function expectToStay(
+  from: MigrationTestNode,
+  to: MigrationTestNode,
+  pid: string,
+): Promise<void> {
   expect(await follow(from, to)).toBe(from)
   expect(from.libvirt.pidOf(uid)).toBe(pid)
   limitSpeed(from, 10_000)
@@ -237,13 +241,16 @@ describe('a guest', () => {
   })
 
   // From here on it stands still in one direction, and runs in the other.
-  const faults: readonly (readonly [string, (from: MovingHost, to: MovingHost) => unknown])[] = [
+  const faults: readonly (readonly [
+    string,
+    (from: MigrationTestNode, to: MigrationTestNode) => unknown,
+  ])[] = [
     ['the old agent', (from) => from.killAgent()],
     ['the libvirt that it gets to', (_, to) => to.libvirt.killDaemon()],
-    ['the guest itself', (from) => from.libvirt.killMachine(uid)],
+    ['the guest itself', (from) => from.libvirt.killVm(uid)],
     ['the new agent', (_, to) => to.killAgent()],
     ['the libvirt that it comes from', (from) => from.libvirt.killDaemon()],
-    ['its copy', (_, to) => to.libvirt.killMachine(uid)],
+    ['its copy', (_, to) => to.libvirt.killVm(uid)],
   ]
   // Each costs some 10 s of a processor.
   const rounds = Number(process.env.MOVE_ROUNDS ?? 0)
@@ -256,9 +263,9 @@ describe('a guest', () => {
     await new Promise((resolve) => setTimeout(resolve, rounds * Math.random() * 5_000))
     // What is to be killed may have got away by now.
     await Promise.resolve([from, to] as const)
-      .then((hosts) => kill(...hosts))
+      .then((nodes) => kill(...nodes))
       .catch(() => undefined)
-    for (const host of two.hosts) host.revive()
+    for (const node of two.hosts) node.revive()
     const on = await follow(from, to)
     process.stderr.write(`${on === to ? 'arrived' : 'stayed'}\n`)
   })
@@ -267,9 +274,9 @@ describe('a guest', () => {
 describe('a direct migration', () => {
   beforeAll(async () => {
     if (moves === 0) two.hosts[0].want(present())
-    for (const host of two.hosts) {
-      await host.killAgent({ isEmulatorSound: true })
-      host.revive()
+    for (const node of two.hosts) {
+      await node.killAgent({ isEmulatorSound: true })
+      node.revive()
     }
   })
   beforeEach(() => goesOn())
@@ -293,11 +300,11 @@ describe('a direct migration', () => {
     const [{ server }, { client }] = [createMigrationCredentials(), createMigrationCredentials()]
     // The source trusts the target, so only the target can refuse.
     const trusting = { ...client, authorityPem: client.authorityPem + server.authorityPem }
-    for (const [host, role, credentials] of [
+    for (const [node, role, credentials] of [
       [to, 'server', server],
       [from, 'client', trusting],
     ] as const) {
-      const lease = openTlsDirectory(rootOf(host)).lease()
+      const lease = openTlsDirectory(rootOf(node)).lease()
       onTestFinished(lease.release)
       await lease.install(role, credentials)
     }
@@ -353,9 +360,9 @@ describe('a direct migration', () => {
     ['source', 0],
     ['target', 1],
   ] as const)('falls back to the relay if QEMU on the %s cannot read its key', async (_, index) => {
-    const hosts = sourceAndTarget()
-    const [from, to] = hosts
-    const { libvirt } = hosts[index]
+    const nodes = sourceAndTarget()
+    const [from, to] = nodes
+    const { libvirt } = nodes[index]
     libvirt.run('chmod', '700', '/etc/pki')
     onTestFinished(() => void libvirt.run('chmod', '755', '/etc/pki'))
     send(from, to)
@@ -363,8 +370,8 @@ describe('a direct migration', () => {
     expect(await follow(from, to)).toBe(to)
   })
 
-  it.each<readonly [string, (from: MovingHost, to: MovingHost) => unknown]>([
-    ["the target's QEMU", (_, to) => to.libvirt.killMachine(uid)],
+  it.each<readonly [string, (from: MigrationTestNode, to: MigrationTestNode) => unknown]>([
+    ["the target's QEMU", (_, to) => to.libvirt.killVm(uid)],
     ["the target's libvirtd", (_, to) => to.libvirt.killDaemon()],
     ["the target's agent", (_, to) => to.killAgent()],
     ["the source's libvirtd", (from) => from.libvirt.killDaemon()],
@@ -373,7 +380,7 @@ describe('a direct migration', () => {
     const pid = from.libvirt.pidOf(uid)
     await sendSlowly(from, to)
     await kill(from, to)
-    for (const host of two.hosts) host.revive()
+    for (const node of two.hosts) node.revive()
     await expectToStay(from, to, pid)
   })
 
@@ -381,7 +388,7 @@ describe('a direct migration', () => {
     const [from, to] = sourceAndTarget()
     const pid = from.libvirt.pidOf(uid)
     await sendUntilSwitchover(from, to)
-    to.libvirt.killMachine(uid)
+    to.libvirt.killVm(uid)
     await expectToStay(from, to, pid)
   })
 

@@ -8,14 +8,14 @@ import { basename } from 'node:path'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 import { backoffMs, createKeyedQueue, sleep } from '@keelson/shared/runtime'
-import { ask, type Neighbour } from '../../connection/peers/index.ts'
-import type { SeenMachine } from '../libvirt/index.ts'
-import type { Journey, Readiness } from '../migration-state.ts'
-import { isAway } from './plan.ts'
+import { callPeer, type PeerEndpoint } from '../../connection/peers/index.ts'
+import type { ObservedDomain } from '../libvirt/index.ts'
+import type { OutgoingMigrationState, TargetReadiness } from '../migration-state.ts'
+import { hasMigratedAway } from './plan.ts'
 import { type TransferOptions, transferGuest } from './transfer.ts'
 
 /** Options of `createOutgoingMigrations`. */
-export interface DeparturesOptions extends TransferOptions {
+export interface OutgoingMigrationOptions extends TransferOptions {
   /** Whether this node's emulator tracks every guest write during a migration. */
   readonly isEmulatorSound: boolean
   /** Called when a VM's migration progresses or is rolled back. */
@@ -23,11 +23,11 @@ export interface DeparturesOptions extends TransferOptions {
 }
 
 /** All migrations from this node. */
-export interface Departures {
+export interface OutgoingMigrations {
   /** Starts migrating a VM to another node, or reports that it has left. Returns immediately. */
-  begin(uid: string, peer: Neighbour, id: string): void
+  begin(uid: string, peer: PeerEndpoint, id: string): void
   /** How the move with that id goes, or another one that has not ended; undefined for none. */
-  journeyOf(uid: string, id: string): Journey | undefined
+  journeyOf(uid: string, id: string): OutgoingMigrationState | undefined
   /** Whether it is copied at this moment; the end of that is news. */
   isCopied(uid: string): boolean
   /**
@@ -46,8 +46,8 @@ interface Departure {
   readonly recall: AbortController
   /** Aborted when no other node can have the VM. */
   readonly free: AbortController
-  readonly peer: Neighbour
-  journey: Journey
+  readonly peer: PeerEndpoint
+  journey: OutgoingMigrationState
   relayReason?: string
   done: Promise<void>
 }
@@ -61,14 +61,14 @@ const WORD_MS = 120_000
 const RETRY = { initialMs: 50, maximumMs: 2_000 }
 
 /** Creates the source side of a node. */
-export function createDepartures(options: DeparturesOptions): Departures {
+export function createOutgoingMigrations(options: OutgoingMigrationOptions): OutgoingMigrations {
   const { clock, libvirt, notebook, onNews, proof, rng } = options
   const departures = new Map<string, Departure>()
   const queue = createKeyedQueue(AT_ONCE)
   const copied = new Set<string>()
   const end = new AbortController()
 
-  function tell(uid: string, departure: Departure, journey: Journey): void {
+  function tell(uid: string, departure: Departure, journey: OutgoingMigrationState): void {
     departure.journey = { ...journey, relayReason: departure.relayReason }
     if (departures.get(uid) === departure) onNews(uid)
   }
@@ -86,7 +86,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
     for (let failures = 1; ; failures++)
       try {
         const call = { proof: await proof(), clock, signal }
-        return await ask(peer, `/machines/${uid}/${word}`, call)
+        return await callPeer(peer, `/machines/${uid}/${word}`, call)
       } catch (error) {
         signal.throwIfAborted()
         const refusal = KeelsonError.from(error)
@@ -97,7 +97,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
   }
 
   /** What libvirt has of it, as soon as it answers. */
-  async function look(uid: string): Promise<SeenMachine | undefined> {
+  async function look(uid: string): Promise<ObservedDomain | undefined> {
     for (let failures = 1; ; failures++)
       try {
         return await libvirt.look(uid, end.signal)
@@ -123,16 +123,16 @@ export function createDepartures(options: DeparturesOptions): Departures {
     await transferGuest(transfer, options).finally(() => copied.delete(uid))
   }
 
-  const hasLeft = async (uid: string) => isAway(await look(uid), await notebook.read(uid))
+  const hasLeft = async (uid: string) => hasMigratedAway(await look(uid), await notebook.read(uid))
 
   async function travel(uid: string, departure: Departure): Promise<void> {
     const { peer, recall } = departure
     const seen = await look(uid)
-    if (!isAway(seen, await notebook.read(uid))) {
+    if (!hasMigratedAway(seen, await notebook.read(uid))) {
       if (seen?.power.is !== 'Running') return forget(uid)
       const isOver = (_: KeelsonError, sinceMs: number) => sinceMs > READY_MS
       const readiness = await persuade(uid, departure, 'expect', recall.signal, isOver)
-      checkSizes(seen, readiness as Readiness)
+      checkSizes(seen, readiness as TargetReadiness)
       const notes = await notebook.read(uid)
       await notebook.write(uid, { ...notes, leaving: peer, links: seen.links })
       tell(uid, departure, { is: 'UnderWay', message: `queued for migration to ${peer.node}` })
@@ -210,7 +210,7 @@ export function createDepartures(options: DeparturesOptions): Departures {
 }
 
 /** QEMU would not notice, and the guest would write past the end of its disk. */
-function checkSizes({ disks }: SeenMachine, { sizesBytes = {} }: Readiness): void {
+function checkSizes({ disks }: ObservedDomain, { sizesBytes = {} }: TargetReadiness): void {
   for (const { device, sizeBytes = 0 } of disks) {
     const volume = basename(device)
     const thereBytes = sizesBytes[volume] ?? sizeBytes

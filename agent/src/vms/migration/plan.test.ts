@@ -1,40 +1,42 @@
-import type { MoveOrder } from '@keelson/shared/node-items'
+import type { MigrationOrder } from '@keelson/shared/node-items'
 import { MINIMAL_VM } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import type { Power } from '../libvirt/domain-state.ts'
-import type { Situation } from '../plan-context.ts'
-import { readMachineSpec } from '../spec.ts'
-import { planMove } from './plan.ts'
+import type { DomainPowerState } from '../libvirt/domain-state.ts'
+import type { VmPlanInput } from '../plan-context.ts'
+import { readVmSpec } from '../spec.ts'
+import { planMigration } from './plan.ts'
 
 const NOW = 1_000_000
 const peer = { node: 'n2', uid: 'uid-n2', address: '192.0.2.2' }
 const mark = { definition: 'd', compute: 'c', stopSeconds: 1 }
-const wanted = {} as NonNullable<Situation['wanted']>
-const leaves: MoveOrder = { role: 'Leaves', peer, id: 'op-1' }
-const arrives: MoveOrder = { role: 'Arrives', peer, address: '192.0.2.1' }
-const waits: MoveOrder = { role: 'Waits', peer }
-const on: Power = { is: 'Running' }
-const paused: Power = { is: 'Paused', by: 'Person' }
-const moved: Power = { is: 'Off', why: 'Moved' }
-const crashed: Power = { is: 'Off', why: 'Crashed' }
+const wanted = {} as NonNullable<VmPlanInput['wanted']>
+const leaves: MigrationOrder = { role: 'Leaves', peer, id: 'op-1' }
+const arrives: MigrationOrder = { role: 'Arrives', peer, address: '192.0.2.1' }
+const waits: MigrationOrder = { role: 'Waits', peer }
+const on: DomainPowerState = { is: 'Running' }
+const paused: DomainPowerState = { is: 'Paused', by: 'Person' }
+const moved: DomainPowerState = { is: 'Off', why: 'Moved' }
+const crashed: DomainPowerState = { is: 'Off', why: 'Crashed' }
 const copy = { arrival: { from: 'n2' } }
 const taken = { arrival: { from: 'n2', takenAt: NOW - 5_000 } }
 const left = { leaving: peer }
-const journey = (is: NonNullable<Situation['journey']>['is']) => ({ journey: { is, message: is } })
+const journey = (is: NonNullable<VmPlanInput['journey']>['is']) => ({
+  journey: { is, message: is },
+})
 
 type Case = [
   what: string,
-  power: Power | undefined,
-  rest: Partial<Situation>,
+  power: DomainPowerState | undefined,
+  rest: Partial<VmPlanInput>,
   does: string | undefined,
 ]
 
 /** The step that is next, or how the machine fares if there is none. */
-function plan(power: Power | undefined, rest: Partial<Situation>) {
+function plan(power: DomainPowerState | undefined, rest: Partial<VmPlanInput>) {
   const links = { disks: [], faults: new Map(), links: [], hasAgent: false, isEmulated: false }
   const seen = power && { power, mark, compute: 'c', ...links }
   const situation = { wanted, seen, notes: {}, now: NOW, isComing: false, ...rest }
-  const next = planMove(situation as Situation)
+  const next = planMigration(situation as VmPlanInput)
   return next?.step?.type ?? next?.state
 }
 describe('the old host', () => {
@@ -107,7 +109,7 @@ it('leaves machines alone that stay where they are', () => {
 })
 
 it('refuses orders that it cannot read', () => {
-  const readMoveOrder = (fields: object) => readMachineSpec({ ...MINIMAL_VM, ...fields }).move
+  const readMoveOrder = (fields: object) => readVmSpec({ ...MINIMAL_VM, ...fields }).move
   expect(readMoveOrder({})).toBe(undefined)
   expect(readMoveOrder({ move: leaves })).toEqual(leaves)
   for (const move of [

@@ -4,16 +4,16 @@
  * the target discards its copy. Pure.
  */
 
-import type { SeenMachine } from '../libvirt/index.ts'
-import type { MachinePlan, Situation } from '../plan-context.ts'
-import type { Notes } from '../records.ts'
+import type { ObservedDomain } from '../libvirt/index.ts'
+import type { VmPlan, VmPlanInput } from '../plan-context.ts'
+import type { VmRunRecord } from '../records.ts'
 
 /** A coordinator has so long to learn of a guest that arrived while it was called back. */
 const TAKEN_MS = 600_000
 const LOOK_AGAIN_MS = 2_000
 
 /** Plans for a migrating or migrated VM; undefined if the migration needs nothing. */
-export function planMove(situation: Situation): MachinePlan | undefined {
+export function planMigration(situation: VmPlanInput): VmPlan | undefined {
   const { notes, order, seen, wanted } = situation
   if (seen && !seen.mark) return undefined
   if (notes.arrival) {
@@ -29,7 +29,7 @@ export function planMove(situation: Situation): MachinePlan | undefined {
 }
 
 /** This node may have a copy of a VM that another node still owns. */
-function planCopy({ isComing, notes, now, order, seen }: Situation): MachinePlan | undefined {
+function planCopy({ isComing, notes, now, order, seen }: VmPlanInput): VmPlan | undefined {
   const until = order?.role === 'Arrives' ? (order.until ?? Number.POSITIVE_INFINITY) : undefined
   if (until === undefined ? isComing : now < until)
     return {
@@ -42,11 +42,11 @@ function planCopy({ isComing, notes, now, order, seen }: Situation): MachinePlan
 }
 
 /** This node owns the VM, but the desired state may not reflect that yet. */
-function planTaken(situation: Situation): MachinePlan | undefined {
+function planTaken(situation: VmPlanInput): VmPlan | undefined {
   const { isDeleted, notes, now, order, seen, wanted } = situation
   const power = seen?.power.is
   if (power === 'Paused') return { ...say('Arriving', ''), step: { type: 'TakeOver' } }
-  const running: MachinePlan = { phase: 'Ready', state: 'Running', message: '' }
+  const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
   if (order?.role === 'Arrives') return running
   const isOn = power !== undefined && power !== 'Off'
   if (wanted) return isOn ? { ...running, step: { type: 'NoteStart' } } : undefined
@@ -55,7 +55,7 @@ function planTaken(situation: Situation): MachinePlan | undefined {
   return { ...running, message: `migrated from ${notes.arrival?.from}`, nextAt }
 }
 
-function planLeaving({ isHeld, journey, notes, order, seen }: Situation): MachinePlan | undefined {
+function planLeaving({ isHeld, journey, notes, order, seen }: VmPlanInput): VmPlan | undefined {
   const { leaving } = notes
   if (journey?.is === 'UnderWay') return moving(journey.message)
   if (seen && seen.power.is !== 'Off') {
@@ -70,7 +70,7 @@ function planLeaving({ isHeld, journey, notes, order, seen }: Situation): Machin
     if (isHeld) return moving('waits for a snapshot')
     return { ...moving(`migrating to ${peer.node}`), step: { type: 'Depart', peer, id } }
   }
-  const hasLeft = leaving !== undefined && isAway(seen, notes)
+  const hasLeft = leaving !== undefined && hasMigratedAway(seen, notes)
   if (!order) return hasLeft ? { ...say('Starting', ''), step: { type: 'Forget' } } : undefined
   // The VM is fully transferred to the target node, and awaits the handover.
   if (hasLeft && journey?.is === 'Arrived')
@@ -87,14 +87,17 @@ function planLeaving({ isHeld, journey, notes, order, seen }: Situation): Machin
 }
 
 /** Whether the VM has left this node. libvirt eventually forgets such domains. */
-export function isAway(seen: SeenMachine | undefined, { hasLeft = false }: Notes): boolean {
+export function hasMigratedAway(
+  seen: ObservedDomain | undefined,
+  { hasLeft = false }: VmRunRecord,
+): boolean {
   return seen === undefined || (seen.power.is === 'Off' && (seen.power.why === 'Moved' || hasLeft))
 }
 
-function moving(message: string): MachinePlan {
+function moving(message: string): VmPlan {
   return { phase: 'Ready', state: 'Migrating', message }
 }
 
-function say(state: MachinePlan['state'], message: string): MachinePlan {
+function say(state: VmPlan['state'], message: string): VmPlan {
   return { phase: 'Pending', state, message }
 }

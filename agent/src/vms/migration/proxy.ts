@@ -5,10 +5,10 @@ import { createServer, type Server } from 'node:net'
 import { dirname } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { joinStreams } from '../../connection/peers/index.ts'
-import { hearFinish } from './rpc-filter.ts'
+import { detectMigrationFinish } from './rpc-filter.ts'
 
 /** Listens at `path`. Calls `onFinish` when the target's libvirt reports that it has the VM. */
-export async function openWay(
+export async function openMigrationProxy(
   path: string,
   connect: () => Promise<Duplex>,
   onFinish: () => void,
@@ -16,7 +16,7 @@ export async function openWay(
   const way = createServer(async (socket) => {
     socket.on('error', () => undefined)
     try {
-      joinStreams(await connect(), socket, hearFinish(onFinish))
+      joinStreams(await connect(), socket, detectMigrationFinish(onFinish))
     } catch {
       socket.destroy()
     }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { createGate, hearFinish } from './rpc-filter.ts'
+import { createRpcFilter, detectMigrationFinish } from './rpc-filter.ts'
 
 const LIBVIRT = 0x20008086
 
@@ -11,7 +11,7 @@ function message(program: number, procedure: number, body = '', type = 0, status
 }
 
 it.each([1, 7, 28, 1_000])('lets only a machine through, in pieces of %i bytes', (pieceBytes) => {
-  const gate = createGate()
+  const gate = createRpcFilter()
   const pass = (...messages: readonly Buffer[]) => {
     const all = Buffer.concat(messages)
     for (let at = 0; at < all.length; at += pieceBytes) gate(all.subarray(at, at + pieceBytes))
@@ -28,7 +28,7 @@ it.each([
   ['another program', message(0x20008087, 1), /is not part of a migration/],
   ['no message', Buffer.alloc(28), /invalid libvirt message length: 0 bytes/],
 ])('stops %s', (_, wrong, why) => {
-  expect(() => createGate()(wrong)).toThrow(why)
+  expect(() => createRpcFilter()(wrong)).toThrow(why)
 })
 
 it.each([
@@ -37,12 +37,12 @@ it.each([
   ['that it is ready for one', message(LIBVIRT, 304, '', 1), 0],
 ])('hears the other libvirt say %s', (_, reply, times) => {
   let heard = 0
-  hearFinish(() => heard++)(reply)
+  detectMigrationFinish(() => heard++)(reply)
   expect(heard).toBe(times)
 })
 
 it('lets QEMU open a port only for a migration that has reserved one', () => {
   const prepare = message(LIBVIRT, 303)
-  expect(() => createGate()(prepare)).toThrow('is not part of a migration')
-  expect(() => createGate(true)(prepare)).not.toThrow()
+  expect(() => createRpcFilter()(prepare)).toThrow('is not part of a migration')
+  expect(() => createRpcFilter(true)(prepare)).not.toThrow()
 })

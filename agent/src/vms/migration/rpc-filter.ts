@@ -3,7 +3,7 @@
  * migration calls pass.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Look } from '../../connection/peers/index.ts'
+import type { ChunkInspector } from '../../connection/peers/index.ts'
 
 /** A message begins with its length, program, version, procedure, type, number and outcome. */
 const HEAD_BYTES = 28
@@ -39,7 +39,7 @@ interface Head {
  * Throws PERMISSION_DENIED at the first call that is not part of a migration, before libvirt has
  * all of it. QEMU may open a port only with `allowsDirect`.
  */
-export function createGate(allowsDirect = false): Look {
+export function createRpcFilter(allowsDirect = false): ChunkInspector {
   return followHeads(({ procedure, program }) => {
     if (allowsDirect && program === LIBVIRT && procedure === PREPARE_DIRECT) return
     if (program === KEEPALIVE || (program === LIBVIRT && CALLS.has(procedure))) return
@@ -49,20 +49,20 @@ export function createGate(allowsDirect = false): Look {
 }
 
 /** Calls back when the target's libvirt replies that it has the whole VM. */
-export function hearFinish(onFinish: () => void): Look {
+export function detectMigrationFinish(onFinish: () => void): ChunkInspector {
   return followHeads(({ isSuccess, procedure, program }) => {
     if (program === LIBVIRT && procedure === FINISH && isSuccess) onFinish()
   })
 }
 
 /** Reports libvirt's answer to the call that starts the target's QEMU, successful or not. */
-export function watchPrepare(onAnswer: () => void): Look {
+export function watchPrepare(onAnswer: () => void): ChunkInspector {
   return followHeads(({ procedure, program }) => {
     if (program === LIBVIRT && [PREPARE_DIRECT, PREPARE_TUNNEL].includes(procedure)) onAnswer()
   })
 }
 
-function followHeads(onHead: (head: Head) => void): Look {
+function followHeads(onHead: (head: Head) => void): ChunkInspector {
   const head = Buffer.alloc(HEAD_BYTES)
   let filledBytes = 0
   /** Bytes of the message that are still to come after its head. */

@@ -3,17 +3,22 @@ import { join } from 'node:path'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'
 import { sleep } from '@keelson/shared/runtime'
-import { ask, type CallOptions, connectTo, type Neighbour } from '../../connection/peers/index.ts'
+import {
+  type CallOptions,
+  callPeer,
+  openPeerStream,
+  type PeerEndpoint,
+} from '../../connection/peers/index.ts'
 import type { Libvirt } from '../libvirt/index.ts'
 import { isProcessOf } from '../process.ts'
-import type { Notebook } from '../records.ts'
+import type { VmRecordStore } from '../records.ts'
 import { type DirectOptions, type DirectRoute, openDirectRoute } from './direct-source.ts'
-import { openWay } from './proxy.ts'
+import { openMigrationProxy } from './proxy.ts'
 
 /** What all transfers of a node share. */
 export interface TransferOptions extends DirectOptions {
   readonly libvirt: Libvirt
-  readonly notebook: Notebook
+  readonly notebook: VmRecordStore
   readonly log: Pick<Logger, 'warn'>
   /** Where sockets are created. */
   readonly directory: string
@@ -26,7 +31,7 @@ export interface TransferOptions extends DirectOptions {
 /** One guest's transfer. */
 export interface Transfer {
   readonly uid: string
-  readonly peer: Neighbour
+  readonly peer: PeerEndpoint
   /** Otherwise the guest is paused throughout. */
   readonly isLive: boolean
   /** Cancels the migration. The transfer aborts it too, if a volume disconnects. */
@@ -66,9 +71,9 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     const { pid } = await notebook.read(uid)
     const isKnown = pid !== undefined && (await isProcessOf(uid, pid, sysroot))
     let handover: Promise<void> | undefined
-    const proxy = await openWay(
+    const proxy = await openMigrationProxy(
       path,
-      async () => connectTo(peer, `/machines/${uid}/rpc`, await call()),
+      async () => openPeerStream(peer, `/machines/${uid}/rpc`, await call()),
       () => {
         // The caller repeats the handover when libvirt has answered.
         if (isKnown) handover ??= handOver(pid).catch(() => undefined)
@@ -115,7 +120,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
 
   /** Has the target resume the guest as soon as QEMU exits here; libvirt notices 200 ms later. */
   async function handOver(pid: number): Promise<void> {
-    await ask(peer, `/machines/${uid}/take`, await call(), async () => {
+    await callPeer(peer, `/machines/${uid}/take`, await call(), async () => {
       for (let waitedMs = 0; await isProcessOf(uid, pid, sysroot); waitedMs += EXIT.intervalMs) {
         if (waitedMs >= EXIT.timeoutMs)
           throw new KeelsonError('ABORTED', "the VM's QEMU process is still running")
@@ -130,7 +135,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   async function prepareRetry(): Promise<boolean> {
     const [seen, notes] = await Promise.all([libvirt.look(uid, signal), notebook.read(uid)])
     if (seen?.power.is !== 'Running' || notes.hasLeft) return false
-    await ask(peer, `/machines/${uid}/expect`, await call())
+    await callPeer(peer, `/machines/${uid}/expect`, await call())
     return true
   }
 

@@ -9,17 +9,17 @@ import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { type ClusterView, type PauseLease, startRunner } from '../../reconcile/index.ts'
 import { createVmDriver } from '../driver.ts'
 import { isProcessOf } from '../process.ts'
-import { openNotebook } from '../records.ts'
-import type { MachinesHost } from '../services.ts'
-import type { Document, Told } from './agent.ts'
+import { openVmRecordStore } from '../records.ts'
+import type { VmDriverDeps } from '../services.ts'
+import type { TestAgentInput, TestAgentReport } from './agent.ts'
 
-const host = JSON.parse(process.argv[2]!) as Omit<MachinesHost, 'runner'>
+const node = JSON.parse(process.argv[2]!) as Omit<VmDriverDeps, 'runner'>
 const level = process.env.KEELSON_LOG_LEVEL === 'debug' ? 'debug' : 'silent'
 const log = createLogger({ process: 'agent', level })
-let document: Document | undefined
+let document: TestAgentInput | undefined
 /** Number of the latest desired state in effect. */
 let number = 0
-let said: Told | undefined
+let said: TestAgentReport | undefined
 let pause: PauseLease | undefined
 let release: (() => void) | undefined
 
@@ -28,8 +28,8 @@ const cluster: ClusterView = {
   async findApart(volumes) {
     const { apart = [], apartOnceGone = [], items = [] } = document ?? {}
     const uid = items[0]?.uid ?? ''
-    const { pid } = await openNotebook(host.notesDirectory).read(uid)
-    const isGone = pid !== undefined && !(await isProcessOf(uid, pid, host.sysroot))
+    const { pid } = await openVmRecordStore(node.notesDirectory).read(uid)
+    const isGone = pid !== undefined && !(await isProcessOf(uid, pid, node.sysroot))
     return volumes.find((name) => apart.includes(name) || (isGone && apartOnceGone.includes(name)))
   },
   standings() {
@@ -39,7 +39,7 @@ const cluster: ClusterView = {
   },
 }
 const runner = startRunner(
-  [(context) => createVmDriver({ ...host, runner: createLocalRunner() }, context)],
+  [(context) => createVmDriver({ ...node, runner: createLocalRunner() }, context)],
   { clock: systemClock, rng: seededRng(1), log, cluster, onChange: () => setImmediate(tell) },
 )
 
@@ -52,7 +52,7 @@ function tell(): void {
 }
 
 setInterval(tell, 200)
-process.on('message', async (message: Document) => {
+process.on('message', async (message: TestAgentInput) => {
   document = message
   runner.offer(message.items)
   runner.volumesChanged()

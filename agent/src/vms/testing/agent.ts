@@ -4,16 +4,16 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { toolPath } from '@keelson/shared/exec'
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
-import type { Standing } from '../../reconcile/index.ts'
-import type { MachinesHost } from '../services.ts'
+import type { LocalVolumeAccess } from '../../reconcile/index.ts'
+import type { VmDriverDeps } from '../services.ts'
 
 /** The full state that is sent to the agent each time. */
-export interface Document {
+export interface TestAgentInput {
   readonly number: number
   readonly items: readonly DesiredItem[]
   readonly isHeard: boolean
   /** By volume; those that are not in it have nothing against anything. */
-  readonly standings: Readonly<Record<string, Partial<Standing>>>
+  readonly standings: Readonly<Record<string, Partial<LocalVolumeAccess>>>
   /** Volumes whose writes reach no other node. */
   readonly apart?: readonly string[]
   /** The same, from when a guest that leaves has ended here. */
@@ -25,7 +25,7 @@ export interface Document {
 }
 
 /** An agent's report. */
-export interface Told {
+export interface TestAgentReport {
   /** Number of the agent's latest desired state. */
   readonly document: number
   readonly observed: readonly ObservedItem[]
@@ -37,34 +37,34 @@ export interface TestAgent {
   /** Gives it these items. */
   want(...items: readonly DesiredItem[]): void
   /** Updates part of the desired state, and keeps the rest. */
-  tell(change: Partial<Omit<Document, 'number'>>): void
+  tell(change: Partial<Omit<TestAgentInput, 'number'>>): void
   /** The status reported for a VM since the latest desired state. */
   told(uid: string): ObservedItem | undefined
   /** Undefined while it is not running. */
   pid(): number | undefined
   kinds(): readonly string[]
   /** As `kill -9`; the next one is started with `change`. */
-  killAgent(change?: Partial<MachinesHost>): Promise<void>
+  killAgent(change?: Partial<VmDriverDeps>): Promise<void>
 }
 
 /** The agent of a node, in the network namespace of the process `networkPid`. */
 export function createTestAgent(
-  first: Omit<MachinesHost, 'runner'>,
+  first: Omit<VmDriverDeps, 'runner'>,
   networkPid = process.pid,
 ): TestAgent {
-  let host = first
+  let node = first
   let agent: ChildProcess | undefined
-  let document: Document = { number: 0, items: [], isHeard: true, standings: {}, still: [] }
-  let said: Told | undefined
+  let document: TestAgentInput = { number: 0, items: [], isHeard: true, standings: {}, still: [] }
+  let said: TestAgentReport | undefined
   const tell: TestAgent['tell'] = (change) => {
     const standings = { ...document.standings, ...change.standings }
     document = { ...document, ...change, standings, number: document.number + 1 }
-    agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(host)], {
+    agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(node)], {
       execPath: 'nsenter',
       execArgv: ['--net', `--target=${networkPid}`, process.execPath],
       env: { ...process.env, PATH: toolPath() },
     }).on('message', (message) => {
-      said = message as Told
+      said = message as TestAgentReport
     })
     agent.send(document)
   }
@@ -76,7 +76,7 @@ export function createTestAgent(
     pid: () => agent?.pid,
     kinds: () => said?.kinds ?? [],
     async killAgent(change) {
-      host = { ...host, ...change }
+      node = { ...node, ...change }
       const ended = agent && once(agent, 'exit')
       agent?.kill('SIGKILL')
       await ended

@@ -13,20 +13,20 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type Runner, startRunner } from '../../reconcile/index.ts'
 import { createImageDriver } from '../../storage/images/index.ts'
 import { seedPath } from '../cloud-init/index.ts'
-import { createTestHost, makeGuestImage, type TestHost } from './index.ts'
+import { createTestNode, makeGuestImage, type TestNode } from './index.ts'
 
 const MIB = 2 ** 20
 const uid = crypto.randomUUID()
 const copy = { uid: '00000000-0000-4000-8000-000000000002', name: 'image-00000001-00000002' }
 let directory: string
-let host: TestHost
+let host: TestNode
 let images: Runner
 let server: Server
 let content: Buffer
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'keelson-first-boot-'))
-  host = await createTestHost(directory)
+  host = await createTestNode(directory)
   const place = join(directory, 'image')
   mkdirSync(place)
   const path = join(place, 'guest.qcow2')
@@ -54,7 +54,7 @@ afterAll(async () => {
   await host.stop()
 })
 
-function machine(userData: string) {
+function vm(userData: string) {
   const disk = { bus: 'Virtio', isReadOnly: true }
   const files = { 'meta-data': '{"local-hostname": "web"}\n', 'user-data': userData }
   const seed = { ...disk, name: 'cloud-init', volume: `cloud-init.${uid}`, bus: 'Scsi', files }
@@ -85,7 +85,7 @@ it('a guest begins as an image from a web server, and does what it is told first
   await expect.poll(() => images.observed()).toMatchObject([{ phase: 'Ready', status: written }])
 
   const padding = '#'.repeat(30_000)
-  host.want(machine(`#!/bin/sh\n${padding}\necho "$(hostname) was told" >/answer\n`))
+  host.want(vm(`#!/bin/sh\n${padding}\necho "$(hostname) was told" >/answer\n`))
   await expect.poll(() => host.told(uid)).toMatchObject({ phase: 'Ready' })
   const answer = () => host.ask(uid, 'cat /answer')
   await expect.poll(answer).toBe('web was told')
@@ -95,7 +95,7 @@ it('a guest begins as an image from a web server, and does what it is told first
   const before = readFileSync(path)
 
   // Told something else, the guest goes on with what it has until it starts again.
-  host.want(machine('#!/bin/sh\n'))
+  host.want(vm('#!/bin/sh\n'))
   await expect.poll(() => host.told(uid)).toMatchObject({ phase: 'Ready' })
   expect(host.told(uid)?.message).not.toContain('at the next start')
   expect(readFileSync(path)).toEqual(before)

@@ -11,7 +11,7 @@ import { dirname, join } from 'node:path'
 import { toolPath } from '@keelson/shared/exec'
 
 /** A test node with libvirt. */
-export interface LibvirtHost {
+export interface LibvirtNode {
   /** Where virsh finds its daemon. */
   readonly uri: string
   /** A process in its namespaces. */
@@ -29,7 +29,7 @@ export interface LibvirtHost {
   /** Like `kill -9`; VMs keep running. */
   killDaemon(): void
   /** Like `kill -9` on a VM's process. */
-  killMachine(name: string): void
+  killVm(name: string): void
   /** The PID of a VM's QEMU, as seen by `run`. */
   pidOf(name: string): string
   /** How soon the kernel kills it when memory is short. */
@@ -87,10 +87,10 @@ sleep infinity & wait
  * Creates a node with a running libvirtd and its own `directory`, in the network namespace of the
  * process with PID `neighbour`.
  */
-export async function createLibvirtHost(
+export async function createLibvirtNode(
   directory: string,
   neighbour: number,
-): Promise<LibvirtHost> {
+): Promise<LibvirtNode> {
   for (const path of ['run', 'etc', 'lib', 'log', 'cache'])
     mkdirSync(join(directory, path), { recursive: true })
   // QEMU must pass through the test's temporary directory to reach its disks.
@@ -139,7 +139,7 @@ export async function createLibvirtHost(
       stdio: ['ignore', 'pipe', 'pipe'],
       timeout: 60_000,
     })
-  const host: LibvirtHost = {
+  const node: LibvirtNode = {
     uri,
     pid: Number(first),
     run,
@@ -151,7 +151,7 @@ export async function createLibvirtHost(
     },
     startDaemon: () => void run('env', `PATH=/etc/libvirt:${env.PATH}`, 'libvirtd', '--daemon'),
     killDaemon: () => kill('/run/libvirtd.pid'),
-    killMachine: (name) => kill(`/run/libvirt/qemu/${name}.pid`),
+    killVm: (name) => kill(`/run/libvirt/qemu/${name}.pid`),
     pidOf: (name) => run('cat', `/run/libvirt/qemu/${name}.pid`).trim(),
     scoreOf: (name) =>
       Number(run('sh', '-c', `cat /proc/$(cat /run/libvirt/qemu/${name}.pid)/oom_score_adj`)),
@@ -163,6 +163,6 @@ export async function createLibvirtHost(
       while (existsSync(`/proc/${first}`)) await new Promise((resolve) => setTimeout(resolve, 10))
     },
   }
-  host.startDaemon()
-  return host
+  node.startDaemon()
+  return node
 }

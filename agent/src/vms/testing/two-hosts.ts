@@ -26,16 +26,16 @@ import {
 } from '@keelson/shared/pki'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { createIdentityStore } from '../../connection/identity/index.ts'
-import type { Neighbour } from '../../connection/peers/index.ts'
+import type { PeerEndpoint } from '../../connection/peers/index.ts'
 import { createTestSwitch, type TestSwitch } from '../../networks/bridges/switch-fixture.ts'
 import { createTestAgent, type TestAgent } from './agent.ts'
 import { makeGuestImage } from './guest-image.ts'
-import { createLibvirtHost, type LibvirtHost } from './libvirt-host.ts'
+import { createLibvirtNode, type LibvirtNode } from './libvirt-host.ts'
 
 /** One of the two nodes. */
-export interface MovingHost {
-  readonly place: Neighbour
-  readonly libvirt: LibvirtHost
+export interface MigrationTestNode {
+  readonly place: PeerEndpoint
+  readonly libvirt: LibvirtNode
   /** Has the bridge br0. */
   readonly vswitch: TestSwitch
   /** Sends the agent a desired state, starting the agent if necessary. */
@@ -52,8 +52,8 @@ export interface MovingHost {
 }
 
 /** Both, and what the guest does. */
-export interface TwoHosts {
-  readonly hosts: readonly [MovingHost, MovingHost]
+export interface TwoNodes {
+  readonly hosts: readonly [MigrationTestNode, MigrationTestNode]
   /** How far the guest has counted. */
   counted(): number
   /** The longest time without a new number since the last call, in milliseconds. */
@@ -88,7 +88,7 @@ export async function issueIdentities(directory: string): Promise<void> {
 }
 
 /** Makes both; `directory` is theirs. */
-export async function createTwoHosts(directory: string, uid: string): Promise<TwoHosts> {
+export async function createTwoNodes(directory: string, uid: string): Promise<TwoNodes> {
   const place = (...names: string[]) => join(directory, ...names)
   const env = { ...process.env, PATH: toolPath() }
   for (const name of ['image', 'devices', 'n1', 'n2']) mkdirSync(place(name), { recursive: true })
@@ -103,14 +103,14 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
   })
   await issueIdentities(directory)
 
-  async function createHost(node: string, number: number): Promise<MovingHost> {
+  async function createNode(node: string, number: number): Promise<MigrationTestNode> {
     const root = place(node)
     const vswitch = await createTestSwitch()
     await vswitch.start('server')
     vswitch.vsctl('--no-wait', 'init')
     await vswitch.start('daemon')
     vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
-    const libvirt = await createLibvirtHost(join(root, 'libvirt'), vswitch.pid)
+    const libvirt = await createLibvirtNode(join(root, 'libvirt'), vswitch.pid)
     const agent = createTestAgent(
       {
         node,
@@ -154,12 +154,12 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
     }
   }
 
-  const hosts = [await createHost('n1', 1), await createHost('n2', 2)] as const
+  const hosts = [await createNode('n1', 1), await createNode('n2', 2)] as const
   const [left, right] = hosts.map(({ vswitch }) => `name cluster netns ${vswitch.pid}`)
   execFileSync('ip', `link add ${left} type veth peer ${right}`.split(' '), { env })
-  for (const host of hosts) {
-    host.libvirt.run('ip', 'address', 'add', `${host.place.address}/24`, 'dev', 'cluster')
-    host.libvirt.run('ip', 'link', 'set', 'cluster', 'up')
+  for (const node of hosts) {
+    node.libvirt.run('ip', 'address', 'add', `${node.place.address}/24`, 'dev', 'cluster')
+    node.libvirt.run('ip', 'link', 'set', 'cluster', 'up')
   }
   const [data, line] = [openSync(place('data'), 'r'), Buffer.alloc(32)]
   const counted = () => {
@@ -188,10 +188,10 @@ export async function createTwoHosts(directory: string, uid: string): Promise<Tw
     async stop() {
       clearInterval(watch)
       closeSync(data)
-      for (const host of hosts) {
-        await host.killAgent()
-        await host.libvirt.stop()
-        await host.vswitch.stop()
+      for (const node of hosts) {
+        await node.killAgent()
+        await node.libvirt.stop()
+        await node.vswitch.stop()
       }
       for (const device of loops) execFileSync('losetup', ['--detach', device], { env })
       rmSync(directory, { recursive: true })

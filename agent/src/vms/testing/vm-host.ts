@@ -15,11 +15,11 @@ import { join } from 'node:path'
 import { toolPath } from '@keelson/shared/exec'
 import { createTestSwitch, type TestSwitch } from '../../networks/bridges/switch-fixture.ts'
 import { createTestAgent, type TestAgent } from './agent.ts'
-import { createLibvirtHost, type LibvirtHost } from './libvirt-host.ts'
+import { createLibvirtNode, type LibvirtNode } from './libvirt-host.ts'
 
 /** A test node whose VMs have volumes. */
-export interface TestHost extends TestAgent {
-  readonly libvirt: LibvirtHost
+export interface TestNode extends TestAgent {
+  readonly libvirt: LibvirtNode
   /** The node's Open vSwitch. */
   readonly vswitch: TestSwitch
   /** Makes a volume with the content of a file, or with zeros. */
@@ -38,14 +38,14 @@ export interface TestHost extends TestAgent {
 const ANSWER_MS = 2_000
 
 /** Creates a node without VMs, with its own `directory`. */
-export async function createTestHost(directory: string): Promise<TestHost> {
+export async function createTestNode(directory: string): Promise<TestNode> {
   const place = (...names: string[]) => join(directory, ...names)
   for (const name of ['libvirt', 'devices', 'volumes']) mkdirSync(place(name), { recursive: true })
   const vswitch = await createTestSwitch()
   await vswitch.start('server')
   vswitch.vsctl('--no-wait', 'init')
   await vswitch.start('daemon')
-  const libvirt = await createLibvirtHost(place('libvirt'), vswitch.pid)
+  const libvirt = await createLibvirtNode(place('libvirt'), vswitch.pid)
   const agent = createTestAgent({
     node: 'n1',
     libvirtDirectory: place('libvirt/lib'),

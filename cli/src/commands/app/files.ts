@@ -6,16 +6,16 @@ import { readText } from '../../files/index.ts'
 import type { Session } from '../../verb/index.ts'
 
 /** The Kubernetes manifest of one app instance. */
-export interface Order {
+export interface AppInstanceManifest {
   readonly kind: string
   readonly metadata: { readonly name: string; readonly namespace?: string }
   readonly spec?: Readonly<Record<string, unknown>>
 }
 
 /** The definitions and manifests in a set of files. */
-export interface Files {
+export interface AppFiles {
   readonly apps: readonly App[]
-  readonly orders: readonly Order[]
+  readonly orders: readonly AppInstanceManifest[]
 }
 
 /** The text of a file that is an app. */
@@ -24,16 +24,17 @@ export function readAppText({ terminal }: Session, name: string): Promise<string
 }
 
 /** Reads files; raises INVALID_ARGUMENT with the mistakes of all of them. */
-export async function readFiles(session: Session, names: readonly string[]): Promise<Files> {
+export async function readFiles(session: Session, names: readonly string[]): Promise<AppFiles> {
   const { parseAllDocuments } = await import('yaml')
   const apps: App[] = []
-  const orders: Order[] = []
+  const orders: AppInstanceManifest[] = []
   const errors: KeelsonError[] = []
   for (const name of names) {
     const text = await readAppText(session, name)
     // An app says what it becomes; only orders have an apiVersion.
     if (/^apiVersion:/m.test(text) && !/^objects:/m.test(text)) {
-      for (const document of parseAllDocuments(text)) orders.push(document.toJS() as Order)
+      for (const document of parseAllDocuments(text))
+        orders.push(document.toJS() as AppInstanceManifest)
       continue
     }
     try {
@@ -50,7 +51,7 @@ export async function readFiles(session: Session, names: readonly string[]): Pro
 }
 
 /** The app that a manifest orders; INVALID_ARGUMENT if it is not among the files. */
-export function appFor({ apps }: Files, { kind }: Order): App {
+export function appFor({ apps }: AppFiles, { kind }: AppInstanceManifest): App {
   const found = apps.find((app) => app.kind === kind)
   if (found) return found
   throw new KeelsonError('INVALID_ARGUMENT', `none of the files defines app ${kind}`, {

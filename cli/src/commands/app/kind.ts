@@ -1,12 +1,12 @@
 /** How apps that run are shown. */
 import { type App, appPhaseToJSON } from '@keelson/shared/api'
-import { age, timeAndAge, toneOf, word } from '../../output/index.ts'
+import { age, enumLabel, timeAndAge, toneOf } from '../../output/index.ts'
 import { describeConditions, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 
-const phaseOf = ({ status }: App) => word(appPhaseToJSON(status?.phase ?? 0), 'APP_PHASE_')
+const phaseOf = ({ status }: App) => enumLabel(appPhaseToJSON(status?.phase ?? 0), 'APP_PHASE_')
 
 /** "tenant-shop/Postgres/db": names are unique in a namespace, among those of one kind. */
-export function placeOf({ meta }: App): string {
+export function qualifiedAppName({ meta }: App): string {
   const { kind = '', namespace = '' } = meta?.kubernetes ?? {}
   return `${namespace}/${kind}/${meta?.name ?? ''}`
 }
@@ -18,9 +18,9 @@ const readiness = ({ status }: App) =>
 export const appKind: Kind<App> = {
   singular: 'app',
   plural: 'apps',
-  id: placeOf,
+  id: qualifiedAppName,
   columns: (nowMs) => [
-    { title: 'APP', cell: placeOf },
+    { title: 'APP', cell: qualifiedAppName },
     {
       title: 'PHASE',
       cell: phaseOf,
@@ -35,7 +35,7 @@ export const appKind: Kind<App> = {
   describe(app, to, nowMs) {
     const { meta, spec, status } = app
     to.fields([
-      ['App', placeOf(app)],
+      ['App', qualifiedAppName(app)],
       ['Tenant', meta?.tenant ?? ''],
       ['Phase', phaseOf(app)],
       ['Version', status?.version ?? ''],

@@ -1,5 +1,5 @@
 /** `keelson app lint`: validate app definitions and app manifests. */
-import { idleFields, unknownFields } from '@keelson/shared/apps'
+import { findIgnoredFields, unknownFields } from '@keelson/shared/apps'
 import { KeelsonError } from '@keelson/shared/errors'
 import { defineVerb, restArguments } from '../../verb/index.ts'
 import { appFor, readFiles } from './files.ts'
@@ -17,7 +17,7 @@ export const lint = defineVerb({
     const files = await readFiles(session, names)
     const details = files.orders.flatMap((order) => {
       const { kind, schema } = appFor(files, order)
-      const found = [...unknownFields(order.spec, schema), ...idleFields(order.spec, schema)]
+      const found = [...unknownFields(order.spec, schema), ...findIgnoredFields(order.spec, schema)]
       return found.map((problem) => `${kind} ${order.metadata.name}: ${problem}`)
     })
     if (details.length > 0)

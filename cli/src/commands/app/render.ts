@@ -2,7 +2,7 @@
 import type { App } from '@keelson/shared/apps'
 import { toYaml } from '../../output/index.ts'
 import { argument, defineVerb, optionalArgument } from '../../verb/index.ts'
-import { appFor, type Order, readFiles } from './files.ts'
+import { type AppInstanceManifest, appFor, readFiles } from './files.ts'
 
 /** `app render`. */
 export const render = defineVerb({
@@ -39,6 +39,6 @@ export const render = defineVerb({
   },
 })
 
-function exampleOf({ example, kind }: App): Order {
+function exampleOf({ example, kind }: App): AppInstanceManifest {
   return { kind, metadata: { name: 'example' }, spec: example }
 }

@@ -6,10 +6,10 @@ import { requestFor } from '@keelson/shared/contract'
 import { listPages } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { detailView, listJson, listView } from '../../resource/index.ts'
-import { argument, defineVerb, listing, text, toggle } from '../../verb/index.ts'
+import { argument, defineVerb, listingFlags, text, toggle } from '../../verb/index.ts'
 import { appKind } from './kind.ts'
 
-const { match, selector, where } = listing
+const { match, selector, where } = listingFlags
 
 /** `app list`. */
 export const list = defineVerb({

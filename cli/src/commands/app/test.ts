@@ -1,7 +1,7 @@
 /** `keelson app test`: validate the objects that apps generate against their operators' CRDs. */
 import { readdir, readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { type App, type Definition, judgeBy } from '@keelson/shared/apps'
+import { type App, createCrdValidator, type Definition } from '@keelson/shared/apps'
 import { KeelsonError } from '@keelson/shared/errors'
 import { decodeText } from '@keelson/shared/text'
 import { defineVerb, restArguments, text } from '../../verb/index.ts'
@@ -24,7 +24,7 @@ export const test = defineVerb({
   async run({ args: { file }, flags: { definitions }, session }) {
     const { apps } = await readFiles(session, file)
     const directory = definitions && resolve(session.terminal.directory, definitions)
-    const judge = judgeBy(directory ? await readDefinitions(directory) : [])
+    const judge = createCrdValidator(directory ? await readDefinitions(directory) : [])
     const details = apps.flatMap((app) =>
       [app.example, {}].flatMap((spec) =>
         objectsOf(app, spec).flatMap((object) =>

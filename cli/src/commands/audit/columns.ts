@@ -1,6 +1,6 @@
 /** How audit entries are shown. */
 import { type AuditEntry, auditOutcomeToJSON } from '@keelson/shared/api'
-import { type Column, timestamp, word } from '../../output/index.ts'
+import { type Column, enumLabel, timestamp } from '../../output/index.ts'
 
 /** The columns of `audit list`. */
 export const auditColumns: readonly Column<AuditEntry>[] = [
@@ -19,7 +19,7 @@ export const auditColumns: readonly Column<AuditEntry>[] = [
 ]
 
 function outcomeText({ count, outcome }: AuditEntry): string {
-  const text = word(auditOutcomeToJSON(outcome), 'AUDIT_OUTCOME_')
+  const text = enumLabel(auditOutcomeToJSON(outcome), 'AUDIT_OUTCOME_')
   return count === undefined ? text : `${text} (×${count})`
 }
 

@@ -6,7 +6,7 @@ import {
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, labels, mutating, waiting } from '../../verb/index.ts'
+import { argument, defineVerb, labels, mutationFlags, waitFlags } from '../../verb/index.ts'
 import { readSecrets, saveKey, secretFlags, sendSecrets } from './secrets.ts'
 import { changedSpec, specFlags } from './spec.ts'
 import { printTarget } from './wait.ts'
@@ -26,8 +26,8 @@ export const create = defineVerb({
     ...specFlags,
     ...secretFlags,
     label: labels('labels to set; may be repeated'),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'backup-target create nas --location /mnt/backups --save-key nas.key',

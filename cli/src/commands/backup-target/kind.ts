@@ -1,10 +1,10 @@
 /** How backup targets are shown. */
 import { type BackupTarget, backupTargetPhaseToJSON } from '@keelson/shared/api'
-import { count, size, timeAndAge, toneOf, word, yesNo } from '../../output/index.ts'
+import { count, enumLabel, size, timeAndAge, toneOf, yesNo } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 
 function phaseOf({ status }: BackupTarget): string {
-  return word(backupTargetPhaseToJSON(status?.phase ?? 0), 'BACKUP_TARGET_PHASE_')
+  return enumLabel(backupTargetPhaseToJSON(status?.phase ?? 0), 'BACKUP_TARGET_PHASE_')
 }
 
 /** How backup targets are shown. */

@@ -1,7 +1,7 @@
 /** `keelson backup-target scan`: check a backup target and import the backups in it. */
 import { BackupTargetServiceService } from '@keelson/shared/api'
-import { present } from '../../resource/index.ts'
-import { argument, defineVerb, waiting } from '../../verb/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
+import { argument, defineVerb, waitFlags } from '../../verb/index.ts'
 import { printTarget } from './wait.ts'
 
 /** `backup-target scan`. */
@@ -11,14 +11,14 @@ export const scan = defineVerb({
   description:
     'Use this to see new backups of another cluster, or after restoring the cluster state.',
   args: { name: argument('name of the backup target', 'backup-target') },
-  flags: { ...waiting },
+  flags: { ...waitFlags },
   examples: ['backup-target scan offsite'],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
     const response = await client.call(BackupTargetServiceService.scanBackupTarget, { name })
     await printTarget(
       session,
-      present(response.backupTarget, `backup target "${name}"`),
+      requireResponseField(response.backupTarget, `backup target "${name}"`),
       flags.wait,
     )
   },

@@ -6,7 +6,7 @@ import { parseRecoveryKey, parseS3Credentials } from '@keelson/shared/backup-for
 import { errorChain } from '@keelson/shared/errors'
 import { usageError } from '../../errors/index.ts'
 import { readText } from '../../files/index.ts'
-import { present } from '../../resource/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
 import { type Arguments, type Invocation, type Session, text } from '../../verb/index.ts'
 
 const FILE = { complete: 'file' }
@@ -62,5 +62,5 @@ export async function sendSecrets(
   const client = await session.client()
   const request = { ...secrets, name, dryRun }
   const response = await client.call(BackupTargetServiceService.setBackupTargetSecrets, request)
-  return present(response.backupTarget, `backup target "${name}"`)
+  return requireResponseField(response.backupTarget, `backup target "${name}"`)
 }

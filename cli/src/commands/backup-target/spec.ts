@@ -1,7 +1,13 @@
 /** The flags that set a backup target's spec. */
 import type { BackupTargetSpec } from '@keelson/shared/api'
 import { parseSize } from '@keelson/shared/model'
-import { type Arguments, eitherWay, type Invocation, text, wholeNumber } from '../../verb/index.ts'
+import {
+  type Arguments,
+  type Invocation,
+  optionalToggle,
+  text,
+  wholeNumber,
+} from '../../verb/index.ts'
 
 /** Shared by `create` and `update`. */
 export const specFlags = {
@@ -9,7 +15,9 @@ export const specFlags = {
   region: text('name', 'S3 region'),
   bandwidth: text('size', 'bytes per second for each job, such as 50MiB; 0 for no limit'),
   jobsPerNode: wholeNumber('count', 'jobs that a node runs at a time (default: 2)', [1, 16]),
-  readOnly: eitherWay('allow creating and deleting backups (default); --read-only refuses both'),
+  readOnly: optionalToggle(
+    'allow creating and deleting backups (default); --read-only refuses both',
+  ),
 }
 
 /** The spec with the given flags applied. */

@@ -1,8 +1,8 @@
 /** `keelson backup-target update`: change a backup target's limits or credentials. */
 import { BackupTargetServiceService, UpdateBackupTargetResponse } from '@keelson/shared/api'
 import { updateIfSameSpec } from '../../noun/index.ts'
-import { outcomeView, present } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, waiting } from '../../verb/index.ts'
+import { outcomeView, requireResponseField } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, waitFlags } from '../../verb/index.ts'
 import { readSecrets, saveKey, secretFlags, sendSecrets } from './secrets.ts'
 import { changedSpec, specFlags } from './spec.ts'
 import { printTarget } from './wait.ts'
@@ -15,7 +15,7 @@ export const update = defineVerb({
     'Omitted settings are unchanged. The location and the recovery key can change only until ' +
     'the target has been opened successfully.',
   args: { name: argument('name of the backup target', 'backup-target') },
-  flags: { ...specFlags, ...secretFlags, ...mutating, ...waiting },
+  flags: { ...specFlags, ...secretFlags, ...mutationFlags, ...waitFlags },
   examples: [
     'backup-target update offsite --bandwidth 50MiB --jobs-per-node 1',
     'backup-target update offsite --credentials-file s3.env',
@@ -27,10 +27,10 @@ export const update = defineVerb({
     const { getBackupTarget, updateBackupTarget } = BackupTargetServiceService
     const title = `backup target "${name}"`
     const read = async () =>
-      present((await client.call(getBackupTarget, { name })).backupTarget, title)
+      requireResponseField((await client.call(getBackupTarget, { name })).backupTarget, title)
     const before = await read()
     if (hasSecrets) await sendSecrets(session, name, secrets, true)
-    const spec = changedSpec(present(before.spec, 'spec'), flags)
+    const spec = changedSpec(requireResponseField(before.spec, 'spec'), flags)
     const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
       client.call(updateBackupTarget, {
         name,
@@ -45,6 +45,6 @@ export const update = defineVerb({
     }
     if (flags.saveKey) await saveKey(session, flags.saveKey, secrets.recoveryKey)
     const target = hasSecrets ? await sendSecrets(session, name, secrets) : response.backupTarget
-    await printTarget(session, present(target, title), flags.wait)
+    await printTarget(session, requireResponseField(target, title), flags.wait)
   },
 })

@@ -3,15 +3,15 @@ import { BackupServiceService, CreateBackupResponse } from '@keelson/shared/api'
 import { localName, scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { inTenant, tenantFlag } from '../../noun/index.ts'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
 import {
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   optionalArgument,
   text,
   toggle,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
 import { backupKind } from './kind.ts'
 import { waitForBackup } from './wait.ts'
@@ -34,8 +34,8 @@ export const create = defineVerb({
     full: toggle('read all data, even if an incremental backup is possible'),
     tenant: tenantFlag,
     label: labels('labels to set; may be repeated'),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: ['backup create --volume data', 'backup create web-monday --vm web --target offsite'],
   async run({ args, flags, session }) {
@@ -57,7 +57,7 @@ export const create = defineVerb({
       const json = CreateBackupResponse.toJSON(response)
       return session.print(outcomeView(`backup/${name}`, 'would be created', json))
     }
-    const begun = present(response.backup, `backup "${name}"`)
+    const begun = requireResponseField(response.backup, `backup "${name}"`)
     const backup = flags.wait ? await waitForBackup(session, begun, 'ready') : begun
     const json = CreateBackupResponse.toJSON({ ...response, backup })
     await session.print(rowView(backupKind, backup, json))

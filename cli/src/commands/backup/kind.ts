@@ -1,11 +1,11 @@
 /** How backups are shown. */
 import { type Backup, type BackupDisk, backupPhaseToJSON } from '@keelson/shared/api'
-import { age, type Column, count, size, timeAndAge, toneOf, word } from '../../output/index.ts'
+import { age, type Column, count, enumLabel, size, timeAndAge, toneOf } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 
 /** The phase as a word. A damaged backup must not look Ready. */
 export function backupPhase({ status }: Backup): string {
-  const phase = word(backupPhaseToJSON(status?.phase ?? 0), 'BACKUP_PHASE_')
+  const phase = enumLabel(backupPhaseToJSON(status?.phase ?? 0), 'BACKUP_PHASE_')
   return phase === 'Ready' && status?.damaged ? 'Damaged' : phase
 }
 

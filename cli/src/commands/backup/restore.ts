@@ -7,18 +7,18 @@ import {
   VolumeServiceService,
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { forEach, inTenant, tenantFlag } from '../../noun/index.ts'
+import { inTenant, runForEachResource, tenantFlag } from '../../noun/index.ts'
 import type { View } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
 import {
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   optionalArgument,
   type Session,
   text,
   toggle,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { copyFlags } from '../volume/index.ts'
@@ -44,8 +44,8 @@ export const restore = defineVerb({
     replicas: copyFlags.replicas,
     tenant: tenantFlag,
     label: labels("labels of the new object (default: the source's); may be repeated"),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'backup restore web-monday --start',
@@ -69,7 +69,9 @@ export const restore = defineVerb({
       labels: { ...flags.label },
       dryRun: flags.dryRun,
     }
-    await forEach(session, names, (backup) => begin(session, { ...request, backup }, flags.wait))
+    await runForEachResource(session, names, (backup) =>
+      begin(session, { ...request, backup }, flags.wait),
+    )
   },
 })
 

@@ -7,7 +7,7 @@ import {
 import { listPages } from '@keelson/shared/client'
 import { age, type Column, count, renderTable, yesNo } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
-import { defineVerb, listing, text, toggle } from '../../verb/index.ts'
+import { defineVerb, listingFlags, text, toggle } from '../../verb/index.ts'
 
 function stateOf({ backupCount, overdue }: BackupCoverage): string {
   if (backupCount === 0) return 'Missing'
@@ -36,7 +36,7 @@ export const status = defineVerb({
   flags: {
     atRisk: toggle('show only sources whose backup is missing or overdue'),
     tenant: text('name', 'filter by tenant', { complete: 'tenant' }),
-    selector: listing.selector,
+    selector: listingFlags.selector,
   },
   examples: ['backup status', 'backup status --at-risk --tenant shop'],
   async run({ flags: { atRisk, selector = '', tenant = '' }, session }) {

@@ -1,7 +1,7 @@
 /** `keelson backup verify`: read a backup from its target and compare its checksums. */
 import { BackupServiceService, VerifyBackupResponse } from '@keelson/shared/api'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, waiting } from '../../verb/index.ts'
+import { argument, defineVerb, waitFlags } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 
 /** `backup verify`. */
@@ -10,7 +10,7 @@ export const verify = defineVerb({
   summary: 'read a backup from its target and compare its checksums',
   description: 'Reads every layer that a restore would need, and uses no space in a pool.',
   args: { name: argument('name of the backup', 'backup') },
-  flags: { ...waiting },
+  flags: { ...waitFlags },
   examples: ['backup verify web-monday'],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()

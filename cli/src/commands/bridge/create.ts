@@ -1,14 +1,14 @@
 /** `keelson bridge create`: create an Open vSwitch bridge on a node. */
 import { BridgeServiceService, CreateBridgeResponse } from '@keelson/shared/api'
-import { outcomeView, present, rowView, subjectOf } from '../../resource/index.ts'
+import { outcomeView, requireResponseField, rowView, subjectOf } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   required,
   text,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
 import { bridgeKind } from './kind.ts'
 import { changedSpec, newSpec, specFlags, trialNote } from './spec.ts'
@@ -23,8 +23,8 @@ export const create = defineVerb({
     node: required(text('name', 'node to create the bridge on', { complete: 'node' })),
     ...specFlags,
     label: labels('labels of the bridge; may be repeated'),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'bridge create br-vms --node n1 --port eth1',
@@ -41,7 +41,7 @@ export const create = defineVerb({
       labels: { ...label },
       spec: changedSpec(newSpec(node), flags),
     })
-    const created = present(response.bridge, `bridge "${name}"`)
+    const created = requireResponseField(response.bridge, `bridge "${name}"`)
     if (dryRun) {
       if (created.spec?.trial) session.progress.note(trialNote(created.spec))
       const json = CreateBridgeResponse.toJSON(response)

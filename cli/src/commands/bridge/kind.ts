@@ -7,12 +7,12 @@ import {
   bridgePhaseToJSON,
   lacpModeToJSON,
 } from '@keelson/shared/api'
-import { type Column, toneOf, word } from '../../output/index.ts'
+import { type Column, enumLabel, toneOf } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 
 /** A bridge's phase as a word. */
 export function bridgePhase({ status }: Bridge): string {
-  return word(bridgePhaseToJSON(status?.phase ?? 0), 'BRIDGE_PHASE_')
+  return enumLabel(bridgePhaseToJSON(status?.phase ?? 0), 'BRIDGE_PHASE_')
 }
 
 /** How bridges are shown. */
@@ -47,14 +47,14 @@ export const bridgeKind: Kind<Bridge> = {
 }
 
 function datapath({ spec }: Bridge): string {
-  return word(bridgeDatapathToJSON(spec?.datapath ?? 0), 'BRIDGE_DATAPATH_')
+  return enumLabel(bridgeDatapathToJSON(spec?.datapath ?? 0), 'BRIDGE_DATAPATH_')
 }
 
 const bondColumns: readonly Column<BridgeBond>[] = [
   { title: 'NAME', cell: ({ name }) => name },
   { title: 'DEVICES', cell: ({ links }) => links.join(',') },
-  { title: 'MODE', cell: ({ mode }) => word(bondModeToJSON(mode), 'BOND_MODE_') },
-  { title: 'LACP', cell: ({ lacp }) => word(lacpModeToJSON(lacp), 'LACP_MODE_') },
+  { title: 'MODE', cell: ({ mode }) => enumLabel(bondModeToJSON(mode), 'BOND_MODE_') },
+  { title: 'LACP', cell: ({ lacp }) => enumLabel(lacpModeToJSON(lacp), 'LACP_MODE_') },
 ]
 
 /** As they are given: "eth1", "eth3:100", "bond0". */

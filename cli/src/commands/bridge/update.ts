@@ -1,8 +1,8 @@
 /** `keelson bridge update`: change a bridge's ports, bonds and settings. */
 import { BridgeServiceService, UpdateBridgeResponse } from '@keelson/shared/api'
-import { parseOnHost, updateIfSameSpec } from '../../noun/index.ts'
-import { outcomeView, present, rowView, subjectOf } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, text, waiting } from '../../verb/index.ts'
+import { parseNodeScopedName, updateIfSameSpec } from '../../noun/index.ts'
+import { outcomeView, requireResponseField, rowView, subjectOf } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, text, waitFlags } from '../../verb/index.ts'
 import { bridgeKind } from './kind.ts'
 import { changedSpec, specFlags, trialNote } from './spec.ts'
 import { waitForBridge } from './wait.ts'
@@ -21,8 +21,8 @@ export const update = defineVerb({
       complete: 'node',
     }),
     ...specFlags,
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'bridge update n1/br-vms --port eth1,eth3:100',
@@ -32,16 +32,16 @@ export const update = defineVerb({
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
     const { getBridge, updateBridge } = BridgeServiceService
-    const address = parseOnHost(name, flags.node)
+    const address = parseNodeScopedName(name, flags.node)
     const read = async () =>
-      present((await client.call(getBridge, address)).bridge, `bridge "${name}"`)
+      requireResponseField((await client.call(getBridge, address)).bridge, `bridge "${name}"`)
     const before = await read()
-    const spec = changedSpec(present(before.spec, 'spec'), flags)
+    const spec = changedSpec(requireResponseField(before.spec, 'spec'), flags)
     const request = { name: before.meta?.name ?? '', spec, dryRun: flags.dryRun }
     const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
       client.call(updateBridge, { ...request, expectedResourceVersion }),
     )
-    const changed = present(response.bridge, `bridge "${name}"`)
+    const changed = requireResponseField(response.bridge, `bridge "${name}"`)
     if (flags.dryRun) {
       if (changed.spec?.trial) session.progress.note(trialNote(changed.spec))
       const json = UpdateBridgeResponse.toJSON(response)

@@ -2,11 +2,11 @@
  * `keelson bundle plan`, `apply` and `upgrade`: preview, install or upgrade a bundle on a
  * Kubernetes cluster.
  */
-import type { Lack } from '@keelson/shared/bundles'
+import type { MissingPrerequisite } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
-import { defineVerb, mutating, type Session, waiting } from '../../verb/index.ts'
-import { awaitReady, carryOut } from './carry-out.ts'
-import { type PlanFlags, planning, prepare } from './prepare.ts'
+import { defineVerb, mutationFlags, type Session, waitFlags } from '../../verb/index.ts'
+import { awaitReady, executeBundlePlan } from './carry-out.ts'
+import { bundlePlanFlags, type PlanFlags, prepareBundlePlan } from './prepare.ts'
 import { planView } from './views.ts'
 import { bundleArgument } from './wishes.ts'
 
@@ -18,13 +18,13 @@ export const plan = defineVerb({
     'Lists the changes in order, and any missing prerequisites. Nothing is changed. Components ' +
     'installed by other tools are skipped.',
   args: { bundle: bundleArgument },
-  flags: planning,
+  flags: bundlePlanFlags,
   examples: [
     'bundle plan paas-full --kubeconfig admin.conf --set root-host=example.org',
     'bundle plan --kubeconfig admin.conf --disable metallb',
   ],
   async run({ args, flags, session }) {
-    const prepared = await prepare(session, args.bundle, flags)
+    const prepared = await prepareBundlePlan(session, args.bundle, flags)
     await session.print(planView(prepared.plan))
     tell(session, prepared.plan.lacks)
   },
@@ -39,7 +39,7 @@ export const apply = defineVerb({
     'removed. If Flux is missing, Helm installs it together with the CNI plugin. With the setting ' +
     'keelson-registry, the bundle also installs Keelson from that registry.',
   args: { bundle: bundleArgument },
-  flags: { ...planning, ...mutating, ...waiting },
+  flags: { ...bundlePlanFlags, ...mutationFlags, ...waitFlags },
   examples: [
     'bundle apply paas-full --kubeconfig admin.conf --set root-host=example.org',
     'bundle apply --kubeconfig admin.conf --set keelson-registry=registry.example/keelson',
@@ -54,7 +54,7 @@ export const upgrade = defineVerb({
   name: 'upgrade',
   summary: 'upgrade the installed bundle to the chart versions of this release',
   description: 'Keeps the settings that the bundle was installed with.',
-  flags: { ...planning, ...mutating, ...waiting },
+  flags: { ...bundlePlanFlags, ...mutationFlags, ...waitFlags },
   examples: ['bundle upgrade --kubeconfig admin.conf --dry-run'],
   run: ({ flags, session }) => change(session, undefined, flags),
 })
@@ -64,7 +64,7 @@ async function change(
   name: string | undefined,
   flags: PlanFlags & { readonly dryRun: boolean; readonly wait: boolean },
 ): Promise<void> {
-  const prepared = await prepare(session, name, flags)
+  const prepared = await prepareBundlePlan(session, name, flags)
   const { lacks } = prepared.plan
   tell(session, lacks)
   const fatal = lacks.filter(({ isFatal }) => isFatal)
@@ -73,11 +73,11 @@ async function change(
     throw new KeelsonError('FAILED_PRECONDITION', first.what, {
       details: others.map(({ what }) => what),
     })
-  if (!flags.dryRun) await carryOut(session, prepared)
+  if (!flags.dryRun) await executeBundlePlan(session, prepared)
   await session.print(planView(prepared.plan))
   if (flags.wait && !flags.dryRun) await awaitReady(session, prepared.kubectl)
 }
 
-function tell({ progress }: Session, lacks: readonly Lack[]): void {
+function tell({ progress }: Session, lacks: readonly MissingPrerequisite[]): void {
   for (const { what } of lacks) progress.warn(what)
 }

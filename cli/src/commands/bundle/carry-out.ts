@@ -1,5 +1,5 @@
 /** Applies a bundle plan to Kubernetes, and waits until its components are ready. */
-import { type Chosen, KEELSON_COMPONENT, statusOf } from '@keelson/shared/bundles'
+import { KEELSON_COMPONENT, type SelectedComponent, statusOf } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import type { Kubectl } from '../../kubectl/index.ts'
@@ -7,7 +7,7 @@ import { toYaml } from '../../output/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { FLUX_KINDS } from './cluster.ts'
 import { missingFromPlatform } from './platform.ts'
-import type { Prepared } from './prepare.ts'
+import type { PreparedBundlePlan } from './prepare.ts'
 
 /** Who has the fields that bundles set. */
 const OWNER = 'keelson-bundle'
@@ -15,7 +15,10 @@ const PATIENCE_MS = 3_600_000
 const LOOK_MS = 2_000
 
 /** Installs and updates components, leaving unchanged ones alone. */
-export async function carryOut({ progress }: Session, { kubectl, plan }: Prepared): Promise<void> {
+export async function executeBundlePlan(
+  { progress }: Session,
+  { kubectl, plan }: PreparedBundlePlan,
+): Promise<void> {
   await kubectl.apply(plan.foundation, OWNER)
   for (const chosen of plan.first) {
     progress.show(`installing ${chosen.component.name} with Helm`)
@@ -33,7 +36,10 @@ export async function carryOut({ progress }: Session, { kubectl, plan }: Prepare
   progress.clear()
 }
 
-async function install(kubectl: Kubectl, { component, place, values }: Chosen): Promise<void> {
+async function install(
+  kubectl: Kubectl,
+  { component, place, values }: SelectedComponent,
+): Promise<void> {
   const { chart, namespace, release, version } = component
   const { insecure, url } = place
   const from = url.startsWith('oci:') ? [`${url}/${chart}`] : [chart, '--repo', url]

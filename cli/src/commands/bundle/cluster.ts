@@ -1,5 +1,5 @@
 /** Reads the Kubernetes and Flux objects that a bundle plan needs. */
-import type { Found, KubeObject } from '@keelson/shared/bundles'
+import type { BundleClusterState, KubeObject } from '@keelson/shared/bundles'
 import type { Kubectl } from '../../kubectl/index.ts'
 
 /** What Flux is given, and charts, which say why one cannot be had. */
@@ -23,7 +23,7 @@ async function namesOf(kubectl: Kubectl, kind: string): Promise<readonly string[
 const DEFINITIONS = 'customresourcedefinitions'
 
 /** Reads all that a plan needs. */
-export async function readCluster(kubectl: Kubectl): Promise<Found> {
+export async function readCluster(kubectl: Kubectl): Promise<BundleClusterState> {
   const [version, nodes, definitions, services, drivers, installed, plain] = await Promise.all([
     kubectl.run('version', '--output', 'json'),
     kubectl.list(['nodes']),

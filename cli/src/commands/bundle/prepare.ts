@@ -1,20 +1,31 @@
 /** The flags and planning step shared by `bundle plan`, `apply` and `upgrade`. */
-import { type BundlePlan, joined, planBundle, readSettings } from '@keelson/shared/bundles'
+import {
+  type BundlePlan,
+  mergeBundleOptions,
+  planBundle,
+  readSettings,
+} from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createKubectl, type Kubectl } from '../../kubectl/index.ts'
 import { required, type Session, text, texts, toggle } from '../../verb/index.ts'
 import { readCluster } from './cluster.ts'
-import { keptAnswers, readBundle, type WishFlags, wishesOf, wishing } from './wishes.ts'
+import {
+  type BundleOptionValues,
+  bundleOptionFlags,
+  bundleOptionsOf,
+  readBundle,
+  storedBundleSettings,
+} from './wishes.ts'
 
 /** The flag of every verb that needs a cluster. */
-export const onCluster = {
+export const kubernetesClusterFlags = {
   kubeconfig: required(text('file', 'kubeconfig of the target cluster', { complete: 'file' })),
 } as const
 
 /** Flags of the verbs that plan. */
-export const planning = {
-  ...onCluster,
-  ...wishing,
+export const bundlePlanFlags = {
+  ...kubernetesClusterFlags,
+  ...bundleOptionFlags,
   takeOver: texts(
     'component',
     'install these components even if another tool has already installed them',
@@ -23,14 +34,14 @@ export const planning = {
 } as const
 
 /** The flags, as a verb gets them. */
-export interface PlanFlags extends WishFlags {
+export interface PlanFlags extends BundleOptionValues {
   readonly kubeconfig: string
   readonly takeOver: readonly string[]
   readonly replace: boolean
 }
 
 /** All that is known before anything changes. */
-export interface Prepared {
+export interface PreparedBundlePlan {
   readonly plan: BundlePlan
   readonly kubectl: Kubectl
 }
@@ -39,13 +50,13 @@ export interface Prepared {
  * Plans the named or the installed bundle. Keeps earlier settings, and reports unknown ones. Throws
  * NOT_FOUND if no bundle is named or installed.
  */
-export async function prepare(
+export async function prepareBundlePlan(
   session: Session,
   name: string | undefined,
   flags: PlanFlags,
-): Promise<Prepared> {
+): Promise<PreparedBundlePlan> {
   const kubectl = createKubectl(flags.kubeconfig, session.terminal)
-  const kept = await keptAnswers(kubectl)
+  const kept = await storedBundleSettings(kubectl)
   const wanted = name ?? kept?.data['bundle-name']
   if (!wanted)
     throw new KeelsonError('NOT_FOUND', 'no bundle is installed on the cluster', {
@@ -53,11 +64,11 @@ export async function prepare(
     })
   const bundle = await readBundle(session, wanted)
   const before = readSettings(kept?.data ?? {}, bundle, kept?.isCozystack ?? false)
-  const now = await wishesOf(session, bundle, flags)
+  const now = await bundleOptionsOf(session, bundle, flags)
   const ignored = [...before.ignored, ...now.ignored]
   if (ignored.length > 0)
     session.progress.warn(`ignoring unsupported settings: ${ignored.join(', ')}`)
-  const wishes = joined(before, now)
+  const wishes = mergeBundleOptions(before, now)
   const plan = planBundle(bundle, wishes, await readCluster(kubectl), flags)
   return { plan, kubectl }
 }

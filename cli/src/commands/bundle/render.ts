@@ -1,8 +1,8 @@
 /** `keelson bundle render`: print a bundle's Flux manifests. */
-import { choose, foundationOf, releasesOf } from '@keelson/shared/bundles'
+import { prerequisiteObjects, releasesOf, selectComponents } from '@keelson/shared/bundles'
 import { toYaml } from '../../output/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'
-import { readBundle, wishesOf, wishing } from './wishes.ts'
+import { bundleOptionFlags, bundleOptionsOf, readBundle } from './wishes.ts'
 
 /** `bundle render`. */
 export const render = defineVerb({
@@ -11,13 +11,13 @@ export const render = defineVerb({
   description:
     'Use the output in a GitOps repository that Flux reads. Does not contact any cluster.',
   args: { bundle: argument('bundle name or bundle file', 'file') },
-  flags: wishing,
+  flags: bundleOptionFlags,
   examples: ['bundle render paas-full --set root-host=example.org > platform.yaml'],
   async run({ args, flags, session }) {
     const bundle = await readBundle(session, args.bundle)
-    const wishes = await wishesOf(session, bundle, flags)
-    const chosen = choose(bundle, wishes)
-    const objects = [...foundationOf(bundle, chosen), ...releasesOf(bundle, chosen)]
+    const wishes = await bundleOptionsOf(session, bundle, flags)
+    const chosen = selectComponents(bundle, wishes)
+    const objects = [...prerequisiteObjects(bundle, chosen), ...releasesOf(bundle, chosen)]
     const texts = await Promise.all(objects.map(toYaml))
     await session.print({
       json: { items: objects },

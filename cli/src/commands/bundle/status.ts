@@ -4,14 +4,14 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { createKubectl } from '../../kubectl/index.ts'
 import { defineVerb } from '../../verb/index.ts'
 import { readFlux } from './cluster.ts'
-import { onCluster } from './prepare.ts'
+import { kubernetesClusterFlags } from './prepare.ts'
 import { statusView } from './views.ts'
 
 /** `bundle status`. */
 export const status = defineVerb({
   name: 'status',
   summary: "show the status of the installed bundle's components",
-  flags: onCluster,
+  flags: kubernetesClusterFlags,
   examples: ['bundle status --kubeconfig admin.conf'],
   async run({ flags, session }) {
     const kubectl = createKubectl(flags.kubeconfig, session.terminal)

@@ -3,15 +3,15 @@ import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import {
-  type Answers,
+  BUNDLE_NAMESPACE,
   type Bundle,
-  HOME,
-  joined,
+  type BundleOptions,
   loadBundle,
-  NOTHING,
+  mergeBundleOptions,
+  NO_BUNDLE_OPTIONS,
   readSettings,
   type Settings,
-  type Wishes,
+  type StoredBundleOptions,
 } from '@keelson/shared/bundles'
 import { usageError } from '../../errors/index.ts'
 import { parseText, readText } from '../../files/index.ts'
@@ -27,7 +27,7 @@ export const BUNDLE_NAMES = readdirSync(BUNDLES)
   .map((file) => basename(file, '.yaml'))
 
 /** Flags that configure a bundle. */
-export const wishing = {
+export const bundleOptionFlags = {
   enable: texts('component', 'optional components to enable'),
   disable: texts('component', 'components to disable'),
   set: repeated('key=value', 'set a bundle setting, such as root-host', keyAndValue),
@@ -41,7 +41,7 @@ export const wishing = {
 } as const
 
 /** The flags, as a verb gets them. */
-export interface WishFlags {
+export interface BundleOptionValues {
   readonly enable: readonly string[]
   readonly disable: readonly string[]
   readonly set: readonly (readonly [string, string])[]
@@ -84,18 +84,18 @@ export async function readBundle({ terminal }: Session, name: string): Promise<B
 }
 
 /** The options that the flags give. */
-export async function wishesOf(
+export async function bundleOptionsOf(
   { terminal }: Session,
   bundle: Bundle,
-  flags: WishFlags,
-): Promise<Answers> {
+  flags: BundleOptionValues,
+): Promise<StoredBundleOptions> {
   const given = {
     enable: flags.enable,
     disable: flags.disable,
     mirror: flags.mirror ?? '',
     settings: Object.fromEntries(flags.set),
   }
-  if (flags.values === undefined) return { ...NOTHING, ...given }
+  if (flags.values === undefined) return { ...NO_BUNDLE_OPTIONS, ...given }
   const path = resolve(terminal.directory, flags.values)
   const text = await readText(path, flags.values)
   const content = ((await parseText(text, flags.values)) ?? {}) as {
@@ -103,9 +103,9 @@ export async function wishesOf(
     readonly data?: Settings
   }
   if (content.kind !== 'ConfigMap')
-    return { ...NOTHING, ...given, values: content as Wishes['values'] }
+    return { ...NO_BUNDLE_OPTIONS, ...given, values: content as BundleOptions['values'] }
   const before = readSettings(content.data ?? {}, bundle, true)
-  return { ...before, ...joined(before, { ...given, values: {} }) }
+  return { ...before, ...mergeBundleOptions(before, { ...given, values: {} }) }
 }
 
 /** A ConfigMap with answers. */
@@ -115,9 +115,9 @@ interface Kept {
 }
 
 /** The settings that Keelson or Cozystack stored in the cluster, if any. */
-export async function keptAnswers(kubectl: Kubectl): Promise<Kept | undefined> {
+export async function storedBundleSettings(kubectl: Kubectl): Promise<Kept | undefined> {
   for (const [namespace, name] of [
-    [HOME, 'bundle'],
+    [BUNDLE_NAMESPACE, 'bundle'],
     ['cozy-system', 'cozystack'],
   ] as const) {
     const found = await kubectl.run(
@@ -130,7 +130,8 @@ export async function keptAnswers(kubectl: Kubectl): Promise<Kept | undefined> {
       '--output',
       'json',
     )
-    if (found !== '') return { data: JSON.parse(found).data ?? {}, isCozystack: namespace !== HOME }
+    if (found !== '')
+      return { data: JSON.parse(found).data ?? {}, isCozystack: namespace !== BUNDLE_NAMESPACE }
   }
   return undefined
 }

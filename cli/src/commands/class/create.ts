@@ -11,7 +11,7 @@ import {
   choices,
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   required,
   text,
   toggle,
@@ -45,7 +45,7 @@ export const create = defineVerb({
     filesystem: choice(['ext4', 'xfs'], 'file system to create on new volumes (default: none)'),
     ...limitFlags,
     label: labels('labels of the class; may be repeated'),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'class create replicated --replicas 3 --failure-domain-mode different',

@@ -6,8 +6,8 @@ import {
 } from '@keelson/shared/api'
 import { parseSize } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
-import { outcomeView, present } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, valueFlag } from '../../verb/index.ts'
+import { outcomeView, requireResponseField } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, valueFlag } from '../../verb/index.ts'
 import { limitsText } from './kind.ts'
 
 /** Each gives 0 for "none". */
@@ -44,17 +44,17 @@ export const limit = defineVerb({
     'Each disk is limited separately, with reads and writes counted together. Running VMs get ' +
     'the new limits without a restart. An omitted limit is unchanged.',
   args: { name: argument('name of the class', 'class') },
-  flags: { ...limitFlags, ...mutating },
+  flags: { ...limitFlags, ...mutationFlags },
   examples: ['class limit bronze --iops 500 --bandwidth 50MiB/s', 'class limit bronze --iops none'],
   async run({ args: { name }, flags, session }) {
     if (!limitsOf(flags)) throw usageError('specify --iops or --bandwidth')
     const client = await session.client()
     const before = await client.call(StorageClassServiceService.getStorageClass, { name })
-    const { meta, spec } = present(before.storageClass, `class "${name}"`)
+    const { meta, spec } = requireResponseField(before.storageClass, `class "${name}"`)
     const vmDiskLimits = limitsOf(flags, spec?.vmDiskLimits)
     const response = await client.call(StorageClassServiceService.updateStorageClass, {
       name,
-      spec: { ...present(spec, 'spec'), vmDiskLimits },
+      spec: { ...requireResponseField(spec, 'spec'), vmDiskLimits },
       expectedResourceVersion: meta?.resourceVersion ?? 0n,
       dryRun: flags.dryRun,
     })

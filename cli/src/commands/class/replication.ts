@@ -31,7 +31,7 @@ const NO_QUORUM = {
   'io-error': NoQuorumPolicy.NO_QUORUM_POLICY_IO_ERROR,
 } as const
 
-const TIE_BREAKERS = {
+const TIEBREAKERS = {
   auto: TieBreakerMode.TIE_BREAKER_MODE_AUTO,
   never: TieBreakerMode.TIE_BREAKER_MODE_NEVER,
 } as const
@@ -56,7 +56,7 @@ export const replicationFlags = {
     parseOption,
   ),
   tieBreaker: choice(
-    wordsOf(TIE_BREAKERS),
+    wordsOf(TIEBREAKERS),
     'whether volumes with an even number of replicas get a diskless tie-breaker',
   ),
   alwaysReplicated: toggle(
@@ -65,17 +65,17 @@ export const replicationFlags = {
 } as const
 
 /** What the user gave of `replicationFlags`. */
-export interface ReplicationWishes {
+export interface ReplicationFlagValues {
   readonly protocol: keyof typeof PROTOCOLS | undefined
   readonly quorum: keyof typeof QUORUMS | undefined
   readonly onNoQuorum: keyof typeof NO_QUORUM | undefined
   readonly drbdOption: readonly (readonly [name: string, value: string])[]
-  readonly tieBreaker: keyof typeof TIE_BREAKERS | undefined
+  readonly tieBreaker: keyof typeof TIEBREAKERS | undefined
   readonly alwaysReplicated: boolean
 }
 
 /** The policy as the API has it; undefined if all of it is left open. */
-export function policyOf(wishes: ReplicationWishes): ReplicationPolicy | undefined {
+export function policyOf(wishes: ReplicationFlagValues): ReplicationPolicy | undefined {
   const { alwaysReplicated, drbdOption, onNoQuorum, protocol, quorum, tieBreaker } = wishes
   const given = protocol ?? quorum ?? onNoQuorum ?? tieBreaker
   if (given === undefined && drbdOption.length === 0 && !alwaysReplicated) return undefined
@@ -84,7 +84,7 @@ export function policyOf(wishes: ReplicationWishes): ReplicationPolicy | undefin
     ...(protocol && { protocol: PROTOCOLS[protocol] }),
     ...(quorum && { quorum: QUORUMS[quorum] }),
     ...(onNoQuorum && { onNoQuorum: NO_QUORUM[onNoQuorum] }),
-    ...(tieBreaker && { tieBreakerMode: TIE_BREAKERS[tieBreaker] }),
+    ...(tieBreaker && { tieBreakerMode: TIEBREAKERS[tieBreaker] }),
     options: Object.fromEntries(drbdOption),
   })
 }
@@ -96,8 +96,8 @@ export function policyFields(given: ReplicationPolicy | undefined): Field[] {
   const protocol =
     wordOf(PROTOCOLS, policy.protocol, 'C') ?? replicationProtocolToJSON(policy.protocol)
   const quorum = wordOf(QUORUMS, policy.quorum, 'auto') ?? quorumModeToJSON(policy.quorum)
-  const tieBreaker =
-    wordOf(TIE_BREAKERS, policy.tieBreakerMode, 'auto') ??
+  const tiebreaker =
+    wordOf(TIEBREAKERS, policy.tieBreakerMode, 'auto') ??
     tieBreakerModeToJSON(policy.tieBreakerMode)
   const onNoQuorum =
     wordOf(NO_QUORUM, policy.onNoQuorum, 'suspend-io') ?? noQuorumPolicyToJSON(policy.onNoQuorum)
@@ -106,7 +106,7 @@ export function policyFields(given: ReplicationPolicy | undefined): Field[] {
     ['Protocol', withMeaning(protocol, PROTOCOL_MEANINGS)],
     ['Quorum', withMeaning(quorum, QUORUM_MEANINGS)],
     ['Without quorum', withMeaning(onNoQuorum, NO_QUORUM_MEANINGS)],
-    ['Tie-breaker', withMeaning(tieBreaker, TIE_BREAKER_MEANINGS)],
+    ['Tie-breaker', withMeaning(tiebreaker, TIEBREAKER_MEANINGS)],
     ['DRBD options', options.map(([name, value]) => `${name}=${value}`).join(', ')],
   ]
 }
@@ -130,7 +130,7 @@ const NO_QUORUM_MEANINGS: Meanings = {
   'io-error': 'writes fail',
 }
 
-const TIE_BREAKER_MEANINGS: Meanings = {
+const TIEBREAKER_MEANINGS: Meanings = {
   auto: 'added to an even number of replicas',
   never: 'no tie-breaker',
 }

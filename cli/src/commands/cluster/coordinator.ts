@@ -1,8 +1,8 @@
 /** `keelson cluster coordinator`: the coordinators that share an etcd store. */
 import { ClusterServiceService, type ClusterStatus, CoordinatorMember } from '@keelson/shared/api'
 import { type Column, count, renderTable } from '../../output/index.ts'
-import { outcomeView, present } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, type VerbGroup } from '../../verb/index.ts'
+import { outcomeView, requireResponseField } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, type VerbGroup } from '../../verb/index.ts'
 
 interface Row extends CoordinatorMember {
   readonly role: 'leader' | 'standby' | 'down'
@@ -38,7 +38,7 @@ const list = defineVerb({
   async run({ session }) {
     const client = await session.client()
     const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
-    const cluster = present(status, 'status')
+    const cluster = requireResponseField(status, 'status')
     // A coordinator with the embedded store lists no members.
     const only = { ...cluster, address: cluster.leader }
     const coordinators = cluster.storeEngine === 'etcd' ? cluster.coordinators : [only]
@@ -67,7 +67,7 @@ const forget = defineVerb({
     'It is no longer reported as down, and clients drop its learned address. This does not remove ' +
     'an etcd member. A coordinator that starts again rejoins automatically.',
   args: { address: argument('HOST:PORT, as in "cluster coordinator list"') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: [
     'cluster coordinator forget 10.0.0.3:7443 --dry-run',
     'cluster coordinator forget 10.0.0.3:7443',

@@ -12,13 +12,13 @@ import type { Role } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { readText } from '../../files/index.ts'
 import { describe, duration, type Field, type Paint } from '../../output/index.ts'
-import { present } from '../../resource/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
 import {
   type Arguments,
   defineVerb,
   durationMs,
   type Invocation,
-  mutating,
+  mutationFlags,
   repeated,
   text,
   texts,
@@ -54,7 +54,7 @@ const setFlags = {
   usernameClaim: text('claim', 'claim with the user name (default: preferred_username)'),
   groupsClaim: text('claim', 'claim with the groups (default: groups)'),
   sessionLifetime: durationMs('lifetime of new sessions, from 1m to 24h (default: 8h)'),
-  ...mutating,
+  ...mutationFlags,
 }
 
 type SetFlags = Invocation<Arguments, typeof setFlags>['flags']
@@ -163,7 +163,7 @@ const set = defineVerb({
       json: SetOidcSettingsResponse.toJSON(response),
       names: NAMES,
       human: ({ paint }) =>
-        describeSettings(present(response.settings, 'the settings'), [], paint) +
+        describeSettings(requireResponseField(response.settings, 'the settings'), [], paint) +
         outcome('on', response.endedSessions, dryRun),
     })
   },
@@ -172,7 +172,7 @@ const set = defineVerb({
 const disable = defineVerb({
   name: 'disable',
   summary: 'delete the single sign-on settings and end all its sessions',
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['cluster oidc disable --dry-run', 'cluster oidc disable'],
   async run({ flags: { dryRun }, session }) {
     const client = await session.client()

@@ -5,7 +5,7 @@ import { usageError } from '../../errors/index.ts'
 import { type Column, renderTable, type View } from '../../output/index.ts'
 import {
   defineVerb,
-  mutating,
+  mutationFlags,
   optionalArguments,
   restArguments,
   type Session,
@@ -44,7 +44,7 @@ const set = defineVerb({
   summary: 'change cluster settings',
   description: 'If one value is refused, no setting is changed.',
   args: { settings: restArguments('settings to change, as name=value') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: [
     'cluster settings set replication.heal-after=30m vm.cpu-model=baseline',
     'cluster settings set node.offline-after=20s --dry-run',
@@ -57,7 +57,7 @@ const reset = defineVerb({
   name: 'reset',
   summary: 'restore the defaults of cluster settings',
   args: { names: restArguments('settings to reset') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: [
     'cluster settings reset replication.heal-after',
     'cluster settings reset vm.engine --dry-run',

@@ -20,7 +20,7 @@ import {
   timeAndAge,
   timestamp,
 } from '../../output/index.ts'
-import { present } from '../../resource/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
 import { defineVerb } from '../../verb/index.ts'
 import { coordinatorColumns, coordinatorRows } from './coordinator.ts'
 import { describeTolerance } from './tolerance.ts'
@@ -35,7 +35,7 @@ export const status = defineVerb({
     const response = await client.call(ClusterServiceService.getClusterStatus, {
       withFailureTolerance: true,
     })
-    const cluster = present(response.status, 'status')
+    const cluster = requireResponseField(response.status, 'status')
     await session.print({
       json: GetClusterStatusResponse.toJSON(response),
       names: [`cluster/${cluster.clusterId}`],

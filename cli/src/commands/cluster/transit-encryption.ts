@@ -5,8 +5,14 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { NodeTransitEncryption, TransitEncryption } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import { type Column, describe, type View } from '../../output/index.ts'
-import { present } from '../../resource/index.ts'
-import { defineVerb, mutating, type Session, type VerbGroup, waiting } from '../../verb/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
+import {
+  defineVerb,
+  mutationFlags,
+  type Session,
+  type VerbGroup,
+  waitFlags,
+} from '../../verb/index.ts'
 
 const POLL_MS = 500
 
@@ -33,7 +39,7 @@ const enable = defineVerb({
   description:
     'Nodes need wireguard-tools and UDP port 6094. Once all tunnels work, the nodes switch one ' +
     'at a time while volumes and VMs stay in use.',
-  flags: { ...mutating, ...waiting },
+  flags: { ...mutationFlags, ...waitFlags },
   examples: [
     'cluster transit-encryption enable --dry-run',
     'cluster transit-encryption enable --timeout 10m',
@@ -45,7 +51,7 @@ const disable = defineVerb({
   name: 'disable',
   summary: 'send DRBD and overlay traffic in plain text again',
   description: 'The nodes switch one at a time, and then delete their tunnels and keys.',
-  flags: { ...mutating, ...waiting },
+  flags: { ...mutationFlags, ...waitFlags },
   examples: ['cluster transit-encryption disable', 'cluster transit-encryption disable --no-wait'],
   run: ({ flags, session }) => change(session, false, flags),
 })
@@ -91,7 +97,7 @@ async function fetchStatus(session: Session): Promise<TransitEncryption> {
 }
 
 function statusOf({ status }: GetTransitEncryptionResponse): TransitEncryption {
-  return transitEncryptionCodec.read(present(status, 'encryption status'), 'status')
+  return transitEncryptionCodec.read(requireResponseField(status, 'encryption status'), 'status')
 }
 
 function statusView(status: TransitEncryption, dryRun: boolean): View {

@@ -1,7 +1,7 @@
 /** `keelson cluster vm-defaults`: settings for new VMs that do not name their own. */
 import { GetVmDefaultsResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { describe, type View } from '../../output/index.ts'
-import { defineVerb, mutating, required, text, type VerbGroup } from '../../verb/index.ts'
+import { defineVerb, mutationFlags, required, text, type VerbGroup } from '../../verb/index.ts'
 
 const show = defineVerb({
   name: 'show',
@@ -22,7 +22,7 @@ const set = defineVerb({
     'so it can live-migrate between them. Existing VMs keep their model.',
   flags: {
     cpuModel: required(text('name', 'baseline, host-model, host-passthrough or a model name')),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'cluster vm-defaults set --cpu-model baseline',

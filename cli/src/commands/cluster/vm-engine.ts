@@ -1,8 +1,8 @@
 /** `keelson cluster vm-engine`: whether libvirt or KubeVirt runs new VMs. */
 import { GetVmEngineResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { describe, type View } from '../../output/index.ts'
-import { present } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, type VerbGroup } from '../../verb/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, type VerbGroup } from '../../verb/index.ts'
 
 const show = defineVerb({
   name: 'show',
@@ -24,7 +24,7 @@ const set = defineVerb({
     'With "auto", the default, KubeVirt runs new VMs if the Kubernetes layer reports it ' +
     'installed, and libvirt otherwise. Existing VMs keep their engine.',
   args: { engine: argument('auto, libvirt or kubevirt', ['auto', 'libvirt', 'kubevirt']) },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['cluster vm-engine set libvirt', 'cluster vm-engine set auto --dry-run'],
   async run({ args, flags: { dryRun }, session }) {
     const client = await session.client()
@@ -37,7 +37,7 @@ const set = defineVerb({
 })
 
 function engineView(response: GetVmEngineResponse, dryRun: boolean): View {
-  const { engine, kubevirtInstalled, setting } = present(response.status, 'VM engine')
+  const { engine, kubevirtInstalled, setting } = requireResponseField(response.status, 'VM engine')
   return {
     json: GetVmEngineResponse.toJSON(response),
     names: ['cluster/vm-engine'],

@@ -19,7 +19,7 @@ export function parseBus(word: string): DiskBus {
 }
 
 /** A disk to be made, before it has a name. */
-export interface DiskWanted {
+export interface NewDiskRequest {
   readonly name: string
   readonly keep: boolean
   readonly spec: VolumeSpec
@@ -27,7 +27,7 @@ export interface DiskWanted {
 }
 
 /** A volume to be used. */
-export interface VolumeWanted {
+export interface ExistingVolumeRequest {
   readonly volume: string
   readonly readOnly: boolean
   /** A read-only SATA disk is a CD-ROM. */
@@ -44,7 +44,7 @@ export const diskFlags = {
   volume: repeated(
     'name[,ro|cd][,bus=…]',
     'attach an existing volume; add ro for read-only, cd for a CD-ROM, or bus=virtio|scsi|sata; may be repeated',
-    (value): VolumeWanted => {
+    (value): ExistingVolumeRequest => {
       const [option = '', bus] = /,bus=([^,]*)/.exec(value) ?? []
       const [volume = '', mode, ...rest] = value.replace(option, '').split(',')
       if (rest.length > 0 || ![undefined, 'ro', 'cd'].includes(mode))
@@ -64,8 +64,8 @@ export const diskFlags = {
 
 /** The disks; those without a name are called root, then disk1, disk2, … */
 export function disksOf(
-  made: readonly DiskWanted[],
-  used: readonly VolumeWanted[],
+  made: readonly NewDiskRequest[],
+  used: readonly ExistingVolumeRequest[],
   firstIndex = 0,
 ): VirtualMachineDisk[] {
   return [
@@ -91,7 +91,7 @@ function defaultName(index: number): string {
   return index === 0 ? 'root' : `disk${index}`
 }
 
-function parseDisk(value: string): DiskWanted {
+function parseDisk(value: string): NewDiskRequest {
   const [size = '', ...options] = value.split(',')
   const given = new Map(
     options.map((option): [string, string] => {

@@ -7,10 +7,10 @@ import { usageError } from '../../errors/index.ts'
 import { repeated } from '../../verb/index.ts'
 
 /** An interface to be made, before it has a name. */
-export type InterfaceWanted = Omit<VirtualMachineInterface, 'name'>
+export type NewInterfaceRequest = Omit<VirtualMachineInterface, 'name'>
 
 type InterfaceOptions = Pick<
-  InterfaceWanted,
+  NewInterfaceRequest,
   'limitBitsPerSecond' | 'model' | 'reservedBitsPerSecond'
 >
 
@@ -48,7 +48,7 @@ export function parseBandwidthLimit(text: string): bigint {
 
 /** Interfaces in the order of the guest; each is called by the first of eth0, eth1, … left. */
 export function interfacesOf(
-  wanted: readonly InterfaceWanted[],
+  wanted: readonly NewInterfaceRequest[],
   before: readonly VirtualMachineInterface[] = [],
 ): VirtualMachineInterface[] {
   const taken = new Set(before.map(({ name }) => name))
@@ -57,7 +57,7 @@ export function interfacesOf(
   return wanted.map((one, index) => ({ name: names[index]!, ...one }))
 }
 
-function parseInterface(value: string): InterfaceWanted {
+function parseInterface(value: string): NewInterfaceRequest {
   const [head = '', ...others] = value.split(',')
   const at = head.indexOf('=')
   const name = at < 0 ? head : head.slice(0, at)

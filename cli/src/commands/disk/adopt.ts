@@ -1,7 +1,7 @@
 /** `keelson disk adopt`: add an unused disk to an existing pool. */
 import { AdoptDiskResponse, DiskServiceService } from '@keelson/shared/api'
-import { outcomeView, present, subjectOf } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, required, text } from '../../verb/index.ts'
+import { outcomeView, requireResponseField, subjectOf } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, required, text } from '../../verb/index.ts'
 import { diskKind, parseDisk } from './kind.ts'
 
 /** `disk adopt`. */
@@ -13,14 +13,14 @@ export const adopt = defineVerb({
   args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: {
     pool: required(text('name', 'pool to extend, on the same node', { complete: 'pool' })),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: ['disk adopt n1/sdd --pool fast --dry-run', 'disk adopt n1/sdd --pool fast'],
   async run({ args, flags: { dryRun, pool }, session }) {
     const client = await session.client()
     const request = { ...parseDisk(args.disk), pool, dryRun }
     const response = await client.call(DiskServiceService.adoptDisk, request)
-    const disk = present(response.disk, `disk "${args.disk}"`)
+    const disk = requireResponseField(response.disk, `disk "${args.disk}"`)
     const outcome = dryRun ? `would do this: ${response.action}` : response.action
     const json = AdoptDiskResponse.toJSON(response)
     await session.print(outcomeView(subjectOf(diskKind, disk), outcome, json))

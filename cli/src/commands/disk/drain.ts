@@ -1,7 +1,7 @@
 /** `keelson disk drain` and `restore`: evacuate the pool on a disk, or return it to service. */
 import { DiskServiceService, DrainDiskResponse, RestoreDiskResponse } from '@keelson/shared/api'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, waiting, wholeNumber } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags, waitFlags, wholeNumber } from '../../verb/index.ts'
 import { drainView, finishDrain } from '../drain-view.ts'
 import { parseDisk } from './kind.ts'
 
@@ -17,8 +17,8 @@ export const drain = defineVerb({
   args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
   flags: {
     concurrency: wholeNumber('count', 'maximum concurrent moves (default: 2)', [1, 64]),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: ['disk drain n1/sdb --dry-run', 'disk drain n1/sdb --timeout 4h'],
   async run({ args, flags: { concurrency = 0, dryRun, wait }, session }) {
@@ -38,7 +38,7 @@ export const restore = defineVerb({
   name: 'restore',
   summary: 'end a disk drain and allow new volumes in its pool',
   args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['disk restore n1/sdb'],
   async run({ args, flags: { dryRun }, session }) {
     const client = await session.client()

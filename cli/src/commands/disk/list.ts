@@ -2,7 +2,7 @@
 import { HealthVerdict, ListDisksResponse } from '@keelson/shared/api'
 import { sortItems } from '../../noun/index.ts'
 import { listJson, listView } from '../../resource/index.ts'
-import { defineVerb, listing, text, toggle } from '../../verb/index.ts'
+import { defineVerb, listingFlags, text, toggle } from '../../verb/index.ts'
 import { allDisks } from './find.ts'
 import { diskKind } from './kind.ts'
 
@@ -16,7 +16,7 @@ export const list = defineVerb({
   flags: {
     node: text('name', 'only disks of this node', { complete: 'node' }),
     troubled: toggle('only disks with health problems'),
-    sortBy: listing.sortBy,
+    sortBy: listingFlags.sortBy,
   },
   examples: ['disk list', 'disk list --node n1 -o wide', 'disk list --troubled'],
   async run({ flags: { node = '', sortBy, troubled }, session }) {

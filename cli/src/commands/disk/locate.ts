@@ -2,7 +2,7 @@
 import { DiskServiceService, LocateDiskResponse } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { duration } from '../../output/index.ts'
-import { outcomeView, present, subjectOf } from '../../resource/index.ts'
+import { outcomeView, requireResponseField, subjectOf } from '../../resource/index.ts'
 import { argument, defineVerb, durationMs, toggle } from '../../verb/index.ts'
 import { diskKind, parseDisk } from './kind.ts'
 import { waitForTask } from './task.ts'
@@ -28,7 +28,7 @@ export const locate = defineVerb({
     const periodSeconds = Math.ceil(periodMs / 1_000)
     const asked = parseDisk(args.disk)
     const response = await client.call(DiskServiceService.locateDisk, { ...asked, periodSeconds })
-    const disk = present(response.disk, `disk "${args.disk}"`)
+    const disk = requireResponseField(response.disk, `disk "${args.disk}"`)
     if (response.task !== '')
       await waitForTask(session, asked.node, response.task, 'setting the locate LED')
     const slot = disk.disk?.bay?.slot

@@ -15,7 +15,7 @@ import { sleep } from '@keelson/shared/runtime'
 import type { Client } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, type Session, toggle } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags, type Session, toggle } from '../../verb/index.ts'
 import { finishDrain } from '../drain-view.ts'
 import { encryptionFlags, printCreated } from '../pool/encryption.ts'
 import { poolKind } from '../pool/index.ts'
@@ -40,7 +40,7 @@ export const replace = defineVerb({
     'recreates the pool with the new disk. If a volume cannot be moved, exits with 4 before ' +
     'deleting anything. The default --timeout is one day.',
   args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
-  flags: { ...mutating, yes: toggle('skip the confirmation prompt') },
+  flags: { ...mutationFlags, yes: toggle('skip the confirmation prompt') },
   examples: ['disk replace n1/sdb --dry-run', 'disk replace n1/sdb'],
   async run({ args, flags: { dryRun, yes }, session: given }) {
     const session = { ...given, timeoutMs: given.givenTimeoutMs ?? PATIENCE_MS }

@@ -2,8 +2,8 @@
 import { DiskServiceService, WipeDiskResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../../errors/index.ts'
-import { outcomeView, present, subjectOf } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, toggle } from '../../verb/index.ts'
+import { outcomeView, requireResponseField, subjectOf } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, toggle } from '../../verb/index.ts'
 import { diskKind, parseDisk } from './kind.ts'
 import { waitForTask } from './task.ts'
 
@@ -15,13 +15,13 @@ export const wipe = defineVerb({
     'Prepares the disk for use in a pool. Fails if the disk is mounted, in use, part of a pool ' +
     'or a system disk. This is not a secure erase: the data is not overwritten.',
   args: { disk: argument('disk as node/disk, such as n1/sdb', 'disk') },
-  flags: { ...mutating, yes: toggle('skip the confirmation prompt') },
+  flags: { ...mutationFlags, yes: toggle('skip the confirmation prompt') },
   examples: ['disk wipe n1/sdc --dry-run', 'disk wipe n1/sdc', 'disk wipe n1/sdc --yes'],
   async run({ args, flags: { dryRun, yes }, session }) {
     const client = await session.client()
     const asked = parseDisk(args.disk)
     const tried = await client.call(DiskServiceService.wipeDisk, { ...asked, dryRun: true })
-    const disk = present(tried.disk, `disk "${args.disk}"`)
+    const disk = requireResponseField(tried.disk, `disk "${args.disk}"`)
     const subject = subjectOf(diskKind, disk)
     const { model = '', serial = '', signature = '', uid = '' } = disk.disk ?? {}
     const loss = `${signature || 'its contents'} (${model} ${serial})`

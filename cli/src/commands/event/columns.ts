@@ -1,11 +1,15 @@
 /** How events are shown. */
 import { type Event, eventTypeToJSON } from '@keelson/shared/api'
-import { type Column, count, timestamp, toneOf, word } from '../../output/index.ts'
+import { type Column, count, enumLabel, timestamp, toneOf } from '../../output/index.ts'
 
 /** Times rather than ages: what is followed for hours must not grow old on the screen. */
 export const eventColumns: readonly Column<Event>[] = [
   { title: 'TIME', cell: ({ time }) => timestamp(time) },
-  { title: 'TYPE', cell: ({ type }) => word(eventTypeToJSON(type), 'EVENT_TYPE_'), tone: toneOf },
+  {
+    title: 'TYPE',
+    cell: ({ type }) => enumLabel(eventTypeToJSON(type), 'EVENT_TYPE_'),
+    tone: toneOf,
+  },
   { title: 'REASON', cell: ({ reason }) => reason },
   { title: 'SUBJECT', cell: ({ subject }) => subject },
   { title: 'ACTOR', cell: ({ actor }) => actor, wide: true },

@@ -2,9 +2,9 @@
 import { ImageServiceService, type VirtualMachineSpec, VolumeSpec } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import { checkScopedName, qualifiedName } from '@keelson/shared/model'
-import { present } from '../../resource/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
 import { repeated, type Session, text } from '../../verb/index.ts'
-import { type DiskWanted, diskFlags } from '../demand/index.ts'
+import { diskFlags, type NewDiskRequest } from '../demand/index.ts'
 
 const IMAGE = /,image=([^,]*)/
 const SMALLEST_BYTES = 2n ** 20n
@@ -22,7 +22,7 @@ export const imageDiskFlags = {
     'size[,…]',
     'add a disk on a new volume: size, then optional name=, image=, replicas=, class=, pool=, ' +
       'bus=virtio|scsi|sata, keep; may be repeated',
-    (value): DiskWanted => {
+    (value): NewDiskRequest => {
       const image = IMAGE.exec(value)?.[1]
       const [disk] = diskFlags.disk.parse(value.replace(IMAGE, ''), [])
       if (image === undefined) return disk!
@@ -39,11 +39,11 @@ export async function disksWithImage(
     image,
     tenant,
   }: {
-    readonly disk: readonly DiskWanted[]
+    readonly disk: readonly NewDiskRequest[]
     readonly image: string | undefined
     readonly tenant?: string | undefined
   },
-): Promise<readonly DiskWanted[]> {
+): Promise<readonly NewDiskRequest[]> {
   if (image === undefined) return disk
   const [first, ...others] = disk
   if (first) return [{ ...first, spec: { ...first.spec, image } }, ...others]
@@ -64,7 +64,7 @@ export async function sizeOfImage(session: Session, name: string, tenant = ''): 
     if (own === name || !isCode(error, 'NOT_FOUND')) throw error
     return get(name)
   })
-  const { status } = present(response.image, `image "${name}"`)
+  const { status } = requireResponseField(response.image, `image "${name}"`)
   // If the size is not known yet, the coordinator explains why.
   return status?.sizeBytes || SMALLEST_BYTES
 }

@@ -2,16 +2,16 @@
 import { CreateImageResponse, ImageServiceService } from '@keelson/shared/api'
 import { scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   sizeBytes,
   text,
   toggle,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
 import { imageKind } from './kind.ts'
 import { uploadFile } from './upload.ts'
@@ -43,8 +43,8 @@ export const create = defineVerb({
     ),
     private: toggle('do not share the image with tenants'),
     label: labels('labels of the image; may be repeated'),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'image create debian-13 --from https://mirror.example/debian-13.qcow2 --sha512 $SUM',
@@ -84,7 +84,7 @@ export const create = defineVerb({
       const json = CreateImageResponse.toJSON(response)
       return session.print(outcomeView(`image/${name}`, 'would be created', json))
     }
-    const created = present(response.image, `image "${name}"`)
+    const created = requireResponseField(response.image, `image "${name}"`)
     const image = flags.wait ? await waitForImage(session, created, 'ready') : created
     await session.print(rowView(imageKind, image, CreateImageResponse.toJSON({ image })))
   },

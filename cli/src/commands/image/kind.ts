@@ -1,11 +1,11 @@
 /** How images are shown. */
 import { type Image, type ImageCopy, imagePhaseToJSON } from '@keelson/shared/api'
-import { type Column, exactSize, size, toneOf, word, yesNo } from '../../output/index.ts'
+import { type Column, enumLabel, exactSize, size, toneOf, yesNo } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 
 /** An image's phase as a word. */
 export function imagePhase({ status }: Image): string {
-  return word(imagePhaseToJSON(status?.phase ?? 0), 'IMAGE_PHASE_')
+  return enumLabel(imagePhaseToJSON(status?.phase ?? 0), 'IMAGE_PHASE_')
 }
 
 /** How images are shown. */

@@ -17,9 +17,9 @@ function portText({ port, protocol, targetPort }: LoadBalancerPort): string {
 const portsText = ({ spec }: LoadBalancer) => (spec?.ports ?? []).map(portText).join(' ')
 
 /** "2/3": those that get something, of all. */
-function machinesText({ status }: LoadBalancer): string {
-  const machines = status?.machines ?? []
-  return `${machines.filter(({ message }) => message === '').length}/${machines.length}`
+function vmsText({ status }: LoadBalancer): string {
+  const vms = status?.machines ?? []
+  return `${vms.filter(({ message }) => message === '').length}/${vms.length}`
 }
 
 /** How load balancers are shown. */
@@ -31,7 +31,7 @@ export const loadBalancerKind: Kind<LoadBalancer> = {
     { title: 'NAME', cell: ({ meta }) => meta?.name ?? '' },
     { title: 'ADDRESS', cell: ({ status }) => status?.address ?? '' },
     { title: 'PORTS', cell: portsText },
-    { title: 'MACHINES', cell: machinesText, right: true },
+    { title: 'MACHINES', cell: vmsText, right: true },
     { title: 'ROUTER', cell: ({ spec }) => spec?.router ?? '' },
     { title: 'NETWORK', cell: ({ spec }) => spec?.network || 'outside' },
     { title: 'TENANT', cell: ({ meta }) => meta?.tenant ?? '', wide: true },
@@ -49,11 +49,11 @@ export const loadBalancerKind: Kind<LoadBalancer> = {
       ['Checks', spec?.unchecked ? 'health checks are disabled' : ''],
       ...lifeFields(meta, nowMs),
     ])
-    to.section('Machines:', (inner) => inner.table(MACHINES, status?.machines ?? []))
+    to.section('Machines:', (inner) => inner.table(VMS, status?.machines ?? []))
   },
 }
 
-const MACHINES: readonly Column<LoadBalancerMachine>[] = [
+const VMS: readonly Column<LoadBalancerMachine>[] = [
   { title: 'MACHINE', cell: ({ name }) => name },
   { title: 'ADDRESS', cell: ({ address }) => address },
   { title: 'MESSAGE', cell: ({ message }) => message },

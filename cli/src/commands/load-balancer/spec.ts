@@ -1,7 +1,7 @@
 /** The flags that set and change a load balancer's spec. */
 import { type LoadBalancerPort, type LoadBalancerSpec, TrafficProtocol } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { eitherWay, repeated, text } from '../../verb/index.ts'
+import { optionalToggle, repeated, text } from '../../verb/index.ts'
 
 const PROTOCOLS = new Map([
   ['tcp', TrafficProtocol.TRAFFIC_PROTOCOL_TCP],
@@ -22,7 +22,7 @@ export const specFlags = {
       'port); may be repeated',
     parsePort,
   ),
-  check: eitherWay('disable backend health checks; --check enables them'),
+  check: optionalToggle('disable backend health checks; --check enables them'),
 }
 
 /** A load balancer without anything. */

@@ -11,7 +11,7 @@ import { sleep } from '@keelson/shared/runtime'
 import type { Client } from '../../client/index.ts'
 import { saveSession, sessionContext } from '../../context/index.ts'
 import { describe, printable, until } from '../../output/index.ts'
-import { present } from '../../resource/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
 import { defineVerb, type Session, text } from '../../verb/index.ts'
 import { revokeSession, withClient } from './session-client.ts'
 
@@ -43,7 +43,7 @@ export const login = defineVerb({
       progress.warn(`the previous session stays valid until it expires: ${error.message}`),
     )
     if (terminal.env.KEELSON_TOKEN) progress.warn('KEELSON_TOKEN is set and overrides this session')
-    const token = present(response.userToken, 'the session')
+    const token = requireResponseField(response.userToken, 'the session')
     const others = new Set(
       response.groups.map((group) => group.tenant).filter((one) => one && one !== token.tenant),
     )

@@ -1,9 +1,9 @@
 /** `keelson network create`: create an overlay, VLAN or flat network for VMs. */
 import { CreateNetworkResponse, NetworkServiceService } from '@keelson/shared/api'
 import { outcomeView, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, labels, mutating, text } from '../../verb/index.ts'
+import { argument, defineVerb, labels, mutationFlags, text } from '../../verb/index.ts'
 import { networkKind } from './kind.ts'
-import { changedSpec, kindFlags, newSpec, newSwitches, specFlags } from './spec.ts'
+import { changedSpec, createToggleFlags, kindFlags, newSpec, specFlags } from './spec.ts'
 
 /** `network create`. */
 export const create = defineVerb({
@@ -17,13 +17,13 @@ export const create = defineVerb({
   args: { name: argument('name of the network') },
   flags: {
     ...specFlags,
-    ...newSwitches,
+    ...createToggleFlags,
     ...kindFlags,
     tenant: text('name', 'owning tenant (default: none, owned by the administrator)', {
       complete: 'tenant',
     }),
     label: labels('labels to set; may be repeated'),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'network create lan --subnet 10.1.0.0/24',

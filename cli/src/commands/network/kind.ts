@@ -8,7 +8,7 @@ import {
   type Subnet,
   type SubnetUsage,
 } from '@keelson/shared/api'
-import { type Column, count, duration, toneOf, word, yesNo } from '../../output/index.ts'
+import { type Column, count, duration, enumLabel, toneOf, yesNo } from '../../output/index.ts'
 import {
   describeConditions,
   identityFields,
@@ -19,7 +19,7 @@ import {
 
 /** A network's phase as a word. */
 export function networkPhase({ status }: Network): string {
-  return word(networkPhaseToJSON(status?.phase ?? 0), 'NETWORK_PHASE_')
+  return enumLabel(networkPhaseToJSON(status?.phase ?? 0), 'NETWORK_PHASE_')
 }
 
 /** Messages from the nodes on which the network is not ready. */
@@ -70,13 +70,13 @@ export const networkKind: Kind<Network> = {
       usage: status?.subnets[index],
     }))
     to.section('Subnets:', (inner) => inner.table(subnetColumns, subnets))
-    to.section('Hosts:', (inner) => inner.table(hostColumns, status?.nodes ?? []))
+    to.section('Hosts:', (inner) => inner.table(nodeColumns, status?.nodes ?? []))
     describeConditions(to, status?.conditions ?? [], nowMs)
   },
 }
 
 function kindWord({ spec }: Network): string {
-  return word(networkKindToJSON(spec?.kind ?? 0), 'NETWORK_KIND_')
+  return enumLabel(networkKindToJSON(spec?.kind ?? 0), 'NETWORK_KIND_')
 }
 
 /** "7" in tunnels, "public/100" on a VLAN, "public" without a tag. */
@@ -122,7 +122,7 @@ function routes({ subnet: { dhcp } }: SubnetRow): string {
   return dhcp?.routes.map(({ destination, nextHop }) => `${destination}=${nextHop}`).join(',') ?? ''
 }
 
-const hostColumns: readonly Column<NetworkNode>[] = [
+const nodeColumns: readonly Column<NetworkNode>[] = [
   { title: 'NODE', cell: ({ node }) => node },
   { title: 'BRIDGE', cell: ({ bridge }) => bridge },
   { title: 'READY', cell: ({ ready }) => yesNo(ready) },

@@ -3,8 +3,8 @@ import { type BridgeMapping, NetworkKind, type NetworkSpec } from '@keelson/shar
 import { usageError } from '../../errors/index.ts'
 import {
   changedList,
-  eitherWay,
   type ListChange,
+  optionalToggle,
   orNone,
   repeated,
   text,
@@ -44,7 +44,7 @@ export const specFlags = {
 }
 
 /** Boolean flags of `network create`, off by default. */
-export const newSwitches = {
+export const createToggleFlags = {
   share: toggle('share the network with descendant tenants'),
   metadata: toggle('served at 169.254.169.254'),
   isolate: toggle('VMs reach only the gateway, not each other'),
@@ -52,11 +52,13 @@ export const newSwitches = {
 }
 
 /** The same flags for `network update`. */
-export const switches = {
-  share: eitherWay('stop sharing the network with descendant tenants; --share shares it'),
-  metadata: eitherWay('disable the metadata service at 169.254.169.254; --metadata enables it'),
-  isolate: eitherWay('let VMs reach each other; --isolate restricts them to the gateway'),
-  allowSpoofing: eitherWay(
+export const updateToggleFlags = {
+  share: optionalToggle('stop sharing the network with descendant tenants; --share shares it'),
+  metadata: optionalToggle(
+    'disable the metadata service at 169.254.169.254; --metadata enables it',
+  ),
+  isolate: optionalToggle('let VMs reach each other; --isolate restricts them to the gateway'),
+  allowSpoofing: optionalToggle(
     'drop packets with spoofed source addresses; --allow-spoofing allows them',
   ),
 }

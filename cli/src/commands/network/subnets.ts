@@ -7,8 +7,8 @@ import { cidrContains } from '../../resource/index.ts'
 import {
   changedList,
   durationMs,
-  eitherWay,
   type ListChange,
+  optionalToggle,
   orNone,
   repeated,
   texts,
@@ -33,7 +33,7 @@ export const subnetFlags = {
     'range|none',
     'addresses to exclude from allocation, such as 10.1.0.2-10.1.0.9; may be repeated',
   ),
-  dhcp: eitherWay('disable DHCP; guests must configure their addresses statically'),
+  dhcp: optionalToggle('disable DHCP; guests must configure their addresses statically'),
   dns: texts('address|none', 'DNS servers to announce by DHCP; may be repeated'),
   domain: texts('name|none', 'DNS search domains to announce by DHCP; may be repeated'),
   ntp: texts('address|none', 'NTP servers to announce by DHCP; may be repeated'),

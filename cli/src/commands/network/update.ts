@@ -1,10 +1,10 @@
 /** `keelson network update`: change a network's subnets, DHCP options or sharing. */
 import { NetworkServiceService, UpdateNetworkResponse } from '@keelson/shared/api'
 import { updateIfSameSpec } from '../../noun/index.ts'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating } from '../../verb/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags } from '../../verb/index.ts'
 import { networkKind } from './kind.ts'
-import { changedSpec, specFlags, switches } from './spec.ts'
+import { changedSpec, specFlags, updateToggleFlags } from './spec.ts'
 
 /** `network update`. */
 export const update = defineVerb({
@@ -15,7 +15,7 @@ export const update = defineVerb({
     'subnet of the same IP family. Fails if a VM would lose its address or the network was ' +
     'modified concurrently. VMs get the change when they renew their DHCP lease.',
   args: { name: argument('name of the network', 'network') },
-  flags: { ...specFlags, ...switches, ...mutating },
+  flags: { ...specFlags, ...updateToggleFlags, ...mutationFlags },
   examples: [
     'network update lan --subnet 10.1.0.0/16',
     'network update lan --dns 10.1.0.2,10.1.0.3 --domain shop.example',
@@ -25,9 +25,9 @@ export const update = defineVerb({
     const client = await session.client()
     const { getNetwork, updateNetwork } = NetworkServiceService
     const read = async () =>
-      present((await client.call(getNetwork, { name })).network, `network "${name}"`)
+      requireResponseField((await client.call(getNetwork, { name })).network, `network "${name}"`)
     const before = await read()
-    const spec = changedSpec(present(before.spec, 'spec'), flags)
+    const spec = changedSpec(requireResponseField(before.spec, 'spec'), flags)
     const request = { name, spec, setLabels: {}, removeLabels: [], dryRun: flags.dryRun }
     const response = await updateIfSameSpec(before, read, (expectedResourceVersion) =>
       client.call(updateNetwork, { ...request, expectedResourceVersion }),

@@ -9,7 +9,7 @@ import {
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { type Wait, type WatchStep, waitFor } from '../../client/index.ts'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, type Session, toggle } from '../../verb/index.ts'
 import { networkKind, networkPhase, networkTrouble } from './kind.ts'
 
@@ -84,7 +84,7 @@ export const wait = defineVerb({
     const asked = client.call(NetworkServiceService.getNetwork, { name })
     const answer = gone ? await ifFound(asked) : await asked
     if (!gone || answer) {
-      const found = present(answer?.network, `network "${name}"`)
+      const found = requireResponseField(answer?.network, `network "${name}"`)
       const network = await waitForNetwork(session, found, gone ? 'gone' : 'ready')
       const json = GetNetworkResponse.toJSON({ network })
       if (!gone) return session.print(rowView(networkKind, network, json))

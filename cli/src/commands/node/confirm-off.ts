@@ -5,7 +5,7 @@
 import { ConfirmNodeOffResponse, NodeServiceService } from '@keelson/shared/api'
 import { describe } from '../../output/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, text } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags, text } from '../../verb/index.ts'
 
 /** `node confirm-off`. */
 export const confirmOff = defineVerb({
@@ -19,7 +19,7 @@ export const confirmOff = defineVerb({
   args: { name: argument('name of the node', 'node') },
   flags: {
     reason: text('text', 'note for the record on how you verified that the node is off'),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: ['node confirm-off n3 --dry-run', 'node confirm-off n3 --reason "power cut by hand"'],
   async run({ args: { name }, flags: { dryRun, reason = '' }, session }) {

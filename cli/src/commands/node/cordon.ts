@@ -2,7 +2,7 @@
 import { NodeServiceService, UpdateNodeResponse } from '@keelson/shared/api'
 import type { Client } from '../../client/index.ts'
 import { outcomeView, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, type Verb } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags, type Verb } from '../../verb/index.ts'
 import { nodeKind } from './kind.ts'
 
 /** `node cordon`. */
@@ -48,7 +48,7 @@ function scheduling(verb: {
     name: verb.name,
     summary: verb.summary,
     args: { name: argument('name of the node', 'node') },
-    flags: mutating,
+    flags: mutationFlags,
     examples: [`node ${verb.name} n1`, `node ${verb.name} n1 --dry-run`],
     async run({ args: { name }, flags: { dryRun }, session }) {
       const response = await setSchedulable(await session.client(), name, schedulable, dryRun)

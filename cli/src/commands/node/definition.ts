@@ -7,7 +7,7 @@ import {
 } from '@keelson/shared/api'
 import { describe, type View } from '../../output/index.ts'
 import { outcomeView, type Resource, rowView } from '../../resource/index.ts'
-import { checkLosing, losing } from '../../verb/index.ts'
+import { checkLostResourceFlags, lostResourceFlags } from '../../verb/index.ts'
 import { nodeKind } from './kind.ts'
 import { describeNode } from './show.ts'
 
@@ -50,9 +50,10 @@ export const nodeDefinition: Resource<'Node'> = {
       'Fails while the node is online. A node that has pools requires --lost, which also ' +
       'removes its pools and replicas from the cluster state. Those replicas are rebuilt ' +
       'elsewhere from the remaining ones.',
-    flags: losing('node'),
+    flags: lostResourceFlags('node'),
     examples: ['node delete n7', 'node delete n7 --lost --dry-run', 'node delete n7 --lost'],
-    check: (values) => void checkLosing(values as { lost: boolean; acceptDataLoss: boolean }),
+    check: (values) =>
+      void checkLostResourceFlags(values as { lost: boolean; acceptDataLoss: boolean }),
     view: withLosses,
   },
   manifest: {

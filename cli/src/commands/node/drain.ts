@@ -17,13 +17,13 @@ import {
   argument,
   defineVerb,
   durationMs,
-  mutating,
+  mutationFlags,
   optionalArguments,
   type Session,
   sizeBytes,
   text,
   toggle,
-  waiting,
+  waitFlags,
   wholeNumber,
 } from '../../verb/index.ts'
 import { drainView, finishDrain } from '../drain-view.ts'
@@ -31,7 +31,7 @@ import { setSchedulable } from './cordon.ts'
 import { nodesOrRack } from './host-of.ts'
 import { nodeKind } from './kind.ts'
 import { supportsMaintenance } from './maintenance-mode.ts'
-import { describeSteps, refuseSteps } from './maintenance-view.ts'
+import { describeSteps, requireNoBlockers } from './maintenance-view.ts'
 
 /** `node drain`. */
 export const drain = defineVerb({
@@ -52,8 +52,8 @@ export const drain = defineVerb({
     plan: text('id', 'run exactly the plan with this ID from a dry run, or fail'),
     bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB'),
     concurrency: wholeNumber('count', 'maximum concurrent moves per node (default: 2)', [1, 64]),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'node drain n1 --keep-replicas --for 4h',
@@ -154,7 +154,7 @@ async function planDrains(
       return to.text()
     },
   })
-  refuseSteps(response.steps)
+  requireNoBlockers(response.steps)
 }
 
 /** `node restore`. */
@@ -165,7 +165,7 @@ export const restore = defineVerb({
     'Ends the drain or maintenance mode. VMs and replicas do not move back automatically; use ' +
     'placement rebalance.',
   args: { name: argument('name of the node', 'node') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['node restore n1', 'node restore n1 --dry-run'],
   async run({ args: { name }, flags: { dryRun }, session }) {
     const client = await session.client()

@@ -9,7 +9,7 @@ import {
   type FakeCluster,
   sampleNode,
 } from '../../testing/index.ts'
-import { checkProfile, untilCompared } from './enroll-profile.ts'
+import { checkProfile, waitForProfileCheck } from './enroll-profile.ts'
 
 describe('a profile that nobody has', () => {
   let cluster: FakeCluster
@@ -94,7 +94,7 @@ describe('the comparison of a new member', () => {
     }
     const progress = createProgress(terminal.stderr, noPaint, false)
     let endedAt = 0
-    const ended = untilCompared('n1', look, { clock, progress, signal: terminal.signal })
+    const ended = waitForProfileCheck('n1', look, { clock, progress, signal: terminal.signal })
     void ended.then(() => {
       endedAt = clock.now()
     })

@@ -35,7 +35,11 @@ export function checkProfile(wanted: string, member: Node | undefined): Check {
 }
 
 /** Assigns a new node's profile and reports whether it conforms. Returns the updated node. */
-export async function giveProfile(session: Session, name: string, profile: string): Promise<Node> {
+export async function assignProfile(
+  session: Session,
+  name: string,
+  profile: string,
+): Promise<Node> {
   const client = await session.client()
   await client.call(NodeServiceService.updateNode, {
     name,
@@ -50,14 +54,14 @@ export async function giveProfile(session: Session, name: string, profile: strin
   const { clock, signal } = session.terminal
   const { progress } = session
   const options = { clock, signal, progress }
-  return untilCompared(name, async () => findNode(client, name), options)
+  return waitForProfileCheck(name, async () => findNode(client, name), options)
 }
 
 /**
  * Waits up to a minute for the node's comparison with its profile, and prints it. A deviation is
  * only a warning.
  */
-export async function untilCompared(
+export async function waitForProfileCheck(
   name: string,
   look: () => Promise<Node | undefined>,
   { clock, progress, signal }: { clock: Clock; progress: Progress; signal: AbortSignal },

@@ -13,11 +13,11 @@ import {
   agentFlag,
   checkServer,
   connectHost,
+  type DesiredInstallation,
   deliverAgent,
   findAgent,
   followAgent,
   installPackages,
-  login,
   type Presence,
   parseSshAddress,
   preflight,
@@ -26,12 +26,12 @@ import {
   renderSettings,
   type Step,
   type Survey,
+  sshLoginFlags,
   sshUrl,
   startAgent,
   stepsToJoin,
   surveyHost,
   TOKEN_FILE,
-  type Wish,
   writeService,
   writeToken,
 } from '../../hosts/index.ts'
@@ -40,14 +40,14 @@ import {
   argument,
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   type Session,
   text,
   texts,
   toggle,
 } from '../../verb/index.ts'
 import { findNode, untilHealthy } from './agent-health.ts'
-import { checkProfile, giveProfile } from './enroll-profile.ts'
+import { assignProfile, checkProfile } from './enroll-profile.ts'
 import { describeEnrollment, type Enrollment, enrollmentView } from './enrollment-view.ts'
 import { nodeKind } from './kind.ts'
 
@@ -70,7 +70,7 @@ export const enroll = defineVerb({
     name: text('name', "node name (default: the server's hostname)"),
     label: labels('label of the node; may be repeated'),
     profile: text('name', 'hardware profile to assign to the node', { complete: 'profile' }),
-    ...login,
+    ...sshLoginFlags,
     installPackages: toggle('install missing Debian packages: lvm2, drbd-utils, …'),
     reinstalled: toggle('rejoin as the offline node of this name, and keep its pools and replicas'),
     coordinator: texts(
@@ -78,7 +78,7 @@ export const enroll = defineVerb({
       'coordinator addresses for the agent (default: those that the CLI uses)',
     ),
     agent: agentFlag,
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'node enroll ssh://root@10.0.0.5 --dry-run',
@@ -122,7 +122,7 @@ export const enroll = defineVerb({
       if (flags.dryRun) return
       let joined = await carryOut(session, host, enrollment, wish)
       await recordNode(session.terminal, node, sshUrl(address))
-      if (profile && !member) joined = await giveProfile(session, node, profile)
+      if (profile && !member) joined = await assignProfile(session, node, profile)
       session.progress.clear()
       await session.print(rowView(nodeKind, joined, GetNodeResponse.toJSON({ node: joined })))
     } finally {
@@ -148,7 +148,7 @@ async function carryOut(
   session: Session,
   host: RemoteHost,
   { node, steps, survey }: { node: string; steps: readonly Step[]; survey: Survey },
-  wish: Wish,
+  wish: DesiredInstallation,
 ): Promise<Node> {
   const { progress, terminal } = session
   const client = await session.client()

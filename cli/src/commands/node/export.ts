@@ -1,7 +1,7 @@
 /** `keelson node export`: export the hardware inventory as CSV or for NetBox. */
 import { usageError } from '../../errors/index.ts'
 import { type CsvRow, csv } from '../../output/index.ts'
-import { argument, defineVerb, listing, text } from '../../verb/index.ts'
+import { argument, defineVerb, listingFlags, text } from '../../verb/index.ts'
 import {
   inventoryRows,
   type NetboxPlace,
@@ -9,11 +9,11 @@ import {
   netboxInterfaces,
   netboxInventoryItems,
   netboxMacAddresses,
-  type ReportedHost,
+  type ReportedNode,
   readFleet,
 } from './hardware/index.ts'
 
-type Exporter = (host: ReportedHost, place: NetboxPlace) => readonly CsvRow[]
+type Exporter = (node: ReportedNode, place: NetboxPlace) => readonly CsvRow[]
 
 const FORMATS: Readonly<Record<string, Exporter>> = {
   csv: ({ node, sections }) =>
@@ -51,7 +51,7 @@ export const exportHardware = defineVerb({
     'already exist. NetBox also accepts the output of -o json.',
   args: { format: argument(Object.keys(FORMATS).join(', '), Object.keys(FORMATS)) },
   flags: {
-    selector: listing.selector,
+    selector: listingFlags.selector,
     site: text('name', 'for netbox-devices: NetBox site'),
     role: text('name', 'for netbox-devices: NetBox device role (default: Server)'),
   },
@@ -66,11 +66,11 @@ export const exportHardware = defineVerb({
       throw usageError(`unknown format "${format}"; use one of ${Object.keys(FORMATS).join(', ')}`)
     if (format === 'netbox-devices' && site === undefined)
       throw usageError('NetBox requires a site for each device; pass --site NAME')
-    const hosts = await readFleet(await session.client(), selector)
-    const rows = hosts.flatMap((host) => exporter(host, { role, site: site ?? '' }))
+    const nodes = await readFleet(await session.client(), selector)
+    const rows = nodes.flatMap((node) => exporter(node, { role, site: site ?? '' }))
     await session.print({
       json: rows,
-      names: hosts.map(({ node }) => `node/${node.meta?.name ?? ''}`),
+      names: nodes.map(({ node }) => `node/${node.meta?.name ?? ''}`),
       human: () => csv(rows, format === 'csv'),
     })
   },

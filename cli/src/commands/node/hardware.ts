@@ -1,9 +1,9 @@
 /** `keelson node hardware`: show a node's hardware report. */
 import { GetNodeHardwareResponse, NodeServiceService } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { printReadings, secondsOf } from '../../noun/index.ts'
+import { printMetrics, secondsOf } from '../../noun/index.ts'
 import { describe } from '../../output/index.ts'
-import { present } from '../../resource/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
 import { argument, choices, defineVerb, durationMs, text, toggle } from '../../verb/index.ts'
 import { printDeviations } from '../profile/deviations.ts'
 import { describeHardware, printDifferences, printTimeline, SECTIONS } from './hardware/index.ts'
@@ -55,11 +55,11 @@ export const hardware = defineVerb({
     if (readings) {
       const wish = { node: name, nameFilter: '', periodSeconds: secondsOf(since ?? HOUR_MS) }
       const answer = await client.call(NodeServiceService.getReadings, wish)
-      return printReadings(session, answer, since ?? HOUR_MS)
+      return printMetrics(session, answer, since ?? HOUR_MS)
     }
     const request = { node: name, sections: [...section] }
     const response = await client.call(NodeServiceService.getNodeHardware, request)
-    const report = present(response.hardware, `hardware of node "${name}"`)
+    const report = requireResponseField(response.hardware, `hardware of node "${name}"`)
     await session.print({
       json: GetNodeHardwareResponse.toJSON(response),
       names: report.sections.map(({ meta }) => `${name}/${meta?.name ?? ''}`),

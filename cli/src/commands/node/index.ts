@@ -1,5 +1,5 @@
 /** `keelson node`: inspect, label, taint, cordon, drain, reboot, enroll and delete nodes. */
-import { defineNoun, readingsVerb } from '../../noun/index.ts'
+import { defineNoun, metricsVerb } from '../../noun/index.ts'
 import { canReboot } from './can-reboot.ts'
 import { confirmOff } from './confirm-off.ts'
 import { cordon, uncordon } from './cordon.ts'
@@ -22,7 +22,7 @@ export const node = defineNoun(
   nodeDefinition,
   [
     hardware,
-    readingsVerb(nodeDefinition),
+    metricsVerb(nodeDefinition),
     outliers,
     exportHardware,
     taint,

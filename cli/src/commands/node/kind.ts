@@ -12,11 +12,11 @@ import {
   age,
   type Column,
   type Description,
+  enumLabel,
   size,
   timeAndAge,
   timestamp,
   toneOf,
-  word,
   yesNo,
 } from '../../output/index.ts'
 import {
@@ -32,7 +32,7 @@ const ZONE_LABEL = 'topology.kubernetes.io/zone'
 
 /** A node's phase as text. */
 export function nodePhase({ status }: Node): string {
-  return word(nodePhaseToJSON(status?.phase ?? 0), 'NODE_PHASE_')
+  return enumLabel(nodePhaseToJSON(status?.phase ?? 0), 'NODE_PHASE_')
 }
 
 /** The display format of nodes; unreported values are shown as unknown, not as 0. */

@@ -29,10 +29,10 @@ export function describeSteps(to: Description, steps: readonly MaintenanceStep[]
 }
 
 /** Throws FAILED_PRECONDITION if anything blocks a node's maintenance. */
-export function refuseSteps(steps: readonly MaintenanceStep[]): void {
-  const hosts = steps.filter(({ reasons }) => reasons.length > 0).flatMap(({ nodes }) => nodes)
-  if (hosts.length === 0) return
-  const message = `maintenance of ${hosts.join(', ')} is blocked`
+export function requireNoBlockers(steps: readonly MaintenanceStep[]): void {
+  const nodes = steps.filter(({ reasons }) => reasons.length > 0).flatMap(({ nodes }) => nodes)
+  if (nodes.length === 0) return
+  const message = `maintenance of ${nodes.join(', ')} is blocked`
   throw new KeelsonError('FAILED_PRECONDITION', message, { reason: 'breaks-redundancy' })
 }
 

@@ -2,9 +2,9 @@
  * `keelson node outliers`: find nodes whose hardware or settings differ from others of the same
  * model.
  */
-import { comparable, partsOf } from '@keelson/shared/model'
+import { comparableSections, partsOf } from '@keelson/shared/model'
 import { type Column, renderTable } from '../../output/index.ts'
-import { defineVerb, listing } from '../../verb/index.ts'
+import { defineVerb, listingFlags } from '../../verb/index.ts'
 import { outliers as findOutliers, type Outlier, readFleet } from './hardware/index.ts'
 
 /** `node outliers`. */
@@ -14,7 +14,7 @@ export const outliers = defineVerb({
   description:
     'Compares nodes of the same server model and shows where one differs from the majority, ' +
     'such as a missing DIMM, older disk firmware or a slower link.',
-  flags: { selector: listing.selector },
+  flags: { selector: listingFlags.selector },
   examples: [
     'node outliers',
     'node outliers -l topology.kubernetes.io/rack=a',
@@ -23,16 +23,19 @@ export const outliers = defineVerb({
   async run({ flags, session }) {
     const client = await session.client()
     const reported = await readFleet(client, flags.selector ?? '')
-    const hosts = new Map(
-      reported.map(({ node, sections }) => [node.meta?.name ?? '', partsOf(comparable(sections))]),
+    const nodes = new Map(
+      reported.map(({ node, sections }) => [
+        node.meta?.name ?? '',
+        partsOf(comparableSections(sections)),
+      ]),
     )
-    const found = findOutliers(hosts)
+    const found = findOutliers(nodes)
     await session.print({
       json: { outliers: found },
       names: [...new Set(found.map(({ node }) => `node/${node}`))],
       human: ({ headers, paint }) =>
         found.length === 0
-          ? `no outliers among ${hosts.size} nodes\n`
+          ? `no outliers among ${nodes.size} nodes\n`
           : renderTable(columns, found, { headers, paint, wide: false }),
     })
   },

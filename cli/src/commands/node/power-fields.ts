@@ -1,10 +1,10 @@
 /** How the power and BMC state of a node is shown. */
 import { type NodePower, NodePowerState, nodePowerStateToJSON } from '@keelson/shared/api'
-import { type Field, word } from '../../output/index.ts'
+import { enumLabel, type Field } from '../../output/index.ts'
 
 /** "On", "Off" or "Unknown"; empty for a node without a fencer. */
 export function powerState(power: NodePower | undefined): string {
-  return power ? word(nodePowerStateToJSON(power.state), 'NODE_POWER_STATE_') : ''
+  return power ? enumLabel(nodePowerStateToJSON(power.state), 'NODE_POWER_STATE_') : ''
 }
 
 /** Whether and how the node can be fenced. */

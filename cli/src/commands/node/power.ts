@@ -14,7 +14,7 @@ import { outcomeView } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
-  mutating,
+  mutationFlags,
   optionalArgument,
   type Session,
   toggle,
@@ -64,7 +64,7 @@ const on = defineVerb({
   summary: 'power a node on',
   description: 'The node is not fenced while it boots, for up to 10 minutes.',
   args,
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['node power on n3'],
   run: ({ args, flags, session }) => change(session, 'on', args.name, flags),
 })
@@ -74,7 +74,7 @@ const off = defineVerb({
   summary: "cut a node's power without a shutdown",
   description: 'An offline node is also confirmed off, so that its VMs and volumes fail over.',
   args,
-  flags: { force, ...mutating },
+  flags: { force, ...mutationFlags },
   examples: ['node power off n3', 'node power off n3 --force --dry-run'],
   run: ({ args, flags, session }) => change(session, 'off', args.name, flags),
 })
@@ -84,7 +84,7 @@ const cycle = defineVerb({
   summary: "cut a node's power, then power it on",
   description: 'The node is not fenced while it boots, for up to 10 minutes.',
   args,
-  flags: { force, ...mutating },
+  flags: { force, ...mutationFlags },
   examples: ['node power cycle n3', 'node power cycle n3 --force'],
   run: ({ args, flags, session }) => change(session, 'cycle', args.name, flags),
 })

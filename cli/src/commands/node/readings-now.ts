@@ -9,7 +9,7 @@ const AT_ONCE = 16
 const SECTIONS = ['numa']
 
 /** Metrics by node, omitting offline and deleted nodes. */
-export async function readingsNow(
+export async function fetchCurrentMetrics(
   client: Client,
   nodes: readonly string[],
 ): Promise<ReadonlyMap<string, HardwareReadings>> {

@@ -4,7 +4,7 @@ import { Node, NodePhase } from '@keelson/shared/api'
 import { freePort } from '@keelson/shared/testing'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createFakeCluster, type FakeCluster, sampleNode } from '../../testing/index.ts'
-import { checkHosts, type Found, refuseFailed } from './reboot/index.ts'
+import { checkNodes, type RebootPreflightFacts, requireChecksPassed } from './reboot/index.ts'
 
 describe('node reboot', () => {
   let cluster: FakeCluster
@@ -58,7 +58,7 @@ describe('node reboot', () => {
 
 describe('the preflight of a reboot', () => {
   const mark = { bootId: 'old', beganAt: 0, duty: 'uncordon' } as const
-  const fine: Found = {
+  const fine: RebootPreflightFacts = {
     name: 'n1',
     unreachable: '',
     reasons: [],
@@ -66,7 +66,7 @@ describe('the preflight of a reboot', () => {
   }
   const offline = { ...fine.sight, isOnline: false }
   const harm = ['n1 uses volume data', 'n1 runs virtual machine web']
-  const cases: [what: string, found: Partial<Found>, checks: string[]][] = [
+  const cases: [what: string, found: Partial<RebootPreflightFacts>, checks: string[]][] = [
     ['a good host', {}, ['ok safe to reboot']],
     ['one that is offline', { sight: offline }, ['fails offline: bring it back first']],
     ['one without ssh', { unreachable: 'no key' }, ['fails no key']],
@@ -83,7 +83,7 @@ describe('the preflight of a reboot', () => {
     ],
   ]
   it.each(cases)('of %s', (_, found, checks) => {
-    const told = checkHosts([{ ...fine, ...found }])
+    const told = checkNodes([{ ...fine, ...found }])
     expect(told.map(({ result, text }) => `${result} ${text}`)).toEqual(checks)
   })
 
@@ -92,14 +92,14 @@ describe('the preflight of a reboot', () => {
     ['is being emptied', fine.sight, ['waits', 'ok']],
   ])('puts up with reasons while a host of the command before %s', (_, sight, results) => {
     const other = { ...fine, name: 'n2', sight: { ...sight, mark } }
-    const checks = checkHosts([{ ...fine, reasons: ['n2 is busy'] }, other])
+    const checks = checkNodes([{ ...fine, reasons: ['n2 is busy'] }, other])
     expect(checks.map(({ result }) => result)).toEqual(results)
-    expect(() => refuseFailed(checks)).not.toThrow()
+    expect(() => requireChecksPassed(checks)).not.toThrow()
   })
 
   it('ends with 4 if volumes or machines would suffer', () => {
-    const checks = checkHosts([{ ...fine, reasons: harm }])
-    expect(() => refuseFailed(checks)).toThrow(
+    const checks = checkNodes([{ ...fine, reasons: harm }])
+    expect(() => requireChecksPassed(checks)).toThrow(
       expect.objectContaining({ reason: 'breaks-redundancy' }),
     )
   })

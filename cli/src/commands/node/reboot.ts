@@ -4,12 +4,18 @@ import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import type { Client } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
-import { connectHost, type Login, login, readBootId, restartHost } from '../../hosts/index.ts'
+import {
+  connectHost,
+  readBootId,
+  restartHost,
+  type SshLoginValues,
+  sshLoginFlags,
+} from '../../hosts/index.ts'
 import { plainTable, renderTable } from '../../output/index.ts'
 import { listView } from '../../resource/index.ts'
 import {
   defineVerb,
-  mutating,
+  mutationFlags,
   optionalArguments,
   type Session,
   toggle,
@@ -20,16 +26,16 @@ import { addressOfNode, chosenNodes } from './host-of.ts'
 import { nodeKind } from './kind.ts'
 import {
   checkColumns,
-  checkHosts,
+  checkNodes,
   checksView,
   createFleet,
   describeRest,
   type Fleet,
-  type Found,
-  type HostRun,
-  NO_ORDERS,
+  NO_ISSUED_ACTIONS,
+  type NodeRebootProgress,
+  type RebootPreflightFacts,
   rebootAll,
-  refuseFailed,
+  requireChecksPassed,
   stageOf,
 } from './reboot/index.ts'
 
@@ -55,8 +61,8 @@ export const reboot = defineVerb({
       [1, 100],
     ),
     drain: toggle('move the replicas away too before each reboot'),
-    ...login,
-    ...mutating,
+    ...sshLoginFlags,
+    ...mutationFlags,
   },
   examples: [
     'node reboot n1',
@@ -88,7 +94,7 @@ export const reboot = defineVerb({
           return reasons
         }),
     })
-    const checks = checkHosts(await lookAtAll(session, names, fleet, flags))
+    const checks = checkNodes(await lookAtAll(session, names, fleet, flags))
     if (flags.dryRun) {
       const plan = flags.drain
         ? undefined
@@ -98,7 +104,7 @@ export const reboot = defineVerb({
     if (!flags.dryRun)
       for (const line of renderTable(checkColumns, checks, plainTable).trimEnd().split('\n'))
         progress.note(line)
-    refuseFailed(checks)
+    requireChecksPassed(checks)
     if (flags.dryRun) return
     const patienceMs = session.givenTimeoutMs ?? PATIENCE_MS
     const options = { maxUnavailable, patienceMs, clock, signal, progress }
@@ -129,7 +135,7 @@ async function planReboots(
 async function onHost<T>(
   session: Session,
   node: string,
-  flags: Login,
+  flags: SshLoginValues,
   act: (host: RemoteHost) => Promise<T>,
 ): Promise<T> {
   const host = await connectHost(session, await addressOfNode(session, node), flags)
@@ -145,15 +151,15 @@ async function lookAtAll(
   session: Session,
   names: readonly string[],
   fleet: Fleet,
-  flags: Login & { readonly drain: boolean; readonly rolling: boolean },
-): Promise<readonly Found[]> {
+  flags: SshLoginValues & { readonly drain: boolean; readonly rolling: boolean },
+): Promise<readonly RebootPreflightFacts[]> {
   const client = await session.client()
-  const found: Found[] = []
+  const found: RebootPreflightFacts[] = []
   for (const name of names) {
     session.progress.show(`checking node/${name}, ${found.length + 1} of ${names.length}`)
     const sight = await fleet.look(name)
     // The other nodes are already in progress, or unreachable.
-    const isNext = sight.isOnline && stageOf(sight, NO_ORDERS) === 'waiting'
+    const isNext = sight.isOnline && stageOf(sight, NO_ISSUED_ACTIONS) === 'waiting'
     const unreachable = isNext ? await whyUnreachable(session, name, sight.bootId, flags) : ''
     let reasons: readonly string[] = []
     if (isNext && flags.drain) {
@@ -174,7 +180,7 @@ async function whyUnreachable(
   session: Session,
   node: string,
   bootId: string,
-  flags: Login,
+  flags: SshLoginValues,
 ): Promise<string> {
   try {
     const reached = await onHost(session, node, flags, readBootId)
@@ -186,7 +192,10 @@ async function whyUnreachable(
 }
 
 /** Throws the first failure with each node's progress; after Ctrl-C, prints the progress first. */
-function refuseUnfinished({ progress, terminal }: Session, runs: readonly HostRun[]): void {
+function refuseUnfinished(
+  { progress, terminal }: Session,
+  runs: readonly NodeRebootProgress[],
+): void {
   const rest = describeRest(runs)
   if (terminal.signal.aborted) for (const line of rest) progress.warn(line)
   terminal.signal.throwIfAborted()

@@ -1,7 +1,7 @@
 /** `keelson node revoke`: revoke a node's certificate and disconnect its agent. */
 import { ClusterServiceService } from '@keelson/shared/api'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags } from '../../verb/index.ts'
 
 /** `node revoke`. */
 export const revoke = defineVerb({
@@ -11,7 +11,7 @@ export const revoke = defineVerb({
     'The node keeps its record and data. It goes Offline, so failover, fencing and replica ' +
     'replacement apply as for any offline node. "node enroll" readmits it.',
   args: { name: argument('name of the node', 'node') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['node revoke n3 --dry-run', 'node revoke n3'],
   async run({ args: { name }, flags: { dryRun }, session }) {
     const client = await session.client()

@@ -10,7 +10,7 @@ import { ifFound } from '@keelson/shared/errors'
 import { type Client, listPages } from '../../client/index.ts'
 import type { Description } from '../../output/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { poolKind, troublesOf } from '../pool/index.ts'
+import { poolKind, poolProblems } from '../pool/index.ts'
 import { hardwareSummary } from './hardware/index.ts'
 import { nodeKind } from './kind.ts'
 
@@ -26,7 +26,7 @@ export async function describeNode(session: Session, node: Node) {
     nodeKind.describe(node, to, nowMs)
     to.section('Pools:', (inner) => {
       inner.table(poolKind.columns(nowMs), pools)
-      for (const trouble of pools.flatMap(troublesOf)) inner.line(trouble, 'warning')
+      for (const trouble of pools.flatMap(poolProblems)) inner.line(trouble, 'warning')
     })
     to.section('Hardware:', (inner) => inner.line(summary))
     if (foreign !== undefined)

@@ -2,7 +2,7 @@
 import { NodeServiceService, UpdateNodeResponse } from '@keelson/shared/api'
 import { checkLabelKey, parseTaint } from '@keelson/shared/model'
 import { outcomeView, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, restArguments } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags, restArguments } from '../../verb/index.ts'
 import { nodeKind } from './kind.ts'
 
 /** `node taint`. */
@@ -17,7 +17,7 @@ export const taint = defineVerb({
     name: argument('name of the node', 'node'),
     changes: restArguments('key=value:Effect adds a taint; key- removes all taints with that key'),
   },
-  flags: mutating,
+  flags: mutationFlags,
   examples: [
     'node taint n1 gpu=yes:NoSchedule',
     'node taint n1 maintenance:NoExecute gpu-',

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { refuseOther } from './unenroll.ts'
+import { requireExpectedNode } from './unenroll.ts'
 
 describe('the host that is to lose its agent', () => {
   const refuse = (clusterId: string, node: string) => () => {
     const files = { digest: 'd1', unit: '', settings: '', isRunning: true, isCurrent: true }
-    refuseOther({ ...files, clusterId, node }, 'n7', 'c1')
+    requireExpectedNode({ ...files, clusterId, node }, 'n7', 'c1')
   }
 
   it.each([

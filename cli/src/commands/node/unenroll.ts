@@ -13,15 +13,15 @@ import { sleep } from '@keelson/shared/runtime'
 import { type Client, listPages } from '../../client/index.ts'
 import {
   connectHost,
-  login,
+  listTaggedStorage,
   recordNode,
   removeAgent,
   type SurveyedAgent,
+  sshLoginFlags,
   surveyHost,
-  taggedThings,
 } from '../../hosts/index.ts'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags } from '../../verb/index.ts'
 import { findNode } from './agent-health.ts'
 import { addressOfNode } from './host-of.ts'
 
@@ -35,7 +35,7 @@ export const unenroll = defineVerb({
     'Fails while the node has volumes, pools or VMs, including orphaned ones. Removes all of ' +
     "the agent's files; Debian packages stay installed.",
   args: { name: argument('name of the node', 'node') },
-  flags: { ...login, ...mutating },
+  flags: { ...sshLoginFlags, ...mutationFlags },
   examples: ['node unenroll n7 --dry-run', 'node unenroll n7'],
   async run({ args: { name }, flags, session }) {
     const { clock, signal } = session.terminal
@@ -45,8 +45,8 @@ export const unenroll = defineVerb({
     const host = await connectHost(session, await addressOfNode(session, name), flags)
     try {
       const found = await surveyHost(host, [], () => clock.now())
-      refuseOther(found.agent, name, status?.clusterId ?? '')
-      const things = await taggedThings(host)
+      requireExpectedNode(found.agent, name, status?.clusterId ?? '')
+      const things = await listTaggedStorage(host)
       if (things.length > 0)
         throw new KeelsonError('FAILED_PRECONDITION', `node ${name} still holds cluster data`, {
           reason: 'in-use',
@@ -81,7 +81,7 @@ export const unenroll = defineVerb({
  * Throws FAILED_PRECONDITION if the SSH host is a different node. An unenrolled host passes,
  * because an interrupted command may have removed its agent.
  */
-export function refuseOther(found: SurveyedAgent, name: string, clusterId: string): void {
+export function requireExpectedNode(found: SurveyedAgent, name: string, clusterId: string): void {
   const isOurs = found.clusterId === clusterId
   if (found.node === '' || (found.node === name && isOurs)) return
   const other = isOurs ? found.node : `${found.node} of another cluster, ${found.clusterId}`
@@ -98,7 +98,7 @@ export function refuseOther(found: SurveyedAgent, name: string, clusterId: strin
 async function refuseUsed(client: Client, node: string): Promise<void> {
   const page = (pageSize: number, pageToken: string) =>
     ListVirtualMachinesRequest.fromPartial({ node, pageSize, pageToken })
-  const [volumes, machines, pools] = await Promise.all([
+  const [volumes, vms, pools] = await Promise.all([
     listPages(
       (...at) => client.call(VolumeServiceService.listVolumes, page(...at)),
       (response) => response.volumes,
@@ -114,7 +114,7 @@ async function refuseUsed(client: Client, node: string): Promise<void> {
   ])
   const counts = [
     `${volumes.items.length} volumes`,
-    `${machines.items.length} VMs`,
+    `${vms.items.length} VMs`,
     `${pools.items.length} pools`,
   ]
   if (counts.every((count) => count.startsWith('0 '))) return

@@ -9,20 +9,26 @@ import {
   deliverAgent,
   findAgent,
   hasAgent,
-  type Login,
-  login,
   type PackedAgent,
   restoreAgent,
+  type SshLoginValues,
   type SurveyedAgent,
+  sshLoginFlags,
   startAgent,
   surveyHost,
 } from '../../hosts/index.ts'
 import { listView } from '../../resource/index.ts'
-import { defineVerb, mutating, optionalArguments, type Session, toggle } from '../../verb/index.ts'
+import {
+  defineVerb,
+  mutationFlags,
+  optionalArguments,
+  type Session,
+  toggle,
+} from '../../verb/index.ts'
 import { findNode, type ReadyVolumes, readyVolumes, untilHealthy } from './agent-health.ts'
 import { addressOfNode, chosenNodes } from './host-of.ts'
 import { nodeKind } from './kind.ts'
-import { refuseOther } from './unenroll.ts'
+import { requireExpectedNode } from './unenroll.ts'
 
 const PATIENCE_MS = 300_000
 
@@ -37,9 +43,9 @@ export const upgrade = defineVerb({
   args: { nodes: optionalArguments('names of the nodes', 'node') },
   flags: {
     all: toggle('select all nodes'),
-    ...login,
+    ...sshLoginFlags,
     agent: agentFlag,
-    ...mutating,
+    ...mutationFlags,
   },
   examples: ['node upgrade n1', 'node upgrade --all --dry-run', 'node upgrade --all --timeout 5m'],
   async run({ args: { nodes }, flags, session }) {
@@ -66,7 +72,7 @@ export function stepsToUpgrade(
   found: SurveyedAgent,
   { clusterId, digest }: { readonly clusterId: string; readonly digest: string },
 ): ('agent' | 'start')[] {
-  refuseOther(found, name, clusterId)
+  requireExpectedNode(found, name, clusterId)
   if (found.node === '')
     throw new KeelsonError(
       'FAILED_PRECONDITION',
@@ -92,7 +98,7 @@ async function upgradeOne(
   session: Session,
   name: string,
   agent: PackedAgent,
-  flags: Login & { readonly dryRun: boolean },
+  flags: SshLoginValues & { readonly dryRun: boolean },
 ): Promise<Node | undefined> {
   const { progress, terminal } = session
   const client = await session.client()

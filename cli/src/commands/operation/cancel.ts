@@ -1,7 +1,7 @@
 /** `keelson operation cancel`: cancel a running operation and roll it back. */
 import { CancelOperationResponse, OperationServiceService } from '@keelson/shared/api'
 import { outcomeView, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags } from '../../verb/index.ts'
 import { operationKind } from './kind.ts'
 
 /** `operation cancel`. */
@@ -11,7 +11,7 @@ export const cancel = defineVerb({
   description:
     'Fails if the operation can no longer be rolled back. Use operation show to see its progress.',
   args: { name: argument('name of the operation', 'operation') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['operation cancel op-0f9d5c1e-2a6b', 'operation cancel op-0f9d5c1e-2a6b --dry-run'],
   async run({ args: { name }, flags: { dryRun }, session }) {
     const client = await session.client()

@@ -5,12 +5,12 @@ import {
   operationKindToJSON,
   operationPhaseToJSON,
 } from '@keelson/shared/api'
-import { age, timeAndAge, toneOf, word } from '../../output/index.ts'
+import { age, enumLabel, timeAndAge, toneOf } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 
 /** An operation's phase as a word. */
 export function operationPhase({ phase }: Operation): string {
-  return word(operationPhaseToJSON(phase), 'OPERATION_PHASE_')
+  return enumLabel(operationPhaseToJSON(phase), 'OPERATION_PHASE_')
 }
 
 /** Whether it goes on. */
@@ -27,7 +27,7 @@ function statusLine({ message, waiting }: Operation, nowMs: number): string {
 }
 
 function kindOf({ kind }: Operation): string {
-  return word(operationKindToJSON(kind), 'OPERATION_KIND_')
+  return enumLabel(operationKindToJSON(kind), 'OPERATION_KIND_')
 }
 
 /** How operations are shown. */

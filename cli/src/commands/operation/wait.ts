@@ -2,7 +2,7 @@
 import { type Operation, OperationKind, OperationServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Wait, waitFor } from '../../client/index.ts'
-import { present } from '../../resource/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { isRunning, operationPhase } from './kind.ts'
 
@@ -25,7 +25,7 @@ export async function waitForOperation(session: Session, name: string): Promise<
   const { operation } = await client.call(getOperation, { name })
   const wait: Wait<Operation> = {
     subject: `operation/${name}`,
-    initial: present(operation, `operation "${name}"`),
+    initial: requireResponseField(operation, `operation "${name}"`),
     async *watch(resourceVersion, signal) {
       for await (const step of client.stream(watchOperations, { resourceVersion, name }, signal))
         yield { ...step, item: step.operation }

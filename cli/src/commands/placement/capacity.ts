@@ -16,7 +16,7 @@ import { readDocument } from '../../files/index.ts'
 import { type Column, describe, type View } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
 import { defineVerb, type Flag, text } from '../../verb/index.ts'
-import { FLAVOR_HELP, flavorOf, machineDemandOf, volumeDemandOf } from './flavor.ts'
+import { FLAVOR_HELP, flavorOf, vmDemandOf, volumeDemandOf } from './flavor.ts'
 import { labelOf } from './label.ts'
 
 /** What is counted when nothing is asked for. */
@@ -66,7 +66,7 @@ export const capacity = defineVerb({
   ],
   async run({ flags, session }) {
     const asked: Flavor[] = [
-      ...flags.vm.map(machineFlavor),
+      ...flags.vm.map(vmFlavor),
       ...flags.volume.map(volumeFlavor),
       ...(flags.flavors === undefined ? [] : await readFlavors(flags.flavors)),
     ]
@@ -85,8 +85,8 @@ export const capacity = defineVerb({
   },
 })
 
-function machineFlavor(text: string): Flavor {
-  return { name: text, demand: { $case: 'virtualMachine', value: machineDemandOf(text) } }
+function vmFlavor(text: string): Flavor {
+  return { name: text, demand: { $case: 'virtualMachine', value: vmDemandOf(text) } }
 }
 
 function volumeFlavor(text: string): Flavor {

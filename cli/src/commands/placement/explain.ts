@@ -12,7 +12,7 @@ import {
   type VerbGroup,
   wholeNumber,
 } from '../../verb/index.ts'
-import { FLAVOR_HELP, isFlavor, machineDemandOf, volumeDemandOf } from './flavor.ts'
+import { FLAVOR_HELP, isFlavor, vmDemandOf, volumeDemandOf } from './flavor.ts'
 import { explanationView } from './report-view.ts'
 
 const flags = {
@@ -53,7 +53,7 @@ const volume = defineVerb({
   },
 })
 
-const machine = defineVerb({
+const vm = defineVerb({
   name: 'vm',
   summary: 'explain the placement of an existing or planned VM',
   description:
@@ -70,7 +70,7 @@ const machine = defineVerb({
     const client = await session.client()
     const response = await client.call(PlacementServiceService.explainVirtualMachine, {
       subject: isFlavor(subject)
-        ? { $case: 'demand', value: machineDemandOf(subject) }
+        ? { $case: 'demand', value: vmDemandOf(subject) }
         : { $case: 'name', value: subject },
       whyNotNode: whyNot ?? '',
       resourceVersion: BigInt(at ?? 0),
@@ -86,5 +86,5 @@ const machine = defineVerb({
 export const explain: VerbGroup = {
   name: 'explain',
   summary: 'explain why a node was chosen or rejected',
-  verbs: [volume, machine],
+  verbs: [volume, vm],
 }

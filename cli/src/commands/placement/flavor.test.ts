@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { flavorOf, isFlavor, machineDemandOf, volumeDemandOf } from './flavor.ts'
+import { flavorOf, isFlavor, vmDemandOf, volumeDemandOf } from './flavor.ts'
 
 const GIB = 2n ** 30n
 
@@ -32,7 +32,7 @@ describe('a flavor', () => {
   })
 
   it('of a machine has memory first, then volumes that share what is said of volumes', () => {
-    const demand = machineDemandOf('4cpu,16GiB,100GiB,20GiB,r2,class=fast')
+    const demand = vmDemandOf('4cpu,16GiB,100GiB,20GiB,r2,class=fast')
     expect(demand.compute).toMatchObject({ vcpus: 4, memoryBytes: 16n * GIB, cpuPolicy: 1 })
     expect(demand.volumeLocality).toBe(1)
     expect(demand.newVolumes).toMatchObject([
@@ -45,7 +45,7 @@ describe('a flavor', () => {
     const text =
       '8vcpu,32GiB,dedicated,local,hugepages=1GiB,device=10DE:1EB8,device=nvidia.com/T4,' +
       'volume=data,network=lan,network=wan:2Gbit/s'
-    expect(machineDemandOf(text)).toMatchObject({
+    expect(vmDemandOf(text)).toMatchObject({
       compute: {
         vcpus: 8,
         cpuPolicy: 2,

@@ -84,7 +84,7 @@ export function volumeDemandOf(text: string): VolumeDemand {
 }
 
 /** Parses VM requirements such as "4cpu,16GiB,100GiB,r2"; throws a usage error if invalid. */
-export function machineDemandOf(text: string): VirtualMachineDemand {
+export function vmDemandOf(text: string): VirtualMachineDemand {
   const words = wordsOf(text)
   const { cpus, sizes, switches, values } = words
   const [memoryBytes, ...volumes] = sizes
@@ -122,7 +122,7 @@ function networkOf(text: string): NetworkReservation {
 /** Either of them, with its text as its name. */
 export function flavorOf(text: string): Flavor {
   return wordsOf(text).cpus > 0
-    ? { name: text, demand: { $case: 'virtualMachine', value: machineDemandOf(text) } }
+    ? { name: text, demand: { $case: 'virtualMachine', value: vmDemandOf(text) } }
     : { name: text, demand: { $case: 'volume', value: volumeDemandOf(text) } }
 }
 

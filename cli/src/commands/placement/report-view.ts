@@ -13,13 +13,13 @@ import { type Column, type Description, describe, toneOf, type View } from '../.
 import { shownVerdicts } from '../verdicts.ts'
 
 /** An explanation as the API gives it. */
-export interface Explained {
+export interface ExplanationResponse {
   readonly report: PlacementReport | undefined
   readonly whyNot: WhyNot | undefined
 }
 
 /** What to show of an explanation. */
-export interface ExplanationWishes {
+export interface ExplanationViewOptions {
   /** Its title: a name, or the flavor that was asked for. */
   readonly title: string | undefined
   /** Every candidate, also all that were possible. */
@@ -28,9 +28,9 @@ export interface ExplanationWishes {
 
 /** An explanation in every format. */
 export function explanationView(
-  { report, whyNot }: Explained,
+  { report, whyNot }: ExplanationResponse,
   json: unknown,
-  { full, title }: ExplanationWishes,
+  { full, title }: ExplanationViewOptions,
 ): View {
   return {
     json,

@@ -9,7 +9,7 @@ import {
   VerifyGuaranteesResponse,
 } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { type Column, describe, type Tone, type View, word } from '../../output/index.ts'
+import { type Column, describe, enumLabel, type Tone, type View } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
 import { defineVerb, text, texts, toggle, wholeNumber } from '../../verb/index.ts'
 import { labelOf, shortLabel } from './label.ts'
@@ -136,7 +136,7 @@ export const impactColumns: readonly Column<Impact>[] = [
   { title: 'SUBJECT', cell: ({ subject }) => subject },
   {
     title: 'WHAT',
-    cell: ({ kind }) => word(impactKindToJSON(kind), 'IMPACT_KIND_'),
+    cell: ({ kind }) => enumLabel(impactKindToJSON(kind), 'IMPACT_KIND_'),
     tone: toneOfImpact,
   },
   { title: 'WHY', cell: ({ reason }) => reason },

@@ -12,9 +12,9 @@ import {
   type Column,
   type Description,
   describe,
+  enumLabel,
   size,
   type View,
-  word,
 } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
 import { defineVerb, labels, restArguments, texts, toggle } from '../../verb/index.ts'
@@ -106,12 +106,12 @@ function moreLine(to: Description, more: number): void {
 }
 
 function countText({ count, kind }: ImpactCount): string {
-  return `${count} ${word(impactKindToJSON(kind), 'IMPACT_KIND_')}`
+  return `${count} ${enumLabel(impactKindToJSON(kind), 'IMPACT_KIND_')}`
 }
 
 const moveColumns: readonly Column<Move>[] = [
   { title: '#', cell: ({ number }) => String(number), right: true },
-  { title: 'MOVE', cell: ({ kind }) => word(moveKindToJSON(kind), 'MOVE_KIND_') },
+  { title: 'MOVE', cell: ({ kind }) => enumLabel(moveKindToJSON(kind), 'MOVE_KIND_') },
   { title: 'SUBJECT', cell: ({ subject }) => subject },
   { title: 'FROM', cell: ({ fromNode, fromPool }) => placeText(fromNode, fromPool) },
   { title: 'TO', cell: ({ toNode, toPool }) => placeText(toNode, toPool) },

@@ -6,22 +6,22 @@ import {
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { renderTable } from '../../output/index.ts'
-import { present } from '../../resource/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
 import {
   argument,
   choice,
   decimal,
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   required,
   type Session,
   text,
   texts,
   toggle,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
-import { checkCanAsk, checkDisks, confirmWipe, diskColumns } from './disks.ts'
+import { checkDisks, confirmWipe, diskColumns, requireWipeConfirmable } from './disks.ts'
 import { coordinatorTooOld, encryptionOf, printCreated } from './encryption.ts'
 import { POOL_KINDS, poolKindValue } from './kind.ts'
 import { waitForPool } from './wait.ts'
@@ -52,8 +52,8 @@ export const create = defineVerb({
     yes: toggle('skip the confirmation prompt'),
     overcommit: decimal('factor', 'overcommit ratio of a thin pool (default: 2.0)', [1, 100]),
     label: labels('labels to set; may be repeated'),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'pool create fast --node n1 --kind LVM_THIN --disks /dev/nvme1n1,/dev/nvme2n1 --dry-run',
@@ -66,7 +66,7 @@ export const create = defineVerb({
     const { disks, dryRun, node, wipe, yes, path = '' } = flags
     if (wipe && disks.length === 0) throw usageError('--wipe requires --disks')
     const encryption = encryptionOf(flags.encrypted, flags.tang)
-    if (wipe && !yes && !dryRun) checkCanAsk(session)
+    if (wipe && !yes && !dryRun) requireWipeConfirmable(session)
     const client = await session.client()
     const request: CreateStoragePoolRequest = {
       name,
@@ -89,7 +89,7 @@ export const create = defineVerb({
     }
     if (wipe && !yes) await confirmWipe(session, name, disks)
     const response = await client.call(StoragePoolServiceService.createStoragePool, request)
-    const created = present(response.storagePool, `pool "${name}"`)
+    const created = requireResponseField(response.storagePool, `pool "${name}"`)
     const pool = flags.wait ? await waitForPool(session, created, 'ready') : created
     const json = CreateStoragePoolResponse.toJSON({ ...response, storagePool: pool })
     await printCreated(session, pool, json)

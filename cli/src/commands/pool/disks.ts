@@ -33,7 +33,7 @@ export function checkDisks(pool: string, plans: readonly DiskPlan[]): void {
 }
 
 /** Throws INVALID_ARGUMENT if the user cannot be prompted to confirm wiping disks. */
-export function checkCanAsk({ terminal }: Session): void {
+export function requireWipeConfirmable({ terminal }: Session): void {
   if (terminal.ask) return
   throw usageError(
     "--wipe destroys the disks' data and there is no terminal to confirm on; also pass --yes",

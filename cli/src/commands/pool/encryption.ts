@@ -11,17 +11,17 @@ import {
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../../errors/index.ts'
 import { readText } from '../../files/index.ts'
-import { parseOnHost } from '../../noun/index.ts'
+import { parseNodeScopedName } from '../../noun/index.ts'
 import { describe, type View } from '../../output/index.ts'
-import { outcomeView, present, rowView, subjectOf } from '../../resource/index.ts'
+import { outcomeView, requireResponseField, rowView, subjectOf } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
-  mutating,
+  mutationFlags,
   required,
   type Session,
   text,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
 import { poolKind } from './kind.ts'
 import { waitForPool } from './wait.ts'
@@ -115,16 +115,19 @@ export const recoveryKey = defineVerb({
     'Use it for a pool that was created with apply or --no-wait; otherwise pool create has ' +
     'already shown the key. The node unseals the key, and the coordinator does not store it.',
   args,
-  flags: { node, ...mutating },
+  flags: { node, ...mutationFlags },
   examples: ['pool recovery-key n1/vault', 'pool recovery-key vault --node n1 -o json'],
   async run({ args: { name }, flags, session }) {
     const { dryRun } = flags
     if (!showsKey(session)) throw usageError('-o name would not show the key')
     const client = await session.client()
-    const request = { ...parseOnHost(name, flags.node), dryRun }
+    const request = { ...parseNodeScopedName(name, flags.node), dryRun }
     const response = await client.call(revealRecoveryKey, request)
     if (!dryRun) return session.print(keyView(response))
-    const subject = subjectOf(poolKind, present(response.storagePool, `pool "${name}"`))
+    const subject = subjectOf(
+      poolKind,
+      requireResponseField(response.storagePool, `pool "${name}"`),
+    )
     const json = RevealRecoveryKeyResponse.toJSON(response)
     await session.print(outcomeView(subject, 'would show its recovery key', json))
   },
@@ -141,17 +144,17 @@ export const unlock = defineVerb({
   flags: {
     keyFile: required(text('file', 'file with the recovery key', { complete: 'file' })),
     node,
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: ['pool unlock n1/vault --key-file vault.key'],
   async run({ args: { name }, flags, session }) {
     const { dryRun } = flags
     const key = await readText(flags.keyFile)
     const client = await session.client()
-    const request = { ...parseOnHost(name, flags.node), recoveryKey: key, dryRun }
+    const request = { ...parseNodeScopedName(name, flags.node), recoveryKey: key, dryRun }
     const response = await client.call(unlockStoragePool, request)
-    const found = present(response.storagePool, `pool "${name}"`)
+    const found = requireResponseField(response.storagePool, `pool "${name}"`)
     const pool = flags.wait && !dryRun ? await waitForPool(session, found, 'ready') : found
     const json = UnlockStoragePoolResponse.toJSON({ storagePool: pool })
     const outcome = dryRun ? 'is locked; the key would be tried' : 'is unlocked'

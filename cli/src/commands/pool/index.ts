@@ -1,13 +1,13 @@
 /** `keelson pool`: manage storage pools. */
-import { defineNoun, onHost, readingsVerb } from '../../noun/index.ts'
-import { checkLosing, losing, text } from '../../verb/index.ts'
+import { defineNoun, metricsVerb, nodeScopedAddress } from '../../noun/index.ts'
+import { checkLostResourceFlags, lostResourceFlags, text } from '../../verb/index.ts'
 import { create } from './create.ts'
 import { recoveryKey, unlock } from './encryption.ts'
-import { poolKind, troublesOf } from './kind.ts'
+import { poolKind, poolProblems } from './kind.ts'
 import { restore } from './restore.ts'
 import { waitForPool } from './wait.ts'
 
-export { poolKind, troublesOf } from './kind.ts'
+export { poolKind, poolProblems } from './kind.ts'
 
 /** The noun. */
 export const pool = defineNoun(
@@ -17,11 +17,11 @@ export const pool = defineNoun(
     kind: poolKind,
     title: 'storage pools',
     example: 'n1/local',
-    address: onHost('pool'),
+    address: nodeScopedAddress('pool'),
     list: {
       filters: { node: text('name', 'only pools of this node', { complete: 'node' }) },
       examples: ['pool list', 'pool list --node n1', 'pool list -l tier=gold -o json'],
-      warningsOf: troublesOf,
+      warningsOf: poolProblems,
     },
     show: {
       summary: 'show a storage pool',
@@ -33,13 +33,14 @@ export const pool = defineNoun(
         "Fails while the pool holds replicas or snapshots. A file pool's directory and " +
         'unrelated files in it are kept. Use --lost for a permanently lost pool: its replicas ' +
         'are removed from the cluster state and rebuilt elsewhere if other replicas exist.',
-      flags: losing('pool'),
+      flags: lostResourceFlags('pool'),
       examples: [
         'pool delete local --node n1',
         'pool delete n1/local --dry-run',
         'pool delete n1/fast --lost --dry-run',
       ],
-      check: (values) => void checkLosing(values as { lost: boolean; acceptDataLoss: boolean }),
+      check: (values) =>
+        void checkLostResourceFlags(values as { lost: boolean; acceptDataLoss: boolean }),
       // No agent has to remove a lost pool, so the deletion is complete with the response.
       isGone: ({ lost }) => lost === true,
     },
@@ -47,5 +48,5 @@ export const pool = defineNoun(
     // A file neither destroys what is on disks nor closes a pool.
     manifest: { ignores: () => ['wipe', 'cordoned'] },
   },
-  [create, readingsVerb({ kind: poolKind, example: 'n1/local' }), restore, recoveryKey, unlock],
+  [create, metricsVerb({ kind: poolKind, example: 'n1/local' }), restore, recoveryKey, unlock],
 )

@@ -8,13 +8,13 @@ import {
 } from '@keelson/shared/api'
 import { describeUnlocking, HAS_SPACE, POOL_LOCKED } from '@keelson/shared/model'
 import {
-  capitals,
   count,
+  enumLabel,
   exactSize,
   size,
   type Tone,
   toneOf,
-  word,
+  upperCaseEnumLabel,
   yesNo,
 } from '../../output/index.ts'
 import {
@@ -35,13 +35,13 @@ export function poolKindValue(kind: (typeof POOL_KINDS)[number]): StoragePoolKin
 
 /** A kind as it is written on the command line. */
 export function poolKindName(kind: StoragePoolKind): string {
-  return capitals(storagePoolKindToJSON(kind), 'STORAGE_POOL_KIND_')
+  return upperCaseEnumLabel(storagePoolKindToJSON(kind), 'STORAGE_POOL_KIND_')
 }
 
 /** A pool's phase as a word. */
 export function poolPhase(pool: StoragePool): string {
   if (lockOf(pool)) return 'Locked'
-  return word(storagePoolPhaseToJSON(pool.status?.phase ?? 0), 'STORAGE_POOL_PHASE_')
+  return enumLabel(storagePoolPhaseToJSON(pool.status?.phase ?? 0), 'STORAGE_POOL_PHASE_')
 }
 
 /** The display format of pools; unreported values are shown as unknown, not as 0. */
@@ -99,7 +99,7 @@ export const poolKind: Kind<StoragePool> = {
 }
 
 /** Problems that need attention: a closed, locked or nearly full pool, or an unsaved key. */
-export function troublesOf(pool: StoragePool): string[] {
+export function poolProblems(pool: StoragePool): string[] {
   const space = pool.status?.conditions.find(({ type }) => type === HAS_SPACE)
   const isShort = space?.status === ConditionStatus.CONDITION_STATUS_FALSE
   const troubles = [closedOf(pool), isShort ? space.message : '', lockOf(pool), keyReminder(pool)]

@@ -1,8 +1,8 @@
 /** `keelson pool restore`: allow new volumes in a drained pool. */
 import { RestoreStoragePoolResponse, StoragePoolServiceService } from '@keelson/shared/api'
-import { parseOnHost } from '../../noun/index.ts'
-import { outcomeView, present, subjectOf } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, text } from '../../verb/index.ts'
+import { parseNodeScopedName } from '../../noun/index.ts'
+import { outcomeView, requireResponseField, subjectOf } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, text } from '../../verb/index.ts'
 import { poolKind } from './kind.ts'
 
 /** `pool restore`. */
@@ -17,14 +17,14 @@ export const restore = defineVerb({
     node: text('name', 'node of the pool, if the name exists on several nodes', {
       complete: 'node',
     }),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: ['pool restore n1/fast', 'pool restore fast --node n1 --dry-run'],
   async run({ args: { name }, flags: { dryRun, node }, session }) {
     const client = await session.client()
-    const request = { ...parseOnHost(name, node), dryRun }
+    const request = { ...parseNodeScopedName(name, node), dryRun }
     const response = await client.call(StoragePoolServiceService.restoreStoragePool, request)
-    const pool = present(response.storagePool, `pool "${name}"`)
+    const pool = requireResponseField(response.storagePool, `pool "${name}"`)
     const outcome = dryRun ? 'would be used again' : 'is used again'
     const json = RestoreStoragePoolResponse.toJSON(response)
     await session.print(outcomeView(subjectOf(poolKind, pool), outcome, json))

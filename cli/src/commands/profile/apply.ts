@@ -11,16 +11,23 @@ import {
   StoragePoolServiceService,
 } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { matching, mismatches, type ResolvedProfile } from '@keelson/shared/profiles'
+import { matchingProfiles, mismatches, type ResolvedProfile } from '@keelson/shared/profiles'
 import { type Client, listPages } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { type Column, renderTable } from '../../output/index.ts'
-import { present } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, type Session, text, toggle } from '../../verb/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
+import {
+  argument,
+  defineVerb,
+  mutationFlags,
+  type Session,
+  text,
+  toggle,
+} from '../../verb/index.ts'
 import { sectionsOf } from '../node/hardware/index.ts'
 import { checkDisks } from '../pool/disks.ts'
-import type { Change } from './change.ts'
-import { type Host, type Plan, planProfile } from './plan.ts'
+import type { ProfileChange } from './change.ts'
+import { type Plan, type ProfileTarget, planProfile } from './plan.ts'
 import { readSpecs, resolveIn } from './read.ts'
 
 /** `profile apply`. */
@@ -35,7 +42,7 @@ export const apply = defineVerb({
   flags: {
     profile: text('name', 'hardware profile to apply', { complete: 'profile' }),
     yes: toggle('skip the confirmation prompt'),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'profile apply n1 --dry-run',
@@ -69,7 +76,7 @@ export const apply = defineVerb({
   },
 })
 
-const columns: readonly Column<Change>[] = [
+const columns: readonly Column<ProfileChange>[] = [
   {
     title: '',
     cell: ({ sign }) => sign,
@@ -85,7 +92,7 @@ async function look(
   client: Client,
   name: string,
   wanted: string | undefined,
-): Promise<{ readonly host: Host; readonly profile: ResolvedProfile }> {
+): Promise<{ readonly host: ProfileTarget; readonly profile: ResolvedProfile }> {
   const [answer, { hardware }, specs, { items }, bridges] = await Promise.all([
     client.call(NodeServiceService.getNode, { name }),
     client.call(NodeServiceService.getNodeHardware, { node: name, sections: [] }),
@@ -107,8 +114,8 @@ async function look(
       (page) => page.bridges,
     ),
   ])
-  const node = present(answer.node, `node "${name}"`)
-  const sections = sectionsOf(present(hardware, `hardware of node "${name}"`))
+  const node = requireResponseField(answer.node, `node "${name}"`)
+  const sections = sectionsOf(requireResponseField(hardware, `hardware of node "${name}"`))
   const before = node.spec?.profile ?? ''
   const chosen = wanted ?? (before || onlyMatch(name, specs, sections))
   const profile = resolveIn(specs, chosen)
@@ -127,10 +134,10 @@ async function look(
 function onlyMatch(
   node: string,
   specs: Awaited<ReturnType<typeof readSpecs>>,
-  sections: Host['sections'],
+  sections: ProfileTarget['sections'],
 ): string {
   const all = [...specs.keys()].map((name) => resolveIn(specs, name))
-  const found = matching(all, sections).map(({ name }) => name)
+  const found = matchingProfiles(all, sections).map(({ name }) => name)
   if (found.length === 1) return found[0]!
   throw new KeelsonError(
     'FAILED_PRECONDITION',

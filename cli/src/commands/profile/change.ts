@@ -1,7 +1,7 @@
 /** A line in the plan of `keelson profile apply`. */
 
 /** One change: `+` adds, `~` changes, `-` removes, `!` is impossible. */
-export interface Change {
+export interface ProfileChange {
   readonly sign: '+' | '~' | '-' | '!'
   readonly what: string
   readonly before: string

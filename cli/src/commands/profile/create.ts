@@ -6,7 +6,7 @@ import {
 } from '@keelson/shared/api'
 import { profileSpecCodec } from '@keelson/shared/codec'
 import { outcomeView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags } from '../../verb/index.ts'
 import { readProfileFile } from './read.ts'
 
 /** `profile create`. */
@@ -17,7 +17,7 @@ export const create = defineVerb({
     'Nodes are not affected until you assign the profile with profile apply. Use profile test ' +
     'to compare nodes with the file first.',
   args: { file: argument('YAML file', 'file') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['profile create rack-a.yaml', 'profile create rack-a.yaml --dry-run'],
   async run({ args: { file }, flags: { dryRun }, session }) {
     const { labels, name, spec } = await readProfileFile(session, file)
@@ -40,7 +40,7 @@ export const update = defineVerb({
   summary: 'update a hardware profile from a file',
   description: 'Nodes that use the profile are checked against it immediately.',
   args: { file: argument('YAML file; its name field selects the profile', 'file') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['profile update rack-a.yaml', 'profile update rack-a.yaml --dry-run'],
   async run({ args: { file }, flags: { dryRun }, session }) {
     const { name, spec } = await readProfileFile(session, file)

@@ -1,9 +1,9 @@
 /** Prints how a node deviates from its hardware profile. */
 import { NodeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { judge } from '@keelson/shared/profiles'
+import { findProfileDeviations } from '@keelson/shared/profiles'
 import { renderTable } from '../../output/index.ts'
-import { present } from '../../resource/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { sectionsOf } from '../node/hardware/index.ts'
 import { deviationColumns } from './kind.ts'
@@ -23,8 +23,8 @@ export async function printDeviations(session: Session, name: string): Promise<v
     throw new KeelsonError('FAILED_PRECONDITION', `node "${name}" has no profile`, {
       details: [`keelson profile explain ${name} tells which it matches`],
     })
-  const sections = sectionsOf(present(hardware, `hardware of node "${name}"`))
-  const found = judge(resolveIn(specs, profile), sections)
+  const sections = sectionsOf(requireResponseField(hardware, `hardware of node "${name}"`))
+  const found = findProfileDeviations(resolveIn(specs, profile), sections)
   await session.print({
     json: { profile, differences: found },
     names: found.map(({ fact }) => fact),

@@ -3,9 +3,14 @@
  * deviations.
  */
 import { NodeServiceService } from '@keelson/shared/api'
-import { judge, matching, mismatches, type ResolvedProfile } from '@keelson/shared/profiles'
+import {
+  findProfileDeviations,
+  matchingProfiles,
+  mismatches,
+  type ResolvedProfile,
+} from '@keelson/shared/profiles'
 import { type Column, describe } from '../../output/index.ts'
-import { present } from '../../resource/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'
 import { sectionsOf } from '../node/hardware/index.ts'
 import { deviationColumns } from './kind.ts'
@@ -32,13 +37,14 @@ export const explain = defineVerb({
       client.call(getNodeHardware, { node: name, sections: [] }),
       readSpecs(client),
     ])
-    const sections = sectionsOf(present(hardware, `hardware of node "${name}"`))
+    const sections = sectionsOf(requireResponseField(hardware, `hardware of node "${name}"`))
     const profiles = [...specs.keys()].sort().map((one) => resolveIn(specs, one))
-    const fitting = matching(profiles, sections).map((profile) => profile.name)
+    const fitting = matchingProfiles(profiles, sections).map((profile) => profile.name)
     const named = node?.spec?.profile ?? ''
     const compared = named || (fitting.length === 1 ? fitting[0]! : '')
-    const deviations = compared === '' ? [] : judge(resolveIn(specs, compared), sections)
-    const answers = profiles.filter(isForHosts).map((profile): Answer => {
+    const deviations =
+      compared === '' ? [] : findProfileDeviations(resolveIn(specs, compared), sections)
+    const answers = profiles.filter(isForNodes).map((profile): Answer => {
       const [first] = mismatches(profile, sections)
       const why = first ? `${first.fact} is ${first.actual}, not ${first.expected}` : ''
       return { profile: profile.name, matches: !first, why }
@@ -67,7 +73,7 @@ export const explain = defineVerb({
 })
 
 /** A base profile matches no node, and needs no explanation. */
-function isForHosts({ spec }: ResolvedProfile): boolean {
+function isForNodes({ spec }: ResolvedProfile): boolean {
   return Object.keys(spec.match ?? {}).length > 0
 }
 

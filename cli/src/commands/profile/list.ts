@@ -2,7 +2,7 @@
 import { HardwareProfile } from '@keelson/shared/api'
 import { sortItems, watchAll } from '../../noun/index.ts'
 import { listView } from '../../resource/index.ts'
-import { defineVerb, listing } from '../../verb/index.ts'
+import { defineVerb, listingFlags } from '../../verb/index.ts'
 import { profileKind } from './kind.ts'
 import { listProfiles } from './read.ts'
 
@@ -13,10 +13,10 @@ export const list = defineVerb({
   description:
     'A built-in profile is added to the cluster when a node or another profile first refers to it.',
   flags: {
-    selector: listing.selector,
-    match: listing.match,
-    sortBy: listing.sortBy,
-    watch: listing.watch,
+    selector: listingFlags.selector,
+    match: listingFlags.match,
+    sortBy: listingFlags.sortBy,
+    watch: listingFlags.watch,
   },
   examples: ['profile list', 'profile list --match dell', 'profile list -o json'],
   async run({ flags, session }) {

@@ -2,11 +2,11 @@
 import { BridgeDatapath, type CreateBridgeRequest, type Node } from '@keelson/shared/api'
 import type { HardwareSection, NicFacts } from '@keelson/shared/model'
 import { hasRole, type ResolvedProfile } from '@keelson/shared/profiles'
-import type { Change } from './change.ts'
+import type { ProfileChange } from './change.ts'
 
 /** A bridge to make, or why there is none. */
 export interface PlannedBridge {
-  readonly change: Change
+  readonly change: ProfileChange
   readonly request?: CreateBridgeRequest
 }
 

@@ -1,7 +1,7 @@
 import { Node } from '@keelson/shared/api'
 import type { HardwareProfileSpec, HardwareSection, PhysicalDisk } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { type Host, planProfile } from './plan.ts'
+import { type ProfileTarget, planProfile } from './plan.ts'
 
 const disk = (kernelName: string, over: Partial<PhysicalDisk> = {}) =>
   ({ kernelName, uid: `uid of ${kernelName}`, transport: 'NVME', usage: 'FREE', ...over }) as const
@@ -16,8 +16,8 @@ const SPEC: HardwareProfileSpec = {
   pools: { nvme: { kind: 'LVM_THIN', disks: 'data' } },
 }
 
-function plan(over: Partial<Host> = {}, spec = SPEC) {
-  const host: Host = {
+function plan(over: Partial<ProfileTarget> = {}, spec = SPEC) {
+  const node: ProfileTarget = {
     node: Node.fromPartial({ meta: { name: 'n1' } }),
     sections: [disks(disk('nvme0n1'))],
     pools: new Set(),
@@ -25,10 +25,10 @@ function plan(over: Partial<Host> = {}, spec = SPEC) {
     reserve: undefined,
     ...over,
   }
-  return planProfile({ name: 'p', lineage: ['p'], spec }, host)
+  return planProfile({ name: 'p', lineage: ['p'], spec }, node)
 }
 
-const shown = (over?: Partial<Host>, spec?: HardwareProfileSpec) =>
+const shown = (over?: Partial<ProfileTarget>, spec?: HardwareProfileSpec) =>
   plan(over, spec).changes.map(({ after, before, sign, what }) =>
     [sign, what, before, after].filter(Boolean).join(' '),
   )
@@ -93,8 +93,8 @@ describe('the plan of a profile', () => {
   })
 
   it('is empty for a host that has it', () => {
-    const host = { node: has('p', { tier: 'gold' }), reserve: SPEC.reserve }
-    expect(shown({ ...host, pools: new Set(['nvme']) })).toEqual([])
+    const node = { node: has('p', { tier: 'gold' }), reserve: SPEC.reserve }
+    expect(shown({ ...node, pools: new Set(['nvme']) })).toEqual([])
   })
 
   it('says what is replaced and what goes', () => {

@@ -3,26 +3,26 @@ import type { CreateBridgeRequest, CreateStoragePoolRequest, Node } from '@keels
 import type {
   DiskFacts,
   HardwareSection,
-  HostReserve,
   NicFacts,
+  NodeReserve,
   PhysicalDisk,
   ProfilePool,
 } from '@keelson/shared/model'
 import { hasRole, type ResolvedProfile } from '@keelson/shared/profiles'
 import { poolKindValue } from '../pool/kind.ts'
-import type { Change } from './change.ts'
+import type { ProfileChange } from './change.ts'
 import { planBridges } from './plan-bridges.ts'
 
 /** All changes; `pools` and `bridges` are those to make. */
 export interface Plan {
-  readonly changes: readonly Change[]
+  readonly changes: readonly ProfileChange[]
   readonly labels: Readonly<Record<string, string>>
   readonly pools: readonly CreateStoragePoolRequest[]
   readonly bridges: readonly CreateBridgeRequest[]
 }
 
 /** The current state of the node. */
-export interface Host {
+export interface ProfileTarget {
   readonly node: Node
   readonly sections: readonly HardwareSection[]
   /** Names of its pools. */
@@ -30,30 +30,30 @@ export interface Host {
   /** Names of its bridges. */
   readonly bridges: ReadonlySet<string>
   /** What the profile it has now keeps. */
-  readonly reserve: HostReserve | undefined
+  readonly reserve: NodeReserve | undefined
 }
 
 /** The plan; empty if the node already has everything. Existing resources are left unchanged. */
-export function planProfile(profile: ResolvedProfile, host: Host): Plan {
+export function planProfile(profile: ResolvedProfile, node: ProfileTarget): Plan {
   const { name, spec } = profile
   const { pools = {}, reserve, switchLabels = {} } = spec
-  const cabled = planSwitchLabels(switchLabels, host.sections)
+  const cabled = planSwitchLabels(switchLabels, node.sections)
   const labels = { ...spec.labels, ...cabled.labels }
-  const known = host.node.meta?.labels ?? {}
-  const missing = Object.entries(pools).filter(([pool]) => !host.pools.has(pool))
-  const planned = missing.map(([pool, wanted]) => planPool(pool, wanted, host, spec.disks ?? {}))
-  const bridges = planBridges(profile, host.node, host.sections, host.bridges)
+  const known = node.node.meta?.labels ?? {}
+  const missing = Object.entries(pools).filter(([pool]) => !node.pools.has(pool))
+  const planned = missing.map(([pool, wanted]) => planPool(pool, wanted, node, spec.disks ?? {}))
+  const bridges = planBridges(profile, node.node, node.sections, node.bridges)
   return {
     labels,
     bridges: bridges.flatMap(({ request }) => request ?? []),
     pools: planned.flatMap(({ request }) => request ?? []),
     changes: [
-      ...change('profile', host.node.spec?.profile, name),
+      ...change('profile', node.node.spec?.profile, name),
       ...Object.entries(labels).flatMap(([key, value]) =>
         change(`label ${key}`, known[key], value),
       ),
       ...cabled.problems,
-      ...change('reserve', reserveText(host.reserve), reserveText(reserve)),
+      ...change('reserve', reserveText(node.reserve), reserveText(reserve)),
       ...[...planned, ...bridges].map((one) => one.change),
     ],
   }
@@ -63,11 +63,14 @@ export function planProfile(profile: ResolvedProfile, host: Host): Plan {
 function planSwitchLabels(
   patterns: Readonly<Record<string, string>>,
   sections: readonly HardwareSection[],
-): { readonly labels: Readonly<Record<string, string>>; readonly problems: readonly Change[] } {
+): {
+  readonly labels: Readonly<Record<string, string>>
+  readonly problems: readonly ProfileChange[]
+} {
   const facts = sections.find((section) => section.name === 'nics')?.facts as NicFacts | undefined
   const switches = (facts?.links ?? []).flatMap(({ neighbour }) => neighbour?.systemName ?? [])
   const labels: Record<string, string> = {}
-  const problems: Change[] = []
+  const problems: ProfileChange[] = []
   for (const [key, pattern] of Object.entries(patterns)) {
     const named = patternOf(pattern)
     const values = new Set(switches.flatMap((name) => named.exec(name)?.[1] ?? []))
@@ -91,12 +94,12 @@ function patternOf(pattern: string): RegExp {
   return new RegExp(`^${parts.join('')}$`)
 }
 
-function change(what: string, before = '', after = ''): Change[] {
+function change(what: string, before = '', after = ''): ProfileChange[] {
   if (before === after) return []
   return [{ sign: before === '' ? '+' : after === '' ? '-' : '~', what, before, after }]
 }
 
-function reserveText(reserve: HostReserve | undefined): string {
+function reserveText(reserve: NodeReserve | undefined): string {
   return reserve ? `${reserve.cpus} CPUs, ${reserve.memory}` : ''
 }
 
@@ -104,9 +107,9 @@ function reserveText(reserve: HostReserve | undefined): string {
 function planPool(
   name: string,
   { disks: role, kind, labels = {}, overcommitPercent = 0 }: ProfilePool,
-  { node, sections }: Host,
+  { node, sections }: ProfileTarget,
   roles: NonNullable<ResolvedProfile['spec']['disks']>,
-): { readonly change: Change; readonly request?: CreateStoragePoolRequest } {
+): { readonly change: ProfileChange; readonly request?: CreateStoragePoolRequest } {
   const facts = sections.find((section) => section.name === 'disks')?.facts as DiskFacts | undefined
   const all = (facts?.disks ?? []).filter((disk) => hasRole(disk, 'disks', roles[role] ?? {}))
   const free = all.filter(({ usage }) => usage === 'FREE')

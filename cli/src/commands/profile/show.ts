@@ -4,9 +4,9 @@
  */
 import { HardwareProfileServiceService } from '@keelson/shared/api'
 import { profileDocument, resolveProfile } from '@keelson/shared/profiles'
-import { choosing, chosenNames } from '../../noun/index.ts'
+import { chosenNames, selectionFlags } from '../../noun/index.ts'
 import { toYaml, type View } from '../../output/index.ts'
-import { joinViews, present } from '../../resource/index.ts'
+import { joinViews, requireResponseField } from '../../resource/index.ts'
 import { defineVerb, optionalArguments, type Session, toggle } from '../../verb/index.ts'
 import { profileKind, specOf } from './kind.ts'
 import { readSpecs } from './read.ts'
@@ -16,7 +16,7 @@ export const show = defineVerb({
   name: 'show',
   summary: 'print a hardware profile in the format that apply, create and update accept',
   args: { name: optionalArguments('one or more profile names', 'profile') },
-  flags: { resolved: toggle('include inherited settings'), ...choosing },
+  flags: { resolved: toggle('include inherited settings'), ...selectionFlags },
   examples: [
     'profile show dell-r660-10nvme',
     'profile show mine --resolved',
@@ -39,7 +39,7 @@ async function viewOf(
 ): Promise<View> {
   const client = await session.client()
   const response = await client.call(HardwareProfileServiceService.getHardwareProfile, { name })
-  const profile = present(response.hardwareProfile, `hardware profile "${name}"`)
+  const profile = requireResponseField(response.hardwareProfile, `hardware profile "${name}"`)
   const specs = resolved ? await readSpecs(client) : undefined
   const spec = specs ? resolveProfile(name, (one) => specs.get(one)).spec : specOf(profile)
   const document = profileDocument({ name, labels: profile.meta?.labels ?? {}, spec })

@@ -1,6 +1,6 @@
 /** `keelson profile test`: compare nodes with a hardware profile file. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { type Deviation, judge, mismatches } from '@keelson/shared/profiles'
+import { type Deviation, findProfileDeviations, mismatches } from '@keelson/shared/profiles'
 import { type Column, renderTable } from '../../output/index.ts'
 import { argument, defineVerb, required, text } from '../../verb/index.ts'
 import { readFleet } from '../node/hardware/index.ts'
@@ -40,7 +40,7 @@ export const test = defineVerb({
       ([, sections]) => against !== 'all' || mismatches(profile, sections).length === 0,
     )
     const found = matching.flatMap(([node, sections]) =>
-      judge(profile, sections).map((deviation): Found => ({ node, ...deviation })),
+      findProfileDeviations(profile, sections).map((deviation): Found => ({ node, ...deviation })),
     )
     const bad = new Set(found.map(({ node }) => node)).size
     await session.print({

@@ -1,11 +1,11 @@
 /** How routers are shown. */
 import { type FloatingAddress, networkPhaseToJSON, type Router } from '@keelson/shared/api'
 import { localName } from '@keelson/shared/model'
-import { type Column, toneOf, word } from '../../output/index.ts'
+import { type Column, enumLabel, toneOf } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 
 const phaseOf = ({ status }: Router) =>
-  word(networkPhaseToJSON(status?.phase ?? 0), 'NETWORK_PHASE_')
+  enumLabel(networkPhaseToJSON(status?.phase ?? 0), 'NETWORK_PHASE_')
 
 /** How routers are shown. */
 export const routerKind: Kind<Router> = {

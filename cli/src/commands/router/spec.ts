@@ -3,8 +3,8 @@ import type { FloatingAddress, RouterSpec } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import {
   changedList,
-  eitherWay,
   type ListChange,
+  optionalToggle,
   orNone,
   repeated,
   text,
@@ -33,7 +33,7 @@ export const specFlags = {
       complete: 'router',
     },
   ),
-  keepSources: eitherWay(
+  keepSources: optionalToggle(
     "SNAT outbound traffic to the router's address, as new routers do; --no-snat or " +
       "--keep-sources keeps the VMs' source addresses",
     { alias: 'no-snat' },

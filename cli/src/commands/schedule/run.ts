@@ -7,8 +7,8 @@ import {
 } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { waiterFor } from '../../noun/index.ts'
-import { outcomeView, present } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, type Session, waiting } from '../../verb/index.ts'
+import { outcomeView, requireResponseField } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, type Session, waitFlags } from '../../verb/index.ts'
 import { previewOf, runCounts, scheduleKind } from './kind.ts'
 
 /** `schedule run`. */
@@ -19,7 +19,7 @@ export const run = defineVerb({
     'Works on a suspended schedule too, and applies the retention rules. Fails if a source ' +
     'still fails after its retries. The run continues if the command times out.',
   args: { name: argument('name of the schedule', 'schedule') },
-  flags: { ...mutating, ...waiting },
+  flags: { ...mutationFlags, ...waitFlags },
   examples: ['schedule run nightly --timeout 2h', 'schedule run nightly --no-wait'],
   async run({ args: { name }, flags: { dryRun, wait }, session }) {
     const print = (schedule: Schedule, outcome: string): Promise<void> =>
@@ -28,11 +28,11 @@ export const run = defineVerb({
       )
     const client = await session.client()
     const response = await client.call(ScheduleServiceService.runSchedule, { name, dryRun })
-    const started = present(response.schedule, `schedule "${name}"`)
+    const started = requireResponseField(response.schedule, `schedule "${name}"`)
     if (dryRun) return print(started, `would run now: ${previewOf(started)}`)
     if (!wait) return print(started, 'started')
     const finished = await waitForRun(session, started)
-    const result = present(finished.status?.lastRun, 'last run')
+    const result = requireResponseField(finished.status?.lastRun, 'last run')
     if (result.failed === 0) return print(finished, `finished: ${runCounts(result)}`)
     throw new KeelsonError('ABORTED', `schedule "${name}" failed: ${runCounts(result)}`, {
       details: failuresOf(result),
@@ -45,7 +45,7 @@ function failuresOf(run: ScheduleRun | undefined): string[] {
 }
 
 function waitForRun(session: Session, started: Schedule): Promise<Schedule> {
-  const { sequence } = present(started.status?.currentRun, 'current run')
+  const { sequence } = requireResponseField(started.status?.currentRun, 'current run')
   const wait = waiterFor({
     resource: 'Schedule',
     kind: scheduleKind,

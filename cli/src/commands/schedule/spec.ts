@@ -4,9 +4,9 @@ import {
   type Arguments,
   changedList,
   choice,
-  eitherWay,
   type Flag,
   type Invocation,
+  optionalToggle,
   text,
   texts,
   wholeNumber,
@@ -47,7 +47,7 @@ export const specFlags = {
   keepDaily: keep('keep the newest of each day, for this many days'),
   keepWeekly: keep('keep the newest of each week, for this many weeks'),
   keepMonthly: keep('keep the newest of each month, for this many months'),
-  suspend: eitherWay('resume the schedule; --suspend starts no further runs'),
+  suspend: optionalToggle('resume the schedule; --suspend starts no further runs'),
 }
 
 type SpecFlags = Invocation<Arguments, typeof specFlags>['flags']

@@ -9,16 +9,16 @@ import {
 } from '@keelson/shared/api'
 import { localName, qualifiedName, scopeOf } from '@keelson/shared/model'
 import { inTenant, tenantFlag } from '../../noun/index.ts'
-import { listView, outcomeView, present, rowView } from '../../resource/index.ts'
+import { listView, outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   required,
   type Session,
   texts,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { snapshotKind } from './kind.ts'
@@ -37,8 +37,8 @@ export const create = defineVerb({
     volume: required(texts('name', 'volume to snapshot; may be repeated', { complete: 'volume' })),
     tenant: tenantFlag,
     label: labels('labels to set; may be repeated'),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'snapshot create data-monday --volume data',
@@ -66,7 +66,7 @@ async function takeOne(
     const json = CreateSnapshotResponse.toJSON(response)
     return session.print(outcomeView(`snapshot/${request.name}`, 'would be taken', json))
   }
-  const begun = present(response.snapshot, `snapshot "${request.name}"`)
+  const begun = requireResponseField(response.snapshot, `snapshot "${request.name}"`)
   // A moment that is missed takes its snapshots with it: only the operation says why.
   if (wait && begun.status?.moment && response.operation !== '')
     await waitForOperation(session, response.operation)

@@ -10,11 +10,11 @@ import {
   type Column,
   distinct,
   duration,
+  enumLabel,
   exactSize,
   type Field,
   size,
   toneOf,
-  word,
 } from '../../output/index.ts'
 import {
   describeConditions,
@@ -26,11 +26,11 @@ import {
 
 /** The phase of a snapshot, or of a part of it, as a word. */
 export function snapshotPhase(part: { readonly phase: SnapshotReplica['phase'] } | undefined) {
-  return word(snapshotPhaseToJSON(part?.phase ?? 0), 'SNAPSHOT_PHASE_')
+  return enumLabel(snapshotPhaseToJSON(part?.phase ?? 0), 'SNAPSHOT_PHASE_')
 }
 
 function methodOf({ method }: SnapshotReplica): string {
-  return word(snapshotMethodToJSON(method), 'SNAPSHOT_METHOD_')
+  return enumLabel(snapshotMethodToJSON(method), 'SNAPSHOT_METHOD_')
 }
 
 /** How snapshots are shown. */
@@ -69,7 +69,7 @@ function momentFields({ meta, status }: Snapshot): Field[] {
   const { moment } = status ?? {}
   if (moment === undefined) return []
   const others = moment.snapshots.filter((name) => name !== meta?.name)
-  const stage = word(snapshotStageToJSON(moment.stage), 'SNAPSHOT_STAGE_')
+  const stage = enumLabel(snapshotStageToJSON(moment.stage), 'SNAPSHOT_STAGE_')
   const held = Object.entries(moment.heldMs).map(([node, ms]) =>
     ms === 0n ? `on ${node} at present` : `${duration(Number(ms))} on ${node}`,
   )

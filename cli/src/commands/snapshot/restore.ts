@@ -1,8 +1,8 @@
 /** `keelson snapshot restore`: restore a snapshot to a new volume. */
 import { RestoreSnapshotResponse, SnapshotServiceService } from '@keelson/shared/api'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, waiting } from '../../verb/index.ts'
-import { copyFlags, copyWish, volumeKind, waitForVolume } from '../volume/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, waitFlags } from '../../verb/index.ts'
+import { copyFlags, copyRequestFields, volumeKind, waitForVolume } from '../volume/index.ts'
 
 /** `snapshot restore`. */
 export const restore = defineVerb({
@@ -12,8 +12,8 @@ export const restore = defineVerb({
   args: { name: argument('name of the snapshot', 'snapshot') },
   flags: {
     ...copyFlags,
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'snapshot restore data-monday --to data-restored',
@@ -25,7 +25,7 @@ export const restore = defineVerb({
     const response = await client.call(SnapshotServiceService.restoreSnapshot, {
       snapshot: name,
       volume: flags.to,
-      ...copyWish(flags),
+      ...copyRequestFields(flags),
       dryRun: flags.dryRun,
     })
     if (flags.dryRun) {
@@ -33,7 +33,7 @@ export const restore = defineVerb({
       const outcome = `would be created from snapshot/${name}`
       return session.print(outcomeView(`volume/${flags.to}`, outcome, json))
     }
-    const begun = present(response.volume, `volume "${flags.to}"`)
+    const begun = requireResponseField(response.volume, `volume "${flags.to}"`)
     const volume = flags.wait ? await waitForVolume(session, begun, 'ready') : begun
     const json = RestoreSnapshotResponse.toJSON({ ...response, volume })
     await session.print(rowView(volumeKind, volume, json))

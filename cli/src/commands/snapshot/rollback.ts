@@ -4,8 +4,8 @@ import {
   SnapshotServiceService,
   VolumeServiceService,
 } from '@keelson/shared/api'
-import { outcomeView, present, rowView, subjectOf } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, retryable, waiting } from '../../verb/index.ts'
+import { outcomeView, requireResponseField, rowView, subjectOf } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, safeRetryFlags, waitFlags } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { volumeKind, waitForVolume } from '../volume/index.ts'
 
@@ -17,13 +17,13 @@ export const rollback = defineVerb({
     'Data written after the snapshot is lost; take another snapshot first if you may need it. ' +
     'Fails while the volume is attached. To create a new volume instead, use snapshot restore.',
   args: { name: argument('name of the snapshot', 'snapshot') },
-  flags: { ...retryable, ...mutating, ...waiting },
+  flags: { ...safeRetryFlags, ...mutationFlags, ...waitFlags },
   examples: ['snapshot rollback data-monday --dry-run', 'snapshot rollback data-monday'],
   async run({ args: { name }, flags: { dryRun, requestId = '', wait }, session }) {
     const client = await session.client()
     const { rollbackSnapshot } = SnapshotServiceService
     const response = await client.call(rollbackSnapshot, { snapshot: name, dryRun, requestId })
-    const begun = present(response.volume, `volume of snapshot "${name}"`)
+    const begun = requireResponseField(response.volume, `volume of snapshot "${name}"`)
     if (dryRun || !wait) {
       const outcome = `${dryRun ? 'would return' : 'returns'} to snapshot/${name}`
       const json = RollbackSnapshotResponse.toJSON(response)
@@ -32,7 +32,7 @@ export const rollback = defineVerb({
     await waitForOperation(session, response.operation)
     const request = { name: volumeKind.id(begun) }
     const after = await client.call(VolumeServiceService.getVolume, request)
-    const returned = present(after.volume, `volume "${request.name}"`)
+    const returned = requireResponseField(after.volume, `volume "${request.name}"`)
     const volume = await waitForVolume(session, returned, 'ready')
     const json = RollbackSnapshotResponse.toJSON({ ...response, volume })
     await session.print(rowView(volumeKind, volume, json))

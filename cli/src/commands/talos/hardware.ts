@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import { hardwareInventoryCodec, hardwareInventoryToJson } from '@keelson/shared/codec'
 import { readText } from '../../files/index.ts'
 import { describe } from '../../output/index.ts'
-import { askTalos, readTalosConfig, talosInventory } from '../../talos/index.ts'
+import { queryTalos, readTalosConfig, talosInventory } from '../../talos/index.ts'
 import type { Terminal } from '../../terminal/index.ts'
 import { choices, defineVerb, text } from '../../verb/index.ts'
 import { describeHardware, SECTIONS } from '../node/hardware/index.ts'
@@ -33,7 +33,7 @@ export const hardware = defineVerb({
     const path = talosconfigPath(flags.talosconfig, terminal)
     const target = readTalosConfig(await readText(path), { context, node: flags.node })
     const startedAt = terminal.clock.now()
-    const answers = await askTalos(target, { timeoutMs, signal: terminal.signal })
+    const answers = await queryTalos(target, { timeoutMs, signal: terminal.signal })
     const whole = talosInventory(answers, { startedAt, collectedAt: terminal.clock.now() })
     const wanted = (name: string) =>
       flags.section.length === 0 || flags.section.some((section) => section === name)

@@ -1,7 +1,7 @@
 /** `keelson tenant create`: create a tenant. */
 import { CreateTenantResponse, TenantResources, TenantServiceService } from '@keelson/shared/api'
 import { outcomeView, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, labels, mutating, text, texts } from '../../verb/index.ts'
+import { argument, defineVerb, labels, mutationFlags, text, texts } from '../../verb/index.ts'
 import { amountFlags, interfaceLimit, maxPriority, withAmounts } from './amounts.ts'
 import { tenantKind } from './kind.ts'
 
@@ -22,7 +22,7 @@ export const create = defineVerb({
     }),
     nodeSelector: text('selector', 'only nodes with matching labels'),
     label: labels('labels of the tenant; may be repeated'),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'tenant create shop --cpu 16 --memory 64GiB --storage 1TiB',

@@ -1,8 +1,8 @@
 /** `keelson tenant quota`: change a tenant's quota. */
 import { TenantResources, TenantServiceService, UpdateTenantResponse } from '@keelson/shared/api'
 import { updateIfSameSpec } from '../../noun/index.ts'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, texts } from '../../verb/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, texts } from '../../verb/index.ts'
 import { amountFlags, interfaceLimit, maxPriority, withAmounts } from './amounts.ts'
 import { tenantKind } from './kind.ts'
 
@@ -29,7 +29,7 @@ export const quota = defineVerb({
         'outside-addresses',
       ],
     }),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'tenant quota shop --storage 2TiB',
@@ -39,7 +39,7 @@ export const quota = defineVerb({
     const client = await session.client()
     const { getTenant, updateTenant } = TenantServiceService
     const read = async () =>
-      present((await client.call(getTenant, { name })).tenant, `tenant "${name}"`)
+      requireResponseField((await client.call(getTenant, { name })).tenant, `tenant "${name}"`)
     const before = await read()
     const { spec } = before
     const changed = withAmounts(spec?.quota ?? TenantResources.fromPartial({}), flags)

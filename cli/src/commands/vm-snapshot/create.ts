@@ -1,15 +1,15 @@
 /** `keelson vm-snapshot create`: take a snapshot of a VM's disks, firmware state and spec. */
 import { CreateVmSnapshotResponse, VmSnapshotServiceService } from '@keelson/shared/api'
 import { localName } from '@keelson/shared/model'
-import { outcomeView, present, rowView, subjectOf } from '../../resource/index.ts'
+import { outcomeView, requireResponseField, rowView, subjectOf } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   optionalArgument,
   type Verb,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { vmSnapshotKind } from './kind.ts'
@@ -25,7 +25,7 @@ export const create: Verb = defineVerb({
     vm: argument('name of the VM', 'vm'),
     name: optionalArgument('name of the snapshot (default: the VM and the time in UTC)'),
   },
-  flags: { label: labels('labels to set; may be repeated'), ...mutating, ...waiting },
+  flags: { label: labels('labels to set; may be repeated'), ...mutationFlags, ...waitFlags },
   examples: ['vm-snapshot create web', 'vm-snapshot create web before-upgrade'],
   async run({ args, flags: { dryRun, label, wait }, session }) {
     const client = await session.client()
@@ -33,7 +33,7 @@ export const create: Verb = defineVerb({
     const name = args.name ?? defaultName(args.vm, session.terminal.clock.now())
     const request = { name, virtualMachine: args.vm, labels: { ...label }, dryRun }
     const response = await client.call(createVmSnapshot, request)
-    const begun = present(response.vmSnapshot, `VM snapshot "${name}"`)
+    const begun = requireResponseField(response.vmSnapshot, `VM snapshot "${name}"`)
     const json = CreateVmSnapshotResponse.toJSON(response)
     if (dryRun)
       return session.print(outcomeView(subjectOf(vmSnapshotKind, begun), 'would be taken', json))

@@ -3,17 +3,17 @@ import { CloneVirtualMachineResponse, VirtualMachineServiceService } from '@keel
 import { scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { inTenant, tenantFlag } from '../../noun/index.ts'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
 import {
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   optionalArgument,
   required,
   text,
   toggle,
   type Verb,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { vmKind } from './kind.ts'
@@ -36,8 +36,8 @@ export const clone: Verb = defineVerb({
     start: toggle('start the clone (default: leave it stopped)'),
     label: labels('labels of the new VM; may be repeated'),
     tenant: tenantFlag,
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: ['vm clone web --to web-2 --start', 'vm clone --snapshot before-upgrade --to web-old'],
   async run({ args, flags, session }) {
@@ -54,7 +54,7 @@ export const clone: Verb = defineVerb({
       start: flags.start,
       dryRun: flags.dryRun,
     })
-    const name = vmKind.id(present(response.virtualMachine, `VM "${flags.to}"`))
+    const name = vmKind.id(requireResponseField(response.virtualMachine, `VM "${flags.to}"`))
     if (flags.dryRun || !flags.wait) {
       const from = flags.snapshot ? `vm-snapshot/${flags.snapshot}` : `vm/${source}`
       const outcome = `${flags.dryRun ? 'would be' : 'is being'} cloned from ${from}`

@@ -18,7 +18,7 @@ import {
   choice,
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   type Session,
   text,
   texts,
@@ -30,20 +30,20 @@ import {
   type ComputeValues,
   computeFlags,
   computeOf,
-  type DiskWanted,
   diskFlags,
   disksOf,
+  type ExistingVolumeRequest,
   GUEST_SYSTEMS,
   guestOs,
-  type InterfaceWanted,
   interfacesOf,
   locality,
   localityOf,
+  type NewDiskRequest,
+  type NewInterfaceRequest,
   network,
   type RuleValues,
   ruleFlags,
   rulesOf,
-  type VolumeWanted,
 } from '../demand/index.ts'
 import { disksWithImage, hasImage, imageDiskFlags } from '../image/begin.ts'
 import { placementView } from '../volume/index.ts'
@@ -98,7 +98,7 @@ export const create = defineVerb({
       'number of VMs to create as one batch, named name-1, name-2, …',
       [1, 256],
     ),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'vm create web --image debian-13 --ssh-key ~/.ssh/id_ed25519.pub --network lan',
@@ -114,8 +114,8 @@ export const create = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const spec = await specOf(session, flags)
-    const request = (machine: string): CreateVirtualMachineRequest => ({
-      name: machine,
+    const request = (vm: string): CreateVirtualMachineRequest => ({
+      name: vm,
       spec,
       dryRun: flags.dryRun,
       tenant: flags.tenant ?? '',
@@ -138,15 +138,15 @@ export const create = defineVerb({
 })
 
 interface SpecValues extends ComputeValues, RuleValues {
-  readonly disk: readonly DiskWanted[]
+  readonly disk: readonly NewDiskRequest[]
   readonly image: string | undefined
   readonly firmware: keyof typeof FIRMWARE | undefined
   readonly tpm: boolean
   readonly guestOs: keyof typeof GUEST_SYSTEMS | undefined
   readonly cpuModel: string | undefined
   readonly priority: number | undefined
-  readonly volume: readonly VolumeWanted[]
-  readonly network: readonly InterfaceWanted[]
+  readonly volume: readonly ExistingVolumeRequest[]
+  readonly network: readonly NewInterfaceRequest[]
   readonly sshKey: readonly string[]
   readonly userData: string | undefined
   readonly locality: 'required' | 'preferred' | 'ignored' | undefined

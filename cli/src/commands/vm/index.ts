@@ -5,7 +5,7 @@ import {
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
 import { localName } from '@keelson/shared/model'
-import { defineNoun, protectionVerbs, readingsVerb } from '../../noun/index.ts'
+import { defineNoun, metricsVerb, protectionVerbs } from '../../noun/index.ts'
 import type { View } from '../../output/index.ts'
 import type { Values } from '../../resource/index.ts'
 import { text, toggle } from '../../verb/index.ts'
@@ -22,7 +22,7 @@ import { screen } from './screen.ts'
 import { top } from './top.ts'
 import { update } from './update.ts'
 import { vnc } from './vnc.ts'
-import { waitForMachine } from './wait.ts'
+import { waitForVm } from './wait.ts'
 
 export { vmKind } from './kind.ts'
 
@@ -56,7 +56,7 @@ export const vm = defineNoun(
       examples: ['vm delete web', 'vm delete web --keep-volumes', 'vm delete web --dry-run'],
       view: withVolumes,
     },
-    wait: waitForMachine,
+    wait: waitForVm,
     manifest: { spec: 'completed', makes: volumesMade },
   },
   [
@@ -75,7 +75,7 @@ export const vm = defineNoun(
     vnc,
     screen,
     top,
-    readingsVerb({ kind: vmKind, example: 'web' }),
+    metricsVerb({ kind: vmKind, example: 'web' }),
   ],
 )
 

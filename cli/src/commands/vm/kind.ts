@@ -26,12 +26,12 @@ import {
 import { formatBitRate } from '@keelson/shared/bit-rate'
 import {
   type Column,
+  enumLabel,
   exactSize,
   type Field,
   size,
   timeAndAge,
   toneOf,
-  word,
   yesNo,
 } from '../../output/index.ts'
 import {
@@ -43,12 +43,12 @@ import {
 } from '../../resource/index.ts'
 
 /** A VM's phase as text. */
-export function machinePhase({ status }: VirtualMachine): string {
-  return word(virtualMachinePhaseToJSON(status?.phase ?? 0), 'VIRTUAL_MACHINE_PHASE_')
+export function vmPhase({ status }: VirtualMachine): string {
+  return enumLabel(virtualMachinePhaseToJSON(status?.phase ?? 0), 'VIRTUAL_MACHINE_PHASE_')
 }
 
 function runPolicy({ spec }: VirtualMachine): string {
-  return word(runPolicyToJSON(spec?.runPolicy ?? 0), 'RUN_POLICY_')
+  return enumLabel(runPolicyToJSON(spec?.runPolicy ?? 0), 'RUN_POLICY_')
 }
 
 /** The display format of VMs. */
@@ -58,7 +58,7 @@ export const vmKind: Kind<VirtualMachine> = {
   id: ({ meta }) => meta?.name ?? '',
   columns: (nowMs) => [
     { title: 'NAME', cell: ({ meta }) => meta?.name ?? '' },
-    { title: 'PHASE', cell: machinePhase, tone: toneOf },
+    { title: 'PHASE', cell: vmPhase, tone: toneOf },
     { title: 'NODE', cell: ({ status }) => status?.node ?? '' },
     { title: 'CPUS', cell: ({ spec }) => String(spec?.compute?.vcpus ?? ''), right: true },
     { title: 'MEMORY', cell: ({ spec }) => size(spec?.compute?.memoryBytes), right: true },
@@ -71,22 +71,22 @@ export const vmKind: Kind<VirtualMachine> = {
     { title: 'STANDBY', cell: ({ status }) => status?.standbyNode ?? '', wide: true },
     ...metaColumns<VirtualMachine>(nowMs),
   ],
-  describe(machine, to, nowMs) {
-    const { meta, spec, status } = machine
-    const phase = machinePhase(machine)
+  describe(vm, to, nowMs) {
+    const { meta, spec, status } = vm
+    const phase = vmPhase(vm)
     to.fields([
       ...identityFields(meta),
       ['Phase', phase, toneOf(phase)],
-      ['Runs', runPolicy(machine)],
+      ['Runs', runPolicy(vm)],
       ['Node', status?.node ?? ''],
       ['Migrating to', status?.targetNode ?? '', 'warning'],
       ...engineFields(status?.engine),
-      ...failoverFields(machine),
+      ...failoverFields(vm),
       ['Standby', status?.standbyNode ?? ''],
       ['Last node', status?.node ? '' : (status?.lastNode ?? '')],
       ...computeFields(spec?.compute),
       ['Machine type', status?.machineType ?? ''],
-      ['On node drain', word(evictionOf(machine), 'EVICTION_POLICY_')],
+      ['On node drain', enumLabel(evictionOf(vm), 'EVICTION_POLICY_')],
       ['Priority', spec?.priority ? String(spec.priority) : ''],
       ['Started', timeAndAge(status?.startedAt, nowMs)],
       ...(spec?.deletionProtection ? [['Protection', 'deletion is refused'] as const] : []),
@@ -107,7 +107,7 @@ export const vmKind: Kind<VirtualMachine> = {
 function engineFields(engine: EngineReport | undefined): Field[] {
   if (!engine) return []
   const { message, name, node } = engine
-  const phase = word(virtualMachinePhaseToJSON(engine.phase), 'VIRTUAL_MACHINE_PHASE_')
+  const phase = enumLabel(virtualMachinePhaseToJSON(engine.phase), 'VIRTUAL_MACHINE_PHASE_')
   return [
     ['Engine', `${name}, says ${phase}${node === '' ? '' : ` on ${node}`}`],
     ['Trouble', message, 'warning'],
@@ -144,13 +144,13 @@ function computeFields(compute: ComputeDemand | undefined): Field[] {
     ({ count, pciId, resource }) => `${count} × ${resource || pciId}`,
   )
   return [
-    ['CPUs', `${vcpus} ${word(cpuPolicyToJSON(cpuPolicy), 'CPU_POLICY_').toLowerCase()}`],
+    ['CPUs', `${vcpus} ${enumLabel(cpuPolicyToJSON(cpuPolicy), 'CPU_POLICY_').toLowerCase()}`],
     ['CPU model', compute.cpuModel === 'host-model' ? '' : compute.cpuModel],
     ['Guest OS', compute.guestOs === GuestOs.GUEST_OS_WINDOWS ? 'Windows' : ''],
     ['CPU features', compute.cpuFeatures.join(', ')],
     ['Memory', exactSize(compute.memoryBytes)],
     ['Hugepages', hugepageSizeBytes > 0n ? size(hugepageSizeBytes) : ''],
-    ['NUMA', word(numaPolicyToJSON(numaPolicy), 'NUMA_POLICY_')],
+    ['NUMA', enumLabel(numaPolicyToJSON(numaPolicy), 'NUMA_POLICY_')],
     ['Devices', devices.join(', ')],
   ]
 }
@@ -173,7 +173,7 @@ function ruleFields(rules: PlacementRules | undefined): Field[] {
 }
 
 function affinityText({ failureDomain, labelSelector, names, relation, target }: AffinityRule) {
-  const kind = word(affinityTargetToJSON(target), 'AFFINITY_TARGET_')
+  const kind = enumLabel(affinityTargetToJSON(target), 'AFFINITY_TARGET_')
   const who = [names.join(', '), labelSelector].filter((text) => text !== '').join(' with ')
   const how = relation === RuleRelation.RULE_RELATION_APART ? 'apart from' : 'together with'
   return `${how} ${kind} ${who} by ${failureDomain || 'host'}`
@@ -207,7 +207,7 @@ function diskColumns(
 ): readonly Column<VirtualMachineDiskStatus>[] {
   if (wanted.every(({ bus }) => !bus || bus === DiskBus.DISK_BUS_VIRTIO)) return DISK_COLUMNS
   const buses = new Map(
-    wanted.map(({ bus, name }) => [name, word(diskBusToJSON(bus), 'DISK_BUS_').toLowerCase()]),
+    wanted.map(({ bus, name }) => [name, enumLabel(diskBusToJSON(bus), 'DISK_BUS_').toLowerCase()]),
   )
   return DISK_COLUMNS.toSpliced(2, 0, { title: 'BUS', cell: ({ name }) => buses.get(name) ?? '' })
 }

@@ -1,8 +1,8 @@
 /** `keelson vm move`: migrate a VM to another node (live migration if it is running). */
 import { MoveVirtualMachineResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { duration } from '../../output/index.ts'
-import { present, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, text, toggle, waiting } from '../../verb/index.ts'
+import { requireResponseField, rowView } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, text, toggle, waitFlags } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { placementView } from '../volume/index.ts'
 import { vmKind } from './kind.ts'
@@ -20,8 +20,8 @@ export const move = defineVerb({
   flags: {
     to: text('node', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
     allowRestart: toggle('allow a shutdown and restart if live migration is not possible'),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'vm move web',
@@ -46,7 +46,7 @@ export const move = defineVerb({
       session.progress.note(`vm/${name} ${message} in ${duration(tookMs)}`)
     }
     const after = await client.call(getVirtualMachine, { name })
-    const virtualMachine = present(after.virtualMachine, `VM "${name}"`)
+    const virtualMachine = requireResponseField(after.virtualMachine, `VM "${name}"`)
     const moved = MoveVirtualMachineResponse.toJSON({ ...response, virtualMachine })
     await session.print(rowView(vmKind, virtualMachine, moved))
   },

@@ -10,11 +10,11 @@ import { outcomeView, rowView } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
-  mutating,
-  retryable,
+  mutationFlags,
+  safeRetryFlags,
   toggle,
   type Verb,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { vmKind } from './kind.ts'
@@ -35,9 +35,9 @@ export const rollback: Verb = defineVerb({
   },
   flags: {
     restart: toggle('if the VM is running, shut it down first and start it afterward'),
-    ...retryable,
-    ...mutating,
-    ...waiting,
+    ...safeRetryFlags,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'vm rollback web before-upgrade --dry-run',

@@ -8,14 +8,14 @@ import {
   type VirtualMachine,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
-  mutating,
+  mutationFlags,
   type Session,
   type Verb,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
 import { vmKind } from './kind.ts'
 import { waitForRestart } from './wait.ts'
@@ -50,7 +50,7 @@ export const restart = defineVerb({
     'Requests a graceful shutdown, and powers the VM off if the guest does not respond. ' +
     'Pending spec changes take effect when it starts.',
   args: NAME,
-  flags: { ...mutating, ...waiting },
+  flags: { ...mutationFlags, ...waitFlags },
   examples: ['vm restart web', 'vm restart web --no-wait'],
   async run({ args: { name }, flags: { dryRun, wait }, session }) {
     const asked = await power(
@@ -83,7 +83,7 @@ function running(verb: {
     summary: verb.summary,
     description: 'A libvirt VM with the run policy Manual keeps that policy and its reservation.',
     args: NAME,
-    flags: mutating,
+    flags: mutationFlags,
     examples: [`vm ${verb.name} web`, `vm ${verb.name} web --dry-run`],
     async run({ args: { name }, flags: { dryRun }, session }) {
       const client = await session.client()
@@ -108,7 +108,7 @@ function isByHand({ spec, status }: VirtualMachine): boolean {
 
 async function read(session: Session, name: string): Promise<VirtualMachine> {
   const { virtualMachine } = await (await session.client()).call(getVirtualMachine, { name })
-  return present(virtualMachine, `VM "${name}"`)
+  return requireResponseField(virtualMachine, `VM "${name}"`)
 }
 
 async function power(
@@ -120,5 +120,5 @@ async function power(
   const name = meta?.name ?? ''
   const request = { name, action, dryRun, seenStarts: status?.starts ?? 0 }
   const { virtualMachine } = await (await session.client()).call(powerVirtualMachine, request)
-  return present(virtualMachine, `VM "${name}"`)
+  return requireResponseField(virtualMachine, `VM "${name}"`)
 }

@@ -17,14 +17,16 @@ export interface SpecFile {
  */
 export async function readSpec(directory: string, file: string): Promise<SpecFile> {
   const whole = await readDocument(resolve(directory, file), file)
-  const machine = partOf(whole, 'virtualMachine')
-  const document = machine === undefined ? whole : partOf(machine, 'spec')
-  const version = partOf(partOf(machine, 'meta'), 'resourceVersion')
+  const vm = partOf(whole, 'virtualMachine')
+  const document = vm === undefined ? whole : partOf(vm, 'spec')
+  const version = partOf(partOf(vm, 'meta'), 'resourceVersion')
   // It reads the whole contract, which other verbs need not wait for.
-  const { findFieldProblem, withFullWords } = await import('@keelson/shared/fields')
+  const { findFieldProblem, expandEnumNames } = await import('@keelson/shared/fields')
   const problem = findFieldProblem('keelson.v1.VirtualMachineSpec', document)
   if (problem !== undefined) throw usageError(`${file} is not a valid VM spec: ${problem}`)
-  const spec = VirtualMachineSpec.fromJSON(withFullWords('keelson.v1.VirtualMachineSpec', document))
+  const spec = VirtualMachineSpec.fromJSON(
+    expandEnumNames('keelson.v1.VirtualMachineSpec', document),
+  )
   // An editor may have taken the quotes away.
   const isVersion = /^\d+$/.test(String(version))
   return { spec, resourceVersion: isVersion ? BigInt(String(version)) : 0n }

@@ -1,7 +1,7 @@
 import { GetNodeHardwareResponse, GetReadingsResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { createFakeCluster, type FakeCluster, sampleMachine } from '../../testing/index.ts'
+import { createFakeCluster, type FakeCluster, sampleVm } from '../../testing/index.ts'
 
 const MIB = 2 ** 20
 let cluster: FakeCluster
@@ -13,12 +13,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 beforeEach(() => {
   askedNodes = []
-  const machines = [
-    placed('db', 'n1'),
-    placed('idle', 'n1'),
-    placed('web', 'n2'),
-    placed('off', ''),
-  ]
+  const vms = [placed('db', 'n1'), placed('idle', 'n1'), placed('web', 'n2'), placed('off', '')]
   const use = {
     'u-db': { cpus: 1.25, diskReadBytesPerSecond: 3 * MIB },
     'u-idle': { cpus: 0 },
@@ -27,13 +22,13 @@ beforeEach(() => {
   cluster.services = {
     machines: {
       async listVirtualMachines() {
-        return { virtualMachines: machines, nextPageToken: '', resourceVersion: 9n }
+        return { virtualMachines: vms, nextPageToken: '', resourceVersion: 9n }
       },
     },
     nodes: {
       async getNodeHardware({ node }) {
         askedNodes.push(node)
-        const here = machines.filter(({ status }) => status?.node === node)
+        const here = vms.filter(({ status }) => status?.node === node)
         const told = here.map(({ meta }) => {
           const uid = meta!.uid as keyof typeof use
           return { uid, guestMemoryBytes: BigInt(512 * MIB), rates: use[uid] }
@@ -46,7 +41,7 @@ beforeEach(() => {
 
 /** A machine on a host, whose uid is made of its name. */
 const placed = (name: string, node: string) =>
-  sampleMachine(name, { meta: { name, uid: `u-${name}` }, status: { node } })
+  sampleVm(name, { meta: { name, uid: `u-${name}` }, status: { node } })
 const linesOf = (text: string) => text.trim().split('\n')
 const namesIn = (text: string) => linesOf(text).map((line) => line.split(/\s+/)[0])
 

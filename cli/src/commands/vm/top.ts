@@ -6,14 +6,14 @@ import { type Column, renderTable, size, type View } from '../../output/index.ts
 import {
   choice,
   defineVerb,
-  listing,
+  listingFlags,
   liveOutput,
   type Session,
   streamEnd,
   text,
   toggle,
 } from '../../verb/index.ts'
-import { type Use, useOf } from './use.ts'
+import { type CurrentVmUsage, fetchVmUsage } from './use.ts'
 
 /** The interval at which nodes sample VM usage. */
 const PERIOD_MS = 15_000
@@ -27,7 +27,7 @@ interface Row {
   readonly vcpus: number
   readonly memoryBytes: number
   /** Absent if not reported. */
-  readonly use?: Use
+  readonly use?: CurrentVmUsage
 }
 
 const ORDERS = {
@@ -37,7 +37,7 @@ const ORDERS = {
     read + written,
   network: ({ receivedBytesPerSecond: received = -1, sentBytesPerSecond: sent = 0 }) =>
     received + sent,
-} as const satisfies Readonly<Record<string, (use: Use) => number>>
+} as const satisfies Readonly<Record<string, (use: CurrentVmUsage) => number>>
 type Order = keyof typeof ORDERS
 
 /** `vm top`. */
@@ -52,8 +52,8 @@ export const top = defineVerb({
     by: choice(Object.keys(ORDERS) as Order[], 'metric to sort by (default: cpu)'),
     node: text('name', 'filter by node', { complete: 'node' }),
     tenant: text('name', 'filter by tenant'),
-    selector: listing.selector,
-    limit: listing.limit,
+    selector: listingFlags.selector,
+    limit: listingFlags.limit,
     watch: toggle('refresh every 15 seconds', { short: 'w' }),
   },
   examples: ['vm top', 'vm top --by disk --limit 10', 'vm top --watch', 'vm top -o json'],
@@ -90,9 +90,9 @@ async function watchBusiest(session: Session, look: () => Promise<readonly Row[]
   }
 }
 
-async function rowsOf(session: Session, machines: readonly VirtualMachine[]): Promise<Row[]> {
-  const used = await useOf(await session.client(), machines)
-  return machines.map(({ meta, spec, status }) => {
+async function rowsOf(session: Session, vms: readonly VirtualMachine[]): Promise<Row[]> {
+  const used = await fetchVmUsage(await session.client(), vms)
+  return vms.map(({ meta, spec, status }) => {
     const use = used.get(meta?.name ?? '')
     return {
       name: meta?.name ?? '',

@@ -10,13 +10,13 @@ import {
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { updateIfSameSpec } from '../../noun/index.ts'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
 import {
   argument,
   choice,
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   type Session,
   sizeBytes,
   text,
@@ -26,10 +26,10 @@ import {
 import {
   diskFlags,
   disksOf,
-  type InterfaceWanted,
+  type ExistingVolumeRequest,
   interfacesOf,
+  type NewInterfaceRequest,
   network,
-  type VolumeWanted,
 } from '../demand/index.ts'
 import { placementView } from '../volume/index.ts'
 import { hardwareFlags, withHardwareChanges } from './hardware-flags.ts'
@@ -71,7 +71,7 @@ export const update = defineVerb({
     label: labels('labels to set; may be repeated'),
     removeLabel: texts('key', 'labels to remove; may be repeated'),
     file: text('file', 'YAML or JSON file that replaces the whole spec', { complete: 'file' }),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'vm update web --cpu 8 --memory 32GiB',
@@ -107,21 +107,24 @@ export const update = defineVerb({
       ...(runPolicy !== undefined && { runPolicy }),
     })
     const get = async () =>
-      present((await client.call(getVirtualMachine, { name })).virtualMachine, `VM "${name}"`)
+      requireResponseField(
+        (await client.call(getVirtualMachine, { name })).virtualMachine,
+        `VM "${name}"`,
+      )
     const send = (expectedResourceVersion: bigint) =>
       client.call(updateVirtualMachine, { ...request, expectedResourceVersion })
     async function sendSpec(): Promise<UpdateVirtualMachineResponse> {
-      const machine = await get()
+      const vm = await get()
       const { directory } = session.terminal
       const read = file === undefined ? undefined : await readSpec(directory, file)
-      const base = read?.spec ?? present(machine.spec, 'spec')
+      const base = read?.spec ?? requireResponseField(vm.spec, 'spec')
       request.spec = withHardwareChanges(changed(base, flags), flags)
       // A whole spec has its own run policy.
       if (runPolicy !== undefined) request.spec.runPolicy = runPolicy
       request.runPolicy = undefined
       // The spec at the file's version is unknown, so any later change is a conflict.
       if (read?.resourceVersion) return send(read.resourceVersion)
-      return updateIfSameSpec(machine, get, send)
+      return updateIfSameSpec(vm, get, send)
     }
     const response = await (changesSpec ? sendSpec() : send(0n))
     if (!flags.dryRun) return tellChange(session, response, changesSpec)
@@ -140,7 +143,7 @@ async function tellChange(
   response: UpdateVirtualMachineResponse,
   changesSpec: boolean,
 ): Promise<void> {
-  const asked = present(response.virtualMachine, 'machine')
+  const asked = requireResponseField(response.virtualMachine, 'machine')
   const virtualMachine = changesSpec ? await waitForChange(session, asked) : asked
   const json = UpdateVirtualMachineResponse.toJSON({ ...response, virtualMachine })
   await session.print(rowView(vmKind, virtualMachine, json))
@@ -156,8 +159,8 @@ function changed(
     readonly cpu: number | undefined
     readonly memory: bigint | undefined
     readonly detach: readonly string[]
-    readonly volume: readonly VolumeWanted[]
-    readonly network: readonly InterfaceWanted[]
+    readonly volume: readonly ExistingVolumeRequest[]
+    readonly network: readonly NewInterfaceRequest[]
     readonly unplug: readonly string[]
   },
 ): VirtualMachineSpec {

@@ -6,10 +6,10 @@ import {
 } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import type { Client } from '../../client/index.ts'
-import { readingsNow } from '../node/readings-now.ts'
+import { fetchCurrentMetrics } from '../node/readings-now.ts'
 
 /** A VM's usage; unknown values are absent. */
-export interface Use {
+export interface CurrentVmUsage {
   /** CPU usage, in CPUs. */
   readonly cpus?: number | undefined
   /** Memory in use within it, in bytes. */
@@ -21,7 +21,7 @@ export interface Use {
 }
 
 /** The latest values of these metrics are a VM's usage. */
-const HISTORY: Readonly<Record<keyof Use, readonly [name: string, unit: number]>> = {
+const HISTORY: Readonly<Record<keyof CurrentVmUsage, readonly [name: string, unit: number]>> = {
   cpus: ['used.cpuMillis', 1 / 1_000],
   memoryBytes: ['used.memoryBytes', 1],
   diskReadBytesPerSecond: ['disks.readBytesPerSecond', 1],
@@ -33,40 +33,40 @@ const HISTORY: Readonly<Record<keyof Use, readonly [name: string, unit: number]>
 const NOW_SECONDS = 180
 
 /** Usage by VM name, omitting VMs without data. */
-export async function useOf(
+export async function fetchVmUsage(
   client: Client,
-  machines: readonly VirtualMachine[],
-): Promise<ReadonlyMap<string, Use>> {
+  vms: readonly VirtualMachine[],
+): Promise<ReadonlyMap<string, CurrentVmUsage>> {
   try {
-    return await tellByHosts(client, machines)
+    return await tellByNodes(client, vms)
   } catch (error) {
     // Tenants cannot read nodes, but can read the metrics history of their VMs.
     if (!isCode(error, 'PERMISSION_DENIED')) throw error
-    return tellByHistory(client, machines)
+    return tellByHistory(client, vms)
   }
 }
 
-async function tellByHosts(client: Client, machines: readonly VirtualMachine[]) {
-  const nodes = new Set(machines.flatMap(({ status }) => status?.node || []))
-  const readings = [...(await readingsNow(client, [...nodes])).values()]
-  const told = readings.flatMap((host) => host.machines?.machines ?? [])
+async function tellByNodes(client: Client, vms: readonly VirtualMachine[]) {
+  const nodes = new Set(vms.flatMap(({ status }) => status?.node || []))
+  const metrics = [...(await fetchCurrentMetrics(client, [...nodes])).values()]
+  const told = metrics.flatMap((node) => node.machines?.machines ?? [])
   const byUid = new Map(told.map((one) => [one.uid, one]))
   return new Map(
-    machines.flatMap(({ meta }) => {
+    vms.flatMap(({ meta }) => {
       const reading = byUid.get(meta?.uid ?? '')
       return reading ? [[meta!.name, readUse(reading)]] : []
     }),
   )
 }
 
-function readUse({ guestMemoryBytes, rates }: MachineReading): Use {
+function readUse({ guestMemoryBytes, rates }: MachineReading): CurrentVmUsage {
   const memoryBytes = guestMemoryBytes === undefined ? undefined : Number(guestMemoryBytes)
   return { ...rates, memoryBytes }
 }
 
-async function tellByHistory(client: Client, machines: readonly VirtualMachine[]) {
-  const found = new Map<string, Use>()
-  for (const { meta } of machines) {
+async function tellByHistory(client: Client, vms: readonly VirtualMachine[]) {
+  const found = new Map<string, CurrentVmUsage>()
+  for (const { meta } of vms) {
     const name = meta?.name ?? ''
     const wish = { kind: 'vm', name, nameFilter: '', periodSeconds: NOW_SECONDS }
     const { series } = await client.call(ResourceServiceService.getResourceReadings, wish)

@@ -17,7 +17,7 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import { RACK_LABEL } from '@keelson/shared/model'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { createFakeCluster, type FakeCluster, sampleMachine } from '../../testing/index.ts'
+import { createFakeCluster, type FakeCluster, sampleVm } from '../../testing/index.ts'
 
 const GIB = 2n ** 30n
 
@@ -33,21 +33,21 @@ beforeEach(() => {
   asked = []
   const answer = (request: object) => {
     asked.push({ ...request })
-    return { virtualMachine: sampleMachine(), placementReport: undefined }
+    return { virtualMachine: sampleVm(), placementReport: undefined }
   }
   cluster.services = {
     machines: {
       createVirtualMachine: async (request) => answer(request),
       updateVirtualMachine: async (request) => answer(request),
       moveVirtualMachine: async (request) => ({ ...answer(request), operation: '' }),
-      getVirtualMachine: async () => ({ virtualMachine: sampleMachine() }),
+      getVirtualMachine: async () => ({ virtualMachine: sampleVm() }),
       async deleteVirtualMachine(request) {
         asked.push({ ...request })
-        return { virtualMachine: sampleMachine(), deletedVolumes: ['web-root'] }
+        return { virtualMachine: sampleVm(), deletedVolumes: ['web-root'] }
       },
       async listVirtualMachines(request) {
         asked.push({ ...request })
-        const virtualMachines = [sampleMachine('db'), sampleMachine('web')]
+        const virtualMachines = [sampleVm('db'), sampleVm('web')]
         return { virtualMachines, nextPageToken: '', resourceVersion: 9n }
       },
     },
@@ -200,7 +200,7 @@ describe('vm create', () => {
   it('of a dry run shows the report, its volumes as parts', async () => {
     cluster.services.machines = {
       createVirtualMachine: async () => ({
-        virtualMachine: sampleMachine(),
+        virtualMachine: sampleVm(),
         placementReport: PlacementReport.fromPartial({
           summary: '1 vCPU on n1',
           nodes: [{ node: 'n1', chosen: true, totalScore: 0.5 }],
@@ -243,7 +243,7 @@ describe('vm create', () => {
         return {
           results: requests.map(({ name }, index) =>
             BatchCreateVirtualMachineResult.fromPartial(
-              index === 2 ? refused : { virtualMachine: sampleMachine(name) },
+              index === 2 ? refused : { virtualMachine: sampleVm(name) },
             ),
           ),
         }
@@ -297,7 +297,7 @@ describe('vm update', () => {
     cluster.services.machines = {
       ...cluster.services.machines,
       getVirtualMachine: async () => ({
-        virtualMachine: sampleMachine('web', { spec: { interfaces } }),
+        virtualMachine: sampleVm('web', { spec: { interfaces } }),
       }),
     }
     await run('vm update web --unplug eth0 --network lan=10.1.0.5 --network out')
@@ -348,12 +348,12 @@ describe('the other verbs', () => {
     const kubernetes = { kind: 'VMInstance', namespace: 'shop', name: 'web', uid: 'u' }
     const addresses = [{ interface: 'eth0', ipAddresses: ['10.0.0.7', 'fe80::1'] }]
     const engine = { name: 'KubeVirt', phase, node: 'n1', message: 'no agent', addresses }
-    const { meta } = sampleMachine()
-    const machine = sampleMachine('web', { meta: { ...meta, kubernetes }, status: { engine } })
+    const { meta } = sampleVm()
+    const vm = sampleVm('web', { meta: { ...meta, kubernetes }, status: { engine } })
     cluster.services.machines = {
-      getVirtualMachine: async () => ({ virtualMachine: machine }),
+      getVirtualMachine: async () => ({ virtualMachine: vm }),
       listVirtualMachines: async () => ({
-        virtualMachines: [machine],
+        virtualMachines: [vm],
         nextPageToken: '',
         resourceVersion: 9n,
       }),
@@ -372,18 +372,18 @@ describe('the other verbs', () => {
 
   it('move and delete wait for the engine', async () => {
     const engine = { name: 'KubeVirt', phase, node: 'n1' }
-    const machine = sampleMachine('web', { status: { engine } })
-    const step = { resourceVersion: 9n, virtualMachine: machine }
+    const vm = sampleVm('web', { status: { engine } })
+    const step = { resourceVersion: 9n, virtualMachine: vm }
     cluster.services.machines = {
       moveVirtualMachine: async () => ({
-        virtualMachine: machine,
+        virtualMachine: vm,
         operation: 'op-1',
         placementReport: undefined,
       }),
       getVirtualMachine: async () => ({
-        virtualMachine: sampleMachine('web', { status: { node: 'n2' } }),
+        virtualMachine: sampleVm('web', { status: { node: 'n2' } }),
       }),
-      deleteVirtualMachine: async () => ({ virtualMachine: machine, deletedVolumes: [] }),
+      deleteVirtualMachine: async () => ({ virtualMachine: vm, deletedVolumes: [] }),
       async *watchVirtualMachines() {
         yield { ...step, type: WatchType.WATCH_TYPE_DELETED }
       },
@@ -407,7 +407,7 @@ describe('the other verbs', () => {
   it('watch follows changes until interrupted', async () => {
     cluster.services.machines = {
       async *watchVirtualMachines(_request, { signal }) {
-        const step = { resourceVersion: 8n, virtualMachine: sampleMachine() }
+        const step = { resourceVersion: 8n, virtualMachine: sampleVm() }
         yield { ...step, type: WatchType.WATCH_TYPE_ADDED }
         yield { ...step, type: WatchType.WATCH_TYPE_BOOKMARK, virtualMachine: undefined }
         yield { ...step, type: WatchType.WATCH_TYPE_DELETED }

@@ -7,20 +7,20 @@ import {
 import { isCode } from '@keelson/shared/errors'
 import { waiterFor } from '../../noun/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { machinePhase, vmKind } from './kind.ts'
+import { vmKind, vmPhase } from './kind.ts'
 
 const { VIRTUAL_MACHINE_PHASE_RUNNING, VIRTUAL_MACHINE_PHASE_STOPPED } = VirtualMachinePhase
 
 /** Waits for a condition on a VM, and shows the engine's progress meanwhile. */
-function waitUntil(isReady: (machine: VirtualMachine) => boolean) {
+function waitUntil(isReady: (vm: VirtualMachine) => boolean) {
   return waiterFor({
     resource: 'VirtualMachine',
     kind: vmKind,
     isReady,
-    standing(machine) {
-      const { message = '', name = '' } = machine.status?.engine ?? {}
+    standing(vm) {
+      const { message = '', name = '' } = vm.status?.engine ?? {}
       return {
-        summary: machinePhase(machine),
+        summary: vmPhase(vm),
         troubles: message === '' ? [] : [`${name} says: ${message}`],
       }
     },
@@ -44,44 +44,40 @@ const START_MS = 600_000
 /** Waits while a node starts a VM; lookup errors are left to the next call. */
 export async function waitForStart(session: Session, name: string): Promise<void> {
   const client = await session.client()
-  const machine = await client.call(VirtualMachineServiceService.getVirtualMachine, { name }).then(
+  const vm = await client.call(VirtualMachineServiceService.getVirtualMachine, { name }).then(
     ({ virtualMachine }) => virtualMachine,
     () => undefined,
   )
   const isOver = ({ status }: VirtualMachine) =>
     status?.engine?.name !== 'libvirt' ||
     status.phase !== VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_STARTING
-  if (!machine || isOver(machine)) return
+  if (!vm || isOver(vm)) return
   const timeoutMs = session.givenTimeoutMs ?? START_MS
-  await waitUntil(isOver)({ ...session, timeoutMs }, machine, 'ready')
+  await waitUntil(isOver)({ ...session, timeoutMs }, vm, 'ready')
 }
 
 /** Waits until the VM is running after a restart. Throws like `waitFor`. */
-export function waitForRestart(session: Session, machine: VirtualMachine): Promise<VirtualMachine> {
+export function waitForRestart(session: Session, vm: VirtualMachine): Promise<VirtualMachine> {
   const startOf = ({ status }: VirtualMachine) => status?.startedAt?.getTime()
   const isBack = (now: VirtualMachine) =>
-    now.status?.phase === VIRTUAL_MACHINE_PHASE_RUNNING && startOf(now) !== startOf(machine)
+    now.status?.phase === VIRTUAL_MACHINE_PHASE_RUNNING && startOf(now) !== startOf(vm)
   const timeoutMs = session.givenTimeoutMs ?? RESTART_MS
-  return waitUntil(isBack)({ ...session, timeoutMs }, machine, 'ready')
+  return waitUntil(isBack)({ ...session, timeoutMs }, vm, 'ready')
 }
 
 /**
  * Returns the VM once its node has applied as much of a change as it can live. Returns its current
  * state if it is not running or the wait times out.
  */
-export async function waitForChange(
-  session: Session,
-  machine: VirtualMachine,
-): Promise<VirtualMachine> {
-  const { meta, status } = machine
+export async function waitForChange(session: Session, vm: VirtualMachine): Promise<VirtualMachine> {
+  const { meta, status } = vm
   const doneOf = (one: VirtualMachine) => one.status?.engine?.observedGeneration
-  if (status?.phase !== VIRTUAL_MACHINE_PHASE_RUNNING || doneOf(machine) === undefined)
-    return machine
+  if (status?.phase !== VIRTUAL_MACHINE_PHASE_RUNNING || doneOf(vm) === undefined) return vm
   const isDone = (now: VirtualMachine) => (doneOf(now) ?? 0n) >= (meta?.generation ?? 0n)
   const timeoutMs = Math.min(session.timeoutMs, CHANGE_MS)
-  return waitUntil(isDone)({ ...session, timeoutMs }, machine, 'ready').catch((error) => {
+  return waitUntil(isDone)({ ...session, timeoutMs }, vm, 'ready').catch((error) => {
     if (isCode(error, 'CANCELLED')) throw error
-    return machine
+    return vm
   })
 }
 
@@ -89,10 +85,10 @@ export async function waitForChange(
  * Waits until a VM is running or deleted, and returns its last state. Does not wait if no engine
  * runs it. Throws like `waitFor`.
  */
-export async function waitForMachine(
+export async function waitForVm(
   session: Session,
-  machine: VirtualMachine,
+  vm: VirtualMachine,
   goal: 'ready' | 'gone',
 ): Promise<VirtualMachine> {
-  return machine.status?.engine ? waitForEngine(session, machine, goal) : machine
+  return vm.status?.engine ? waitForEngine(session, vm, goal) : vm
 }

@@ -8,18 +8,18 @@ import {
   type Volume,
   VolumeServiceService,
 } from '@keelson/shared/api'
-import { outcomeView, present } from '../../resource/index.ts'
+import { outcomeView, requireResponseField } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
   durationMs,
-  mutating,
+  mutationFlags,
   required,
   text,
   toggle,
-  waiting,
+  waitFlags,
 } from '../../verb/index.ts'
-import { isHeard, isReplicated, replicasOf } from './replicas.ts'
+import { hasCurrentStatus, isReplicated, replicasOf } from './replicas.ts'
 import { type VolumeGoal, waitForVolume } from './wait.ts'
 
 /** `volume attach`. */
@@ -40,8 +40,8 @@ export const attach = defineVerb({
       'attach even if the previous node is unreachable (it must be powered off) or this ' +
         'replica may be outdated; newer writes on other nodes are lost',
     ),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'volume attach data --node n1',
@@ -59,7 +59,7 @@ export const attach = defineVerb({
       const json = AttachVolumeResponse.toJSON(response)
       return session.print(outcomeView(subject, `would be attached to ${node}`, json))
     }
-    const asked = present(response.volume, `volume "${name}"`)
+    const asked = requireResponseField(response.volume, `volume "${name}"`)
     const volume = flags.wait ? await waitForVolume(session, asked, usableOn(node)) : asked
     const device = replicaOn(volume, node)?.devicePath
     const outcome = flags.wait ? 'attached' : 'is being attached'
@@ -78,15 +78,15 @@ export const detach = defineVerb({
   args: { name: argument('name of the volume', 'volume') },
   flags: {
     node: text('name', 'detach only from this node (default: all nodes)', { complete: 'node' }),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: ['volume detach data', 'volume detach data --node n1'],
   async run({ args: { name }, flags: { dryRun, node = '', wait }, session }) {
     const client = await session.client()
     const { detachVolume } = VolumeServiceService
     const response = await client.call(detachVolume, { volume: name, node, dryRun })
-    const asked = present(response.volume, `volume "${name}"`)
+    const asked = requireResponseField(response.volume, `volume "${name}"`)
     const waits = wait && !dryRun
     const volume = waits ? await waitForVolume(session, asked, unusedOn(node)) : asked
     const outcome = dryRun ? 'would be detached' : waits ? 'detached' : 'is being detached'
@@ -101,7 +101,7 @@ function usableOn(node: string): VolumeGoal {
     what: `usable on ${node}`,
     isReached(volume) {
       const replica = replicaOn(volume, node)
-      if (replica === undefined || !isHeard(replica)) return false
+      if (replica === undefined || !hasCurrentStatus(replica)) return false
       // An unreplicated volume is usable on its node without promotion.
       return isReplicated(replica) ? isPrimary(replica) : replica.devicePath !== ''
     },

@@ -1,9 +1,9 @@
 /** `keelson volume clone`: clone a volume. */
 import { CloneVolumeResponse, GetVolumeResponse, VolumeServiceService } from '@keelson/shared/api'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, waiting } from '../../verb/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, waitFlags } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
-import { copyFlags, copyWish } from './copy-flags.ts'
+import { copyFlags, copyRequestFields } from './copy-flags.ts'
 import { volumeKind } from './kind.ts'
 
 /** `volume clone`. */
@@ -14,8 +14,8 @@ export const clone = defineVerb({
   args: { name: argument('name of the volume', 'volume') },
   flags: {
     ...copyFlags,
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'volume clone data --to data-test',
@@ -27,7 +27,7 @@ export const clone = defineVerb({
     const response = await client.call(VolumeServiceService.cloneVolume, {
       volume: name,
       name: flags.to,
-      ...copyWish(flags),
+      ...copyRequestFields(flags),
       dryRun: flags.dryRun,
     })
     if (flags.dryRun || !flags.wait) {
@@ -37,7 +37,7 @@ export const clone = defineVerb({
     }
     if (response.operation !== '') await waitForOperation(session, response.operation)
     const after = await client.call(VolumeServiceService.getVolume, { name: flags.to })
-    const volume = present(after.volume, `volume "${flags.to}"`)
+    const volume = requireResponseField(after.volume, `volume "${flags.to}"`)
     await session.print(rowView(volumeKind, volume, GetVolumeResponse.toJSON(after)))
   },
 })

@@ -18,7 +18,7 @@ export const copyFlags = {
 }
 
 /** The request fields for `copyFlags`. */
-export function copyWish(flags: {
+export function copyRequestFields(flags: {
   readonly size: bigint | undefined
   readonly class: string | undefined
   readonly replicas: number | undefined

@@ -5,10 +5,10 @@ import {
   createFakeCluster,
   deletingVolume,
   type FakeCluster,
+  fakeVolumeWatch,
   NOW_MS,
   pendingVolume,
   sampleVolume,
-  tellVolumes,
 } from '../../testing/index.ts'
 
 const { WATCH_TYPE_MODIFIED } = WatchType
@@ -34,7 +34,7 @@ function creating(volume: Volume, ...states: readonly Volume[]) {
         asked.push({ ...request })
         return { volume, placementReport: undefined }
       },
-      watchVolumes: tellVolumes(
+      watchVolumes: fakeVolumeWatch(
         asked,
         states.map((state) => [WATCH_TYPE_MODIFIED, state]),
       ),

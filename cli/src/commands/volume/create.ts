@@ -6,12 +6,12 @@ import {
   argument,
   defineVerb,
   labels,
-  mutating,
+  mutationFlags,
   negatable,
   sizeBytes,
   text,
   texts,
-  waiting,
+  waitFlags,
   wholeNumber,
 } from '../../verb/index.ts'
 import { ruleFlags, rulesOf, spreadBy } from '../demand/index.ts'
@@ -46,8 +46,8 @@ export const create = defineVerb({
     tieBreaker: negatable('do not add a diskless tie-breaker to an even number of replicas'),
     tenant: text('name', 'owning tenant (default: none, owned by the administrator)'),
     label: labels('labels to set; may be repeated'),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'volume create data --size 10GiB --pool local',

@@ -25,15 +25,15 @@ import {
 import { describeConditions, identityFields, lifeFields } from '../../resource/index.ts'
 import { type Link, linksOf } from './links.ts'
 import {
-  isHeard,
+  hasCurrentStatus,
   isReplicated,
-  isTieBreaker,
-  readyOfAll,
+  isTiebreaker,
+  readyReplicaRatio,
   replicaPhase,
   replicaRole,
   replicasOf,
   sourceOf,
-  tieBreakerOf,
+  tiebreakerOf,
   volumePhase,
 } from './replicas.ts'
 
@@ -54,8 +54,8 @@ export function describeVolume(
     ['Size', exactSize(spec?.sizeBytes)],
     ['Size reached', growing ? exactSize(status.actualSizeBytes) : '', 'warning'],
     ['File system', status?.filesystem ?? ''],
-    ['Replicas', `${readyOfAll(volume)} ready`],
-    ['Tie-breaker', tieBreakerOf(volume)],
+    ['Replicas', `${readyReplicaRatio(volume)} ready`],
+    ['Tie-breaker', tiebreakerOf(volume)],
     ['Class', spec?.storageClass ?? ''],
     ['Pool', spec?.pool ?? ''],
     ['Only on nodes', spec?.nodes.join(', ') ?? ''],
@@ -122,7 +122,7 @@ function discardable(volume: Volume, nodes: readonly string[]): readonly string[
 function replicationFields({ status }: Volume, nowMs: number): Field[] {
   if (status === undefined) return []
   const { attachments, move, replicas, rollback, verification } = status
-  const heard = replicas.filter(isHeard)
+  const heard = replicas.filter(hasCurrentStatus)
   const suspended = heard.filter(({ replication }) => replication?.suspended.length)
   const attached = attachments.map(({ node, expiresAt }) =>
     expiresAt ? `${node} (ends ${until(expiresAt, nowMs)})` : node,
@@ -201,13 +201,14 @@ const replicatedColumns: readonly Column<Replica>[] = [
 /** "Diskful/Primary": what it is for, and what it does at present. */
 function roles(replica: Replica): string {
   const role = replica.replication?.role
-  const present = isHeard(replica) && (!isTieBreaker(replica) || role === 'Primary') && role
+  const present =
+    hasCurrentStatus(replica) && (!isTiebreaker(replica) || role === 'Primary') && role
   return [replicaRole(replica), present].filter(Boolean).join('/')
 }
 
 function diskOf(replica: Replica): string {
   const disk = replica.replication?.disk ?? ''
-  return isHeard(replica) || disk === '' ? disk : `was:${disk}`
+  return hasCurrentStatus(replica) || disk === '' ? disk : `was:${disk}`
 }
 
 function toneOfDisk(disk: string): Tone {

@@ -1,6 +1,6 @@
 /** `keelson volume`: create, inspect, attach, resize, clone, move, repair and delete volumes. */
 import { VolumeServiceService } from '@keelson/shared/api'
-import { defineNoun, protectionVerbs, readingsVerb } from '../../noun/index.ts'
+import { defineNoun, metricsVerb, protectionVerbs } from '../../noun/index.ts'
 import { attach, detach } from './attach.ts'
 import { clone } from './clone.ts'
 import { create } from './create.ts'
@@ -14,7 +14,7 @@ import { resync } from './resync.ts'
 import { verify } from './verify.ts'
 import { watch } from './watch.ts'
 
-export { copyFlags, copyWish } from './copy-flags.ts'
+export { copyFlags, copyRequestFields } from './copy-flags.ts'
 export { volumeKind } from './kind.ts'
 export { snapshotManifest, volumeReady } from './manifest.ts'
 export { placementView } from './placement.ts'
@@ -24,7 +24,7 @@ export { waitForVolume } from './wait.ts'
 export const volume = defineNoun('manage block volumes and their replicas', volumeDefinition, [
   create,
   watch,
-  readingsVerb(volumeDefinition),
+  metricsVerb(volumeDefinition),
   attach,
   detach,
   resize,

@@ -4,11 +4,11 @@ import { distinct, size, toneOf } from '../../output/index.ts'
 import { type Kind, metaColumns } from '../../resource/index.ts'
 import { describeVolume } from './describe.ts'
 import {
-  copiesOf,
-  readyOfAll,
+  dataReplicas,
+  readyReplicaRatio,
   replicasOf,
   sourceOf,
-  tieBreakerOf,
+  tiebreakerOf,
   volumePhase,
 } from './replicas.ts'
 
@@ -21,11 +21,11 @@ export const volumeKind: Kind<Volume> = {
     { title: 'NAME', cell: ({ meta }) => meta?.name ?? '' },
     { title: 'SIZE', cell: ({ spec }) => size(spec?.sizeBytes), right: true },
     { title: 'PHASE', cell: volumePhase, tone: toneOf },
-    { title: 'REPLICAS', cell: readyOfAll },
-    { title: 'POOL', cell: (volume) => distinct(copiesOf(volume).map(({ pool }) => pool)) },
+    { title: 'REPLICAS', cell: readyReplicaRatio },
+    { title: 'POOL', cell: (volume) => distinct(dataReplicas(volume).map(({ pool }) => pool)) },
     { title: 'CLASS', cell: ({ spec }) => spec?.storageClass ?? '' },
-    { title: 'NODES', cell: (volume) => distinct(copiesOf(volume).map(({ node }) => node)) },
-    { title: 'TIE-BREAKER', cell: tieBreakerOf, wide: true },
+    { title: 'NODES', cell: (volume) => distinct(dataReplicas(volume).map(({ node }) => node)) },
+    { title: 'TIE-BREAKER', cell: tiebreakerOf, wide: true },
     {
       title: 'ATTACHED',
       cell: ({ status }) => distinct((status?.attachments ?? []).map(({ node }) => node)),

@@ -4,7 +4,7 @@
  */
 import type { PeerState, Replica, Resync, Volume } from '@keelson/shared/api'
 import { duration, size, type Tone } from '../../output/index.ts'
-import { isHeard, replicasOf } from './replicas.ts'
+import { hasCurrentStatus, replicasOf } from './replicas.ts'
 
 /** A connection between two nodes; any data flows from the first to the second. */
 export interface Link {
@@ -40,7 +40,7 @@ export function linksOf(volume: Volume, resyncs: readonly Resync[] = []): readon
 
 /** Whether data is copied from one replica to another, or waits for that. */
 export function isCopying(volume: Volume): boolean {
-  const replicas = replicasOf(volume).filter(isHeard)
+  const replicas = replicasOf(volume).filter(hasCurrentStatus)
   return replicas.some(({ node, replication }) =>
     replication?.peers.some((sees) => sourceOf({ node, sees }) !== undefined),
   )
@@ -48,7 +48,7 @@ export function isCopying(volume: Volume): boolean {
 
 function endOf(replica: Replica, peer: string): End | undefined {
   const sees = replica.replication?.peers.find(({ node }) => node === peer)
-  return sees && isHeard(replica) ? { node: replica.node, sees } : undefined
+  return sees && hasCurrentStatus(replica) ? { node: replica.node, sees } : undefined
 }
 
 interface Copying {

@@ -1,10 +1,10 @@
 /** Shows one volume in the terminal, and redraws it in place on each change. */
 import { type Volume, VolumeServiceService, WatchType } from '@keelson/shared/api'
-import { notThere, watchSteps } from '../../noun/index.ts'
+import { watchSteps, watchTargetNotFound } from '../../noun/index.ts'
 import { describe, size, timestamp, toneOf } from '../../output/index.ts'
 import { type Session, streamEnd } from '../../verb/index.ts'
 import { describeReplicas } from './describe.ts'
-import { readyOfAll, volumePhase } from './replicas.ts'
+import { readyReplicaRatio, volumePhase } from './replicas.ts'
 import { resyncsOf } from './resyncs.ts'
 
 /** Redraws the volume on every change, until it is deleted or the user interrupts. */
@@ -20,7 +20,7 @@ export async function drawVolume(session: Session, name: string): Promise<void> 
   try {
     for await (const { type, volume } of steps) {
       if (volume === undefined) {
-        if (drawnLines === 0) throw notThere('volume', name)
+        if (drawnLines === 0) throw watchTargetNotFound('volume', name)
         continue
       }
       const gone = type === WatchType.WATCH_TYPE_DELETED
@@ -37,7 +37,7 @@ export async function drawVolume(session: Session, name: string): Promise<void> 
 async function drawingOf(session: Session, volume: Volume): Promise<string> {
   const description = describe(session.paint, session.format === 'wide')
   const phase = volumePhase(volume)
-  const parts = [size(volume.spec?.sizeBytes), phase, `${readyOfAll(volume)} ready`]
+  const parts = [size(volume.spec?.sizeBytes), phase, `${readyReplicaRatio(volume)} ready`]
   const time = timestamp(new Date(session.terminal.clock.now()))
   description.line(`volume/${volume.meta?.name}: ${parts.join(', ')} (${time})`, toneOf(phase))
   describeReplicas(volume, description, await resyncsOf(session, volume))

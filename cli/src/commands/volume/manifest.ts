@@ -1,13 +1,13 @@
 /** How manifests create and change volumes and their snapshots. */
 import { SnapshotServiceService, type Volume, VolumeServiceService } from '@keelson/shared/api'
 import { isHidden, isImageCopy, isVmDiskSnapshotName } from '@keelson/shared/model'
-import type { ManifestCall, ManifestWishes, Values } from '../../resource/index.ts'
+import type { ManifestCall, ManifestHandling, Values } from '../../resource/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { waitForSnapshot } from '../snapshot/wait.ts'
 import { waitForVolume } from './wait.ts'
 
 /** Manifests of volumes. */
-export const volumeManifest: ManifestWishes = {
+export const volumeManifest: ManifestHandling = {
   create: restore,
   changes: { sizeBytes: resize, deletionProtection: protect },
   isInternal: isImageCopy,
@@ -23,7 +23,7 @@ export const volumeManifest: ManifestWishes = {
 }
 
 /** Manifests of snapshots. */
-export const snapshotManifest: ManifestWishes = {
+export const snapshotManifest: ManifestHandling = {
   isInternal: isVmDiskSnapshotName,
   create: (_, { volume = '' }) => ({
     method: SnapshotServiceService.createSnapshot,

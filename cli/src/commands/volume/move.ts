@@ -1,7 +1,7 @@
 /** `keelson volume move`: move a replica and its snapshots to another node. */
 import { MoveReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
-import { present, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, required, text, waiting } from '../../verb/index.ts'
+import { requireResponseField, rowView } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, required, text, waitFlags } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { volumeKind } from './kind.ts'
 import { placementView } from './placement.ts'
@@ -20,8 +20,8 @@ export const move = defineVerb({
     from: required(text('node', 'source node of the replica', { complete: 'node' })),
     to: text('node', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
     pool: text('name', 'target pool (default: any eligible pool)', { complete: 'pool' }),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: ['volume move data --from n1', 'volume move data --from n1 --to n4 --dry-run'],
   async run({ args: { name }, flags, session }) {
@@ -42,7 +42,7 @@ export const move = defineVerb({
     if (!flags.wait) return session.print(rowView(volumeKind, response.volume, json))
     await waitForOperation(session, response.operation)
     const after = await client.call(VolumeServiceService.getVolume, { name })
-    const volume = present(after.volume, `volume "${name}"`)
+    const volume = requireResponseField(after.volume, `volume "${name}"`)
     const moved = MoveReplicaResponse.toJSON({ ...response, volume })
     await session.print(rowView(volumeKind, volume, moved))
   },

@@ -8,21 +8,21 @@ import {
   type Volume,
   volumePhaseToJSON,
 } from '@keelson/shared/api'
-import { word } from '../../output/index.ts'
+import { enumLabel } from '../../output/index.ts'
 
 /** A volume's phase as a word. */
 export function volumePhase(volume: Volume): string {
-  return word(volumePhaseToJSON(volume.status?.phase ?? 0), 'VOLUME_PHASE_')
+  return enumLabel(volumePhaseToJSON(volume.status?.phase ?? 0), 'VOLUME_PHASE_')
 }
 
 /** A replica's phase as a word. */
 export function replicaPhase(replica: Replica): string {
-  return word(replicaPhaseToJSON(replica.phase), 'REPLICA_PHASE_')
+  return enumLabel(replicaPhaseToJSON(replica.phase), 'REPLICA_PHASE_')
 }
 
 /** What a replica is for, as a word. */
 export function replicaRole({ role }: Replica): string {
-  return word(replicaRoleToJSON(role), 'REPLICA_ROLE_')
+  return enumLabel(replicaRoleToJSON(role), 'REPLICA_ROLE_')
 }
 
 /** Copies and witnesses. */
@@ -31,20 +31,20 @@ export function replicasOf(volume: Volume): readonly Replica[] {
 }
 
 /** The replicas that hold data. Only these count toward the requested number. */
-export function copiesOf(volume: Volume): readonly Replica[] {
+export function dataReplicas(volume: Volume): readonly Replica[] {
   return replicasOf(volume).filter(({ role }) => role === ReplicaRole.REPLICA_ROLE_DISKFUL)
 }
 
 /** "2/3": usable copies of all. */
-export function readyOfAll(volume: Volume): string {
-  const copies = copiesOf(volume)
+export function readyReplicaRatio(volume: Volume): string {
+  const copies = dataReplicas(volume)
   return `${copies.filter(isReady).length}/${copies.length}`
 }
 
 /** "n3" if it votes, "n3 (Unknown)" while it does not. */
-export function tieBreakerOf(volume: Volume): string {
+export function tiebreakerOf(volume: Volume): string {
   const told = replicasOf(volume)
-    .filter(isTieBreaker)
+    .filter(isTiebreaker)
     .map((replica) =>
       isReady(replica) ? replica.node : `${replica.node} (${replicaPhase(replica)})`,
     )
@@ -57,7 +57,7 @@ export function sourceOf({ spec }: Volume): string {
 }
 
 /** Whether the replica's status is current. That of an offline node is stale. */
-export function isHeard({ phase }: Replica): boolean {
+export function hasCurrentStatus({ phase }: Replica): boolean {
   return phase !== ReplicaPhase.REPLICA_PHASE_UNKNOWN
 }
 
@@ -67,7 +67,7 @@ export function isReplicated({ drbdNodeId }: Replica): boolean {
 }
 
 /** Whether it only votes. */
-export function isTieBreaker({ role }: Replica): boolean {
+export function isTiebreaker({ role }: Replica): boolean {
   return role === ReplicaRole.REPLICA_ROLE_TIE_BREAKER
 }
 

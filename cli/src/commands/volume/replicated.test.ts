@@ -11,10 +11,10 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import {
   createFakeCluster,
   type FakeCluster,
+  fakeVolumeWatch,
   NOW_MS,
   replicatedVolume,
   sampleOperation,
-  tellVolumes,
 } from '../../testing/index.ts'
 
 const { WATCH_TYPE_MODIFIED, WATCH_TYPE_DELETED } = WatchType
@@ -158,7 +158,7 @@ describe('volume watch of one volume on a terminal', () => {
   it('draws it anew in the same place, until it is gone', async () => {
     cluster.services = {
       volumes: {
-        watchVolumes: tellVolumes(asked, [
+        watchVolumes: fakeVolumeWatch(asked, [
           [WATCH_TYPE_MODIFIED, copying],
           [WATCH_TYPE_MODIFIED, replicatedVolume()],
           [WATCH_TYPE_DELETED, replicatedVolume()],
@@ -186,7 +186,7 @@ describe('volume attach and detach', () => {
       volumes: {
         attachVolume: change,
         detachVolume: change,
-        watchVolumes: tellVolumes(
+        watchVolumes: fakeVolumeWatch(
           [],
           steps.map((step) => [WATCH_TYPE_MODIFIED, step]),
         ),
@@ -269,7 +269,7 @@ describe('replicas, copies, comparisons', () => {
         cloneVolume: noting({ operation }),
         verifyVolume: noting({ operation }),
         getVolume: async () => ({ volume }),
-        watchVolumes: tellVolumes([], [[WATCH_TYPE_MODIFIED, without]]),
+        watchVolumes: fakeVolumeWatch([], [[WATCH_TYPE_MODIFIED, without]]),
       },
       operations: {
         getOperation: async () => ({

@@ -1,8 +1,15 @@
 /** `keelson volume resize`: grow a volume while it is in use. */
 import { ResizeVolumeResponse, VolumeServiceService } from '@keelson/shared/api'
 import { size } from '../../output/index.ts'
-import { outcomeView, present, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, required, sizeBytes, waiting } from '../../verb/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
+import {
+  argument,
+  defineVerb,
+  mutationFlags,
+  required,
+  sizeBytes,
+  waitFlags,
+} from '../../verb/index.ts'
 import { volumeKind } from './kind.ts'
 import { waitForVolume } from './wait.ts'
 
@@ -14,8 +21,8 @@ export const resize = defineVerb({
   args: { name: argument('name of the volume', 'volume') },
   flags: {
     size: required(sizeBytes('new size, at least the current size')),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: ['volume resize data --size 20GiB', 'volume resize data --size 1TiB --dry-run'],
   async run({ args: { name }, flags, session }) {
@@ -25,7 +32,7 @@ export const resize = defineVerb({
       sizeBytes: flags.size,
       dryRun: flags.dryRun,
     })
-    const asked = present(response.volume, `volume "${name}"`)
+    const asked = requireResponseField(response.volume, `volume "${name}"`)
     if (flags.dryRun) {
       const outcome = `would grow to ${size(flags.size)}`
       const json = ResizeVolumeResponse.toJSON(response)

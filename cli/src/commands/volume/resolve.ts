@@ -1,7 +1,7 @@
 /** `keelson volume resolve`: resolve a split brain by discarding the changes of one replica. */
 import { ResolveSplitBrainResponse, VolumeServiceService } from '@keelson/shared/api'
-import { outcomeView, present } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, required, text, waiting } from '../../verb/index.ts'
+import { outcomeView, requireResponseField } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, required, text, waitFlags } from '../../verb/index.ts'
 import { type VolumeGoal, waitForVolume } from './wait.ts'
 
 /** `volume resolve`. */
@@ -18,8 +18,8 @@ export const resolve = defineVerb({
         complete: 'node',
       }),
     ),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: ['volume resolve data --discard n2 --dry-run', 'volume resolve data --discard n2'],
   async run({ args: { name }, flags: { discard, dryRun, wait }, session }) {
@@ -29,7 +29,7 @@ export const resolve = defineVerb({
       discardNode: discard,
       dryRun,
     })
-    const asked = present(response.volume, `volume "${name}"`)
+    const asked = requireResponseField(response.volume, `volume "${name}"`)
     const waits = wait && !dryRun
     const volume = waits ? await waitForVolume(session, asked, together) : asked
     const gives = dryRun ? 'would discard' : waits ? 'discarded' : 'is discarding'

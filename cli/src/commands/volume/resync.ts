@@ -8,11 +8,19 @@ import {
   VolumeServiceService,
 } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { type Column, count, renderTable, size, toneOf, until, word } from '../../output/index.ts'
+import {
+  type Column,
+  count,
+  enumLabel,
+  renderTable,
+  size,
+  toneOf,
+  until,
+} from '../../output/index.ts'
 import { listJson, outcomeView } from '../../resource/index.ts'
 import {
   defineVerb,
-  mutating,
+  mutationFlags,
   optionalArgument,
   type Session,
   toggle,
@@ -35,7 +43,7 @@ export const resync = defineVerb({
       'resync priority; higher values go first (default: 0)',
       [-1000, 1000],
     ),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'volume resync',
@@ -89,7 +97,7 @@ function columnsOf(nowMs: number): readonly Column<Resync>[] {
     { title: 'TO', cell: ({ toNode }) => toNode },
     {
       title: 'STATE',
-      cell: ({ state }) => word(resyncStateToJSON(state), 'RESYNC_STATE_'),
+      cell: ({ state }) => enumLabel(resyncStateToJSON(state), 'RESYNC_STATE_'),
       tone: toneOf,
     },
     { title: 'LEFT', cell: ({ remainingBytes }) => size(remainingBytes), right: true },

@@ -2,8 +2,8 @@
 import { GetVolumeResponse, VerifyVolumeResponse, VolumeServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { size } from '../../output/index.ts'
-import { outcomeView, present } from '../../resource/index.ts'
-import { argument, defineVerb, mutating, waiting } from '../../verb/index.ts'
+import { outcomeView, requireResponseField } from '../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, waitFlags } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 
 /** `volume verify`. */
@@ -13,7 +13,7 @@ export const verify = defineVerb({
   description:
     'Reads all data and changes nothing. Exits with 0 only if all replicas are identical.',
   args: { name: argument('name of the volume', 'volume') },
-  flags: { ...mutating, ...waiting },
+  flags: { ...mutationFlags, ...waitFlags },
   examples: ['volume verify data --timeout 2h', 'volume verify data --no-wait'],
   async run({ args: { name }, flags: { dryRun, wait }, session }) {
     const client = await session.client()
@@ -25,8 +25,11 @@ export const verify = defineVerb({
     }
     await waitForOperation(session, response.operation)
     const after = await client.call(VolumeServiceService.getVolume, { name })
-    const { status } = present(after.volume, `volume "${name}"`)
-    const differing = present(status?.verification, 'result of the comparison').outOfSyncBytes
+    const { status } = requireResponseField(after.volume, `volume "${name}"`)
+    const differing = requireResponseField(
+      status?.verification,
+      'result of the comparison',
+    ).outOfSyncBytes
     const outcome = differing === 0n ? 'is equal everywhere' : `differs in ${size(differing)}`
     await session.print(outcomeView(subject, outcome, GetVolumeResponse.toJSON(after)))
     if (differing > 0n)

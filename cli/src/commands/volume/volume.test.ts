@@ -4,9 +4,9 @@ import {
   createFakeCluster,
   deletingVolume,
   type FakeCluster,
+  fakeVolumeWatch,
   sampleReplica,
   sampleVolume,
-  tellVolumes,
 } from '../../testing/index.ts'
 
 const { WATCH_TYPE_ADDED, WATCH_TYPE_MODIFIED, WATCH_TYPE_DELETED, WATCH_TYPE_BOOKMARK } = WatchType
@@ -38,7 +38,7 @@ describe('volume resize', () => {
     cluster.services = {
       volumes: {
         resizeVolume: async () => ({ volume: growing(2n ** 30n), operation: 'op-1' }),
-        watchVolumes: tellVolumes(asked, steps),
+        watchVolumes: fakeVolumeWatch(asked, steps),
       },
     }
   }
@@ -72,7 +72,7 @@ describe('volume delete', () => {
           asked.push({ ...request })
           return { volume: deletingVolume() }
         },
-        watchVolumes: tellVolumes(asked, [[WATCH_TYPE_DELETED, deletingVolume()]]),
+        watchVolumes: fakeVolumeWatch(asked, [[WATCH_TYPE_DELETED, deletingVolume()]]),
       },
     }
     expect(await run(line)).toEqual({ code: 0, stdout: expected, stderr: '' })
@@ -216,7 +216,9 @@ describe('a tie-breaker', () => {
 
 describe('volume watch', () => {
   it('of one that is not there says so', async () => {
-    cluster.services = { volumes: { watchVolumes: tellVolumes(asked, [[WATCH_TYPE_BOOKMARK]]) } }
+    cluster.services = {
+      volumes: { watchVolumes: fakeVolumeWatch(asked, [[WATCH_TYPE_BOOKMARK]]) },
+    }
     const { code, stderr } = await run('volume watch nothing')
     expect([code, stderr]).toEqual([7, 'error: volume "nothing" does not exist\n'])
   })
@@ -224,7 +226,7 @@ describe('volume watch', () => {
   it('shows what is there as one table, then every change, until interrupted', async () => {
     cluster.services = {
       volumes: {
-        watchVolumes: tellVolumes(asked, [
+        watchVolumes: fakeVolumeWatch(asked, [
           [WATCH_TYPE_ADDED, sampleVolume('a')],
           [WATCH_TYPE_ADDED, sampleVolume('a-longer-name')],
           [WATCH_TYPE_BOOKMARK],

@@ -7,7 +7,7 @@ import {
   VolumeServiceService,
 } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { type Standing, type Wait, waitFor } from '../../client/index.ts'
+import { type Wait, type WaitStatus, waitFor } from '../../client/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { replicaPhase, volumePhase } from './replicas.ts'
 
@@ -59,7 +59,7 @@ function verdict(
   return status && status.actualSizeBytes >= goal.sizeBytes ? 'done' : 'waiting'
 }
 
-function standing(volume: Volume): Standing {
+function standing(volume: Volume): WaitStatus {
   const replicas = volume.status?.replicas ?? []
   const { REPLICA_PHASE_FAILED, REPLICA_PHASE_UNKNOWN } = ReplicaPhase
   const isBad = ({ phase }: Replica) =>

@@ -1,23 +1,23 @@
 /** The definition of the managed app list. */
 import type { App } from '@keelson/shared/model'
 import { type ListAppsResponse, listApps } from '@keelson/shared/web'
-import { appNamed, DELETE_APP, OrderApp } from '../../actions/index.ts'
-import { ago, moment } from '../../format.ts'
+import { appRequestFields, CreateAppMenu, DELETE_APP } from '../../actions/index.ts'
+import { ago, formatDateTime } from '../../format.ts'
 import { State } from '../../parts/index.ts'
-import type { Kind } from '../listed/index.ts'
+import type { ListDefinition } from '../listed/index.ts'
 import { AppDetail } from './detail.tsx'
-import { appSaid, readyOf } from './state.ts'
+import { appStatusLabel, readyOf } from './state.ts'
 
 /** Names are unique in a namespace, and among those of one kind: "tenant-shop/Postgres/db". */
 function withPlace(app: App): App {
-  const { kind, name, namespace } = appNamed(app)
+  const { kind, name, namespace } = appRequestFields(app)
   return { ...app, meta: { ...app.meta, name: `${namespace}/${kind}/${name}` } }
 }
 
 const dash = <span class="faint">–</span>
 
 /** The list of apps. */
-export const APPS: Kind<App, ListAppsResponse, undefined> = {
+export const APPS: ListDefinition<App, ListAppsResponse, undefined> = {
   page: 'apps',
   title: 'Apps',
   noun: 'app',
@@ -32,7 +32,7 @@ export const APPS: Kind<App, ListAppsResponse, undefined> = {
     fields: { tenant: 'meta.tenant', kind: 'meta.kubernetes.kind' },
   },
   placeholder: 'Filter: name, is:unready, tenant:shop, kind:Postgres',
-  beside: OrderApp,
+  beside: CreateAppMenu,
   orderBy: '-status.phase',
   columns: [
     {
@@ -40,7 +40,7 @@ export const APPS: Kind<App, ListAppsResponse, undefined> = {
       width: '118px',
       by: '-status.phase',
       cell: (app) => {
-        const [tone, word] = appSaid(app)
+        const [tone, word] = appStatusLabel(app)
         return <State tone={tone}>{word}</State>
       },
     },
@@ -49,13 +49,13 @@ export const APPS: Kind<App, ListAppsResponse, undefined> = {
       width: 'minmax(110px, .8fr)',
       kind: 'strong',
       by: 'meta.name',
-      cell: (app) => appNamed(app).name,
+      cell: (app) => appRequestFields(app).name,
     },
     {
       title: 'Kind',
       width: 'minmax(90px, .5fr)',
       by: 'meta.kubernetes.kind',
-      cell: (app) => appNamed(app).kind,
+      cell: (app) => appRequestFields(app).kind,
     },
     {
       title: 'Tenant',
@@ -84,7 +84,7 @@ export const APPS: Kind<App, ListAppsResponse, undefined> = {
       width: '94px',
       by: 'status.lastBackupAt',
       cell: ({ status: { lastBackupAt: time } }) =>
-        time === undefined ? dash : <span title={`${moment(time)} UTC`}>{ago(time)}</span>,
+        time === undefined ? dash : <span title={`${formatDateTime(time)} UTC`}>{ago(time)}</span>,
     },
   ],
   narrowCount: 4,

@@ -1,14 +1,14 @@
 /** The detail panel of a managed app. */
 import type { App } from '@keelson/shared/model'
 import { getApp } from '@keelson/shared/web'
-import { ActionButtons, ChangeApp, DELETE_APP } from '../../actions/index.ts'
-import { to } from '../../address.ts'
-import { useAnswer, useEvents } from '../../data/index.ts'
-import { ago, many, moment } from '../../format.ts'
-import { Answered, Facts, Section, Table } from '../../parts/index.ts'
+import { ActionButtons, DELETE_APP, EditAppButton } from '../../actions/index.ts'
+import { routeHref } from '../../address.ts'
+import { useEvents, useQuery } from '../../data/index.ts'
+import { ago, countWithNoun, formatDateTime } from '../../format.ts'
+import { Facts, QueryView, Section, Table } from '../../parts/index.ts'
 import { Detail, History } from '../listed/index.ts'
 import { Secrets } from './secrets.tsx'
-import { appSaid } from './state.ts'
+import { appStatusLabel } from './state.ts'
 
 /** Kubernetes does not notify the coordinator of changes. */
 const LOOK = { everyMs: 5_000 }
@@ -16,11 +16,11 @@ const LOOK = { everyMs: 5_000 }
 /** The chosen app: "tenant-shop/Postgres/db". */
 export function AppDetail({ name: place }: { readonly name: string }) {
   const [namespace = '', kind = '', name = ''] = place.split('/')
-  const answer = useAnswer(getApp, { kind, namespace, name }, LOOK)
+  const answer = useQuery(getApp, { kind, namespace, name }, LOOK)
   const app = answer.value?.app
   return (
-    <Detail page="apps" name={`${kind} ${name}`} said={app && appSaid(app)}>
-      <Answered of={answer}>{({ app }) => app && <Parts of={app} />}</Answered>
+    <Detail page="apps" name={`${kind} ${name}`} said={app && appStatusLabel(app)}>
+      <QueryView of={answer}>{({ app }) => app && <Parts of={app} />}</QueryView>
       <History of={useEvents(8, `app/${place}`)} />
     </Detail>
   )
@@ -43,19 +43,19 @@ function Parts({ of: app }: { readonly of: App }) {
         </p>
       ))}
       <div class="actions">
-        <ChangeApp of={app} />
+        <EditAppButton of={app} />
         <ActionButtons actions={[DELETE_APP]} rows={[app]} noun="app" small />
       </div>
       <Facts
         of={[
-          ['Tenant', tenant ? <a href={to('tenants', tenant)}>{tenant}</a> : 'operator'],
+          ['Tenant', tenant ? <a href={routeHref('tenants', tenant)}>{tenant}</a> : 'operator'],
           ['Version', version || '–'],
           ['Disks', storage || '–'],
           [
             'Last backup',
             lastBackupAt === undefined
               ? 'none'
-              : `${moment(lastBackupAt)} UTC, ${ago(lastBackupAt)}`,
+              : `${formatDateTime(lastBackupAt)} UTC, ${ago(lastBackupAt)}`,
           ],
           [
             'Endpoints',
@@ -71,7 +71,7 @@ function Parts({ of: app }: { readonly of: App }) {
       />
       <Secrets of={app} names={secrets} />
       {objects.length > 0 && (
-        <Section title="Resources" note={many(objects.length, 'object')}>
+        <Section title="Resources" note={countWithNoun(objects.length, 'object')}>
           <Table
             caption="Kubernetes objects"
             columns={[

@@ -1,9 +1,9 @@
 /** Shows an app's credentials. They are fetched on request and never cached. */
 import type { App, AppSecretEntry } from '@keelson/shared/model'
-import { ask, getAppSecret, Refusal } from '@keelson/shared/web'
+import { ApiCallError, callApi, getAppSecret } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
-import { appNamed } from '../../actions/index.ts'
-import { useIdentity, whyNot } from '../../data/index.ts'
+import { appRequestFields } from '../../actions/index.ts'
+import { useIdentity, whyForbidden } from '../../data/index.ts'
 import { Facts, Section, toast } from '../../parts/index.ts'
 
 export function Secrets({ names, of }: { readonly of: App; readonly names: readonly string[] }) {
@@ -18,16 +18,16 @@ export function Secrets({ names, of }: { readonly of: App; readonly names: reado
 }
 
 function Secret({ name, of }: { readonly of: App; readonly name: string }) {
-  const hindrance = whyNot(useIdentity().value, 'GetAppSecret')
+  const hindrance = whyForbidden(useIdentity().value, 'GetAppSecret')
   const [shown, setShown] = useState<readonly AppSecretEntry[]>()
   const [problem, setProblem] = useState('')
   const show = async () => {
     if (hindrance !== undefined) return
     setProblem('')
     try {
-      setShown((await ask(getAppSecret, { ...appNamed(of), secret: name })).entries)
+      setShown((await callApi(getAppSecret, { ...appRequestFields(of), secret: name })).entries)
     } catch (error) {
-      setProblem(error instanceof Refusal ? error.message : String(error))
+      setProblem(error instanceof ApiCallError ? error.message : String(error))
     }
   }
   return (

@@ -1,9 +1,9 @@
 /** Derives an app's status label from its conditions. */
 import type { App, AppPhase, Condition } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 
-const PHASES: Readonly<Record<AppPhase, Said>> = {
+const PHASES: Readonly<Record<AppPhase, StatusLabel>> = {
   Ready: ['ok', 'Ready'],
   Deleting: ['work', 'Being deleted'],
   Progressing: ['work', 'In progress'],
@@ -19,7 +19,7 @@ export function readyOf({ status }: App): Condition | undefined {
 }
 
 /** An app's status label. */
-export function appSaid(app: App): Said {
+export function appStatusLabel(app: App): StatusLabel {
   const since = readyOf(app)?.lastTransitionAt ?? app.meta.createdAt
   const isLong = app.status.phase === 'Progressing' && serverNow() - since > PATIENCE_MS
   return isLong ? ['warn', 'Not ready'] : PHASES[app.status.phase]

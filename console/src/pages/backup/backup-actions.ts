@@ -1,7 +1,7 @@
 /** Forms that create, restore, verify and delete backups. */
 import { type Backup, localName } from '@keelson/shared/model'
 import {
-  ask,
+  callApi,
   createBackup,
   deleteBackup,
   restoreBackup,
@@ -9,7 +9,7 @@ import {
   verifyBackup,
 } from '@keelson/shared/web'
 import { type Action, labelsAction, type Managed } from '../../actions/index.ts'
-import { many } from '../../format.ts'
+import { countWithNoun } from '../../format.ts'
 import {
   cli,
   type Field,
@@ -75,8 +75,8 @@ export const CREATE_BACKUP: Action<Managed> = {
     cli('backup create', [name], { vm, volume, target, full: Boolean(full) }),
   async run(_, { full, name = '', target = '', vm = '', volume = '' }, dryRun) {
     const request = { name, target, virtualMachine: vm, volume, full: Boolean(full), dryRun }
-    const backup = (await ask(createBackup, request)).backup!
-    const disks = many(backup.status.disks.length, 'disk')
+    const backup = (await callApi(createBackup, request)).backup!
+    const disks = countWithNoun(backup.status.disks.length, 'disk')
     return `${vm || volume} (${disks}, ${backupSize(backup)}) to ${backup.spec.target}`
   },
 }
@@ -145,7 +145,7 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
       }),
     async run({ meta }, { disk = '', name = '', start, storageClass = '' }, dryRun) {
       const request = { backup: meta.name, name, disk, storageClass, start: Boolean(start), dryRun }
-      const { notes, virtualMachine } = await ask(restoreBackup, request)
+      const { notes, virtualMachine } = await callApi(restoreBackup, request)
       return [`to the new ${virtualMachine ? 'VM' : 'volume'} ${name}`, ...notes].join('; ')
     },
   },
@@ -156,7 +156,7 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     commandOf: ({ meta }) => cli('backup verify', [meta.name]),
     async run({ meta: { name }, status }, _, dryRun) {
       if (status.phase !== 'Ready') throw new Error(`is ${status.phase}, not Ready`)
-      if (!dryRun) await ask(verifyBackup, { name })
+      if (!dryRun) await callApi(verifyBackup, { name })
       return 'is read from the target, and its checksums are compared'
     },
   },
@@ -168,7 +168,7 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
     loses: true,
     commandOf: ({ meta }) => cli('backup delete', [meta.name]),
     async run({ meta: { name }, spec }, _, dryRun) {
-      await ask(deleteBackup, { name, dryRun })
+      await callApi(deleteBackup, { name, dryRun })
       return `is removed from ${spec.target}; other backups stay restorable`
     },
   },

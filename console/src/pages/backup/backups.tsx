@@ -2,7 +2,7 @@
 import type { Backup, BackupDisk } from '@keelson/shared/model'
 import { getBackup, listBackups } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { ago, bytes, moment } from '../../format.ts'
+import { ago, bytes, formatDateTime } from '../../format.ts'
 import { type Column, Facts, Section, Table } from '../../parts/index.ts'
 import { resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
 import { BACKUP_ACTIONS, CREATE_BACKUP } from './backup-actions.ts'
@@ -24,7 +24,7 @@ function Contents({ of: { meta, status } }: { readonly of: Backup }): JSX.Elemen
           ['Schedule', meta.labels['keelson.io/schedule'] ?? 'none'],
         ]}
       />
-      <Section title="Contents" note={`as of ${moment(meta.createdAt)} UTC`}>
+      <Section title="Contents" note={`as of ${formatDateTime(meta.createdAt)} UTC`}>
         {status.message && <p class="note">{status.message}</p>}
         <Table caption="Disks" columns={DISKS} rows={status.disks} />
       </Section>

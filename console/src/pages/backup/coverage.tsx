@@ -2,26 +2,26 @@
 import type { BackupCoverage, BackupSummary } from '@keelson/shared/model'
 import { listBackupCoverage } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { type Address, setQuery } from '../../address.ts'
-import { useAnswer } from '../../data/index.ts'
+import { type HashRoute, setQuery } from '../../address.ts'
+import { useQuery } from '../../data/index.ts'
 import { count } from '../../format.ts'
 import { cli } from '../../forms/index.ts'
 import {
-  Answered,
   type Column,
   CopyCommand,
   Facts,
+  QueryView,
   Section,
   Subject,
   Table,
 } from '../../parts/index.ts'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 import { Status } from '../listed/index.ts'
 import { agoOrNever } from './state.ts'
 
 const PAGE_SIZE = 200
 
-function stateOf({ backupCount, overdue }: BackupCoverage): Said {
+function stateOf({ backupCount, overdue }: BackupCoverage): StatusLabel {
   if (backupCount === 0) return [overdue ? 'bad' : 'warn', 'No backup']
   return overdue ? ['warn', 'Overdue'] : ['ok', 'Backed up']
 }
@@ -55,10 +55,10 @@ function Summary({ of }: { readonly of: BackupSummary }): JSX.Element {
   )
 }
 
-export function BackupStatus({ query }: Address): JSX.Element {
+export function BackupStatus({ query }: HashRoute): JSX.Element {
   const atRisk = query.has('risk')
   const request = { atRisk, pageSize: PAGE_SIZE, pageToken: query.get('page') ?? '' }
-  const answer = useAnswer(listBackupCoverage, request, {
+  const answer = useQuery(listBackupCoverage, request, {
     on: ['backup', 'schedule'],
     everyMs: 15_000,
     keepsShown: true,
@@ -80,7 +80,7 @@ export function BackupStatus({ query }: Address): JSX.Element {
           <CopyCommand command={cli('backup status', [], { 'at-risk': atRisk })} />
         </span>
       </header>
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {({ nextPageToken, sources, summary }) => (
           <>
             {summary && summary.sources > 0 && (
@@ -112,7 +112,7 @@ export function BackupStatus({ query }: Address): JSX.Element {
             </div>
           </>
         )}
-      </Answered>
+      </QueryView>
     </div>
   )
 }

@@ -1,7 +1,7 @@
 /** Creates, edits, runs and deletes schedules. */
 import { qualifiedName, type Schedule } from '@keelson/shared/model'
 import {
-  ask,
+  callApi,
   createSchedule,
   deleteSchedule,
   getSchedule,
@@ -9,16 +9,18 @@ import {
   updateSchedule,
 } from '@keelson/shared/web'
 import { type Action, type Managed, writeIfUnchanged } from '../../actions/index.ts'
-import { many, moment } from '../../format.ts'
+import { countWithNoun, formatDateTime } from '../../format.ts'
 import { cli, nameField, TENANT_FIELD } from '../../forms/index.ts'
 import { scheduleFields, scheduleFlags, scheduleSpec } from './schedule-form.ts'
 
 function preview({ schedule }: { readonly schedule?: Schedule | undefined }): string {
   const { spec, status } = schedule!
-  const next = status.nextRunAt ? `next run at ${moment(status.nextRunAt)} UTC` : 'suspended'
-  const expired = many(status.expiredCount, `expired ${spec.action.toLowerCase()}`)
+  const next = status.nextRunAt
+    ? `next run at ${formatDateTime(status.nextRunAt)} UTC`
+    : 'suspended'
+  const expired = countWithNoun(status.expiredCount, `expired ${spec.action.toLowerCase()}`)
   const deletion = status.expiredCount > 0 ? `; a run deletes ${expired}` : ''
-  return `selects ${many(status.sourceCount, 'source')}; ${next}${deletion}`
+  return `selects ${countWithNoun(status.sourceCount, 'source')}; ${next}${deletion}`
 }
 
 /** Creates a schedule. */
@@ -32,7 +34,7 @@ export const CREATE_SCHEDULE: Action<Managed> = {
   commandOf: (_, { name = '', tenant, ...values }) =>
     cli('schedule create', [name], { tenant, ...scheduleFlags(scheduleSpec(values)) }),
   run: (_, { name = '', tenant = '', ...values }, dryRun) =>
-    ask(createSchedule, { name, tenant, spec: scheduleSpec(values), dryRun }).then(preview),
+    callApi(createSchedule, { name, tenant, spec: scheduleSpec(values), dryRun }).then(preview),
 }
 
 /** The actions on a schedule. */
@@ -42,7 +44,7 @@ export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
     done: 'started',
     method: 'RunSchedule',
     commandOf: ({ meta }) => cli('schedule run', [meta.name]),
-    run: ({ meta: { name } }, _, dryRun) => ask(runSchedule, { name, dryRun }).then(preview),
+    run: ({ meta: { name } }, _, dryRun) => callApi(runSchedule, { name, dryRun }).then(preview),
   },
   {
     title: 'Edit',
@@ -55,10 +57,10 @@ export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
       cli('schedule update', [meta.name], scheduleFlags(scheduleSpec(values), spec)),
     run(schedule, values, dryRun) {
       const { name } = schedule.meta
-      const read = async () => (await ask(getSchedule, { name })).schedule
+      const read = async () => (await callApi(getSchedule, { name })).schedule
       return writeIfUnchanged('schedule', schedule, read, (expectedResourceVersion) => {
         const request = { name, spec: scheduleSpec(values), expectedResourceVersion, dryRun }
-        return ask(updateSchedule, request).then(preview)
+        return callApi(updateSchedule, request).then(preview)
       })
     },
   },
@@ -68,7 +70,7 @@ export const SCHEDULE_ACTIONS: readonly Action<Schedule>[] = [
     method: 'DeleteSchedule',
     commandOf: ({ meta }) => cli('schedule delete', [meta.name]),
     async run({ meta: { name } }, _, dryRun) {
-      await ask(deleteSchedule, { name, dryRun })
+      await callApi(deleteSchedule, { name, dryRun })
       return 'runs no more; its snapshots and backups are kept'
     },
   },

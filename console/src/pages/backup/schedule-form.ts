@@ -1,7 +1,7 @@
 /** The fields of a schedule's form, and their spec and CLI flags. */
 import type { ScheduleAction, ScheduleSources, ScheduleSpec } from '@keelson/shared/model'
 import { useIdentity } from '../../data/index.ts'
-import { words } from '../../format.ts'
+import { humanizeName } from '../../format.ts'
 import {
   type Field,
   type Flags,
@@ -25,7 +25,7 @@ export const SOURCES: Readonly<Record<ScheduleSources, string>> = {
 const useActionOptions: UseOptions = () => {
   const actions: ScheduleAction[] = ['Backup', 'Snapshot', 'RestoreTest']
   if (!useIdentity().value?.tenant) actions.push('ClusterBackup')
-  return actions.map((value) => ({ value, label: words(value) }))
+  return actions.map((value) => ({ value, label: humanizeName(value) }))
 }
 
 const hasSources = ({ action }: Values): boolean => action !== 'ClusterBackup'
@@ -65,7 +65,7 @@ function sourceFields(spec?: ScheduleSpec): Field[] {
 function retentionFields(spec: Partial<ScheduleSpec> = { keepDaily: 7 }): Field[] {
   return KEEP_RULES.map((rule, index) => ({
     name: rule,
-    label: words(rule),
+    label: humanizeName(rule),
     kind: 'number',
     initial: String(spec[rule] || ''),
     placeholder: '0',
@@ -78,7 +78,7 @@ function retentionFields(spec: Partial<ScheduleSpec> = { keepDaily: 7 }): Field[
 /** The fields for a new schedule, or for editing `spec`. */
 export function scheduleFields(spec?: ScheduleSpec): Field[] {
   const actions = spec
-    ? { options: [{ value: spec.action, label: words(spec.action) }] }
+    ? { options: [{ value: spec.action, label: humanizeName(spec.action) }] }
     : { useOptions: useActionOptions }
   const target = {
     label: 'Target',
@@ -153,7 +153,7 @@ export function scheduleSpec(values: Values): ScheduleSpec {
   }
 }
 
-const kebabCase = (name: string): string => words(name).toLowerCase().replace(' ', '-')
+const kebabCase = (name: string): string => humanizeName(name).toLowerCase().replace(' ', '-')
 
 /** The flags of `schedule create`, or of `schedule update` from the spec `before`. */
 export function scheduleFlags(spec: ScheduleSpec, before?: ScheduleSpec): Flags {

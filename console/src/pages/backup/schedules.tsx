@@ -2,9 +2,9 @@
 import type { Schedule, ScheduleRun } from '@keelson/shared/model'
 import { getSchedule, listSchedules, serverNow } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { ago, count, duration, words } from '../../format.ts'
+import { ago, count, duration, humanizeName } from '../../format.ts'
 import { Facts, Section, Subject } from '../../parts/index.ts'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 import { resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
 import { CREATE_SCHEDULE, SCHEDULE_ACTIONS } from './schedule-actions.ts'
 import { KEEP_RULES, SOURCES } from './schedule-form.ts'
@@ -12,7 +12,7 @@ import { agoOrNever } from './state.ts'
 
 const until = (time: number): string => `in ${duration(time - serverNow())}`
 
-function stateOf({ spec, status }: Schedule): Said {
+function stateOf({ spec, status }: Schedule): StatusLabel {
   if (status.currentRun) return ['work', 'Running']
   if (status.lastRun?.failed) return ['bad', 'Failed']
   if (spec.suspended) return ['hold', 'Suspended']
@@ -46,7 +46,7 @@ function Details({ of: { spec, status } }: { readonly of: Schedule }): JSX.Eleme
     ['Selects', spec.action === 'ClusterBackup' ? 'The cluster state' : SOURCES[spec.sources]],
     ['Labels', spec.selector],
     ['Tenants', spec.sourceTenants.join(', ')],
-    ...KEEP_RULES.map((rule) => [words(rule), spec[rule]] as const),
+    ...KEEP_RULES.map((rule) => [humanizeName(rule), spec[rule]] as const),
   ]
   return (
     <>
@@ -77,7 +77,7 @@ export const Schedules = resourcePage({
   stateOf,
   filters: { target: 'spec.target', tenant: 'meta.tenant' },
   properties: [
-    ['Action', ({ spec }) => words(spec.action), 'spec.action'],
+    ['Action', ({ spec }) => humanizeName(spec.action), 'spec.action'],
     ['Cron', ({ spec }) => <code>{spec.cron}</code>],
     ['Sources', ({ status }) => count(status.sourceCount)],
     ['Last success', ({ status }) => agoOrNever(status.lastSuccessAt), 'status.lastSuccessAt'],

@@ -3,10 +3,10 @@ import type { Backup, ObjectMeta } from '@keelson/shared/model'
 import { listBackups } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { ActionButtons } from '../../actions/index.ts'
-import { to } from '../../address.ts'
-import { useAnswer } from '../../data/index.ts'
+import { routeHref } from '../../address.ts'
+import { useQuery } from '../../data/index.ts'
 import { ago } from '../../format.ts'
-import { Answered, type Column, Section, Table } from '../../parts/index.ts'
+import { type Column, QueryView, Section, Table } from '../../parts/index.ts'
 import { Status } from '../listed/index.ts'
 import { BACKUP_ACTIONS, backUpAction } from './backup-actions.ts'
 import { backupState } from './state.ts'
@@ -17,7 +17,7 @@ interface SourceProps {
 
 const SHOWN = 5
 const COLUMNS: readonly Column<Backup>[] = [
-  ['Backup', ({ meta }) => <a href={to('backups', meta.name)}>{meta.name}</a>, 'clip'],
+  ['Backup', ({ meta }) => <a href={routeHref('backups', meta.name)}>{meta.name}</a>, 'clip'],
   ['State', (backup) => <Status of={backupState(backup)} />],
   ['Created', ({ meta }) => ago(meta.createdAt)],
   [
@@ -40,17 +40,19 @@ function SourceBackups({
     pageSize: SHOWN,
     countTotal: true,
   }
-  const answer = useAnswer(listBackups, query, { on: ['backup'] })
+  const answer = useQuery(listBackups, query, { on: ['backup'] })
   const total = answer.value?.totalSize ?? 0
   return (
     <Section
       title="Backups"
-      note={total > SHOWN && <a href={`${to('backups')}?q=${kind}:${name}`}>Show all {total}</a>}
+      note={
+        total > SHOWN && <a href={`${routeHref('backups')}?q=${kind}:${name}`}>Show all {total}</a>
+      }
       aside={
         <ActionButtons actions={[backUpAction(kind, name)]} rows={[source]} noun={kind} small />
       }
     >
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {({ backups }) =>
           backups.length > 0 ? (
             <Table caption="Newest backups" columns={COLUMNS} rows={backups} />
@@ -58,7 +60,7 @@ function SourceBackups({
             <p class="dim">No backups.</p>
           )
         }
-      </Answered>
+      </QueryView>
     </Section>
   )
 }

@@ -1,9 +1,9 @@
 /** Values that several backup pages show. */
 import type { Backup, BackupPhase } from '@keelson/shared/model'
 import { ago, bytes } from '../../format.ts'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 
-const PHASES: Readonly<Record<BackupPhase, Said>> = {
+const PHASES: Readonly<Record<BackupPhase, StatusLabel>> = {
   Pending: ['work', 'Pending'],
   Running: ['work', 'Running'],
   Ready: ['ok', 'Ready'],
@@ -12,7 +12,7 @@ const PHASES: Readonly<Record<BackupPhase, Said>> = {
 }
 
 /** The phase of a backup, or its damage. */
-export const backupState = ({ status }: Backup): Said =>
+export const backupState = ({ status }: Backup): StatusLabel =>
   status.damaged && status.phase === 'Ready' ? ['bad', 'Damaged'] : PHASES[status.phase]
 
 /** The size of the volumes in a backup. */

@@ -1,7 +1,7 @@
 /** Forms that create, edit, scan and delete backup targets. */
 import { type BackupTarget, type BackupTargetSpec, parseSize } from '@keelson/shared/model'
 import {
-  ask,
+  callApi,
   createBackupTarget,
   deleteBackupTarget,
   listBackupTargets,
@@ -11,7 +11,7 @@ import {
 } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import type { Action, Managed } from '../../actions/index.ts'
-import { useAnswer } from '../../data/index.ts'
+import { useQuery } from '../../data/index.ts'
 import {
   cli,
   type Field,
@@ -27,7 +27,7 @@ import {
 
 /** All backup targets. */
 export const useTargetOptions: UseOptions = () =>
-  useAnswer(listBackupTargets, FULL_PAGE, { on: ['backup-target'] }).value?.backupTargets.map(
+  useQuery(listBackupTargets, FULL_PAGE, { on: ['backup-target'] }).value?.backupTargets.map(
     ({ meta, spec }) => optionOf(meta, spec.readOnly ? 'read-only' : ''),
   )
 
@@ -170,7 +170,13 @@ async function sendSecrets(name: string, values: Values, dryRun: boolean): Promi
   const { accessKeyId = '', existingKey = '', newKey = '', secretAccessKey = '' } = values
   const recoveryKey = hasNewKey(values) ? newKey : existingKey.trim().toLowerCase()
   if (recoveryKey || accessKeyId || secretAccessKey)
-    await ask(setBackupTargetSecrets, { name, recoveryKey, accessKeyId, secretAccessKey, dryRun })
+    await callApi(setBackupTargetSecrets, {
+      name,
+      recoveryKey,
+      accessKeyId,
+      secretAccessKey,
+      dryRun,
+    })
 }
 
 /** Creates a target and stores its secrets. */
@@ -184,7 +190,7 @@ export const CREATE_TARGET: Action<Managed> = {
   commandOf: (_, { name = '', ...values }) =>
     cli('backup-target create', [name], flagsOf(name, values)),
   async run(_, { name = '', ...values }, dryRun) {
-    await ask(createBackupTarget, { name, spec: specOf(values), dryRun })
+    await callApi(createBackupTarget, { name, spec: specOf(values), dryRun })
     if (!dryRun) await sendSecrets(name, values, false)
     return `a node checks ${name} before it becomes Ready`
   },
@@ -204,7 +210,7 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     commandOf: ({ meta: { name } }, values) =>
       cli('backup-target update', [name], flagsOf(name, values)),
     async run({ meta: { name } }, values, dryRun) {
-      await ask(updateBackupTarget, { name, spec: specOf(values), dryRun })
+      await callApi(updateBackupTarget, { name, spec: specOf(values), dryRun })
       await sendSecrets(name, values, dryRun)
       return 'uses these settings for new jobs'
     },
@@ -215,7 +221,7 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     method: 'ScanBackupTarget',
     commandOf: ({ meta }) => cli('backup-target scan', [meta.name]),
     async run({ meta: { name } }, _, dryRun) {
-      if (!dryRun) await ask(scanBackupTarget, { name })
+      if (!dryRun) await callApi(scanBackupTarget, { name })
       return 'is checked, and backups that the cluster does not list are imported'
     },
   },
@@ -226,7 +232,7 @@ export const TARGET_ACTIONS: readonly Action<BackupTarget>[] = [
     loses: true,
     commandOf: ({ meta }) => cli('backup-target delete', [meta.name]),
     async run({ meta: { name } }, _, dryRun) {
-      await ask(deleteBackupTarget, { name, dryRun })
+      await callApi(deleteBackupTarget, { name, dryRun })
       return 'keeps its data, but the cluster forgets its backups and its recovery key'
     },
   },

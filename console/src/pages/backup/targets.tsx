@@ -2,12 +2,12 @@
 import type { BackupTarget } from '@keelson/shared/model'
 import { getBackupTarget, listBackupTargets } from '@keelson/shared/web'
 import { bytes } from '../../format.ts'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 import { resourcePage } from '../listed/index.ts'
 import { agoOrNever } from './state.ts'
 import { CREATE_TARGET, TARGET_ACTIONS } from './target-actions.tsx'
 
-function stateOf({ spec, status }: BackupTarget): Said {
+function stateOf({ spec, status }: BackupTarget): StatusLabel {
   if (status.scanning) return ['work', 'Scanning']
   if (status.phase === 'Ready') return ['ok', spec.readOnly ? 'Read-only' : 'Ready']
   return status.phase === 'Failed' ? ['bad', 'Failed'] : ['hold', 'Pending']

@@ -2,19 +2,19 @@
  * A matrix of placement rules (rows) and nodes (columns) that shows which rule rejects each node.
  */
 import type { NodeVerdict, PlacementReport } from '@keelson/shared/model'
-import { count, many } from '../../format.ts'
+import { count, countWithNoun } from '../../format.ts'
 import { Bar, Section } from '../../parts/index.ts'
 import { needOf, ruleName } from './rules.ts'
 
 /** Further nodes are counted but not shown. */
-const MOST_HOSTS = 120
+const MOST_NODES = 120
 
 /** A node with its rack. */
 export interface Candidate extends NodeVerdict {
   readonly rack: string
 }
 
-export function Sieve({
+export function FilterMatrix({
   candidates,
   chosen,
   onPick,
@@ -31,7 +31,7 @@ export function Sieve({
   }))
   const telling = steps.filter(({ stopped }) => stopped > 0)
   const silent = steps.length - telling.length
-  const isPicture = candidates.length <= MOST_HOSTS
+  const isPicture = candidates.length <= MOST_NODES
   const all = report.funnel[0]?.remaining ?? candidates.length
   const stoppedAt = ({ rejectedBy }: Candidate) => {
     const at = telling.findIndex(({ filter }) => filter === rejectedBy)
@@ -63,7 +63,7 @@ export function Sieve({
   return (
     <Section
       title="Candidates rejected by each rule"
-      note={silent > 0 && `${many(silent, 'more rule')} rejected no candidate`}
+      note={silent > 0 && `${countWithNoun(silent, 'more rule')} rejected no candidate`}
     >
       {/* biome-ignore lint/a11y/useSemanticElements: a picture, not part of a form */}
       <div

@@ -1,6 +1,6 @@
 /** Explains in numbers why a node was chosen or rejected, and ranks the closest candidates. */
 import type { NodeVerdict, WhyNot } from '@keelson/shared/model'
-import { to } from '../../address.ts'
+import { routeHref } from '../../address.ts'
 import { Bar, Section, State, Table } from '../../parts/index.ts'
 import { needOf, ruleName } from './rules.ts'
 
@@ -50,7 +50,7 @@ export function Verdict({
       )}
       {whyNot && !one.rejectedBy && <p class="dim">{whyNot.summary}</p>}
       <p>
-        <a href={to('hosts', one.node)}>Open the node</a>
+        <a href={routeHref('hosts', one.node)}>Open the node</a>
       </p>
     </Section>
   )

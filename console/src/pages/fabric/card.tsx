@@ -1,15 +1,15 @@
 /** A card for one group of switches and the bonds connected to them. */
-import { to } from '../../address.ts'
-import { many } from '../../format.ts'
+import { routeHref } from '../../address.ts'
+import { countWithNoun } from '../../format.ts'
 import { Glyph, Table } from '../../parts/index.ts'
-import { type Attachment, type Group, type Leg, speed } from './fabric.ts'
+import { type Attachment, type FabricLink, type SwitchGroup, speed } from './fabric.ts'
 
 /** A row for each bond, a column for each switch. */
-export function GroupCard({ of: { attachments, switches } }: { readonly of: Group }) {
+export function GroupCard({ of: { attachments, switches } }: { readonly of: SwitchGroup }) {
   return (
     <section class="wired" aria-label={switches.join(' and ')}>
       <Table
-        caption={`${many(attachments.length, 'bond or link', 'bonds and links')} at ${switches.join(' and ')}`}
+        caption={`${countWithNoun(attachments.length, 'bond or link', 'bonds and links')} at ${switches.join(' and ')}`}
         columns={[
           ['Node', (one) => <Name of={one} />, 'name'],
           ...switches.map(
@@ -31,7 +31,11 @@ export function GroupCard({ of: { attachments, switches } }: { readonly of: Grou
  * Links that end at a switch. Links with another or an unknown destination go in the first free
  * column.
  */
-function legsAt({ legs }: Attachment, switches: readonly string[], index: number): readonly Leg[] {
+function legsAt(
+  { legs }: Attachment,
+  switches: readonly string[],
+  index: number,
+): readonly FabricLink[] {
   const of = (name: string | undefined) => legs.filter(({ at }) => at === name)
   const isFree = (name: string) => of(name).length === 0
   if (!isFree(switches[index]!)) return of(switches[index])
@@ -41,14 +45,14 @@ function legsAt({ legs }: Attachment, switches: readonly string[], index: number
 
 function Name({ of: { host, isOnline, name } }: { readonly of: Attachment }) {
   return (
-    <a href={to('hosts', host)} title={`${host}, ${name}${isOnline ? '' : ', offline'}`}>
+    <a href={routeHref('hosts', host)} title={`${host}, ${name}${isOnline ? '' : ', offline'}`}>
       {!isOnline && <Glyph tone="off" label="offline" />}
       {host} <span class="faint">{name}</span>
     </a>
   )
 }
 
-function Cell({ legs, of }: { readonly of: Attachment; readonly legs: readonly Leg[] }) {
+function Cell({ legs, of }: { readonly of: Attachment; readonly legs: readonly FabricLink[] }) {
   if (legs.length === 0)
     return of.trouble ? <span class="state bad">no link</span> : <span class="faint">–</span>
   return (
@@ -64,7 +68,7 @@ function Cell({ legs, of }: { readonly of: Attachment; readonly legs: readonly L
   )
 }
 
-function LegText({ isBad, of }: { readonly of: Leg; readonly isBad: boolean }) {
+function LegText({ isBad, of }: { readonly of: FabricLink; readonly isBad: boolean }) {
   const { at, because, link, port, speedMbps, trouble } = of
   const known = [link, speedMbps && speed(speedMbps), at && `to ${at} ${port}`, trouble, because]
   return (

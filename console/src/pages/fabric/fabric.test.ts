@@ -1,6 +1,6 @@
 import type { NetworkLink } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { fabricOf, type WiredHost } from './fabric.ts'
+import { fabricOf, type WiredNode } from './fabric.ts'
 
 const link = (name: string, at?: string, over: Partial<NetworkLink> = {}): NetworkLink => ({
   name,
@@ -13,14 +13,14 @@ const link = (name: string, at?: string, over: Partial<NetworkLink> = {}): Netwo
   ...over,
 })
 const bond: NetworkLink = { name: 'bond0', kind: 'BOND' }
-const host = (name: string, ...links: readonly NetworkLink[]): WiredHost => ({
+const node = (name: string, ...links: readonly NetworkLink[]): WiredNode => ({
   name,
   isOnline: true,
   links: [bond, ...links],
   gaps: new Map([['links[b].carrier', 'it comes and goes']]),
 })
 const pair = (name: string, ...switches: readonly [string, string]) =>
-  host(name, link('a', switches[0]), link('b', switches[1]))
+  node(name, link('a', switches[0]), link('b', switches[1]))
 
 it('has switches together that bonds share, in spite of a cable in a wrong one', () => {
   const { groups, troubled, unknown } = fabricOf([
@@ -52,16 +52,16 @@ it.each([
   ['1 Gbit/s', { speedMbps: 1_000 }],
 ] as const)('says of a leg: %s', (trouble, over) => {
   const second = { ...link('b', 's2'), ...over } as NetworkLink
-  const { troubled } = fabricOf([host('n1', link('a', 's1'), second)])
+  const { troubled } = fabricOf([node('n1', link('a', 's1'), second)])
   expect(troubled.map(({ legs }) => legs.map((leg) => leg.trouble))).toEqual([[undefined, trouble]])
 })
 
 it('says that a bond hangs on one switch, and what nobody knows', () => {
   const { groups, troubled, unknown } = fabricOf([
     pair('n1', 's1', 's1'),
-    host('n2', link('a'), link('b')),
+    node('n2', link('a'), link('b')),
     // A port that is free, and one that is in no bond.
-    host(
+    node(
       'n3',
       link('a', undefined, { carrier: false, master: '' }),
       link('c', 's9', { master: '' }),
@@ -83,7 +83,7 @@ it('knows bonds of Open vSwitch, and tells no trouble of a host that is off', ()
     link('a', 's1', { master: 'ovs-system', ovs }),
     link('b', 's1', { master: 'ovs-system', ovs }),
   ]
-  const off = { ...host('n1', ...links), isOnline: false }
+  const off = { ...node('n1', ...links), isOnline: false }
   const { groups, troubled } = fabricOf([off])
   expect(groups[0]?.attachments).toMatchObject([
     { name: 'uplink', trouble: 'both links connect to s1', isOnline: false },

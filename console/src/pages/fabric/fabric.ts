@@ -5,7 +5,7 @@
 import { byName, type NetworkLink } from '@keelson/shared/model'
 
 /** A node's reported links. */
-export interface WiredHost {
+export interface WiredNode {
   readonly name: string
   /** The data of an offline node dates from when it went offline. */
   readonly isOnline: boolean
@@ -15,7 +15,7 @@ export interface WiredHost {
 }
 
 /** One cable, or a port that should have one. */
-export interface Leg {
+export interface FabricLink {
   readonly link: string
   /** Name of the switch, or its id; absent where nothing is known of the other end. */
   readonly at?: string | undefined
@@ -32,20 +32,20 @@ export interface Attachment {
   readonly isOnline: boolean
   /** Name of the bond or of the link. */
   readonly name: string
-  readonly legs: readonly Leg[]
+  readonly legs: readonly FabricLink[]
   /** What is wrong with all of it. */
   readonly trouble?: string | undefined
 }
 
 /** Switches that share bonds, with what is plugged into them. */
-export interface Group {
+export interface SwitchGroup {
   readonly switches: readonly string[]
   readonly attachments: readonly Attachment[]
 }
 
 /** All that is known. */
 export interface Fabric {
-  readonly groups: readonly Group[]
+  readonly groups: readonly SwitchGroup[]
   /** Of which no switch is known. */
   readonly unknown: readonly Attachment[]
   /** Attachments with a problem, excluding offline nodes. */
@@ -56,10 +56,10 @@ export interface Fabric {
 export const speed = (mbps: number) => (mbps < 1_000 ? `${mbps} Mbit/s` : `${mbps / 1_000} Gbit/s`)
 
 /** Combines the nodes' reports. */
-export function fabricOf(hosts: readonly WiredHost[]): Fabric {
-  const all = hosts
+export function fabricOf(nodes: readonly WiredNode[]): Fabric {
+  const all = nodes
     .toSorted((a, b) => byName(a.name, b.name))
-    .flatMap((host) => attachmentsOf(host))
+    .flatMap((node) => attachmentsOf(node))
   const home = homesOf(all)
   const groups = Map.groupBy(all, (one) => home.get(mostUsed(one) ?? ''))
   const unknown = groups.get(undefined) ?? []
@@ -77,7 +77,7 @@ export function fabricOf(hosts: readonly WiredHost[]): Fabric {
 }
 
 /** Bonds of the kernel and of Open vSwitch, and single links with a cable. */
-function attachmentsOf({ gaps, isOnline, links, name: host }: WiredHost): readonly Attachment[] {
+function attachmentsOf({ gaps, isOnline, links, name: host }: WiredNode): readonly Attachment[] {
   const ports = links.filter(({ kind }) => kind === 'PHYSICAL')
   const bonds = new Set(links.filter(({ kind }) => kind === 'BOND').map(({ name }) => name))
   const byBond = Map.groupBy(ports, ({ master = '', name, ovs }) => {
@@ -94,7 +94,11 @@ function attachmentsOf({ gaps, isOnline, links, name: host }: WiredHost): readon
   })
 }
 
-function legOf(link: NetworkLink, bond: readonly NetworkLink[], gaps: WiredHost['gaps']): Leg {
+function legOf(
+  link: NetworkLink,
+  bond: readonly NetworkLink[],
+  gaps: WiredNode['gaps'],
+): FabricLink {
   const { name, neighbour, speedMbps } = link
   return {
     link: name,
@@ -108,8 +112,8 @@ function legOf(link: NetworkLink, bond: readonly NetworkLink[], gaps: WiredHost[
 function troubleOf(
   { adminUp, carrier, name, speedMbps }: NetworkLink,
   bond: readonly NetworkLink[],
-  gaps: WiredHost['gaps'],
-): Pick<Leg, 'trouble' | 'because'> {
+  gaps: WiredNode['gaps'],
+): Pick<FabricLink, 'trouble' | 'because'> {
   if (adminUp === false) return { trouble: 'administratively down' }
   if (carrier === false) return { trouble: 'no carrier' }
   if (carrier === undefined) return { trouble: gaps.get(`links[${name}].carrier`) }
@@ -118,7 +122,7 @@ function troubleOf(
   return { trouble: speed(speedMbps), because: `another bond member runs at ${speed(most)}` }
 }
 
-function onOneSwitch(legs: readonly Leg[]): string | undefined {
+function onOneSwitch(legs: readonly FabricLink[]): string | undefined {
   const [first, ...others] = legs
   const isOne = first?.at !== undefined && others.length > 0
   if (!isOne || others.some(({ at }) => at !== first.at)) return undefined

@@ -2,8 +2,8 @@
 import type { NodeSummary } from '@keelson/shared/model'
 import { type GetNodeHardwareResponse, getNodeHardware } from '@keelson/shared/web'
 import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { useAnswer } from '../../data/index.ts'
-import type { WiredHost } from './fabric.ts'
+import { useQuery } from '../../data/index.ts'
+import type { WiredNode } from './fabric.ts'
 
 const QUESTION = { sections: ['nics'] }
 /** Each node's response includes all its metrics, so polling slows as the node count grows. */
@@ -26,7 +26,7 @@ function Ask({
   readonly state: string
   readonly onAnswer: (node: string, answer: GetNodeHardwareResponse) => void
 }) {
-  const { again, value } = useAnswer(getNodeHardware, { node, ...QUESTION }, { everyMs })
+  const { again, value } = useQuery(getNodeHardware, { node, ...QUESTION }, { everyMs })
   const asked = useRef(state)
   useEffect(() => {
     if (asked.current !== state) again()
@@ -39,11 +39,11 @@ function Ask({
 }
 
 /** The links of these nodes, as they load. */
-export function useWiring(hosts: readonly NodeSummary[]) {
+export function useWiring(nodes: readonly NodeSummary[]) {
   const [told, setTold] = useState<Told>(new Map())
   const fresh = useRef(new Map<string, GetNodeHardwareResponse>())
-  const count = useRef(hosts.length)
-  count.current = hosts.length
+  const count = useRef(nodes.length)
+  count.current = nodes.length
   const timer = useRef<ReturnType<typeof setTimeout>>(undefined)
   useEffect(() => () => clearTimeout(timer.current), [])
   const onAnswer = useCallback((node: string, answer: GetNodeHardwareResponse) => {
@@ -57,23 +57,23 @@ export function useWiring(hosts: readonly NodeSummary[]) {
     if (isNew && fresh.current.size === count.current) draw()
     else timer.current ??= setTimeout(draw, DRAW_MS)
   }, [])
-  const everyMs = Math.max(SOONEST_MS, hosts.length * EACH_MS)
-  const states = hosts.map(({ message, name, phase }) => [name, phase, message].join('\n'))
+  const everyMs = Math.max(SOONEST_MS, nodes.length * EACH_MS)
+  const states = nodes.map(({ message, name, phase }) => [name, phase, message].join('\n'))
   const questions = useMemo(
     () =>
-      hosts.map(({ name }, index) => (
+      nodes.map(({ name }, index) => (
         <Ask key={name} node={name} state={states[index]!} everyMs={everyMs} onAnswer={onAnswer} />
       )),
     [states.join('\n')],
   )
-  const wired = hosts.flatMap(({ name, phase }): WiredHost | readonly [] => {
+  const wired = nodes.flatMap(({ name, phase }): WiredNode | readonly [] => {
     const answer = told.get(name)
-    return answer ? wiredHost(name, phase === 'Online', answer) : []
+    return answer ? wiredNode(name, phase === 'Online', answer) : []
   })
   return { questions, wired }
 }
 
-function wiredHost(name: string, isOnline: boolean, answer: GetNodeHardwareResponse): WiredHost {
+function wiredNode(name: string, isOnline: boolean, answer: GetNodeHardwareResponse): WiredNode {
   const section = answer.hardware?.sections[0]
   const gaps = new Map(section?.meta?.gaps.map(({ path, reason }) => [path, reason]))
   return { name, isOnline, links: section?.nics?.links ?? [], gaps }

@@ -1,20 +1,20 @@
 /** A diagram of a node's mainboard: CPUs with their local memory and devices. */
 import type { Dimm, MemoryModuleReading } from '@keelson/shared/model'
-import type { Answer } from '../../data/index.ts'
-import { bytes, count, many } from '../../format.ts'
-import { Answered, Section } from '../../parts/index.ts'
+import type { QueryResult } from '../../data/index.ts'
+import { bytes, count, countWithNoun } from '../../format.ts'
+import { QueryView, Section } from '../../parts/index.ts'
 import type { Hardware } from './hardware.ts'
-import { modulesByNode } from './modules.ts'
+import { modulesByNumaNode } from './modules.ts'
 
 /** More corrected errors than chance explains. */
 const MANY_ERRORS = 10
 
-export function Board({ of: answer }: { readonly of: Answer<Hardware> }) {
+export function Board({ of: answer }: { readonly of: QueryResult<Hardware> }) {
   const model = answer.value?.cpu?.packages[0]?.modelName
   const name = model?.replaceAll('(R)', '').replace(/ (CPU|\d+-Core Processor)/, '')
   return (
     <Section title="Mainboard" note={name}>
-      <Answered of={answer}>{(hardware) => <Sides of={hardware} />}</Answered>
+      <QueryView of={answer}>{(hardware) => <Sides of={hardware} />}</QueryView>
     </Section>
   )
 }
@@ -24,7 +24,7 @@ function Sides({ of: hardware }: { readonly of: Hardware }) {
   if (!cpu && !memory) return <p class="dim">The node has not reported its CPUs and memory yet.</p>
   const dimms = memory?.dimms ?? []
   const nodes = numa?.nodes ?? []
-  const sides = modulesByNode(dimms, nodes.length)
+  const sides = modulesByNumaNode(dimms, nodes.length)
   const errors = new Map(readings?.memoryModules.map((module) => [module.id, module]))
   return (
     <div class="board">
@@ -43,7 +43,7 @@ function Sides({ of: hardware }: { readonly of: Hardware }) {
               {slots.slice(0, half)}
               <div class="cpu">
                 <b>{nodes.length === cpu?.sockets ? `CPU ${id}` : `NUMA ${id}`}</b>
-                <span>{many(cores, 'core')}</span>
+                <span>{countWithNoun(cores, 'core')}</span>
                 <span class="dim">{memoryBytes === undefined ? '–' : bytes(memoryBytes)}</span>
               </div>
               {slots.slice(half)}
@@ -71,7 +71,7 @@ function Module({
     `${locator}: ${sizeBytes === undefined ? 'size not known' : bytes(sizeBytes)}`,
     serial && `serial ${serial}`,
     errors
-      ? `${many(corrected, 'error')} corrected, ${lost} uncorrected`
+      ? `${countWithNoun(corrected, 'error')} corrected, ${lost} uncorrected`
       : 'error counts unavailable',
   ]
   const tone = lost > 0 ? 'bad' : corrected >= MANY_ERRORS ? 'warn' : ''
@@ -98,7 +98,7 @@ function describe(dimms: readonly Dimm[]): string {
 }
 
 const Slots = ({ of: free }: { readonly of: number }) =>
-  free > 0 ? <>{many(free, 'slot')} free.</> : null
+  free > 0 ? <>{countWithNoun(free, 'slot')} free.</> : null
 
 /** Disks and ports on the same side: work close to them is quicker. */
 function nearTo({ disks, nics }: Hardware, node: number): string {
@@ -107,7 +107,7 @@ function nearTo({ disks, nics }: Hardware, node: number): string {
     ({ kind, numaNode }) => kind === 'PHYSICAL' && numaNode === node,
   )
   const things = [
-    bays.length > 0 && many(bays.length, 'disk'),
+    bays.length > 0 && countWithNoun(bays.length, 'disk'),
     ...ports.slice(0, 4).map(({ name }) => name),
   ].filter(Boolean)
   return things.length > 0 ? `Local devices: ${things.join(', ')}` : ''

@@ -1,8 +1,8 @@
 /** A node's network ports and the switch ports that they connect to. */
 import type { NetworkLink } from '@keelson/shared/model'
-import type { Answer } from '../../data/index.ts'
-import { count, cut, many } from '../../format.ts'
-import { Answered, Section, State } from '../../parts/index.ts'
+import type { QueryResult } from '../../data/index.ts'
+import { count, countWithNoun, truncateLabel } from '../../format.ts'
+import { QueryView, Section, State } from '../../parts/index.ts'
 import type { Hardware } from './hardware.ts'
 
 const ROW = 52
@@ -10,21 +10,21 @@ const HALF_BOX = 16
 
 const switchOf = ({ neighbour }: NetworkLink) => neighbour?.systemName ?? neighbour?.chassisId ?? ''
 
-export function Cables({ of: answer }: { readonly of: Answer<Hardware> }) {
+export function Cables({ of: answer }: { readonly of: QueryResult<Hardware> }) {
   const ports = (answer.value?.nics?.links ?? []).filter(({ kind }) => kind === 'PHYSICAL')
   const wired = ports.filter(({ carrier, neighbour }) => neighbour || carrier)
   const told = wired.filter(({ neighbour }) => neighbour)
   const isOne = told.length > 1 && new Set(told.map(switchOf)).size === 1
   return (
     <Section title="Cables" aside={isOne && <State tone="warn">no switch redundancy</State>}>
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {() => (
           <>
             {wired.length > 0 && <Drawing of={wired} isOneSwitch={isOne} />}
             <p class="dim">{describe(ports, wired, told)}</p>
           </>
         )}
-      </Answered>
+      </QueryView>
     </Section>
   )
 }
@@ -39,7 +39,7 @@ function describe(
   const free = ports.length - wired.length
   return [
     sizes.length > 0 && `MTU ${sizes.map(count).join(' and ')}.`,
-    free > 0 && `${many(free, 'port')} without a cable.`,
+    free > 0 && `${countWithNoun(free, 'port')} without a cable.`,
     told.length < wired.length && 'Enable LLDP on the switch to see its name.',
   ]
     .filter(Boolean)
@@ -85,13 +85,13 @@ function Drawing({
           )}
           <Box x={1} y={y} width={95} />
           <text x={10} y={y - 2}>
-            {cut(link.name, 13)}
+            {truncateLabel(link.name, 13)}
           </text>
           <text x={10} y={y + 11} class="dim">
             {link.speedMbps === undefined ? '–' : `${link.speedMbps / 1_000} Gbit/s`}
           </text>
           <text x={108} y={y - 6} class="dim">
-            {cut(link.neighbour?.portId ?? '', 22)}
+            {truncateLabel(link.neighbour?.portId ?? '', 22)}
           </text>
         </g>
       ))}
@@ -100,7 +100,7 @@ function Drawing({
           <title>{name}</title>
           <Box x={330} y={switchY(name)} width={108} />
           <text x={341} y={switchY(name) + 4}>
-            {cut(name, 15)}
+            {truncateLabel(name, 15)}
           </text>
         </g>
       ))}

@@ -1,28 +1,28 @@
 /** A diagram of a node's drive bays that identifies each disk and whether it is safe to pull. */
 import { byName, type Disk } from '@keelson/shared/model'
-import { ask, listDisks, locateDisk } from '@keelson/shared/web'
+import { callApi, listDisks, locateDisk } from '@keelson/shared/web'
 import { setQuery } from '../../address.ts'
-import { useAnswer, useIdentity, whyNot } from '../../data/index.ts'
-import { bytes, count, duration, many } from '../../format.ts'
+import { useIdentity, useQuery, whyForbidden } from '../../data/index.ts'
+import { bytes, count, countWithNoun, duration } from '../../format.ts'
 import {
   Action,
-  Answered,
   Bar,
   CopyCommand,
   Facts,
   Glyph,
+  QueryView,
   Section,
   State,
   usePageKeys,
 } from '../../parts/index.ts'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 
 /** More disks have only their numbers. */
 const MOST_ROOMY = 12
 const WORN_PERCENT = 80
 const LIT_SECONDS = 600
 
-export function Front({
+export function DriveBays({
   chosen,
   host,
   isOnline,
@@ -33,7 +33,7 @@ export function Front({
   readonly isOnline: boolean
 }) {
   const dependence = { on: ['inventory', 'pool', 'volume', 'diskTask'], everyMs: 30_000 }
-  const answer = useAnswer(listDisks, { node: host, pageSize: 1_000 }, dependence)
+  const answer = useQuery(listDisks, { node: host, pageSize: 1_000 }, dependence)
   const disks = (answer.value?.disks ?? []).toSorted(byBay)
   const disk =
     disks.find((one) => one.disk.kernelName === chosen) ??
@@ -50,10 +50,10 @@ export function Front({
   return (
     <Section
       title="Drive bays"
-      note={answer.value && `${many(disks.length, 'disk')}, ${bytes(sizeBytes)}`}
+      note={answer.value && `${countWithNoun(disks.length, 'disk')}, ${bytes(sizeBytes)}`}
       aside={disks.length > 0 && 'Bars: wear'}
     >
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {() =>
           disk ? (
             <>
@@ -68,7 +68,7 @@ export function Front({
             <p class="dim">The node has not reported its disks yet.</p>
           )
         }
-      </Answered>
+      </QueryView>
     </Section>
   )
 }
@@ -79,7 +79,7 @@ function byBay({ disk: a }: Disk, { disk: b }: Disk): number {
   return byName(a.bay.slot, b.bay.slot)
 }
 
-function toneOf({ health }: Disk): Said {
+function toneOf({ health }: Disk): StatusLabel {
   switch (health?.verdict) {
     case 'FAILED':
       return ['bad', 'Failed']
@@ -134,7 +134,7 @@ function About({ isOnline, of: one }: { readonly of: Disk; readonly isOnline: bo
   const name = `${node}/${disk.kernelName}`
   const isLit = locateUntil !== undefined
   const why =
-    whyNot(useIdentity().value, 'LocateDisk') ??
+    whyForbidden(useIdentity().value, 'LocateDisk') ??
     (!isOnline
       ? 'The node is unreachable'
       : disk.bay?.locatable === false
@@ -158,7 +158,7 @@ function About({ isOnline, of: one }: { readonly of: Disk; readonly isOnline: bo
         <Action
           run={async () => {
             const periodSeconds = isLit ? 0 : LIT_SECONDS
-            await ask(locateDisk, { node, disk: disk.kernelName, periodSeconds })
+            await callApi(locateDisk, { node, disk: disk.kernelName, periodSeconds })
             return isLit
               ? `Turning off the locate LED of ${name}`
               : `The LED of ${name} is lit for ${duration(LIT_SECONDS * 1_000)}`

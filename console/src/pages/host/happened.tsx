@@ -4,7 +4,7 @@ import { Events, Section } from '../../parts/index.ts'
 
 const SHOWN = 12
 
-export function Happened({ host }: { readonly host: string }) {
+export function NodeHistory({ host }: { readonly host: string }) {
   const events = useEvents(SHOWN, `node/${host}`, `pool/${host}`)
   return (
     <div class="grid grow">

@@ -1,7 +1,7 @@
 /** A hook that loads a node's hardware report, by section. */
 import type { HardwareReadings } from '@keelson/shared/model'
 import { getNodeHardware, type HardwareSection } from '@keelson/shared/web'
-import { type Answer, answerWith, useAnswer } from '../../data/index.ts'
+import { mapQueryResult, type QueryResult, useQuery } from '../../data/index.ts'
 
 /** A node's known hardware; unreadable sections are absent. */
 export interface Hardware extends Omit<HardwareSection, 'meta'> {
@@ -10,12 +10,12 @@ export interface Hardware extends Omit<HardwareSection, 'meta'> {
 }
 
 /** The newest report, asked again when it changes. */
-export function useHardware(host: string): Answer<Hardware> {
+export function useHardware(node: string): QueryResult<Hardware> {
   const sections = ['system', 'cpu', 'numa', 'memory', 'disks', 'nics']
-  const question = { node: host, sections }
+  const question = { node: node, sections }
   const dependence = { on: ['inventory'], everyMs: 30_000 }
-  return answerWith(
-    useAnswer(getNodeHardware, question, dependence),
+  return mapQueryResult(
+    useQuery(getNodeHardware, question, dependence),
     ({ hardware, readings }): Hardware => {
       const facts = (hardware?.sections ?? []).map(({ meta: _, ...section }) => section)
       return Object.assign({ readings }, ...facts)

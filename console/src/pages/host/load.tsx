@@ -7,15 +7,15 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { listStoragePools, listVirtualMachines, listVolumes } from '@keelson/shared/web'
-import { to } from '../../address.ts'
-import { useAnswer } from '../../data/index.ts'
+import { routeHref } from '../../address.ts'
+import { useQuery } from '../../data/index.ts'
 import { bytes, count, percent } from '../../format.ts'
-import { Answered, Bar, CopyCommand, Section, State, Table } from '../../parts/index.ts'
+import { Bar, CopyCommand, QueryView, Section, State, Table } from '../../parts/index.ts'
 
 const PAGE = 500
 
-export const usePools = (host: string) =>
-  useAnswer(listStoragePools, { node: host }, { on: ['pool', 'volume'] })
+export const usePools = (node: string) =>
+  useQuery(listStoragePools, { node: node }, { on: ['pool', 'volume'] })
 
 export function Pools({ host }: { readonly host: string }) {
   const answer = usePools(host)
@@ -26,7 +26,7 @@ export function Pools({ host }: { readonly host: string }) {
       title={pools.length > 1 ? 'Pools' : 'Pool'}
       note={pools.length === 1 && only?.meta.name}
     >
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {() =>
           pools.length === 0 ? (
             <>
@@ -39,7 +39,7 @@ export function Pools({ host }: { readonly host: string }) {
             pools.map((pool) => <Pool key={pool.meta.name} of={pool} hasName={pools.length > 1} />)
           )
         }
-      </Answered>
+      </QueryView>
     </Section>
   )
 }
@@ -103,14 +103,14 @@ function Measure({
   )
 }
 
-export function Machines({ host }: { readonly host: string }) {
-  const answer = useAnswer(listVirtualMachines, { node: host, pageSize: PAGE }, { on: ['vm'] })
-  const machines = answer.value?.virtualMachines ?? []
+export function Vms({ host }: { readonly host: string }) {
+  const answer = useQuery(listVirtualMachines, { node: host, pageSize: PAGE }, { on: ['vm'] })
+  const vms = answer.value?.virtualMachines ?? []
   return (
-    <Section title="VMs" note={answer.value && howMany(answer.value.nextPageToken, machines)}>
-      <Answered of={answer}>
+    <Section title="VMs" note={answer.value && howMany(answer.value.nextPageToken, vms)}>
+      <QueryView of={answer}>
         {() =>
-          machines.length === 0 ? (
+          vms.length === 0 ? (
             <p class="dim">No VMs run on this node.</p>
           ) : (
             <Scroll label="VMs">
@@ -119,7 +119,7 @@ export function Machines({ host }: { readonly host: string }) {
                 columns={[
                   [
                     'Name',
-                    ({ meta }) => <a href={to('machines', meta.name)}>{meta.name}</a>,
+                    ({ meta }) => <a href={routeHref('machines', meta.name)}>{meta.name}</a>,
                     'clip',
                   ],
                   ['Tenant', ({ meta }) => meta.tenant ?? <span class="faint">administrator</span>],
@@ -127,12 +127,12 @@ export function Machines({ host }: { readonly host: string }) {
                   ['Memory', ({ spec }) => bytes(spec.compute.memoryBytes), 'num'],
                   ['Data', dataOf],
                 ]}
-                rows={machines}
+                rows={vms}
               />
             </Scroll>
           )
         }
-      </Answered>
+      </QueryView>
     </Section>
   )
 }
@@ -144,8 +144,8 @@ function dataOf({ status: { disks } }: VirtualMachine): string {
   return here === volumes.length ? 'here' : here === 0 ? 'remote' : 'partly here'
 }
 
-export function Copies({ host }: { readonly host: string }) {
-  const answer = useAnswer(listVolumes, { node: host, pageSize: PAGE }, { on: ['volume'] })
+export function NodeReplicas({ host }: { readonly host: string }) {
+  const answer = useQuery(listVolumes, { node: host, pageSize: PAGE }, { on: ['volume'] })
   const rows = (answer.value?.volumes ?? []).flatMap((volume) => {
     const replica = volume.status.replicas.find(({ node }) => node === host)
     return replica ? [{ volume, replica }] : []
@@ -155,7 +155,7 @@ export function Copies({ host }: { readonly host: string }) {
       title="Replicas on this node"
       note={answer.value && howMany(answer.value.nextPageToken, rows)}
     >
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {() =>
           rows.length === 0 ? (
             <p class="dim">This node holds no replicas.</p>
@@ -166,7 +166,9 @@ export function Copies({ host }: { readonly host: string }) {
                 columns={[
                   [
                     'Volume',
-                    ({ volume: { meta } }) => <a href={to('volumes', meta.name)}>{meta.name}</a>,
+                    ({ volume: { meta } }) => (
+                      <a href={routeHref('volumes', meta.name)}>{meta.name}</a>
+                    ),
                     'clip',
                   ],
                   ['Written', ({ replica }) => writtenOf(replica), 'num'],
@@ -177,7 +179,7 @@ export function Copies({ host }: { readonly host: string }) {
             </Scroll>
           )
         }
-      </Answered>
+      </QueryView>
     </Section>
   )
 }
@@ -191,13 +193,13 @@ function writtenOf({ allocatedBytes, role }: Replica) {
   return <span title={`${count(allocatedBytes)} bytes`}>{bytes(allocatedBytes)}</span>
 }
 
-function Others({ of: { status }, than: host }: { readonly of: Volume; readonly than: string }) {
-  const others = status.replicas.filter((one) => isDiskful(one) && one.node !== host)
+function Others({ of: { status }, than: node }: { readonly of: Volume; readonly than: string }) {
+  const others = status.replicas.filter((one) => isDiskful(one) && one.node !== node)
   if (others.length === 0) return <State tone="warn">no other replica</State>
   const names = others.map(({ node }) => node)
   return (
     <span class="dim" title={names.join(', ')}>
-      {names.map((name) => shortened(name, host)).join(', ')}
+      {names.map((name) => shortened(name, node)).join(', ')}
     </span>
   )
 }

@@ -1,9 +1,9 @@
 import type { Dimm } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { modulesByNode } from './modules.ts'
+import { modulesByNumaNode } from './modules.ts'
 
 const sides = (nodeCount: number, ...locators: readonly string[]) =>
-  modulesByNode(
+  modulesByNumaNode(
     locators.map((locator): Dimm => ({ locator })),
     nodeCount,
   ).map((side) => side.map(({ locator }) => locator))

@@ -7,7 +7,7 @@ const NUMBERED = /^(?:CPU|PROC(?:ESSOR)?|P|NODE)[ _-]*(\d+)/i
 const LETTERED = /^([A-H])\d+$/
 
 /** Each NUMA node's modules, in order; all go to the first if their names are inconclusive. */
-export function modulesByNode(
+export function modulesByNumaNode(
   dimms: readonly Dimm[],
   nodeCount: number,
 ): readonly (readonly Dimm[])[] {

@@ -1,18 +1,18 @@
 /** Shows whether a node is safe to reboot, and any blockers. */
 import { checkReboot } from '@keelson/shared/web'
-import { useAnswer } from '../../data/index.ts'
-import { Answered, CopyCommand, Section, State } from '../../parts/index.ts'
+import { useQuery } from '../../data/index.ts'
+import { CopyCommand, QueryView, Section, State } from '../../parts/index.ts'
 
 /** The reboot preflight check, rerun on every change. */
-export function useReboot(host: string) {
-  return useAnswer(
+export function useReboot(node: string) {
+  return useQuery(
     checkReboot,
-    { name: host },
+    { name: node },
     { on: ['node', 'volume', 'vm', 'pool'], everyMs: 15_000 },
   )
 }
 
-export function RebootAnswer({ host }: { readonly host: string }) {
+export function RebootReadiness({ host }: { readonly host: string }) {
   const answer = useReboot(host)
   const { safe: isSafe } = answer.value ?? {}
   return (
@@ -25,7 +25,7 @@ export function RebootAnswer({ host }: { readonly host: string }) {
         )
       }
     >
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {({ reasons }) => (
           <ul>
             {reasons.map((reason) => (
@@ -33,13 +33,13 @@ export function RebootAnswer({ host }: { readonly host: string }) {
             ))}
           </ul>
         )}
-      </Answered>
+      </QueryView>
       {isSafe && <CopyCommand command={`keelson node reboot ${host}`} look="small" />}
     </Section>
   )
 }
 
 /** The node's name is already shown above. */
-function withoutName(reason: string, host: string): string {
-  return reason.startsWith(`${host} `) ? reason.slice(host.length + 1) : reason
+function withoutName(reason: string, node: string): string {
+  return reason.startsWith(`${node} `) ? reason.slice(node.length + 1) : reason
 }

@@ -1,13 +1,13 @@
 /** The detail panel beside a resource list. */
 import type { ComponentChildren } from 'preact'
-import { currentAddress, to } from '../../address.ts'
+import { currentRoute, routeHref } from '../../address.ts'
 import { State } from '../../parts/index.ts'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 
 /** A link to a list page that keeps its filter and order, with a selected resource. */
-export function besides(page: string, name?: string): string {
-  const { query } = currentAddress()
-  const path = name === undefined ? to(page) : to(page, name)
+export function selectionHref(page: string, name?: string): string {
+  const { query } = currentRoute()
+  const path = name === undefined ? routeHref(page) : routeHref(page, name)
   return query.size > 0 ? `${path}?${query}` : path
 }
 
@@ -20,7 +20,7 @@ export function Detail({
 }: {
   readonly name: string
   readonly page: string
-  readonly said?: Said | undefined
+  readonly said?: StatusLabel | undefined
   readonly children: ComponentChildren
 }) {
   return (
@@ -28,7 +28,7 @@ export function Detail({
       <header>
         <h2>{name}</h2>
         {word !== '' && <State tone={tone}>{word}</State>}
-        <a class="close" href={besides(page)} aria-label="Close">
+        <a class="close" href={selectionHref(page)} aria-label="Close">
           ×
         </a>
       </header>

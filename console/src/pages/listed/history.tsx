@@ -1,7 +1,7 @@
 /** The conditions and event history in a resource's detail panel. */
 import type { Condition, Event } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
-import { clock, moment, words } from '../../format.ts'
+import { clock, formatDateTime, humanizeName } from '../../format.ts'
 import { Section } from '../../parts/index.ts'
 
 /** What is not as it should be, in the coordinator's words. */
@@ -29,10 +29,10 @@ export function History({ of }: { readonly of: readonly Event[] }) {
       <ul class="log">
         {of.map(({ message, reason, sequence, time }) => (
           <li key={sequence}>
-            <time class="faint" title={moment(time)}>
-              {serverNow() - time < DAY_MS ? clock(time) : moment(time)}
+            <time class="faint" title={formatDateTime(time)}>
+              {serverNow() - time < DAY_MS ? clock(time) : formatDateTime(time)}
             </time>{' '}
-            {words(reason)}: <bdi>{message}</bdi>
+            {humanizeName(reason)}: <bdi>{message}</bdi>
           </li>
         ))}
       </ul>

@@ -1,11 +1,11 @@
 /** The type that defines the list page of a resource kind. */
 import type { ComponentType } from 'preact'
 import type { Action, Managed } from '../../actions/index.ts'
-import type { Grammar, ListAnswer, Source } from '../../data/index.ts'
+import type { Grammar, PagedListResponse, Source } from '../../data/index.ts'
 import type { ListColumn } from '../../parts/index.ts'
 
 /** A kind of things with a page that lists them. */
-export interface Kind<Row extends Managed, Listed extends ListAnswer, Notes> {
+export interface ListDefinition<Row extends Managed, Listed extends PagedListResponse, Notes> {
   /** Name and title of its page. */
   readonly page: string
   readonly title: string

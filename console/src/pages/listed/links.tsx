@@ -1,7 +1,7 @@
 /** Links to resources. If the user lacks access, they are plain text with the reason. */
 import type { ComponentChildren } from 'preact'
-import { to } from '../../address.ts'
-import { type Named, useIdentity, whyNot } from '../../data/index.ts'
+import { routeHref } from '../../address.ts'
+import { type Named, useIdentity, whyForbidden } from '../../data/index.ts'
 
 function LinkFor({
   children,
@@ -13,23 +13,23 @@ function LinkFor({
   readonly needs: string
   readonly children: ComponentChildren
 }) {
-  const why = whyNot(useIdentity().value, needs)
+  const why = whyForbidden(useIdentity().value, needs)
   if (why === undefined) return <a href={href}>{children}</a>
   return <span title={why}>{children}</span>
 }
 
 /** A link to a node, or a dash for none. */
-export function Host({ name }: { readonly name: string }) {
+export function NodeLink({ name }: { readonly name: string }) {
   if (name === '') return <>–</>
   return (
-    <LinkFor href={to('hosts', name)} needs="GetNode">
+    <LinkFor href={routeHref('hosts', name)} needs="GetNode">
       {name}
     </LinkFor>
   )
 }
 
 /** A link to a resource's placement explanation. */
-export function WhyThere({
+export function PlacementLink({
   kind,
   name,
 }: {
@@ -38,7 +38,7 @@ export function WhyThere({
 }) {
   const needs = kind === 'volume' ? 'ExplainVolume' : 'ExplainVirtualMachine'
   return (
-    <LinkFor href={to('placement', kind, name)} needs={needs}>
+    <LinkFor href={routeHref('placement', kind, name)} needs={needs}>
       Explain placement
     </LinkFor>
   )
@@ -58,7 +58,7 @@ export function Links({
   return (
     <p class="actions">
       {of.map(({ meta: { name } }) => (
-        <a key={name} href={to(page, name)}>
+        <a key={name} href={routeHref(page, name)}>
           {name}
         </a>
       ))}

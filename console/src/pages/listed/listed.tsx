@@ -1,48 +1,48 @@
 /** The generic resource list page, with filter, sorting, selection and bulk actions. */
-import { ask } from '@keelson/shared/web'
+import { callApi } from '@keelson/shared/web'
 import { useMemo } from 'preact/hooks'
-import { ActionButtons, type Managed, NOTHING } from '../../actions/index.ts'
-import type { Address } from '../../address.ts'
+import { ActionButtons, type Managed, NEW_RESOURCE } from '../../actions/index.ts'
+import type { HashRoute } from '../../address.ts'
 import { setQuery } from '../../address.ts'
 import {
   commandOf,
   filterOf,
   hasWord,
-  type ListAnswer,
-  type ListQuestion,
+  type PagedListRequest,
+  type PagedListResponse,
   type Source,
   type Trait,
   useFirstRows,
   useTotal,
   withWord,
 } from '../../data/index.ts'
-import { count, many, pluralOf } from '../../format.ts'
+import { count, countWithNoun, pluralOf } from '../../format.ts'
 import { cli } from '../../forms/index.ts'
-import { Answered, CopyCommand, List, usePageKeys } from '../../parts/index.ts'
+import { CopyCommand, List, QueryView, usePageKeys } from '../../parts/index.ts'
 import { useRedraw } from '../../redraw.ts'
-import { besides } from './detail.tsx'
-import type { Kind } from './kind.ts'
+import { selectionHref } from './detail.tsx'
+import type { ListDefinition } from './kind.ts'
 
-type Of<Row extends Managed, Listed extends ListAnswer, Notes> = {
-  readonly of: Kind<Row, Listed, Notes>
+type Of<Row extends Managed, Listed extends PagedListResponse, Notes> = {
+  readonly of: ListDefinition<Row, Listed, Notes>
 }
 
 /** From this width, all columns fit beside the detail pane. */
 const WIDE_PX = 1900
 
 /** The page of a kind. */
-export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes>({
+export function ResourceListPage<Row extends Managed, Listed extends PagedListResponse, Notes>({
   of: kind,
   path: [, chosen = ''],
   query,
-}: Of<Row, Listed, Notes> & Address) {
+}: Of<Row, Listed, Notes> & HashRoute) {
   const { columns, command, detail: DetailOf, grammar, noun, picked, source } = kind
   const redraw = useRedraw()
   const text = query.get('q') ?? ''
   const filter = filterOf(text, grammar)
   const always = kind.where ?? []
   const orderBy = query.get('order') ?? kind.orderBy
-  const question: ListQuestion = {
+  const question: PagedListRequest = {
     nameFilter: filter.nameFilter,
     where: [...always, ...filter.where],
     orderBy,
@@ -61,7 +61,7 @@ export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes
     redraw()
   }
   usePageKeys((key) => {
-    if (key === 'Escape' && chosen !== '') location.hash = besides(kind.page)
+    if (key === 'Escape' && chosen !== '') location.hash = selectionHref(kind.page)
   })
   return (
     <div class="page fixed">
@@ -73,7 +73,9 @@ export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes
             (isAll || all === undefined ? count(total) : `${count(total)} of ${count(all)}`)}
         </span>
         <span class="acts">
-          {kind.create && <ActionButtons actions={[kind.create]} rows={[NOTHING]} noun={noun} />}
+          {kind.create && (
+            <ActionButtons actions={[kind.create]} rows={[NEW_RESOURCE]} noun={noun} />
+          )}
           <CopyCommand
             command={
               chosen === ''
@@ -89,7 +91,7 @@ export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes
           {filter.problem !== undefined ? (
             <Empty words={filter.problem} />
           ) : (
-            <Answered of={answer}>
+            <QueryView of={answer}>
               {() =>
                 total === 0 && isAll ? (
                   <NoResources of={kind} />
@@ -105,13 +107,13 @@ export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes
                     useNotes={kind.useNotes}
                     chosen={chosen}
                     isPicked={(row) => picked.has(row.meta.name)}
-                    hrefOf={(row) => besides(kind.page, row.meta.name)}
+                    hrefOf={(row) => selectionHref(kind.page, row.meta.name)}
                     onPick={pick}
                     onOrder={(by) => setQuery({ order: by })}
                   />
                 )
               }
-            </Answered>
+            </QueryView>
           )}
         </div>
         {chosen !== '' && DetailOf && <DetailOf key={chosen} name={chosen} />}
@@ -121,7 +123,7 @@ export function ListedPage<Row extends Managed, Listed extends ListAnswer, Notes
   )
 }
 
-function NoResources<Row extends Managed, Listed extends ListAnswer, Notes>({
+function NoResources<Row extends Managed, Listed extends PagedListResponse, Notes>({
   of: kind,
 }: Of<Row, Listed, Notes>) {
   if (kind.empty) return <kind.empty />
@@ -144,7 +146,7 @@ function Empty({ words }: { readonly words: string }) {
   )
 }
 
-function FilterBar<Row extends Managed, Listed extends ListAnswer, Notes>({
+function FilterBar<Row extends Managed, Listed extends PagedListResponse, Notes>({
   of: { beside: Beside, grammar, placeholder, source, title },
   text,
 }: Of<Row, Listed, Notes> & { readonly text: string }) {
@@ -177,7 +179,7 @@ function FilterBar<Row extends Managed, Listed extends ListAnswer, Notes>({
 }
 
 /** Those that have something in common, with how many they are. */
-function Chip<Row, Listed extends ListAnswer>({
+function Chip<Row, Listed extends PagedListResponse>({
   isOn,
   onToggle,
   source,
@@ -201,19 +203,19 @@ function Chip<Row, Listed extends ListAnswer>({
 const MOST_PICKED = 1000
 
 /** What can be done with all that are picked. */
-function Tray<Row extends Managed, Listed extends ListAnswer, Notes>({
+function Tray<Row extends Managed, Listed extends PagedListResponse, Notes>({
   of: { actions, noun, picked, source, sumOf },
   question,
   redraw,
   total,
 }: Of<Row, Listed, Notes> & {
-  readonly question: ListQuestion
+  readonly question: PagedListRequest
   readonly total: number
   readonly redraw: () => void
 }) {
   const rows = [...picked.values()]
   const pickAll = async () => {
-    const answer = await ask(source.method, { ...question, pageSize: MOST_PICKED })
+    const answer = await callApi(source.method, { ...question, pageSize: MOST_PICKED })
     for (const row of source.rowsOf(answer)) picked.set(row.meta.name, row)
     redraw()
   }
@@ -223,7 +225,7 @@ function Tray<Row extends Managed, Listed extends ListAnswer, Notes>({
   }
   return (
     <section class="tray" aria-label="Selected">
-      <b aria-live="polite">{many(rows.length, noun)}</b>
+      <b aria-live="polite">{countWithNoun(rows.length, noun)}</b>
       <span class="dim">{sumOf(rows)}</span>
       <button
         type="button"

@@ -2,14 +2,14 @@
 import { CODE, type Method } from '@keelson/shared/web'
 import type { ComponentChildren, ComponentType, JSX } from 'preact'
 import { ActionButtons, type Managed } from '../../actions/index.ts'
-import type { Address } from '../../address.ts'
-import { type ListAnswer, useAnswer, useEvents } from '../../data/index.ts'
-import { Answered, Facts, type ListColumn, State } from '../../parts/index.ts'
-import type { Said } from '../../words.ts'
+import type { HashRoute } from '../../address.ts'
+import { type PagedListResponse, useEvents, useQuery } from '../../data/index.ts'
+import { Facts, type ListColumn, QueryView, State } from '../../parts/index.ts'
+import type { StatusLabel } from '../../words.ts'
 import { Detail } from './detail.tsx'
 import { History } from './history.tsx'
-import type { Kind } from './kind.ts'
-import { ListedPage } from './listed.tsx'
+import type { ListDefinition } from './kind.ts'
+import { ResourceListPage } from './listed.tsx'
 
 /** A list column that is also a fact in the detail panel. `by` is the field to sort by. */
 export type Property<Row> = readonly [
@@ -19,16 +19,16 @@ export type Property<Row> = readonly [
 ]
 
 /** Describes a resource's page. */
-export interface Resource<Row extends Managed, Listed extends ListAnswer, Got>
+export interface Resource<Row extends Managed, Listed extends PagedListResponse, Got>
   extends Pick<
-    Kind<Row, Listed, undefined>,
+    ListDefinition<Row, Listed, undefined>,
     'page' | 'title' | 'noun' | 'command' | 'source' | 'actions' | 'create' | 'about'
   > {
   readonly get: Method<{ readonly name?: string }, Got>
   readonly rowOf: (response: Got) => Row | undefined
   /** The Get request, if it takes more than the name. */
   readonly requestOf?: (name: string) => { readonly name: string }
-  readonly stateOf?: (row: Row) => Said
+  readonly stateOf?: (row: Row) => StatusLabel
   /** Shown after the state and the name. */
   readonly properties: readonly Property<Row>[]
   /** Filter terms with their fields, such as `{ tenant: 'meta.tenant' }`. */
@@ -45,9 +45,9 @@ export const TENANT_PROPERTY: Property<Managed> = [
   'meta.tenant',
 ]
 
-export function resourcePage<Row extends Managed, Listed extends ListAnswer, Got>(
+export function resourcePage<Row extends Managed, Listed extends PagedListResponse, Got>(
   resource: Resource<Row, Listed, Got>,
-): ComponentType<Address> {
+): ComponentType<HashRoute> {
   const { filters = {}, orderBy = 'meta.name', properties, stateOf } = resource
   const columns: ListColumn<Row>[] = [
     {
@@ -66,7 +66,7 @@ export function resourcePage<Row extends Managed, Listed extends ListAnswer, Got
   ]
   if (stateOf)
     columns.unshift({ title: 'State', width: '128px', cell: (row) => <Status of={stateOf(row)} /> })
-  const kind: Kind<Row, Listed, undefined> = {
+  const kind: ListDefinition<Row, Listed, undefined> = {
     ...resource,
     columns,
     orderBy,
@@ -78,14 +78,14 @@ export function resourcePage<Row extends Managed, Listed extends ListAnswer, Got
     detail: ({ name }) => <ResourceDetail of={resource} name={name} />,
     picked: new Map(),
   }
-  return (address: Address) => <ListedPage of={kind} {...address} />
+  return (address: HashRoute) => <ResourceListPage of={kind} {...address} />
 }
 
-export function Status({ of: [tone, word] }: { readonly of: Said }): JSX.Element {
+export function Status({ of: [tone, word] }: { readonly of: StatusLabel }): JSX.Element {
   return <State tone={tone}>{word}</State>
 }
 
-function ResourceDetail<Row extends Managed, Listed extends ListAnswer, Got>({
+function ResourceDetail<Row extends Managed, Listed extends PagedListResponse, Got>({
   name,
   of: resource,
 }: {
@@ -93,14 +93,14 @@ function ResourceDetail<Row extends Managed, Listed extends ListAnswer, Got>({
   readonly of: Resource<Row, Listed, Got>
 }): JSX.Element {
   const { actions, noun, properties, sections: Sections } = resource
-  const answer = useAnswer(resource.get, resource.requestOf?.(name) ?? { name }, {
+  const answer = useQuery(resource.get, resource.requestOf?.(name) ?? { name }, {
     on: resource.source.on,
   })
   const row =
     answer.value && answer.error?.code !== CODE.notFound ? resource.rowOf(answer.value) : undefined
   return (
     <Detail page={resource.page} name={name} said={row && resource.stateOf?.(row)}>
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {() =>
           row ? (
             <>
@@ -112,7 +112,7 @@ function ResourceDetail<Row extends Managed, Listed extends ListAnswer, Got>({
             <p class="note">This {noun} has been deleted.</p>
           )
         }
-      </Answered>
+      </QueryView>
       <History of={useEvents(8, `${resource.command}/${name}`)} />
     </Detail>
   )

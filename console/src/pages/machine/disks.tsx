@@ -9,8 +9,8 @@ import {
   detachDisk,
   GROW_VOLUME,
 } from '../../actions/index.ts'
-import { to } from '../../address.ts'
-import { useAnswer } from '../../data/index.ts'
+import { routeHref } from '../../address.ts'
+import { useQuery } from '../../data/index.ts'
 import { bytes, diskLimits } from '../../format.ts'
 import { Section, State, Table } from '../../parts/index.ts'
 
@@ -19,7 +19,7 @@ interface DiskProps {
 }
 
 const useVolume = ({ volume: name }: VirtualMachineDiskStatus) =>
-  useAnswer(getVolume, { name }, { on: ['volume'] }).value?.volume
+  useQuery(getVolume, { name }, { on: ['volume'] }).value?.volume
 
 export function Disks({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
   const locality = (isLocal: boolean): string =>
@@ -35,7 +35,7 @@ export function Disks({ of: vm }: { readonly of: VirtualMachine }): JSX.Element 
         empty="None."
         columns={[
           ['Disk', ({ name }) => name, 'name'],
-          ['Volume', ({ volume }) => <a href={to('volumes', volume)}>{volume}</a>, 'name'],
+          ['Volume', ({ volume }) => <a href={routeHref('volumes', volume)}>{volume}</a>, 'name'],
           ['Size', (disk) => <Size disk={disk} />],
           ['Limits', (disk) => <Limits disk={disk} />],
           [
@@ -57,7 +57,7 @@ function Size({ disk }: DiskProps): string {
 
 function Limits({ disk }: DiskProps): string {
   const name = useVolume(disk)?.spec.storageClass
-  const { value } = useAnswer(getStorageClass, name ? { name } : undefined, {
+  const { value } = useQuery(getStorageClass, name ? { name } : undefined, {
     on: ['class'],
   })
   return diskLimits(value?.storageClass?.spec.vmDiskLimits)

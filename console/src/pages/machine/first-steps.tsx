@@ -12,13 +12,18 @@ import {
   ActionButtons,
   CREATE_IMAGE,
   CREATE_JOIN_TOKEN,
-  CREATE_MACHINE,
   CREATE_NETWORK,
   CREATE_POOL,
+  CREATE_VM,
   type Managed,
-  NOTHING,
+  NEW_RESOURCE,
 } from '../../actions/index.ts'
-import { type ListAnswer, type ListQuestion, useAnswer, useIdentity } from '../../data/index.ts'
+import {
+  type PagedListRequest,
+  type PagedListResponse,
+  useIdentity,
+  useQuery,
+} from '../../data/index.ts'
 import { Section } from '../../parts/index.ts'
 
 interface Step {
@@ -30,12 +35,12 @@ interface Step {
 }
 
 function useCount(
-  method: Method<ListQuestion, ListAnswer>,
+  method: Method<PagedListRequest, PagedListResponse>,
   kind: string,
-  filter: ListQuestion | false = {},
+  filter: PagedListRequest | false = {},
 ): number {
   const query = filter ? { ...filter, pageSize: 1, countTotal: true } : undefined
-  return useAnswer(method, query, { on: [kind] }).value?.totalSize ?? 0
+  return useQuery(method, query, { on: [kind] }).value?.totalSize ?? 0
 }
 
 function useSteps(): readonly Step[] {
@@ -78,7 +83,7 @@ function useSteps(): readonly Step[] {
     {
       title: 'Create a VM',
       text: 'Choose the image and the network, and paste your SSH public key.',
-      action: { ...CREATE_MACHINE, preset: pools === 1 ? { replicas: '1' } : {} },
+      action: { ...CREATE_VM, preset: pools === 1 ? { replicas: '1' } : {} },
       count: 0,
     },
   ]
@@ -96,7 +101,7 @@ export function FirstSteps(): JSX.Element {
               {index + 1}. {title} {count > 0 && <span class="faint">✓ Done</span>}
             </h3>
             <p class="dim">{text}</p>
-            <ActionButtons actions={[action]} rows={[NOTHING]} noun="resource" />
+            <ActionButtons actions={[action]} rows={[NEW_RESOURCE]} noun="resource" />
           </li>
         ))}
       </ol>

@@ -1,17 +1,17 @@
 /** The definition of the VM list. */
 import type { VirtualMachine } from '@keelson/shared/model'
 import { type ListVirtualMachinesResponse, listVirtualMachines } from '@keelson/shared/web'
-import { CREATE_MACHINE, MACHINE_ACTIONS } from '../../actions/index.ts'
-import { bytes, count, many } from '../../format.ts'
+import { CREATE_VM, VM_ACTIONS } from '../../actions/index.ts'
+import { bytes, count, countWithNoun } from '../../format.ts'
 import { State } from '../../parts/index.ts'
-import type { Kind } from '../listed/index.ts'
+import type { ListDefinition } from '../listed/index.ts'
 import { FirstSteps } from './first-steps.tsx'
-import { addressesOf, machineSaid } from './state.ts'
+import { addressesOf, vmStatusLabel } from './state.ts'
 
 const dash = <span class="faint">–</span>
 
 /** The VM list. */
-export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefined> = {
+export const VMS: ListDefinition<VirtualMachine, ListVirtualMachinesResponse, undefined> = {
   page: 'machines',
   title: 'VMs',
   noun: 'VM',
@@ -44,8 +44,8 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
       title: 'State',
       width: '128px',
       by: '-status.phase',
-      cell: (machine) => {
-        const [tone, word] = machineSaid(machine)
+      cell: (vm) => {
+        const [tone, word] = vmStatusLabel(vm)
         return <State tone={tone}>{word}</State>
       },
     },
@@ -90,8 +90,8 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
       title: 'Addresses',
       width: 'minmax(130px, 1fr)',
       kind: 'dim',
-      cell: (machine) => {
-        const addresses = addressesOf(machine)
+      cell: (vm) => {
+        const addresses = addressesOf(vm)
         return addresses.length > 0 ? (
           <span title={addresses.join(', ')}>{addresses.join('  ')}</span>
         ) : (
@@ -108,12 +108,12 @@ export const MACHINES: Kind<VirtualMachine, ListVirtualMachinesResponse, undefin
   ],
   narrowCount: 5,
   useNotes: () => undefined,
-  actions: MACHINE_ACTIONS,
-  create: CREATE_MACHINE,
-  sumOf: (machines) => {
-    const cpus = machines.reduce((sum, { spec }) => sum + spec.compute.vcpus, 0)
-    const memory = machines.reduce((sum, { spec }) => sum + spec.compute.memoryBytes, 0)
-    return `${many(cpus, 'CPU')}, ${bytes(memory)}`
+  actions: VM_ACTIONS,
+  create: CREATE_VM,
+  sumOf: (vms) => {
+    const cpus = vms.reduce((sum, { spec }) => sum + spec.compute.vcpus, 0)
+    const memory = vms.reduce((sum, { spec }) => sum + spec.compute.memoryBytes, 0)
+    return `${countWithNoun(cpus, 'CPU')}, ${bytes(memory)}`
   },
   empty: FirstSteps,
   picked: new Map(),

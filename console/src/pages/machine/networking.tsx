@@ -10,7 +10,7 @@ import {
   membershipAction,
   useSecurityGroups,
 } from '../../actions/index.ts'
-import { to } from '../../address.ts'
+import { routeHref } from '../../address.ts'
 import { count } from '../../format.ts'
 import { shellQuote, useRouters } from '../../forms/index.ts'
 import { CopyCommand, Section, Table } from '../../parts/index.ts'
@@ -72,7 +72,11 @@ export function Interfaces({ of: vm }: Props): JSX.Element {
           [
             'Network',
             ({ network, portKey }) =>
-              portKey === undefined ? network : <a href={to('networks', network)}>{network}</a>,
+              portKey === undefined ? (
+                network
+              ) : (
+                <a href={routeHref('networks', network)}>{network}</a>
+              ),
             'name',
           ],
           [

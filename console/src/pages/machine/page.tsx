@@ -2,42 +2,42 @@
 import type { VirtualMachine } from '@keelson/shared/model'
 import { CODE, getVirtualMachine } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { ActionButtons, MACHINE_ACTIONS } from '../../actions/index.ts'
+import { ActionButtons, VM_ACTIONS } from '../../actions/index.ts'
 import { Charts } from '../../charts/index.ts'
-import { useAnswer, useEvents } from '../../data/index.ts'
+import { useEvents, useQuery } from '../../data/index.ts'
 import { cli } from '../../forms/index.ts'
-import { Answered, CopyCommand, usePageKeys } from '../../parts/index.ts'
+import { CopyCommand, QueryView, usePageKeys } from '../../parts/index.ts'
 import { Screen } from '../../terminal/index.ts'
 import { VmBackups } from '../backup/index.ts'
-import { besides, Conditions, History, Host, Status } from '../listed/index.ts'
+import { Conditions, History, NodeLink, Status, selectionHref } from '../listed/index.ts'
 import { Disks } from './disks.tsx'
 import { Interfaces, VmFloatingIps, VmSecurityGroups } from './networking.tsx'
 import { Snapshots } from './snapshots.tsx'
-import { machineSaid } from './state.ts'
+import { vmStatusLabel } from './state.ts'
 import { Summary } from './summary.tsx'
 
 export function VmPage({ name }: { readonly name: string }): JSX.Element {
-  const answer = useAnswer(getVirtualMachine, { name }, { on: ['vm', 'node', 'volume'] })
+  const answer = useQuery(getVirtualMachine, { name }, { on: ['vm', 'node', 'volume'] })
   const vm = answer.error?.code === CODE.notFound ? undefined : answer.value?.virtualMachine
   usePageKeys((key) => {
-    if (key === 'Escape') location.hash = besides('machines')
+    if (key === 'Escape') location.hash = selectionHref('machines')
   })
   return (
     <div class="page">
       <header class="title">
-        <a class="sub" href={besides('machines')}>
+        <a class="sub" href={selectionHref('machines')}>
           VMs /
         </a>
         <h1>{name}</h1>
-        {vm && <Status of={machineSaid(vm)} />}
+        {vm && <Status of={vmStatusLabel(vm)} />}
         <span class="acts">
           <CopyCommand command={cli('vm show', [name])} />
         </span>
       </header>
       <div class="vm-toolbar">
-        <Answered of={answer}>
+        <QueryView of={answer}>
           {() => (vm ? <Toolbar of={vm} /> : <p class="note">This VM has been deleted.</p>)}
-        </Answered>
+        </QueryView>
       </div>
       {vm && <Sections of={vm} />}
     </div>
@@ -47,12 +47,7 @@ export function VmPage({ name }: { readonly name: string }): JSX.Element {
 function Toolbar({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
   return (
     <>
-      <ActionButtons
-        actions={MACHINE_ACTIONS}
-        rows={[vm]}
-        noun="VM"
-        shown={MACHINE_ACTIONS.length}
-      />
+      <ActionButtons actions={VM_ACTIONS} rows={[vm]} noun="VM" shown={VM_ACTIONS.length} />
       <Elsewhere of={vm} />
       <Silent of={vm} />
       <Conditions of={vm.status.conditions.filter(({ type }) => type !== 'LiveMigratable')} />
@@ -104,8 +99,8 @@ function Silent({ of: { status } }: { readonly of: VirtualMachine }) {
   return (
     <div class="note warn elsewhere">
       <p>
-        <Host name={status.node} /> is unreachable, and the VM may still be running there. The VM
-        fails over once that node is fenced.
+        <NodeLink name={status.node} /> is unreachable, and the VM may still be running there. The
+        VM fails over once that node is fenced.
       </p>
       <CopyCommand command={`keelson node confirm-off ${status.node}`} look="small" />
     </div>

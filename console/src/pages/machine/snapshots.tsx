@@ -3,9 +3,9 @@ import type { VirtualMachine, VmSnapshot } from '@keelson/shared/model'
 import { listVmSnapshots } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { ActionButtons, SNAPSHOT_VM, VM_SNAPSHOT_ACTIONS } from '../../actions/index.ts'
-import { useAnswer } from '../../data/index.ts'
-import { bytes, moment } from '../../format.ts'
-import { Answered, type Column, Section, Table } from '../../parts/index.ts'
+import { useQuery } from '../../data/index.ts'
+import { bytes, formatDateTime } from '../../format.ts'
+import { type Column, QueryView, Section, Table } from '../../parts/index.ts'
 import { VOLUME_PHASES } from '../../words.ts'
 import { Status } from '../listed/index.ts'
 
@@ -20,7 +20,7 @@ const COLUMNS: readonly Column<VmSnapshot>[] = [
       </>
     ),
   ],
-  ['Taken (UTC)', ({ meta }) => moment(meta.createdAt)],
+  ['Taken (UTC)', ({ meta }) => formatDateTime(meta.createdAt)],
   ['Size', ({ status }) => bytes(status.sizeBytes)],
   [
     '',
@@ -33,17 +33,17 @@ const COLUMNS: readonly Column<VmSnapshot>[] = [
 
 export function Snapshots({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
   const query = { virtualMachine: vm.meta.name, orderBy: '-meta.createdAt' }
-  const answer = useAnswer(listVmSnapshots, query, { on: ['vmSnapshot', 'snapshot'] })
+  const answer = useQuery(listVmSnapshots, query, { on: ['vmSnapshot', 'snapshot'] })
   return (
     <Section
       title="Snapshots"
       aside={<ActionButtons actions={[SNAPSHOT_VM]} rows={[vm]} noun="VM" small />}
     >
-      <Answered of={answer}>
+      <QueryView of={answer}>
         {({ vmSnapshots }) => (
           <Table caption="Snapshots" columns={COLUMNS} rows={vmSnapshots} empty="None." />
         )}
-      </Answered>
+      </QueryView>
     </Section>
   )
 }

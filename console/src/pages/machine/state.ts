@@ -1,8 +1,8 @@
 /** Derives a VM's status label and IP addresses. */
 import type { VirtualMachine } from '@keelson/shared/model'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 
-const PHASES: Readonly<Record<VirtualMachine['status']['phase'], Said>> = {
+const PHASES: Readonly<Record<VirtualMachine['status']['phase'], StatusLabel>> = {
   Pending: ['warn', 'Unschedulable'],
   Starting: ['work', 'Starting'],
   Running: ['ok', 'Running'],
@@ -15,7 +15,7 @@ const PHASES: Readonly<Record<VirtualMachine['status']['phase'], Said>> = {
 }
 
 /** A VM's status label. */
-export const machineSaid = ({ status }: VirtualMachine): Said => PHASES[status.phase]
+export const vmStatusLabel = ({ status }: VirtualMachine): StatusLabel => PHASES[status.phase]
 
 /** Those that the guest has, or those that are reserved for it. */
 export function addressesOf({ status }: VirtualMachine): readonly string[] {

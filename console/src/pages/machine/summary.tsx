@@ -2,9 +2,9 @@
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { JSX } from 'preact'
 import { formatLabels } from '../../actions/index.ts'
-import { ago, bytes, many, words } from '../../format.ts'
+import { ago, bytes, countWithNoun, humanizeName } from '../../format.ts'
 import { Facts, Section, State } from '../../parts/index.ts'
-import { Host, WhyThere } from '../listed/index.ts'
+import { NodeLink, PlacementLink } from '../listed/index.ts'
 import { SshCommand } from './networking.tsx'
 
 export function Summary({ of: vm }: { readonly of: VirtualMachine }): JSX.Element {
@@ -16,24 +16,27 @@ export function Summary({ of: vm }: { readonly of: VirtualMachine }): JSX.Elemen
     <Section title="Summary">
       <Facts
         of={[
-          ['Size', `${many(compute.vcpus, 'vCPU')}${dedicated}, ${bytes(compute.memoryBytes)}`],
+          [
+            'Size',
+            `${countWithNoun(compute.vcpus, 'vCPU')}${dedicated}, ${bytes(compute.memoryBytes)}`,
+          ],
           ['SSH', <SshCommand key="ssh" of={vm} />],
           [
             'Node',
             <span key="node">
-              <Host name={status.node} /> · <WhyThere kind="vm" name={meta.name} />
+              <NodeLink name={status.node} /> · <PlacementLink kind="vm" name={meta.name} />
             </span>,
           ],
           ...(status.targetNode
-            ? [['Migrating to', <Host key="host" name={status.targetNode} />] as const]
+            ? [['Migrating to', <NodeLink key="host" name={status.targetNode} />] as const]
             : []),
           [
             'Live migration',
             migratable?.status === 'True' ? 'possible' : migratable?.message || '–',
           ],
           ['Failover', <Failover key="failover" of={vm} />],
-          ['Failover node', <Host key="host" name={status.standbyNode} />],
-          ['Run policy', words(spec.runPolicy)],
+          ['Failover node', <NodeLink key="host" name={status.standbyNode} />],
+          ['Run policy', humanizeName(spec.runPolicy)],
           ['Started', status.startedAt === undefined ? '–' : ago(status.startedAt)],
           ['Deletion protection', spec.deletionProtection ? 'on' : 'off'],
           ['Tenant', meta.tenant ?? 'administrator'],

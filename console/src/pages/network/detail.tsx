@@ -2,23 +2,23 @@
 import type { Network } from '@keelson/shared/model'
 import { getNetwork } from '@keelson/shared/web'
 import { ActionButtons, NETWORK_ACTIONS } from '../../actions/index.ts'
-import { useAnswer, useEvents } from '../../data/index.ts'
+import { useEvents, useQuery } from '../../data/index.ts'
 import { count } from '../../format.ts'
-import { Answered, Facts, Section, Table } from '../../parts/index.ts'
+import { Facts, QueryView, Section, Table } from '../../parts/index.ts'
 import { Conditions, Detail, History } from '../listed/index.ts'
-import { Hosts } from './hosts.tsx'
+import { NetworkNodes } from './hosts.tsx'
 import { Ports } from './ports.tsx'
-import { networkSaid, placeOf } from './state.ts'
-import { Taken } from './taken.tsx'
+import { describeSegment, networkStatusLabel } from './state.ts'
+import { AddressUsage } from './taken.tsx'
 
 /** The selected network: its segment, addresses, nodes and attached VMs. */
 export function NetworkDetail({ name }: { readonly name: string }) {
   const on = ['network', 'hostItem', 'node', 'vm']
-  const answer = useAnswer(getNetwork, { name }, { on })
+  const answer = useQuery(getNetwork, { name }, { on })
   const network = answer.value?.network
   return (
-    <Detail page="networks" name={name} said={network && networkSaid(network)}>
-      <Answered of={answer}>{({ network }) => network && <Parts of={network} />}</Answered>
+    <Detail page="networks" name={name} said={network && networkStatusLabel(network)}>
+      <QueryView of={answer}>{({ network }) => network && <Parts of={network} />}</QueryView>
       <History of={useEvents(8, `network/${name}`)} />
     </Detail>
   )
@@ -33,7 +33,7 @@ function Parts({ of: network }: { readonly of: Network }) {
       <ActionButtons actions={NETWORK_ACTIONS} rows={[network]} noun="network" small />
       <Facts
         of={[
-          ['Segment', placeOf(network)],
+          ['Segment', describeSegment(network)],
           ['MTU', `${count(status.mtuBytes)} bytes`],
           ['Available on', `${count(status.reachableNodeCount)} nodes`],
           ['DNS servers', dns.length > 0 ? dns.join(', ') : 'none'],
@@ -45,7 +45,7 @@ function Parts({ of: network }: { readonly of: Network }) {
       />
       {spec.subnets.length > 0 && <Subnets of={network} />}
       {status.portCount > 0 && <Ports of={meta.name} total={status.portCount} />}
-      {status.nodes.length > 0 && <Hosts of={status.nodes} />}
+      {status.nodes.length > 0 && <NetworkNodes of={status.nodes} />}
     </>
   )
 }
@@ -58,7 +58,7 @@ function Subnets({ of: { spec, status } }: { readonly of: Network }) {
         columns={[
           ['Subnet', ([{ cidr }]) => cidr, 'name'],
           ['Gateway', ([{ gateway }]) => gateway || 'none', 'name'],
-          ['Allocated', ([, usage]) => usage && <Taken of={usage} />],
+          ['Allocated', ([, usage]) => usage && <AddressUsage of={usage} />],
         ]}
         rows={spec.subnets.map((subnet, index) => [subnet, status.subnets[index]] as const)}
       />

@@ -5,20 +5,20 @@ import {
   CREATE_FLOATING_IP,
   FLOATING_IP_ACTIONS,
   type FloatingIp,
-  NOTHING,
+  NEW_RESOURCE,
   type Values,
 } from '../../actions/index.ts'
-import { to } from '../../address.ts'
+import { routeHref } from '../../address.ts'
 import { type Column, Table } from '../../parts/index.ts'
 
 const COLUMNS: readonly Column<FloatingIp>[] = [
   ['Address', ({ address }) => address, 'strong'],
   [
     'VM',
-    ({ virtualMachine }) => <a href={to('machines', virtualMachine)}>{virtualMachine}</a>,
+    ({ virtualMachine }) => <a href={routeHref('machines', virtualMachine)}>{virtualMachine}</a>,
     'name',
   ],
-  ['Router', ({ router }) => <a href={to('routers', router)}>{router}</a>, 'name'],
+  ['Router', ({ router }) => <a href={routeHref('routers', router)}>{router}</a>, 'name'],
   [
     '',
     (ip) => <ActionButtons actions={FLOATING_IP_ACTIONS} rows={[ip]} noun="floating IP" small />,
@@ -44,7 +44,7 @@ export function NewFloatingIp({ preset }: { readonly preset: Values }): JSX.Elem
   return (
     <ActionButtons
       actions={[{ ...CREATE_FLOATING_IP, preset }]}
-      rows={[NOTHING]}
+      rows={[NEW_RESOURCE]}
       noun="floating IP"
       small
     />

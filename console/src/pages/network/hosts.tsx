@@ -2,13 +2,13 @@
 import type { NetworkNode } from '@keelson/shared/model'
 import { count } from '../../format.ts'
 import { Section, State, Table } from '../../parts/index.ts'
-import { Host } from '../listed/index.ts'
+import { NodeLink } from '../listed/index.ts'
 
 /** In large networks the remaining nodes are healthy, and not worth listing. */
 const MOST = 50
 
 /** The network's nodes, with those that lack it first. */
-export function Hosts({ of: nodes }: { readonly of: readonly NetworkNode[] }) {
+export function NetworkNodes({ of: nodes }: { readonly of: readonly NetworkNode[] }) {
   const troubled = nodes.filter(({ ready }) => !ready)
   const rows = [...troubled, ...nodes.filter(({ ready }) => ready)].slice(0, MOST)
   const note = rows.length < nodes.length ? `${rows.length} of ${count(nodes.length)}` : undefined
@@ -17,7 +17,7 @@ export function Hosts({ of: nodes }: { readonly of: readonly NetworkNode[] }) {
       <Table
         caption="Nodes"
         columns={[
-          ['Node', ({ node }) => <Host name={node} />],
+          ['Node', ({ node }) => <NodeLink name={node} />],
           ['Bridge', ({ bridge }) => bridge || '–', 'name'],
           [
             'State',

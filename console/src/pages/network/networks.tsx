@@ -2,17 +2,17 @@
 import type { Network } from '@keelson/shared/model'
 import { type ListNetworksResponse, listNetworks } from '@keelson/shared/web'
 import { CREATE_NETWORK, NETWORK_ACTIONS } from '../../actions/index.ts'
-import { count, many } from '../../format.ts'
+import { count, countWithNoun } from '../../format.ts'
 import { State } from '../../parts/index.ts'
-import type { Kind } from '../listed/index.ts'
+import type { ListDefinition } from '../listed/index.ts'
 import { NetworkDetail } from './detail.tsx'
-import { networkSaid, placeOf } from './state.ts'
-import { shareOf, Taken } from './taken.tsx'
+import { describeSegment, networkStatusLabel } from './state.ts'
+import { AddressUsage, allocatedFraction } from './taken.tsx'
 
 const dash = <span class="faint">–</span>
 
 /** The list of networks. */
-export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
+export const NETWORKS: ListDefinition<Network, ListNetworksResponse, undefined> = {
   page: 'networks',
   title: 'Networks',
   noun: 'network',
@@ -42,7 +42,7 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
       width: '128px',
       by: '-status.phase',
       cell: (network) => {
-        const [tone, word] = networkSaid(network)
+        const [tone, word] = networkStatusLabel(network)
         return <State tone={tone}>{word}</State>
       },
     },
@@ -57,7 +57,7 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
       title: 'Segment',
       width: 'minmax(130px, .8fr)',
       by: 'spec.physicalNetwork',
-      cell: (network) => <span title={placeOf(network)}>{placeOf(network)}</span>,
+      cell: (network) => <span title={describeSegment(network)}>{describeSegment(network)}</span>,
     },
     {
       title: 'Ports',
@@ -88,8 +88,10 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
       title: 'Allocated addresses',
       width: 'minmax(150px, 1fr)',
       cell: ({ status }) => {
-        const fullest = status.subnets.toSorted((a, b) => shareOf(b) - shareOf(a))[0]
-        return fullest ? <Taken of={fullest} /> : dash
+        const fullest = status.subnets.toSorted(
+          (a, b) => allocatedFraction(b) - allocatedFraction(a),
+        )[0]
+        return fullest ? <AddressUsage of={fullest} /> : dash
       },
     },
     {
@@ -104,7 +106,7 @@ export const NETWORKS: Kind<Network, ListNetworksResponse, undefined> = {
   actions: NETWORK_ACTIONS,
   create: CREATE_NETWORK,
   sumOf: (networks) =>
-    many(
+    countWithNoun(
       networks.reduce((sum, { status }) => sum + status.portCount, 0),
       'port',
     ),

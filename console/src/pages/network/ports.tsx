@@ -1,11 +1,11 @@
 /** The ports of a network, with their VMs and addresses. */
 import { CODE, listNetworkPorts } from '@keelson/shared/web'
-import { to } from '../../address.ts'
-import { useAnswer } from '../../data/index.ts'
+import { routeHref } from '../../address.ts'
+import { useQuery } from '../../data/index.ts'
 import { count } from '../../format.ts'
-import { Answered, Section, Table } from '../../parts/index.ts'
-import { Host } from '../listed/index.ts'
-import { Lost, Rate } from './traffic.tsx'
+import { QueryView, Section, Table } from '../../parts/index.ts'
+import { NodeLink } from '../listed/index.ts'
+import { DroppedPackets, Rate } from './traffic.tsx'
 
 /** The rest are on the VM page. */
 const MOST = 50
@@ -13,17 +13,17 @@ const MOST = 50
 /** Attached VMs, with their addresses. */
 export function Ports({ of: network, total }: { readonly of: string; readonly total: number }) {
   const question = { network, pageSize: MOST }
-  const answer = useAnswer(listNetworkPorts, question, { on: ['network', 'vm'] })
+  const answer = useQuery(listNetworkPorts, question, { on: ['network', 'vm'] })
   // A tenant that may use another owner's network sees its own VMs there.
   const isForeign = answer.error?.code === CODE.denied
-  const list = `${to('machines')}?q=network:${encodeURIComponent(network)}`
+  const list = `${routeHref('machines')}?q=network:${encodeURIComponent(network)}`
   const link = <a href={list}>{isForeign ? 'Yours' : `All ${count(total)}`} in the list</a>
   return (
     <Section title="Attached VMs" aside={link}>
       {isForeign ? (
         <p class="dim">Only the network's owner can see all ports.</p>
       ) : (
-        <Answered of={answer}>
+        <QueryView of={answer}>
           {({ ports }) => (
             <Table
               caption="Attached VMs"
@@ -31,22 +31,25 @@ export function Ports({ of: network, total }: { readonly of: string; readonly to
                 [
                   'VM',
                   ({ interface: name, ipAddresses, macAddress, virtualMachine }) => (
-                    <a href={to('machines', virtualMachine)} title={`${name}, ${macAddress}`}>
+                    <a
+                      href={routeHref('machines', virtualMachine)}
+                      title={`${name}, ${macAddress}`}
+                    >
                       {virtualMachine}
                       <span class="dim under">{ipAddresses.join(', ')}</span>
                     </a>
                   ),
                   'name',
                 ],
-                ['Node', ({ node }) => <Host name={node} />],
+                ['Node', ({ node }) => <NodeLink name={node} />],
                 ['Receives', (port) => <Rate of={port} way="received" />, 'num'],
                 ['Sends', (port) => <Rate of={port} way="sent" />, 'num'],
-                ['Lost', (port) => <Lost of={port} />, 'num'],
+                ['Lost', (port) => <DroppedPackets of={port} />, 'num'],
               ]}
               rows={ports}
             />
           )}
-        </Answered>
+        </QueryView>
       )}
     </Section>
   )

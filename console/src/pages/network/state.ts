@@ -1,8 +1,8 @@
 /** Derives a network's status label and segment description. */
 import type { Network, Router } from '@keelson/shared/model'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 
-const PHASES: Readonly<Record<Network['status']['phase'], Said>> = {
+const PHASES: Readonly<Record<Network['status']['phase'], StatusLabel>> = {
   Pending: ['work', 'Being set up'],
   Ready: ['ok', 'Ready'],
   Degraded: ['warn', 'Degraded'],
@@ -10,10 +10,11 @@ const PHASES: Readonly<Record<Network['status']['phase'], Said>> = {
 }
 
 /** A network's status label. */
-export const networkSaid = ({ status }: Network | Router): Said => PHASES[status.phase]
+export const networkStatusLabel = ({ status }: Network | Router): StatusLabel =>
+  PHASES[status.phase]
 
 /** Identifies the network's traffic: "segment 7", "public, VLAN 100", "public, untagged". */
-export function placeOf({ spec, status }: Network): string {
+export function describeSegment({ spec, status }: Network): string {
   if (spec.physicalNetwork === '') return `segment ${status.vni}`
   return `${spec.physicalNetwork}, ${status.vlanId > 0 ? `VLAN ${status.vlanId}` : 'untagged'}`
 }

@@ -1,26 +1,26 @@
 /** Shows how many of a subnet's addresses are allocated. */
 import type { SubnetUsage } from '@keelson/shared/model'
-import { count, many } from '../../format.ts'
+import { count, countWithNoun } from '../../format.ts'
 import { Bar } from '../../parts/index.ts'
 
 /** From this usage on, a larger subnet is advisable. */
 const NEARLY_FULL = 0.9
 
 /** What part of the addresses is taken. */
-export const shareOf = ({ totalAddresses, usedAddresses }: SubnetUsage) =>
+export const allocatedFraction = ({ totalAddresses, usedAddresses }: SubnetUsage) =>
   usedAddresses / totalAddresses
 
 /** How many addresses of a subnet are taken; of an endless one only how many. */
-export function Taken({ of }: { readonly of: SubnetUsage }) {
+export function AddressUsage({ of }: { readonly of: SubnetUsage }) {
   const { totalAddresses: total, usedAddresses: used } = of
   if (total >= Number.MAX_SAFE_INTEGER)
     return (
       <span title="The subnet is too large to run out of addresses">
-        {many(used, 'address', 'addresses')}
+        {countWithNoun(used, 'address', 'addresses')}
       </span>
     )
   const words = `${count(used)} of ${count(total)}`
-  const share = shareOf(of)
+  const share = allocatedFraction(of)
   return (
     <span class="use" title={`${words} addresses allocated`}>
       <Bar label={words} parts={[[share, share >= NEARLY_FULL ? 'warn' : 'soft']]} />

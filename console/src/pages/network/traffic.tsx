@@ -1,7 +1,7 @@
 /** The traffic rates and packet drops of network ports, as their nodes report them. */
 import type { NetworkPort, PortReading } from '@keelson/shared/model'
 import { getNodeHardware } from '@keelson/shared/web'
-import { useAnswer } from '../../data/index.ts'
+import { useQuery } from '../../data/index.ts'
 import { bytes, count } from '../../format.ts'
 
 /** Nodes sample the counters once a minute. */
@@ -13,7 +13,7 @@ const SECTIONS = ['numa']
 function useCounters({ id, node }: NetworkPort): PortReading | undefined {
   // All ports on a node use the same query, which is sent once.
   const question = node === '' ? undefined : { node, sections: SECTIONS }
-  const { value } = useAnswer(getNodeHardware, question, { everyMs: PERIOD_MS, isLater: true })
+  const { value } = useQuery(getNodeHardware, question, { everyMs: PERIOD_MS, isLater: true })
   return value?.readings?.ports?.ports.find((port) => port.id === id)
 }
 
@@ -33,7 +33,7 @@ export function Rate({ of, way }: { readonly of: NetworkPort; readonly way: 'rec
 }
 
 /** Packets that never arrived, with why in the title. */
-export function Lost({ of }: { readonly of: NetworkPort }) {
+export function DroppedPackets({ of }: { readonly of: NetworkPort }) {
   const port = useCounters(of)
   if (!port) return <span class="faint">–</span>
   const { receivedDrops, receivedErrors, sentDrops, sentErrors } = port

@@ -1,10 +1,10 @@
 /** Encryption of DRBD and overlay traffic. */
 import type { NodeTransitEncryption, TransitEncryptionPhase } from '@keelson/shared/model'
-import { ask, getTransitEncryption, setTransitEncryption } from '@keelson/shared/web'
+import { callApi, getTransitEncryption, setTransitEncryption } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { type Action, ActionButtons, NOTHING } from '../../actions/index.ts'
-import { type Named, useAnswer } from '../../data/index.ts'
-import { Answered, type Column, CopyCommand, Section, Table } from '../../parts/index.ts'
+import { type Action, ActionButtons, NEW_RESOURCE } from '../../actions/index.ts'
+import { type Named, useQuery } from '../../data/index.ts'
+import { type Column, CopyCommand, QueryView, Section, Table } from '../../parts/index.ts'
 
 const COLUMNS: readonly Column<NodeTransitEncryption>[] = [
   ['Node', ({ node }) => node, 'strong'],
@@ -21,7 +21,7 @@ function switchAction(enabled: boolean): Action<Named> {
     method: 'SetTransitEncryption',
     commandOf: () => `keelson cluster transit-encryption ${enabled ? 'enable' : 'disable'}`,
     async run(_row, _values, dryRun) {
-      await ask(setTransitEncryption, { enabled, dryRun })
+      await callApi(setTransitEncryption, { enabled, dryRun })
       return `nodes switch to ${enabled ? 'WireGuard' : 'plain text'} one at a time`
     },
   }
@@ -35,7 +35,7 @@ function actionsIn(phase: TransitEncryptionPhase): readonly Action<Named>[] {
 }
 
 export function Encryption(): JSX.Element {
-  const answer = useAnswer(getTransitEncryption, {}, { on: ['cluster', 'node', 'wireguard'] })
+  const answer = useQuery(getTransitEncryption, {}, { on: ['cluster', 'node', 'wireguard'] })
   return (
     <div class="page">
       <header class="title">
@@ -44,7 +44,7 @@ export function Encryption(): JSX.Element {
           {answer.value?.status && (
             <ActionButtons
               actions={actionsIn(answer.value.status.phase)}
-              rows={[NOTHING]}
+              rows={[NEW_RESOURCE]}
               noun="cluster"
             />
           )}
@@ -52,7 +52,7 @@ export function Encryption(): JSX.Element {
         </span>
       </header>
       <div class="grid">
-        <Answered of={answer}>
+        <QueryView of={answer}>
           {({ status }) =>
             status && (
               <Section title={status.phase}>
@@ -65,7 +65,7 @@ export function Encryption(): JSX.Element {
               </Section>
             )
           }
-        </Answered>
+        </QueryView>
       </div>
     </div>
   )

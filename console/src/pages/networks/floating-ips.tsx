@@ -1,14 +1,19 @@
 /** The floating IPs of all routers. */
 import { listRouters } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { ActionButtons, CREATE_FLOATING_IP, floatingIpsOf, NOTHING } from '../../actions/index.ts'
-import { useAnswer } from '../../data/index.ts'
+import {
+  ActionButtons,
+  CREATE_FLOATING_IP,
+  floatingIpsOf,
+  NEW_RESOURCE,
+} from '../../actions/index.ts'
+import { useQuery } from '../../data/index.ts'
 import { FULL_PAGE } from '../../forms/index.ts'
-import { Answered, CopyCommand } from '../../parts/index.ts'
+import { CopyCommand, QueryView } from '../../parts/index.ts'
 import { FloatingIpTable } from '../network/index.ts'
 
 export function FloatingIps(): JSX.Element {
-  const answer = useAnswer(listRouters, FULL_PAGE, { on: ['router'] })
+  const answer = useQuery(listRouters, FULL_PAGE, { on: ['router'] })
   return (
     <div class="page">
       <header class="title">
@@ -17,15 +22,15 @@ export function FloatingIps(): JSX.Element {
           <span class="sub">of the first {FULL_PAGE.pageSize} routers</span>
         )}
         <span class="acts">
-          <ActionButtons actions={[CREATE_FLOATING_IP]} rows={[NOTHING]} noun="floating IP" />
+          <ActionButtons actions={[CREATE_FLOATING_IP]} rows={[NEW_RESOURCE]} noun="floating IP" />
           <CopyCommand command="keelson router list -o yaml" />
         </span>
       </header>
       <div class="grid">
         <div>
-          <Answered of={answer}>
+          <QueryView of={answer}>
             {({ routers }) => <FloatingIpTable of={routers.flatMap(floatingIpsOf)} />}
-          </Answered>
+          </QueryView>
         </div>
       </div>
     </div>

@@ -15,7 +15,7 @@ import {
   type Managed,
   type ResourceForm,
 } from '../../actions/index.ts'
-import { many } from '../../format.ts'
+import { countWithNoun } from '../../format.ts'
 import {
   type Field,
   flagValue,
@@ -114,7 +114,8 @@ const FORM: ResourceForm<LoadBalancer, GetLoadBalancerResponse> = {
     })),
     unchecked: check !== 'yes',
   }),
-  describe: ({ spec, status }) => `${many(spec.ports.length, 'port')} on ${status.address}`,
+  describe: ({ spec, status }) =>
+    `${countWithNoun(spec.ports.length, 'port')} on ${status.address}`,
 }
 
 /** Creates a load balancer. */

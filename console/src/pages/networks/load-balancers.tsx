@@ -2,9 +2,9 @@
 import type { LoadBalancer } from '@keelson/shared/model'
 import { getLoadBalancer, listLoadBalancers } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { to } from '../../address.ts'
+import { routeHref } from '../../address.ts'
 import { Section, Table } from '../../parts/index.ts'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 import { resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
 import { CREATE_LOAD_BALANCER, LOAD_BALANCER_ACTIONS } from './load-balancer-actions.ts'
 
@@ -44,7 +44,7 @@ export const LoadBalancers = resourcePage({
   sections: Backends,
 })
 
-function healthOf({ status: { machines } }: LoadBalancer): Said {
+function healthOf({ status: { machines } }: LoadBalancer): StatusLabel {
   if (machines.length === 0) return ['warn', 'No backends']
   const healthy = machines.filter(({ message }) => message === '').length
   const text = `${healthy} of ${machines.length} healthy`
@@ -60,7 +60,7 @@ function Backends({ of: { status } }: { readonly of: LoadBalancer }): JSX.Elemen
         rows={status.machines}
         empty="No VM on the router's networks matches the selector."
         columns={[
-          ['VM', ({ name }) => <a href={to('machines', name)}>{name}</a>, 'name'],
+          ['VM', ({ name }) => <a href={routeHref('machines', name)}>{name}</a>, 'name'],
           ['Address', ({ address }) => address],
           ['Health', ({ message }) => message || 'healthy'],
         ]}

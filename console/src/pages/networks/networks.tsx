@@ -1,8 +1,8 @@
 /** The networks page: the list, and the details of the selected network. */
-import type { Address } from '../../address.ts'
-import { ListedPage } from '../listed/index.ts'
+import type { HashRoute } from '../../address.ts'
+import { ResourceListPage } from '../listed/index.ts'
 import { NETWORKS } from '../network/index.ts'
 
-export function Networks(address: Address) {
-  return <ListedPage of={NETWORKS} {...address} />
+export function Networks(address: HashRoute) {
+  return <ResourceListPage of={NETWORKS} {...address} />
 }

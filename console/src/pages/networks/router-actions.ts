@@ -15,7 +15,7 @@ import {
   type Managed,
   type ResourceForm,
 } from '../../actions/index.ts'
-import { many } from '../../format.ts'
+import { countWithNoun } from '../../format.ts'
 import { flagValue, isExternal, linesOf, listOf, networkOptions } from '../../forms/index.ts'
 
 const FORM: ResourceForm<Router, GetRouterResponse> = {
@@ -71,9 +71,9 @@ const FORM: ResourceForm<Router, GetRouterResponse> = {
   }),
   describe: ({ spec, status }) =>
     [
-      many(spec.networks.length, 'network'),
+      countWithNoun(spec.networks.length, 'network'),
       spec.exit ? `NAT gateway ${status.exitAddress}` : 'no NAT gateway',
-      many(status.floatingAddresses.length, 'floating IP'),
+      countWithNoun(status.floatingAddresses.length, 'floating IP'),
     ].join(', '),
 }
 
@@ -87,7 +87,7 @@ export const ROUTER_ACTIONS: readonly Action<Router>[] = [
     'router',
     deleteRouter,
     ({ spec, status }: Router) =>
-      `disconnects ${many(spec.networks.length, 'network')} ` +
-      `and releases ${many(status.floatingAddresses.length, 'floating IP')}`,
+      `disconnects ${countWithNoun(spec.networks.length, 'network')} ` +
+      `and releases ${countWithNoun(status.floatingAddresses.length, 'floating IP')}`,
   ),
 ]

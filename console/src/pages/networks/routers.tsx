@@ -5,7 +5,7 @@ import type { JSX } from 'preact'
 import { floatingIpsOf } from '../../actions/index.ts'
 import { Facts, Section } from '../../parts/index.ts'
 import { resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
-import { FloatingIpTable, NewFloatingIp, networkSaid } from '../network/index.ts'
+import { FloatingIpTable, NewFloatingIp, networkStatusLabel } from '../network/index.ts'
 import { CREATE_ROUTER, ROUTER_ACTIONS } from './router-actions.ts'
 
 export const Routers = resourcePage({
@@ -21,7 +21,7 @@ export const Routers = resourcePage({
   },
   get: getRouter,
   rowOf: ({ router }) => router,
-  stateOf: (router: Router) => networkSaid(router),
+  stateOf: (router: Router) => networkStatusLabel(router),
   properties: [
     ['Networks', ({ spec }) => spec.networks.join(', ')],
     ['External network', ({ spec }) => spec.exit?.network ?? '–'],

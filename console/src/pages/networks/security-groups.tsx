@@ -3,8 +3,8 @@ import type { SecurityGroup } from '@keelson/shared/model'
 import { getSecurityGroup, listSecurityGroups, listVirtualMachines } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { CREATE_SECURITY_GROUP, ruleRow, SECURITY_GROUP_ACTIONS } from '../../actions/index.ts'
-import { useAnswer } from '../../data/index.ts'
-import { many } from '../../format.ts'
+import { useQuery } from '../../data/index.ts'
+import { countWithNoun } from '../../format.ts'
 import { Section, Table } from '../../parts/index.ts'
 import { Links, resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
 
@@ -24,7 +24,7 @@ export const SecurityGroups = resourcePage({
   get: getSecurityGroup,
   rowOf: ({ securityGroup }) => securityGroup,
   properties: [
-    ['Members', ({ status }) => many(status.machineCount, 'VM')],
+    ['Members', ({ status }) => countWithNoun(status.machineCount, 'VM')],
     ['Rules', ({ spec }) => spec.rules.length],
     ['Selector', ({ spec }) => spec.machineSelector || 'all VMs'],
     TENANT_PROPERTY,
@@ -41,7 +41,7 @@ function RulesAndMembers({ of: { meta, spec } }: { readonly of: SecurityGroup })
     where: [`meta.tenant=${meta.tenant ?? ''}`],
     pageSize: MAX_MEMBERS,
   }
-  const members = useAnswer(listVirtualMachines, query, { on: ['vm'] }).value
+  const members = useQuery(listVirtualMachines, query, { on: ['vm'] }).value
   return (
     <>
       <Section title="Allowed traffic">

@@ -1,15 +1,15 @@
 /** Remaining capacity. */
 
-import { to } from '../../address.ts'
-import { useRoom } from '../../data/index.ts'
+import { routeHref } from '../../address.ts'
+import { useRemainingCapacity } from '../../data/index.ts'
 import { count } from '../../format.ts'
-import { Answered, Section, Table } from '../../parts/index.ts'
+import { QueryView, Section, Table } from '../../parts/index.ts'
 
 /** How many more VMs of each flavor fit. */
-export function Room() {
+export function RemainingCapacity() {
   return (
-    <Section title="Remaining capacity" aside={<a href={to('capacity')}>What if</a>}>
-      <Answered of={useRoom()} computes>
+    <Section title="Remaining capacity" aside={<a href={routeHref('capacity')}>What if</a>}>
+      <QueryView of={useRemainingCapacity()} computes>
         {({ flavors }) => (
           <Table
             caption="How many more VMs fit"
@@ -22,7 +22,7 @@ export function Room() {
             rows={flavors}
           />
         )}
-      </Answered>
+      </QueryView>
     </Section>
   )
 }

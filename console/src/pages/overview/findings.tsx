@@ -2,10 +2,10 @@
 
 import type { Finding, GuaranteeCheck } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
-import { to } from '../../address.ts'
-import { useLosses, useStatus } from '../../data/index.ts'
-import { duration, many } from '../../format.ts'
-import { Answered, CopyCommand, Glyph, Section, Subject } from '../../parts/index.ts'
+import { routeHref } from '../../address.ts'
+import { useFailureImpact, useStatus } from '../../data/index.ts'
+import { countWithNoun, duration } from '../../format.ts'
+import { CopyCommand, Glyph, QueryView, Section, Subject } from '../../parts/index.ts'
 import { urgencyTone } from '../../words.ts'
 
 const SHOWN_FINDINGS = 6
@@ -16,14 +16,14 @@ function availability(counts: Readonly<Record<string, number>>): string {
 }
 
 /** The cluster status in one sentence, with its reason. */
-export function Verdict() {
+export function StatusSummary() {
   const status = useStatus()
-  const racks = useLosses().value?.racks ?? []
+  const racks = useFailureImpact().value?.racks ?? []
   const unsafe = racks.filter(({ holds }) => !holds)
   return (
     <header class="verdict">
       <CopyCommand command="keelson cluster status" />
-      <Answered of={status}>
+      <QueryView of={status}>
         {({ counts, findings = [] }) => {
           const gone = counts['volumes.failed'] ?? 0
           const short = counts['volumes.degraded'] ?? 0
@@ -32,7 +32,9 @@ export function Verdict() {
             <h1 class="said">
               {gone > 0 ? (
                 <>
-                  <a href={`${to('volumes')}?q=is:unavailable`}>{many(gone, 'volume')}</a>{' '}
+                  <a href={`${routeHref('volumes')}?q=is:unavailable`}>
+                    {countWithNoun(gone, 'volume')}
+                  </a>{' '}
                   unavailable.{' '}
                 </>
               ) : (
@@ -40,7 +42,9 @@ export function Verdict() {
               )}
               {short > 0 && (
                 <>
-                  <a href={`${to('volumes')}?q=is:short`}>{many(short, 'volume')}</a>{' '}
+                  <a href={`${routeHref('volumes')}?q=is:short`}>
+                    {countWithNoun(short, 'volume')}
+                  </a>{' '}
                   {short === 1 ? 'lacks' : 'lack'} a replica or a tie-breaker.{' '}
                 </>
               )}
@@ -53,11 +57,11 @@ export function Verdict() {
             </h1>
           )
         }}
-      </Answered>
+      </QueryView>
       {unsafe.length > 0 && (
         <p>
-          The loss of <a href={to('capacity')}>{oneOf(unsafe)}</a> would stop up to{' '}
-          {many(
+          The loss of <a href={routeHref('capacity')}>{oneOf(unsafe)}</a> would stop up to{' '}
+          {countWithNoun(
             Math.max(...unsafe.map(({ breakCount }) => breakCount)),
             'volume or VM',
             'volumes and VMs',
@@ -76,12 +80,12 @@ function oneOf(checks: readonly GuaranteeCheck[]): string {
 }
 
 /** The most urgent findings. */
-export function Needs() {
+export function UrgentFindings() {
   const status = useStatus()
   const findings = status.value?.findings ?? []
   return (
     <Section title="Needs attention" note={status.value && findings.length}>
-      <Answered of={status}>
+      <QueryView of={status}>
         {() =>
           findings.length === 0 ? (
             <p class="dim">Nothing needs attention.</p>
@@ -89,7 +93,7 @@ export function Needs() {
             findings.slice(0, SHOWN_FINDINGS).map((one) => <Needed key={one.reason} of={one} />)
           )
         }
-      </Answered>
+      </QueryView>
       {findings.length > SHOWN_FINDINGS && (
         <p class="dim after">{findings.length - SHOWN_FINDINGS} more, less urgent.</p>
       )}
@@ -120,6 +124,6 @@ function Needed({ of }: { readonly of: Finding }) {
 }
 
 function pageOfMany(subject: string): string {
-  if (subject.startsWith('volume/')) return `${to('volumes')}?q=is:short`
-  return `${to('racks')}?by=state`
+  if (subject.startsWith('volume/')) return `${routeHref('volumes')}?q=is:short`
+  return `${routeHref('racks')}?by=state`
 }

@@ -1,11 +1,11 @@
 /** A small map of all racks and their nodes. */
 
 import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
-import { to } from '../../address.ts'
+import { routeHref } from '../../address.ts'
 import { useRacks } from '../../data/index.ts'
-import { many, percent } from '../../format.ts'
-import { Answered, Glyph, Section } from '../../parts/index.ts'
-import { hostState, type Tone } from '../../words.ts'
+import { countWithNoun, percent } from '../../format.ts'
+import { Glyph, QueryView, Section } from '../../parts/index.ts'
+import { nodeState, type Tone } from '../../words.ts'
 import { heat } from '../racks/index.ts'
 
 /** More racks are a map. */
@@ -20,18 +20,18 @@ function shownRacks(all: readonly DomainSummary[]): readonly DomainSummary[] {
 }
 
 /** Leaves out what most names begin with: "a-01" for "sim-a-01". */
-function shortNames(hosts: readonly NodeSummary[]): (name: string) => string {
-  const [first = ''] = /^[^-]+-/.exec(hosts[0]?.name ?? '') ?? []
-  const having = hosts.filter(({ name }) => name.startsWith(first)).length
+function shortNames(nodes: readonly NodeSummary[]): (name: string) => string {
+  const [first = ''] = /^[^-]+-/.exec(nodes[0]?.name ?? '') ?? []
+  const having = nodes.filter(({ name }) => name.startsWith(first)).length
   return (name) =>
-    having > hosts.length / 2 && name.startsWith(first) ? name.slice(first.length) : name
+    having > nodes.length / 2 && name.startsWith(first) ? name.slice(first.length) : name
 }
 
 /** Nodes by rack, coloured by allocated memory or by their problem. */
-export function Picture() {
+export function RackMap() {
   return (
-    <Section title="Racks" aside={<a href={`${to('racks')}?by=cpu`}>More rack views</a>}>
-      <Answered of={useRacks()}>
+    <Section title="Racks" aside={<a href={`${routeHref('racks')}?by=cpu`}>More rack views</a>}>
+      <QueryView of={useRacks()}>
         {({ domains: all }) => {
           const domains = shownRacks(all)
           const isTall = domains.some(({ nodes }) => nodes.length > MOST_LINES)
@@ -54,9 +54,9 @@ export function Picture() {
                     <Cells of={rack} />
                   ) : (
                     <ol>
-                      {rack.nodes.map((host) => (
-                        <li key={host.name}>
-                          <HostLine of={host} name={nameOf(host.name)} />
+                      {rack.nodes.map((node) => (
+                        <li key={node.name}>
+                          <NodeLine of={node} name={nameOf(node.name)} />
                         </li>
                       ))}
                     </ol>
@@ -66,23 +66,23 @@ export function Picture() {
             </div>
           )
         }}
-      </Answered>
+      </QueryView>
       <p class="dim">Colours show allocated memory or node problems.</p>
     </Section>
   )
 }
 
-const titleOf = (host: NodeSummary) =>
-  `${host.name}: ${hostState(host)[1]}, ${percent(host.use.memory)} of its memory allocated`
+const titleOf = (node: NodeSummary) =>
+  `${node.name}: ${nodeState(node)[1]}, ${percent(node.use.memory)} of its memory allocated`
 
-function HostLine({ name, of: host }: { readonly of: NodeSummary; readonly name: string }) {
-  const [tone, word] = hostState(host)
-  const memory = percent(host.use.memory)
+function NodeLine({ name, of: node }: { readonly of: NodeSummary; readonly name: string }) {
+  const [tone, word] = nodeState(node)
+  const memory = percent(node.use.memory)
   return (
     <a
       class={tone}
-      href={to('hosts', host.name)}
-      title={titleOf(host)}
+      href={routeHref('hosts', node.name)}
+      title={titleOf(node)}
       style={{ '--w': memory.replace(' ', '') }}
     >
       <Glyph tone={tone} label={word} />
@@ -96,14 +96,14 @@ function HostLine({ name, of: host }: { readonly of: NodeSummary; readonly name:
 function Cells({ of: rack }: { readonly of: DomainSummary }) {
   if (rack.nodes.length === 0) {
     const tone = rack.offlineCount > 0 ? 'bad' : rack.troubledCount > 0 ? 'warn' : 'ok'
-    const title = `${rack.domain}: ${many(rack.nodeCount, 'node')}, ${rack.troubledCount} unhealthy`
-    const href = `${to('racks')}?rack=${encodeURIComponent(rack.domain)}`
+    const title = `${rack.domain}: ${countWithNoun(rack.nodeCount, 'node')}, ${rack.troubledCount} unhealthy`
+    const href = `${routeHref('racks')}?rack=${encodeURIComponent(rack.domain)}`
     return <div class="cells">{cell(href, tone, title, rack.use.memory)}</div>
   }
   return (
     <div class="cells" title={rack.domain}>
-      {rack.nodes.map((host) =>
-        cell(to('hosts', host.name), hostState(host)[0], titleOf(host), host.use.memory),
+      {rack.nodes.map((node) =>
+        cell(routeHref('hosts', node.name), nodeState(node)[0], titleOf(node), node.use.memory),
       )}
     </div>
   )

@@ -1,12 +1,12 @@
 /** Replication health of all volumes. */
 import { serverNow } from '@keelson/shared/web'
-import { to } from '../../address.ts'
+import { routeHref } from '../../address.ts'
 import { useResyncs, useStatus } from '../../data/index.ts'
-import { bytes, count, duration, many } from '../../format.ts'
+import { bytes, count, countWithNoun, duration } from '../../format.ts'
 import { Bar, Section, Table } from '../../parts/index.ts'
 
 /** Volume counts by state, and the resyncs in progress. */
-export function Copies() {
+export function ReplicationHealth() {
   const { value } = useStatus()
   const copying = useResyncs().value
   const resyncs = copying?.resyncs ?? []
@@ -19,7 +19,10 @@ export function Copies() {
     ['unavailable', 'bad', counts['volumes.failed'] ?? 0],
   ] as const
   return (
-    <Section title="Replication" aside={<a href={to('volumes')}>{many(all, 'volume')}</a>}>
+    <Section
+      title="Replication"
+      aside={<a href={routeHref('volumes')}>{countWithNoun(all, 'volume')}</a>}
+    >
       <Bar
         size="tall"
         parts={parts.map(([, colour, number]) => [number / Math.max(1, all), colour])}
@@ -39,7 +42,11 @@ export function Copies() {
         <Table
           caption="Resyncs in progress"
           columns={[
-            ['Resyncing', ({ volume }) => <a href={to('volumes', volume)}>{volume}</a>, 'clip'],
+            [
+              'Resyncing',
+              ({ volume }) => <a href={routeHref('volumes', volume)}>{volume}</a>,
+              'clip',
+            ],
             ['To', ({ toNode }) => toNode],
             ['Left', ({ remainingBytes }) => bytes(remainingBytes), 'num'],
             [

@@ -6,16 +6,16 @@ import type {
   ToleranceGap,
 } from '@keelson/shared/model'
 import type { JSX } from 'preact'
-import { to } from '../../address.ts'
-import { useLosses, useTolerance } from '../../data/index.ts'
-import { Answered, type Column, Section, State, Subject, Table } from '../../parts/index.ts'
-import { lossState, type Said, stopCount } from '../../words.ts'
+import { routeHref } from '../../address.ts'
+import { useFailureImpact, useTolerance } from '../../data/index.ts'
+import { type Column, QueryView, Section, State, Subject, Table } from '../../parts/index.ts'
+import { lossState, type StatusLabel, stopCount } from '../../words.ts'
 
 const SHOWN_RACKS = 4
 
-type Row = readonly [name: string, state: Said]
+type Row = readonly [name: string, state: StatusLabel]
 
-const OUTCOMES: Readonly<Record<FailureOutcome, Said>> = {
+const OUTCOMES: Readonly<Record<FailureOutcome, StatusLabel>> = {
   Survives: ['ok', 'survived'],
   Manual: ['warn', 'needs manual fencing'],
   Stops: ['bad', 'not survived'],
@@ -64,8 +64,8 @@ export function Losses(): JSX.Element {
   const tolerance = useTolerance()
   const parts = tolerance ? [tolerance.data, tolerance.vms, tolerance.controlPlane] : []
   return (
-    <Section title="Failure tolerance" aside={<a href={to('capacity')}>Details</a>}>
-      <Answered of={useLosses()} computes>
+    <Section title="Failure tolerance" aside={<a href={routeHref('capacity')}>Details</a>}>
+      <QueryView of={useFailureImpact()} computes>
         {({ hosts, racks }) => {
           const nodes: readonly Row[] = tolerance
             ? nodeRows(tolerance)
@@ -78,7 +78,7 @@ export function Losses(): JSX.Element {
             />
           )
         }}
-      </Answered>
+      </QueryView>
       {parts
         .flatMap(({ gaps }) => gaps)
         .map((gap) => (

@@ -1,9 +1,9 @@
 /** Previews the moves of a node drain. */
-import { ask, drainNode } from '@keelson/shared/web'
-import { to } from '../../address.ts'
-import { useAnswer, useIdentity, whyNot } from '../../data/index.ts'
-import { many } from '../../format.ts'
-import { Answered, Section, State, Subject, Table } from '../../parts/index.ts'
+import { callApi, drainNode } from '@keelson/shared/web'
+import { routeHref } from '../../address.ts'
+import { useIdentity, useQuery, whyForbidden } from '../../data/index.ts'
+import { countWithNoun } from '../../format.ts'
+import { QueryView, Section, State, Subject, Table } from '../../parts/index.ts'
 import { Approve } from './approve.tsx'
 import { Costs, Moves } from './moves.tsx'
 
@@ -13,20 +13,20 @@ interface Props {
 }
 
 export function Drain(props: Props) {
-  const denied = whyNot(useIdentity().value, 'DrainNode')
+  const denied = whyForbidden(useIdentity().value, 'DrainNode')
   // A user who may not drain may not do a dry run either.
   return denied === undefined ? <Planned {...props} /> : <p class="answerline">{denied}.</p>
 }
 
 function Planned({ bytesPerSecond, node }: Props) {
-  const answer = useAnswer(drainNode, { name: node, dryRun: true })
+  const answer = useQuery(drainNode, { name: node, dryRun: true })
   return (
-    <Answered of={answer} computes>
+    <QueryView of={answer} computes>
       {({ blockers, expiresAt, planId = '', steps }) => {
         const drain = async () => {
-          await ask(drainNode, { name: node, planId, bandwidthBytesPerSecond: bytesPerSecond })
+          await callApi(drainNode, { name: node, planId, bandwidthBytesPerSecond: bytesPerSecond })
           // What is left to plan would look like trouble: it waits for what has begun.
-          location.hash = to('hosts', node)
+          location.hash = routeHref('hosts', node)
           return `${node} is being drained.`
         }
         const moves = steps.map(({ copyBytes, subject, toNode }) => ({
@@ -35,7 +35,7 @@ function Planned({ bytesPerSecond, node }: Props) {
           fromNode: node,
           copiedBytes: copyBytes,
         }))
-        const stays = blockers.length > 0 ? many(blockers.length, 'resource') : 'Nothing'
+        const stays = blockers.length > 0 ? countWithNoun(blockers.length, 'resource') : 'Nothing'
         return (
           <>
             <Costs
@@ -44,7 +44,9 @@ function Planned({ bytesPerSecond, node }: Props) {
               extra={[stays, 'stays on the node']}
             >
               <Approve run={drain} expiresAt={expiresAt} again={answer.again}>
-                {moves.length > 0 ? `Approve ${many(moves.length, 'move')}` : 'Cordon the node'}
+                {moves.length > 0
+                  ? `Approve ${countWithNoun(moves.length, 'move')}`
+                  : 'Cordon the node'}
               </Approve>
             </Costs>
             <ul class="checks">
@@ -59,7 +61,7 @@ function Planned({ bytesPerSecond, node }: Props) {
               <li>
                 <State tone={blockers.length > 0 ? 'bad' : 'ok'}>
                   {blockers.length > 0
-                    ? `${many(blockers.length, 'resource')} cannot be moved`
+                    ? `${countWithNoun(blockers.length, 'resource')} cannot be moved`
                     : 'All VMs and replicas can be moved'}
                 </State>
               </li>
@@ -82,6 +84,6 @@ function Planned({ bytesPerSecond, node }: Props) {
           </>
         )
       }}
-    </Answered>
+    </QueryView>
   )
 }

@@ -2,11 +2,11 @@
 import type { MoveKind } from '@keelson/shared/model'
 import type { ComponentChildren } from 'preact'
 import { useRacks } from '../../data/index.ts'
-import { bytes, duration, many, percent } from '../../format.ts'
+import { bytes, countWithNoun, duration, percent } from '../../format.ts'
 import { Section, Subject, Table } from '../../parts/index.ts'
 
 /** One move, of a rebalance or of a drain. */
-export interface Planned {
+export interface PlannedMoveRow {
   readonly subject: string
   readonly fromNode: string
   readonly toNode: string
@@ -31,15 +31,15 @@ export function Costs({
   extra,
   moves,
 }: {
-  readonly moves: readonly Planned[]
+  readonly moves: readonly PlannedMoveRow[]
   readonly bytesPerSecond: number
   readonly extra: readonly [value: string, term: string]
   readonly children: ComponentChildren
 }) {
   const copiedBytes = moves.reduce((sum, move) => sum + move.copiedBytes, 0)
-  const machines = moves.filter(({ subject }) => subject.startsWith('vm/')).length
+  const vms = moves.filter(({ subject }) => subject.startsWith('vm/')).length
   const facts = [
-    [many(moves.length, 'move'), `${machines} of VMs`],
+    [countWithNoun(moves.length, 'move'), `${vms} of VMs`],
     [bytes(copiedBytes), 'to copy'],
     [duration((copiedBytes / bytesPerSecond) * 1_000), `at ${bytes(bytesPerSecond)}/s`],
     extra,
@@ -59,7 +59,7 @@ export function Costs({
   )
 }
 
-export function Moves({ moves }: { readonly moves: readonly Planned[] }) {
+export function Moves({ moves }: { readonly moves: readonly PlannedMoveRow[] }) {
   return (
     <div class="grid plan grow">
       <Section
@@ -97,13 +97,13 @@ export function Moves({ moves }: { readonly moves: readonly Planned[] }) {
 }
 
 const ROW = 19
-const SHOWN_HOSTS = 30
+const SHOWN_NODES = 30
 
 /** One line per node whose pools change, with their provisioned size before and after. */
-function Change({ moves: all }: { readonly moves: readonly Planned[] }) {
+function Change({ moves: all }: { readonly moves: readonly PlannedMoveRow[] }) {
   const moves = all.filter(({ subject }) => subject.startsWith('volume/'))
-  const hosts = (useRacks().value?.domains ?? []).flatMap(({ nodes }) => nodes)
-  const rows = hosts
+  const nodes = (useRacks().value?.domains ?? []).flatMap(({ nodes }) => nodes)
+  const rows = nodes
     .flatMap(({ name, use }) => {
       const sum = (key: 'fromNode' | 'toNode') =>
         moves.reduce((total, move) => total + (move[key] === name ? move.copiedBytes : 0), 0)
@@ -113,7 +113,7 @@ function Change({ moves: all }: { readonly moves: readonly Planned[] }) {
       return [{ name, before: use.poolPromised, after }]
     })
     .sort((a, b) => b.before - a.before)
-    .slice(0, SHOWN_HOSTS)
+    .slice(0, SHOWN_NODES)
   if (rows.length === 0) return <p class="dim">No data moves.</p>
   const x = (share: number) => 84 + Math.min(1.02, share) * 280
   const height = rows.length * ROW + 22

@@ -2,7 +2,7 @@
 import type { Operation, RebalancePlan } from '@keelson/shared/model'
 import {
   applyRebalance,
-  ask,
+  callApi,
   cancelOperation,
   getRebalance,
   listOperations,
@@ -10,26 +10,26 @@ import {
   planRebalance,
   resumeRebalance,
 } from '@keelson/shared/web'
-import { useAnswer, useIdentity, whyNot } from '../../data/index.ts'
-import { bytes, many } from '../../format.ts'
-import { Action, Answered, Bar, Section, State } from '../../parts/index.ts'
+import { useIdentity, useQuery, whyForbidden } from '../../data/index.ts'
+import { bytes, countWithNoun } from '../../format.ts'
+import { Action, Bar, QueryView, Section, State } from '../../parts/index.ts'
 import { Approve } from './approve.tsx'
 import { Costs, Moves } from './moves.tsx'
 
 export function Rebalance({ bytesPerSecond }: { readonly bytesPerSecond: number }) {
   const question = { where: ['kind=Rebalance', 'phase=Running'] }
-  const running = useAnswer(listOperations, question, { on: ['operation'] }).value?.operations ?? []
-  const plan = useAnswer(planRebalance, {})
+  const running = useQuery(listOperations, question, { on: ['operation'] }).value?.operations ?? []
+  const plan = useQuery(planRebalance, {})
   return (
     <>
       {running.map((operation) => (
         <Running key={operation.meta.name} of={operation} />
       ))}
-      <Answered of={plan} computes>
+      <QueryView of={plan} computes>
         {({ plan: planned }) =>
           planned && <Planned of={planned} bytesPerSecond={bytesPerSecond} again={plan.again} />
         }
-      </Answered>
+      </QueryView>
     </>
   )
 }
@@ -50,8 +50,8 @@ function Planned({
     return <p class="answerline said">No move would improve the balance.</p>
   const approve = async () => {
     const limits = { bandwidthBytesPerSecond: bytesPerSecond }
-    await ask(applyRebalance, { planId: plan.id, limits })
-    return `${many(plan.moves.length, 'move')} begin.`
+    await callApi(applyRebalance, { planId: plan.id, limits })
+    return `${countWithNoun(plan.moves.length, 'move')} begin.`
   }
   return (
     <>
@@ -60,9 +60,9 @@ function Planned({
           run={approve}
           expiresAt={plan.expiresAt}
           again={again}
-          why={whyNot(who, 'ApplyRebalance')}
+          why={whyForbidden(who, 'ApplyRebalance')}
         >
-          {`Approve ${many(plan.moves.length, 'move')}`}
+          {`Approve ${countWithNoun(plan.moves.length, 'move')}`}
         </Approve>
       </Costs>
       <ul class="checks">
@@ -71,7 +71,7 @@ function Planned({
         </li>
         <li>
           <State tone={restarts > 0 ? 'warn' : 'ok'}>
-            {restarts > 0 ? `${many(restarts, 'VM')} restart` : 'No VM restarts'}
+            {restarts > 0 ? `${countWithNoun(restarts, 'VM')} restart` : 'No VM restarts'}
           </State>
         </li>
       </ul>
@@ -84,13 +84,9 @@ function Planned({
 function Running({ of: { meta } }: { readonly of: Operation }) {
   const operation = meta.name
   const who = useIdentity().value
-  const answer = useAnswer(
-    getRebalance,
-    { operation },
-    { on: ['operation', 'volume', 'rebalance'] },
-  )
+  const answer = useQuery(getRebalance, { operation }, { on: ['operation', 'volume', 'rebalance'] })
   return (
-    <Answered of={answer}>
+    <QueryView of={answer}>
       {({ rebalance }) => {
         if (!rebalance) return null
         const { moves, phase, plan } = rebalance
@@ -98,7 +94,7 @@ function Running({ of: { meta } }: { readonly of: Operation }) {
         const isHeld = phase !== 'Running'
         const copiedBytes = moves.reduce((sum, move) => sum + move.copiedBytes, 0)
         const run = (method: typeof pauseRebalance, told: string) => async () => {
-          await ask(method, { operation })
+          await callApi(method, { operation })
           return told
         }
         return (
@@ -118,24 +114,24 @@ function Running({ of: { meta } }: { readonly of: Operation }) {
                 {isHeld ? (
                   <Action
                     run={run(resumeRebalance, 'The rebalance has resumed.')}
-                    why={whyNot(who, 'ResumeRebalance')}
+                    why={whyForbidden(who, 'ResumeRebalance')}
                   >
                     Resume
                   </Action>
                 ) : (
                   <Action
                     run={run(pauseRebalance, 'The rebalance pauses when the running moves finish.')}
-                    why={whyNot(who, 'PauseRebalance')}
+                    why={whyForbidden(who, 'PauseRebalance')}
                   >
                     Pause
                   </Action>
                 )}
                 <Action
                   run={async () => {
-                    await ask(cancelOperation, { name: operation })
+                    await callApi(cancelOperation, { name: operation })
                     return 'The rebalance stops when the running moves finish.'
                   }}
-                  why={whyNot(who, 'CancelOperation')}
+                  why={whyForbidden(who, 'CancelOperation')}
                 >
                   Cancel rebalance
                 </Action>
@@ -144,6 +140,6 @@ function Running({ of: { meta } }: { readonly of: Operation }) {
           </div>
         )
       }}
-    </Answered>
+    </QueryView>
   )
 }

@@ -1,31 +1,31 @@
 /** The side panel of the racks page: a summary of the selected node, or the main problems. */
 import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
 import { getNodeHardware, summarizeNodes } from '@keelson/shared/web'
-import { setQuery, to } from '../../address.ts'
-import { useAnswer } from '../../data/index.ts'
-import { bytes, many } from '../../format.ts'
+import { routeHref, setQuery } from '../../address.ts'
+import { useQuery } from '../../data/index.ts'
+import { bytes, countWithNoun } from '../../format.ts'
 import { Facts, State } from '../../parts/index.ts'
-import { hostState } from '../../words.ts'
-import { RebootAnswer } from '../host/index.ts'
+import { nodeState } from '../../words.ts'
+import { RebootReadiness } from '../host/index.ts'
 
 const MOST_LISTED = 12
 
-export function Chosen({
+export function SelectedNode({
   lossCount,
-  of: host,
+  of: node,
 }: {
   readonly of: NodeSummary
   readonly lossCount: number | undefined
 }) {
-  const { machineCount, message, name, replicaCount, use } = host
+  const { machineCount, message, name, replicaCount, use } = node
   const sections = ['system']
-  const { value } = useAnswer(getNodeHardware, { node: name, sections }, { on: ['inventory'] })
+  const { value } = useQuery(getNodeHardware, { node: name, sections }, { on: ['inventory'] })
   const system = value?.hardware?.sections[0]?.system
-  const [tone, word] = hostState(host)
+  const [tone, word] = nodeState(node)
   return (
     <>
       <h2>
-        <a href={to('hosts', name)}>{name}</a>
+        <a href={routeHref('hosts', name)}>{name}</a>
       </h2>
       <State tone={tone}>{word}</State>
       {message && <p class="dim">{message}</p>}
@@ -40,8 +40,8 @@ export function Chosen({
               ? 'None'
               : `${bytes((1 - use.poolWritten) * use.poolBytes)} free of ${bytes(use.poolBytes)}`,
           ],
-          ['Runs', many(machineCount, 'VM')],
-          ['Stores', many(replicaCount, 'replica')],
+          ['Runs', countWithNoun(machineCount, 'VM')],
+          ['Stores', countWithNoun(replicaCount, 'replica')],
           [
             'Failure impact',
             lossCount === undefined
@@ -52,9 +52,9 @@ export function Chosen({
           ],
         ]}
       />
-      <RebootAnswer host={name} />
+      <RebootReadiness host={name} />
       <div>
-        <a class="button" href={to('hosts', name)}>
+        <a class="button" href={routeHref('hosts', name)}>
           Open the node
         </a>
       </div>
@@ -63,7 +63,7 @@ export function Chosen({
 }
 
 /** The selected node of a rack whose nodes are not all loaded. */
-export function ChosenIn({
+export function SelectedNodeInRack({
   host,
   losses,
   rack,
@@ -74,18 +74,22 @@ export function ChosenIn({
   readonly losses: ReadonlyMap<string, number>
 }) {
   const question = { domains: [rack], withNodes: true }
-  const { value } = useAnswer(summarizeNodes, question, { on: ['node', 'pool', 'vm'] })
-  const hosts = value?.domains[0]?.nodes ?? []
-  const found = hosts.find(({ name }) => name === host) ?? worstOf(hosts)
-  return found ? <Chosen of={found} lossCount={losses.get(found.name)} /> : <p class="wait">…</p>
+  const { value } = useQuery(summarizeNodes, question, { on: ['node', 'pool', 'vm'] })
+  const nodes = value?.domains[0]?.nodes ?? []
+  const found = nodes.find(({ name }) => name === host) ?? worstOf(nodes)
+  return found ? (
+    <SelectedNode of={found} lossCount={losses.get(found.name)} />
+  ) : (
+    <p class="wait">…</p>
+  )
 }
 
-export function worstOf(hosts: readonly NodeSummary[]): NodeSummary | undefined {
-  return hosts.find((host) => hostState(host)[0] === 'bad') ?? hosts[0]
+export function worstOf(nodes: readonly NodeSummary[]): NodeSummary | undefined {
+  return nodes.find((node) => nodeState(node)[0] === 'bad') ?? nodes[0]
 }
 
 /** Where to look first among very many. */
-export function Troubled({ of: racks }: { readonly of: readonly DomainSummary[] }) {
+export function RacksWithProblems({ of: racks }: { readonly of: readonly DomainSummary[] }) {
   const troubled = racks
     .filter(({ troubledCount }) => troubledCount > 0)
     .toSorted((a, b) => b.troubledCount - a.troubledCount)
@@ -100,13 +104,13 @@ export function Troubled({ of: racks }: { readonly of: readonly DomainSummary[] 
               {domain || 'No rack'}
             </button>
             <span class="dim">
-              {troubledCount} of {many(nodeCount, 'node')}
+              {troubledCount} of {countWithNoun(nodeCount, 'node')}
             </span>
           </li>
         ))}
       </ul>
       {troubled.length > MOST_LISTED && (
-        <p class="dim">{many(troubled.length - MOST_LISTED, 'more rack')}.</p>
+        <p class="dim">{countWithNoun(troubled.length - MOST_LISTED, 'more rack')}.</p>
       )}
     </>
   )

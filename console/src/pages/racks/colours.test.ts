@@ -1,8 +1,8 @@
 import type { NodeSummary } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { COLOURINGS, lookOf } from './colours.ts'
+import { COLOURINGS, nodeAppearanceOf } from './colours.ts'
 
-const host: NodeSummary = {
+const node: NodeSummary = {
   name: 'n1',
   phase: 'Online',
   schedulable: true,
@@ -22,7 +22,10 @@ const host: NodeSummary = {
   },
 }
 const look = (by: string, changes: Partial<NodeSummary> = {}, lossCount?: number) => {
-  const { heat, text, tone } = lookOf(COLOURINGS[by]!, { host: { ...host, ...changes }, lossCount })
+  const { heat, text, tone } = nodeAppearanceOf(COLOURINGS[by]!, {
+    host: { ...node, ...changes },
+    lossCount,
+  })
   return [tone, text, heat]
 }
 

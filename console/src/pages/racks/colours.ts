@@ -1,10 +1,10 @@
 /** The metrics by which nodes in a rack can be coloured, with their scales and labels. */
 import type { NodeSummary, NodeUse } from '@keelson/shared/model'
 import { count, percent, watts } from '../../format.ts'
-import { hostState } from '../../words.ts'
+import { nodeState } from '../../words.ts'
 
 /** A node's data, including the impact of its failure. */
-export interface Shown {
+export interface RackNodeData {
   readonly host: NodeSummary
   /** The number of resources that its failure would stop; absent while unknown. */
   readonly lossCount: number | undefined
@@ -14,7 +14,7 @@ export interface Shown {
 export interface Colouring {
   readonly title: string
   /** In the unit of the scale; undefined where it is not known. */
-  readonly valueOf: (shown: Shown) => number | undefined
+  readonly valueOf: (shown: RackNodeData) => number | undefined
   readonly write: (value: number) => string
   /** Where the scale begins and ends. */
   readonly scale: readonly [from: number, to: number]
@@ -80,7 +80,7 @@ export const COLOURINGS: Readonly<Record<string, Colouring>> = {
 }
 
 /** How a node is drawn. */
-export interface Look {
+export interface NodeAppearance {
   readonly tone: '' | 'warn' | 'bad' | 'hold'
   /** What stands at its end. */
   readonly text: string
@@ -90,8 +90,8 @@ export interface Look {
 }
 
 /** Colours by state if that is selected or the node is unreachable, and otherwise by the metric. */
-export function lookOf(by: Colouring, shown: Shown): Look {
-  const [state, word] = hostState(shown.host)
+export function nodeAppearanceOf(by: Colouring, shown: RackNodeData): NodeAppearance {
+  const [state, word] = nodeState(shown.host)
   const isSilent = shown.host.phase !== 'Online'
   if (isSilent || by === COLOURINGS.state) {
     const own = state === 'ok' || state === 'work' || state === 'off' ? '' : state
@@ -101,11 +101,11 @@ export function lookOf(by: Colouring, shown: Shown): Look {
   if (value === undefined) return { tone: '', text: '–', isWord: false, heat: heat(0) }
   const isWorry = by.worry !== undefined && value >= by.worry[0]
   const tone = isWorry ? 'warn' : ''
-  return { tone, text: by.write(value), isWord: false, heat: heat(partOf(by, value)) }
+  return { tone, text: by.write(value), isWord: false, heat: heat(scalePosition(by, value)) }
 }
 
 /** Where a value stands on the scale, from 0 to 1. */
-export function partOf({ scale: [from, to] }: Colouring, value: number): number {
+export function scalePosition({ scale: [from, to] }: Colouring, value: number): number {
   return Math.max(0, Math.min(1, (value - from) / (to - from)))
 }
 

@@ -3,12 +3,12 @@ import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
 import { summarizeNodes } from '@keelson/shared/web'
 import type { RefObject } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { setQuery, to } from '../../address.ts'
-import { useAnswer } from '../../data/index.ts'
-import { bytes, many, watts } from '../../format.ts'
+import { routeHref, setQuery } from '../../address.ts'
+import { useQuery } from '../../data/index.ts'
+import { bytes, countWithNoun, watts } from '../../format.ts'
 import { Glyph, State } from '../../parts/index.ts'
-import { hostState } from '../../words.ts'
-import { COLOURINGS, type Colouring, heat, lookOf } from './colours.ts'
+import { nodeState } from '../../words.ts'
+import { COLOURINGS, type Colouring, heat, nodeAppearanceOf } from './colours.ts'
 
 /** More racks are drawn smaller. */
 const MOST = { whole: 6, lines: 60 } as const
@@ -108,18 +108,18 @@ function Shelf({
   ...props
 }: ShelfProps & { readonly isSeen: boolean }) {
   const [asked, setAsked] = useState<readonly DomainSummary[]>()
-  const lacksHosts = racks.some(({ nodeCount, nodes }) => nodes.length < nodeCount)
-  const isAsking = lacksHosts && isSeen
+  const lacksNodes = racks.some(({ nodeCount, nodes }) => nodes.length < nodeCount)
+  const isAsking = lacksNodes && isSeen
   // Off-screen nodes are released.
   const shown = (isAsking && asked) || racks
-  let hostCount = 0
+  let nodeCount = 0
   return (
     <>
       {isAsking && <Asking of={racks} onAnswer={setAsked} />}
       {shown.map((rack) => {
         const isHere = rack.nodes.some(({ name }) => name === chosen)
-        const isEmpty = isFirst && hostCount >= FIRST
-        hostCount += rack.nodes.length
+        const isEmpty = isFirst && nodeCount >= FIRST
+        nodeCount += rack.nodes.length
         return (
           <Rack
             key={rack.domain}
@@ -144,7 +144,7 @@ function Asking({
 }) {
   const question = { domains: racks.map(({ domain }) => domain), withNodes: true }
   const dependence = { on: ['node', 'pool', 'vm'], everyMs: 15_000, isLater: true } as const
-  const { value } = useAnswer(summarizeNodes, question, dependence)
+  const { value } = useQuery(summarizeNodes, question, dependence)
   useEffect(() => {
     if (value) onAnswer(value.domains)
   }, [value, onAnswer])
@@ -166,7 +166,7 @@ function Rack({
 }) {
   const { domain, nodeCount, nodes, powerWatts, use } = rack
   const rackLoss = losses.racks.get(domain)
-  const hostLosses = by === COLOURINGS.loss ? losses.hosts : undefined
+  const nodeLosses = by === COLOURINGS.loss ? losses.hosts : undefined
   // A change leaves most racks untouched, so only a few of thousands of nodes are diffed.
   return useMemo(() => {
     const name = domain || 'No rack'
@@ -180,21 +180,21 @@ function Rack({
         {nodes.length === 0 ? (
           <div
             class="closed"
-            title={`${name}: ${many(nodeCount, 'node')}`}
+            title={`${name}: ${countWithNoun(nodeCount, 'node')}`}
             style={{ '--units': nodeCount, '--heat-part': heat(by.ofRack?.(use) ?? 0) }}
           />
         ) : (
           <ol class={isDense ? 'dense' : ''} style={{ '--units': nodes.length }}>
-            {(isEmpty ? [] : nodes).map((host) => (
-              <li key={host.name}>
+            {(isEmpty ? [] : nodes).map((node) => (
+              <li key={node.name}>
                 <Unit
                   by={by}
-                  host={host}
+                  host={node}
                   isDense={isDense}
                   rack={domain}
                   size={size}
-                  isChosen={host.name === chosen}
-                  lossCount={hostLosses?.get(host.name)}
+                  isChosen={node.name === chosen}
+                  lossCount={nodeLosses?.get(node.name)}
                 />
               </li>
             ))}
@@ -208,14 +208,14 @@ function Rack({
         )}
       </section>
     )
-  }, [by, chosen, hostLosses, isEmpty, rack, rackLoss, shelf, size])
+  }, [by, chosen, nodeLosses, isEmpty, rack, rackLoss, shelf, size])
 }
 
 function Loss({ of: count }: { readonly of: number | undefined }) {
   if (count === undefined) return null
   if (count === 0) return <State tone="ok">failure tolerated</State>
   return (
-    <a href={to('capacity')}>
+    <a href={routeHref('capacity')}>
       <State tone="bad">failure stops {count}</State>
     </a>
   )
@@ -234,8 +234,8 @@ interface UnitProps {
 
 function Unit({ by, host, isChosen, isDense, lossCount, rack, size }: UnitProps) {
   const { machineCount, name } = host
-  const [state, word] = hostState(host)
-  const look = lookOf(by, { host, lossCount })
+  const [state, word] = nodeState(host)
+  const look = nodeAppearanceOf(by, { host, lossCount })
   const label = [name, word, look.text !== word && `${by.title} ${look.text}`]
   const isCell = size === 'cells'
   return (
@@ -251,16 +251,16 @@ function Unit({ by, host, isChosen, isDense, lossCount, rack, size }: UnitProps)
       style={{ '--heat-part': look.heat }}
       onClick={({ detail }) =>
         // A key on the chosen one opens it.
-        isChosen && detail === 0 ? openHost(name) : setQuery({ host: name, rack })
+        isChosen && detail === 0 ? openNode(name) : setQuery({ host: name, rack })
       }
-      onDblClick={() => openHost(name)}
+      onDblClick={() => openNode(name)}
     >
       {!isCell && (
         <>
           <Glyph tone={state} label={word} />
           <span class="name">
             {name}
-            {size === 'whole' && !isDense && <small>{many(machineCount, 'VM')}</small>}
+            {size === 'whole' && !isDense && <small>{countWithNoun(machineCount, 'VM')}</small>}
           </span>
           {size === 'whole' && <Bays of={host} />}
           <span class={`value ${look.isWord ? 'word' : ''}`}>{look.text}</span>
@@ -277,7 +277,8 @@ const BAY = { width: 6.5, height: 18 } as const
 function Bays({ of: { bays } }: { readonly of: NodeSummary }) {
   const failing = bays.filter((bay) => bay.failing)
   const names = failing.map(({ slot }) => (slot === '' ? 'internal disk' : `bay ${slot}`))
-  const title = failing.length > 0 ? `Failing: ${names.join(', ')}` : many(bays.length, 'disk')
+  const title =
+    failing.length > 0 ? `Failing: ${names.join(', ')}` : countWithNoun(bays.length, 'disk')
   const placed = bays.toSorted((a, b) => Number(a.slot !== '') - Number(b.slot !== ''))
   const drawn = (isFailing: boolean) =>
     placed
@@ -303,15 +304,15 @@ function Bays({ of: { bays } }: { readonly of: NodeSummary }) {
   )
 }
 
-export function openHost(name: string): void {
-  location.hash = to('hosts', name)
+export function openNode(name: string): void {
+  location.hash = routeHref('hosts', name)
 }
 
-const hostsDrawn = () => [...document.querySelectorAll<HTMLElement>('.elevation [data-host]')]
+const nodesDrawn = () => [...document.querySelectorAll<HTMLElement>('.elevation [data-host]')]
 
 /** Moves the selection by `step` nodes, across rack boundaries. */
-export function stepHosts(step: number): void {
-  const all = hostsDrawn()
+export function stepNodes(step: number): void {
+  const all = nodesDrawn()
   const at = all.findIndex((one) => one.ariaPressed === 'true')
   choose(all[Math.max(0, Math.min(all.length - 1, at + step))])
 }
@@ -330,7 +331,7 @@ function walk(event: KeyboardEvent): void {
   const aside = { ArrowLeft: -1, ArrowRight: 1 }[event.key]
   if (!up && !aside) return
   event.preventDefault()
-  if (up) return stepHosts(up)
+  if (up) return stepNodes(up)
   const rack = (event.target as Element).closest('.rack')
   const racks = [...document.querySelectorAll('.elevation .rack')]
   const next = racks[racks.indexOf(rack!) + aside!]

@@ -2,22 +2,22 @@
 import type { Tenant } from '@keelson/shared/model'
 import { getTenant } from '@keelson/shared/web'
 import { ActionButtons, TENANT_ACTIONS } from '../../actions/index.ts'
-import { to } from '../../address.ts'
-import { useAnswer, useEvents } from '../../data/index.ts'
-import { words } from '../../format.ts'
-import { Answered, Facts, Section, Table } from '../../parts/index.ts'
+import { routeHref } from '../../address.ts'
+import { useEvents, useQuery } from '../../data/index.ts'
+import { humanizeName } from '../../format.ts'
+import { Facts, QueryView, Section, Table } from '../../parts/index.ts'
 import { Conditions, Detail, History } from '../listed/index.ts'
 import { type Amount, amountsOf } from './amounts.ts'
-import { tenantSaid } from './state.ts'
+import { tenantStatusLabel } from './state.ts'
 import { Usage } from './usage.tsx'
 
 /** What the chosen tenant may use, does use, and used. */
 export function TenantDetail({ name }: { readonly name: string }) {
-  const answer = useAnswer(getTenant, { name }, { on: ['tenant', 'volume', 'vm'] })
+  const answer = useQuery(getTenant, { name }, { on: ['tenant', 'volume', 'vm'] })
   const tenant = answer.value?.tenant
   return (
-    <Detail page="tenants" name={name} said={tenant && tenantSaid(tenant)}>
-      <Answered of={answer}>{({ tenant }) => tenant && <Parts of={tenant} />}</Answered>
+    <Detail page="tenants" name={name} said={tenant && tenantStatusLabel(tenant)}>
+      <QueryView of={answer}>{({ tenant }) => tenant && <Parts of={tenant} />}</QueryView>
       <Usage of={name} />
       <History of={useEvents(8, `tenant/${name}`)} />
     </Detail>
@@ -30,7 +30,7 @@ const shownOr = ({ shown }: Amount, value: number | undefined, otherwise: string
 function Parts({ of: tenant }: { readonly of: Tenant }) {
   const { meta, spec, status } = tenant
   const things = (page: string, title: string) => (
-    <a href={`${to(page)}?q=tenant:${encodeURIComponent(meta.name)}`}>{title}</a>
+    <a href={`${routeHref(page)}?q=tenant:${encodeURIComponent(meta.name)}`}>{title}</a>
   )
   return (
     <>
@@ -57,8 +57,11 @@ function Parts({ of: tenant }: { readonly of: Tenant }) {
               {things('volumes', 'volumes')}, {things('machines', 'VMs')}
             </span>,
           ],
-          ['Parent', spec.parent ? <a href={to('tenants', spec.parent)}>{spec.parent}</a> : 'none'],
-          ['Isolation', words(status.isolationLevel)],
+          [
+            'Parent',
+            spec.parent ? <a href={routeHref('tenants', spec.parent)}>{spec.parent}</a> : 'none',
+          ],
+          ['Isolation', humanizeName(status.isolationLevel)],
           ...(spec.maxPriority === undefined
             ? []
             : [['Max priority', String(spec.maxPriority)] as const]),

@@ -1,9 +1,9 @@
 /** Derives a tenant's status label. */
 import type { Tenant } from '@keelson/shared/model'
-import type { Said } from '../../words.ts'
+import type { StatusLabel } from '../../words.ts'
 
 /** A tenant's status label. */
-export function tenantSaid({ status }: Tenant): Said {
+export function tenantStatusLabel({ status }: Tenant): StatusLabel {
   const isOver = status.conditions.some(
     (one) => one.type === 'WithinQuota' && one.status === 'False',
   )

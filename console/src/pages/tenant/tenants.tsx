@@ -2,15 +2,15 @@
 import type { Tenant } from '@keelson/shared/model'
 import { getTenant, type ListTenantsResponse, listTenants } from '@keelson/shared/web'
 import { CREATE_TENANT, TENANT_ACTIONS } from '../../actions/index.ts'
-import { useAnswer } from '../../data/index.ts'
+import { useQuery } from '../../data/index.ts'
 import { Bar, State } from '../../parts/index.ts'
-import { besides, type Kind } from '../listed/index.ts'
+import { type ListDefinition, selectionHref } from '../listed/index.ts'
 import { type Amount, amountOf, CPU, MEMORY, STORAGE } from './amounts.ts'
 import { TenantDetail } from './detail.tsx'
-import { tenantSaid } from './state.ts'
+import { tenantStatusLabel } from './state.ts'
 
 /** The list of tenants. In order of their names it is their tree. */
-export const TENANTS: Kind<Tenant, ListTenantsResponse, undefined> = {
+export const TENANTS: ListDefinition<Tenant, ListTenantsResponse, undefined> = {
   page: 'tenants',
   title: 'Tenants',
   noun: 'tenant',
@@ -41,7 +41,7 @@ export const TENANTS: Kind<Tenant, ListTenantsResponse, undefined> = {
       title: 'State',
       width: '118px',
       cell: (tenant) => {
-        const [tone, word] = tenantSaid(tenant)
+        const [tone, word] = tenantStatusLabel(tenant)
         return <State tone={tone}>{word}</State>
       },
     },
@@ -75,12 +75,12 @@ export const TENANTS: Kind<Tenant, ListTenantsResponse, undefined> = {
 
 /** What all tenants use together. */
 function Root() {
-  const answer = useAnswer(getTenant, { name: 'root' }, { on: ['tenant', 'volume', 'vm'] })
+  const answer = useQuery(getTenant, { name: 'root' }, { on: ['tenant', 'volume', 'vm'] })
   const root = answer.value?.tenant
   if (!root) return null
   const amounts = [CPU, MEMORY, STORAGE].map((resource) => amountOf(root, resource))
   return (
-    <a class="chip" href={besides('tenants', 'root')}>
+    <a class="chip" href={selectionHref('tenants', 'root')}>
       Total, including resources without a tenant:{' '}
       {amounts.map(({ shown, title, used = 0 }) => (
         <span key={title}>

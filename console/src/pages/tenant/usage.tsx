@@ -1,8 +1,8 @@
 /** A tenant's daily resource usage, for billing. */
 import type { TenantUsage } from '@keelson/shared/model'
 import { listTenantUsage, serverNow } from '@keelson/shared/web'
-import { useAnswer } from '../../data/index.ts'
-import { rough } from '../../format.ts'
+import { useQuery } from '../../data/index.ts'
+import { roundedNumber } from '../../format.ts'
 import { CopyCommand, Section } from '../../parts/index.ts'
 
 const DAY_MS = 86_400_000
@@ -24,7 +24,7 @@ export function Usage({ of: tenant }: { readonly of: string }) {
     new Date(now - (SHOWN_DAYS - 1 - index) * DAY_MS).toISOString().slice(0, 10),
   )
   const question = { tenant, fromDay: days[0]!, pageSize: 1000 }
-  const usage = useAnswer(listTenantUsage, question, { everyMs: LOOK_MS }).value
+  const usage = useQuery(listTenantUsage, question, { everyMs: LOOK_MS }).value
   if (!usage || usage.usage.length === 0) return null
   return (
     <Section
@@ -62,13 +62,16 @@ function Days({
   return (
     <figure class="days">
       <figcaption>
-        {title} <b>{rough(total)}</b>
+        {title} <b>{roundedNumber(total)}</b>
       </figcaption>
-      <div role="img" aria-label={`${title}: ${rough(total)}, at most ${rough(most)} a day`}>
+      <div
+        role="img"
+        aria-label={`${title}: ${roundedNumber(total)}, at most ${roundedNumber(most)} a day`}
+      >
         {amounts.map((amount, index) => (
           <i
             key={days[index]}
-            title={`${days[index]}: ${rough(amount)}`}
+            title={`${days[index]}: ${roundedNumber(amount)}`}
             style={{ '--h': `${most > 0 ? (amount / most) * 100 : 0}%` }}
           />
         ))}

@@ -2,25 +2,25 @@
 import type { Replica, Snapshot, Volume } from '@keelson/shared/model'
 import { getVolume, listSnapshots, listVirtualMachines } from '@keelson/shared/web'
 import { ActionButtons, SNAPSHOT_ACTIONS, VOLUME_ACTIONS } from '../../actions/index.ts'
-import { to } from '../../address.ts'
+import { routeHref } from '../../address.ts'
 import { Charts } from '../../charts/index.ts'
-import { useAnswer, useEvents } from '../../data/index.ts'
-import { bytes, count, moment, words } from '../../format.ts'
-import { Answered, Facts, Section, State, Table } from '../../parts/index.ts'
-import type { Said } from '../../words.ts'
+import { useEvents, useQuery } from '../../data/index.ts'
+import { bytes, count, formatDateTime, humanizeName } from '../../format.ts'
+import { Facts, QueryView, Section, State, Table } from '../../parts/index.ts'
+import type { StatusLabel } from '../../words.ts'
 import { VolumeBackups } from '../backup/index.ts'
-import { Conditions, Detail, History, Host, WhyThere } from '../listed/index.ts'
-import { Copied, Lacking } from './notes.tsx'
-import { volumeSaid, writtenBytes } from './state.tsx'
+import { Conditions, Detail, History, NodeLink, PlacementLink } from '../listed/index.ts'
+import { DegradedNotice, ResyncNotice } from './notes.tsx'
+import { volumeStatusLabel, writtenBytes } from './state.tsx'
 import { roleOf, Topology } from './topology.tsx'
 
 /** What the chosen volume consists of. */
 export function VolumeDetail({ name }: { readonly name: string }) {
-  const answer = useAnswer(getVolume, { name }, { on: ['volume'] })
+  const answer = useQuery(getVolume, { name }, { on: ['volume'] })
   const volume = answer.value?.volume
   return (
-    <Detail page="volumes" name={name} said={volume && volumeSaid(volume)}>
-      <Answered of={answer}>{({ volume }) => volume && <Parts of={volume} />}</Answered>
+    <Detail page="volumes" name={name} said={volume && volumeStatusLabel(volume)}>
+      <QueryView of={answer}>{({ volume }) => volume && <Parts of={volume} />}</QueryView>
       <Charts of={[{ kind: 'volume', name }]} />
       <History of={useEvents(8, `volume/${name}`)} />
     </Detail>
@@ -33,8 +33,8 @@ function Parts({ of: volume }: { readonly of: Volume }) {
   return (
     <>
       <Topology of={volume} />
-      <Copied of={volume} />
-      <Lacking of={volume} />
+      <ResyncNotice of={volume} />
+      <DegradedNotice of={volume} />
       <Conditions of={status.conditions} />
       <ActionButtons actions={VOLUME_ACTIONS} rows={[volume]} noun="volume" small />
       <Facts
@@ -48,7 +48,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
           ],
           ['Tenant', meta.tenant ?? 'operator'],
           ['Used by', <UsedBy key="used" of={volume} />],
-          ['Placement', <WhyThere key="place" kind="volume" name={meta.name} />],
+          ['Placement', <PlacementLink key="place" kind="volume" name={meta.name} />],
           ...(spec.storageClass ? [['Class', spec.storageClass] as const] : []),
           ...(spec.deletionProtection ? [['Deletion protection', 'on'] as const] : []),
           ...labelsOf(meta.labels),
@@ -58,7 +58,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
         <Table
           caption="Replicas"
           columns={[
-            ['Node', ({ node }) => <Host name={node} />, 'name'],
+            ['Node', ({ node }) => <NodeLink name={node} />, 'name'],
             ['Role', roleOf],
             ['State', (replica) => <ReplicaState of={replica} />],
             [
@@ -83,31 +83,31 @@ const labelsOf = (labels: Readonly<Record<string, string>>) => {
 
 function UsedBy({ of: { meta, status } }: { readonly of: Volume }) {
   const where = [`status.disks.volume=${meta.name}`]
-  const { value } = useAnswer(listVirtualMachines, { where }, { on: ['vm'] })
-  const machines = value?.virtualMachines ?? []
-  const hosts = (status.attachments ?? []).map(({ node }) => node)
-  if (machines.length === 0)
-    return <>{hosts.length > 0 ? `attached to ${hosts.join(', ')}` : 'nobody'}</>
+  const { value } = useQuery(listVirtualMachines, { where }, { on: ['vm'] })
+  const vms = value?.virtualMachines ?? []
+  const nodes = (status.attachments ?? []).map(({ node }) => node)
+  if (vms.length === 0)
+    return <>{nodes.length > 0 ? `attached to ${nodes.join(', ')}` : 'nobody'}</>
   return (
     <>
-      {machines.map((machine) => (
-        <div key={machine.meta.name}>
-          <a href={to('machines', machine.meta.name)}>{machine.meta.name}</a>
-          {machine.status.node && ` on ${machine.status.node}`}
+      {vms.map((vm) => (
+        <div key={vm.meta.name}>
+          <a href={routeHref('machines', vm.meta.name)}>{vm.meta.name}</a>
+          {vm.status.node && ` on ${vm.status.node}`}
         </div>
       ))}
     </>
   )
 }
 
-const DISKS: Readonly<Record<string, Said>> = {
+const DISKS: Readonly<Record<string, StatusLabel>> = {
   UpToDate: ['ok', 'Up to date'],
   Diskless: ['ok', 'Diskless'],
   Inconsistent: ['work', 'Resyncing'],
   Outdated: ['warn', 'Outdated'],
   Failed: ['bad', 'Failed'],
 }
-const PHASES: Readonly<Record<Replica['phase'], Said>> = {
+const PHASES: Readonly<Record<Replica['phase'], StatusLabel>> = {
   Pending: ['work', 'Being created'],
   Ready: ['ok', 'Ready'],
   Failed: ['bad', 'Failed'],
@@ -118,7 +118,7 @@ const PHASES: Readonly<Record<Replica['phase'], Said>> = {
 function ReplicaState({ of: { message, phase, replication } }: { readonly of: Replica }) {
   const disk = replication?.disk ?? ''
   const [tone, word] =
-    phase === 'Ready' && disk ? (DISKS[disk] ?? ['warn', words(disk)]) : PHASES[phase]
+    phase === 'Ready' && disk ? (DISKS[disk] ?? ['warn', humanizeName(disk)]) : PHASES[phase]
   return (
     <span title={message}>
       <State tone={tone}>{word}</State>
@@ -126,7 +126,7 @@ function ReplicaState({ of: { message, phase, replication } }: { readonly of: Re
   )
 }
 
-const SNAPSHOT_PHASES: Readonly<Record<Snapshot['status']['phase'], Said>> = {
+const SNAPSHOT_PHASES: Readonly<Record<Snapshot['status']['phase'], StatusLabel>> = {
   Pending: ['work', 'Being taken'],
   Ready: ['ok', 'Ready'],
   Failed: ['bad', 'Failed'],
@@ -135,7 +135,7 @@ const SNAPSHOT_PHASES: Readonly<Record<Snapshot['status']['phase'], Said>> = {
 
 function Snapshots({ of: volume }: { readonly of: string }) {
   const question = { volume, orderBy: '-meta.createdAt', pageSize: 50 }
-  const snapshots = useAnswer(listSnapshots, question, { on: ['snapshot'] }).value?.snapshots ?? []
+  const snapshots = useQuery(listSnapshots, question, { on: ['snapshot'] }).value?.snapshots ?? []
   if (snapshots.length === 0) return null
   return (
     <Section title="Snapshots" note={snapshots.length}>
@@ -146,7 +146,7 @@ function Snapshots({ of: volume }: { readonly of: string }) {
             <li key={snapshot.meta.name}>
               <b>{snapshot.meta.name}</b>
               <State tone={tone}>{word}</State>
-              <span class="faint">{moment(snapshot.meta.createdAt)}</span>
+              <span class="faint">{formatDateTime(snapshot.meta.createdAt)}</span>
               <ActionButtons actions={SNAPSHOT_ACTIONS} rows={[snapshot]} noun="snapshot" small />
             </li>
           )

@@ -1,11 +1,11 @@
 /** Notices about a volume: resync progress, and why it is degraded. */
 import type { Volume } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
-import { bytes, duration, many, words } from '../../format.ts'
+import { bytes, countWithNoun, duration, humanizeName } from '../../format.ts'
 import { readyCopies, useResync } from './state.tsx'
 
 /** The running resync and its expected end. */
-export function Copied({ of: volume }: { readonly of: Volume }) {
+export function ResyncNotice({ of: volume }: { readonly of: Volume }) {
   const resync = useResync(volume)
   const { move, replicas } = volume.status
   if (move?.offline) {
@@ -24,7 +24,7 @@ export function Copied({ of: volume }: { readonly of: Volume }) {
   const end = expectedAt === undefined ? '' : `, ends in ${duration(expectedAt - serverNow())}`
   return (
     <p class="note">
-      {state === 'Running' ? 'Resyncing' : `Copy ${words(state).toLowerCase()}`}
+      {state === 'Running' ? 'Resyncing' : `Copy ${humanizeName(state).toLowerCase()}`}
       {fromNode && ` from ${fromNode}`} to {toNode}: {bytes(remainingBytes)} left{rate}
       {end}.{volume.status.move && ' The old replica stays until the new one is in sync.'}
     </p>
@@ -32,7 +32,7 @@ export function Copied({ of: volume }: { readonly of: Volume }) {
 }
 
 /** Why a volume is degraded, as its nodes report it. */
-export function Lacking({ of: volume }: { readonly of: Volume }) {
+export function DegradedNotice({ of: volume }: { readonly of: Volume }) {
   const { phase, replicas } = volume.status
   if (phase !== 'Degraded' && phase !== 'Failed') return null
   const reasons = new Set(
@@ -45,7 +45,7 @@ export function Lacking({ of: volume }: { readonly of: Volume }) {
       {[...reasons].map((reason) => `${reason.charAt(0).toUpperCase()}${reason.slice(1)}. `)}
       {phase === 'Failed' && 'The volume cannot be read or written until a replica is back online.'}
       {phase === 'Degraded' && canWrite && 'Data can be read and written; '}
-      {phase === 'Degraded' && `${many(ready, 'replica is', 'replicas are')} up to date.`}
+      {phase === 'Degraded' && `${countWithNoun(ready, 'replica is', 'replicas are')} up to date.`}
     </p>
   )
 }

@@ -3,7 +3,7 @@ import { isDiskful, type Resync, type Volume } from '@keelson/shared/model'
 import { useResyncs } from '../../data/index.ts'
 import { percent } from '../../format.ts'
 import { State } from '../../parts/index.ts'
-import { type Said, VOLUME_PHASES } from '../../words.ts'
+import { type StatusLabel, VOLUME_PHASES } from '../../words.ts'
 
 /** Copies that are there and equal. */
 export const readyCopies = ({ status }: Volume) =>
@@ -26,11 +26,11 @@ export function useResync({ meta }: Volume): Resync | undefined {
 }
 
 /** How much of a replica is in sync. */
-export const doneOf = ({ spec }: Volume, { remainingBytes }: Resync) =>
+export const resyncProgressOf = ({ spec }: Volume, { remainingBytes }: Resync) =>
   Math.max(0, 1 - remainingBytes / spec.sizeBytes)
 
 /** A volume's status label. */
-export function volumeSaid(volume: Volume): Said {
+export function volumeStatusLabel(volume: Volume): StatusLabel {
   const { spec, status } = volume
   if (status.phase === 'Degraded' && readyCopies(volume).length >= spec.replicas)
     return ['warn', 'No tie-breaker']
@@ -47,12 +47,12 @@ export function VolumeState({
   readonly of: Volume
   readonly resync: Resync | undefined
 }) {
-  const [tone, word] = volumeSaid(volume)
+  const [tone, word] = volumeStatusLabel(volume)
   const isCopied = tone === 'work' && resync !== undefined
   return (
     <State tone={tone}>
       {word}
-      {isCopied && ` ${percent(doneOf(volume, resync))}`}
+      {isCopied && ` ${percent(resyncProgressOf(volume, resync))}`}
     </State>
   )
 }

@@ -7,9 +7,9 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { listNodes } from '@keelson/shared/web'
-import { useAnswer } from '../../data/index.ts'
-import { cut, percent } from '../../format.ts'
-import { doneOf, useResync } from './state.tsx'
+import { useQuery } from '../../data/index.ts'
+import { percent, truncateLabel } from '../../format.ts'
+import { resyncProgressOf, useResync } from './state.tsx'
 
 const BOX_PX = { width: 116, height: 42 }
 const [LEFT, MIDDLE, RIGHT] = [76, 190, 304]
@@ -43,9 +43,9 @@ export function Topology({ of: volume }: { readonly of: Volume }) {
   const places = placesOf(volume)
   const resync = useResync(volume)
   const names = places.map(({ replica }) => replica.node)
-  const hosts = useAnswer(listNodes, { where: [`meta.name=${names.join('|')}`] }, { on: ['node'] })
+  const nodes = useQuery(listNodes, { where: [`meta.name=${names.join('|')}`] }, { on: ['node'] })
   const rackOf = (name: string) =>
-    hosts.value?.nodes.find(({ meta }) => meta.name === name)?.meta.labels[RACK_LABEL] ?? ''
+    nodes.value?.nodes.find(({ meta }) => meta.name === name)?.meta.labels[RACK_LABEL] ?? ''
   const pairs = places.flatMap((one, index) =>
     places.slice(index + 1).map((other) => [one, other] as const),
   )
@@ -93,7 +93,7 @@ function Wire({
       <path class={`wire ${kind}`} d={`M${from.x} ${from.y}L${to.x} ${to.y}`} />
       {isCopied && resync && (
         <text class="label" x={(from.x + to.x) / 2} y={(from.y + to.y) / 2 - 7}>
-          {percent(doneOf(volume, resync))}
+          {percent(resyncProgressOf(volume, resync))}
         </text>
       )}
     </>
@@ -130,10 +130,10 @@ function Box({
         rx={isData ? 3 : height / 2}
       />
       <text x={x} y={below ? y - 3 : y + 4}>
-        {cut(replica.node, MOST_CHARACTERS)}
+        {truncateLabel(replica.node, MOST_CHARACTERS)}
       </text>
       <text x={x} y={y + 12} class="dim">
-        {cut(below, MOST_CHARACTERS)}
+        {truncateLabel(below, MOST_CHARACTERS)}
       </text>
     </g>
   )

@@ -3,10 +3,10 @@ import { isDiskful, type Resync, type Volume } from '@keelson/shared/model'
 import { type ListVolumesResponse, listVirtualMachines, listVolumes } from '@keelson/shared/web'
 import { useMemo } from 'preact/hooks'
 import { CREATE_VOLUME, VOLUME_ACTIONS } from '../../actions/index.ts'
-import { useAnswer, useResyncs } from '../../data/index.ts'
+import { useQuery, useResyncs } from '../../data/index.ts'
 import { bytes, count, percent } from '../../format.ts'
 import { Bar } from '../../parts/index.ts'
-import type { Kind } from '../listed/index.ts'
+import type { ListDefinition } from '../listed/index.ts'
 import { VolumeDetail } from './detail.tsx'
 import { readyCopies, VolumeState, writtenBytes } from './state.tsx'
 
@@ -17,7 +17,7 @@ interface Notes {
 }
 
 /** The list of volumes. */
-export const VOLUMES: Kind<Volume, ListVolumesResponse, Notes> = {
+export const VOLUMES: ListDefinition<Volume, ListVolumesResponse, Notes> = {
   page: 'volumes',
   title: 'Volumes',
   noun: 'volume',
@@ -82,8 +82,8 @@ export const VOLUMES: Kind<Volume, ListVolumesResponse, Notes> = {
       width: 'minmax(190px, 1fr)',
       kind: 'dim',
       cell: ({ status }) => {
-        const hosts = status.replicas.filter(isDiskful).map(({ node }) => node)
-        return <span title={hosts.join(', ')}>{hosts.join('  ')}</span>
+        const nodes = status.replicas.filter(isDiskful).map(({ node }) => node)
+        return <span title={nodes.join(', ')}>{nodes.join('  ')}</span>
       },
     },
     {
@@ -106,7 +106,7 @@ function useNotes(known: readonly Volume[]): Notes {
   const where = [`status.disks.volume=${known.map(({ meta }) => meta.name).join('|')}`]
   const question = { where, pageSize: 1000 }
   const dependence = { on: ['vm'], keepsShown: true, isLater: true } as const
-  const users = useAnswer(listVirtualMachines, question, dependence).value
+  const users = useQuery(listVirtualMachines, question, dependence).value
   const copies = useResyncs().value
   return useMemo(
     () => ({

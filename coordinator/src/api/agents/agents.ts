@@ -3,11 +3,11 @@ import { AgentServiceService, type CoordinatorServiceService } from '@keelson/sh
 import { coordinatorMessageCodec } from '@keelson/shared/codec'
 import type { Server, ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
-import { takeForwarded } from '../../forwarding/index.ts'
-import { coordinator } from '../access.ts'
+import { acceptForwardedSessions } from '../../forwarding/index.ts'
+import { requireCoordinatorCaller } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 import { type AgentApiOptions, callingNode } from './enrollment.ts'
-import { createAgentReader } from './message-decoder.ts'
+import { createAgentMessageDecoder } from './message-decoder.ts'
 
 /** AgentService, whose sessions get their messages as bytes. */
 export const AGENT_SERVICE = {
@@ -49,7 +49,7 @@ export function agentHandlers(
           stream.offer(coordinatorMessageCodec.write({ type: 'coordinators', addresses })),
         close: (error) => stream.close(error),
       })
-      const read = createAgentReader()
+      const read = createAgentMessageDecoder()
       try {
         await stream.each((bytes) => session.receive(read(bytes)))
       } finally {
@@ -66,9 +66,9 @@ export function forwardedHandlers(
 ): ServiceHandlers<typeof CoordinatorServiceService> {
   return {
     async forwardSessions(line, context) {
-      coordinator(context)
+      requireCoordinatorCaller(context)
       current()
-      await takeForwarded(line, server, clock)
+      await acceptForwardedSessions(line, server, clock)
     },
   }
 }

@@ -9,16 +9,16 @@ import {
   identityOf,
   type NodeRecord,
   parseJoinToken,
-  provenKey,
   secretMatches,
   signAgentCertificate,
   validityOf,
+  verifiedRequestKey,
   verifyRenewal,
 } from '@keelson/shared/pki'
 import type { Keyring, NodeSessions } from '../../authority/index.ts'
 import { enrollNodeCommand, findNode, isRevoked } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { agent } from '../access.ts'
+import { requireAgentCaller } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 
 const FINGERPRINT = /^[0-9a-f]{64}$/
@@ -43,7 +43,7 @@ export function certificateOwner(state: StateView, node: string): NodeRecord | u
 /** The calling node. A standby may not know a new CA yet, so it leaves refusals to the leader. */
 export function callingNode({ checkLeading }: AgentApiOptions, context: CallContext): string {
   checkLeading?.()
-  return agent(context)
+  return requireAgentCaller(context)
 }
 
 /** EnrollmentService. */
@@ -65,7 +65,7 @@ export function enrollmentHandlers(
         machineKeySha256: hashSecret(request.machineKey),
       })
       // A bad request costs no use of the token.
-      await provenKey(request.csrPem)
+      await verifiedRequestKey(request.csrPem)
       await pipeline.submit(command)
       const issued = await issue(options, request.node, request.csrPem, 'issuer')
       return { ...issued, clusterId: clusterIdOf(pipeline.state) }

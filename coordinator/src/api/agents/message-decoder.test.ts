@@ -4,7 +4,7 @@ import type { AgentMessage, HardwareReadings } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { helloOf } from '../../testing/index.ts'
-import { createAgentReader } from './message-decoder.ts'
+import { createAgentMessageDecoder } from './message-decoder.ts'
 
 const encode = (message: AgentMessage) =>
   Buffer.from(SessionRequest.encode(agentMessageCodec.write(message)).finish())
@@ -29,7 +29,7 @@ function heartbeat([time = 0, disk = 0, module = 0, sensor = 0]: readonly number
   return { type: 'heartbeat', ledgerGeneration: time, readings }
 }
 
-const readingsOf = (message: AgentMessage) => (message as { readings: HardwareReadings }).readings
+const metricsOf = (message: AgentMessage) => (message as { readings: HardwareReadings }).readings
 
 it('reads every message of a session as it would be read alone', () => {
   const parts = fc.array(fc.nat(2), { minLength: 4, maxLength: 4 })
@@ -37,15 +37,15 @@ it('reads every message of a session as it would be read alone', () => {
   const others = fc.constantFrom<AgentMessage>(hello, { type: 'heartbeat', ledgerGeneration: 3 })
   fc.assert(
     fc.property(fc.array(fc.oneof(parts.map(heartbeat), others)), (messages) => {
-      const read = createAgentReader()
+      const read = createAgentMessageDecoder()
       for (const bytes of messages.map(encode)) expect(read(bytes)).toStrictEqual(plainly(bytes))
     }),
   )
 })
 
 it('keeps the very readings that have not changed', () => {
-  const read = createAgentReader()
-  const said = (...parts: number[]) => readingsOf(read(encode(heartbeat(parts))))
+  const read = createAgentMessageDecoder()
+  const said = (...parts: number[]) => metricsOf(read(encode(heartbeat(parts))))
   const [first, second, third] = [said(1, 1, 1, 1), said(2, 1, 1, 1), said(3, 2, 1, 1)]
   for (const name of ['disks', 'memoryModules', 'bmc'] as const)
     expect(second[name]).toBe(first[name])
@@ -55,5 +55,5 @@ it('keeps the very readings that have not changed', () => {
 
 it('refuses a message that is cut off', () => {
   const bytes = encode(heartbeat([1, 2, 2, 2]))
-  expect(() => createAgentReader()(bytes.subarray(0, -20))).toThrow()
+  expect(() => createAgentMessageDecoder()(bytes.subarray(0, -20))).toThrow()
 })

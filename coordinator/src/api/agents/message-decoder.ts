@@ -5,10 +5,10 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire'
 import { HardwareReadings, Heartbeat, SessionRequest } from '@keelson/shared/api'
 import { agentMessageCodec, hardwareReadingsCodec, heartbeatCodec } from '@keelson/shared/codec'
-import type { AgentMessage, HardwareReadings as Readings } from '@keelson/shared/model'
+import type { AgentMessage, HardwareReadings as Metrics } from '@keelson/shared/model'
 
 /** Field numbers of `SessionRequest.heartbeat` and `Heartbeat.readings`. */
-const [HEARTBEAT, READINGS] = [2, 1]
+const [HEARTBEAT, METRICS] = [2, 1]
 /** Metrics from external tools, by field number. */
 const SLOW = [
   [10, 'disks'],
@@ -22,13 +22,13 @@ const LEAST_BYTES = 256
 type Fields = Map<number, Buffer[]>
 
 /** Makes a function that decodes one message after another, as `agentMessageCodec` reads them. */
-export function createAgentReader(): (bytes: Buffer) => AgentMessage {
+export function createAgentMessageDecoder(): (bytes: Buffer) => AgentMessage {
   /** As Latin-1: a small Buffer would keep the whole pool that it is cut from. */
   const knownBytes: string[] = []
-  let known: Readings | undefined
+  let known: Metrics | undefined
 
-  function readingsOf(fields: Fields): Readings {
-    const kept: Partial<Readings> = {}
+  function metricsOf(fields: Fields): Metrics {
+    const kept: Partial<Metrics> = {}
     for (const [index, [number, name]] of SLOW.entries()) {
       const bytes = Buffer.concat(fields.get(number) ?? []).toString('latin1')
       if (known?.[name] && knownBytes[index] === bytes) {
@@ -46,11 +46,11 @@ export function createAgentReader(): (bytes: Buffer) => AgentMessage {
   return (bytes) => {
     const request = bytes.length < LEAST_BYTES ? undefined : fieldsOf(bytes)
     const heartbeat = request?.size === 1 ? inside(request, HEARTBEAT) : undefined
-    const readings = heartbeat && inside(heartbeat, READINGS)
-    if (!readings) return agentMessageCodec.read(SessionRequest.decode(bytes), 'message')
-    heartbeat.delete(READINGS)
+    const metrics = heartbeat && inside(heartbeat, METRICS)
+    if (!metrics) return agentMessageCodec.read(SessionRequest.decode(bytes), 'message')
+    heartbeat.delete(METRICS)
     const rest = heartbeatCodec.read(Heartbeat.decode(joined(heartbeat)), 'message.heartbeat')
-    return { type: 'heartbeat', ...rest, readings: readingsOf(readings) }
+    return { type: 'heartbeat', ...rest, readings: metricsOf(metrics) }
   }
 }
 

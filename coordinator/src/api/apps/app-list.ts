@@ -9,7 +9,7 @@ import type { Clock } from '@keelson/shared/runtime'
 import { createTable, type ReadonlyTable } from '../../state/index.ts'
 import { tenantOf } from '../tenancy/index.ts'
 import type { Term } from '../term.ts'
-import { askLayer } from './kubernetes-layer.ts'
+import { forwardToLayer } from './kubernetes-layer.ts'
 
 /** Apps by "tenant-shop/Postgres/db". */
 export interface AppList {
@@ -54,7 +54,7 @@ async function readAll(term: Term, context: CallContext): Promise<ReadonlyTable<
   let pageToken = ''
   do {
     const request = ListAppsRequest.fromPartial({ pageToken })
-    const page = await askLayer(term, AppServiceService.listApps, request, context)
+    const page = await forwardToLayer(term, AppServiceService.listApps, request, context)
     for (const app of page.apps.map((one) => appCodec.read(one, 'app'))) {
       const { kind = '', namespace = '' } = app.meta.kubernetes ?? {}
       table.set(`${namespace}/${kind}/${app.meta.name}`, app)

@@ -2,7 +2,7 @@
 import { App, type AppPhase, AppServiceService } from '@keelson/shared/api'
 import type { UnaryMethod } from '@keelson/shared/grpc'
 import { expect, it } from 'vitest'
-import type { LayerQuestion } from '../../layer/index.ts'
+import type { ForwardedLayerRequest } from '../../layer/index.ts'
 import { startCluster } from '../tenancy/fixture.ts'
 
 const DB = { kind: 'Postgres', namespace: 'tenant-shop', name: 'db' }
@@ -19,7 +19,7 @@ function appNamed(name: string, tenant: string, phase: AppPhase): App {
 /** A cluster with a layer that answers what it is told to, by method. */
 async function start(answers: Readonly<Record<string, object>>) {
   const cluster = await startCluster()
-  const asked: LayerQuestion[] = []
+  const asked: ForwardedLayerRequest[] = []
   const layer = cluster.layers.accept({
     offer({ id, ...question }) {
       asked.push(question)

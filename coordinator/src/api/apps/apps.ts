@@ -9,12 +9,12 @@ import type { CallContext, ServiceHandlers, UnaryMethod } from '@keelson/shared/
 import type { App } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { CommandOf } from '../../kinds/index.ts'
-import { admin, reader } from '../access.ts'
-import { changing } from '../changing.ts'
-import { choiceOf, pageOf } from '../listing/index.ts'
+import { requireReadAccess, requireWriteAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
+import { pageOf, parseListQuery } from '../listing/index.ts'
 import type { CurrentTerm } from '../term.ts'
 import { createAppList } from './app-list.ts'
-import { askLayer } from './kubernetes-layer.ts'
+import { forwardToLayer } from './kubernetes-layer.ts'
 
 /** A message can hold more, but Kubernetes cannot. */
 const LARGEST_SPEC_CHARACTERS = 1_000_000
@@ -29,18 +29,18 @@ export function appHandlers(current: CurrentTerm, clock: Clock): Service {
   const passed =
     <Request, Response>(method: UnaryMethod<Request, Response>) =>
     async (request: Request, context: CallContext) => {
-      reader(context)
-      return askLayer(current(), method, request, context)
+      requireReadAccess(context)
+      return forwardToLayer(current(), method, request, context)
     }
   return {
     listAppKinds: passed(AppServiceService.listAppKinds),
     getAppKind: passed(AppServiceService.getAppKind),
     listBundleComponents: passed(AppServiceService.listBundleComponents),
     async listApps(request, context) {
-      reader(context)
+      requireReadAccess(context)
       const apps = await list.read(current(), context)
       const listed = { message: 'App', codec: appCodec, seen: same, isDerived: () => false }
-      const { items, ...page } = pageOf(apps, request, choiceOf<App>(listed, request))
+      const { items, ...page } = pageOf(apps, request, parseListQuery<App>(listed, request))
       return { ...page, apps: items.map(appCodec.write) }
     },
     ...toldHandlers(current, list.forget),
@@ -62,28 +62,28 @@ function toldHandlers(
   ): Promise<void> {
     forget()
     const subject = `app/${namespace}/${kind}/${name}`
-    await changing(current, context).submit('RecordAppDeed', { subject, reason, message })
+    await authorizeMutation(current, context).submit('RecordAppDeed', { subject, reason, message })
   }
 
   return {
     async getApp(request, context) {
-      if (request.withSpec) admin(context)
-      else reader(context)
-      const response = await askLayer(current(), AppServiceService.getApp, request, context)
+      if (request.withSpec) requireWriteAccess(context)
+      else requireReadAccess(context)
+      const response = await forwardToLayer(current(), AppServiceService.getApp, request, context)
       if (request.withSpec)
         await tell(context, request, 'AppSecretRead', `The spec of ${nameIn(request)} was shown`)
       return response
     },
 
     async applyApp(request, context) {
-      admin(context)
+      requireWriteAccess(context)
       const { dryRun, expectedGeneration, spec } = request
       if (spec.length > LARGEST_SPEC_CHARACTERS)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
           `spec has ${spec.length} characters, at most ${LARGEST_SPEC_CHARACTERS} are possible`,
         )
-      const response = await askLayer(current(), AppServiceService.applyApp, request, context)
+      const response = await forwardToLayer(current(), AppServiceService.applyApp, request, context)
       const isNew = expectedGeneration === 0n
       const message = `${nameIn(request)} was ${isNew ? 'ordered' : 'changed'}`
       if (!dryRun) await tell(context, request, isNew ? 'AppOrdered' : 'AppChanged', message)
@@ -91,16 +91,26 @@ function toldHandlers(
     },
 
     async deleteApp(request, context) {
-      admin(context)
-      const response = await askLayer(current(), AppServiceService.deleteApp, request, context)
+      requireWriteAccess(context)
+      const response = await forwardToLayer(
+        current(),
+        AppServiceService.deleteApp,
+        request,
+        context,
+      )
       if (!request.dryRun)
         await tell(context, request, 'AppDeleted', `${nameIn(request)} is deleted with its disks`)
       return response
     },
 
     async getAppSecret(request, context) {
-      admin(context)
-      const response = await askLayer(current(), AppServiceService.getAppSecret, request, context)
+      requireWriteAccess(context)
+      const response = await forwardToLayer(
+        current(),
+        AppServiceService.getAppSecret,
+        request,
+        context,
+      )
       // A secret is returned only after the access has been recorded.
       const message = `Secret ${request.secret} of ${nameIn(request)} was shown`
       await tell(context, request, 'AppSecretRead', message)

@@ -1,7 +1,7 @@
 /** LayerService: the stream over which the coordinator sends requests to the Kubernetes layer. */
 import type { LayerServiceService } from '@keelson/shared/api'
 import type { CallContext, ServiceHandlers, UnaryMethod } from '@keelson/shared/grpc'
-import { admin, nameOf } from '../access.ts'
+import { requireWriteAccess, rpcMethodName } from '../access.ts'
 import { tenantOf } from '../tenancy/index.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
@@ -9,7 +9,7 @@ import type { CurrentTerm, Term } from '../term.ts'
 export function layerHandlers(current: CurrentTerm): ServiceHandlers<typeof LayerServiceService> {
   return {
     async answerQuestions(stream, context) {
-      admin(context)
+      requireWriteAccess(context)
       const layer = current().layers.accept({
         offer: ({ id, request, ...question }) =>
           stream.offer({ ...question, id: BigInt(id), request: Buffer.from(request) }),
@@ -26,14 +26,14 @@ export function layerHandlers(current: CurrentTerm): ServiceHandlers<typeof Laye
 }
 
 /** Forwards a call, with the tenant that the caller is limited to. */
-export async function askLayer<Request, Response>(
+export async function forwardToLayer<Request, Response>(
   { layers }: Pick<Term, 'layers'>,
   method: UnaryMethod<Request, Response>,
   request: Request,
   context: CallContext,
 ): Promise<Response> {
   const response = await layers.ask({
-    method: nameOf(method.path),
+    method: rpcMethodName(method.path),
     request: method.requestSerialize(request),
     tenant: tenantOf(context) ?? '',
   })

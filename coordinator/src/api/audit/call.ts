@@ -4,7 +4,7 @@ import { type AuditOutcome, localName } from '@keelson/shared/model'
 import type { Identity } from '@keelson/shared/pki'
 import type { AuditDraft, CurrentCall } from '../../audit/index.ts'
 import type { Command, Decision } from '../../kinds/index.ts'
-import { nameOf } from '../access.ts'
+import { rpcMethodName } from '../access.ts'
 import type { Message } from '../tenancy/index.ts'
 import { describeRequest, safeName } from './describe.ts'
 import { isIntermediate, isInternal, isRecorded } from './policy.ts'
@@ -30,7 +30,7 @@ const CODE_NAMES = new Map<unknown, string>(Object.entries(CODES).map(([name, n]
 /** Starts to follow a call. */
 export function auditCall(origin: CallOrigin, request: Message): AuditedCall {
   const { identity, path } = origin
-  const method = nameOf(path)
+  const method = rpcMethodName(path)
   const items = request.requests as readonly Message[] | undefined
   /** The requests, or items of a batch, whose entry is part of a transaction. */
   const stored: Message[] = []

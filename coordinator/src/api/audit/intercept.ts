@@ -1,7 +1,7 @@
 /** Applies auditing and rate limiting to every call, whether it arrives as gRPC or as JSON. */
 import type { CallContext, Server } from '@keelson/shared/grpc'
 import { currentCall } from '../../audit/index.ts'
-import { nameOf } from '../access.ts'
+import { rpcMethodName } from '../access.ts'
 import { mayCall } from '../roles.ts'
 import type { Message } from '../tenancy/index.ts'
 import type { RateLimit } from './rate-limit.ts'
@@ -16,7 +16,7 @@ export interface Interceptors {
 }
 
 /** The same server, which audits and rate-limits the calls of every service added to it. */
-export function intercepted(server: Server, interceptors: Interceptors): Server {
+export function withInterceptors(server: Server, interceptors: Interceptors): Server {
   return {
     ...server,
     serve(service, handlers) {
@@ -80,7 +80,7 @@ function session(handle: Handler, { limit, recorder }: Interceptors): Handler {
       identity.kind === 'user' &&
       identity.tenant === undefined &&
       !/^\/keelson\.(agent|coordinator)\./.test(method) &&
-      mayCall(identity.role, nameOf(method))
+      mayCall(identity.role, rpcMethodName(method))
     try {
       const delay = limit(context)
       if (delay) await delay

@@ -5,7 +5,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { type AuditEntry, isWithin, matchesName } from '@keelson/shared/model'
 import { type AuditExpiry, eventId, lowerBound, type StateView } from '../../state/index.ts'
-import { reader } from '../access.ts'
+import { requireReadAccess } from '../access.ts'
 import { pageSize } from '../listing/index.ts'
 import { tenantOf } from '../tenancy/index.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -16,7 +16,7 @@ const DEFAULT_ENTRIES = 100
 export function auditHandlers(current: CurrentTerm): ServiceHandlers<typeof AuditServiceService> {
   return {
     async listAuditEntries(request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { audit, pipeline } = current()
       if (!audit?.isActive()) throw inactive()
       const { state } = pipeline

@@ -7,7 +7,7 @@ import type { ClusterServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
 import { writeBackup } from '../../store/index.ts'
-import { admin } from '../access.ts'
+import { requireWriteAccess } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 
 const BACKUP_PIECE_BYTES = 512 * 1024
@@ -19,7 +19,7 @@ export function backupHandlers(
 ): Pick<ServiceHandlers<typeof ClusterServiceService>, 'backupCluster'> {
   return {
     async *backupCluster(_request, context) {
-      const actor = admin(context)
+      const actor = requireWriteAccess(context)
       const { admission, pipeline, store } = current()
       // The file is private (0600, own directory) and goes when the client has it or is gone.
       const directory = await mkdtemp(join(tmpdir(), 'keelson-backup-'))

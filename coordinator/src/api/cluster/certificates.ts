@@ -12,17 +12,17 @@ import {
 } from '@keelson/shared/pki'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import {
-  bundleOf,
   type ClientTrust,
   deriveAdminToken,
   findDerivedToken,
   type Keyring,
   type NodeSessions,
   replicationKeyOf,
+  trustedCaBundle,
 } from '../../authority/index.ts'
 import { needsCaBackup, pendingNodes, revokedNodes } from '../../kinds/index.ts'
-import { admin, reader } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireReadAccess, requireWriteAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** What the handlers need. */
@@ -42,20 +42,20 @@ export function certificateHandlers(
   const { clientTrust, clock, current, nodeSessions, rng } = options
   return {
     async getCaBundle(_request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current()
-      const bundlePem = bundleOf(pipeline.state.authority.get('ca')!)
+      const bundlePem = trustedCaBundle(pipeline.state.authority.get('ca')!)
       await pipeline.settled()
       return { bundlePem }
     },
 
     async getCaStatus(_request, context) {
-      admin(context)
+      requireWriteAccess(context)
       return { status: await statusOf(current(), options) }
     },
 
     async rotateCa({ dryRun }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const { clusterId } = term.pipeline.state.cluster.get('info')!
       // Some TLS libraries look an issuer up by its name alone.
       const name = `Keelson ${clusterId.slice(0, 8)} ${rng.hex(4)}`
@@ -66,7 +66,7 @@ export function certificateHandlers(
     },
 
     async retireCa({ dryRun, ignoreClients, ignoreNodes }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const { state } = term.pipeline
       const ca = state.authority.get('ca')!
       const joinTokenIds = [...state.joinTokens.values()]
@@ -87,7 +87,7 @@ export function certificateHandlers(
     },
 
     async revokeNodeCertificate({ dryRun, node }, context) {
-      await changing(current, context).submit('RevokeNodeCertificate', { node, dryRun })
+      await authorizeMutation(current, context).submit('RevokeNodeCertificate', { node, dryRun })
       if (!dryRun) nodeSessions.closeRevoked(node)
       return {}
     },

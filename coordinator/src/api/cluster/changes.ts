@@ -3,7 +3,7 @@ import type { ClusterServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { RecordKind } from '../../state/index.ts'
-import { reader } from '../access.ts'
+import { requireReadAccess } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** Changes within this interval are coalesced, because faster list updates are unreadable. */
@@ -23,7 +23,7 @@ export function changeHandlers(
 ): Pick<ServiceHandlers<typeof ClusterServiceService>, 'watchChanges'> {
   return {
     async *watchChanges(_request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const over = new AbortController()
       const signal = AbortSignal.any([context.signal, over.signal])

@@ -5,14 +5,19 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
 import { findingsOf } from '../../findings/index.ts'
 import { backupCoverage, failureTolerance, summarizeCoverage } from '../../kinds/index.ts'
-import { checkInvariants, countByPhase, type StateView, storedForms } from '../../state/index.ts'
-import { admin, reader } from '../access.ts'
+import {
+  checkInvariants,
+  countByPhase,
+  type StateView,
+  storedSchemaVersions,
+} from '../../state/index.ts'
+import { requireReadAccess, requireWriteAccess } from '../access.ts'
 import { locateControlPlane } from '../control-plane.ts'
 import { backupHandlers } from './backup.ts'
 import { type CertificateApiOptions, certificateHandlers } from './certificates.ts'
 import { changeHandlers } from './changes.ts'
 import { forgetHandlers } from './coordinators.ts'
-import { createReported } from './reported-findings.ts'
+import { createReportedFindings } from './reported-findings.ts'
 import { type SignInOptions, signInHandlers } from './sign-in.ts'
 import { type TokenApiOptions, tokenHandlers } from './tokens.ts'
 import { verifyStore } from './verify.ts'
@@ -33,11 +38,11 @@ export function clusterHandlers(
   options: ClusterApiOptions,
 ): ServiceHandlers<typeof ClusterServiceService> {
   const { current, clock } = options
-  const reported = createReported(clock)
+  const reported = createReportedFindings(clock)
 
   return {
     async getClusterStatus({ withFailureTolerance }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline, store, controllers, dispatcher, isRecalled, servingSince, whole } =
         current(context)
       const { state } = pipeline
@@ -65,7 +70,7 @@ export function clusterHandlers(
           coordinators,
           missingCoordinators,
           ...(tolerance && { failureTolerance: tolerance }),
-          recordForm: storedForms(info).written,
+          recordForm: storedSchemaVersions(info).written,
           ...(info?.lastBackupAt !== undefined && { lastBackupAt: info.lastBackupAt }),
           ...(state.table('dataBackupTarget').size > 0 && {
             backups: summarizeCoverage(backupCoverage(state, clock.now())),
@@ -84,7 +89,7 @@ export function clusterHandlers(
     },
 
     async verifyCluster(_request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline, store } = current(context)
       await pipeline.settled()
       const found = checkInvariants(pipeline.state)
@@ -101,7 +106,7 @@ export function clusterHandlers(
     },
 
     async reportViolations({ violations }, context) {
-      const source = admin(context)
+      const source = requireWriteAccess(context)
       current()
       reported.take(source, violations)
       return {}

@@ -2,7 +2,7 @@
 import type { ClusterServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { admin } from '../access.ts'
+import { requireWriteAccess } from '../access.ts'
 import { readControlPlane } from '../control-plane.ts'
 import type { CurrentTerm } from '../term.ts'
 
@@ -12,7 +12,7 @@ export function forgetHandlers(
 ): Pick<ServiceHandlers<typeof ClusterServiceService>, 'forgetCoordinator'> {
   return {
     async forgetCoordinator({ address, dryRun }, context) {
-      admin(context)
+      requireWriteAccess(context)
       const term = current()
       const { missing, running } = await readControlPlane(term)
       if (running.some((one) => one.address === address))

@@ -5,7 +5,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { type Event, eventMessage } from '@keelson/shared/model'
 import { eventId, lowerBound, type StateView } from '../../state/index.ts'
-import { reader } from '../access.ts'
+import { requireReadAccess } from '../access.ts'
 import { pageSize } from '../listing/index.ts'
 import type { CurrentTerm } from '../term.ts'
 import { eventMatcher, eventPage } from './event-page.ts'
@@ -16,7 +16,7 @@ const DEFAULT_EVENTS = 100
 export function eventHandlers(current: CurrentTerm): ServiceHandlers<typeof EventServiceService> {
   return {
     async listEvents(request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const { afterSequence: after, beforeSequence: before, grouped, newestFirst } = request
       const { events, firstSequence } = eventPage(pipeline.state, {
@@ -38,7 +38,7 @@ export function eventHandlers(current: CurrentTerm): ServiceHandlers<typeof Even
     },
 
     async *watchEvents(request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const matches = eventMatcher(request)
       const revision = pipeline.state.revision

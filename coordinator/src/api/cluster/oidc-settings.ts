@@ -6,8 +6,8 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { admitOidcSettings } from '../../kinds/index.ts'
 import { loadOidcClient } from '../../oidc/index.ts'
 import { activeOidcSessions, OIDC_PROVIDER, oidcProviderOf } from '../../state/index.ts'
-import { reader } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireReadAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import type { SignInOptions } from './sign-in.ts'
 
 const FLOW_KEY_BYTES = 32
@@ -20,7 +20,7 @@ export function oidcSettingsHandlers({
 }: Pick<SignInOptions, 'clock' | 'current' | 'rng'>): ServiceHandlers<typeof OidcServiceService> {
   return {
     async getOidcSettings(_request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const provider = oidcProviderOf(pipeline.state)
       const sessions = activeOidcSessions(pipeline.state, clock.now()).length
@@ -33,7 +33,7 @@ export function oidcSettingsHandlers({
     },
 
     async setOidcSettings({ clientSecret, dryRun, settings: given }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const { state } = term.pipeline
       if (!given) throw new KeelsonError('INVALID_ARGUMENT', 'settings are missing')
       const settings = admitOidcSettings(oidcSettingsCodec.read(given, 'settings'))
@@ -59,7 +59,7 @@ export function oidcSettingsHandlers({
     },
 
     async deleteOidcSettings({ dryRun }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const endedSessions = activeOidcSessions(term.pipeline.state, clock.now()).length
       await submit('DeleteOidcSettings', { dryRun })
       return { endedSessions }

@@ -17,7 +17,7 @@ import {
 } from '../../oidc/index.ts'
 import { type OidcProvider, oidcProviderOf } from '../../state/index.ts'
 import { clientAddress } from '../audit/index.ts'
-import { clusterOf, type SignInOptions } from './sign-in.ts'
+import { cookieClusterId, type SignInOptions } from './sign-in.ts'
 
 type Options = Pick<SignInOptions, 'clock' | 'current' | 'rng'>
 
@@ -65,7 +65,7 @@ export function oidcSignInHandlers(options: Options): ServiceHandlers<typeof Oid
       const person = await finishBrowserFlow(provider, flow, callbackQuery)
       const { record, token } = await startSession(options, provider, person, flow.tenant)
       const { sessionSeconds } = provider.settings
-      context.tell('set-cookie', sessionCookie(clusterOf(current()), token, sessionSeconds))
+      context.tell('set-cookie', sessionCookie(cookieClusterId(current()), token, sessionSeconds))
       return { userToken: userTokenCodec.write(record) }
     },
 

@@ -2,8 +2,8 @@
 import type { OperationServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { operations } from '../../kinds/index.ts'
-import { changing } from '../changing.ts'
-import { left, resourceHandlers } from '../resource.ts'
+import { authorizeMutation } from '../changing.ts'
+import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** OperationService. */
@@ -14,9 +14,9 @@ export function operationHandlers(
     ...resourceHandlers(current, operations),
 
     async cancelOperation({ dryRun, name }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('CancelOperation', { name, dryRun })
-      return { operation: left(term, operations, name, committed) }
+      return { operation: presentCommitted(term, operations, name, committed) }
     },
   }
 }

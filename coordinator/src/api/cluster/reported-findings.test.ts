@@ -1,12 +1,12 @@
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { createReported } from './reported-findings.ts'
+import { createReportedFindings } from './reported-findings.ts'
 
 const violation = (subject: string) => ({ rule: 'agrees', subject, message: 'is missing' })
 
 it('knows what each system said last, until it has been silent for long', async () => {
   const clock = createFakeClock()
-  const reported = createReported(clock)
+  const reported = createReportedFindings(clock)
   const subjects = () => reported.all().map(({ subject }) => subject)
   reported.take('one', [violation('a'), violation('b')])
   reported.take('other', [violation('c')])

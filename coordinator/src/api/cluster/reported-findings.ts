@@ -11,14 +11,14 @@ const VALID_MS = 300_000
 const MOST = 1_000
 
 /** The findings that other systems have reported. */
-export interface Reported {
+export interface ReportedFindings {
   /** Replaces what the same system said before. */
   take(source: string, violations: readonly Violation[]): void
   all(): readonly Violation[]
 }
 
 /** Nothing was reported yet. */
-export function createReported(clock: Clock): Reported {
+export function createReportedFindings(clock: Clock): ReportedFindings {
   const known = new Map<
     string,
     { readonly at: number; readonly violations: readonly Violation[] }

@@ -3,8 +3,8 @@ import type { SettingServiceService } from '@keelson/shared/api'
 import { settingCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { currentSettings, parseSettings, presentSettings } from '../../kinds/index.ts'
-import { reader } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireReadAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** The handlers. */
@@ -13,7 +13,7 @@ export function settingHandlers(
 ): ServiceHandlers<typeof SettingServiceService> {
   return {
     async getSettings(_request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const values = currentSettings(pipeline.state)
       await pipeline.settled()
@@ -21,12 +21,12 @@ export function settingHandlers(
     },
 
     async checkSettings(request, context) {
-      reader(context)
+      requireReadAccess(context)
       return { settings: presentSettings(parseSettings(request.values)).map(settingCodec.write) }
     },
 
     async updateSettings(request, context) {
-      const { submit } = changing(current, context)
+      const { submit } = authorizeMutation(current, context)
       const values = parseSettings(request.values)
       await submit('UpdateSettings', { values, dryRun: request.dryRun })
       return { settings: presentSettings(values).map(settingCodec.write) }

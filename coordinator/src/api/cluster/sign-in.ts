@@ -13,7 +13,7 @@ import type { UserToken } from '@keelson/shared/model'
 import { createUserToken, parseUserToken, type UserIdentity } from '@keelson/shared/pki'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { Command } from '../../kinds/index.ts'
-import { reader } from '../access.ts'
+import { requireReadAccess } from '../access.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** What signing in needs. */
@@ -85,7 +85,7 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
     },
 
     async createSignInCode(_request, context) {
-      reader(context)
+      requireReadAccess(context)
       const token = tokenIn(context)
       const { id } = parentOf(token)
       forgetOld()
@@ -115,7 +115,7 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
       }
       await term.pipeline.submit(sessionCommand(term, session))
       const seconds = Math.ceil((expiresAt - now) / 1_000)
-      context.tell('set-cookie', sessionCookie(clusterOf(term), issued.text, seconds))
+      context.tell('set-cookie', sessionCookie(cookieClusterId(term), issued.text, seconds))
       return { expiresAt: new Date(expiresAt) }
     },
 
@@ -123,7 +123,7 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
       const { name } = userIn(context)
       const term = current()
       const { id } = parseUserToken(tokenIn(context))
-      context.tell('set-cookie', sessionCookie(clusterOf(term), '', 0))
+      context.tell('set-cookie', sessionCookie(cookieClusterId(term), '', 0))
       const { admission, pipeline } = term
       await pipeline.submit(admission.plain('DeleteUserToken', `user/${name}`, { id }))
       return {}
@@ -143,11 +143,11 @@ function tokenIn(context: CallContext): string {
 }
 
 function userIn(context: CallContext): UserIdentity {
-  reader(context)
+  requireReadAccess(context)
   return context.identity as UserIdentity
 }
 
 /** The ID that names the session cookie. */
-export function clusterOf({ pipeline }: Term): string {
+export function cookieClusterId({ pipeline }: Term): string {
   return pipeline.state.cluster.get('info')?.clusterId ?? ''
 }

@@ -7,8 +7,8 @@ import { createJoinToken, createUserToken } from '@keelson/shared/pki'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import { createJoinTokenCommand, createUserTokenCommand } from '../../kinds/index.ts'
 import { isEndedOidcSession, type ReadonlyTable } from '../../state/index.ts'
-import { admin } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireWriteAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** What tokens are made with. */
@@ -31,7 +31,7 @@ export function tokenHandlers({
 }: TokenApiOptions): ServiceHandlers<typeof ClusterServiceService> {
   return {
     async createJoinToken({ dryRun = false, ...request }, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       const { admission, pipeline } = term
       const { rotated } = pipeline.state.authority.get('ca') ?? {}
       const token = createJoinToken(rng, rotated?.fingerprint ?? caFingerprint)
@@ -45,7 +45,7 @@ export function tokenHandlers({
     },
 
     async listJoinTokens(_request, context) {
-      admin(context)
+      requireWriteAccess(context)
       const { pipeline } = current()
       const joinTokens = inOrder(pipeline.state.joinTokens).map(publicJoinToken)
       await pipeline.settled()
@@ -53,12 +53,12 @@ export function tokenHandlers({
     },
 
     async deleteJoinToken({ dryRun = false, id }, context) {
-      await changing(current, context).submit('DeleteJoinToken', { id, dryRun })
+      await authorizeMutation(current, context).submit('DeleteJoinToken', { id, dryRun })
       return {}
     },
 
     async createUserToken({ dryRun = false, ...request }, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       const { admission, pipeline } = term
       const token = createUserToken(rng)
       const command = createUserTokenCommand(admission, actor, token, {
@@ -75,7 +75,7 @@ export function tokenHandlers({
     },
 
     async listUserTokens(_request, context) {
-      admin(context)
+      requireWriteAccess(context)
       const { pipeline } = current()
       const userTokens = inOrder(pipeline.state.userTokens)
         .filter((token) => !isEndedOidcSession(pipeline.state, token, clock.now()))
@@ -85,7 +85,7 @@ export function tokenHandlers({
     },
 
     async deleteUserToken({ dryRun = false, id }, context) {
-      await changing(current, context).submit('DeleteUserToken', { id, dryRun })
+      await authorizeMutation(current, context).submit('DeleteUserToken', { id, dryRun })
       return {}
     },
   }

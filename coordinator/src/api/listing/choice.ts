@@ -9,30 +9,30 @@ import { conditionOf } from './where.ts'
 const MOST_CONDITIONS = 32
 
 /** Which items a list has, and in which order. */
-export interface Choice<T> {
-  readonly conditions?: readonly Condition<T>[]
+export interface ListQuery<T> {
+  readonly conditions?: readonly FieldCondition<T>[]
   /** What no field says; absent for nothing more. */
   readonly fits?: ((item: T) => boolean) | undefined
   /** Absent for the order of the table. */
-  readonly order?: Order<T> | undefined
+  readonly order?: SortOrder<T> | undefined
   /** Says the same as conditions and order, where the records alone decide about them. */
   readonly key?: string | undefined
 }
 
 /** A filter on one field. */
-export interface Condition<T> {
+export interface FieldCondition<T> {
   readonly field: Field<T>
   readonly holds: (value: Value) => boolean
 }
 
 /** An order by a field. */
-export interface Order<T> {
+export interface SortOrder<T> {
   readonly field: Field<T>
   readonly isDescending: boolean
 }
 
 /** What is listed. */
-export interface Listed<T> {
+export interface ListTarget<T> {
   /** Its message in the contract, such as "Volume". */
   readonly message: string
   readonly codec: Writer
@@ -43,10 +43,10 @@ export interface Listed<T> {
 }
 
 /** Raises INVALID_ARGUMENT for an unknown field or value. */
-export function choiceOf<T>(
-  listed: Listed<T>,
+export function parseListQuery<T>(
+  listed: ListTarget<T>,
   { orderBy, where }: { readonly orderBy: string; readonly where: readonly string[] },
-): Omit<Choice<T>, 'fits'> {
+): Omit<ListQuery<T>, 'fits'> {
   if (where.length > MOST_CONDITIONS)
     throw new KeelsonError(
       'INVALID_ARGUMENT',
@@ -63,7 +63,7 @@ export function choiceOf<T>(
 }
 
 function fieldOf<T>(
-  { isDerived, seen }: Listed<T>,
+  { isDerived, seen }: ListTarget<T>,
   path: string,
   read: (record: unknown) => Value,
 ): Field<T> {
@@ -71,7 +71,7 @@ function fieldOf<T>(
   return { path, isStored, read: isStored ? read : (item) => read(seen(item)) }
 }
 
-function orderOf<T>(listed: Listed<T>, by: string): Order<T> {
+function orderOf<T>(listed: ListTarget<T>, by: string): SortOrder<T> {
   const isDescending = by.startsWith('-')
   const path = isDescending ? by.slice(1) : by
   try {

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { isBefore, type Key, partInOrder } from './order.ts'
+import { isBefore, partialSort, type SortKey } from './order.ts'
 
 const keys = fc.oneof(
   fc.array(fc.option(fc.integer({ min: -3, max: 3 }), { nil: undefined })),
@@ -16,7 +16,7 @@ const part = fc.record({
 
 it('a part is what ordering everything would show there', () => {
   fc.assert(
-    fc.property(keys as fc.Arbitrary<Key[]>, part, (all, { isDescending, limit, skip }) => {
+    fc.property(keys as fc.Arbitrary<SortKey[]>, part, (all, { isDescending, limit, skip }) => {
       const whole = all
         .map((key, index) => ({ key, index }))
         .sort((a, b) => {
@@ -24,7 +24,7 @@ it('a part is what ordering everything would show there', () => {
           return isBefore(b.key, a.key, isDescending) ? 1 : a.index - b.index
         })
         .map(({ index }) => index)
-      expect(partInOrder(all, { isDescending, limit, skip })).toEqual(
+      expect(partialSort(all, { isDescending, limit, skip })).toEqual(
         whole.slice(skip, skip + limit),
       )
     }),
@@ -32,8 +32,8 @@ it('a part is what ordering everything would show there', () => {
 })
 
 it('what has no value comes last in both directions', () => {
-  const all: Key[] = [undefined, 2, 1]
-  const order = (isDescending: boolean) => partInOrder(all, { isDescending, skip: 0, limit: 9 })
+  const all: SortKey[] = [undefined, 2, 1]
+  const order = (isDescending: boolean) => partialSort(all, { isDescending, skip: 0, limit: 9 })
   expect([order(false), order(true)]).toEqual([
     [2, 1, 0],
     [1, 2, 0],

@@ -1,17 +1,20 @@
 /** Finds one page of a sorted list without sorting the whole list. */
 
 /** A value to sort by; undefined comes last in both directions. */
-export type Key = string | number | undefined
+export type SortKey = string | number | undefined
 
 /** The wanted range, and the sort direction. */
-export interface Part {
+export interface SortWindow {
   readonly skip: number
   readonly limit: number
   readonly isDescending: boolean
 }
 
 /** Returns the indexes of the keys in the window. The sort is stable. */
-export function partInOrder(keys: readonly Key[], { isDescending, limit, skip }: Part): number[] {
+export function partialSort(
+  keys: readonly SortKey[],
+  { isDescending, limit, skip }: SortWindow,
+): number[] {
   const end = Math.min(skip + limit, keys.length)
   if (skip >= end) return []
   const ranks = ranksOf(keys, isDescending ? -1 : 1)
@@ -29,7 +32,7 @@ export function partInOrder(keys: readonly Key[], { isDescending, limit, skip }:
 }
 
 /** Whether a key comes before another one; of equal ones neither does. */
-export function isBefore(a: Key, b: Key, isDescending: boolean): boolean {
+export function isBefore(a: SortKey, b: SortKey, isDescending: boolean): boolean {
   if (a === undefined || b === undefined) return a !== undefined && b === undefined
   return isDescending ? a > b : a < b
 }
@@ -37,7 +40,7 @@ export function isBefore(a: Key, b: Key, isDescending: boolean): boolean {
 const LAST = Number.MAX_VALUE
 
 /** Numbers in the order of the keys. */
-function ranksOf(keys: readonly Key[], direction: 1 | -1): Float64Array {
+function ranksOf(keys: readonly SortKey[], direction: 1 | -1): Float64Array {
   const places = placesOf(keys)
   return Float64Array.from(keys, (key, index) => {
     if (key === undefined) return LAST
@@ -46,7 +49,7 @@ function ranksOf(keys: readonly Key[], direction: 1 | -1): Float64Array {
 }
 
 /** Numbers of texts. Those of names stand in order already, and are not ordered again. */
-function placesOf(keys: readonly Key[]): (text: string, index: number) => number {
+function placesOf(keys: readonly SortKey[]): (text: string, index: number) => number {
   const isInOrder = keys.every((key, index) => index === 0 || keys[index - 1]! < key!)
   if (isInOrder) return (_, index) => index
   const texts = new Set(keys.filter((key) => typeof key === 'string'))

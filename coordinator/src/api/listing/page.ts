@@ -4,9 +4,9 @@ import type { ListRequest } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
 import { localName, type ObjectMeta, parseSelector, qualifiedName } from '@keelson/shared/model'
 import type { ReadonlyTable } from '../../state/index.ts'
-import type { Choice, Order } from './choice.ts'
-import { isBefore, type Key, partInOrder } from './order.ts'
-import { type Field, type Rows, rowsOf } from './rows.ts'
+import type { ListQuery, SortOrder } from './choice.ts'
+import { isBefore, partialSort, type SortKey } from './order.ts'
+import { type CachedRows, cachedRowsOf, type Field } from './rows.ts'
 
 /** A page of records. */
 export interface Page<T> {
@@ -38,13 +38,13 @@ interface Source<T> {
 export function pageOf<T extends { readonly meta: ObjectMeta }>(
   table: ReadonlyTable<T>,
   request: ListRequest,
-  choice: Choice<T> = {},
+  choice: ListQuery<T> = {},
   direction: 'ascending' | 'descending' = 'ascending',
 ): Page<T> {
   const { countTotal, pageToken, skip } = request
   if (skip > 0 && pageToken !== '')
     throw new KeelsonError('INVALID_ARGUMENT', 'skip: cannot be combined with page_token')
-  const rows = rowsOf(table)
+  const rows = cachedRowsOf(table)
   const limit = pageSize(request.pageSize)
   const part = { countTotal, limit, pageToken, skip }
   const find = () => {
@@ -60,9 +60,9 @@ export function pageOf<T extends { readonly meta: ObjectMeta }>(
 
 function sourceOf<T extends { readonly meta: ObjectMeta }>(
   table: ReadonlyTable<T>,
-  { column, ids }: Rows<T>,
+  { column, ids }: CachedRows<T>,
   { labelSelector, nameFilter }: ListRequest,
-  { conditions = [], fits }: Choice<T>,
+  { conditions = [], fits }: ListQuery<T>,
   direction: 'ascending' | 'descending',
 ): Source<T> {
   const isAscending = direction === 'ascending'
@@ -122,11 +122,11 @@ function fittingRows({ count, fits }: Pick<Source<never>, 'count' | 'fits'>): nu
 }
 
 /** What a page in order of a field ended with. */
-type End = readonly [by: string, key: Key | null, id: string]
+type End = readonly [by: string, key: SortKey | null, id: string]
 
 function orderedPage<T>(
   source: Source<T>,
-  { field, isDescending }: Order<T>,
+  { field, isDescending }: SortOrder<T>,
   { countTotal, limit, pageToken, skip }: Part,
 ): Page<T> {
   const { idAt, isAfter, itemAt } = source
@@ -146,7 +146,7 @@ function orderedPage<T>(
         isBefore(key, end, isDescending) || (key === end && !isAfter(idAt(rows[index]!), id)),
     ).length
   }
-  const part = partInOrder(keys, { skip: begin, limit, isDescending })
+  const part = partialSort(keys, { skip: begin, limit, isDescending })
   const end = part.at(-1)
   const hasMore = end !== undefined && begin + limit < rows.length
   return {
@@ -159,8 +159,8 @@ function orderedPage<T>(
 }
 
 /** A list is in the place of its first entry. */
-function keyOf(value: Value): Key {
-  return (Array.isArray(value) ? value[0] : value) as Key
+function keyOf(value: Value): SortKey {
+  return (Array.isArray(value) ? value[0] : value) as SortKey
 }
 
 function decodeEnd(token: string, by: string): End {

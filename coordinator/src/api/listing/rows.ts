@@ -16,7 +16,7 @@ export interface Field<T> {
 }
 
 /** The records of a table in order of ids. */
-export interface Rows<T> {
+export interface CachedRows<T> {
   readonly ids: readonly string[]
   /** Values of a field, row by row. */
   column(field: Field<T>): readonly Value[]
@@ -46,7 +46,7 @@ interface Kept<T> {
 const KEPT = new WeakMap<object, Kept<never>>()
 
 /** The rows of a table as they are now; good until the table changes. */
-export function rowsOf<T>(table: ReadonlyTable<T>): Rows<T> {
+export function cachedRowsOf<T>(table: ReadonlyTable<T>): CachedRows<T> {
   const valueAt = ({ read }: Field<T>, id: string) => read(table.get(id)!)
   const kept = keptOf(table)
   if (!kept) {

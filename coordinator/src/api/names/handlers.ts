@@ -3,8 +3,8 @@ import type { ListRequest } from '@keelson/shared/contract'
 import { type DescMessage, typeOf } from '@keelson/shared/fields'
 import type { CallContext, ServiceHandlers, ServiceMethods } from '@keelson/shared/grpc'
 import type { StateView } from '../../state/index.ts'
-import { nameOf } from '../access.ts'
-import { type Batch, eachHeld, type Message } from '../tenancy/index.ts'
+import { rpcMethodName } from '../access.ts'
+import { type Batch, guardBatchItems, type Message } from '../tenancy/index.ts'
 import type { CurrentTerm } from '../term.ts'
 import { hasNames } from './fields.ts'
 import { resolveList } from './filters.ts'
@@ -44,7 +44,7 @@ function wrap(method: ServiceMethods[string], handle: Handler, current: CurrentT
   let types: Types | false | undefined
   return (request, context) => {
     if (context.identity.kind !== 'user') return handle(request, context)
-    types ??= typesWithNames(nameOf(method.path))
+    types ??= typesWithNames(rpcMethodName(method.path))
     const state = types && stateOf(current, context)
     if (!types || !state) return handle(request, context)
     const call = { ...types, caller: callerOf(state, context), context, handle }
@@ -86,7 +86,7 @@ function invoke({ caller, context, handle, input, output }: Call, request: unkno
   const batchItem = input.field.requests?.message
   if (batchItem) {
     const resolve = (one: unknown): Message => resolveRequest(caller, batchItem, one as Message)
-    return eachHeld(handle, resolve, request as Batch, context)
+    return guardBatchItems(handle, resolve, request as Batch, context)
   }
   const resolved: unknown = resolveRequest(caller, input, request as Message)
   const listItem = input.field.where && output.fields[0]?.message

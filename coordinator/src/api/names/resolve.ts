@@ -8,7 +8,7 @@ import {
   OWNED_KINDS,
   type Reference,
 } from '../../kinds/index.ts'
-import { reachingHosts } from '../../placement/index.ts'
+import { reachingNodes } from '../../placement/index.ts'
 import { type Caller, candidates, exactId, ownId } from './lookup.ts'
 
 /** Where the names of a request are resolved. */
@@ -47,7 +47,7 @@ export function resolveName(scope: Scope, { access, kind }: Reference, name: str
 }
 
 function isNodeLink({ state }: Caller, name: string): boolean {
-  return !state.table('network').has(name) && reachingHosts(state, name).length > 0
+  return !state.table('network').has(name) && reachingNodes(state, name).length > 0
 }
 
 function newId({ caller, home, isClusterWide }: Scope, kind: NamedKind, name: string): string {

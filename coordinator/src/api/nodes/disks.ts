@@ -3,23 +3,23 @@ import { type DiskServiceService, DiskTaskPhase } from '@keelson/shared/api'
 import { diskCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { closureOf, type Disk, type PhysicalDisk } from '@keelson/shared/model'
+import { type Disk, type PhysicalDisk, whyPoolClosed } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import {
   diskHealthOf,
   disksOf,
   findDisk,
   findNode,
-  found,
   poolsOnDisk,
+  requireFound,
   tasksOf,
   whyNotPull,
 } from '../../kinds/index.ts'
-import { reader } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireReadAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import { busyVolumes } from '../in-use.ts'
 import { decodeToken, encodeToken, pageSize } from '../listing/index.ts'
-import { drainAnswer } from '../present.ts'
+import { presentDrain } from '../present.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 const DAY_SECONDS = 24 * 3_600
@@ -39,7 +39,7 @@ export function diskHandlers(
 ): ServiceHandlers<typeof DiskServiceService> {
   const shown = (term: Term, node: string, { uid }: PhysicalDisk) =>
     diskCodec.write(
-      found(
+      requireFound(
         [...disksIn(term, node, clock.now())].find(({ disk }) => disk.uid === uid),
         'disk',
         uid,
@@ -48,7 +48,7 @@ export function diskHandlers(
 
   return {
     async listDisks({ node, pageSize: asked, pageToken }, context) {
-      reader(context)
+      requireReadAccess(context)
       const term = current(context)
       const { state } = term.pipeline
       if (node !== '') findNode(state, node)
@@ -77,22 +77,22 @@ export function diskHandlers(
     ...taskHandlers(current, shown),
 
     async drainDisk({ concurrency, disk, dryRun, node }, context) {
-      const { submit } = changing(current, context)
+      const { submit } = authorizeMutation(current, context)
       const pool = poolOf(current(), node, disk)
       const busy = await busyVolumes(current(), node)
       const { outcome } = await submit('DrainPool', { node, pool, busy, concurrency, dryRun })
-      return { pool, ...drainAnswer(outcome, dryRun) }
+      return { pool, ...presentDrain(outcome, dryRun) }
     },
 
     async restoreDisk({ disk, dryRun, node }, context) {
-      const { submit } = changing(current, context)
+      const { submit } = authorizeMutation(current, context)
       const pool = poolOf(current(), node, disk)
       await submit('RestorePool', { node, pool, dryRun })
       return {}
     },
 
     async adoptDisk({ disk, dryRun, node, pool }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const { diskPlans: [plan] = [] } = (await submit('AdoptDisk', { node, disk, pool, dryRun }))
         .outcome
       const found = findDisk(term.pipeline.state, node, disk)
@@ -108,7 +108,7 @@ function taskHandlers(
 ): ServiceHandlers<typeof DiskServiceService> {
   return {
     async locateDisk({ disk, node, periodSeconds }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       if (periodSeconds > DAY_SECONDS)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
@@ -121,7 +121,7 @@ function taskHandlers(
     },
 
     async wipeDisk({ disk, dryRun, node }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const task = { node, disk, task: 'Wipe', periodMs: WIPE_MS, dryRun } as const
       const { diskTask = '' } = (await submit('StartDiskTask', task)).outcome
       const found = findDisk(term.pipeline.state, node, disk)
@@ -129,9 +129,9 @@ function taskHandlers(
     },
 
     async getDiskTask({ node, task }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
-      const { message, phase } = found(
+      const { message, phase } = requireFound(
         tasksOf(pipeline.state, node).find(({ id }) => id === task),
         'disk task',
         task,
@@ -162,7 +162,7 @@ function* disksIn(
 ): Generator<Disk> {
   const health = diskHealthOf(state, node)
   const presence = dispatcher.presence(node)
-  const readings = presence?.connected ? (presence.readings?.disks ?? []) : []
+  const metrics = presence?.connected ? (presence.readings?.disks ?? []) : []
   const lit = tasksOf(state, node).filter(
     ({ phase, type, until }) => type === 'Locate' && phase === 'Done' && until > now,
   )
@@ -170,9 +170,9 @@ function* disksIn(
     const { uid } = disk
     const [pool = ''] = poolsOnDisk(state, node, disk)
     const known = state.pools.get(pool)
-    const poolClosed = known && closureOf(known)
+    const poolClosed = known && whyPoolClosed(known)
     const verdict = health.get(uid)
-    const reading = readings.find((one) => one.uid === uid)
+    const reading = metrics.find((one) => one.uid === uid)
     const light = lit.find(({ diskUid }) => diskUid === uid)
     yield {
       node,

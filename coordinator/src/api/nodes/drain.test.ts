@@ -12,7 +12,7 @@ const GIB = 2 ** 30
 
 /** A host with a replica of volume "a", and the plan of its drain as somebody saw it. */
 async function show(
-  prepare: (cluster: Cluster, host: string) => Promise<unknown> = async () => {},
+  prepare: (cluster: Cluster, node: string) => Promise<unknown> = async () => {},
 ) {
   const cluster = await startCluster()
   await create(cluster, 'a')

@@ -6,16 +6,16 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import {
   type ApprovedPlan,
-  type DrainPace,
+  type DrainLimits,
   type DrainPlan,
-  drainTime,
+  estimateDrainTime,
   nodes,
 } from '../../kinds/index.ts'
-import { changing } from '../changing.ts'
+import { authorizeMutation } from '../changing.ts'
 import { busyVolumes } from '../in-use.ts'
-import { createPlanBook, type Kept, type PlanBook } from '../plan-book.ts'
-import { drainAnswer } from '../present.ts'
-import { left } from '../resource.ts'
+import { type CachedPlan, createPlanCache, type PlanCache } from '../plan-book.ts'
+import { presentDrain } from '../present.ts'
+import { presentCommitted } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** What a program says of pods is for people, and stays short. */
@@ -25,11 +25,11 @@ const MAXIMUM_MESSAGE_LENGTH = 200
 export function drainHandlers(
   current: CurrentTerm,
 ): Pick<ServiceHandlers<typeof NodeServiceService>, 'drainNode' | 'reportEviction'> {
-  const drains = createPlanBook<ShownDrain>()
+  const drains = createPlanCache<ShownDrain>()
   return {
     async drainNode(request, context) {
       const { bandwidthBytesPerSecond, concurrency, dryRun, name, planId } = request
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const { now, uid } = term.admission.stamp('reader')
       const approved = planId === undefined ? undefined : findDrain(drains, name, planId, now)
       const bandwidth = int64.read(bandwidthBytesPerSecond ?? 0n, 'bandwidth_bytes_per_second')
@@ -39,10 +39,11 @@ export function drainHandlers(
       const committed = await submit('DrainNode', approved ? { ...drain, approved } : drain)
       const { outcome } = committed
       const answer = {
-        ...drainAnswer(outcome, dryRun),
+        ...presentDrain(outcome, dryRun),
         ...timeOf(term, outcome.drain, pace),
         ...(mode && {
-          maintenanceUntil: left(term, nodes, name, committed)?.status?.maintenanceUntil,
+          maintenanceUntil: presentCommitted(term, nodes, name, committed)?.status
+            ?.maintenanceUntil,
         }),
       }
       if (!dryRun || !outcome.drain) return answer
@@ -52,7 +53,7 @@ export function drainHandlers(
     },
 
     async reportEviction({ message, name, podsLeft }, context) {
-      const { submit } = changing(current, context)
+      const { submit } = authorizeMutation(current, context)
       const fields = { node: name, podsLeft, message: message.slice(0, MAXIMUM_MESSAGE_LENGTH) }
       const { outcome } = await submit('ReportEviction', fields)
       return { waiting: outcome.operation !== undefined }
@@ -61,8 +62,8 @@ export function drainHandlers(
 }
 
 /** How long a drain takes, as the answer says it. */
-function timeOf({ pipeline }: Term, drain: DrainPlan | undefined, pace: DrainPace) {
-  const { durationMs, isAssumed } = drainTime(pipeline.state, drain?.moves ?? [], pace)
+function timeOf({ pipeline }: Term, drain: DrainPlan | undefined, pace: DrainLimits) {
+  const { durationMs, isAssumed } = estimateDrainTime(pipeline.state, drain?.moves ?? [], pace)
   return durationMs > 0 && { durationMs: int64.write(durationMs), durationAssumed: isAssumed }
 }
 
@@ -85,11 +86,11 @@ function modeOf(
 }
 
 function findDrain(
-  drains: PlanBook<ShownDrain>,
+  drains: PlanCache<ShownDrain>,
   node: string,
   id: string,
   now: number,
-): Kept<ShownDrain> {
+): CachedPlan<ShownDrain> {
   const plan = drains.find(id, now)
   if (plan?.node === node) return plan
   const problem = plan

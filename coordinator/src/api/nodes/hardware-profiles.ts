@@ -4,10 +4,15 @@ import { hardwareProfileCodec, int64 } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkLabels, checkName, type HardwareProfile } from '@keelson/shared/model'
 import { checkProfileSpec } from '@keelson/shared/profiles'
-import { adoptedProfiles, found, hardwareProfiles, type ProfileLibrary } from '../../kinds/index.ts'
-import { reader } from '../access.ts'
-import { changing } from '../changing.ts'
-import { left, resourceHandlers } from '../resource.ts'
+import {
+  adoptedProfiles,
+  hardwareProfiles,
+  type ProfileLibrary,
+  requireFound,
+} from '../../kinds/index.ts'
+import { requireReadAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
+import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** HardwareProfileService; what is only in the library shows as if it had just been created. */
@@ -20,7 +25,7 @@ export function hardwareProfileHandlers(
     ...common,
 
     async createHardwareProfile(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const spec = await checkProfileSpec(request.spec)
       const { dryRun, name } = request
       const committed = await submit('CreateHardwareProfile', {
@@ -30,11 +35,11 @@ export function hardwareProfileHandlers(
         labels: checkLabels(request.labels),
         adopted: adoptedProfiles(term.admission, library, spec.extends),
       })
-      return { hardwareProfile: left(term, hardwareProfiles, name, committed) }
+      return { hardwareProfile: presentCommitted(term, hardwareProfiles, name, committed) }
     },
 
     async updateHardwareProfile(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const spec = await checkProfileSpec(request.spec)
       const { dryRun, name } = request
       const expected = int64.read(request.expectedResourceVersion, 'expected_resource_version')
@@ -45,11 +50,11 @@ export function hardwareProfileHandlers(
         expectedResourceVersion: expected,
         adopted: adoptedProfiles(term.admission, library, spec.extends),
       })
-      return { hardwareProfile: left(term, hardwareProfiles, name, committed) }
+      return { hardwareProfile: presentCommitted(term, hardwareProfiles, name, committed) }
     },
 
     async listHardwareProfiles(request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { state } = current(context).pipeline
       const others =
         request.pageToken === '' && request.skip === 0
@@ -62,16 +67,16 @@ export function hardwareProfileHandlers(
     },
 
     async getHardwareProfile({ name }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const known = pipeline.state.hardwareProfiles.get(name) ?? fromLibrary(library, name)
-      const profile = found(known, 'hardware profile', name)
+      const profile = requireFound(known, 'hardware profile', name)
       await pipeline.settled()
       return { hardwareProfile: hardwareProfileCodec.write(profile) }
     },
 
     async deleteHardwareProfile({ dryRun, name }, context) {
-      await changing(current, context).submit('DeleteHardwareProfile', { dryRun, name })
+      await authorizeMutation(current, context).submit('DeleteHardwareProfile', { dryRun, name })
       return {}
     },
   }

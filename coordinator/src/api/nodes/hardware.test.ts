@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest'
 import { createPipeline } from '../../commit/index.ts'
 import { createClusterState } from '../../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
-import { createStamps, initializeCluster, made, populate } from '../../testing/index.ts'
+import { createStamps, initializeCluster, populate, stampedCommand } from '../../testing/index.ts'
 import type { Term } from '../term.ts'
 import { hardwareHandlers } from './hardware.ts'
 
@@ -25,7 +25,10 @@ async function start(kernels: readonly string[]) {
   for (const [hour, kernelRelease] of kernels.entries()) {
     const meta = { name: 'os', sha256: kernelRelease, status: 'OK', gaps: [], collectedAt: 0 }
     const section = { name: 'os', meta, facts: { kernelRelease } } as unknown as HardwareSection
-    const command = made(scene, 'RecordInventory', 'n0', { node: 'n0', sections: [section] })
+    const command = stampedCommand(scene, 'RecordInventory', 'n0', {
+      node: 'n0',
+      sections: [section],
+    })
     await pipeline.submit({ ...command, stamp: { ...command.stamp, now: hour * HOUR_MS } })
   }
   const term = { pipeline, dispatcher: { presence: () => undefined } } as unknown as Term

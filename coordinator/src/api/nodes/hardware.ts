@@ -10,7 +10,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { knownParts } from '@keelson/shared/model'
 import { findNode } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { reader } from '../access.ts'
+import { requireReadAccess } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 
 type HardwareHandlers = Pick<
@@ -22,13 +22,13 @@ type HardwareHandlers = Pick<
 export function hardwareHandlers(current: CurrentTerm): HardwareHandlers {
   return {
     async getNodeHardware({ node, sections }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline, dispatcher } = current(context)
       const { state } = pipeline
       const stored = sectionIds(state, node, sections).map((id) => state.inventory.get(id)!)
       await pipeline.settled()
       const presence = dispatcher.presence(node)
-      const readings = presence?.connected ? presence.readings : undefined
+      const metrics = presence?.connected ? presence.readings : undefined
       const times = stored.map(({ meta }) => meta.collectedAt)
       return {
         hardware: {
@@ -36,12 +36,12 @@ export function hardwareHandlers(current: CurrentTerm): HardwareHandlers {
           collectedAt: times.length > 0 ? new Date(Math.max(...times)) : undefined,
           sections: stored.map(hardwareSectionCodec.write),
         },
-        readings: readings && hardwareReadingsCodec.write(readings),
+        readings: metrics && hardwareReadingsCodec.write(metrics),
       }
     },
 
     async getHardwareHistory({ node, sections, since }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const { state } = pipeline
       const from = optionalTime.read(since, 'since') ?? 0

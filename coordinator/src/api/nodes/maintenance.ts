@@ -8,14 +8,14 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { parseSelector } from '@keelson/shared/model'
 import { type MaintenanceStep, planMaintenance } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { reader } from '../access.ts'
+import { requireReadAccess } from '../access.ts'
 import { readControlPlane } from '../control-plane.ts'
 import type { CurrentTerm } from '../term.ts'
 
 type Handlers = Required<ServiceHandlers<typeof NodeServiceService>>
 
 /** Maximum nodes in one plan; more would exceed a day's work. */
-const MAXIMUM_HOSTS = 200
+const MAXIMUM_NODES = 200
 
 /** PlanMaintenance. */
 export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planMaintenance'> {
@@ -24,7 +24,7 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
       { drain, labelSelector, maxUnavailable, moveVms = false, names },
       context,
     ) {
-      reader(context)
+      requireReadAccess(context)
       // Never uses the last known state, because nodes are powered off based on the response.
       const { admission, pipeline } = current()
       const selected = labelSelector === '' ? [] : selectedBy(pipeline.state, labelSelector)
@@ -34,10 +34,10 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
           'INVALID_ARGUMENT',
           'no node is selected; specify node names or a selector',
         )
-      if (nodes.length > MAXIMUM_HOSTS)
+      if (nodes.length > MAXIMUM_NODES)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
-          `${nodes.length} nodes are selected, but a maintenance plan covers at most ${MAXIMUM_HOSTS}`,
+          `${nodes.length} nodes are selected, but a maintenance plan covers at most ${MAXIMUM_NODES}`,
         )
       const controlPlane = await readControlPlane(current())
       const wish = {

@@ -10,10 +10,10 @@ import {
   whyNotReboot,
   whyNotRebootInMaintenance,
 } from '../../kinds/index.ts'
-import { reader } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireReadAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import { readControlPlane } from '../control-plane.ts'
-import { left, resourceHandlers } from '../resource.ts'
+import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 import { drainHandlers } from './drain.ts'
 import { hardwareHandlers } from './hardware.ts'
@@ -30,7 +30,7 @@ export function nodeHandlers(
     ...resourceHandlers(current, nodes),
 
     async updateNode({ name, profile, schedulable, setTaints, ...others }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('UpdateNode', {
         ...others,
         node: name,
@@ -41,11 +41,11 @@ export function nodeHandlers(
           adopted: adoptedProfiles(term.admission, library, profile),
         }),
       })
-      return { node: left(term, nodes, name, committed) }
+      return { node: presentCommitted(term, nodes, name, committed) }
     },
 
     async deleteNode({ acceptDataLoss, dryRun, lost, name }, context) {
-      const { submit } = changing(current, context)
+      const { submit } = authorizeMutation(current, context)
       const named = { node: name, dryRun }
       const { outcome } = await (lost
         ? submit('LoseNode', { ...named, acceptDataLoss })
@@ -57,11 +57,11 @@ export function nodeHandlers(
     },
 
     async confirmNodeOff({ dryRun, name, reason }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('ConfirmNodeOff', { node: name, why: reason, dryRun })
       const { machines = [], volumes = [], waiting = [] } = committed.outcome.released ?? {}
       return {
-        node: left(term, nodes, name, committed),
+        node: presentCommitted(term, nodes, name, committed),
         releasedVolumes: [...volumes],
         waitingVolumes: [...waiting],
         virtualMachines: [...machines],
@@ -69,7 +69,7 @@ export function nodeHandlers(
     },
 
     async checkReboot({ moveVms, name }, context) {
-      reader(context)
+      requireReadAccess(context)
       // Never uses the last known state, because a node is powered off based on the response.
       const plane = await readControlPlane(current())
       const { admission, pipeline } = current()
@@ -83,7 +83,7 @@ export function nodeHandlers(
     },
 
     async reportPodUse({ name, podUse }, context) {
-      const { submit } = changing(current, context)
+      const { submit } = authorizeMutation(current, context)
       await submit('ReportPodUse', {
         node: name,
         podUse: podUse && podUseCodec.read(podUse, 'pod_use'),
@@ -92,9 +92,9 @@ export function nodeHandlers(
     },
 
     async restoreNode({ dryRun, name }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('RestoreNode', { node: name, dryRun })
-      return { node: left(term, nodes, name, committed) }
+      return { node: presentCommitted(term, nodes, name, committed) }
     },
 
     ...drainHandlers(current),

@@ -12,10 +12,10 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkName } from '@keelson/shared/model'
 import { controlPlaneBlockers, findNode, isOnline, nodes, whyNotReboot } from '../../kinds/index.ts'
 import type { FencerSession } from '../../power/index.ts'
-import { admin, reader } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireReadAccess, requireWriteAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import { readControlPlane } from '../control-plane.ts'
-import { shown } from '../resource.ts'
+import { presentRecord } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** The power methods of NodeService. */
@@ -24,16 +24,16 @@ export function powerHandlers(
 ): Pick<ServiceHandlers<typeof NodeServiceService>, 'checkNodePower' | 'setNodePower'> {
   return {
     async checkNodePower({ name }, context) {
-      reader(context)
+      requireReadAccess(context)
       const term = current()
       await term.power.check(name)
-      const node = shown(term, nodes, findNode(term.pipeline.state, name))
+      const node = presentRecord(term, nodes, findNode(term.pipeline.state, name))
       await term.pipeline.settled()
       return { node }
     },
 
     async setNodePower(request, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       const { dryRun, force, name } = request
       const { state } = term.pipeline
       const action = nodePowerActionCodec.read(request.action, 'action')
@@ -45,7 +45,7 @@ export function powerHandlers(
           ]
         : []
       await term.power.change({ node: name, action, actor, force, dryRun })
-      const node = shown(term, nodes, findNode(state, name))
+      const node = presentRecord(term, nodes, findNode(state, name))
       await term.pipeline.settled()
       return { node, warnings }
     },
@@ -56,7 +56,7 @@ export function powerHandlers(
 export function fencerHandlers(current: CurrentTerm): ServiceHandlers<typeof FencerServiceService> {
   return {
     async serveBmcs(stream, context) {
-      admin(context)
+      requireWriteAccess(context)
       const { power } = current()
       let session: FencerSession | undefined
       try {

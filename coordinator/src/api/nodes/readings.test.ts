@@ -3,17 +3,17 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { GetReadingsRequest, GetResourceReadingsRequest } from '@keelson/shared/api'
 import type { CallContext } from '@keelson/shared/grpc'
-import { type HardwareReadings, NO_READINGS } from '@keelson/shared/model'
+import { type HardwareReadings, NO_METRICS } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { createPipeline } from '../../commit/index.ts'
-import { createReadingHistory, createReadingLog, samplesOf } from '../../readings/index.ts'
+import { createMetricsHistory, createRecentMetrics, samplesOf } from '../../readings/index.ts'
 import { createClusterState } from '../../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
-import { createStamps, initializeCluster, made, populate } from '../../testing/index.ts'
+import { createStamps, initializeCluster, populate, stampedCommand } from '../../testing/index.ts'
 import type { Term } from '../term.ts'
-import { coordinatorHandlers, readingHandlers } from './readings.ts'
+import { coordinatorHandlers, metricsHandlers } from './readings.ts'
 
 const MINUTE_MS = 60_000
 const WEEK_SECONDS = 7 * 24 * 3_600
@@ -31,7 +31,7 @@ afterEach(() => rm(directory, { recursive: true }))
 const load = (oneMinute: number): HardwareReadings => ({
   node: 'n0',
   collectedAt: 0,
-  ...NO_READINGS,
+  ...NO_METRICS,
   uptimeSeconds: 1,
   load: { oneMinute, fiveMinutes: 0, fifteenMinutes: 0 },
 })
@@ -45,10 +45,10 @@ async function start() {
   await pipeline.submit(initializeCluster(scene))
   for (const command of populate(scene)) await pipeline.submit(command)
   const clock = createFakeClock()
-  const readings = createReadingHistory(directory, seededRng(1))
-  const memory = { recent: createReadingLog() }
+  const readings = createMetricsHistory(directory, seededRng(1))
+  const memory = { recent: createRecentMetrics() }
   const current = () => ({ pipeline, dispatcher: { readings: memory.recent } }) as unknown as Term
-  const service = readingHandlers({ clock, current, readings })
+  const service = metricsHandlers({ clock, current, readings })
   return {
     clock,
     pipeline,
@@ -68,7 +68,7 @@ async function start() {
     },
     /** As after a start, or on another coordinator. */
     forget() {
-      memory.recent = createReadingLog()
+      memory.recent = createRecentMetrics()
     },
     /** Interval, and how many points each reading has. */
     async count(wish: Partial<GetResourceReadingsRequest>) {
@@ -123,7 +123,9 @@ describe('readings of others', () => {
     const where = { storageClass: '', pool: '', nodes: [], sourceSnapshot: '' }
     const spec = { ...where, sizeBytes: 2 ** 30, replicas: 1 }
     const { pipeline, scene, state } = cluster
-    await pipeline.submit(made(scene, 'CreateVolume', 'test', { name: 'data', labels: {}, spec }))
+    await pipeline.submit(
+      stampedCommand(scene, 'CreateVolume', 'test', { name: 'data', labels: {}, spec }),
+    )
     await cluster.measure(2 * MINUTE_MS)
     const [pool = ''] = state.pools.sortedIds()
     const kinds = [
@@ -143,8 +145,8 @@ describe('readings of others', () => {
     const { state } = cluster
     const name = state.nodes.sortedIds().at(-1)!
     const before = state.nodes.get(name)!
-    const readings = { ...load(1), node: name }
-    await cluster.readings.record(cluster.clock.now(), () => samplesOf(state, () => readings))
+    const metrics = { ...load(1), node: name }
+    await cluster.readings.record(cluster.clock.now(), () => samplesOf(state, () => metrics))
     expect(await cluster.count({ name, nameFilter: 'one' })).toEqual([60, { 'load.oneMinute': 1 }])
     const remade = { ...before, meta: { ...before.meta, uid: 'another' } }
     state.apply([{ kind: 'node', id: name, value: remade }], state.revision + 1)

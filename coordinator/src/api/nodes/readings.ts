@@ -9,25 +9,25 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { ObjectMeta } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import { findMachine, findNode, findVolume, found, pools } from '../../kinds/index.ts'
+import { findNode, findVm, findVolume, pools, requireFound } from '../../kinds/index.ts'
 import {
-  LEVELS,
-  type Level,
-  READING_PERIODS,
-  type ReadingHistory,
-  type ReadingSeries,
+  METRICS_PERIODS,
+  type MetricSeries,
+  type MetricsHistory,
+  RETENTION_LEVELS,
+  type RetentionLevel,
   seriesOf,
   subjectOf,
 } from '../../readings/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { coordinator, reader } from '../access.ts'
+import { requireCoordinatorCaller, requireReadAccess } from '../access.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** Dependencies of the metrics handlers. */
-export interface ReadingApiOptions {
+export interface MetricsApiOptions {
   readonly current: CurrentTerm
   readonly clock: Clock
-  readonly readings: ReadingHistory
+  readonly readings: MetricsHistory
 }
 
 const HOUR_SECONDS = 3_600
@@ -38,9 +38,10 @@ const REACH_SECONDS = [HOUR_SECONDS, 7 * DAY_SECONDS, 35 * DAY_SECONDS]
 /** Kinds that have metrics, by user-facing name. */
 const FOUND: Readonly<Record<string, (state: StateView, name: string) => ObjectMeta>> = {
   node: (state, name) => findNode(state, name).meta,
-  pool: (state, name) => found(state.pools.get(pools.find!(state, name, '')), 'pool', name).meta,
+  pool: (state, name) =>
+    requireFound(state.pools.get(pools.find!(state, name, '')), 'pool', name).meta,
   volume: (state, name) => findVolume(state, name).meta,
-  vm: (state, name) => findMachine(state, name).meta,
+  vm: (state, name) => findVm(state, name).meta,
 }
 
 interface Wish {
@@ -57,7 +58,7 @@ type ReadingHandlers = Required<
 >
 
 /** Handlers for the metrics of nodes and other resources. */
-export function readingHandlers({ clock, current, readings }: ReadingApiOptions): ReadingHandlers {
+export function metricsHandlers({ clock, current, readings }: MetricsApiOptions): ReadingHandlers {
   async function answer({ dispatcher, pipeline }: Term, wish: Wish) {
     const { kind, name, nameFilter } = wish
     const find = Object.hasOwn(FOUND, kind) ? FOUND[kind] : undefined
@@ -72,7 +73,7 @@ export function readingHandlers({ clock, current, readings }: ReadingApiOptions)
     const now = clock.now()
     const since = now - seconds * 1_000
     const stored = await readings.read(subject, since, now, level)
-    const recent = READING_PERIODS.find(({ intervalMs }) => intervalMs === level.intervalMs)
+    const recent = METRICS_PERIODS.find(({ intervalMs }) => intervalMs === level.intervalMs)
     // A node's full metrics are kept for a day, and would look truncated in a range of weeks.
     const isRecent = kind === 'node' && recent !== undefined && seconds <= DAY_SECONDS
     const series = isRecent ? together(stored, dispatcher.readings.read(name, now, recent)) : stored
@@ -91,11 +92,11 @@ export function readingHandlers({ clock, current, readings }: ReadingApiOptions)
 
   return {
     async getReadings({ node, ...wish }, context) {
-      reader(context)
+      requireReadAccess(context)
       return answer(current(context), { ...wish, kind: 'node', name: node })
     },
     async getResourceReadings(wish, context) {
-      reader(context)
+      requireReadAccess(context)
       return answer(current(context), wish)
     },
   }
@@ -104,17 +105,17 @@ export function readingHandlers({ clock, current, readings }: ReadingApiOptions)
 /** What every coordinator answers the others, whether it leads or not. */
 export function coordinatorHandlers({
   readings,
-}: Pick<ReadingApiOptions, 'readings'>): ServiceHandlers<typeof CoordinatorServiceService> {
+}: Pick<MetricsApiOptions, 'readings'>): ServiceHandlers<typeof CoordinatorServiceService> {
   return {
     async listReadingFiles(_request, context) {
-      coordinator(context)
+      requireCoordinatorCaller(context)
       const files = await readings.files()
       return {
         files: files.map(({ name, sizeBytes }) => ({ name, sizeBytes: BigInt(sizeBytes) })),
       }
     },
     async readReadingFile({ name, offset }, context) {
-      coordinator(context)
+      requireCoordinatorCaller(context)
       const data = await readings.piece(name, int64.read(offset, 'offset'))
       return { data: Buffer.from(data) }
     },
@@ -122,8 +123,8 @@ export function coordinatorHandlers({
 }
 
 /** The closest level that reaches so far back; INVALID_ARGUMENT beyond all. */
-function levelFor(seconds: number): Level {
-  const level = LEVELS[REACH_SECONDS.findIndex((reach) => seconds <= reach)]
+function levelFor(seconds: number): RetentionLevel {
+  const level = RETENTION_LEVELS[REACH_SECONDS.findIndex((reach) => seconds <= reach)]
   if (level) return level
   const most = REACH_SECONDS.at(-1)!
   throw new KeelsonError(
@@ -134,9 +135,9 @@ function levelFor(seconds: number): Level {
 
 /** Series of both; where both have a value, it is that of the second. */
 function together(
-  first: readonly ReadingSeries[],
-  second: readonly ReadingSeries[],
-): readonly ReadingSeries[] {
+  first: readonly MetricSeries[],
+  second: readonly MetricSeries[],
+): readonly MetricSeries[] {
   const all = new Map<string, Map<number, number>>()
   for (const { name, points } of [...first, ...second]) {
     const known = all.get(name) ?? new Map<number, number>()

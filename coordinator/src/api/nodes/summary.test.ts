@@ -24,10 +24,10 @@ function summarize(request: Partial<typeof ALL> = {}) {
   run('SetNodePhase', 'n0', { node: 'n0', phase: 'Offline', reason: 'silent' })
   const sensor = (name: string, value: number, unit: string) => ({ name, value, unit })
   const sensors = [sensor('Inlet Temp', 23, 'degrees C'), sensor('System Power', 310, 'Watts')]
-  const readings = { disks: [{ wearUsedPercent: 4 }, {}], bmc: { sensors } }
+  const metrics = { disks: [{ wearUsedPercent: 4 }, {}], bmc: { sensors } }
   const term = {
     dispatcher: {
-      presence: () => ({ connected: true, readings: readings as unknown as HardwareReadings }),
+      presence: () => ({ connected: true, readings: metrics as unknown as HardwareReadings }),
     },
     pipeline: { state, settled: async () => undefined },
   } as unknown as Term

@@ -13,10 +13,10 @@ import {
   parseSelector,
   RACK_LABEL,
 } from '@keelson/shared/model'
-import { type HostTrouble, hostsInTrouble } from '../../findings/index.ts'
+import { type NodeFindingReason, worstFindingByNode } from '../../findings/index.ts'
 import { diskHealthOf, disksOf } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { reader } from '../access.ts'
+import { requireReadAccess } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** Labels that identify a rack; the first that any node has is used. */
@@ -28,7 +28,7 @@ export function summaryHandlers(
 ): Pick<ServiceHandlers<typeof NodeServiceService>, 'summarizeNodes'> {
   return {
     async summarizeNodes({ domains, failureDomain, labelSelector, withNodes }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { dispatcher, pipeline } = current(context)
       const { state } = pipeline
       const isSelected = parseSelector(labelSelector)
@@ -39,12 +39,12 @@ export function summaryHandlers(
       const names = [...byDomain.keys()].filter(
         (name) => domains.length === 0 || domains.includes(name),
       )
-      const troubles = hostsInTrouble(state)
+      const troubles = worstFindingByNode(state)
       const summaries = names.sort(namelessLast).map((domain) => {
         const inside = byDomain.get(domain)!.map((node) => {
           const presence = dispatcher.presence(node.meta.name)
-          const readings = presence?.connected ? presence.readings : undefined
-          return summaryOf(state, node, readings, troubles.get(node.meta.name))
+          const metrics = presence?.connected ? presence.readings : undefined
+          return summaryOf(state, node, metrics, troubles.get(node.meta.name))
         })
         return domainSummaryCodec.write(together(domain, inside, withNodes))
       })
@@ -110,13 +110,13 @@ function useOf(amounts: Amounts): NodeUse {
 function summaryOf(
   state: StateView,
   node: Node,
-  readings: HardwareReadings | undefined,
-  trouble: HostTrouble | undefined,
+  metrics: HardwareReadings | undefined,
+  trouble: NodeFindingReason | undefined,
 ): Summed {
   const { name } = node.meta
   const amounts = amountsOf(state, node)
-  const wear = readings?.disks.flatMap(({ wearUsedPercent }) => wearUsedPercent ?? []) ?? []
-  const sensors = readings?.bmc?.sensors ?? []
+  const wear = metrics?.disks.flatMap(({ wearUsedPercent }) => wearUsedPercent ?? []) ?? []
+  const sensors = metrics?.bmc?.sensors ?? []
   const inlet = sensors.find(isInlet)?.value
   const power = sensors.find(isPower)?.value
   return {
@@ -127,8 +127,8 @@ function summaryOf(
     message: trouble?.message ?? '',
     amounts,
     use: useOf(amounts),
-    machineCount: state.hosts.machinesOn(name).size,
-    replicaCount: state.hosts.volumesOn(name).size,
+    machineCount: state.nodeIndex.vmsOn(name).size,
+    replicaCount: state.nodeIndex.volumesOn(name).size,
     ...(wear.length > 0 && { wearPercent: Math.max(...wear) }),
     ...(inlet !== undefined && { inletCelsius: inlet }),
     ...(power !== undefined && { powerWatts: power }),
@@ -149,16 +149,18 @@ function amountsOf(state: StateView, { meta, status }: Node): Amounts {
   const { name } = meta
   const there = status.allocatable ?? status.capacity
   let { cpuMillis: cpuTakenMillis = 0, memoryBytes: memoryTakenBytes = 0 } = status.podUse ?? {}
-  for (const id of state.hosts.machinesOn(name)) {
-    const machine = state.virtualMachines.get(id)
-    const { node, reserved, targetNode, targetReserved } = machine?.status ?? {}
+  for (const id of state.nodeIndex.vmsOn(name)) {
+    const vm = state.virtualMachines.get(id)
+    const { node, reserved, targetNode, targetReserved } = vm?.status ?? {}
     for (const one of [node === name && reserved, targetNode === name && targetReserved]) {
       if (!one) continue
       cpuTakenMillis += one.cpuMillis
       memoryTakenBytes += one.memoryBytes + one.hugepageBytes
     }
   }
-  const pools = [...state.hosts.poolsOn(name)].flatMap((id) => state.hosts.candidate(id) ?? [])
+  const pools = [...state.nodeIndex.poolsOn(name)].flatMap(
+    (id) => state.nodeIndex.candidate(id) ?? [],
+  )
   const sum = (value: (pool: (typeof pools)[number]) => number) =>
     pools.reduce((total, pool) => total + value(pool), 0)
   return {

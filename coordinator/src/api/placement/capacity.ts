@@ -4,8 +4,8 @@ import { flavorCapacityCodec, flavorCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkLabelKey, RACK_LABEL } from '@keelson/shared/model'
-import type { Ask } from '../../aside/index.ts'
-import { reader } from '../access.ts'
+import type { RunPlacementQuery } from '../../aside/index.ts'
+import { requireReadAccess } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 import { admitFlavor } from './demand.ts'
 
@@ -15,11 +15,11 @@ const MOST_FLAVORS = 64
 /** GetCapacity. */
 export function capacityHandlers(
   current: CurrentTerm,
-  ask: Ask,
+  ask: RunPlacementQuery,
 ): Pick<ServiceHandlers<typeof PlacementServiceService>, 'getCapacity'> {
   return {
     async getCapacity(request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       if (request.flavors.length > MOST_FLAVORS)
         throw new KeelsonError(

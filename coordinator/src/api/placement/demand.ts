@@ -7,16 +7,16 @@ import {
   type VolumeDemand,
 } from '@keelson/shared/model'
 import {
+  admitPlacementRules,
   admitReplicaRules,
-  admitRules,
-  at,
   checkCompute,
   checkLength,
   checkReplicas,
   checkSize,
-  MOST_DISKS,
-  MOST_NEW_VOLUMES,
+  MAX_NEW_VOLUMES,
+  MAX_VM_DISKS,
   refuseField,
+  withFieldPath,
 } from '../../kinds/index.ts'
 
 const MOST_NETWORKS = 32
@@ -27,37 +27,36 @@ export function admitVolumeDemand(demand: VolumeDemand, path: string): VolumeDem
   const { pool, replicaRules, replicas, rules, sizeBytes, storageClass, tenant } = demand
   const names = { storage_class: storageClass, pool, tenant }
   for (const [field, name] of Object.entries(names))
-    if (name !== '') at(`${path}.${field}`, () => checkName(field, name))
-  at(`${path}.replicas`, () => checkReplicas(replicas))
+    if (name !== '') withFieldPath(`${path}.${field}`, () => checkName(field, name))
+  withFieldPath(`${path}.replicas`, () => checkReplicas(replicas))
   return {
     ...demand,
-    sizeBytes: at(`${path}.size_bytes`, () => checkSize(sizeBytes)),
-    rules: admitRules(rules, `${path}.rules`),
+    sizeBytes: withFieldPath(`${path}.size_bytes`, () => checkSize(sizeBytes)),
+    rules: admitPlacementRules(rules, `${path}.rules`),
     replicaRules: admitReplicaRules(replicaRules, `${path}.replica_rules`),
   }
 }
 
 /** A VM that could be made; INVALID_ARGUMENT with the field's path. */
-export function admitMachineDemand(
-  demand: VirtualMachineDemand,
-  path: string,
-): VirtualMachineDemand {
+export function admitVmDemand(demand: VirtualMachineDemand, path: string): VirtualMachineDemand {
   const { compute, networkReservations = [], networks, newVolumes, rules, tenant, volumes } = demand
   checkCompute(compute, `${path}.compute`)
   checkLength(`${path}.networks`, networks, MOST_NETWORKS)
   checkLength(`${path}.network_reservations`, networkReservations, MOST_NETWORKS)
-  checkLength(`${path}.volumes`, volumes, MOST_DISKS)
-  checkLength(`${path}.new_volumes`, newVolumes, MOST_NEW_VOLUMES)
+  checkLength(`${path}.volumes`, volumes, MAX_VM_DISKS)
+  checkLength(`${path}.new_volumes`, newVolumes, MAX_NEW_VOLUMES)
   for (const [index, name] of networks.entries())
-    at(`${path}.networks[${index}]`, () => checkScopedName('network', name))
+    withFieldPath(`${path}.networks[${index}]`, () => checkScopedName('network', name))
   for (const [index, { network }] of networkReservations.entries())
-    at(`${path}.network_reservations[${index}].network`, () => checkScopedName('network', network))
+    withFieldPath(`${path}.network_reservations[${index}].network`, () =>
+      checkScopedName('network', network),
+    )
   for (const [index, name] of volumes.entries())
-    at(`${path}.volumes[${index}]`, () => checkScopedName('volume', name))
-  if (tenant !== '') at(`${path}.tenant`, () => checkName('tenant', tenant))
+    withFieldPath(`${path}.volumes[${index}]`, () => checkScopedName('volume', name))
+  if (tenant !== '') withFieldPath(`${path}.tenant`, () => checkName('tenant', tenant))
   return {
     ...demand,
-    rules: admitRules(rules, `${path}.rules`),
+    rules: admitPlacementRules(rules, `${path}.rules`),
     newVolumes: newVolumes.map((volume, index) =>
       admitVolumeDemand(volume, `${path}.new_volumes[${index}]`),
     ),
@@ -78,7 +77,7 @@ export function admitFlavor({ demand, name }: Flavor, path: string): Flavor {
         ? { type: 'Volume', volume: admitVolumeDemand(demand.volume, `${path}.volume`) }
         : {
             type: 'VirtualMachine',
-            virtualMachine: admitMachineDemand(demand.virtualMachine, `${path}.virtual_machine`),
+            virtualMachine: admitVmDemand(demand.virtualMachine, `${path}.virtual_machine`),
           },
   }
 }

@@ -15,7 +15,7 @@ import {
 import { placementReportCodec } from '@keelson/shared/codec'
 import type { CallContext } from '@keelson/shared/grpc'
 import { describe, expect, it } from 'vitest'
-import { createScene, GIB, type Scene } from '../../placement/fixture.ts'
+import { createPlacementFixture, GIB, type PlacementFixture } from '../../placement/fixture.ts'
 import type { Term } from '../term.ts'
 import { placementHandlers } from './index.ts'
 
@@ -28,24 +28,24 @@ const VIEWER = {
 } as CallContext
 
 /** The handlers over a state that is durable at once. */
-function serve({ state }: Scene) {
+function serve({ state }: PlacementFixture) {
   const pipeline = { state, settled: async () => undefined }
   const store = { status: async () => ({}) }
   return placementHandlers(() => ({ pipeline, store }) as unknown as Term)
 }
 
-function sceneOf(hosts: number): Scene {
-  const scene = createScene()
-  for (let host = 0; host < hosts; host++) scene.host(`n${host}`, `r${host % 3}`)
+function sceneOf(nodes: number): PlacementFixture {
+  const scene = createPlacementFixture()
+  for (let node = 0; node < nodes; node++) scene.node(`n${node}`, `r${node % 3}`)
   return scene
 }
 
 const small = { vcpus: 1, memoryBytes: 128n * MIB }
-type Machine = DeepPartial<VirtualMachineDemand>
+type Vm = DeepPartial<VirtualMachineDemand>
 type Volume = DeepPartial<VolumeDemand>
 
 /** The three questions that may be asked about a machine. */
-function askAboutMachine(scene: Scene, demand: Machine) {
+function askAboutVm(scene: PlacementFixture, demand: Vm) {
   const api = serve(scene)
   const value = VirtualMachineDemand.fromPartial({ compute: small, ...demand })
   const flavor = { name: 'f', demand: { $case: 'virtualMachine' as const, value } }
@@ -60,7 +60,7 @@ function askAboutMachine(scene: Scene, demand: Machine) {
   }
 }
 
-function askAboutVolume(scene: Scene, demand: Volume) {
+function askAboutVolume(scene: PlacementFixture, demand: Volume) {
   const api = serve(scene)
   const value = VolumeDemand.fromPartial({ sizeBytes: BigInt(GIB), ...demand })
   const flavor = { name: 'f', demand: { $case: 'volume' as const, value } }
@@ -82,7 +82,7 @@ const rule = {
 }
 
 describe('a demand that cannot be met anywhere is refused with the path of its field', () => {
-  const machines: [what: string, demand: Machine, path: string][] = [
+  const vms: [what: string, demand: Vm, path: string][] = [
     ['no CPU', { compute: { ...small, vcpus: 0 } }, 'compute.vcpus: 0'],
     ['too many CPUs', { compute: { ...small, vcpus: 1025 } }, 'compute.vcpus: 1025'],
     ['no memory', { compute: { ...small, memoryBytes: 0n } }, 'compute.memory_bytes: 0'],
@@ -99,7 +99,7 @@ describe('a demand that cannot be met anywhere is refused with the path of its f
     ],
     ['a host that is no name', { rules: { nodes: ['Ä'] } }, 'rules.nodes[0]'],
     ['a selector nobody reads', { rules: { nodeSelector: 'a in (' } }, 'rules.node_selector'],
-    ...[Number.NaN, -1, Infinity, -Infinity].map((weight): [string, Machine, string] => [
+    ...[Number.NaN, -1, Infinity, -Infinity].map((weight): [string, Vm, string] => [
       `a weight of ${weight}`,
       { rules: { affinities: [{ ...rule, weight }] } },
       'rules.affinities[0].weight',
@@ -109,8 +109,8 @@ describe('a demand that cannot be met anywhere is refused with the path of its f
     ['nine new volumes', { newVolumes: Array(9).fill({ sizeBytes: MIB }) }, 'new_volumes: 9'],
     ['a new volume without size', { newVolumes: [{}] }, 'new_volumes[0].size_bytes'],
   ]
-  it.each(machines)('a machine with %s', async (_what, demand, path) => {
-    for (const ask of Object.values(askAboutMachine(sceneOf(3), demand)))
+  it.each(vms)('a machine with %s', async (_what, demand, path) => {
+    for (const ask of Object.values(askAboutVm(sceneOf(3), demand)))
       await expect(ask()).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
         message: expect.stringContaining(path),
@@ -146,7 +146,7 @@ describe('a demand that cannot be met anywhere is refused with the path of its f
 })
 
 describe('a demand that only this cluster cannot meet is answered, not refused', () => {
-  const cases: [what: string, demand: Machine][] = [
+  const cases: [what: string, demand: Vm][] = [
     [
       '1024 CPUs',
       { compute: { ...small, vcpus: 1024, cpuPolicy: CpuPolicy.CPU_POLICY_DEDICATED } },
@@ -161,8 +161,8 @@ describe('a demand that only this cluster cannot meet is answered, not refused',
     ['8 replicas', { newVolumes: [{ sizeBytes: MIB, replicas: 8 }] }],
   ]
   it.each(cases)('%s', async (_what, demand) => {
-    for (const hosts of [0, 1, 4]) {
-      const { capacity, explain, whatIf } = askAboutMachine(sceneOf(hosts), demand)
+    for (const nodes of [0, 1, 4]) {
+      const { capacity, explain, whatIf } = askAboutVm(sceneOf(nodes), demand)
       const { report } = await explain()
       expect(report).toMatchObject({ placeable: false, summary: expect.stringMatching(/./) })
       const { flavors } = await capacity()
@@ -248,16 +248,16 @@ describe('guarantees and flavors are bounded', () => {
 
 describe('a large cluster', () => {
   it('explains in less than 64 kB, and a refusal fits the trailer', async () => {
-    const scene = createScene()
+    const scene = createPlacementFixture()
     const labels = Object.fromEntries(
       Array.from({ length: 50 }, (_, l) => [`l${l}`, 'x'.repeat(63)]),
     )
-    for (let host = 0; host < 2_000; host++)
-      scene.host(`${'n'.repeat(50)}${host}`, `rack-${host}`, {
-        labels: { ...labels, l0: `${host}` },
+    for (let node = 0; node < 2_000; node++)
+      scene.node(`${'n'.repeat(50)}${node}`, `rack-${node}`, {
+        labels: { ...labels, l0: `${node}` },
       })
     const newVolumes = Array.from({ length: 8 }, () => ({ sizeBytes: 2n ** 50n, replicas: 8 }))
-    const { explain } = askAboutMachine(scene, { newVolumes })
+    const { explain } = askAboutVm(scene, { newVolumes })
     const { report } = await explain()
     expect(report!.placeable).toBe(false)
     const domain = placementReportCodec.read(report!, 'report')

@@ -12,12 +12,12 @@ import {
 } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { findVolume, found } from '../../kinds/index.ts'
-import { explainMachine, explainVolume, type WhyNot } from '../../placement/index.ts'
+import { findVolume, requireFound } from '../../kinds/index.ts'
+import { explainVm, explainVolume, type WhyNot } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { reader } from '../access.ts'
+import { requireReadAccess } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
-import { admitMachineDemand, admitVolumeDemand } from './demand.ts'
+import { admitVmDemand, admitVolumeDemand } from './demand.ts'
 
 /** ExplainVolume and ExplainVirtualMachine. */
 export function explainHandlers(
@@ -27,7 +27,7 @@ export function explainHandlers(
 > {
   return {
     async explainVolume({ full, resourceVersion, subject, whyNotNode }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const { state } = pipeline
       requireNewest(state, resourceVersion)
@@ -46,16 +46,16 @@ export function explainHandlers(
     },
 
     async explainVirtualMachine({ full, resourceVersion, subject, whyNotNode }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const { state } = pipeline
       requireNewest(state, resourceVersion)
       if (!subject) throw new KeelsonError('INVALID_ARGUMENT', 'subject: is missing')
-      const { report, whyNot } = explainMachine(
+      const { report, whyNot } = explainVm(
         state,
         subject.$case === 'name'
-          ? { machine: found(state.virtualMachines.get(subject.value), 'vm', subject.value) }
-          : { demand: machineDemand(subject.value) },
+          ? { vm: requireFound(state.virtualMachines.get(subject.value), 'vm', subject.value) }
+          : { demand: vmDemand(subject.value) },
         { full, whyNotNode },
       )
       await pipeline.settled()
@@ -64,8 +64,8 @@ export function explainHandlers(
   }
 }
 
-function machineDemand(demand: VirtualMachineDemand) {
-  return admitMachineDemand(virtualMachineDemandCodec.read(demand, 'demand'), 'demand')
+function vmDemand(demand: VirtualMachineDemand) {
+  return admitVmDemand(virtualMachineDemandCodec.read(demand, 'demand'), 'demand')
 }
 
 /** Only the newest state is kept; OUT_OF_RANGE for any other revision. */

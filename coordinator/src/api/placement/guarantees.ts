@@ -7,10 +7,10 @@ import { guaranteeCheckCodec, guaranteeCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { GuaranteeCheck } from '@keelson/shared/model'
-import type { Ask } from '../../aside/index.ts'
-import { at, withFailover } from '../../kinds/index.ts'
+import type { RunPlacementQuery } from '../../aside/index.ts'
+import { withFailover, withFieldPath } from '../../kinds/index.ts'
 import { checkOneGuarantee } from '../../placement/index.ts'
-import { reader } from '../access.ts'
+import { requireReadAccess } from '../access.ts'
 import { readControlPlane } from '../control-plane.ts'
 import type { CurrentTerm } from '../term.ts'
 
@@ -22,11 +22,11 @@ const MOST_BREAKS = 20
 /** VerifyGuarantees. */
 export function guaranteeHandlers(
   current: CurrentTerm,
-  ask: Ask,
+  ask: RunPlacementQuery,
 ): Pick<ServiceHandlers<typeof PlacementServiceService>, 'verifyGuarantees'> {
   return {
     async verifyGuarantees({ full, guarantees, tenant }, context) {
-      reader(context)
+      requireReadAccess(context)
       const term = current(context)
       const { pipeline } = term
       if (guarantees.length > MOST_GUARANTEES)
@@ -36,7 +36,7 @@ export function guaranteeHandlers(
         )
       const asked = guarantees.map((guarantee, index) => {
         const read = guaranteeCodec.read(guarantee, `guarantees[${index}]`)
-        at(`guarantees[${index}]`, () => checkOneGuarantee(read))
+        withFieldPath(`guarantees[${index}]`, () => checkOneGuarantee(read))
         return read
       })
       const question = { guarantees: asked, tenant }
@@ -46,7 +46,9 @@ export function guaranteeHandlers(
       const checks = plane ? answer.map((one) => withFailover(pipeline.state, plane, one)) : answer
       const response = {
         allHold: checks.every(({ holds }) => holds),
-        checks: checks.map((check) => guaranteeCheckCodec.write(full ? check : cutCheck(check))),
+        checks: checks.map((check) =>
+          guaranteeCheckCodec.write(full ? check : truncateGuaranteeCheck(check)),
+        ),
         resourceVersion: BigInt(revision),
       }
       await pipeline.settled()
@@ -56,6 +58,6 @@ export function guaranteeHandlers(
 }
 
 /** Keeps only the first violations of a check. */
-export function cutCheck(check: GuaranteeCheck): GuaranteeCheck {
+export function truncateGuaranteeCheck(check: GuaranteeCheck): GuaranteeCheck {
   return { ...check, breaks: check.breaks.slice(0, MOST_BREAKS) }
 }

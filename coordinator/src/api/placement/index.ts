@@ -2,11 +2,11 @@
 import type { PlacementServiceService } from '@keelson/shared/api'
 import { guaranteeCheckCodec, placementPolicyCodec, required } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { type Ask, askHere } from '../../aside/index.ts'
+import { type RunPlacementQuery, runQueryInline } from '../../aside/index.ts'
 import type { CurrentTerm } from '../term.ts'
 import { capacityHandlers } from './capacity.ts'
 import { explainHandlers } from './explain.ts'
-import { cutCheck, guaranteeHandlers } from './guarantees.ts'
+import { guaranteeHandlers, truncateGuaranteeCheck } from './guarantees.ts'
 import { policyHandlers } from './policy.ts'
 import { rebalanceHandlers } from './rebalance.ts'
 import { whatIfHandlers } from './what-if.ts'
@@ -14,7 +14,7 @@ import { whatIfHandlers } from './what-if.ts'
 /** PlacementService; what takes long is given to `ask`. */
 export function placementHandlers(
   current: CurrentTerm,
-  ask: Ask = askHere,
+  ask: RunPlacementQuery = runQueryInline,
 ): ServiceHandlers<typeof PlacementServiceService> {
   const policies = policyHandlers(current)
   return {
@@ -28,7 +28,9 @@ export function placementHandlers(
       const response = await policies.setPolicy!(request, context)
       const policy = required(placementPolicyCodec).read(response.policy, 'policy')
       const { answer } = await ask(current().pipeline.state, 'broken', policy)
-      const brokenGuarantees = answer.map((check) => guaranteeCheckCodec.write(cutCheck(check)))
+      const brokenGuarantees = answer.map((check) =>
+        guaranteeCheckCodec.write(truncateGuaranteeCheck(check)),
+      )
       return { ...response, brokenGuarantees }
     },
   }

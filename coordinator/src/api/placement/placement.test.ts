@@ -10,7 +10,7 @@ import {
 } from '@keelson/shared/api'
 import type { CallContext } from '@keelson/shared/grpc'
 import { describe, expect, it } from 'vitest'
-import { type NodeLine, type Standing, stateOf } from '../../placement/whatif/fixture.ts'
+import { type NodeLine, stateOf, type TestWorkloads } from '../../placement/whatif/fixture.ts'
 import type { ClusterState } from '../../state/index.ts'
 import type { Term } from '../term.ts'
 import { placementHandlers } from './index.ts'
@@ -25,9 +25,9 @@ const FOUR: readonly NodeLine[] = [
   ['n4', 'c', 16],
 ]
 
-const STANDING: Standing = {
+const STANDING: TestWorkloads = {
   volumes: { data: ['n1', 'n3', '(n4)'], logs: ['n1', 'n2'] },
-  machines: { db: ['n1', 8, ['data'], 'n3'], web: ['n2', 12] },
+  vms: { db: ['n1', 8, ['data'], 'n3'], web: ['n2', 12] },
 }
 
 const as = (identity: CallContext['identity']) =>

@@ -4,10 +4,10 @@ import { int64, placementPolicyCodec, policyScopeCodec, required } from '@keelso
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { PlacementPolicy, PolicyScope } from '@keelson/shared/model'
-import { found } from '../../kinds/index.ts'
+import { requireFound } from '../../kinds/index.ts'
 import { effectivePolicy } from '../../placement/index.ts'
 import { policyId, type StateView } from '../../state/index.ts'
-import { admin, reader } from '../access.ts'
+import { requireReadAccess, requireWriteAccess } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /**
@@ -18,7 +18,7 @@ export function policyHandlers(
 ): Required<Pick<ServiceHandlers<typeof PlacementServiceService>, 'getPolicy' | 'setPolicy'>> {
   return {
     async getPolicy(request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const scope = policyScopeCodec.read(request.scope, 'scope')
       const version = int64.read(request.version, 'version')
@@ -36,7 +36,7 @@ export function policyHandlers(
     },
 
     async setPolicy(request, context) {
-      const actor = admin(context)
+      const actor = requireWriteAccess(context)
       const { admission, pipeline } = current()
       const policy = required(placementPolicyCodec).read(request.policy, 'policy')
       const { record } = await pipeline.submit({
@@ -47,7 +47,7 @@ export function policyHandlers(
         dryRun: request.dryRun,
       })
       const id = policyId(policy.scope, policy.name)
-      const { versions } = found(
+      const { versions } = requireFound(
         record('policy', id) ?? pipeline.state.policies.get(id),
         'policy',
         id,
@@ -58,7 +58,7 @@ export function policyHandlers(
 }
 
 function effectiveOf(state: StateView, scope: PolicyScope, name: string): PlacementPolicy {
-  if (scope === 'StorageClass') found(state.classes.get(name), 'class', name)
+  if (scope === 'StorageClass') requireFound(state.classes.get(name), 'class', name)
   const policy = effectivePolicy(state, {
     storageClass: scope === 'StorageClass' ? name : '',
     tenant: scope === 'Tenant' ? name : '',
@@ -73,7 +73,7 @@ function versionOf(
   version: number,
 ): PlacementPolicy {
   const id = policyId(scope, name)
-  const { versions } = found(state.policies.get(id), 'policy', id)
+  const { versions } = requireFound(state.policies.get(id), 'policy', id)
   if (version === 0) return versions.at(-1)!
   const policy = versions.find((one) => one.version === version)
   if (policy) return policy

@@ -9,11 +9,11 @@ import type { CallContext } from '@keelson/shared/grpc'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { askHere } from '../../aside/index.ts'
+import { runQueryInline } from '../../aside/index.ts'
 import { createAdmission, createPipeline } from '../../commit/index.ts'
 import { createClusterState } from '../../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
-import { createStamps, faithfulReport, initializeCluster, populate } from '../../testing/index.ts'
+import { convergedReport, createStamps, initializeCluster, populate } from '../../testing/index.ts'
 import type { Term } from '../term.ts'
 import { rebalanceHandlers } from './rebalance.ts'
 
@@ -70,11 +70,11 @@ async function start() {
     await pipeline.submit(
       admission.plain('RecordObserved', `node/${node}`, {
         node,
-        observed: faithfulReport(state, node),
+        observed: convergedReport(state, node),
       }),
     )
   const term = { pipeline, admission } as unknown as Term
-  return { api: rebalanceHandlers(() => term, askHere), clock, state }
+  return { api: rebalanceHandlers(() => term, runQueryInline), clock, state }
 }
 
 describe('planning', () => {

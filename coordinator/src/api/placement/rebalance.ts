@@ -9,12 +9,12 @@ import {
 } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Rebalance, RebalanceLimits, RebalancePlan } from '@keelson/shared/model'
-import type { Ask } from '../../aside/index.ts'
-import { findRebalance, found, MAXIMUM_MOVES, nextMoves } from '../../kinds/index.ts'
+import type { RunPlacementQuery } from '../../aside/index.ts'
+import { findRebalance, MAXIMUM_MOVES, nextMoves, requireFound } from '../../kinds/index.ts'
 import { checkLimits } from '../../placement/index.ts'
 import type { RebalanceRecord, StateView } from '../../state/index.ts'
-import { admin, reader } from '../access.ts'
-import { createPlanBook } from '../plan-book.ts'
+import { requireReadAccess, requireWriteAccess } from '../access.ts'
+import { createPlanCache } from '../plan-book.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 type Handlers = Required<ServiceHandlers<typeof PlacementServiceService>>
@@ -30,20 +30,20 @@ const NO_LIMITS: RebalanceLimits = {
 /** PlanRebalance, ApplyRebalance, GetRebalance, PauseRebalance, ResumeRebalance. */
 export function rebalanceHandlers(
   current: CurrentTerm,
-  ask: Ask,
+  ask: RunPlacementQuery,
 ): Pick<
   Handlers,
   'planRebalance' | 'applyRebalance' | 'getRebalance' | 'pauseRebalance' | 'resumeRebalance'
 > {
-  const plans = createPlanBook<RebalancePlan>()
+  const plans = createPlanCache<RebalancePlan>()
   /** A change of the one that is named, or under way. */
   const changing =
     (type: 'PauseRebalance' | 'ResumeRebalance') =>
     async (
       request: { readonly operation: string; readonly dryRun: boolean },
-      context: Parameters<typeof admin>[0],
+      context: Parameters<typeof requireWriteAccess>[0],
     ) => {
-      const actor = admin(context)
+      const actor = requireWriteAccess(context)
       const { admission, pipeline } = current()
       const { operation, dryRun } = request
       const command = admission.plain(type, actor, { operation, dryRun })
@@ -55,7 +55,7 @@ export function rebalanceHandlers(
 
   return {
     async planRebalance(request, context) {
-      reader(context)
+      requireReadAccess(context)
       const term = current(context)
       const { admission, pipeline } = term
       const { now, uid } = admission.stamp('reader')
@@ -79,12 +79,12 @@ export function rebalanceHandlers(
     },
 
     async applyRebalance({ dryRun, limits: asked, planId }, context) {
-      const actor = admin(context)
+      const actor = requireWriteAccess(context)
       const { admission, pipeline } = current()
       const stamp = admission.stamp(actor)
       const limits = asked ? rebalanceLimitsCodec.read(asked, 'limits') : NO_LIMITS
       checkLimits(limits)
-      const plan = found(plans.find(planId, stamp.now), 'plan', planId)
+      const plan = requireFound(plans.find(planId, stamp.now), 'plan', planId)
       const { outcome, record } = await pipeline.submit({
         type: 'ApplyRebalance',
         stamp,
@@ -93,13 +93,13 @@ export function rebalanceHandlers(
         dryRun,
       })
       if (!dryRun) plans.forget(planId)
-      const begun = found(record('rebalance', outcome.name), 'rebalance', outcome.name)
+      const begun = requireFound(record('rebalance', outcome.name), 'rebalance', outcome.name)
       const operation = dryRun ? '' : begun.operation
       return { rebalance: rebalanceCodec.write({ ...begun, operation }) }
     },
 
     async getRebalance({ operation }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { admission, pipeline } = current(context)
       const { state } = pipeline
       const name = operation || (state.rebalances.sortedIds().at(-1) ?? '')

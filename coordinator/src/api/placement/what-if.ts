@@ -9,13 +9,13 @@ import {
   type WhatIfResult,
   type WhatIfStep,
 } from '@keelson/shared/model'
-import type { Ask } from '../../aside/index.ts'
-import { at } from '../../kinds/index.ts'
+import type { RunPlacementQuery } from '../../aside/index.ts'
+import { withFieldPath } from '../../kinds/index.ts'
 import { checkPolicy } from '../../placement/index.ts'
-import { reader } from '../access.ts'
+import { requireReadAccess } from '../access.ts'
 import type { CurrentTerm } from '../term.ts'
 import { admitFlavor } from './demand.ts'
-import { cutCheck } from './guarantees.ts'
+import { truncateGuaranteeCheck } from './guarantees.ts'
 
 /** Most steps of one play. */
 const MOST_STEPS = 32
@@ -28,11 +28,11 @@ const MOST_LISTED = 100
 /** WhatIf. */
 export function whatIfHandlers(
   current: CurrentTerm,
-  ask: Ask,
+  ask: RunPlacementQuery,
 ): Pick<ServiceHandlers<typeof PlacementServiceService>, 'whatIf'> {
   return {
     async whatIf(request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const { length } = request.steps
       if (length < 1 || length > MOST_STEPS)
@@ -63,19 +63,19 @@ function checkStep(step: WhatIfStep, path: string): WhatIfStep {
   }
   switch (step.type) {
     case 'FailDomain':
-      at(`${path}.fail_domain.label`, () => checkLabelKey(step.domain.label))
+      withFieldPath(`${path}.fail_domain.label`, () => checkLabelKey(step.domain.label))
       break
     case 'AddNodes':
       if (step.count > MOST_ADDED)
         refuse('add_nodes.count', `${step.count} nodes, at most ${MOST_ADDED} are possible`)
-      at(`${path}.add_nodes.labels`, () => checkLabels(step.labels))
+      withFieldPath(`${path}.add_nodes.labels`, () => checkLabels(step.labels))
       break
     case 'Place':
       if (step.count > MOST_PLACED)
         refuse('place.count', `${step.count}, at most ${MOST_PLACED} are possible`)
       return { ...step, flavor: admitFlavor(step.flavor, `${path}.place.flavor`) }
     case 'SetPolicy':
-      at(`${path}.set_policy`, () => checkPolicy(step.policy))
+      withFieldPath(`${path}.set_policy`, () => checkPolicy(step.policy))
       break
     default:
       if (step.node === '') refuse(FIELDS[step.type], 'is empty')
@@ -104,6 +104,6 @@ function cut(result: WhatIfResult, full: boolean): WhatIfResult {
     ...result,
     impacts: result.impacts.slice(0, MOST_LISTED),
     moves: result.moves.slice(0, MOST_LISTED),
-    brokenGuarantees: result.brokenGuarantees.slice(0, MOST_LISTED).map(cutCheck),
+    brokenGuarantees: result.brokenGuarantees.slice(0, MOST_LISTED).map(truncateGuaranteeCheck),
   }
 }

@@ -2,8 +2,8 @@
 import type { BackupServiceService, BackupTargetServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { backups, backupTargets, virtualMachines, volumes } from '../../kinds/index.ts'
-import { changing } from '../changing.ts'
-import { left, resourceHandlers } from '../resource.ts'
+import { authorizeMutation } from '../changing.ts'
+import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** BackupTargetService. */
@@ -14,15 +14,15 @@ export function backupTargetHandlers(
     ...resourceHandlers(current, backupTargets),
 
     async setBackupTargetSecrets(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('SetBackupTargetSecrets', request)
-      return { backupTarget: left(term, backupTargets, request.name, committed) }
+      return { backupTarget: presentCommitted(term, backupTargets, request.name, committed) }
     },
 
     async scanBackupTarget(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('ScanBackupTarget', request)
-      return { backupTarget: left(term, backupTargets, request.name, committed) }
+      return { backupTarget: presentCommitted(term, backupTargets, request.name, committed) }
     },
   }
 }
@@ -33,37 +33,44 @@ export function backupHandlers(current: CurrentTerm): ServiceHandlers<typeof Bac
     ...resourceHandlers(current, backups),
 
     async createBackup(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('CreateBackup', request)
       const { name, operation = '' } = committed.outcome
       return {
-        backup: left(term, backups, name, committed),
+        backup: presentCommitted(term, backups, name, committed),
         operation: request.dryRun ? '' : operation,
       }
     },
 
     async restoreBackup(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const isTenant = context.identity.kind === 'user' && context.identity.tenant !== undefined
       const committed = await submit('RestoreBackup', { ...request, isTenant })
       const { name, notes = [], operation = '' } = committed.outcome
       const isVm = committed.record('dataBackupRestore', operation)?.vm !== undefined
       return {
-        volume: isVm ? undefined : left(term, volumes, name, committed),
-        virtualMachine: isVm ? left(term, virtualMachines, name, committed) : undefined,
+        volume: isVm ? undefined : presentCommitted(term, volumes, name, committed),
+        virtualMachine: isVm ? presentCommitted(term, virtualMachines, name, committed) : undefined,
         operation: request.dryRun ? '' : operation,
         notes: [...notes],
       }
     },
 
     async verifyBackup(request, context) {
-      const { outcome } = await changing(current, context).submit('VerifyBackup', request)
+      const { outcome } = await authorizeMutation(current, context).submit('VerifyBackup', request)
       return { operation: outcome.operation ?? '' }
     },
 
     async deleteBackup(request, context) {
-      const { submit, term } = changing(current, context)
-      return { backup: left(term, backups, request.name, await submit('DeleteBackup', request)) }
+      const { submit, term } = authorizeMutation(current, context)
+      return {
+        backup: presentCommitted(
+          term,
+          backups,
+          request.name,
+          await submit('DeleteBackup', request),
+        ),
+      }
     },
   }
 }

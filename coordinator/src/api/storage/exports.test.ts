@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest'
 import { advanceExports } from '../../controllers/exports.ts'
-import type { Command, Fields } from '../../kinds/index.ts'
-import { faithfulReport, replicatingHello } from '../../testing/index.ts'
+import type { Command, CommandFields } from '../../kinds/index.ts'
+import { convergedReport, replicatingHello } from '../../testing/index.ts'
 import { type Cluster, startCluster } from '../tenancy/fixture.ts'
 
 const GIB = 2 ** 30
@@ -11,7 +11,7 @@ let cluster: Cluster
 
 const advance = (): Promise<void> => advanceExports({ ...cluster.term, clock: cluster.clock })
 
-function submit<T extends Command['type']>(type: T, fields: Fields<T>): Promise<unknown> {
+function submit<T extends Command['type']>(type: T, fields: CommandFields<T>): Promise<unknown> {
   const { admission, pipeline } = cluster.term
   return pipeline.submit(admission.plain(type, 'controller/test', fields))
 }
@@ -70,7 +70,7 @@ it("passes the node's error to the client", async () => {
   ]
   await submit('RecordObserved', {
     node,
-    observed: { ...faithfulReport(cluster.state, node), items },
+    observed: { ...convergedReport(cluster.state, node), items },
   })
   expect(await error).toContain('cannot copy volume "data": I/O error')
   await expectNothingLeft()
@@ -85,7 +85,7 @@ it('continues while it makes progress, and fails when its node only starts over'
     const items = [{ kind: 'volumeExport', uid, phase: 'Pending' as const, message, status: {} }]
     await submit('RecordObserved', {
       node,
-      observed: { ...faithfulReport(cluster.state, node), items },
+      observed: { ...convergedReport(cluster.state, node), items },
     })
     await advance()
   }

@@ -11,10 +11,10 @@ import { int64 } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Feed } from '../../commit/index.ts'
-import { fileOwnerOf, found, uploadIdOf } from '../../kinds/index.ts'
+import { fileOwnerOf, requireFound, uploadIdOf } from '../../kinds/index.ts'
 import type { Chunk } from '../../uploads/index.ts'
-import { agent } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireAgentCaller } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import type { CurrentTerm } from '../term.ts'
 import type { ImageApiOptions } from './images.ts'
 
@@ -32,7 +32,7 @@ export function exportHandlers(
 ): Pick<Required<ServiceHandlers<typeof VolumeServiceService>>, 'exportVolume'> {
   return {
     async *exportVolume({ name }, context) {
-      const { actor, submit, term } = changing(current, context)
+      const { actor, submit, term } = authorizeMutation(current, context)
       const { feed, state } = term.pipeline
       const command = term.admission.plain('ExportVolume', actor, { name })
       const { uid } = command.stamp
@@ -102,12 +102,12 @@ export function exportFileHandlers({
 }: ImageApiOptions): Pick<Required<ServiceHandlers<typeof AgentServiceService>>, 'writeExport'> {
   return {
     async writeExport({ data, offsetBytes, sizeBytes, uid }, context) {
-      const node = agent(context)
+      const node = requireAgentCaller(context)
       const { admission, pipeline } = current()
       const { state } = pipeline
       const stored = state.table('volumeExport').get(uid)
       const isAssigned = stored?.node === node && stored.phase === 'Sending'
-      const record = found(isAssigned ? stored : undefined, 'export', uid.slice(0, 36))
+      const record = requireFound(isAssigned ? stored : undefined, 'export', uid.slice(0, 36))
       const chunk = {
         data,
         offsetBytes: int64.read(offsetBytes, 'offset_bytes'),

@@ -16,11 +16,11 @@ import {
   admitOwner,
   checksumsInUse,
   fileOwnerOf,
-  found,
   imageFileOf,
   images,
   imagesOn,
   refuseField,
+  requireFound,
   uploadIdOf,
 } from '../../kinds/index.ts'
 import {
@@ -29,9 +29,9 @@ import {
   type UploadProgress,
   type UploadStore,
 } from '../../uploads/index.ts'
-import { admin, agent, coordinator } from '../access.ts'
-import { changing } from '../changing.ts'
-import { left, resourceHandlers } from '../resource.ts'
+import { requireAgentCaller, requireCoordinatorCaller, requireWriteAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
+import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 import { requireUploadQuota } from './upload-quota.ts'
 
@@ -63,7 +63,7 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
   return {
     ...usual,
     async createImage(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const spec = admitImageSpec(required(imageSpecCodec).read(request.spec, 'spec'))
       checkScopedName('image', request.name)
       const named = { ...admitNamed(request), ...admitOwner(request) }
@@ -73,10 +73,12 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       if (isUpload && fileBytes === undefined && !request.dryRun)
         refuseField('spec.url', 'is empty, and no file with that sha256 was uploaded')
       const committed = await submit('CreateImage', { ...named, spec, fileBytes })
-      return { image: left(current(context), images, committed.outcome.name, committed) }
+      return {
+        image: presentCommitted(current(context), images, committed.outcome.name, committed),
+      }
     },
     async uploadImageFile(request, context) {
-      admin(context)
+      requireWriteAccess(context)
       const { state } = current().pipeline
       const { data, sha256, tenant, uploadId } = request
       if (sha256 && uploadId) refuseField('upload_id', 'cannot be combined with sha256')
@@ -99,7 +101,7 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       return { receivedBytes: int64.write(progress.receivedBytes), sha256: progress.sha256 }
     },
     async deleteImage(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const { state } = term.pipeline
       const image = state.table('image').get(request.name)
       const file = image && imageFileOf(state, image)
@@ -108,7 +110,7 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       if (image?.spec.volume && !request.dryRun) await files.remove(uploadIdOf(image))
       if (file && !checksumsInUse(state, file.owner).has(file.sha256))
         await files.remove(file.sha256)
-      return { image: left(current(context), images, request.name, committed) }
+      return { image: presentCommitted(current(context), images, request.name, committed) }
     },
   }
 }
@@ -120,7 +122,7 @@ export function imageFileHandlers({
 }: ImageApiOptions): Pick<Required<ServiceHandlers<typeof AgentServiceService>>, 'readImageFile'> {
   return {
     async readImageFile({ offsetBytes, sha256 }, context) {
-      const node = agent(context)
+      const node = requireAgentCaller(context)
       const { state } = current().pipeline
       const files = imagesOn(state, node)
         .flatMap((image) => imageFileOf(state, image) ?? [])
@@ -151,9 +153,9 @@ export function uploadCopyHandlers({
 > {
   return {
     async readUploadedFile({ offsetBytes, owner, sha256 }, context) {
-      coordinator(context)
+      requireCoordinatorCaller(context)
       const read = await uploads.of(owner).read(sha256, int64.read(offsetBytes, 'offset_bytes'))
-      const { data, sizeBytes } = found(read, 'image file', sha256)
+      const { data, sizeBytes } = requireFound(read, 'image file', sha256)
       return { sizeBytes: int64.write(sizeBytes), data: Buffer.from(data) }
     },
   }

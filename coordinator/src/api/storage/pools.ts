@@ -10,8 +10,8 @@ import {
   requireRevealable,
   requireUnlockable,
 } from '../../kinds/index.ts'
-import { changing } from '../changing.ts'
-import { left, resourceHandlers, shown } from '../resource.ts'
+import { authorizeMutation } from '../changing.ts'
+import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
 const RECOVERY_KEY = /^[0-9a-f]{8}(-[0-9a-f]{8}){7}$/
@@ -24,13 +24,13 @@ export function poolHandlers(
     ...resourceHandlers(current, pools),
 
     async createStoragePool(request, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       const spec = required(poolSpecCodec).read(request.spec, 'spec')
       const command = createPoolCommand(term.admission, actor, request, spec)
       const committed = await term.pipeline.submit(command)
       const { diskPlans = [], name } = committed.outcome
       return {
-        storagePool: left(term, pools, name, committed),
+        storagePool: presentCommitted(term, pools, name, committed),
         diskPlans: diskPlans.map(({ path: _, sizeBytes, ...plan }) => ({
           ...plan,
           sizeBytes: BigInt(sizeBytes),
@@ -39,15 +39,15 @@ export function poolHandlers(
     },
 
     async restoreStoragePool({ dryRun, name, node: asked }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const { state } = term.pipeline
       const { node } = findPool(state, name, asked).spec
       await submit('RestorePool', { node, pool: name, dryRun })
-      return { storagePool: shown(term, pools, findPool(state, name, node)) }
+      return { storagePool: presentRecord(term, pools, findPool(state, name, node)) }
     },
 
     async revealRecoveryKey({ dryRun, name, node: asked }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const pool = findPool(term.pipeline.state, name, asked)
       const { node } = pool.spec
       const { uid } = pool.meta
@@ -56,11 +56,14 @@ export function poolHandlers(
       // A caller that has given up must be able to ask again.
       context.signal.throwIfAborted()
       const committed = await submit('RevealPoolKey', { name, node, uid, dryRun })
-      return { storagePool: left(term, pools, committed.outcome.name, committed), recoveryKey }
+      return {
+        storagePool: presentCommitted(term, pools, committed.outcome.name, committed),
+        recoveryKey,
+      }
     },
 
     async unlockStoragePool(request, context) {
-      const { term } = changing(current, context)
+      const { term } = authorizeMutation(current, context)
       const pool = findPool(term.pipeline.state, request.name, request.node)
       requireUnlockable(term.pipeline.state, pool)
       const recoveryKey = request.recoveryKey.trim().toLowerCase()
@@ -72,14 +75,14 @@ export function poolHandlers(
       await term.pipeline.settled()
       if (!request.dryRun)
         await term.dispatcher.usePoolKey(pool.spec.node, { poolUid: pool.meta.uid, recoveryKey })
-      return { storagePool: shown(term, pools, pool) }
+      return { storagePool: presentRecord(term, pools, pool) }
     },
 
     async deleteStoragePool(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const before = findPool(term.pipeline.state, request.name, request.node)
       const { outcome, record } = await submit('DeletePool', request)
-      return { storagePool: shown(term, pools, record('pool', outcome.name) ?? before) }
+      return { storagePool: presentRecord(term, pools, record('pool', outcome.name) ?? before) }
     },
   }
 }

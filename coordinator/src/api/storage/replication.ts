@@ -15,8 +15,8 @@ import {
   transitEncryptionStatus,
   updateReplicationSettingsCommand,
 } from '../../kinds/index.ts'
-import { reader } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireReadAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** ReplicationService. */
@@ -25,7 +25,7 @@ export function replicationHandlers(
 ): ServiceHandlers<typeof ReplicationServiceService> {
   return {
     async getReplicationSettings(_request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const settings = replicationSettingsCodec.write(replicationSettings(pipeline.state))
       await pipeline.settled()
@@ -33,7 +33,7 @@ export function replicationHandlers(
     },
 
     async updateReplicationSettings({ dryRun, healAfterMs, ...others }, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       const change = { ...others, healAfterMs: optional(int64).read(healAfterMs, 'heal_after_ms') }
       const command = updateReplicationSettingsCommand(term.admission, actor, {
         dryRun,
@@ -45,7 +45,7 @@ export function replicationHandlers(
     },
 
     async getTransitEncryption(_request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const status = transitEncryptionCodec.write(transitEncryptionStatus(pipeline.state))
       await pipeline.settled()
@@ -53,7 +53,7 @@ export function replicationHandlers(
     },
 
     async setTransitEncryption({ dryRun, enabled }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       if (enabled === undefined) throw new KeelsonError('INVALID_ARGUMENT', 'enabled is required')
       const values = { [SETTINGS.transitEncryption.name]: enabled }
       const { record } = await submit('UpdateSettings', { dryRun, values })
@@ -63,7 +63,7 @@ export function replicationHandlers(
     },
 
     async listResyncs(_request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { controllers, pipeline } = current(context)
       const resyncs = controllers.resyncs()
       await pipeline.settled()
@@ -72,7 +72,12 @@ export function replicationHandlers(
     },
 
     async updateResync({ dryRun, paused, priority, volume }, context) {
-      await changing(current, context).submit('UpdateResync', { volume, paused, priority, dryRun })
+      await authorizeMutation(current, context).submit('UpdateResync', {
+        volume,
+        paused,
+        priority,
+        dryRun,
+      })
       return {}
     },
   }

@@ -5,10 +5,10 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { parseSelector } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import { backupCoverage, schedules, summarizeCoverage } from '../../kinds/index.ts'
-import { reader } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireReadAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import { decodeToken, encodeToken, pageSize } from '../listing/index.ts'
-import { left, resourceHandlers } from '../resource.ts'
+import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** ScheduleService. */
@@ -20,12 +20,19 @@ export function scheduleHandlers(
     ...resourceHandlers(current, schedules),
 
     async runSchedule(request, context) {
-      const { submit, term } = changing(current, context)
-      return { schedule: left(term, schedules, request.name, await submit('RunSchedule', request)) }
+      const { submit, term } = authorizeMutation(current, context)
+      return {
+        schedule: presentCommitted(
+          term,
+          schedules,
+          request.name,
+          await submit('RunSchedule', request),
+        ),
+      }
     },
 
     async listBackupCoverage(request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { atRisk, labelSelector, pageToken, tenant } = request
       const { pipeline, whole = pipeline.state } = current(context)
       const hasLabels = parseSelector(labelSelector)

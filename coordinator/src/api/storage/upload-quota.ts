@@ -1,7 +1,13 @@
 /** Quota for uploaded files that no image refers to yet. Images are counted by their records. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
-import { boundOf, checksumsInUse, fileOwnerOf, refuseAbove, sharersOf } from '../../kinds/index.ts'
+import {
+  checksumsInUse,
+  fileOwnerOf,
+  nearestQuota,
+  refuseOverQuota,
+  tenantsSharingQuota,
+} from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { StoredFile, UploadStore } from '../../uploads/index.ts'
 
@@ -24,13 +30,15 @@ export async function requireUploadQuota(
       meta.tenant === tenant && spec.sha256 === id && status.fileBytes === sizeBytes,
   )
   if (isCounted) return
-  refuseAbove(state, tenant, QUOTA, sizeBytes)
-  const bound = boundOf(state, tenant, QUOTA)
-  const sharers = (bound ? sharersOf(state, bound.tenant, QUOTA) : [tenant]).map((name) => {
-    const owner = fileOwnerOf(state, name)
-    const kept = checksumsInUse(state, owner)
-    return { files: uploads.of(owner), kept: owner === uploader ? kept.add(id) : kept }
-  })
+  refuseOverQuota(state, tenant, QUOTA, sizeBytes)
+  const bound = nearestQuota(state, tenant, QUOTA)
+  const sharers = (bound ? tenantsSharingQuota(state, bound.tenant, QUOTA) : [tenant]).map(
+    (name) => {
+      const owner = fileOwnerOf(state, name)
+      const kept = checksumsInUse(state, owner)
+      return { files: uploads.of(owner), kept: owner === uploader ? kept.add(id) : kept }
+    },
+  )
 
   async function findObstacle(): Promise<string | undefined> {
     const pending: StoredFile[] = []

@@ -10,7 +10,7 @@ import { describe, expect, it } from 'vitest'
 import { createAdmission, createPipeline } from '../../commit/index.ts'
 import { createClusterState } from '../../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
-import { createStamps, faithfulReport, initializeCluster, populate } from '../../testing/index.ts'
+import { convergedReport, createStamps, initializeCluster, populate } from '../../testing/index.ts'
 import type { Term } from '../term.ts'
 import { volumeHandlers } from './volumes.ts'
 
@@ -46,7 +46,7 @@ async function start() {
     await pipeline.submit(
       admission.plain('RecordObserved', `node/${node}`, {
         node,
-        observed: faithfulReport(state, node),
+        observed: convergedReport(state, node),
       }),
     )
   const term = { pipeline, admission } as unknown as Term

@@ -5,7 +5,7 @@ import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Committed } from '../../commit/index.ts'
 import {
-  checkSharedMs,
+  checkDualPrimaryMs,
   cloneVolumeCommand,
   createVolumeCommand,
   findVolume,
@@ -13,9 +13,9 @@ import {
   resizeVolumeCommand,
   volumes,
 } from '../../kinds/index.ts'
-import { type Changing, changing } from '../changing.ts'
-import { refuseInUse, whyBusy } from '../in-use.ts'
-import { left, resourceHandlers, shown } from '../resource.ts'
+import { authorizeMutation, type MutationContext } from '../changing.ts'
+import { refuseInUse, whyVolumeBusy } from '../in-use.ts'
+import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** Most creations in one batch. */
@@ -27,16 +27,16 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
     ...resourceHandlers(current, volumes),
 
     async createVolume(request, context) {
-      const call = changing(current, context)
+      const call = authorizeMutation(current, context)
       const committed = await call.term.pipeline.submit(creation(call, request))
       return {
-        volume: left(call.term, volumes, request.name, committed),
+        volume: presentCommitted(call.term, volumes, request.name, committed),
         placementReport: reportOf(committed),
       }
     },
 
     async batchCreateVolumes({ requests }, context) {
-      const call = changing(current, context)
+      const call = authorizeMutation(current, context)
       if (requests.length > LARGEST_BATCH)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
@@ -46,7 +46,7 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
         try {
           const command = creation(call, { ...request, omitReport: true })
           const committed = await call.term.pipeline.submit(command)
-          const volume = left(call.term, volumes, request.name, committed)
+          const volume = presentCommitted(call.term, volumes, request.name, committed)
           return { volume, code: 0, message: '' }
         } catch (error) {
           const { code, message } = KeelsonError.from(error)
@@ -57,35 +57,35 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
     },
 
     async resizeVolume(request, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       const sizeBytes = int64.read(request.sizeBytes, 'size_bytes')
       const command = resizeVolumeCommand(term.admission, actor, { ...request, sizeBytes })
       const committed = await term.pipeline.submit(command)
       return {
-        volume: left(term, volumes, request.name, committed),
+        volume: presentCommitted(term, volumes, request.name, committed),
         operation: committed.outcome.operation ?? '',
       }
     },
 
     async cloneVolume(request, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       const sizeBytes = int64.read(request.sizeBytes, 'size_bytes')
       const command = cloneVolumeCommand(term.admission, actor, { ...request, sizeBytes })
       return { operation: operationOf(await term.pipeline.submit(command), request) }
     },
 
     async protectVolume(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('SetDeletionProtection', { ...request, kind: 'volume' })
-      return { volume: left(term, volumes, request.name, committed) }
+      return { volume: presentCommitted(term, volumes, request.name, committed) }
     },
 
     async deleteVolume({ dryRun, name }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const before = findVolume(term.pipeline.state, name)
       if (before.meta.deletionRequestedAt === undefined) await refuseInUse(term, before)
       const { record } = await submit('DeleteVolume', { name, dryRun })
-      return { volume: shown(term, volumes, record('volume', name) ?? before) }
+      return { volume: presentRecord(term, volumes, record('volume', name) ?? before) }
     },
 
     ...replicaHandlers(current),
@@ -97,47 +97,47 @@ export function volumeHandlers(current: CurrentTerm): ServiceHandlers<typeof Vol
 function replicaHandlers(current: CurrentTerm): ServiceHandlers<typeof VolumeServiceService> {
   return {
     async moveReplica(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       if (isImageCopy(request.volume))
         throw new KeelsonError(
           'FAILED_PRECONDITION',
           `volume "${request.volume}" is a cached image: it is deleted when its node is drained`,
         )
-      const busy = await whyBusy(term, request.volume)
+      const busy = await whyVolumeBusy(term, request.volume)
       if (busy) throw new KeelsonError('FAILED_PRECONDITION', busy, { reason: 'in-use' })
       const committed = await submit('MoveReplica', request)
       return {
-        volume: left(term, volumes, request.volume, committed),
+        volume: presentCommitted(term, volumes, request.volume, committed),
         operation: operationOf(committed, request),
         placementReport: reportOf(committed),
       }
     },
 
     async addReplica(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('AddReplica', request)
       return {
-        volume: left(term, volumes, request.volume, committed),
+        volume: presentCommitted(term, volumes, request.volume, committed),
         operation: operationOf(committed, request),
         placementReport: reportOf(committed),
       }
     },
 
     async removeReplica(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('RemoveReplica', request)
-      return { volume: left(term, volumes, request.volume, committed) }
+      return { volume: presentCommitted(term, volumes, request.volume, committed) }
     },
 
     async verifyVolume(request, context) {
-      const committed = await changing(current, context).submit('VerifyVolume', request)
+      const committed = await authorizeMutation(current, context).submit('VerifyVolume', request)
       return { operation: operationOf(committed, request) }
     },
 
     async resolveSplitBrain(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('ResolveSplitBrain', request)
-      return { volume: left(term, volumes, request.volume, committed) }
+      return { volume: presentCommitted(term, volumes, request.volume, committed) }
     },
   }
 }
@@ -146,21 +146,21 @@ function replicaHandlers(current: CurrentTerm): ServiceHandlers<typeof VolumeSer
 function attachmentHandlers(current: CurrentTerm): ServiceHandlers<typeof VolumeServiceService> {
   return {
     async attachVolume(request, context) {
-      const { submit, term } = changing(current, context)
-      const sharedMs = checkSharedMs(int64.read(request.sharedMs, 'shared_ms'))
+      const { submit, term } = authorizeMutation(current, context)
+      const sharedMs = checkDualPrimaryMs(int64.read(request.sharedMs, 'shared_ms'))
       const committed = await submit('AttachVolume', { ...request, sharedMs })
-      return { volume: left(term, volumes, request.volume, committed) }
+      return { volume: presentCommitted(term, volumes, request.volume, committed) }
     },
 
     async detachVolume(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('DetachVolume', request)
-      return { volume: left(term, volumes, request.volume, committed) }
+      return { volume: presentCommitted(term, volumes, request.volume, committed) }
     },
   }
 }
 
-function creation({ actor, term }: Changing, request: CreateVolumeRequest) {
+function creation({ actor, term }: MutationContext, request: CreateVolumeRequest) {
   const spec = required(volumeSpecCodec).read(request.spec, 'spec')
   const command = createVolumeCommand(term.admission, actor, request, spec)
   return request.omitReport ? { ...command, isUnreported: true as const } : command

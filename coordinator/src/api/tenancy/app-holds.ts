@@ -2,27 +2,27 @@
 import type { GetAppRequest } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, namespaceOfTenant, tenantOfNamespace } from '@keelson/shared/model'
-import { found } from '../../kinds/index.ts'
-import type { Hold, Reach } from './reach.ts'
+import { requireFound } from '../../kinds/index.ts'
+import type { RequestGuard, TenantScope } from './reach.ts'
 
 type Named = Pick<GetAppRequest, 'name' | 'namespace'>
 
 /** Defaults to the tenant's own. */
-function placed<Request extends Named>(request: Request, { tenant }: Reach): Request {
+function placed<Request extends Named>(request: Request, { tenant }: TenantScope): Request {
   return { ...request, namespace: request.namespace || namespaceOfTenant(tenant) }
 }
 
 const isOwn = (namespace: string, tenant: string) => isWithin(tenantOfNamespace(namespace), tenant)
 
 /** For requests about an existing app. */
-export const ownApp: Hold<Named> = (request, reach) => {
+export const guardExistingApp: RequestGuard<Named> = (request, reach) => {
   const own = placed(request, reach)
-  found(isOwn(own.namespace, reach.tenant) || undefined, 'app', request.name)
+  requireFound(isOwn(own.namespace, reach.tenant) || undefined, 'app', request.name)
   return own
 }
 
 /** For requests that create or update an app. */
-export const newApp: Hold<Named> = (request, reach) => {
+export const guardAppWrite: RequestGuard<Named> = (request, reach) => {
   const own = placed(request, reach)
   if (isOwn(own.namespace, reach.tenant)) return own
   throw new KeelsonError(

@@ -2,14 +2,14 @@
 import { type DescField, type DescMessage, ScalarType, typeOf } from '@keelson/shared/fields'
 import { sameData } from '@keelson/shared/model'
 import { FIELD_RULES, type FieldRules, PLAIN_FIELDS, STORED_SPECS } from './field-rules.ts'
-import type { Reach } from './reach.ts'
+import type { TenantScope } from './reach.ts'
 import { administratorOnly, type Field, type FieldRule, type Message, plain } from './references.ts'
 
 /** Raises PERMISSION_DENIED, NOT_FOUND or ALREADY_EXISTS for the first field that is refused. */
 export function checkRequest(
   method: string,
   request: Message,
-  reach: Reach,
+  reach: TenantScope,
   rules: FieldRules = FIELD_RULES,
 ): void {
   function visit(type: DescMessage, message: Message, stored: Message | undefined, prefix: string) {

@@ -3,7 +3,7 @@
 import { AffinityTarget } from '@keelson/shared/api'
 import { isWithin, localName, scopeOf } from '@keelson/shared/model'
 import { findResource, OWNED_KINDS } from '../../kinds/index.ts'
-import { reachingHosts } from '../../placement/index.ts'
+import { reachingNodes } from '../../placement/index.ts'
 import { allowedClasses, defaultClassOf, maxPriorityOf } from '../../state/index.ts'
 import {
   deny,
@@ -16,7 +16,7 @@ import {
   refuseTakenName,
   use,
 } from './references.ts'
-import { lowerTenant } from './tenant-holds.ts'
+import { guardDescendantTenant } from './tenant-holds.ts'
 
 /** MAC addresses of router ports begin with this. */
 const ROUTER_MAC_PREFIX = '06:'
@@ -82,7 +82,7 @@ export const newNetworkName: FieldRule = (field) => {
   const { whole } = field.reach
   const name = field.value as string
   const isNetwork = [name, localName(name)].some((id) => whole.table('network').has(id))
-  if (!isNetwork && reachingHosts(whole, localName(name)).length > 0)
+  if (!isNetwork && reachingNodes(whole, localName(name)).length > 0)
     refuseTakenName('network', name, 'the nodes have a link of this name')
 }
 
@@ -119,7 +119,7 @@ export const withoutSnat: FieldRule = (field) => {
 export const labelledObject: FieldRule = (field) => {
   const word = field.message.kind as string
   const { kind } = findResource(word)
-  if (kind === 'tenant') lowerTenant({ name: field.value as string }, field.reach)
+  if (kind === 'tenant') guardDescendantTenant({ name: field.value as string }, field.reach)
   else if (OWNED_KINDS.has(kind)) own(kind)(field)
   else deny({ ...field, path: 'kind' }, `cannot change the labels of a ${word}`)
 }

@@ -9,7 +9,7 @@ import {
   type OwnedKind,
   type Reference,
 } from '../../kinds/index.ts'
-import { nameOf } from '../access.ts'
+import { rpcMethodName } from '../access.ts'
 
 /** Values by message name and field name. */
 export type FieldTable<T> = Readonly<Record<string, Readonly<Record<string, T>>>>
@@ -34,7 +34,7 @@ function standardMethods({ kind, resource }: OwnedKind): readonly StandardMethod
   const contract = contractOf(resource.message)
   return STANDARD.flatMap(([verb, access, name]) => {
     const path = contract[verb]?.path
-    return path ? { method: nameOf(path), access, name: { kind, access: name } } : []
+    return path ? { method: rpcMethodName(path), access, name: { kind, access: name } } : []
   })
 }
 

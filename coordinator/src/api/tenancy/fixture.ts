@@ -10,27 +10,27 @@ import type { CallContext } from '@keelson/shared/grpc'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
 import { createAdmission, createPipeline } from '../../commit/index.ts'
-import { makeTenants } from '../../controllers/tenants.ts'
-import { operationsAfter } from '../../kinds/index.ts'
-import { createLayers, type Layers } from '../../layer/index.ts'
-import type { ReadingHistory } from '../../readings/index.ts'
-import { createClusterState, RECORD_FORMS, type StateView } from '../../state/index.ts'
+import { createMissingTenants } from '../../controllers/tenants.ts'
+import { operationsDueAfterReport } from '../../kinds/index.ts'
+import { createLayerConnections, type LayerConnections } from '../../layer/index.ts'
+import type { MetricsHistory } from '../../readings/index.ts'
+import { createClusterState, RECORD_SCHEMAS, type StateView } from '../../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
 import {
+  convergedReport,
   createStamps,
-  faithfulReport,
   initializeCluster,
-  made,
   populate,
   replicatingHello,
+  stampedCommand,
 } from '../../testing/index.ts'
 import { openUploads } from '../../uploads/index.ts'
-import { nameOf } from '../access.ts'
+import { rpcMethodName } from '../access.ts'
 import { type Call, type Method, servedMethods } from '../fixture.ts'
 import type { Term } from '../term.ts'
 
 /** The caller; an administrator if it has no tenant. */
-export interface Asker {
+export interface TestCaller {
   readonly role?: 'admin' | 'operator' | 'viewer'
   readonly tenant?: string
 }
@@ -41,17 +41,17 @@ export interface Cluster {
   readonly clock: FakeClock
   readonly term: Term
   /** Where a test answers for Kubernetes. */
-  readonly layers: Layers
+  readonly layers: LayerConnections
   /** Created by the first upload; a test that uploads removes it. */
   readonly uploadDirectory: string
   /** Names of all methods. */
   readonly methods: readonly string[]
-  ask(method: string, fields: object, asker?: Asker): Promise<object>
+  ask(method: string, fields: object, asker?: TestCaller): Promise<object>
   /** Reads a stream until the signal aborts. */
   follow(
     method: string,
     fields: object,
-    asker: Asker,
+    asker: TestCaller,
     signal: AbortSignal,
   ): Promise<readonly object[]>
   /** Makes every node report that it has applied its desired state. */
@@ -59,7 +59,7 @@ export interface Cluster {
 }
 
 /** A cluster of four nodes that replicate, with nothing on them and the root tenant. */
-export async function startCluster(form = RECORD_FORMS.newest): Promise<Cluster> {
+export async function startCluster(form = RECORD_SCHEMAS.newest): Promise<Cluster> {
   const state = createClusterState()
   const scene = { state, ...createStamps() }
   const store = openMemoryStore(createMemoryDisk())
@@ -68,14 +68,14 @@ export async function startCluster(form = RECORD_FORMS.newest): Promise<Cluster>
   for (const command of populate(scene)) await pipeline.submit(command)
   for (const node of state.nodes.sortedIds())
     await pipeline.submit(
-      made(scene, 'RecordHello', node, { hello: replicatingHello(node, 0), address: '' }),
+      stampedCommand(scene, 'RecordHello', node, { hello: replicatingHello(node, 0), address: '' }),
     )
   const [clock, rng] = [createFakeClock(), seededRng(1)]
   const admission = createAdmission({ clock, rng })
   const forms = { written: form, oldest: form }
-  await pipeline.submit(made(scene, 'SetRecordForms', 'forms', { forms }))
-  await makeTenants({ admission, pipeline })
-  const layers = createLayers(clock)
+  await pipeline.submit(stampedCommand(scene, 'SetRecordForms', 'forms', { forms }))
+  await createMissingTenants({ admission, pipeline })
+  const layers = createLayerConnections(clock)
   const term = {
     admission,
     layers,
@@ -94,17 +94,17 @@ export async function startCluster(form = RECORD_FORMS.newest): Promise<Cluster>
   const options = { address: () => 'c1:7443', caExpiresAt: () => 1, startMs: () => 1, version: '1' }
   // Echoes the requested subject, which must belong to the caller.
   const read = async (of: string) => [{ name: of, points: [] }]
-  const readings = { read } as unknown as ReadingHistory
+  const readings = { read } as unknown as MetricsHistory
   const uploadDirectory = join(tmpdir(), `keelson-uploads-${randomUUID()}`)
   const uploads = openUploads(uploadDirectory, 0)
   const served = servedMethods({ ...options, clock, current: () => term, readings, rng, uploads })
   const methods = new Map<string, readonly [Method, Call]>()
-  for (const one of [...served.values()].flat()) methods.set(nameOf(one[0].path), one)
+  for (const one of [...served.values()].flat()) methods.set(rpcMethodName(one[0].path), one)
 
   function call(
     name: string,
     fields: object,
-    { role = 'admin', tenant }: Asker,
+    { role = 'admin', tenant }: TestCaller,
     signal = new AbortController().signal,
   ) {
     const [method, handle] = methods.get(name)!
@@ -138,10 +138,10 @@ export async function startCluster(form = RECORD_FORMS.newest): Promise<Cluster>
     },
     async report() {
       for (const node of state.nodes.sortedIds()) {
-        const observed = faithfulReport(state, node)
-        await pipeline.submit(made(scene, 'RecordObserved', node, { node, observed }))
-        for (const name of operationsAfter(state, observed))
-          await pipeline.submit(made(scene, 'AdvanceOperation', name, { name }))
+        const observed = convergedReport(state, node)
+        await pipeline.submit(stampedCommand(scene, 'RecordObserved', node, { node, observed }))
+        for (const name of operationsDueAfterReport(state, observed))
+          await pipeline.submit(stampedCommand(scene, 'AdvanceOperation', name, { name }))
       }
     },
   }

@@ -2,14 +2,19 @@
 
 import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers, ServiceMethods } from '@keelson/shared/grpc'
-import { admin, nameOf } from '../access.ts'
+import { requireWriteAccess, rpcMethodName } from '../access.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 import { checkRequest } from './check-request.ts'
-import type { Reach } from './reach.ts'
+import type { TenantScope } from './reach.ts'
 import type { Message } from './references.ts'
-import { RULES, type Rule } from './rules.ts'
-import { partOf, tenantOf } from './view.ts'
-import { answerTold, checkChoosing, errorTold, refusalTold } from './words.ts'
+import { RULES, type TenantMethodRule } from './rules.ts'
+import { tenantOf, tenantViewOf } from './view.ts'
+import {
+  redactRefusal,
+  redactResponse,
+  redactTenantError,
+  refuseHiddenFieldQuery,
+} from './words.ts'
 
 type Handler = (request: unknown, context: CallContext) => unknown
 type Answers = Promise<unknown> & AsyncIterable<unknown>
@@ -21,7 +26,7 @@ type Patient = <H extends object>(handlers: H) => H
  * Restricts a tenant's token to its own resources. `patient` handlers check again on every retry,
  * because a name may have changed owner.
  */
-export function heldToTenants<S extends ServiceMethods>(
+export function withTenantGuards<S extends ServiceMethods>(
   service: S,
   handlers: ServiceHandlers<S>,
   current: CurrentTerm,
@@ -29,7 +34,7 @@ export function heldToTenants<S extends ServiceMethods>(
 ): ServiceHandlers<S> {
   const plain = handlers as Readonly<Record<string, Handler>>
   const rules = new Map(
-    Object.keys(plain).map((key) => [key, RULES[nameOf(service[key]!.path)] ?? 'closed']),
+    Object.keys(plain).map((key) => [key, RULES[rpcMethodName(service[key]!.path)] ?? 'closed']),
   )
   const holding = Object.entries(plain).map(([key, handle]) => [
     key,
@@ -44,7 +49,7 @@ export function heldToTenants<S extends ServiceMethods>(
       const tenant = tenantOf(context)
       if (tenant === undefined) return handle(request, context)
       if (rule === 'closed') throw beyond(context, tenant)
-      if (rule.reach !== 'seen') admin(context)
+      if (rule.reach !== 'seen') requireWriteAccess(context)
       return tell(held[key]!, rule, { request, context, term: termOf(rule, context, current) })
     }
     return [key, guard]
@@ -56,35 +61,35 @@ function beyond({ identity, method }: CallContext, tenant: string): KeelsonError
   const who = identity.kind === 'user' ? `${identity.role} "${identity.name}"` : identity.kind
   return new KeelsonError(
     'PERMISSION_DENIED',
-    `${who} of tenant "${tenant}" may not call ${nameOf(method)}: it needs a cluster-wide token`,
+    `${who} of tenant "${tenant}" may not call ${rpcMethodName(method)}: it needs a cluster-wide token`,
   )
 }
 
 /** What a rule says of methods that are neither open nor closed. */
-type Passing = Exclude<Rule, string>
+type Passing = Exclude<TenantMethodRule, string>
 
 /** The last known state is never used for writes. */
 function termOf({ reach }: Passing, context: CallContext, current: CurrentTerm): Term {
   return reach === 'seen' ? current(context) : current()
 }
 
-function reachOf({ pipeline }: Term, context: CallContext): Reach {
+function reachOf({ pipeline }: Term, context: CallContext): TenantScope {
   const [tenant, whole] = [tenantOf(context)!, pipeline.state]
-  return { tenant, whole, part: partOf(whole, tenant) }
+  return { tenant, whole, part: tenantViewOf(whole, tenant) }
 }
 
 /** Carries out what is left of a request; nothing comes between the look and the decision. */
-function heldHandler(handle: Handler, rule: Rule, current: CurrentTerm): Handler {
+function heldHandler(handle: Handler, rule: TenantMethodRule, current: CurrentTerm): Handler {
   if (typeof rule === 'string') return handle
   return (request, context) => {
     const reach = reachOf(termOf(rule, context, current), context)
-    const method = (rule.reach === 'each' && rule.itemMethod) || nameOf(context.method)
+    const method = (rule.reach === 'each' && rule.itemMethod) || rpcMethodName(context.method)
     const hold = (one: unknown): unknown => {
       checkRequest(method, one as Message, reach)
       return rule.hold ? rule.hold(one as never, reach) : one
     }
     if (rule.reach !== 'each') return handle(hold(request), context)
-    return eachHeld(handle, hold, request as Batch, context)
+    return guardBatchItems(handle, hold, request as Batch, context)
   }
 }
 
@@ -97,11 +102,11 @@ interface Call {
 
 async function callTold(handle: Handler, rule: Passing, { context, request, term }: Call) {
   const reach = reachOf(term, context)
-  if (rule.reach === 'seen') checkChoosing(request as object)
+  if (rule.reach === 'seen') refuseHiddenFieldQuery(request as object)
   try {
     const whole = await handle(request, context)
     if (rule.reach === 'each') return resultsTold(whole as Results, reach, request as Batch)
-    const answer = answerTold(whole, reach)
+    const answer = redactResponse(whole, reach)
     return rule.reach === 'seen' && rule.tell ? rule.tell(answer as never) : answer
   } catch (error) {
     // What it was refused for may not be durable yet, or never be.
@@ -109,16 +114,17 @@ async function callTold(handle: Handler, rule: Passing, { context, request, term
       () => error,
       (failure: unknown) => failure,
     )
-    throw errorTold(latest, reach, request)
+    throw redactTenantError(latest, reach, request)
   }
 }
 
 async function* streamTold(handle: Handler, _: Passing, { context, request, term }: Call) {
   const reach = reachOf(term, context)
   try {
-    for await (const answer of handle(request, context) as Answers) yield answerTold(answer, reach)
+    for await (const answer of handle(request, context) as Answers)
+      yield redactResponse(answer, reach)
   } catch (error) {
-    throw errorTold(error, reach, request)
+    throw redactTenantError(error, reach, request)
   }
 }
 
@@ -131,7 +137,7 @@ interface Results {
 }
 
 /** Checks each item of a batch, so that a denied item fails alone. */
-export async function eachHeld(
+export async function guardBatchItems(
   handle: Handler,
   hold: (request: unknown) => unknown,
   batch: Batch,
@@ -154,11 +160,11 @@ export async function eachHeld(
   }
 }
 
-function resultsTold({ results }: Results, reach: Reach, { requests }: Batch): Results {
+function resultsTold({ results }: Results, reach: TenantScope, { requests }: Batch): Results {
   return {
     results: results.map((result, index) => ({
-      ...answerTold(result, reach),
-      message: refusalTold(result, reach, requests[index]).message,
+      ...redactResponse(result, reach),
+      message: redactRefusal(result, reach, requests[index]).message,
     })),
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { SCOPED_NAMES_FORM } from '../../state/index.ts'
+import { SCOPED_NAMES_SCHEMA } from '../../state/index.ts'
 import { type Cluster, startCluster } from './fixture.ts'
 
 const SHOP = { tenant: 'shop' }
@@ -57,13 +57,13 @@ const TAKEN: Case[] = [
 ]
 
 const volumeWith = (spec: object) => ({ name: 'new', spec: { ...SPEC, ...spec } })
-const machineWith = (rules: object) => ({ name: 'new', spec: { compute: COMPUTE, rules } })
+const vmWith = (rules: object) => ({ name: 'new', spec: { compute: COMPUTE, rules } })
 const selected = { target: 'AFFINITY_TARGET_VOLUME', labelSelector: 'a=b' }
-const HOSTS = 'a token of tenant "shop" cannot choose nodes'
+const NODES = 'a token of tenant "shop" cannot choose nodes'
 const kubernetes = { kind: 'Pod', namespace: 'n', name: 'p', uid: 'u' }
 
 const BEYOND: Case[] = [
-  ['a host', 'CreateVolume', volumeWith({ nodes: ['n1'] }), 'PERMISSION_DENIED', HOSTS],
+  ['a host', 'CreateVolume', volumeWith({ nodes: ['n1'] }), 'PERMISSION_DENIED', NODES],
   [
     'a pool',
     'CreateVolume',
@@ -71,18 +71,18 @@ const BEYOND: Case[] = [
     'PERMISSION_DENIED',
     'cannot choose pools',
   ],
-  ['no host', 'CreateVirtualMachine', machineWith({ nodes: ['n1'] }), 'PERMISSION_DENIED', HOSTS],
+  ['no host', 'CreateVirtualMachine', vmWith({ nodes: ['n1'] }), 'PERMISSION_DENIED', NODES],
   [
     'a taint',
     'CreateVirtualMachine',
-    machineWith({ tolerations: [{ key: 'a' }] }),
+    vmWith({ tolerations: [{ key: 'a' }] }),
     'PERMISSION_DENIED',
-    HOSTS,
+    NODES,
   ],
   [
     'everybody',
     'CreateVirtualMachine',
-    machineWith({ affinities: [selected] }),
+    vmWith({ affinities: [selected] }),
     'PERMISSION_DENIED',
     'cannot select by label',
   ],
@@ -93,7 +93,7 @@ const BEYOND: Case[] = [
     'PERMISSION_DENIED',
     'cannot act for the Kubernetes layer',
   ],
-  ['volumes of a host', 'ListVolumes', { node: 'n0' }, 'PERMISSION_DENIED', HOSTS],
+  ['volumes of a host', 'ListVolumes', { node: 'n0' }, 'PERMISSION_DENIED', NODES],
   [
     'a host by its labels',
     'UpdateLabels',
@@ -116,7 +116,7 @@ const BEYOND: Case[] = [
 describe('the token of a tenant', () => {
   it.each(TAKEN)('shares no %s name during a rolling upgrade', async (_, method, ...rest) => {
     const [request, code, message] = rest
-    const asked = (await start(SCOPED_NAMES_FORM - 1)).ask(method, request, SHOP)
+    const asked = (await start(SCOPED_NAMES_SCHEMA - 1)).ask(method, request, SHOP)
     await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
   })
 
@@ -159,8 +159,8 @@ describe('the token of a tenant', () => {
         },
         SHOP,
       )
-    await expect(change({ rules: {} })).rejects.toThrow(HOSTS)
-    await expect(change({ rules: undefined })).rejects.toThrow(HOSTS)
+    await expect(change({ rules: {} })).rejects.toThrow(NODES)
+    await expect(change({ rules: undefined })).rejects.toThrow(NODES)
     expect(await change({ priority: 1 })).toMatchObject({
       virtualMachine: { spec: { priority: 1 } },
     })

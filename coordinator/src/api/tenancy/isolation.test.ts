@@ -1,19 +1,19 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import { findingsOf } from '../../findings/index.ts'
-import { desiredItems, untoldOf } from '../../kinds/index.ts'
-import { SCOPED_NAMES_FORM } from '../../state/index.ts'
-import { createStamps, made, replicatingHello } from '../../testing/index.ts'
-import { type Asker, type Cluster, startCluster } from './fixture.ts'
+import { desiredItems, staleAssignments } from '../../kinds/index.ts'
+import { SCOPED_NAMES_SCHEMA } from '../../state/index.ts'
+import { createStamps, replicatingHello, stampedCommand } from '../../testing/index.ts'
+import { type Cluster, startCluster, type TestCaller } from './fixture.ts'
 
-const ADMIN: Asker = {}
-const SHOP: Asker = { tenant: 'shop' }
-const BANK: Asker = { tenant: 'bank' }
+const ADMIN: TestCaller = {}
+const SHOP: TestCaller = { tenant: 'shop' }
+const BANK: TestCaller = { tenant: 'bank' }
 const GIB = String(2 ** 30)
 const MAC = '02:00:00:00:00:07'
 
 let cluster: Cluster
 
-const create = (asker: Asker, kind: string, name: string, spec: object, tenant = '') =>
+const create = (asker: TestCaller, kind: string, name: string, spec: object, tenant = '') =>
   cluster.ask(`Create${kind}`, { name, spec, tenant }, asker)
 
 const subnet = (octet: number) => ({
@@ -26,10 +26,15 @@ const vmSpec = (network: string, macAddress = '') => ({
   interfaces: [{ name: 'eth0', network, macAddress }],
 })
 
-const createVm = (asker: Asker, name: string, spec: object, tenant = '') =>
+const createVm = (asker: TestCaller, name: string, spec: object, tenant = '') =>
   create(asker, 'VirtualMachine', name, spec, tenant)
 
-async function update(asker: Asker, kind: string, name: string, change: object): Promise<object> {
+async function update(
+  asker: TestCaller,
+  kind: string,
+  name: string,
+  change: object,
+): Promise<object> {
   const [{ meta, spec }] = Object.values(await cluster.ask(`Get${kind}`, { name }))
   const expectedResourceVersion = meta.resourceVersion
   const request = { name, spec: { ...spec, ...change }, expectedResourceVersion }
@@ -89,9 +94,9 @@ it("a tenant can neither see nor publish an administrator's VM in its own networ
 
 it('a peering does not pass to another tenant that reuses the name of a deleted router', async () => {
   // Only cluster-wide names can pass to another tenant.
-  cluster = await startCluster(SCOPED_NAMES_FORM - 1)
+  cluster = await startCluster(SCOPED_NAMES_SCHEMA - 1)
   const peers = () => cluster.state.table('router').get('gate')?.status.connectedPeers
-  const createHub = (asker: Asker) => create(asker, 'Router', 'hub', { peers: ['gate'] })
+  const createHub = (asker: TestCaller) => create(asker, 'Router', 'hub', { peers: ['gate'] })
   await create(BANK, 'Router', 'gate', { peers: ['hub'] })
   await createHub(ADMIN)
   expect(peers()).toEqual(['hub'])
@@ -191,7 +196,7 @@ it('a tenant can neither read nor search the URL of an image', async () => {
   const { ask, state, term } = cluster
   const hello = { ...replicatingHello('n0', 0), capabilities: ['image'] }
   await term.pipeline.submit(
-    made({ state, ...createStamps() }, 'RecordHello', 'n0', { hello, address: '' }),
+    stampedCommand({ state, ...createStamps() }, 'RecordHello', 'n0', { hello, address: '' }),
   )
   const url = 'https://images.example/debian.qcow2?signature=secret'
   await create(ADMIN, 'Image', 'debian', { url, sha256: 'ab'.repeat(32) })
@@ -238,7 +243,7 @@ it('a migration target gets the security groups of a port together with the port
   }
   await ask('ReportVirtualMachine', { name: 'till', report })
   await ask('MoveVirtualMachine', { name: 'till' })
-  const carriers = untoldOf(state, [{ kind: 'network', name: 'shop/aisle' }])
+  const carriers = staleAssignments(state, [{ kind: 'network', name: 'shop/aisle' }])
   await term.pipeline.submit(
     term.admission.plain('TellCarriers', 'controller/carriers', { carriers }),
   )

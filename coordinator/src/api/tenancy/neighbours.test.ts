@@ -150,7 +150,7 @@ type About = (names: Names) => readonly object[]
 
 const one: About = ({ volume }) => [{ name: volume, dryRun }]
 const page: About = () => [{}, { pageSize: 1 }, { labelSelector: 'branch' }, { nameFilter: 'a' }]
-const machineOn = (volume: string) => ({ compute: COMPUTE, disks: [{ name: 'd', volume }] })
+const vmOn = (volume: string) => ({ compute: COMPUTE, disks: [{ name: 'd', volume }] })
 const apartFrom = (names: Names) =>
   Object.entries({
     VOLUME: names.volume,
@@ -206,7 +206,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ListVirtualMachines: ({ tenant }) => [...page(NOBODY), { tenant }],
   GetVirtualMachine: ({ machine }) => [{ name: machine }],
   CreateVirtualMachine: (names) => [
-    { name: 'new', spec: machineOn(names.volume), dryRun },
+    { name: 'new', spec: vmOn(names.volume), dryRun },
     { name: 'new', spec: { compute: { vcpus: 900, memoryBytes: GIB } }, dryRun },
     { name: 'new', spec: { compute: COMPUTE, interfaces: [{ network: names.network }] }, dryRun },
     ...apartFrom(names).map((rules) => ({
@@ -218,7 +218,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   BatchCreateVirtualMachines: ({ volume }) => [
     {
       requests: [
-        { name: 'new', spec: machineOn(volume), dryRun },
+        { name: 'new', spec: vmOn(volume), dryRun },
         { name: 'newer', spec: { compute: { vcpus: 900, memoryBytes: GIB } }, dryRun },
         { name: 'newest', spec: { compute: COMPUTE }, dryRun },
       ],

@@ -2,7 +2,7 @@
 import type { StateView } from '../../state/index.ts'
 
 /** A tenant, with its view of the state and the full state. */
-export interface Reach {
+export interface TenantScope {
   readonly tenant: string
   /** What it sees. */
   readonly part: StateView
@@ -10,4 +10,4 @@ export interface Reach {
 }
 
 /** Returns the request to execute, or raises if it exceeds the tenant's scope. */
-export type Hold<Request> = (request: Request, reach: Reach) => Request
+export type RequestGuard<Request> = (request: Request, reach: TenantScope) => Request

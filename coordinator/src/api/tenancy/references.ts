@@ -2,14 +2,14 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, sameData } from '@keelson/shared/model'
 import {
-  found,
   hasScopedNames,
   type NamedKind,
   OWNED_KINDS,
   ownerOf,
   type Reference,
+  requireFound,
 } from '../../kinds/index.ts'
-import type { Reach } from './reach.ts'
+import type { TenantScope } from './reach.ts'
 
 /** A decoded protobuf message. */
 export type Message = Readonly<Record<string, unknown>>
@@ -26,7 +26,7 @@ export interface Field {
   /** The message that an update replaces. */
   readonly stored: Message | undefined
   readonly request: Message
-  readonly reach: Reach
+  readonly reach: TenantScope
 }
 
 /** Raises if the tenant may not send this value. */
@@ -74,12 +74,12 @@ export const checkedByMethod: FieldRule = plain
 export function use(kind: NamedKind): FieldRule {
   return (field) => {
     for (const name of addedNames(field))
-      found(field.reach.part.table(kind).get(name), nounOf(kind), name)
+      requireFound(field.reach.part.table(kind).get(name), nounOf(kind), name)
   }
 }
 
 /** Whether an object belongs to the tenant's tree. */
-export function owns({ part, tenant }: Reach, kind: NamedKind, name: string): boolean {
+export function owns({ part, tenant }: TenantScope, kind: NamedKind, name: string): boolean {
   const record = part.table(kind).get(name)
   return record !== undefined && isWithin(ownerOf(part, kind, record), tenant)
 }

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url'
 import type { CallContext } from '@keelson/shared/grpc'
 import { playScript } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { nameOf } from '../access.ts'
+import { rpcMethodName } from '../access.ts'
 import { mayCallMethod, NO_COORDINATOR, servedMethods } from '../fixture.ts'
 import { RULES } from './rules.ts'
 
@@ -17,7 +17,7 @@ const limited = (role: 'admin' | 'operator' | 'viewer'): CallContext['identity']
 
 it('every method has a rule for tenants, and every rule a method', () => {
   const methods = [...servedMethods(NO_COORDINATOR).values()].flat()
-  const names = methods.map(([{ path }]) => nameOf(path))
+  const names = methods.map(([{ path }]) => rpcMethodName(path))
   const unruled = names.filter((name) => !Object.hasOwn(RULES, name))
   expect(unruled, 'methods to decide about in api/tenancy/rules.ts').toEqual([])
   expect(Object.keys(RULES).filter((name) => !names.includes(name))).toEqual([])

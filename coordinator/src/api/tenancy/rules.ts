@@ -4,14 +4,14 @@
  */
 import { ClusterStatus, type GetClusterStatusResponse } from '@keelson/shared/api'
 import type { MethodAccess } from '../../kinds/index.ts'
-import { newApp, ownApp } from './app-holds.ts'
+import { guardAppWrite, guardExistingApp } from './app-holds.ts'
 import { DECLARED_METHODS } from './declarations.ts'
-import type { Hold } from './reach.ts'
-import { lowerTenant, newTenant, ownUsage } from './tenant-holds.ts'
-import { ownPackets } from './trace.ts'
+import type { RequestGuard } from './reach.ts'
+import { guardDescendantTenant, guardNewTenant, guardUsageQuery } from './tenant-holds.ts'
+import { guardPacketTrace } from './trace.ts'
 
 /** Makes of a request what is carried out. */
-type AnyHold = (...call: Parameters<Hold<never>>) => unknown
+type AnyHold = (...call: Parameters<RequestGuard<never>>) => unknown
 
 /** A method that reads what the tenant sees. */
 interface Seen {
@@ -31,29 +31,29 @@ interface Held {
 }
 
 /** A tenant's access to a method: public, denied, or limited to its own resources. */
-export type Rule = 'open' | 'closed' | Seen | Held
+export type TenantMethodRule = 'open' | 'closed' | Seen | Held
 
-const SEEN: Rule = { reach: 'seen' }
-const CHANGE: Rule = { reach: 'held' }
+const SEEN: TenantMethodRule = { reach: 'seen' }
+const CHANGE: TenantMethodRule = { reach: 'held' }
 
 /** A new object belongs to the caller's tenant unless the request names another. */
-const withOwner: Hold<{ readonly tenant: string }> = (request, { tenant }) => ({
+const withOwner: RequestGuard<{ readonly tenant: string }> = (request, { tenant }) => ({
   ...request,
   tenant: request.tenant || tenant,
 })
 
-const held = <Request>(hold: Hold<Request>): Rule => ({ reach: 'held', hold })
+const held = <Request>(hold: RequestGuard<Request>): TenantMethodRule => ({ reach: 'held', hold })
 
-function ruleFor(access: MethodAccess): Rule {
+function ruleFor(access: MethodAccess): TenantMethodRule {
   if (typeof access === 'object')
     return { reach: 'each', hold: withOwner, itemMethod: access.batchOf }
   return { read: SEEN, change: CHANGE, create: held(withOwner), closed: 'closed' as const }[access]
 }
 
 /** Rules by method name. Tenant-owned kinds declare theirs in `tenancy`. */
-export const RULES: Readonly<Record<string, Rule>> = {
+export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   ...Object.fromEntries([...DECLARED_METHODS].map(([method, access]) => [method, ruleFor(access)])),
-  TracePackets: { reach: 'seen', hold: ownPackets },
+  TracePackets: { reach: 'seen', hold: guardPacketTrace },
 
   // Tenants choose among the administrator's backup targets.
   ListBackupTargets: SEEN,
@@ -69,21 +69,21 @@ export const RULES: Readonly<Record<string, Rule>> = {
   ListAppKinds: SEEN,
   GetAppKind: SEEN,
   ListApps: SEEN,
-  GetApp: { reach: 'seen', hold: ownApp },
-  ApplyApp: held(newApp),
-  DeleteApp: held(ownApp),
-  GetAppSecret: held(ownApp),
+  GetApp: { reach: 'seen', hold: guardExistingApp },
+  ApplyApp: held(guardAppWrite),
+  DeleteApp: held(guardExistingApp),
+  GetAppSecret: held(guardExistingApp),
   ListBundleComponents: 'closed',
   AnswerQuestions: 'closed',
 
   // Tenants below the own one.
-  CreateTenant: held(newTenant),
+  CreateTenant: held(guardNewTenant),
   ListTenants: SEEN,
   GetTenant: SEEN,
   WatchTenants: SEEN,
-  UpdateTenant: held(lowerTenant),
-  DeleteTenant: held(lowerTenant),
-  ListTenantUsage: { reach: 'seen', hold: ownUsage },
+  UpdateTenant: held(guardDescendantTenant),
+  DeleteTenant: held(guardDescendantTenant),
+  ListTenantUsage: { reach: 'seen', hold: guardUsageQuery },
   GrantQuota: 'closed',
 
   // What concerns all of these.

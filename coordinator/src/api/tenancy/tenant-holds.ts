@@ -3,11 +3,11 @@
 import type { CreateTenantRequest, ListTenantUsageRequest } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin } from '@keelson/shared/model'
-import { found } from '../../kinds/index.ts'
-import type { Hold } from './reach.ts'
+import { requireFound } from '../../kinds/index.ts'
+import type { RequestGuard } from './reach.ts'
 
 /** The name of a new tenant must place it below the caller's. */
-export const newTenant: Hold<CreateTenantRequest> = (request, { tenant }) => {
+export const guardNewTenant: RequestGuard<CreateTenantRequest> = (request, { tenant }) => {
   const { name } = request
   if (name !== tenant && isWithin(name, tenant)) return request
   throw new KeelsonError(
@@ -18,9 +18,12 @@ export const newTenant: Hold<CreateTenantRequest> = (request, { tenant }) => {
 }
 
 /** Allows only descendants, because a tenant may not change its own limits. */
-export const lowerTenant: Hold<{ readonly name: string }> = (request, { tenant }) => {
+export const guardDescendantTenant: RequestGuard<{ readonly name: string }> = (
+  request,
+  { tenant },
+) => {
   const { name } = request
-  found(isWithin(name, tenant) || undefined, 'tenant', name)
+  requireFound(isWithin(name, tenant) || undefined, 'tenant', name)
   if (name !== tenant) return request
   throw new KeelsonError(
     'PERMISSION_DENIED',
@@ -30,9 +33,9 @@ export const lowerTenant: Hold<{ readonly name: string }> = (request, { tenant }
 }
 
 /** Allows the usage of the caller's tenant or a descendant. */
-export const ownUsage: Hold<ListTenantUsageRequest> = (request, reach) => {
+export const guardUsageQuery: RequestGuard<ListTenantUsageRequest> = (request, reach) => {
   const tenant = request.tenant || reach.tenant
-  found(isWithin(tenant, reach.tenant) || undefined, 'tenant', tenant)
+  requireFound(isWithin(tenant, reach.tenant) || undefined, 'tenant', tenant)
   // Earlier days are the bills of a deleted tenant that had the same name.
   const createdAt = reach.whole.table('tenant').get(reach.tenant)?.meta.createdAt ?? 0
   const firstDay = new Date(createdAt).toISOString().slice(0, 10)

@@ -1,8 +1,13 @@
 import { createHash } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { createStamps, faithfulReport, made, replicatingHello } from '../../testing/index.ts'
-import { type Asker, type Cluster, startCluster } from './fixture.ts'
+import {
+  convergedReport,
+  createStamps,
+  replicatingHello,
+  stampedCommand,
+} from '../../testing/index.ts'
+import { type Cluster, startCluster, type TestCaller } from './fixture.ts'
 
 const MIB = 2 ** 20
 const SHOP = { tenant: 'shop' }
@@ -18,7 +23,7 @@ async function connectAgents(itemKinds: readonly string[]): Promise<void> {
   for (const node of state.nodes.sortedIds()) {
     const hello = { ...replicatingHello(node, 0), itemKinds }
     await term.pipeline.submit(
-      made({ state, ...stamps }, 'RecordHello', node, { hello, address: '' }),
+      stampedCommand({ state, ...stamps }, 'RecordHello', node, { hello, address: '' }),
     )
   }
 }
@@ -31,14 +36,14 @@ beforeEach(async () => {
 })
 afterEach(() => rm(cluster.uploadDirectory, { recursive: true, force: true }))
 
-function upload(asker: Asker, fields: object = {}): Promise<object> {
+function upload(asker: TestCaller, fields: object = {}): Promise<object> {
   const whole = { sha256, sizeBytes: FILE.length, data: FILE.toString('base64') }
   return cluster.ask('UploadImageFile', { ...whole, ...fields }, asker)
 }
 
-const create = (asker: Asker, name = 'os') =>
+const create = (asker: TestCaller, name = 'os') =>
   cluster.ask('CreateImage', { name, spec: { sha256 } }, asker)
-const createVolume = (asker: Asker, image: string, tenant = '') =>
+const createVolume = (asker: TestCaller, image: string, tenant = '') =>
   cluster.ask('CreateVolume', { name: 'root', tenant, spec: { sizeBytes: 16 * MIB, image } }, asker)
 
 /** Each node reports this virtual size for all images that it verifies. */
@@ -54,9 +59,9 @@ async function verify(sizeBytes: number): Promise<void> {
         message: '',
         status: { sizeBytes, format: 'raw' },
       }))
-    const observed = { ...faithfulReport(state, node), items }
+    const observed = { ...convergedReport(state, node), items }
     await term.pipeline.submit(
-      made({ state, ...stamps }, 'RecordObserved', node, { node, observed }),
+      stampedCommand({ state, ...stamps }, 'RecordObserved', node, { node, observed }),
     )
   }
 }

@@ -1,19 +1,25 @@
 /** Limits a tenant's packet traces to its own resources, and hides nodes. */
 import type { TracePacketsRequest } from '@keelson/shared/api'
 import type { TraceStep } from '@keelson/shared/model'
-import { addressOf, findMachine, findResource, splitSubject } from '../../kinds/index.ts'
+import { findResource, findVm, parseIpAddress, splitSubject } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import type { Hold } from './reach.ts'
+import type { RequestGuard } from './reach.ts'
 
 /** Allows traces between the tenant's VMs, or to an address. */
-export const ownPackets: Hold<Pick<TracePacketsRequest, 'from' | 'to'>> = (request, { part }) => {
-  findMachine(part, request.from)
-  if (!addressOf(request.to)) findMachine(part, request.to)
+export const guardPacketTrace: RequestGuard<Pick<TracePacketsRequest, 'from' | 'to'>> = (
+  request,
+  { part },
+) => {
+  findVm(part, request.from)
+  if (!parseIpAddress(request.to)) findVm(part, request.to)
   return request
 }
 
 /** The steps that a caller with the view `part` may read. */
-export function stepsFor(part: StateView, steps: readonly TraceStep[]): readonly TraceStep[] {
+export function visibleTraceSteps(
+  part: StateView,
+  steps: readonly TraceStep[],
+): readonly TraceStep[] {
   return steps.flatMap((step) => {
     const [word, name] = splitSubject(step.subject)
     if (word !== 'node' && part.table(findResource(word).kind).get(name) !== undefined)

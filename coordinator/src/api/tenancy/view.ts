@@ -94,7 +94,7 @@ function partOfTable<T>(table: ReadonlyTable<T>, isSeen: IsSeen<T>): ReadonlyTab
 const PARTS = new WeakMap<StateView, Map<string, StateView>>()
 
 /** The state with what a tenant sees in it. Tables that it does not see are empty. */
-export function partOf(state: StateView, tenant: string): StateView {
+export function tenantViewOf(state: StateView, tenant: string): StateView {
   const parts = PARTS.get(state) ?? new Map<string, StateView>()
   PARTS.set(state, parts)
   const part = parts.get(tenant) ?? makePart(state, tenant)
@@ -154,14 +154,14 @@ function partOfTerm(term: Term, tenant: string): Term {
     whole: state,
     pipeline: {
       ...pipeline,
-      state: partOf(state, tenant),
+      state: tenantViewOf(state, tenant),
       feed: partOfFeed(feed, state, tenant),
     },
   }
 }
 
 /** Finds the current term, whose state is the tenant's view if the reader has a tenant token. */
-export function asSeen(current: CurrentTerm): CurrentTerm {
+export function withTenantView(current: CurrentTerm): CurrentTerm {
   return (context) => {
     const term = current(context)
     const tenant = context && tenantOf(context)

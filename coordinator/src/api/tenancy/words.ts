@@ -7,7 +7,7 @@ import { isWithin, localName, scopeOf } from '@keelson/shared/model'
 import { OWNED_KINDS } from '../../kinds/index.ts'
 import type { RecordKind } from '../../state/index.ts'
 import { parseCondition } from '../listing/index.ts'
-import type { Reach } from './reach.ts'
+import type { TenantScope } from './reach.ts'
 
 /** The placeholder for a redacted name. */
 const UNTOLD = '…'
@@ -41,9 +41,9 @@ interface Telling {
  * Removes the names of other tenants and their resources. To be safe, an ordinary word that equals
  * such a name goes too.
  */
-export function discreet(
+export function redactNames(
   text: string,
-  { part, tenant, whole }: Reach,
+  { part, tenant, whole }: TenantScope,
   { hosts = true, said = new Set() }: Telling = {},
 ): string {
   // Its own name says those of the tenants above.
@@ -77,7 +77,7 @@ export function discreet(
 }
 
 /** A tenant reads `volume "data"` where an administrator reads `volume "shop/data"`. */
-function withLocalNames(text: string, { tenant }: Reach): string {
+function withLocalNames(text: string, { tenant }: TenantScope): string {
   return text.replace(NAME, (match, kind = '', name: string, at: number) => {
     const isInUrl = /[./]/.test(text[at - 1] ?? '')
     return scopeOf(name) === tenant && !isInUrl ? kind + localName(name) : match
@@ -118,9 +118,9 @@ interface Refusal {
 }
 
 /** Redacts the texts of a refusal for a tenant. */
-export function refusalTold(
+export function redactRefusal(
   refusal: Refusal,
-  reach: Reach,
+  reach: TenantScope,
   request: unknown,
 ): { readonly message: string; readonly details: Lines } {
   const { code, details = [], message, reason } = refusal
@@ -136,9 +136,9 @@ export function refusalTold(
     }
   const telling = { hosts: false, said: saidIn(request, code) }
   return {
-    message: withLocalNames(discreet(message, reach, telling), reach),
+    message: withLocalNames(redactNames(message, reach, telling), reach),
     details: details
-      .filter((line) => discreet(line, reach, telling) === line)
+      .filter((line) => redactNames(line, reach, telling) === line)
       .map((line) => withLocalNames(line, reach)),
   }
 }
@@ -149,11 +149,11 @@ type Lines = readonly string[]
 const FAULTS: readonly Code[] = ['INTERNAL', 'UNKNOWN', 'DATA_LOSS']
 
 /** Also drops the placement report and the cause, because clients receive the whole chain. */
-export function errorTold(error: unknown, reach: Reach, request: unknown): unknown {
+export function redactTenantError(error: unknown, reach: TenantScope, request: unknown): unknown {
   if (!(error instanceof KeelsonError)) return error
   const { code, details, message, reason } = error
   if (FAULTS.includes(code)) return new Error('a call of a tenant failed', { cause: error })
-  const told = refusalTold({ code: CODES[code], details, message, reason }, reach, request)
+  const told = redactRefusal({ code: CODES[code], details, message, reason }, reach, request)
   const options = { details: told.details, ...(reason && { reason }) }
   return new KeelsonError(code, told.message, options)
 }
@@ -162,19 +162,19 @@ export function errorTold(error: unknown, reach: Reach, request: unknown): unkno
  * Fields of answers that can speak of others, by name, with what a tenant gets instead. Labels are
  * its own, whatever they are called.
  */
-const FIELDS: Readonly<Record<string, (value: never, reach: Reach) => unknown>> = {
+const FIELDS: Readonly<Record<string, (value: never, reach: TenantScope) => unknown>> = {
   labels: (labels) => labels,
   message: (text: unknown, reach) =>
-    typeof text === 'string' ? withLocalNames(discreet(text, reach), reach) : text,
+    typeof text === 'string' ? withLocalNames(redactNames(text, reach), reach) : text,
   moment: momentTold,
   placementReport: () => undefined,
   waiting: redactWait,
 }
 
 /** Remedies are for administrators. Other fields with this name stay as they are. */
-function redactWait(wait: { readonly reason?: string } | undefined, reach: Reach): unknown {
+function redactWait(wait: { readonly reason?: string } | undefined, reach: TenantScope): unknown {
   if (wait?.reason === undefined) return wait
-  return { ...wait, reason: withLocalNames(discreet(wait.reason, reach), reach), remedy: '' }
+  return { ...wait, reason: withLocalNames(redactNames(wait.reason, reach), reach), remedy: '' }
 }
 
 /** What a list can be asked for by fields. */
@@ -184,7 +184,7 @@ interface Choosing {
 }
 
 /** Refuses queries on redacted fields, whose results would reveal the values. */
-export function checkChoosing({ orderBy = '', where = [] }: Choosing): void {
+export function refuseHiddenFieldQuery({ orderBy = '', where = [] }: Choosing): void {
   for (const path of [
     ...where.map((text) => parseCondition(text).path),
     orderBy.replace(/^-/, ''),
@@ -204,7 +204,7 @@ interface Moment {
  * Snapshots of several tenants can share a moment, which is called by the uid of the first. Amounts
  * by name can have the same key, and stay.
  */
-function momentTold(moment: Moment | undefined, { part }: Reach): Moment | undefined {
+function momentTold(moment: Moment | undefined, { part }: TenantScope): Moment | undefined {
   if (!moment?.snapshots) return moment
   const snapshots = moment.snapshots.filter((name) => part.snapshots.has(name))
   const uid = part.snapshots.get(snapshots[0] ?? '')?.meta.uid ?? ''
@@ -212,13 +212,13 @@ function momentTold(moment: Moment | undefined, { part }: Reach): Moment | undef
 }
 
 /** Redacts a response for a tenant. */
-export function answerTold<T>(answer: T, reach: Reach): T {
-  if (Array.isArray(answer)) return answer.map((one) => answerTold(one, reach)) as T
+export function redactResponse<T>(answer: T, reach: TenantScope): T {
+  if (Array.isArray(answer)) return answer.map((one) => redactResponse(one, reach)) as T
   if (typeof answer !== 'object' || answer === null || Object.getPrototypeOf(answer) !== PLAIN)
     return answer
   const told = Object.entries(answer).map(([name, value]) => {
     const tell = Object.hasOwn(FIELDS, name) ? FIELDS[name] : undefined
-    return [name, tell ? tell(value as never, reach) : answerTold(value, reach)]
+    return [name, tell ? tell(value as never, reach) : redactResponse(value, reach)]
   })
   return Object.fromEntries(told) as T
 }

@@ -16,7 +16,7 @@ const as = (name: string, role = 'admin') =>
     signal: new AbortController().signal,
   }) as unknown as CallContext
 
-let machines: Map<string, VirtualMachine>
+let vms: Map<string, VirtualMachine>
 let feed: ReturnType<typeof createFeed>
 let consoles: ReturnType<typeof createConsoles>
 let opened: string[]
@@ -24,9 +24,9 @@ let revision: number
 const links = new Map(['n1', 'n2'].map((node) => [node, { node }]))
 
 function change(status: Status): void {
-  const before = machines.get('web')?.status
+  const before = vms.get('web')?.status
   const meta = { name: 'web', uid: 'm1' }
-  machines.set('web', { meta, status: { ...before, ...status } } as VirtualMachine)
+  vms.set('web', { meta, status: { ...before, ...status } } as VirtualMachine)
   feed.publish({ revision: ++revision, changes: [] })
 }
 
@@ -35,7 +35,7 @@ function start() {
     opened.push(node)
     return consoles.open(links.get(node)!, uid, () => undefined)
   }
-  const state = { virtualMachines: machines, revision }
+  const state = { virtualMachines: vms, revision }
   const term = { dispatcher: { openConsole }, pipeline: { feed, state } } as unknown as Term
   return consoleHandlers(() => term)
 }
@@ -52,7 +52,7 @@ const say = (node: string, id: number, text: string, ended = 'it is gone') =>
   consoles.said(links.get(node)!, { id, data: Buffer.from(text), ended, stopped: true })
 
 beforeEach(() => {
-  machines = new Map()
+  vms = new Map()
   feed = createFeed(0, 8)
   consoles = createConsoles()
   opened = []

@@ -5,8 +5,8 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import { MAX_CONSOLE_INPUT_BYTES, type VirtualMachine } from '@keelson/shared/model'
 import type { Console } from '../../dispatch/index.ts'
-import { findMachine, ON_A_HOST } from '../../kinds/index.ts'
-import { admin } from '../access.ts'
+import { findVm, PHASES_ON_NODE } from '../../kinds/index.ts'
+import { requireWriteAccess } from '../access.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** ConsoleService. */
@@ -17,7 +17,7 @@ export function consoleHandlers(
   const open = new Map<string, { readonly console: Console; readonly user: string }>()
   return {
     async *openConsole({ virtualMachine }, context) {
-      const user = admin(context)
+      const user = requireWriteAccess(context)
       const id = randomUUID()
       try {
         for await (const console of consolesOf(current(context), virtualMachine, context)) {
@@ -33,9 +33,9 @@ export function consoleHandlers(
       }
     },
     async *openDisplay({ dryRun, virtualMachine: name }, context) {
-      const user = admin(context)
+      const user = requireWriteAccess(context)
       const { dispatcher, pipeline } = current(context)
-      const vm = findMachine(pipeline.state, name)
+      const vm = findVm(pipeline.state, name)
       const { uid } = vm.meta
       const node = hostOf(vm)
       if (dryRun && dispatcher.hasDisplays(node)) return
@@ -56,11 +56,11 @@ export function consoleHandlers(
         console.close()
         open.delete(id)
       }
-      if (await hostAfter(pipeline, { name, uid, node }, context.signal))
+      if (await nodeAfter(pipeline, { name, uid, node }, context.signal))
         yield { ...empty, migrated: true }
     },
     async writeConsole({ console: id, input }, context) {
-      const user = admin(context)
+      const user = requireWriteAccess(context)
       if (input.length > MAX_CONSOLE_INPUT_BYTES)
         throw new KeelsonError(
           'INVALID_ARGUMENT',
@@ -73,10 +73,10 @@ export function consoleHandlers(
       return {}
     },
     async captureScreen({ virtualMachine }, context) {
-      admin(context)
+      requireWriteAccess(context)
       const { dispatcher, pipeline } = current(context)
-      const machine = findMachine(pipeline.state, virtualMachine)
-      const png = await dispatcher.captureScreen(hostOf(machine), machine.meta.uid)
+      const vm = findVm(pipeline.state, virtualMachine)
+      const png = await dispatcher.captureScreen(hostOf(vm), vm.meta.uid)
       return { png: Buffer.from(png) }
     },
   }
@@ -88,9 +88,9 @@ async function* consolesOf(
   name: string,
   { signal }: CallContext,
 ): AsyncGenerator<Console> {
-  const machine = findMachine(pipeline.state, name)
-  const { uid } = machine.meta
-  let node = hostOf(machine)
+  const vm = findVm(pipeline.state, name)
+  const { uid } = vm.meta
+  let node = hostOf(vm)
   while (node !== '') {
     const console = dispatcher.openConsole(node, uid)
     if (!console)
@@ -99,22 +99,22 @@ async function* consolesOf(
         `the node of VM "${name}" does not offer consoles: they require libvirt on the node`,
       )
     yield console
-    node = await hostAfter(pipeline, { name, uid, node }, signal)
+    node = await nodeAfter(pipeline, { name, uid, node }, signal)
   }
 }
 
 /** The node on which a VM continues after leaving a node; "" if it has stopped. */
-async function hostAfter(
+async function nodeAfter(
   { feed, state }: Term['pipeline'],
   { name, node, uid }: { readonly name: string; readonly node: string; readonly uid: string },
   signal: AbortSignal,
 ): Promise<string> {
   const look = () => {
-    const machine = state.virtualMachines.get(name)
-    if (machine?.meta.uid !== uid || !ON_A_HOST.has(machine.status.phase)) return ''
-    if (nodeOf(machine) !== node) return nodeOf(machine)
+    const vm = state.virtualMachines.get(name)
+    if (vm?.meta.uid !== uid || !PHASES_ON_NODE.has(vm.status.phase)) return ''
+    if (nodeOf(vm) !== node) return nodeOf(vm)
     // Still migrating: the target node has not reported the VM yet.
-    return machine.status.targetNode === '' ? '' : undefined
+    return vm.status.targetNode === '' ? '' : undefined
   }
   const found = look()
   if (found !== undefined) return found
@@ -128,13 +128,13 @@ async function hostAfter(
 const nodeOf = ({ status }: VirtualMachine) => status.engine?.node || status.node
 
 /** The VM's node; throws FAILED_PRECONDITION if no node can currently have it. */
-function hostOf(machine: VirtualMachine): string {
-  const { meta, status } = machine
+function hostOf(vm: VirtualMachine): string {
+  const { meta, status } = vm
   if (status.engine?.name === 'KubeVirt')
     throw new KeelsonError('FAILED_PRECONDITION', `VM "${meta.name}" is run by KubeVirt`, {
       details: ['use "virtctl console" or "virtctl vnc"'],
     })
-  if (nodeOf(machine) !== '' && ON_A_HOST.has(status.phase)) return nodeOf(machine)
+  if (nodeOf(vm) !== '' && PHASES_ON_NODE.has(status.phase)) return nodeOf(vm)
   throw new KeelsonError(
     'FAILED_PRECONDITION',
     `VM "${meta.name}" is ${status.phase}: the console is available only while it is running`,

@@ -2,8 +2,8 @@
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { parseSetting, SETTINGS } from '../../kinds/index.ts'
-import { reader } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireReadAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** The handlers. */
@@ -12,7 +12,7 @@ export function vmDefaultsHandlers(
 ): ServiceHandlers<typeof VirtualMachineServiceService> {
   return {
     async getVmDefaults(_request, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const cpuModel = SETTINGS.vmCpuModel.read(pipeline.state)
       await pipeline.settled()
@@ -20,7 +20,7 @@ export function vmDefaultsHandlers(
     },
 
     async setVmDefaults({ cpuModel, dryRun }, context) {
-      const { submit } = changing(current, context)
+      const { submit } = authorizeMutation(current, context)
       const values = { [SETTINGS.vmCpuModel.name]: parseSetting(SETTINGS.vmCpuModel, cpuModel) }
       await submit('UpdateSettings', { dryRun, values })
       return { cpuModel }

@@ -15,9 +15,9 @@ import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { createAdmission, createPipeline } from '../../commit/index.ts'
-import { createClusterState, RECORD_FORMS } from '../../state/index.ts'
+import { createClusterState, RECORD_SCHEMAS } from '../../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
-import { createStamps, initializeCluster, made, populate } from '../../testing/index.ts'
+import { createStamps, initializeCluster, populate, stampedCommand } from '../../testing/index.ts'
 import type { Term } from '../term.ts'
 import { virtualMachineHandlers } from './virtual-machines.ts'
 
@@ -37,8 +37,8 @@ async function start(fields: DeepPartial<CreateVirtualMachineRequest> = {}) {
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({ store, state, checked: true, onFailure: () => undefined })
   await pipeline.submit(initializeCluster(scene))
-  const forms = { oldest: 1, written: RECORD_FORMS.newest }
-  await pipeline.submit(made(scene, 'SetRecordForms', 'cluster', { forms }))
+  const forms = { oldest: 1, written: RECORD_SCHEMAS.newest }
+  await pipeline.submit(stampedCommand(scene, 'SetRecordForms', 'cluster', { forms }))
   for (const command of populate(scene)) await pipeline.submit(command)
   const admission = createAdmission({ clock: createFakeClock(), rng: seededRng(1) })
   const term = { pipeline, admission } as unknown as Term

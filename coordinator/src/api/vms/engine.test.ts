@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest'
-import { untoldOf } from '../../kinds/index.ts'
-import { RECORD_FORMS } from '../../state/index.ts'
+import { staleAssignments } from '../../kinds/index.ts'
+import { RECORD_SCHEMAS } from '../../state/index.ts'
 import { replicatingHello } from '../../testing/index.ts'
 import { type Cluster, startCluster } from '../tenancy/fixture.ts'
 
@@ -11,7 +11,7 @@ const SPEC = { compute: { vcpus: 1, memoryBytes: 2 ** 30 }, rules: { nodes: ['n0
 const createVm = (name: string, fields: object = {}) =>
   cluster.ask('CreateVirtualMachine', { name, spec: SPEC, ...fields })
 const goesToAgent = (name: string): boolean =>
-  untoldOf(cluster.state, [{ kind: 'machine', name }]).length > 0
+  staleAssignments(cluster.state, [{ kind: 'machine', name }]).length > 0
 
 function reportRunning(name: string, engine: string): Promise<object> {
   const phase = 'VIRTUAL_MACHINE_PHASE_RUNNING'
@@ -81,7 +81,7 @@ it('a VMInstance is for KubeVirt whatever the setting, and gets no firmware disk
 
 it('the setting cannot be stored while a coordinator of 0.2.0 may lead, but the report can', async () => {
   const encode = () =>
-    RECORD_FORMS.encode({ kind: 'cluster', value: cluster.state.cluster.get('info') }, 13)
+    RECORD_SCHEMAS.encode({ kind: 'cluster', value: cluster.state.cluster.get('info') }, 13)
   await cluster.ask('ReportKubeVirt', { installed: true })
   expect(encode).not.toThrow()
   await cluster.ask('SetVmEngine', { setting: 'libvirt' })

@@ -1,10 +1,10 @@
 /** The methods of VirtualMachineService that concern the choice of engine. */
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { findMachine, parseSetting, SETTINGS } from '../../kinds/index.ts'
+import { findVm, parseSetting, SETTINGS } from '../../kinds/index.ts'
 import { engineOf, vmEngineStatus } from '../../state/index.ts'
-import { reader } from '../access.ts'
-import { changing } from '../changing.ts'
+import { requireReadAccess } from '../access.ts'
+import { authorizeMutation } from '../changing.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** The handlers. */
@@ -13,24 +13,24 @@ export function vmEngineHandlers(
 ): ServiceHandlers<typeof VirtualMachineServiceService> {
   return {
     async getVmEngine({ virtualMachine: name }, context) {
-      reader(context)
+      requireReadAccess(context)
       const { pipeline } = current(context)
       const { state } = pipeline
       const status = vmEngineStatus(state)
-      const engine = name === '' ? status.engine : engineOf(state, findMachine(state, name))
+      const engine = name === '' ? status.engine : engineOf(state, findVm(state, name))
       await pipeline.settled()
       return { status: { ...status, engine } }
     },
 
     async setVmEngine({ dryRun, setting }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const values = { [SETTINGS.vmEngine.name]: parseSetting(SETTINGS.vmEngine, setting) }
       const { record } = await submit('UpdateSettings', { dryRun, values })
       return { status: vmEngineStatus(term.pipeline.state, record('cluster', 'info')) }
     },
 
     async reportKubeVirt(request, context) {
-      await changing(current, context).submit('ReportKubeVirt', request)
+      await authorizeMutation(current, context).submit('ReportKubeVirt', request)
       return {}
     },
   }

@@ -1,9 +1,9 @@
 /** GetVirtualMachine, which adds the failover verdict that lists and watches omit. */
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { failoverVerdict, found, virtualMachines } from '../../kinds/index.ts'
-import { reader } from '../access.ts'
-import { shown } from '../resource.ts'
+import { failoverVerdict, requireFound, virtualMachines } from '../../kinds/index.ts'
+import { requireReadAccess } from '../access.ts'
+import { presentRecord } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** Replaces the generic handler. */
@@ -11,13 +11,13 @@ export function getVmHandler(
   current: CurrentTerm,
 ): NonNullable<ServiceHandlers<typeof VirtualMachineServiceService>['getVirtualMachine']> {
   return async ({ name }, context) => {
-    reader(context)
+    requireReadAccess(context)
     const term = current(context)
     const { state } = term.pipeline
-    const vm = found(state.table('virtualMachine').get(name), virtualMachines.noun, name)
+    const vm = requireFound(state.table('virtualMachine').get(name), virtualMachines.noun, name)
     const failover = term.isRecalled ? undefined : failoverVerdict(term.whole ?? state, vm)
     const status = failover ? { ...vm.status, failover } : vm.status
-    const virtualMachine = shown(term, virtualMachines, { ...vm, status })
+    const virtualMachine = presentRecord(term, virtualMachines, { ...vm, status })
     await term.pipeline.settled()
     return { virtualMachine }
   }

@@ -4,8 +4,8 @@ import type { HardwareSection, Hello, NodeHypervisor, VirtualMachine } from '@ke
 import { type ItemSpec, type ItemStatus, VM_TUNING } from '@keelson/shared/node-items'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { vmSpec } from '../../kinds/vm/desired-item.ts'
-import { liveTarget } from '../../kinds/vm/live.ts'
-import { faithfulReport, replicatingHello } from '../../testing/index.ts'
+import { liveMigrationTarget } from '../../kinds/vm/live.ts'
+import { convergedReport, replicatingHello } from '../../testing/index.ts'
 import { type Cluster, startCluster } from '../tenancy/fixture.ts'
 
 const GIB = 2 ** 30
@@ -95,7 +95,7 @@ async function reportRunning(
   const items = [
     { kind: 'machine', uid: vm(name).meta.uid, phase: 'Ready' as const, message, status },
   ]
-  const observed = { ...faithfulReport(cluster.state, node), items }
+  const observed = { ...convergedReport(cluster.state, node), items }
   await pipeline.submit(admission.plain('RecordObserved', `node/${node}`, { node, observed }))
 }
 
@@ -330,18 +330,18 @@ describe("a running guest's CPU", () => {
     await expect(migrate('n1', { dryRun: true })).rejects.toThrow('its CPU lacks smep, which')
     await migrate('n1', { allowRestart: true })
     expect(vm('web').status.targetNode).toBe('n1')
-    expect(liveTarget(cluster.state, vm('web'))).toBeUndefined()
+    expect(liveMigrationTarget(cluster.state, vm('web'))).toBeUndefined()
   })
 
   it('is not offered again to a libvirt that refused it, until the guest restarts', async () => {
     const { operation } = (await migrate('n2')) as { operation: string }
-    expect(liveTarget(cluster.state, vm('web'))).toBe('n2')
+    expect(liveMigrationTarget(cluster.state, vm('web'))).toBe('n2')
     const error = "operation failed: guest CPU doesn't match specification: extra features: ht"
     await reportRunning('web', { gaveUp: operation }, error)
     await expect(migrate('n2')).rejects.toThrow('extra features: ht')
     await reportRunning('web', { startedAt: 2, cpuFeatures: ['aes'] })
     await migrate('n2')
-    expect(liveTarget(cluster.state, vm('web'))).toBe('n2')
+    expect(liveMigrationTarget(cluster.state, vm('web'))).toBe('n2')
   })
 })
 

@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest'
-import { isFor, mayCall } from '../roles.ts'
+import { isOfferedInConsole, mayCall } from '../roles.ts'
 import { type Cluster, startCluster } from '../tenancy/fixture.ts'
 
 const OPERATOR = { role: 'operator', tenant: 'shop' } as const
@@ -43,6 +43,6 @@ it('an operator cannot call a method that destroys data', () => {
 })
 
 it('the web console offers an operator the power buttons, but no editing', () => {
-  expect(isFor('operator', 'PowerVirtualMachine')).toBe(true)
-  expect(isFor('operator', 'UpdateVirtualMachine')).toBe(false)
+  expect(isOfferedInConsole('operator', 'PowerVirtualMachine')).toBe(true)
+  expect(isOfferedInConsole('operator', 'UpdateVirtualMachine')).toBe(false)
 })

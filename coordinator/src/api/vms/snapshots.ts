@@ -4,9 +4,9 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkLabels } from '@keelson/shared/model'
 import type { Committed } from '../../commit/index.ts'
 import { operationOfRequest, virtualMachines, vmSnapshots } from '../../kinds/index.ts'
-import { changing } from '../changing.ts'
+import { authorizeMutation } from '../changing.ts'
 import { refuseInUse } from '../in-use.ts'
-import { left, resourceHandlers } from '../resource.ts'
+import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** VmSnapshotService. */
@@ -17,19 +17,19 @@ export function vmSnapshotHandlers(
     ...resourceHandlers(current, vmSnapshots),
 
     async createVmSnapshot(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       checkLabels(request.labels)
       const committed = await submit('CreateVmSnapshot', request)
       return {
-        vmSnapshot: left(term, vmSnapshots, request.name, committed),
+        vmSnapshot: presentCommitted(term, vmSnapshots, request.name, committed),
         operation: operationOf(committed, request.dryRun),
       }
     },
 
     async deleteVmSnapshot(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('DeleteVmSnapshot', request)
-      return { vmSnapshot: left(term, vmSnapshots, request.name, committed) }
+      return { vmSnapshot: presentCommitted(term, vmSnapshots, request.name, committed) }
     },
   }
 }
@@ -43,23 +43,23 @@ export function rollbackAndCloneHandlers(
 > {
   return {
     async rollbackVirtualMachine(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       if (!operationOfRequest(term.pipeline.state, `vm/${request.name}`, request.requestId))
         await refuseOpenDisks(term, request.name, request.snapshot)
       const committed = await submit('RollbackVirtualMachine', request)
       return {
-        virtualMachine: left(term, virtualMachines, request.name, committed),
+        virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         operation: operationOf(committed, request.dryRun),
         detachedVolumes: [...(committed.outcome.volumes ?? [])],
       }
     },
 
     async cloneVirtualMachine(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       checkLabels(request.labels)
       const committed = await submit('CloneVirtualMachine', request)
       return {
-        virtualMachine: left(term, virtualMachines, request.name, committed),
+        virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         operation: operationOf(committed, request.dryRun),
       }
     },
@@ -73,7 +73,7 @@ async function refuseOpenDisks(term: Term, name: string, snapshot: string): Prom
   if (!status || status.rollback) return
   const disks = state.table('vmSnapshot').get(snapshot)?.status.disks ?? []
   const unreplicated = disks
-    .filter(({ volume }) => status.node === '' || !state.hosts.machinesOf(volume).has(name))
+    .filter(({ volume }) => status.node === '' || !state.nodeIndex.vmsOf(volume).has(name))
     .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
     .filter((volume) => volume.status.replicas[0]?.drbdNodeId === undefined)
   await Promise.all(unreplicated.map((volume) => refuseInUse(term, volume)))

@@ -16,11 +16,11 @@ import { createAdmission, createPipeline } from '../../commit/index.ts'
 import { createClusterState } from '../../state/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
 import {
+  convergedReport,
   createStamps,
-  faithfulReport,
   initializeCluster,
-  made,
   populate,
+  stampedCommand,
 } from '../../testing/index.ts'
 import type { Term } from '../term.ts'
 import { virtualMachineHandlers } from './virtual-machines.ts'
@@ -47,8 +47,8 @@ async function start() {
   const service = virtualMachineHandlers(() => term) as Service
   const report = async () => {
     for (const node of state.nodes.sortedIds()) {
-      const observed = faithfulReport(state, node)
-      await pipeline.submit(made(scene, 'RecordObserved', node, { node, observed }))
+      const observed = convergedReport(state, node)
+      await pipeline.submit(stampedCommand(scene, 'RecordObserved', node, { node, observed }))
     }
   }
   return { service, state, report }

@@ -22,9 +22,9 @@ import type { PlacementReport, VirtualMachineSpec } from '@keelson/shared/model'
 import type { Committed } from '../../commit/index.ts'
 import {
   type CommandOf,
-  completeMachineSpec,
+  completeVmSpec,
   createVirtualMachineCommand,
-  findMachine,
+  findVm,
   notPlaceable,
   planVirtualMachines,
   reportVirtualMachineCommand,
@@ -32,8 +32,8 @@ import {
   virtualMachines,
 } from '../../kinds/index.ts'
 import { nodeOfUnmanaged } from '../../state/index.ts'
-import { changing } from '../changing.ts'
-import { left, resourceHandlers, shown } from '../resource.ts'
+import { authorizeMutation } from '../changing.ts'
+import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 import { vmDefaultsHandlers } from './defaults.ts'
 import { vmEngineHandlers } from './engine.ts'
@@ -56,64 +56,64 @@ export function virtualMachineHandlers(
     ...vmDefaultsHandlers(current),
 
     async createVirtualMachine(request, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       const committed = await term.pipeline.submit(creation(term, actor, request))
       return {
-        virtualMachine: left(term, virtualMachines, request.name, committed),
+        virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         placementReport: reportOf(committed),
         migrationWarning: committed.outcome.migrationWarning,
       }
     },
 
     async batchCreateVirtualMachines({ requests }, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       checkBatch(requests)
       return { results: await createTogether(term, actor, requests) }
     },
 
     async updateVirtualMachine(request, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       checkOperatorUpdate(request, context)
       const committed = await term.pipeline.submit(change(term, actor, request))
       return {
-        virtualMachine: left(term, virtualMachines, request.name, committed),
+        virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         placementReport: reportOf(committed),
       }
     },
 
     async powerVirtualMachine({ action, dryRun, name, seenStarts }, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('PowerVirtualMachine', {
         name,
         dryRun,
         action: powerActionCodec.read(action, 'action'),
         ...(seenStarts !== undefined && { seenStarts }),
       })
-      return { virtualMachine: left(term, virtualMachines, name, committed) }
+      return { virtualMachine: presentCommitted(term, virtualMachines, name, committed) }
     },
 
     async moveVirtualMachine(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('MoveVirtualMachine', request)
       const { operation = '' } = committed.outcome
       return {
-        virtualMachine: left(term, virtualMachines, request.name, committed),
+        virtualMachine: presentCommitted(term, virtualMachines, request.name, committed),
         operation: request.dryRun ? '' : operation,
         placementReport: reportOf(committed),
       }
     },
 
     async protectVirtualMachine(request, context) {
-      const { submit, term } = changing(current, context)
+      const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('SetDeletionProtection', {
         ...request,
         kind: 'virtualMachine',
       })
-      return { virtualMachine: left(term, virtualMachines, request.name, committed) }
+      return { virtualMachine: presentCommitted(term, virtualMachines, request.name, committed) }
     },
 
     async deleteVirtualMachine(request, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       const { name } = request
       const { nodes, virtualMachines: managed } = term.pipeline.state
       if (request.force && !managed.has(name) && nodeOfUnmanaged(nodes, name)) {
@@ -121,7 +121,7 @@ export function virtualMachineHandlers(
         await term.pipeline.submit(term.admission.plain('DeleteUnmanagedVm', actor, fields))
         return { virtualMachine: undefined, deletedVolumes: [] }
       }
-      const { meta, ...before } = findMachine(term.pipeline.state, name)
+      const { meta, ...before } = findVm(term.pipeline.state, name)
       const command = term.admission.plain('DeleteVirtualMachine', actor, request)
       const { outcome, record } = await term.pipeline.submit(command)
       // The record of a VM that no engine runs is already deleted.
@@ -131,13 +131,13 @@ export function virtualMachineHandlers(
         status: { ...before.status, phase: 'Deleting' as const },
       }
       return {
-        virtualMachine: shown(term, virtualMachines, deleting),
+        virtualMachine: presentRecord(term, virtualMachines, deleting),
         deletedVolumes: [...(outcome.volumes ?? [])],
       }
     },
 
     async reportVirtualMachine({ gone, name, report }, context) {
-      const { actor, term } = changing(current, context)
+      const { actor, term } = authorizeMutation(current, context)
       const told = gone ? undefined : required(engineReportCodec).read(report, 'report')
       await term.pipeline.submit(reportVirtualMachineCommand(term.admission, actor, name, told))
       return {}
@@ -151,7 +151,7 @@ function creation(
   request: CreateVirtualMachineRequest,
 ): CommandOf<'CreateVirtualMachine'> {
   const asked = readSpec(request.spec)
-  const spec = completeMachineSpec(pipeline.state, request.name, asked, {
+  const spec = completeVmSpec(pipeline.state, request.name, asked, {
     tenant: request.tenant,
     ...originOf(request),
   })
@@ -185,7 +185,7 @@ function change(
       request.expectedResourceVersion,
       'expected_resource_version',
     ),
-    ...(asked && { spec: completeMachineSpec(pipeline.state, name, asked) }),
+    ...(asked && { spec: completeVmSpec(pipeline.state, name, asked) }),
     ...(runPolicy !== undefined && { runPolicy: runPolicyCodec.read(runPolicy, 'run_policy') }),
     ...originOf(request),
   })
@@ -240,7 +240,7 @@ async function createPlanned(
   // The decision considered only the planned nodes; the plan explains why they were chosen.
   const report = plan?.node === node ? plan?.report : committed.outcome.report
   return {
-    virtualMachine: left(term, virtualMachines, command.name, committed),
+    virtualMachine: presentCommitted(term, virtualMachines, command.name, committed),
     code: 0,
     migrationWarning: committed.outcome.migrationWarning,
     message: '',

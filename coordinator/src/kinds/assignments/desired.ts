@@ -3,7 +3,7 @@ import type { DesiredItem } from '@keelson/shared/model'
 import type { ItemKind } from '@keelson/shared/node-items'
 import type { StateView } from '../../state/index.ts'
 import { type Assignment, subjectOf } from '../common/host-item.ts'
-import type { Desired, OnFault, OnNodes } from '../common/on-nodes.ts'
+import type { DesiredResource, OnFault, OnNodes } from '../common/on-nodes.ts'
 import { assignmentsOn, ON_NODES } from './declarations.ts'
 
 /** All items of a node, ordered by kind and UID. With `onFault`, a broken record is left out. */
@@ -30,7 +30,7 @@ export function desiredItems(
 /** A resource's own item, followed by its dependents. */
 export function presentItems(
   kind: ItemKind,
-  { dependents = [], spec, uid }: Desired,
+  { dependents = [], spec, uid }: DesiredResource,
 ): readonly DesiredItem[] {
   return [{ kind, uid, intent: 'Present', spec }, ...dependents]
 }

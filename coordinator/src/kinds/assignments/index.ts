@@ -3,5 +3,10 @@
  */
 export { TRACKED_KINDS } from './declarations.ts'
 export { desiredItems } from './desired.ts'
-export { forgetDirect, forgetOneTracked, recordItems } from './reports.ts'
-export { type Carrier, decideTellCarriers, untoldOf, unwantedItems } from './tracking.ts'
+export { recordItems, removeDirectAssignments, removeOneTrackedAssignment } from './reports.ts'
+export {
+  type AssignmentKey,
+  decideTellCarriers,
+  staleAssignments,
+  unwantedAssignments,
+} from './tracking.ts'

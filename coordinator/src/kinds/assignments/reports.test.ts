@@ -3,9 +3,9 @@ import { expect, it } from 'vitest'
 import {
   createPopulatedWorld,
   helloOf,
-  machineSpec,
+  pendingAssignments,
   reportOf,
-  untoldCarriers,
+  vmSpec,
 } from '../../testing/index.ts'
 
 /** A VM that its node reports as running. */
@@ -17,10 +17,10 @@ function setup() {
   run('CreateVirtualMachine', 'web', {
     name: 'web',
     labels: {},
-    spec: machineSpec({}),
+    spec: vmSpec({}),
     volumeUids: [],
   })
-  run('TellCarriers', 'nodes', { carriers: untoldCarriers(state) })
+  run('TellCarriers', 'nodes', { carriers: pendingAssignments(state) })
   const vm = () => state.virtualMachines.get('web')!
   const { node } = vm().status
   function report(change: Partial<ObservedItem>): void {

@@ -3,7 +3,7 @@ import { errorChain } from '@keelson/shared/errors'
 import type { ObservedItem } from '@keelson/shared/model'
 import { decodeItem } from '@keelson/shared/node-items'
 import type { Draft } from '../../state/index.ts'
-import { type Assignment, hostItemId, subjectOf } from '../common/host-item.ts'
+import { type Assignment, assignmentRecordId, subjectOf } from '../common/host-item.ts'
 import type { OnNodes, Report } from '../common/on-nodes.ts'
 import { assignmentsOn, isTracked, ON_NODES, trackedKind } from './declarations.ts'
 
@@ -32,7 +32,7 @@ function recordReport(
 ): void {
   if (!isTracked(onNodes)) return onNodes.observed(draft, assignment, report)
   const { name, node, uid } = assignment
-  const id = hostItemId(node, assignment)
+  const id = assignmentRecordId(node, assignment)
   const before = draft.get('hostItem', id)
   if (!before) return
   const { message, phase } = report
@@ -59,7 +59,8 @@ function decodeStatus(
 }
 
 function recordRemoval(draft: Draft, onNodes: OnNodes, assignment: Assignment): void {
-  if (isTracked(onNodes)) return removeTracked(draft, hostItemId(assignment.node, assignment))
+  if (isTracked(onNodes))
+    return removeTracked(draft, assignmentRecordId(assignment.node, assignment))
   onNodes.removed?.(draft, assignment)
   draft.touchNode(assignment.node)
 }
@@ -73,13 +74,13 @@ function removeTracked(draft: Draft, id: string): void {
 }
 
 /** Ends one stored assignment of a lost node; false if none is left. */
-export function forgetOneTracked(draft: Draft, node: string): boolean {
+export function removeOneTrackedAssignment(draft: Draft, node: string): boolean {
   const [id] = draft.state.table('hostItem').idsWithPrefix(`${node}/`)
   if (id !== undefined) removeTracked(draft, id)
   return id !== undefined
 }
 
 /** Ends the other assignments of a lost node. */
-export function forgetDirect(draft: Draft, node: string): void {
+export function removeDirectAssignments(draft: Draft, node: string): void {
   for (const onNodes of ON_NODES.values()) if (!isTracked(onNodes)) onNodes.forgetNode(draft, node)
 }

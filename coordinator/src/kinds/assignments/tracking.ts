@@ -4,7 +4,12 @@
  */
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { type Carried, type HostItem, hostItemId, subjectOf } from '../common/host-item.ts'
+import {
+  type AssignedResource,
+  type AssignmentRecord,
+  assignmentRecordId,
+  subjectOf,
+} from '../common/host-item.ts'
 import { checksumOf, type OnFault } from '../common/on-nodes.ts'
 import { trackedKind } from './declarations.ts'
 import { presentItems } from './desired.ts'
@@ -12,22 +17,22 @@ import { presentItems } from './desired.ts'
 declare module '../common/command.ts' {
   interface Commands {
     /** Updates these assignments, and with them the desired state of their nodes. */
-    readonly TellCarriers: { readonly carriers: readonly Carrier[] }
+    readonly TellCarriers: { readonly carriers: readonly AssignmentKey[] }
   }
 }
 
 /** Names an assignment, which need not exist yet. */
-export interface Carrier extends Carried {
+export interface AssignmentKey extends AssignedResource {
   readonly node: string
 }
 
 /** The record that the assignment should have; undefined if it is up to date. */
 function nextRecord(
   state: StateView,
-  { kind, name, node }: Carrier,
+  { kind, name, node }: AssignmentKey,
   nodes: readonly string[] = trackedKind(kind).nodesOf(state, name),
-): HostItem | undefined {
-  const before = state.table('hostItem').get(hostItemId(node, { kind, name }))
+): AssignmentRecord | undefined {
+  const before = state.table('hostItem').get(assignmentRecordId(node, { kind, name }))
   const desired = nodes.includes(node) ? trackedKind(kind).desired(state, name, node) : undefined
   // A VM that was deleted by force has to leave before a new one of its name arrives.
   if (!desired || (before && before.uid !== desired.uid))
@@ -40,7 +45,10 @@ function nextRecord(
 }
 
 /** The missing and outdated assignments of these resources. */
-export function untoldOf(state: StateView, resources: Iterable<Carried>): readonly Carrier[] {
+export function staleAssignments(
+  state: StateView,
+  resources: Iterable<AssignedResource>,
+): readonly AssignmentKey[] {
   return [...resources].flatMap((resource) => {
     const nodes = trackedKind(resource.kind).nodesOf(state, resource.name)
     return nodes.flatMap((node) => {
@@ -51,7 +59,7 @@ export function untoldOf(state: StateView, resources: Iterable<Carried>): readon
 }
 
 /** The assignments that should be leaving and are not yet. */
-export function unwantedItems(state: StateView, onFault?: OnFault): readonly Carrier[] {
+export function unwantedAssignments(state: StateView, onFault?: OnFault): readonly AssignmentKey[] {
   const nodesBySubject = new Map<string, ReadonlySet<string>>()
   return [...state.table('hostItem').values()].flatMap(({ isLeaving, kind, name, node }) => {
     const subject = subjectOf({ kind, name })
@@ -76,7 +84,7 @@ export function decideTellCarriers(
   for (const carrier of carriers) {
     const next = nextRecord(state, carrier)
     if (!next) continue
-    draft.put('hostItem', hostItemId(next.node, next), next)
+    draft.put('hostItem', assignmentRecordId(next.node, next), next)
     draft.touchNode(next.node)
     if (!next.isLeaving) trackedKind(next.kind).assigned?.(draft, next)
   }

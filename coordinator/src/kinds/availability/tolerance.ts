@@ -15,7 +15,7 @@ import { keepsMajority, verdictOnLoss } from '../fencing/failover.ts'
 import { hasSurvivor } from '../fencing/policy.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { type ControlPlane, outagesWithout } from '../node/control-plane.ts'
-import { wantsPlace } from '../vm/phase.ts'
+import { needsPlacement } from '../vm/phase.ts'
 
 /** The evaluation visits every VM and volume on the main thread. */
 const MAX_NODES = 200
@@ -75,7 +75,7 @@ export function withFailover(
   if (isTooLarge(state) || check.domains.length !== 1) return check
   const label = check.guarantee.failureDomain
   const lost = fleetView(state)
-    .fleet.hosts.filter(
+    .fleet.nodes.filter(
       ({ labels, name }) => (label === '' ? name : (labels[label] ?? '')) === check.domains[0],
     )
     .map(({ name }) => name)
@@ -106,7 +106,7 @@ function isManual({ reason }: Cause): boolean {
 }
 
 function exposedVolumes(state: StateView, node: string): readonly Exposure[] {
-  return [...state.hosts.volumesOn(node)].flatMap((name) => {
+  return [...state.nodeIndex.volumesOn(node)].flatMap((name) => {
     const reason = whyUnavailable(state, name, node)
     return reason ? exposure(`volume/${name}`, reason) : []
   })
@@ -136,7 +136,7 @@ function exposedVms(
   function reasonOf(name: string, node: string): Reason | undefined {
     const vm = state.virtualMachines.get(name)!
     const { meta, spec, status } = vm
-    if (status.node !== node || meta.deletionRequestedAt !== undefined || !wantsPlace(spec))
+    if (status.node !== node || meta.deletionRequestedAt !== undefined || !needsPlacement(spec))
       return undefined
     // A VM also stops with another node, if it reads its only replica from there.
     const stopsWith = (volume: string): boolean =>
@@ -149,7 +149,7 @@ function exposedVms(
     return automatic ? undefined : 'NoFencing'
   }
   return lost.flatMap((node) =>
-    [...state.hosts.machinesOn(node)].flatMap((name) => {
+    [...state.nodeIndex.vmsOn(node)].flatMap((name) => {
       const reason = reasonOf(name, node)
       return reason ? exposure(`vm/${name}`, reason) : []
     }),

@@ -1,7 +1,7 @@
 /** Backup targets: locations outside the cluster, with their secrets. */
 import type { BackupTargetSpec } from '@keelson/shared/model'
 import type { BackupSecrets } from '../backup-job/records.ts'
-import type { Creation, Replacement } from '../common/command.ts'
+import type { CreateFields, ReplaceSpecFields } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { backupTargets } from './resource.ts'
 import { decideSetSecrets } from './secrets.ts'
@@ -17,8 +17,8 @@ export { backupTargets }
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly CreateBackupTarget: Creation<BackupTargetSpec>
-    readonly UpdateBackupTarget: Replacement<BackupTargetSpec>
+    readonly CreateBackupTarget: CreateFields<BackupTargetSpec>
+    readonly UpdateBackupTarget: ReplaceSpecFields<BackupTargetSpec>
     readonly SetBackupTargetSecrets: BackupSecrets & { readonly name: string }
     readonly ScanBackupTarget: { readonly name: string }
     readonly DeleteBackupTarget: { readonly name: string }

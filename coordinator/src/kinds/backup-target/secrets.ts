@@ -4,7 +4,7 @@ import { createDraft, type StateView } from '../../state/index.ts'
 import { findTarget } from '../backup/lookup.ts'
 import type { BackupSecrets } from '../backup-job/records.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { forbid } from '../common/refuse.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { refuseField } from '../common/rules.ts'
 import { beginScan } from './scan.ts'
 
@@ -27,7 +27,7 @@ export function decideSetSecrets(
   checkCredential('access_key_id', secrets.accessKeyId, isS3)
   checkCredential('secret_access_key', secrets.secretAccessKey, isS3)
   if (target.status.scannedAt !== undefined && secrets.recoveryKey !== before?.recoveryKey)
-    forbid(
+    refusePrecondition(
       `backup target "${name}" is encrypted with another recovery key`,
       'a key cannot be replaced: create a target in another location',
     )

@@ -6,8 +6,8 @@ import { backupsIn, findTarget } from '../backup/lookup.ts'
 import { pruneOwner } from '../backup/prune.ts'
 import { endJobs } from '../backup-job/jobs.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
-import { forbid, occupied } from '../common/refuse.ts'
+import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../common/lookup.ts'
+import { refuseOccupied, refusePrecondition } from '../common/refuse.ts'
 import { advanceScan, beginScan } from './scan.ts'
 
 /** Backups that one transaction forgets. Each may also end a job. */
@@ -19,7 +19,7 @@ export function decideCreateTarget(
   { labels, name, spec, stamp }: CommandOf<'CreateBackupTarget'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  if (isThere('backup-target', state.table('dataBackupTarget').get(name), spec))
+  if (isRepeatedCreate('backup-target', state.table('dataBackupTarget').get(name), spec))
     return draft.decision({ name })
   refuseUsedLocation(state, spec.location)
   const message = `it has no recovery key: keelson backup-target update ${name} --save-key FILE`
@@ -36,7 +36,10 @@ export function decideCreateTarget(
 function refuseUsedLocation(state: StateView, location: string): void {
   for (const { meta, spec } of state.table('dataBackupTarget').values())
     if (spec.location === location)
-      occupied(`${location} is already backup target "${meta.name}"`, 'choose another location')
+      refuseOccupied(
+        `${location} is already backup target "${meta.name}"`,
+        'choose another location',
+      )
 }
 
 /** Replaces the spec. Running jobs keep the old limits. */
@@ -50,7 +53,7 @@ export function decideUpdateTarget(
   if (sameData(spec, before.spec)) return draft.decision({ name })
   if (spec.location !== before.spec.location) {
     if (before.status.scannedAt !== undefined)
-      forbid(
+      refusePrecondition(
         `the location of backup target "${name}" cannot change`,
         'if its data has moved, delete the target and create it again with --key-file',
       )
@@ -72,7 +75,7 @@ export function decideScanTarget(
 ): Decision {
   const target = findTarget(state, name)
   if (!state.table('dataBackupSecret').has(name))
-    forbid(`cannot scan backup target "${name}": ${target.status.message}`)
+    refusePrecondition(`cannot scan backup target "${name}": ${target.status.message}`)
   const draft = createDraft(state, stamp)
   if (!target.status.scanning) beginScan(draft, target)
   return draft.decision({ name })
@@ -83,7 +86,7 @@ export function decideDeleteTarget(
   state: StateView,
   { name, stamp }: CommandOf<'DeleteBackupTarget'>,
 ): Decision {
-  const target = found(state.table('dataBackupTarget').get(name), 'backup-target', name)
+  const target = requireFound(state.table('dataBackupTarget').get(name), 'backup-target', name)
   const draft = createDraft(state, stamp)
   if (target.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
   requireNoConflict(state, `backup-target/${name}`, 'delete', 'cannot be deleted')

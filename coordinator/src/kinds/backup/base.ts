@@ -12,18 +12,22 @@ import {
   type Snapshot,
   type Volume,
 } from '@keelson/shared/model'
-import { promisableBytes } from '../../placement/index.ts'
+import { provisionableBytes } from '../../placement/index.ts'
 import { type Draft, poolId, type StateView } from '../../state/index.ts'
 import { canRunJobs } from '../backup-job/jobs.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
 import type { Labels } from '../common/command.ts'
 import { idOfFlatName } from '../common/ids.ts'
 import { isOnline } from '../common/lookup.ts'
-import { refuse } from '../common/refuse.ts'
-import { newerThan, partedCopies, partedFromWriter } from '../replica/newer-data.ts'
+import { refuseVolume } from '../common/refuse.ts'
+import {
+  disconnectedFromWriter,
+  disconnectedReplicaPair,
+  replicasNewerThan,
+} from '../replica/newer-data.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
-import { copiesOf } from '../replica/stable.ts'
-import { hostsOfWriters } from '../snapshot/moment.ts'
+import { dataReplicas } from '../replica/stable.ts'
+import { writerNodes } from '../snapshot/moment.ts'
 import { backupsIn, isSameRepository, putBackup } from './lookup.ts'
 import type { Chain } from './manifest.ts'
 
@@ -65,7 +69,7 @@ export function baseOf(
   volume: Volume,
   backup: BackupRecord,
 ): BackupSnapshot | undefined {
-  return [...state.hosts.snapshotsOf(volume.meta.name)]
+  return [...state.nodeIndex.snapshotsOf(volume.meta.name)]
     .flatMap((name) => withBackup(state, state.snapshots.get(name)!) ?? [])
     .filter((one) => isSameRepository(one.backup, backup) && isUsable(one, volume))
     .sort((a, b) => b.backup.meta.createdAt - a.backup.meta.createdAt)[0]
@@ -87,8 +91,9 @@ export function hasReplicaAt({ status }: Volume, place: Pick<Replica, 'node' | '
 
 /** Agents suspend the writes to a volume only while all its replicas are in sync. */
 export function cannotSuspend(volume: Volume): boolean {
-  const isInSync = copiesOf(volume).every(({ phase }) => phase === 'Ready') && !partedCopies(volume)
-  return hostsOfWriters(volume).length > 0 && !isInSync
+  const isInSync =
+    dataReplicas(volume).every(({ phase }) => phase === 'Ready') && !disconnectedReplicaPair(volume)
+  return writerNodes(volume).length > 0 && !isInSync
 }
 
 /** One such replica is enough: a degraded volume needs its backups most. */
@@ -99,15 +104,15 @@ function isCurrent(state: StateView, volume: Volume, replica: Replica): boolean 
     isOnline(state, node) &&
     (replication?.disk ?? 'UpToDate') === 'UpToDate' &&
     volume.status.discardingNode !== node &&
-    (!cannotSuspend(volume) || hostsOfWriters(volume).join() === node) &&
-    !partedFromWriter(volume, node) &&
-    newerThan(state, volume, replica).length === 0
+    (!cannotSuspend(volume) || writerNodes(volume).join() === node) &&
+    !disconnectedFromWriter(volume, node) &&
+    replicasNewerThan(state, volume, replica).length === 0
   )
 }
 
 function hasSpaceForSnapshot(state: StateView, volume: Volume, { node, pool }: Replica): boolean {
-  const candidate = state.hosts.candidate(poolId(node, pool))
-  return candidate !== undefined && promisableBytes(candidate) >= volume.spec.sizeBytes
+  const candidate = state.nodeIndex.candidate(poolId(node, pool))
+  return candidate !== undefined && provisionableBytes(candidate) >= volume.spec.sizeBytes
 }
 
 /** Whether snapshots in the replica's pool are full copies, which writes cannot wait for. */
@@ -117,38 +122,37 @@ export function copiesInFull(state: StateView, { node, pool }: Replica): boolean
 
 /** A secondary's snapshot needs suspended writes, so only the primary can make a full copy. */
 function canSnapshot(state: StateView, volume: Volume, replica: Replica): boolean {
-  if (!copiesInFull(state, replica) || copiesOf(volume).length === 1) return true
-  return hostsOfWriters(volume).every((node) => node === replica.node)
+  if (!copiesInFull(state, replica) || dataReplicas(volume).length === 1) return true
+  return writerNodes(volume).every((node) => node === replica.node)
 }
 
 /** Among those with space, the replica with the base, or else a secondary on an uncordoned node. */
 export function chooseReplica(state: StateView, volume: Volume, backup: BackupRecord): Replica {
-  const replicas = copiesOf(volume).filter((one) => isCurrent(state, volume, one))
+  const replicas = dataReplicas(volume).filter((one) => isCurrent(state, volume, one))
   if (replicas.length === 0)
-    refuse(
+    refuseVolume(
       volume,
       `cannot be backed up: it is ${volume.status.phase}, and no online replica can give a consistent snapshot of its newest data`,
       `keelson volume show ${volume.meta.name}`,
     )
   const usable = replicas.filter((one) => canSnapshot(state, volume, one))
   if (usable.length === 0)
-    refuse(
+    refuseVolume(
       volume,
-      `cannot be backed up while it is attached on ${hostsOfWriters(volume).join(' and ')}: ` +
+      `cannot be backed up while it is attached on ${writerNodes(volume).join(' and ')}: ` +
         'its pools take snapshots as full copies, which only the writing node can make; ' +
         'detach it, or use it on a node with a replica',
     )
   const able = usable.filter(({ node }) => canRunJobs(state, node))
   if (able.length === 0)
-    refuse(
+    refuseVolume(
       volume,
       `cannot be backed up: restic is not installed on ${usable.map(({ node }) => node).join(', ')}`,
       'install restic there, or upgrade the agent',
     )
   const base = backup.spec.full ? undefined : baseOf(state, volume, backup)
   const cost = ({ node }: Replica): number =>
-    Number(hostsOfWriters(volume).includes(node)) +
-    (state.nodes.get(node)?.spec.schedulable ? 0 : 2)
+    Number(writerNodes(volume).includes(node)) + (state.nodes.get(node)?.spec.schedulable ? 0 : 2)
   const ranked = able.toSorted((a, b) => cost(a) - cost(b))
   const withSpace = ranked.filter((one) => hasSpaceForSnapshot(state, volume, one))
   return withSpace.find(({ node }) => node === base?.node) ?? withSpace[0] ?? ranked[0]!

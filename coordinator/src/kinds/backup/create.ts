@@ -15,10 +15,16 @@ import { createDraft, createSelection, type Draft, type StateView } from '../../
 import type { BackupRecord, DiskUpload } from '../backup-job/records.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { derivedUid } from '../common/compose.ts'
-import { conflicting, findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
-import { forbid, invalid, occupied } from '../common/refuse.ts'
-import { refuseCopyName } from '../image-copy/index.ts'
-import { needsCoordination, sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
+import {
+  findVm,
+  findVolume,
+  isRepeatedCreate,
+  newMeta,
+  refuseConflictingSpec,
+} from '../common/lookup.ts'
+import { refuseInvalid, refuseOccupied, refusePrecondition } from '../common/refuse.ts'
+import { refuseImageCacheName } from '../image-copy/index.ts'
+import { needsCoordination, snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
 import { snapshotVmDisks, writableDisks } from '../vm-snapshot/disks.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { cannotSuspend, chooseReplica, copiesInFull, snapshotLabels } from './base.ts'
@@ -46,18 +52,19 @@ interface TakenDisk extends DiskUpload {
 export function decideCreateBackup(state: StateView, command: CommandOf<'CreateBackup'>): Decision {
   const { full, name, stamp, virtualMachine, volume } = command
   checkScopedName('backup', name)
-  if ((volume === '') === (virtualMachine === '')) invalid('set one of volume and virtual_machine')
-  refuseCopyName(volume)
+  if ((volume === '') === (virtualMachine === ''))
+    refuseInvalid('set one of volume and virtual_machine')
+  refuseImageCacheName(volume)
   const draft = createDraft(state, stamp)
   const existing = state.table('dataBackup').get(name)
   const target = command.target || existing?.spec.target || defaultTarget(state)
   const spec = { target, volume, virtualMachine, full }
-  if (isThere('backup', existing, spec)) {
+  if (isRepeatedCreate('backup', existing, spec)) {
     refuseOtherSource(state, existing!)
     const operation = state.runningOperation('BackupCreate', `backup/${name}`)?.meta.name ?? ''
     return draft.decision({ name, operation })
   }
-  const vm = volume === '' ? withOwnDisks(state, findMachine(state, virtualMachine)) : undefined
+  const vm = volume === '' ? withOwnDisks(state, findVm(state, virtualMachine)) : undefined
   const volumes = (vm?.spec.disks.map(volumeOf) ?? [volume]).map((one) => findVolume(state, one))
   const source = describeSource(state, volumes, vm)
   const message = 'taking snapshots'
@@ -91,7 +98,7 @@ function refuseOtherSource(state: StateView, backup: BackupRecord): void {
   const { meta, spec, status } = backup
   const source = state.volumes.get(spec.volume) ?? state.virtualMachines.get(spec.virtualMachine)
   if (source && source.meta.uid !== status.sourceUid)
-    conflicting('backup', meta.name, [`its source is an earlier ${nameSource(backup)}`])
+    refuseConflictingSpec('backup', meta.name, [`its source is an earlier ${nameSource(backup)}`])
 }
 
 /** A volume that another owner shares read-only is that owner's to back up. */
@@ -111,10 +118,10 @@ function defaultTarget(state: StateView): string {
   const names = [...state.table('dataBackupTarget').values()]
     .filter(({ spec }) => !spec.readOnly)
     .map(({ meta }) => meta.name)
-  if (names.length > 1) invalid(`target: choose one of ${names.sort().join(', ')}`)
+  if (names.length > 1) refuseInvalid(`target: choose one of ${names.sort().join(', ')}`)
   return (
     names[0] ??
-    forbid(
+    refusePrecondition(
       'the cluster has no writable backup target',
       'an administrator can add one: keelson backup-target create NAME --save-key FILE',
     )
@@ -127,24 +134,24 @@ function checkBackup(state: StateView, backup: BackupRecord, diskCount: number):
   requireWritable(target)
   // The first scan proves the key. A later one that failed must not stop all backups.
   if (target.status.scannedAt === undefined)
-    forbid(
+    refusePrecondition(
       `backup target "${name}" is ${target.status.phase}`,
       `keelson backup-target show ${name}`,
     )
   if (diskCount > MAX_DISKS)
-    forbid(
+    refusePrecondition(
       `${nameSource(backup)} has ${diskCount} disks, and the limit for a backup is ${MAX_DISKS}`,
       'back up its volumes instead',
     )
   if (JSON.stringify(backup.source).length > MAX_SOURCE_BYTES)
-    forbid(
+    refusePrecondition(
       `the specs of ${nameSource(backup)} and its networks exceed ${formatSize(MAX_SOURCE_BYTES)}`,
       'back up its volumes instead',
     )
   const running = backupsInProgress(state.table('dataBackup'))
   const other = running.find((one) => isSameRepository(one, backup))
   if (other)
-    occupied(
+    refuseOccupied(
       `${nameSource(backup)} is already being backed up to "${name}"`,
       `wait for backup "${other.meta.name}", or delete it`,
     )
@@ -152,7 +159,7 @@ function checkBackup(state: StateView, backup: BackupRecord, diskCount: number):
 
 function snapshotVolume(draft: Draft, backup: BackupRecord, volume: Volume): TakenDisk {
   const replica = chooseReplica(draft.state, volume, backup)
-  const sources = sourcesOf(draft.state, volume, replica)
+  const sources = snapshotSourceReplicas(draft.state, volume, replica)
   const uid = derivedUid(backup.meta.uid, volume.meta.uid)
   const wanted = { name: backupSnapshotName(uid), uid, volume, sources }
   const operation = takeSnapshots(
@@ -168,7 +175,7 @@ function snapshotVm(draft: Draft, backup: BackupRecord, vm: VirtualMachine): rea
   const written = writableDisks(vm.spec).map((disk) => findVolume(draft.state, volumeOf(disk)))
   const degraded = written.length > 1 && written.find(cannotSuspend)
   if (degraded)
-    forbid(
+    refusePrecondition(
       `cannot snapshot the disks of ${nameSource(backup)} together: volume "${degraded.meta.name}" is degraded`,
       'wait for its replicas, stop the VM, or back up its volumes one by one',
     )
@@ -192,7 +199,7 @@ function snapshotVm(draft: Draft, backup: BackupRecord, vm: VirtualMachine): rea
 /** The remedies are in the message, because a schedule records no details. */
 function refuseFullCopies({ meta, spec }: VirtualMachine, { node, pool }: Replica): never {
   const disks = writableDisks(spec).map(({ name }) => name)
-  forbid(
+  refusePrecondition(
     `cannot back up the ${disks.length} disks (${disks.join(', ')}) of running VM "${meta.name}" from one point in time: ` +
       `pool ${node}/${pool} takes snapshots as full copies, and writes cannot be suspended that long; ` +
       'stop the VM, back up its volumes one by one, or move them to thin LVM, ZFS, XFS or Btrfs',

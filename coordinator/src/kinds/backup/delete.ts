@@ -3,7 +3,7 @@ import { endOperation, requireNoConflict, runningOperation } from '../../operati
 import { createDraft, type StateView } from '../../state/index.ts'
 import { endJobs } from '../backup-job/jobs.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
+import { requireFound } from '../common/lookup.ts'
 import { findTarget, putBackup, requireWritable, subjectOf } from './lookup.ts'
 import { removeBackup } from './prune.ts'
 
@@ -12,7 +12,7 @@ export function decideDeleteBackup(
   state: StateView,
   { name, stamp }: CommandOf<'DeleteBackup'>,
 ): Decision {
-  const backup = found(state.table('dataBackup').get(name), 'backup', name)
+  const backup = requireFound(state.table('dataBackup').get(name), 'backup', name)
   const draft = createDraft(state, stamp)
   if (backup.status.phase === 'Deleting') return draft.decision({ name })
   if (backup.hasData) requireWritable(findTarget(state, backup.spec.target))

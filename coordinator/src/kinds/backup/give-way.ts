@@ -6,7 +6,10 @@ import { DRAIN_GRACE_MS, drainAwaiting } from '../rebalance/awaited.ts'
 import { hasReplicaAt } from './base.ts'
 
 /** Why a backup in progress has to be cancelled; undefined if it can continue. */
-export function reasonToGiveWay({ stamp, state }: Draft, backup: BackupRecord): string | undefined {
+export function preemptionReason(
+  { stamp, state }: Draft,
+  backup: BackupRecord,
+): string | undefined {
   if (!(SCHEDULE_LABEL in backup.meta.labels)) return undefined
   const deleted = deletedSource(state, backup)
   if (deleted) return `cancelled because ${deleted} was deleted`

@@ -40,7 +40,7 @@ declare module '../common/command.ts' {
     readonly SweepSnapshots: { readonly name: string }
   }
 
-  interface Outcome {
+  interface DecisionOutcome {
     /** What a restore creates besides its object, and how that differs from the source. */
     readonly notes?: readonly string[]
   }

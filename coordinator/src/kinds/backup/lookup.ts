@@ -3,20 +3,20 @@ import { type BackupStatus, type BackupTarget, sameData } from '@keelson/shared/
 import type { Claim } from '../../operations/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
-import { found, stillDeleting } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
+import { refuseStillDeleting, requireFound } from '../common/lookup.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 
 /** The target, unless it is being deleted. */
 export function findTarget(state: StateView, name: string): BackupTarget {
-  const target = found(state.table('dataBackupTarget').get(name), 'backup-target', name)
-  if (target.meta.deletionRequestedAt !== undefined) stillDeleting('backup-target', name)
+  const target = requireFound(state.table('dataBackupTarget').get(name), 'backup-target', name)
+  if (target.meta.deletionRequestedAt !== undefined) refuseStillDeleting('backup-target', name)
   return target
 }
 
 /** FAILED_PRECONDITION for a read-only target. */
 export function requireWritable({ meta, spec }: BackupTarget): void {
   if (spec.readOnly)
-    forbid(
+    refusePrecondition(
       `backup target "${meta.name}" is read-only`,
       `if no other cluster writes to it: keelson backup-target update ${meta.name} --no-read-only`,
     )
@@ -24,10 +24,13 @@ export function requireWritable({ meta, spec }: BackupTarget): void {
 
 /** A backup that can be restored or verified. */
 export function findReadyBackup(state: StateView, name: string): BackupRecord {
-  const backup = found(state.table('dataBackup').get(name), 'backup', name)
+  const backup = requireFound(state.table('dataBackup').get(name), 'backup', name)
   findTarget(state, backup.spec.target)
   if (backup.status.phase !== 'Ready')
-    forbid(`backup "${name}" is ${backup.status.phase}`, 'choose a Ready one: keelson backup list')
+    refusePrecondition(
+      `backup "${name}" is ${backup.status.phase}`,
+      'choose a Ready one: keelson backup list',
+    )
   return backup
 }
 

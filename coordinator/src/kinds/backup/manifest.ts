@@ -18,7 +18,7 @@ import type { Draft } from '../../state/index.ts'
 import { type BackupRecord, SCHEDULE_LABEL } from '../backup-job/records.ts'
 import type { Labels } from '../common/command.ts'
 import { newMeta } from '../common/lookup.ts'
-import { invalid } from '../common/refuse.ts'
+import { refuseInvalid } from '../common/refuse.ts'
 import { sourceOf } from './source.ts'
 
 /** The layers of one disk. */
@@ -58,7 +58,7 @@ export function importBackup(
   const { tenant, uid: sourceUid, vm, volumes } = sourceOf({ source })
   const isComplete = disks.length > 0 && volumes?.length === disks.length
   if (!isComplete || repository !== repositoryName(vm ? 'vm' : 'volume', sourceUid))
-    invalid('its manifest does not describe the source of this repository')
+    refuseInvalid('its manifest does not describe the source of this repository')
   if (tenant !== '') checkName('tenant', tenant)
   const id = freeId(draft, tenant, checkName('backup', localName(name)), uid)
   const stamp = { ...draft.stamp, now: createdAt, uid }
@@ -103,6 +103,6 @@ function freeId(draft: Draft, tenant: string, name: string, uid: string): string
   )
   const id =
     ids.find((one) => (draft.get('dataBackup', one)?.meta.uid ?? uid) === uid) ??
-    invalid('its name is taken')
+    refuseInvalid('its name is taken')
   return checkScopedName('backup', id)
 }

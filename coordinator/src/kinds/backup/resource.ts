@@ -1,7 +1,7 @@
 /** Defines the API resource and tenancy rules for backups. */
 import { backupCodec } from '@keelson/shared/codec'
 import { ref, type Tenancy } from '../common/tenancy.ts'
-import { defineResource, ofTenant } from '../kind.ts'
+import { defineResource, selectByTenant } from '../kind.ts'
 
 /** Backups in the API. */
 export const backups = defineResource({
@@ -9,7 +9,7 @@ export const backups = defineResource({
   kind: 'dataBackup',
   noun: 'backup',
   codec: backupCodec,
-  selects: ofTenant,
+  selects: selectByTenant,
 })
 
 /** A backup belongs to the owner of its source, and a restored object to that of its backup. */

@@ -9,7 +9,7 @@ import {
 import { defaultClassOf } from '../../state/index.ts'
 import type { Labels } from '../common/command.ts'
 import { admitVolumeSpec } from '../replica/admit.ts'
-import type { RestoreContext, Saved } from './networks/index.ts'
+import type { RestoreContext, SavedObject } from './networks/index.ts'
 import { sourceOf } from './source.ts'
 
 const AFFINITY_KINDS = {
@@ -19,7 +19,10 @@ const AFFINITY_KINDS = {
 } as const
 
 /** The requested labels, or those of the source without the ones that tie it to a claim. */
-export function restoredLabels({ command }: RestoreContext, { labels }: Saved<unknown>): Labels {
+export function restoredLabels(
+  { command }: RestoreContext,
+  { labels }: SavedObject<unknown>,
+): Labels {
   if (Object.keys(command.labels).length > 0) return command.labels
   const own = Object.entries(labels).filter(([key]) => !key.startsWith('csi.keelson.io/'))
   return checkLabels(Object.fromEntries(own))
@@ -35,7 +38,7 @@ export function restoredVolumeSpec(context: RestoreContext, index: number): Volu
     notes.add(`storage class "${spec.storageClass}" does not exist and is not used`)
   const storageClass = command.storageClass || keptClass || defaultClassOf(state, tenant)
   const followsClass = command.storageClass !== '' || storageClass !== keptClass
-  const hasPool = state.hosts.candidates().some(({ pool }) => pool.meta.name === spec.pool)
+  const hasPool = state.nodeIndex.candidates().some(({ pool }) => pool.meta.name === spec.pool)
   const keepsPool = hasPool && !followsClass && !command.isTenant
   return admitVolumeSpec({
     sizeBytes: backup.status.disks[index]!.sizeBytes,

@@ -26,12 +26,12 @@ import {
 } from '../backup-job/jobs.ts'
 import type { BackupRecord, RestoredVolume, RestoreRecord } from '../backup-job/records.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { include } from '../common/compose.ts'
+import { includeDecision } from '../common/compose.ts'
 import { isOnline } from '../common/lookup.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { putVolume, volumeClaim, withStatus } from '../replica/volume.ts'
 import { replicaWaits } from '../replica/waits.ts'
-import { holdToQuotas } from '../tenant/quota.ts'
+import { enforceQuotas } from '../tenant/quota.ts'
 import { decideUpdateVirtualMachine } from '../vm/change.ts'
 import { decideDeleteVirtualMachine } from '../vm/delete.ts'
 import { decideAttachVolume, detachFrom } from '../volume/attach.ts'
@@ -191,7 +191,7 @@ function startWrite(
 
 function refusalOf(draft: Draft, decide: (state: StateView) => Decision): string | undefined {
   try {
-    include(draft, decide)
+    includeDecision(draft, decide)
     return undefined
   } catch (error) {
     if (error instanceof KeelsonError) return error.message
@@ -248,7 +248,7 @@ function startVm(draft: Draft, { vm }: RestoreRecord): string | undefined {
       removeLabels: [],
       expectedResourceVersion: 0,
     })
-    holdToQuotas(state, decision.writes)
+    enforceQuotas(state, decision.writes)
     return decision
   })
 }
@@ -261,10 +261,10 @@ function undo(draft: Draft, restore: RestoreRecord): void {
   const volumes = restore.volumes.flatMap((one) => volumeOf(draft, one) ?? [])
   // A later restore can reuse the VM's name and UID, but not these volumes.
   const isOwn =
-    vm && volumes.some(({ meta }) => draft.state.hosts.machinesOf(meta.name).has(vm.name))
+    vm && volumes.some(({ meta }) => draft.state.nodeIndex.vmsOf(meta.name).has(vm.name))
   if (isOwn) {
     const deletion = { stamp, name: vm.name, keepVolumes: true, force: true }
-    include(draft, (state) =>
+    includeDecision(draft, (state) =>
       decideDeleteVirtualMachine(state, { type: 'DeleteVirtualMachine', ...deletion }),
     )
   }

@@ -10,10 +10,10 @@ import {
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { maxPriorityOf, type StateView } from '../../state/index.ts'
-import { derivedUid, include } from '../common/compose.ts'
+import { derivedUid, includeDecision } from '../common/compose.ts'
 import { idFor } from '../common/ids.ts'
-import { addressOf, freeRanges, overlaps } from '../network/subnets.ts'
-import { admitMachineSpec } from '../vm/admit.ts'
+import { assignableRanges, overlaps, parseIpAddress } from '../network/subnets.ts'
+import { admitVmSpec } from '../vm/admit.ts'
 import { asExistingVolume } from '../vm/from-volumes.ts'
 import { withHardwareVersion } from '../vm/layout.ts'
 import { decideCreateVirtualMachine } from '../vm/machine.ts'
@@ -42,7 +42,7 @@ export function createRestoredVm(
     newDisk(context, disk, index, name, isReplacement),
   )
   const { deletionProtection: _, priority, rules, ...unchanged } = saved.spec
-  const spec: VirtualMachineSpec = admitMachineSpec(name, {
+  const spec: VirtualMachineSpec = admitVmSpec(name, {
     ...unchanged,
     runPolicy: 'Halted',
     priority: command.isTenant ? Math.min(priority, maxPriorityOf(draft.state, tenant)) : priority,
@@ -57,7 +57,7 @@ export function createRestoredVm(
     ),
   })
   // All disks count as new, so that placement finds a node that can use them together.
-  include(draft, (state) =>
+  includeDecision(draft, (state) =>
     decideCreateVirtualMachine(state, {
       type: 'CreateVirtualMachine',
       stamp: { ...draft.stamp, uid },
@@ -113,11 +113,11 @@ function withFreeAddresses(
   wanted: VirtualMachineInterface,
 ): VirtualMachineInterface {
   const { plugged } = draft.state
-  const ranges = draft.get('network', wanted.network)?.spec.subnets.flatMap(freeRanges)
+  const ranges = draft.get('network', wanted.network)?.spec.subnets.flatMap(assignableRanges)
   const taken = new Set(plugged.of(wanted.network).addresses)
   const ipAddresses = wanted.ipAddresses.filter(
     (one) =>
-      !ranges || (!taken.has(one) && ranges.some((range) => overlaps(range, addressOf(one)!))),
+      !ranges || (!taken.has(one) && ranges.some((range) => overlaps(range, parseIpAddress(one)!))),
   )
   const macAddress = plugged.vmsWithMac(wanted.macAddress).length > 0 ? '' : wanted.macAddress
   for (const address of [wanted.macAddress, ...wanted.ipAddresses])

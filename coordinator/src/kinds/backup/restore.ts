@@ -13,11 +13,11 @@ import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import { canRunJobs } from '../backup-job/jobs.ts'
 import type { BackupRecord, RestoredVolume } from '../backup-job/records.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { derivedUid, include } from '../common/compose.ts'
+import { derivedUid, includeDecision } from '../common/compose.ts'
 import { idFor } from '../common/ids.ts'
-import { invalid, refuse } from '../common/refuse.ts'
-import { refuseCopyName } from '../image-copy/index.ts'
-import { copiesOf } from '../replica/stable.ts'
+import { refuseInvalid, refuseVolume } from '../common/refuse.ts'
+import { refuseImageCacheName } from '../image-copy/index.ts'
+import { dataReplicas } from '../replica/stable.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { decideCreateVolume } from '../volume/volume.ts'
 import { findReadyBackup } from './lookup.ts'
@@ -62,7 +62,7 @@ function newId(
 ): string {
   const noun = kind === 'volume' ? 'volume' : 'VM'
   if (!['', tenant].includes(scopeOf(command.name)))
-    invalid(`name: a restored ${noun} belongs to the owner of its backup`)
+    refuseInvalid(`name: a restored ${noun} belongs to the owner of its backup`)
   const id = idFor(draft.state, kind, tenant, checkName(noun, localName(command.name || original)))
   if (draft.get(kind, id))
     throw new KeelsonError('ALREADY_EXISTS', `${noun} "${id}" exists`, {
@@ -80,14 +80,14 @@ function createRestoredVolume(context: RestoreContext): NewDisk {
   const { backup, command, draft, tenant } = context
   const disks = backup.status.disks.map(({ name }) => name)
   const index = command.disk === '' ? 0 : disks.indexOf(command.disk)
-  if (index < 0) invalid(`disk: backup "${backup.meta.name}" has only ${disks.join(', ')}`)
+  if (index < 0) refuseInvalid(`disk: backup "${backup.meta.name}" has only ${disks.join(', ')}`)
   const saved = sourceOf(backup).volumes[index]!
   const name = newId(context, 'volume', saved.name)
-  refuseCopyName(name)
+  refuseImageCacheName(name)
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, name) }
   const labels = restoredLabels(context, saved)
   const spec = restoredVolumeSpec(context, index)
-  include(draft, (state) =>
+  includeDecision(draft, (state) =>
     decideCreateVolume(state, { type: 'CreateVolume', stamp, name, labels, tenant, spec }),
   )
   return { name: disks[index]!, volume: name }
@@ -95,10 +95,10 @@ function createRestoredVolume(context: RestoreContext): NewDisk {
 
 function markRestoring(draft: Draft, backup: BackupRecord, disk: NewDisk): RestoredVolume {
   const volume = draft.get('volume', disk.volume)!
-  const nodes = copiesOf(volume).map(({ node }) => node)
+  const nodes = dataReplicas(volume).map(({ node }) => node)
   const node =
     nodes.find((one) => canRunJobs(draft.state, one)) ??
-    refuse(
+    refuseVolume(
       volume,
       `cannot be restored: restic is not installed on ${nodes.join(', ')}`,
       'install restic there, or upgrade the agent',

@@ -5,14 +5,14 @@
 import type { VirtualMachine, Volume, VolumeSpec } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
-import { type Saved, type SavedVm, save, saveVm } from './networks/index.ts'
+import { type SavedObject, type SavedVm, saveVm, toSavedObject } from './networks/index.ts'
 
 /** The source of a backup. */
 export type BackupSource = {
   readonly uid: string
   readonly tenant: string
   /** In the order of the backup's disks. */
-  readonly volumes: readonly Saved<VolumeSpec>[]
+  readonly volumes: readonly SavedObject<VolumeSpec>[]
   readonly vm?: SavedVm
 }
 
@@ -28,5 +28,5 @@ export function describeSource(
   vm: VirtualMachine | undefined,
 ): BackupSource {
   const { tenant = '', uid } = (vm ?? volumes[0]!).meta
-  return { uid, tenant, volumes: volumes.map(save), ...(vm && { vm: saveVm(state, vm) }) }
+  return { uid, tenant, volumes: volumes.map(toSavedObject), ...(vm && { vm: saveVm(state, vm) }) }
 }

@@ -3,14 +3,14 @@
  * Moves and deletions ignore them, so this is what removes their copies afterwards.
  */
 import {
+  isConsistencyGroupOpen,
   isExpendable,
-  isMomentOpen,
   type Snapshot,
   type SnapshotReplica,
   snapshotCopies,
   type Volume,
 } from '@keelson/shared/model'
-import { promisableBytes } from '../../placement/index.ts'
+import { provisionableBytes } from '../../placement/index.ts'
 import {
   createDraft,
   createSelection,
@@ -21,7 +21,7 @@ import {
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { restoreInProgress } from '../replica/snapshot-copies.ts'
-import { giveUpSnapshot } from '../snapshot/moment.ts'
+import { abortSnapshot } from '../snapshot/moment.ts'
 import { putSnapshot } from '../snapshot/records.ts'
 import { removeVolume } from '../volume/report.ts'
 import { baseOf, hasReplicaAt, isBackupSnapshot, withBackup } from './base.ts'
@@ -63,12 +63,14 @@ export function decideSweepSnapshots(
 }
 
 function isGone(state: StateView, { meta, status }: Volume): boolean {
-  const isEmpty = status.replicas.length === 0 && state.hosts.snapshotsOf(meta.name).size === 0
+  const isEmpty = status.replicas.length === 0 && state.nodeIndex.snapshotsOf(meta.name).size === 0
   return isEmpty && meta.deletionRequestedAt !== undefined
 }
 
 function planSweep(state: StateView, volume: Volume): readonly Trimmed[] {
-  const all = [...state.hosts.snapshotsOf(volume.meta.name)].map((id) => state.snapshots.get(id)!)
+  const all = [...state.nodeIndex.snapshotsOf(volume.meta.name)].map(
+    (id) => state.snapshots.get(id)!,
+  )
   return all.filter(isExpendable).flatMap((snapshot) => {
     const copies = snapshotCopies(snapshot)
     const kept = copies.filter((copy) =>
@@ -76,7 +78,7 @@ function planSweep(state: StateView, volume: Volume): readonly Trimmed[] {
         ? isNeededByBackup(state, volume, snapshot, copy, all)
         : volume.meta.deletionRequestedAt === undefined && hasReplicaAt(volume, copy),
     )
-    const mustWait = kept.length > 0 && isMomentOpen(snapshot)
+    const mustWait = kept.length > 0 && isConsistencyGroupOpen(snapshot)
     if (kept.length === copies.length || mustWait || restoreInProgress(state, snapshot)) return []
     return { snapshot, kept }
   })
@@ -101,12 +103,12 @@ function isNeededByBackup(
   if (own.layers && backups.some(isInProgress)) return true
   if (isDeleted || baseOf(state, volume, own.backup)?.snapshot !== snapshot) return false
   // A base must not take the space that the next backup needs for its own snapshot.
-  const pool = state.hosts.candidate(poolId(copy.node, copy.pool))
+  const pool = state.nodeIndex.candidate(poolId(copy.node, copy.pool))
   const isSpaceComing = others.some((one) => {
     const backup = withBackup(state, one)?.backup
     return !backup || baseOf(state, volume, backup)?.snapshot !== one
   })
-  return !pool || isSpaceComing || promisableBytes(pool) >= volume.spec.sizeBytes
+  return !pool || isSpaceComing || provisionableBytes(pool) >= volume.spec.sizeBytes
 }
 
 function trim(draft: Draft, { kept, snapshot }: Trimmed): void {
@@ -116,8 +118,9 @@ function trim(draft: Draft, { kept, snapshot }: Trimmed): void {
       draft.event('Normal', 'SnapshotDeleting', `snapshot/${snapshot.meta.name}`, why)
     // The operation of a group belongs to its first member.
     const first =
-      isMomentOpen(snapshot) && draft.get('snapshot', snapshot.status.moment!.snapshots[0]!)
-    return giveUpSnapshot(draft, first || snapshot, 'the volume or backup was deleted')
+      isConsistencyGroupOpen(snapshot) &&
+      draft.get('snapshot', snapshot.status.moment!.snapshots[0]!)
+    return abortSnapshot(draft, first || snapshot, 'the volume or backup was deleted')
   }
   const replicas = snapshot.status.replicas.map((copy): SnapshotReplica => {
     if (kept.includes(copy)) return copy

@@ -29,9 +29,9 @@ import {
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
 import { isOnline } from '../common/lookup.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
-import { hostsOfWriters } from '../snapshot/moment.ts'
+import { writerNodes } from '../snapshot/moment.ts'
 import { baseOf, endChain } from './base.ts'
-import { reasonToGiveWay } from './give-way.ts'
+import { preemptionReason } from './give-way.ts'
 import { putBackup, targetClaim } from './lookup.ts'
 import { manifestOf, summarize } from './manifest.ts'
 import { isPruning } from './prune.ts'
@@ -83,7 +83,7 @@ function waitingFor(state: StateView, backup: BackupRecord): readonly Wait[] {
 
 function failOnError(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
   // The deletion of the source also fails the snapshot, but counts as a cancellation.
-  if (!backup.isInterrupted && reasonToGiveWay(draft, backup)) return undefined
+  if (!backup.isInterrupted && preemptionReason(draft, backup)) return undefined
   const failure = backup.isInterrupted
     ? INTERRUPTED
     : (jobError(jobsOf(draft.state, backup.meta.uid)) ?? snapshotFailure(draft, backup))
@@ -106,7 +106,7 @@ function advanceUpload(draft: Draft, backup: BackupRecord, operation: Operation)
   const { state } = draft
   const jobs = jobsOf(state, backup.meta.uid)
   const commit = draft.get('dataBackupJob', jobId(backup, 'commit'))
-  const reason = reasonToGiveWay(draft, backup)
+  const reason = preemptionReason(draft, backup)
   if (reason) {
     abandon(draft, backup, reason)
     return endOperation(draft, operation, 'Cancelled', reason)
@@ -150,7 +150,7 @@ function snapshotFailure(draft: Draft, backup: BackupRecord): string | undefined
     if (isAwaited && draft.stamp.now >= deadline)
       return `${failed} on ${node} after ${SNAPSHOT_TIMEOUT_HOURS} hours: ${copy.message || 'timed out'}`
     // The volume cannot fail over while its snapshot is pending.
-    const isPrimary = hostsOfWriters(draft.get('volume', volume)!).includes(node)
+    const isPrimary = writerNodes(draft.get('volume', volume)!).includes(node)
     if (isAwaited && isPrimary && !isOnline(draft.state, node))
       return `${failed}: node ${node} is offline`
     if (copy.phase === 'Failed') return `${failed} on ${node}: ${copy.message}`

@@ -3,10 +3,17 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type BridgeSpec, checkName, sameData } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { checkVersion, findNode, found, isThere, newMeta, stillDeleting } from '../common/lookup.ts'
-import { invalid } from '../common/refuse.ts'
+import {
+  checkVersion,
+  findNode,
+  isRepeatedCreate,
+  newMeta,
+  refuseStillDeleting,
+  requireFound,
+} from '../common/lookup.ts'
+import { refuseInvalid } from '../common/refuse.ts'
 import { checkBridgeUnused } from '../network/physical.ts'
-import { OWN_BRIDGE } from '../network/records.ts'
+import { INTEGRATION_BRIDGE } from '../network/records.ts'
 
 /** A bridge is a Linux interface, whose name has this limit. */
 const LONGEST_NAME = 15
@@ -20,8 +27,8 @@ export function decideCreateBridge(
   const id = `${findNode(state, spec.node).meta.name}/${name}`
   const existing = draft.get('ovsBridge', id)
   if (existing) {
-    if (existing.status.phase === 'Deleting') stillDeleting('bridge', id)
-    isThere('bridge', { ...existing, meta: { ...existing.meta, name: id } }, spec)
+    if (existing.status.phase === 'Deleting') refuseStillDeleting('bridge', id)
+    isRepeatedCreate('bridge', { ...existing, meta: { ...existing.meta, name: id } }, spec)
     return draft.decision({ name: id })
   }
   checkBridge(state, name, spec)
@@ -39,8 +46,8 @@ export function decideUpdateBridge(
 ): Decision {
   const draft = createDraft(state, stamp)
   const id = `${spec.node}/${name}`
-  const before = found(draft.get('ovsBridge', id), 'bridge', id)
-  if (before.status.phase === 'Deleting') stillDeleting('bridge', id)
+  const before = requireFound(draft.get('ovsBridge', id), 'bridge', id)
+  if (before.status.phase === 'Deleting') refuseStillDeleting('bridge', id)
   checkVersion('bridge', id, before.meta, expectedResourceVersion)
   if (sameData(before.spec, spec)) return draft.decision({ name: id })
   checkBridge(state, name, spec)
@@ -58,7 +65,7 @@ export function decideDeleteBridge(
 ): Decision {
   const draft = createDraft(state, stamp)
   const id = findBridge(state, name, node)
-  const bridge = found(draft.get('ovsBridge', id), 'bridge', id)
+  const bridge = requireFound(draft.get('ovsBridge', id), 'bridge', id)
   if (bridge.status.phase === 'Deleting') return draft.decision({ name: id })
   checkBridgeUnused(state, bridge.spec.node, bridge.meta.name)
   const meta = { ...bridge.meta, deletionRequestedAt: stamp.now }
@@ -76,7 +83,7 @@ export function findBridge(state: StateView, name: string, node: string): string
     .table('ovsBridge')
     .sortedIds()
     .filter((id) => id.endsWith(`/${name}`))
-  if (ids.length <= 1) return found(ids[0], 'bridge', name)
+  if (ids.length <= 1) return requireFound(ids[0], 'bridge', name)
   const nodes = ids.slice(0, 20).map((id) => id.slice(0, id.indexOf('/')))
   throw new KeelsonError(
     'INVALID_ARGUMENT',
@@ -99,9 +106,9 @@ function checkBridge(state: StateView, name: string, spec: BridgeSpec): void {
     .filter(({ meta }) => meta.name !== name)
   checkName('bridge', name, LONGEST_NAME)
   const wanted = new Set(holdings(spec).map(({ device }) => device))
-  if (wanted.has(name)) invalid(`bridge "${name}" cannot have a port or bond of its own name`)
-  if (name === OWN_BRIDGE || wanted.has(OWN_BRIDGE))
-    invalid(`${OWN_BRIDGE} is reserved for overlay networks; use another name`)
+  if (wanted.has(name)) refuseInvalid(`bridge "${name}" cannot have a port or bond of its own name`)
+  if (name === INTEGRATION_BRIDGE || wanted.has(INTEGRATION_BRIDGE))
+    refuseInvalid(`${INTEGRATION_BRIDGE} is reserved for overlay networks; use another name`)
   for (const other of others) {
     const taken = holdings(other.spec).find(({ device }) => wanted.has(device))
     if (taken === undefined) continue

@@ -2,7 +2,12 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { conflicting, differences, found, newMeta } from '../common/lookup.ts'
+import {
+  describeDifferences,
+  newMeta,
+  refuseConflictingSpec,
+  requireFound,
+} from '../common/lookup.ts'
 
 /** Creates a storage class. */
 export function decideCreateClass(state: StateView, command: CommandOf<'CreateClass'>): Decision {
@@ -16,8 +21,8 @@ export function decideCreateClass(state: StateView, command: CommandOf<'CreateCl
       replication: undefined,
       vmDiskLimits: undefined,
     }
-    const changed = differences<object>(existing.spec, { ...optional, ...spec })
-    if (changed.length > 0) conflicting('class', name, changed)
+    const changed = describeDifferences<object>(existing.spec, { ...optional, ...spec })
+    if (changed.length > 0) refuseConflictingSpec('class', name, changed)
     return draft.decision({ name })
   }
   draft.put('class', name, { meta: newMeta(name, labels, stamp), spec })
@@ -28,7 +33,7 @@ export function decideCreateClass(state: StateView, command: CommandOf<'CreateCl
 /** Deletes a class no volume uses. */
 export function decideDeleteClass(state: StateView, command: CommandOf<'DeleteClass'>): Decision {
   const { name, stamp } = command
-  found(state.classes.get(name), 'class', name)
+  requireFound(state.classes.get(name), 'class', name)
   let users = 0
   for (const volume of state.volumes.values()) if (volume.spec.storageClass === name) users++
   if (users > 0)

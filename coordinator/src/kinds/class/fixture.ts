@@ -1,6 +1,6 @@
 /** Storage class commands for tests that bypass the API. */
 import { checkName, type StorageClassSpec } from '@keelson/shared/model'
-import { type Admission, admitNamed, type Named } from '../common/admission.ts'
+import { type Admission, admitNamed, type NamedRequest } from '../common/admission.ts'
 import type { CommandOf } from '../common/command.ts'
 import { admitClassSpec } from './admit.ts'
 
@@ -8,7 +8,7 @@ import { admitClassSpec } from './admit.ts'
 export function createClassCommand(
   admission: Admission,
   actor: string,
-  named: Named,
+  named: NamedRequest,
   spec: StorageClassSpec,
 ): CommandOf<'CreateClass'> {
   checkName('class', named.name)

@@ -1,6 +1,6 @@
 /** Storage classes: rules that volumes choose by name. */
 import type { StorageClassSpec } from '@keelson/shared/model'
-import type { Creation, Replacement } from '../common/command.ts'
+import type { CreateFields, ReplaceSpecFields } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideCreateClass, decideDeleteClass } from './class.ts'
 import { storageClasses } from './resource.ts'
@@ -8,8 +8,8 @@ import { decideUpdateClass } from './update.ts'
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly CreateClass: Creation<StorageClassSpec>
-    readonly UpdateClass: Replacement<StorageClassSpec>
+    readonly CreateClass: CreateFields<StorageClassSpec>
+    readonly UpdateClass: ReplaceSpecFields<StorageClassSpec>
     readonly DeleteClass: { readonly name: string }
   }
 }

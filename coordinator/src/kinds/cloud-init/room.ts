@@ -4,7 +4,7 @@
  */
 import { formatSize, type VirtualMachine, type VirtualMachineSpec } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { forbid } from '../common/refuse.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 
 const MAX_NODE_BYTES = 2 * 2 ** 20
 
@@ -25,13 +25,13 @@ export function seedBytes({ cloudInit }: VirtualMachineSpec): number {
 
 /** VMs that run on the node or migrate to it. */
 export function vmsSentTo(state: StateView, node: string): readonly VirtualMachine[] {
-  return [...state.hosts.machinesOn(node)]
+  return [...state.nodeIndex.vmsOn(node)]
     .map((name) => state.virtualMachines.get(name)!)
     .filter(({ status }) => status.node === node || status.targetNode === node)
 }
 
 /** Whether the cloud-init data of the VM fits beside that of the node's other VMs. */
-export function hasSeedRoom(
+export function seedFitsOnNode(
   state: StateView,
   node: string,
   name: string,
@@ -43,13 +43,13 @@ export function hasSeedRoom(
 }
 
 /** FAILED_PRECONDITION if it does not. */
-export function requireSeedRoom(
+export function requireSeedFits(
   state: StateView,
   node: string,
   { meta, spec }: VirtualMachine,
 ): void {
-  if (hasSeedRoom(state, node, meta.name, spec)) return
-  forbid(
+  if (seedFitsOnNode(state, node, meta.name, spec)) return
+  refusePrecondition(
     `VM "${meta.name}" has ${formatSize(seedBytes(spec))} of user data and SSH keys, which takes its node above the limit of ${formatSize(MAX_NODE_BYTES)}`,
     'have the guest download most of it, or allow the VM on another node',
   )

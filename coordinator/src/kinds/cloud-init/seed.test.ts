@@ -1,7 +1,7 @@
 import type { Subnet } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { createPopulatedWorld, machineSpec } from '../../testing/index.ts'
-import { seedOf } from './seed.ts'
+import { createPopulatedWorld, vmSpec } from '../../testing/index.ts'
+import { buildCloudInitSeed } from './seed.ts'
 
 const subnet = (cidr: string, gateway: string, dhcp?: Subnet['dhcp']): Subnet => ({
   cidr,
@@ -37,21 +37,21 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
     macAddress: '',
     ipAddresses: [],
   })
-  const spec = machineSpec({
+  const spec = vmSpec({
     runPolicy: 'Halted',
     interfaces: [plug('eth0', 'asks'), plug('storage-of-the-lab', 'fixed'), plug('eth2', 'wire')],
     cloudInit: { sshKeys: [KEY], userData: '' },
   })
   world.run('CreateVirtualMachine', 'web', { name: 'web', labels: {}, spec, volumeUids: [] })
-  const machine = world.state.virtualMachines.get('web')!
-  const seed = seedOf(world.state, machine)!
+  const vm = world.state.virtualMachines.get('web')!
+  const seed = buildCloudInitSeed(world.state, vm)!
   expect(JSON.parse(seed['meta-data']!)).toEqual({
-    'instance-id': machine.meta.uid,
+    'instance-id': vm.meta.uid,
     'local-hostname': 'web',
     'public-keys': [KEY],
   })
   expect(seed['user-data']).toBe('#cloud-config\n{}\n')
-  const [asks, fixed, wire] = machine.status.interfaces.map(({ macAddress }) => ({
+  const [asks, fixed, wire] = vm.status.interfaces.map(({ macAddress }) => ({
     match: { macaddress: macAddress },
   }))
   expect(JSON.parse(seed['network-config']!)).toEqual({
@@ -70,16 +70,16 @@ it('tells a guest who it is, and how each of its cards gets its addresses', () =
       eth2: { ...wire, 'set-name': 'eth2', dhcp4: true },
     },
   })
-  expect(seedOf(world.state, machine)).toEqual(seed)
-  expect(seedOf(world.state, { ...machine, spec: machineSpec() })).toBeUndefined()
+  expect(buildCloudInitSeed(world.state, vm)).toEqual(seed)
+  expect(buildCloudInitSeed(world.state, { ...vm, spec: vmSpec() })).toBeUndefined()
 })
 
 it('is refused where a host could not be told of it any more', () => {
   const world = createPopulatedWorld()
   const create = (name: string, userData: string) => {
-    const compute = { ...machineSpec().compute, memoryBytes: 2 ** 20 }
-    const rules = { ...machineSpec().rules, nodes: ['n0'] }
-    const spec = machineSpec({ compute, rules, cloudInit: { sshKeys: [], userData } })
+    const compute = { ...vmSpec().compute, memoryBytes: 2 ** 20 }
+    const rules = { ...vmSpec().rules, nodes: ['n0'] }
+    const spec = vmSpec({ compute, rules, cloudInit: { sshKeys: [], userData } })
     world.run('CreateVirtualMachine', name, { name, labels: {}, spec, volumeUids: [] })
   }
   for (const name of 'abcdefgh') create(name, 'x'.repeat(2 ** 18))

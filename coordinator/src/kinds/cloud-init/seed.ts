@@ -9,13 +9,13 @@ import {
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { NetworkRecord } from '../network/records.ts'
-import { addressOf, networkOf, overlaps } from '../network/subnets.ts'
+import { overlaps, parseCidrRange, parseIpAddress } from '../network/subnets.ts'
 
 /** Longest name that Linux gives to a link. */
 const LINK_CHARACTERS = 15
 
 /** The files by name; undefined if the VM has no cloud-init data. */
-export function seedOf(
+export function buildCloudInitSeed(
   state: StateView,
   { meta, spec, status }: VirtualMachine,
 ): Readonly<Record<string, string>> | undefined {
@@ -49,8 +49,8 @@ function ethernetOf(
   // The subnets of an unmanaged network are unknown, so DHCP is used.
   if (!network || portKey === undefined) return { ...link, dhcp4: true }
   const subnets = ipAddresses.flatMap((address) => {
-    const own = addressOf(address)!
-    const subnet = network.spec.subnets.find(({ cidr }) => overlaps(networkOf(cidr)!, own))
+    const own = parseIpAddress(address)!
+    const subnet = network.spec.subnets.find(({ cidr }) => overlaps(parseCidrRange(cidr)!, own))
     return subnet ? [{ address, family: own.family, ...subnet }] : []
   })
   const fixed = subnets.filter(({ dhcp }) => !dhcp)

@@ -1,11 +1,11 @@
 /** Validates requests for join tokens and user tokens. Their secrets never reach this code. */
 import { checkName, type Role } from '@keelson/shared/model'
-import { type Admission, admitOwner, type Owned } from '../common/admission.ts'
+import { type Admission, admitOwner, type OwnedRequest } from '../common/admission.ts'
 import type { CommandOf } from '../common/command.ts'
-import { invalid } from '../common/refuse.ts'
+import { refuseInvalid } from '../common/refuse.ts'
 
 /** The stored part of a new token. */
-export interface KeptToken {
+export interface HashedToken {
   readonly id: string
   readonly secretHash: string
 }
@@ -14,7 +14,7 @@ export interface KeptToken {
 export function createJoinTokenCommand(
   { stamp }: Admission,
   actor: string,
-  token: KeptToken,
+  token: HashedToken,
   request: { readonly validForMs: number; readonly uses: number; readonly node: string },
 ): CommandOf<'CreateJoinToken'> {
   if (request.node !== '') checkName('node', request.node)
@@ -34,13 +34,17 @@ export function createJoinTokenCommand(
 export function createUserTokenCommand(
   { stamp }: Admission,
   actor: string,
-  token: KeptToken,
-  request: Owned & { readonly user: string; readonly role: Role; readonly validForMs: number },
+  token: HashedToken,
+  request: OwnedRequest & {
+    readonly user: string
+    readonly role: Role
+    readonly validForMs: number
+  },
 ): CommandOf<'CreateUserToken'> {
   checkName('user', request.user)
   const owner = admitOwner(request)
   if ((request.role === 'kubernetes' || request.role === 'fencer') && owner.tenant !== undefined)
-    invalid(`tenant: the role ${request.role} is cluster-wide; use admin, operator or viewer`)
+    refuseInvalid(`tenant: the role ${request.role} is cluster-wide; use admin, operator or viewer`)
   const at = stamp(actor)
   return {
     type: 'CreateUserToken',

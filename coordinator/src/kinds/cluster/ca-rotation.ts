@@ -9,14 +9,9 @@ import {
   type Node,
   sameData,
 } from '@keelson/shared/model'
-import {
-  type AuthorityRecord,
-  createDraft,
-  MAXIMUM_WRITES,
-  type StateView,
-} from '../../state/index.ts'
+import { type CaRecord, createDraft, MAXIMUM_WRITES, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
+import { requireFound } from '../common/lookup.ts'
 
 const SUBJECT = 'cluster/authority'
 const MAX_LISTED = 20
@@ -40,7 +35,7 @@ export function decideRecordNodeTrust(
   state: StateView,
   { node, stamp, trust }: CommandOf<'RecordNodeTrust'>,
 ): Decision {
-  const key = found(state.hostKeys.get(node), 'node', node)
+  const key = requireFound(state.hostKeys.get(node), 'node', node)
   const draft = createDraft(state, stamp)
   if (!sameData(key.trust, trust)) draft.put('machine', node, { ...key, trust })
   return draft.decision({ name: node })
@@ -155,6 +150,6 @@ function withAdvice(lines: readonly string[], advice: string): readonly string[]
   return [...lines.slice(0, MAX_LISTED), ...more, advice]
 }
 
-function findCa(state: StateView): AuthorityRecord {
-  return found(state.authority.get('ca'), 'cluster', 'authority')
+function findCa(state: StateView): CaRecord {
+  return requireFound(state.authority.get('ca'), 'cluster', 'authority')
 }

@@ -1,17 +1,17 @@
 /** Changes the store's schema version and rewrites records in it. */
-import { createDraft, type StateView, storedForms } from '../../state/index.ts'
+import { createDraft, type StateView, storedSchemaVersions } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
+import { requireFound } from '../common/lookup.ts'
 
 /** Starts writing another schema version, or records that no older one is left. */
 export function decideSetRecordForms(
   state: StateView,
   { forms, stamp }: CommandOf<'SetRecordForms'>,
 ): Decision {
-  const info = found(state.cluster.get('info'), 'cluster', 'info')
+  const info = requireFound(state.cluster.get('info'), 'cluster', 'info')
   const draft = createDraft(state, stamp)
   draft.put('cluster', 'info', { ...info, forms })
-  if (forms.written !== storedForms(info).written) {
+  if (forms.written !== storedSchemaVersions(info).written) {
     const message = `the store now uses schema version ${forms.written}; older coordinators can no longer lead`
     draft.event('Normal', 'RecordFormChanged', 'cluster/info', message)
   }

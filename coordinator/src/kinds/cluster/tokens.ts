@@ -9,7 +9,7 @@ import {
   type StateView,
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
+import { requireFound } from '../common/lookup.ts'
 
 /** Gives an empty store its cluster id and authority; nothing if it has them. */
 export function decideInitializeCluster(
@@ -52,7 +52,7 @@ export function decideDeleteJoinToken(
   state: StateView,
   command: CommandOf<'DeleteJoinToken'>,
 ): Decision {
-  found(state.joinTokens.get(command.id), 'join token', command.id)
+  requireFound(state.joinTokens.get(command.id), 'join token', command.id)
   const draft = createDraft(state, command.stamp)
   draft.remove('joinToken', command.id)
   draft.event('Normal', 'JoinTokenDeleted', `joinToken/${command.id}`, 'revoked')
@@ -75,7 +75,7 @@ export function decideCreateUserToken(
   command: CommandOf<'CreateUserToken'>,
 ): Decision {
   const { id, secretSha256, user, role, expiresAt, parentId, stamp, tenant } = command
-  if (tenant !== undefined) found(state.table('tenant').get(tenant), 'tenant', tenant)
+  if (tenant !== undefined) requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
   const draft = createDraft(state, stamp)
   if (parentId !== undefined)
     for (const oldest of sessionsOf(state, parentId).slice(MAX_SESSIONS - 1))
@@ -108,7 +108,7 @@ export function decideDeleteUserToken(
   state: StateView,
   command: CommandOf<'DeleteUserToken'>,
 ): Decision {
-  const token = found(state.userTokens.get(command.id), 'user token', command.id)
+  const token = requireFound(state.userTokens.get(command.id), 'user token', command.id)
   const { now } = command.stamp
   const letsIn = (one: UserToken, until: number) =>
     isStaticAdmin(one) && (one.expiresAt ?? Infinity) > until

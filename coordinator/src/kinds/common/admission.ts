@@ -5,10 +5,10 @@
 import { checkLabels, checkName, type KubernetesObject } from '@keelson/shared/model'
 import type { Command, CommandOf, Labels, Stamp } from './command.ts'
 import { admitKubernetesObject } from './elsewhere.ts'
-import type { Origin } from './lookup.ts'
+import type { ResourceOrigin } from './lookup.ts'
 
 /** What a command says besides its type and stamp. */
-export type Fields<T extends Command['type']> = Omit<CommandOf<T>, 'type' | 'stamp'>
+export type CommandFields<T extends Command['type']> = Omit<CommandOf<T>, 'type' | 'stamp'>
 
 /** Supplies the time, identity and randomness that a decision may not obtain itself. */
 export interface Admission {
@@ -16,30 +16,30 @@ export interface Admission {
   /** A fresh one. */
   uuid(): string
   /** A command whose fields need no checking. */
-  plain<T extends Command['type']>(type: T, actor: string, fields: Fields<T>): CommandOf<T>
+  plain<T extends Command['type']>(type: T, actor: string, fields: CommandFields<T>): CommandOf<T>
 }
 
 /** The fields common to all resource requests. */
-export interface Named {
+export interface NamedRequest {
   readonly name: string
   readonly labels: Labels
   readonly dryRun: boolean
 }
 
 /** A request's tenant and Kubernetes object. */
-export interface Owned {
+export interface OwnedRequest {
   /** Absent or empty for the operator. */
   readonly tenant?: string | undefined
   readonly kubernetes?: KubernetesObject | undefined
 }
 
 /** Name, labels and dry run of a request; INVALID_ARGUMENT for labels that cannot be. */
-export function admitNamed({ name, labels, dryRun }: Named): Named {
+export function admitNamed({ name, labels, dryRun }: NamedRequest): NamedRequest {
   return { name, labels: checkLabels(labels), dryRun }
 }
 
 /** Owner and object; a tenant that is not there is made for what carries its name. */
-export function admitOwner({ kubernetes, tenant = '' }: Owned): Origin {
+export function admitOwner({ kubernetes, tenant = '' }: OwnedRequest): ResourceOrigin {
   const object = kubernetes && admitKubernetesObject(kubernetes)
   return {
     ...(tenant !== '' && { tenant: checkName('tenant', tenant) }),

@@ -9,7 +9,7 @@ import type {
   TenantResources,
 } from '@keelson/shared/model'
 
-import type { Place } from '../../placement/index.ts'
+import type { PoolLocation } from '../../placement/index.ts'
 import type { Stamp, Write } from '../../state/index.ts'
 
 export type { Stamp }
@@ -17,27 +17,27 @@ export type { Stamp }
 /** The writes of one transaction, and the result for the caller. */
 export interface Decision {
   readonly writes: readonly Write[]
-  readonly outcome: Outcome
+  readonly outcome: DecisionOutcome
 }
 
 /** Labels of a new resource. */
 export type Labels = Readonly<Record<string, string>>
 
 /** The fields of a command that creates a resource from a spec. */
-export interface Creation<Spec> {
+export interface CreateFields<Spec> {
   readonly name: string
   readonly labels: Labels
   readonly spec: Spec
 }
 
 /** The same for a tenant-owned resource. */
-export interface OwnedCreation<Spec> extends Creation<Spec> {
+export interface OwnedCreateFields<Spec> extends CreateFields<Spec> {
   /** Absent for the operator. */
   readonly tenant?: string
 }
 
 /** The fields of a command that replaces a spec. */
-export interface Replacement<Spec> {
+export interface ReplaceSpecFields<Spec> {
   readonly name: string
   readonly spec: Spec
   /** 0 does not check. */
@@ -62,12 +62,12 @@ export interface AdoptedProfile {
 }
 
 /** Places found for a VM when it was looked at together with others. */
-export interface MachinePlan {
+export interface VmPlan {
   readonly node: string
   /** Empty if no guarantee asks for one. */
   readonly standbyNode: string
   /** For each new volume the places of its replicas. */
-  readonly volumes: readonly (readonly Place[])[]
+  readonly volumes: readonly (readonly PoolLocation[])[]
 }
 
 /** How a node gets empty. */
@@ -84,7 +84,7 @@ export interface ApprovedPlan extends DrainPlan {
 }
 
 /** Volumes, grouped by how the loss of a node affects them. */
-export interface Losses {
+export interface NodeLossImpact {
   /** No other node has their latest data. */
   readonly lost: readonly string[]
   /** They have one copy less. */
@@ -92,7 +92,7 @@ export interface Losses {
 }
 
 /** The workloads of a fenced node, grouped by what happens to them. */
-export interface Released {
+export interface ReleasedWorkloads {
   /** Volumes that others can use. */
   readonly volumes: readonly string[]
   /** Volumes that must wait, because no other node has their latest data. */
@@ -118,7 +118,7 @@ export interface DiskPlan {
 }
 
 /** The result that a decision returns to the caller. */
-export interface Outcome {
+export interface DecisionOutcome {
   /** Name or id of the thing. */
   readonly name: string
   /** Operation to watch, if the work goes on. */
@@ -136,9 +136,9 @@ export interface Outcome {
   /** The plan for draining a node or pool. */
   readonly drain?: DrainPlan
   /** The resources lost with a node. */
-  readonly losses?: Losses
+  readonly losses?: NodeLossImpact
   /** The resources released from a node that is off. */
-  readonly released?: Released
+  readonly released?: ReleasedWorkloads
   /** Snapshots of one moment. */
   readonly snapshots?: readonly string[]
   /** What a namespace of Kubernetes may allow. */

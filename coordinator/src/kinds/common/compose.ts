@@ -1,13 +1,16 @@
 /** Combines several decisions into one transaction. */
-import { createTrial, type Draft, type StateView } from '../../state/index.ts'
-import type { Decision, Outcome } from './command.ts'
+import { createTrialState, type Draft, type StateView } from '../../state/index.ts'
+import type { Decision, DecisionOutcome } from './command.ts'
 
 /**
  * Decides on the state that the draft would leave, and adds the writes to the draft. If `decide`
  * throws, the draft is unchanged.
  */
-export function include(draft: Draft, decide: (state: StateView) => Decision): Outcome {
-  const trial = createTrial(draft.state)
+export function includeDecision(
+  draft: Draft,
+  decide: (state: StateView) => Decision,
+): DecisionOutcome {
+  const trial = createTrialState(draft.state)
   trial.apply(draft.decision({ name: '' }).writes, draft.state.revision + 1)
   const { outcome, writes } = decide(trial)
   for (const { id, kind, value } of writes) {

@@ -1,13 +1,15 @@
 import { expect, it } from 'vitest'
-import { admitKubernetesObject, refuseElsewhere } from './elsewhere.ts'
+import { admitKubernetesObject, refuseKubernetesOwned } from './elsewhere.ts'
 
 const shop = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'web', uid: 'u1' }
 
 it('what Kubernetes manages is changed by its layer only; others are told where', () => {
   const change = (asker: { role?: 'admin' | 'kubernetes' }, kubernetes = shop) =>
-    refuseElsewhere('machine', { name: 'm', kubernetes }, asker, 'edit')
+    refuseKubernetesOwned('machine', { name: 'm', kubernetes }, asker, 'edit')
   expect(() => change({ role: 'kubernetes' })).not.toThrow()
-  expect(() => refuseElsewhere('machine', { name: 'm' }, { role: 'admin' }, 'edit')).not.toThrow()
+  expect(() =>
+    refuseKubernetesOwned('machine', { name: 'm' }, { role: 'admin' }, 'edit'),
+  ).not.toThrow()
   const refusal = expect.objectContaining({
     code: 'FAILED_PRECONDITION',
     message: 'machine "m" is managed by Kubernetes, as VMInstance "web" of namespace tenant-shop',

@@ -4,7 +4,7 @@
  */
 import type { KubernetesObject, ObjectMeta } from '@keelson/shared/model'
 import type { Stamp } from './command.ts'
-import { forbid } from './refuse.ts'
+import { refusePrecondition } from './refuse.ts'
 import { refuseField } from './rules.ts'
 
 const KIND = /^[A-Z][A-Za-z0-9]{0,62}$/
@@ -37,7 +37,7 @@ export function admitKubernetesObject(object: KubernetesObject): KubernetesObjec
  * Raises FAILED_PRECONDITION, with the command to use, if the caller must `verb` the resource in
  * Kubernetes. `help` says how to do it here anyway.
  */
-export function refuseElsewhere(
+export function refuseKubernetesOwned(
   noun: string,
   { kubernetes, name }: Pick<ObjectMeta, 'kubernetes' | 'name'>,
   { role }: Pick<Stamp, 'role'>,
@@ -48,7 +48,7 @@ export function refuseElsewhere(
   const { kind, name: object, namespace } = kubernetes
   const where = namespace === '' ? '' : ` of namespace ${namespace}`
   const scope = namespace === '' ? '' : ` -n ${namespace}`
-  forbid(
+  refusePrecondition(
     `${noun} "${name}" is managed by Kubernetes, as ${kind} "${object}"${where}`,
     `${verb} it there: kubectl${scope} ${verb} ${kind.toLowerCase()} ${object}`,
     ...help,

@@ -14,7 +14,7 @@ export function generationIdOf(state: StateView, vm: VmRecord): string | undefin
 
 /** Gives the VMs of a volume that is being rolled back a new ID. */
 export function renewGenerationIds(draft: Draft, volume: string): void {
-  for (const name of draft.state.hosts.machinesOf(volume)) {
+  for (const name of draft.state.nodeIndex.vmsOf(volume)) {
     const vm: VmRecord = draft.get('virtualMachine', name)!
     const next: VmRecord = { ...vm, rollbacks: (vm.rollbacks ?? 0) + 1 }
     draft.put('virtualMachine', name, next)

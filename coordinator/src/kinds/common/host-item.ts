@@ -4,18 +4,18 @@ import type { ItemKind } from '@keelson/shared/node-items'
 declare module '../../state/records.ts' {
   interface RecordTypes {
     /** By `<node>/<kind>/<name>`. */
-    readonly hostItem: HostItem
+    readonly hostItem: AssignmentRecord
   }
 }
 
 /** A resource, by the kind of its node item and the ID of its record. */
-export interface Carried {
+export interface AssignedResource {
   readonly kind: ItemKind
   readonly name: string
 }
 
 /** A resource on a node, until the node confirms its removal. */
-export interface Assignment extends Carried {
+export interface Assignment extends AssignedResource {
   readonly node: string
   readonly uid: string
   /** The node is to remove it. */
@@ -23,7 +23,7 @@ export interface Assignment extends Carried {
 }
 
 /** A stored assignment, with the node's last report. */
-export interface HostItem extends Assignment {
+export interface AssignmentRecord extends Assignment {
   /** Checksum of the items that the node was sent. */
   readonly told: string
   /** Another node that may still have the item, which blocks starting it here. */
@@ -35,11 +35,11 @@ export interface HostItem extends Assignment {
 }
 
 /** The ID of a resource's assignment to a node. */
-export function hostItemId(node: string, { kind, name }: Carried): string {
+export function assignmentRecordId(node: string, { kind, name }: AssignedResource): string {
   return `${node}/${kind}/${name}`
 }
 
 /** As events and findings name it: "vm/web". */
-export function subjectOf({ kind, name }: Carried): string {
+export function subjectOf({ kind, name }: AssignedResource): string {
   return `${kind === 'machine' ? 'vm' : kind}/${name}`
 }

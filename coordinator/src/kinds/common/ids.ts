@@ -1,11 +1,11 @@
 /** IDs of tenant-owned objects. Records, commands and references contain only IDs. */
 import { flatName, matchesName, qualifiedName } from '@keelson/shared/model'
-import { SCOPED_NAMES_FORM, type StateView, storedForms } from '../../state/index.ts'
+import { SCOPED_NAMES_SCHEMA, type StateView, storedSchemaVersions } from '../../state/index.ts'
 import type { NamedKind } from './tenancy.ts'
 
 /** Whether all coordinators understand qualified IDs. Until then, new IDs are cluster-wide. */
 export function hasScopedNames(state: StateView): boolean {
-  return storedForms(state.cluster.get('info')).written >= SCOPED_NAMES_FORM
+  return storedSchemaVersions(state.cluster.get('info')).written >= SCOPED_NAMES_SCHEMA
 }
 
 /** The ID that a tenant's object of this name has, or would get. */

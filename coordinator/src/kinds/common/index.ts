@@ -5,17 +5,23 @@ export { subjectOf } from './host-item.ts'
 export * from './ids.ts'
 export * from './item-size.ts'
 export {
-  findMachine,
+  currentOffConfirmation,
   findNode,
   findPool,
   findSnapshot,
+  findVm,
   findVolume,
-  found,
   isOnline,
-  offWord,
+  requireFound,
 } from './lookup.ts'
 export type { OnFault, TrackedOnNodes } from './on-nodes.ts'
 export { notPlaceable } from './refuse.ts'
 export { operationOfRequest } from './request-id.ts'
-export { admitReplicaRules, admitRules, at, checkLength, refuseField } from './rules.ts'
+export {
+  admitPlacementRules,
+  admitReplicaRules,
+  checkLength,
+  refuseField,
+  withFieldPath,
+} from './rules.ts'
 export * from './tenancy.ts'

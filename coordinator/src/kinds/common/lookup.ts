@@ -17,14 +17,14 @@ import { poolId } from '../../state/index.ts'
 import type { Stamp } from './command.ts'
 
 /** The value, or NOT_FOUND: `node "n1" does not exist`. */
-export function found<T>(value: T | undefined, kind: string, name: string): T {
+export function requireFound<T>(value: T | undefined, kind: string, name: string): T {
   if (value !== undefined) return value
   throw new KeelsonError('NOT_FOUND', `${kind} "${name}" does not exist`)
 }
 
 /** The node of that name. */
 export function findNode(state: StateView, name: string): Node {
-  return found(state.nodes.get(name), 'node', name)
+  return requireFound(state.nodes.get(name), 'node', name)
 }
 
 /** Whether the node is online. */
@@ -33,7 +33,7 @@ export function isOnline({ nodes }: StateView, name: string): boolean {
 }
 
 /** The confirmation that a node is off, if it applies to its current offline period. */
-export function offWord(node: Node | undefined): OffConfirmation | undefined {
+export function currentOffConfirmation(node: Node | undefined): OffConfirmation | undefined {
   const { confirmedOff, offlineSince, phase } = node?.status ?? {}
   const isMeant = phase === 'Offline' && confirmedOff?.offlineSince === offlineSince
   return isMeant ? confirmedOff : undefined
@@ -41,17 +41,17 @@ export function offWord(node: Node | undefined): OffConfirmation | undefined {
 
 /** The volume of that name. */
 export function findVolume(state: StateView, name: string): Volume {
-  return found(state.volumes.get(name), 'volume', name)
+  return requireFound(state.volumes.get(name), 'volume', name)
 }
 
 /** The snapshot of that name, unless it is a hidden one. */
 export function findSnapshot(state: StateView, name: string): Snapshot {
-  return found(isHidden(name) ? undefined : state.snapshots.get(name), 'snapshot', name)
+  return requireFound(isHidden(name) ? undefined : state.snapshots.get(name), 'snapshot', name)
 }
 
 /** The VM of that name. */
-export function findMachine(state: StateView, name: string): VirtualMachine {
-  return found(state.virtualMachines.get(name), 'VM', name)
+export function findVm(state: StateView, name: string): VirtualMachine {
+  return requireFound(state.virtualMachines.get(name), 'VM', name)
 }
 
 /**
@@ -61,10 +61,10 @@ export function findMachine(state: StateView, name: string): VirtualMachine {
 export function findPool(state: StateView, name: string, node: string): StoragePool {
   if (node !== '') {
     findNode(state, node)
-    return found(state.pools.get(poolId(node, name)), 'pool', `${node}/${name}`)
+    return requireFound(state.pools.get(poolId(node, name)), 'pool', `${node}/${name}`)
   }
   const matches = [...state.pools.values()].filter((pool) => pool.meta.name === name)
-  if (matches.length <= 1) return found(matches[0], 'pool', name)
+  if (matches.length <= 1) return requireFound(matches[0], 'pool', name)
   const nodes = matches.map((pool) => pool.spec.node)
   throw new KeelsonError(
     'INVALID_ARGUMENT',
@@ -74,7 +74,7 @@ export function findPool(state: StateView, name: string, node: string): StorageP
 }
 
 /** The tenant and Kubernetes object of a new resource. */
-export interface Origin {
+export interface ResourceOrigin {
   /** Absent or empty for the operator. */
   readonly tenant?: string
   readonly kubernetes?: KubernetesObject
@@ -85,7 +85,7 @@ export function newMeta(
   name: string,
   labels: Readonly<Record<string, string>>,
   stamp: Stamp,
-  { kubernetes, tenant = '' }: Origin = {},
+  { kubernetes, tenant = '' }: ResourceOrigin = {},
 ): ObjectMeta {
   const { uid, now } = stamp
   const owner = tenant === '' ? {} : { tenant }
@@ -97,7 +97,7 @@ export function newMeta(
  * Whether a create request repeats an existing resource. Refused while the resource is being
  * deleted, and if its spec differs or, for kinds that tenants own, its `tenant`.
  */
-export function isThere<T extends object>(
+export function isRepeatedCreate<T extends object>(
   kind: string,
   existing: { readonly meta: ObjectMeta; readonly spec: T } | undefined,
   wanted: T,
@@ -105,21 +105,25 @@ export function isThere<T extends object>(
 ): boolean {
   if (!existing) return false
   const { deletionRequestedAt, name } = existing.meta
-  if (deletionRequestedAt !== undefined) stillDeleting(kind, name)
+  if (deletionRequestedAt !== undefined) refuseStillDeleting(kind, name)
   const owner = existing.meta.tenant ?? ''
   // Protecting a volume must not break a client that repeats its original request.
   const compared = Object.keys(existing.spec).filter((key) => key !== 'deletionProtection')
   const omitted = Object.fromEntries(compared.map((key) => [key, undefined]))
   const changed = [
-    ...differences({ tenant: owner }, { tenant: tenant ?? owner }),
-    ...differences<object>(existing.spec, { ...omitted, ...wanted }),
+    ...describeDifferences({ tenant: owner }, { tenant: tenant ?? owner }),
+    ...describeDifferences<object>(existing.spec, { ...omitted, ...wanted }),
   ]
-  if (changed.length > 0) conflicting(kind, name, changed)
+  if (changed.length > 0) refuseConflictingSpec(kind, name, changed)
   return true
 }
 
 /** ALREADY_EXISTS for a name that is taken by something with other parameters. */
-export function conflicting(kind: string, name: string, differences: readonly string[]): never {
+export function refuseConflictingSpec(
+  kind: string,
+  name: string,
+  differences: readonly string[],
+): never {
   throw new KeelsonError(
     'ALREADY_EXISTS',
     `${kind} "${name}" exists with other parameters: ${differences.join('; ')}`,
@@ -127,14 +131,14 @@ export function conflicting(kind: string, name: string, differences: readonly st
 }
 
 /** FAILED_PRECONDITION for a name that is on its way out. */
-export function stillDeleting(kind: string, name: string): never {
+export function refuseStillDeleting(kind: string, name: string): never {
   throw new KeelsonError('FAILED_PRECONDITION', `${kind} "${name}" is being deleted`, {
     reason: 'deleting',
   })
 }
 
 /** "size: 1, asked for 2" for every field of `wanted` that differs from `existing`. */
-export function differences<T extends object>(existing: T, wanted: T): string[] {
+export function describeDifferences<T extends object>(existing: T, wanted: T): string[] {
   const keys = Object.keys(wanted) as (keyof T & string)[]
   return keys
     .filter((key) => !sameData(existing[key], wanted[key]))

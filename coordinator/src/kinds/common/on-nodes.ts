@@ -8,14 +8,14 @@ import type {
   PresentItem,
 } from '@keelson/shared/node-items'
 import type { Draft, RecordKind, StateView } from '../../state/index.ts'
-import type { Assignment, HostItem } from './host-item.ts'
+import type { Assignment, AssignmentRecord } from './host-item.ts'
 import type { NamedKind } from './tenancy.ts'
 
 /** Called for a record that is left out because it cannot be processed. */
 export type OnFault = (subject: string, error: unknown) => void
 
 /** What a node is sent for one resource. */
-export interface Desired<K extends ItemKind = ItemKind> {
+export interface DesiredResource<K extends ItemKind = ItemKind> {
   readonly uid: string
   readonly spec: ItemSpec<K>
   /** Items that come and go with it, such as the ports of a network. */
@@ -26,7 +26,7 @@ export interface Desired<K extends ItemKind = ItemKind> {
 
 /** A report on a resource that the node still has. */
 export interface Report<K extends ItemKind = ItemKind> extends ItemReport<K> {
-  readonly phase: HostItem['phase']
+  readonly phase: AssignmentRecord['phase']
 }
 
 interface Hooks<K extends ItemKind, A extends Assignment> {
@@ -35,7 +35,7 @@ interface Hooks<K extends ItemKind, A extends Assignment> {
   /** If `desired` throws, the node keeps its last desired state instead of losing the items. */
   readonly isEssential?: true
   /** Undefined if the resource no longer exists. */
-  desired(state: StateView, name: string, node: string): Desired<K> | undefined
+  desired(state: StateView, name: string, node: string): DesiredResource<K> | undefined
   /** The spec of the Absent item. Default: empty. */
   removal?(state: StateView, name: string): ItemPart<K, 'removal'>
   /** A node has reported; `before` is its assignment before the report. */
@@ -45,7 +45,7 @@ interface Hooks<K extends ItemKind, A extends Assignment> {
 }
 
 /** A controller stores the assignments as `hostItem` records, and keeps them up to date. */
-export interface TrackedOnNodes<K extends ItemKind = ItemKind> extends Hooks<K, HostItem> {
+export interface TrackedOnNodes<K extends ItemKind = ItemKind> extends Hooks<K, AssignmentRecord> {
   /** The resource's records. */
   readonly table: NamedKind
   /** Other records that `nodesOf` and `desired` read, apart from nodes. */
@@ -58,7 +58,7 @@ export interface TrackedOnNodes<K extends ItemKind = ItemKind> extends Hooks<K, 
    */
   waiting?(state: StateView): readonly string[]
   /** A node is being sent the resource or a change, and may act on it at once. */
-  assigned?(draft: Draft, assignment: HostItem): void
+  assigned?(draft: Draft, assignment: AssignmentRecord): void
 }
 
 /** The resource's own record names its nodes, and its decisions call `touchNode` on them. */

@@ -6,28 +6,28 @@ import type { ObjectMeta, PlacementReport } from '@keelson/shared/model'
 type Refused = { readonly meta: Pick<ObjectMeta, 'name'> }
 
 /** INVALID_ARGUMENT. */
-export function invalid(message: string): never {
+export function refuseInvalid(message: string): never {
   throw new KeelsonError('INVALID_ARGUMENT', message)
 }
 
 /** Raises FAILED_PRECONDITION, with remedies as details. */
-export function forbid(message: string, ...details: string[]): never {
+export function refusePrecondition(message: string, ...details: string[]): never {
   throw new KeelsonError('FAILED_PRECONDITION', message, { details })
 }
 
 /** The same with the reason `in-use`. */
-export function occupied(message: string, ...details: string[]): never {
+export function refuseOccupied(message: string, ...details: string[]): never {
   throw new KeelsonError('FAILED_PRECONDITION', message, { reason: 'in-use', details })
 }
 
 /** Raises FAILED_PRECONDITION, `volume "data" PROBLEM`, with remedies as details. */
-export function refuse({ meta }: Refused, problem: string, ...details: string[]): never {
-  forbid(`volume "${meta.name}" ${problem}`, ...details)
+export function refuseVolume({ meta }: Refused, problem: string, ...details: string[]): never {
+  refusePrecondition(`volume "${meta.name}" ${problem}`, ...details)
 }
 
 /** The same with the reason `in-use`. */
-export function inUse({ meta }: Refused, problem: string, ...details: string[]): never {
-  occupied(`volume "${meta.name}" ${problem}`, ...details)
+export function refuseVolumeInUse({ meta }: Refused, problem: string, ...details: string[]): never {
+  refuseOccupied(`volume "${meta.name}" ${problem}`, ...details)
 }
 
 /** A placement error with its report, which names the closest candidate first. */

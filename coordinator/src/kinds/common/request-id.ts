@@ -4,7 +4,7 @@
  */
 import type { Operation, Snapshot } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../state/index.ts'
-import { invalid } from './refuse.ts'
+import { refuseInvalid } from './refuse.ts'
 
 const REQUEST_LABEL = 'keelson.io/request-id'
 const SNAPSHOT_LABEL = 'keelson.io/snapshot-uid'
@@ -33,7 +33,7 @@ export function retriedRollback(
 ): string | undefined {
   const meta = operationOfRequest(state, subject, requestId)?.meta
   if (meta && meta.labels[SNAPSHOT_LABEL] !== snapshot.meta.uid)
-    invalid(
+    refuseInvalid(
       `request_id: "${requestId}" was used for a rollback to another snapshot; choose a new one`,
     )
   return meta?.name
@@ -48,7 +48,7 @@ export function recordRequest(
 ): void {
   if (requestId === '') return
   if (!REQUEST_ID.test(requestId))
-    invalid('request_id: use up to 63 letters and digits, with "-", "_" or "." between them')
+    refuseInvalid('request_id: use up to 63 letters and digits, with "-", "_" or "." between them')
   const operation = draft.get('operation', name)!
   const labels = { [REQUEST_LABEL]: requestId, [SNAPSHOT_LABEL]: snapshot.meta.uid }
   draft.put('operation', name, { ...operation, meta: { ...operation.meta, labels } })

@@ -25,7 +25,7 @@ export function refuseField(path: string, problem: string): never {
 }
 
 /** Runs a check, and prefixes its error with the field's path. */
-export function at<T>(path: string, check: () => T): T {
+export function withFieldPath<T>(path: string, check: () => T): T {
   try {
     return check()
   } catch (error) {
@@ -46,8 +46,8 @@ export function checkUnique(path: string, texts: readonly string[]): void {
 }
 
 /** Sorts the lists of names, so that equivalent rules are equal. Raises INVALID_ARGUMENT. */
-export function admitRules(rules: PlacementRules, path: string): PlacementRules {
-  at(`${path}.node_selector`, () => parseSelector(rules.nodeSelector))
+export function admitPlacementRules(rules: PlacementRules, path: string): PlacementRules {
+  withFieldPath(`${path}.node_selector`, () => parseSelector(rules.nodeSelector))
   checkLength(`${path}.tolerations`, rules.tolerations, MOST_RULES)
   checkLength(`${path}.affinities`, rules.affinities, MOST_RULES)
   checkLength(`${path}.groups`, rules.groups, MOST_RULES)
@@ -69,7 +69,7 @@ export function admitRules(rules: PlacementRules, path: string): PlacementRules 
 }
 
 /** Whether rules leave everything open. */
-export function bindsNothing(rules: PlacementRules): boolean {
+export function isUnconstrained(rules: PlacementRules): boolean {
   return sameData({ ...NO_RULES, ...rules }, NO_RULES)
 }
 
@@ -80,32 +80,34 @@ export function admitReplicaRules(
 ): readonly ReplicaRule[] {
   checkLength(path, rules, MOST_RULES)
   for (const [index, { failureDomain }] of rules.entries())
-    at(`${path}[${index}].failure_domain`, () => checkLabelKey(failureDomain))
+    withFieldPath(`${path}[${index}].failure_domain`, () => checkLabelKey(failureDomain))
   return rules
 }
 
 function names(list: readonly string[], kind: string, path: string): readonly string[] {
   checkLength(path, list, MOST_NAMES)
   const check = kind === 'volume' || kind === 'VM' ? checkScopedName : checkName
-  for (const [index, name] of list.entries()) at(`${path}[${index}]`, () => check(kind, name))
+  for (const [index, name] of list.entries())
+    withFieldPath(`${path}[${index}]`, () => check(kind, name))
   return [...new Set(list)].sort()
 }
 
 function checkToleration({ key, value }: Toleration, path: string): void {
-  if (key !== '') at(`${path}.key`, () => checkLabelKey(key))
+  if (key !== '') withFieldPath(`${path}.key`, () => checkLabelKey(key))
   else if (value !== undefined)
     refuseField(`${path}.value`, 'a toleration with a value needs a key')
-  if (value !== undefined) at(`${path}.value`, () => checkLabelValue(key, value))
+  if (value !== undefined) withFieldPath(`${path}.value`, () => checkLabelValue(key, value))
 }
 
 function admitAffinity(rule: AffinityRule, path: string): AffinityRule {
   const { failureDomain, labelSelector, target, weight } = rule
-  at(`${path}.label_selector`, () => parseSelector(labelSelector))
+  withFieldPath(`${path}.label_selector`, () => parseSelector(labelSelector))
   if (target === 'Tenant' && labelSelector !== '')
     refuseField(`${path}.label_selector`, 'tenants must be selected by name')
   if (rule.names.length === 0 && labelSelector === '')
     refuseField(path, 'names and label_selector are both empty')
-  if (failureDomain !== '') at(`${path}.failure_domain`, () => checkLabelKey(failureDomain))
+  if (failureDomain !== '')
+    withFieldPath(`${path}.failure_domain`, () => checkLabelKey(failureDomain))
   if (!Number.isFinite(weight) || weight <= 0)
     refuseField(`${path}.weight`, `${weight} must be greater than 0`)
   return { ...rule, names: names(rule.names, KINDS[target], `${path}.names`) }
@@ -114,6 +116,7 @@ function admitAffinity(rule: AffinityRule, path: string): AffinityRule {
 const KINDS = { Volume: 'volume', VirtualMachine: 'VM', Tenant: 'tenant' } as const
 
 function checkGroup({ failureDomain, name }: GroupRule, path: string): void {
-  at(`${path}.name`, () => checkName('group', name))
-  if (failureDomain !== '') at(`${path}.failure_domain`, () => checkLabelKey(failureDomain))
+  withFieldPath(`${path}.name`, () => checkName('group', name))
+  if (failureDomain !== '')
+    withFieldPath(`${path}.failure_domain`, () => checkLabelKey(failureDomain))
 }

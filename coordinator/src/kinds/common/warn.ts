@@ -3,7 +3,7 @@ import type { PlacementReport } from '@keelson/shared/model'
 import type { Draft } from '../../state/index.ts'
 
 /** Emits the warnings, if any, as an event, and returns the report with them. */
-export function tellWarnings(
+export function recordPlacementWarnings(
   draft: Draft,
   subject: string,
   report: PlacementReport,

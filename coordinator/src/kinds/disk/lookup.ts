@@ -25,7 +25,7 @@ export function diskHealthOf(state: StateView, node: string): ReadonlyMap<string
 }
 
 /** Whether the text is a path, a link or the serial of the disk. */
-export function isCalled(disk: PhysicalDisk, text: string): boolean {
+export function diskMatchesName(disk: PhysicalDisk, text: string): boolean {
   const kernelNames = [disk.kernelName, ...disk.paths.map(({ kernelName }) => kernelName)]
   return (
     kernelNames.some((name) => text === `/dev/${name}`) ||
@@ -40,7 +40,7 @@ export function findDisk(state: StateView, node: string, text: string): Physical
   const known = disksOf(state, node)
   if (!known)
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not reported its disks yet`)
-  const disk = known.find((one) => one.kernelName === text || isCalled(one, text))
+  const disk = known.find((one) => one.kernelName === text || diskMatchesName(one, text))
   if (disk) return disk
   throw new KeelsonError('NOT_FOUND', `node "${node}" has no disk "${text}"`, {
     details: [`its disks: ${known.map(({ kernelName }) => kernelName).join(', ') || 'none'}`],
@@ -58,8 +58,8 @@ export function describeDisk({ model, serial, sizeBytes, vendor }: PhysicalDisk)
 /** Ids of the pools that lie on a disk, sorted. */
 export function poolsOnDisk(state: StateView, node: string, disk: PhysicalDisk): string[] {
   const all = disksOf(state, node) ?? []
-  return [...state.hosts.poolsOn(node)]
-    .filter((id) => isBelow(disk, state.pools.get(id)!, all))
+  return [...state.nodeIndex.poolsOn(node)]
+    .filter((id) => diskBacksPool(disk, state.pools.get(id)!, all))
     .sort()
 }
 
@@ -67,13 +67,13 @@ export function poolsOnDisk(state: StateView, node: string, disk: PhysicalDisk):
  * Whether the pool was created from the disk, or has its volume group or directory on it. The disks
  * of a pre-existing zpool are unknown.
  */
-export function isBelow(
+export function diskBacksPool(
   disk: PhysicalDisk,
   { spec }: StoragePool,
   all: readonly PhysicalDisk[],
 ): boolean {
   const { disks, kind, path } = spec
-  if (disks) return disks.some((one) => isCalled(disk, one))
+  if (disks) return disks.some((one) => diskMatchesName(disk, one))
   if (isFile(kind))
     return mountAround(disk, path) !== '' && mountAround(disk, path) === nearest(all, path)
   const [group] = path.split('/')

@@ -11,14 +11,14 @@ import {
 } from '@keelson/shared/model'
 import { poolId, type StateView } from '../../state/index.ts'
 import type { DiskPlan } from '../common/command.ts'
-import { describeDisk, diskHealthOf, disksOf, isCalled } from './lookup.ts'
+import { describeDisk, diskHealthOf, diskMatchesName, disksOf } from './lookup.ts'
 
 /** Plans for the disks of a spec, in its order; `name` is that of the pool. */
 export function planDisks(state: StateView, name: string, spec: StoragePoolSpec): DiskPlan[] {
   const { disks = [], node } = spec
   const known = disksOf(state, node)
   const health = diskHealthOf(state, node)
-  const found = disks.map((asked) => known?.find((disk) => isCalled(disk, asked)))
+  const found = disks.map((asked) => known?.find((disk) => diskMatchesName(disk, asked)))
   return disks.map((asked, index) => {
     const disk = found[index]
     if (!disk) {
@@ -31,7 +31,7 @@ export function planDisks(state: StateView, name: string, spec: StoragePoolSpec)
       ? 'is named twice'
       : owner !== undefined
         ? `is part of pool ${owner}`
-        : problemOf(disk, spec.wipe === true)
+        : whyDiskUnusable(disk, spec.wipe === true)
     const verdict = health.get(disk.uid)
     const warning =
       verdict && isFailing(verdict)
@@ -42,7 +42,7 @@ export function planDisks(state: StateView, name: string, spec: StoragePoolSpec)
       path: stablePath(disk),
       description: describeDisk(disk),
       sizeBytes: disk.sizeBytes ?? 0,
-      action: problem === '' ? `${actionOf(disk, spec)}${warning}` : '',
+      action: problem === '' ? `${plannedDiskAction(disk, spec)}${warning}` : '',
       problem,
     }
   })
@@ -61,13 +61,16 @@ function otherPoolOf(
   { node }: StoragePoolSpec,
 ): string | undefined {
   const own = poolId(node, name)
-  return [...state.hosts.poolsOn(node)]
+  return [...state.nodeIndex.poolsOn(node)]
     .sort()
-    .find((id) => id !== own && state.pools.get(id)?.spec.disks?.some((one) => isCalled(disk, one)))
+    .find(
+      (id) =>
+        id !== own && state.pools.get(id)?.spec.disks?.some((one) => diskMatchesName(disk, one)),
+    )
 }
 
 /** A disk's current use, as the end of a sentence about it; empty if unused. */
-export function useOf({ holders, mountPoint, partitions, usage }: PhysicalDisk): string {
+export function describeDiskUse({ holders, mountPoint, partitions, usage }: PhysicalDisk): string {
   if (mountPoint !== undefined) return `is mounted at ${mountPoint}`
   const mounted = partitions.find((partition) => partition.mountPoint !== undefined)
   if (mounted) return `has a partition that is mounted at ${mounted.mountPoint}`
@@ -77,9 +80,9 @@ export function useOf({ holders, mountPoint, partitions, usage }: PhysicalDisk):
 }
 
 /** A disk in use is always refused. One with only old signatures can be taken on request. */
-export function problemOf(disk: PhysicalDisk, wipe: boolean): string {
+export function whyDiskUnusable(disk: PhysicalDisk, wipe: boolean): string {
   const { partitions, readOnly, signature, usage, zoning } = disk
-  const use = useOf(disk)
+  const use = describeDiskUse(disk)
   if (use !== '') return use
   if (partitions.length > 0)
     return `has ${partitions.length} partition${partitions.length > 1 ? 's' : ''}; delete them first`
@@ -91,7 +94,7 @@ export function problemOf(disk: PhysicalDisk, wipe: boolean): string {
 }
 
 /** What making it part of a pool does to a disk. */
-export function actionOf(
+export function plannedDiskAction(
   { signature, usage }: PhysicalDisk,
   { encryption, kind, path }: StoragePoolSpec,
 ): string {

@@ -1,22 +1,22 @@
 /** Checks whether a disk can be removed from its node safely. */
 import { type PhysicalDisk, plural } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { thingsOn } from '../rebalance/emptied.ts'
+import { workloadsOn } from '../rebalance/emptied.ts'
 import { poolsOnDisk } from './lookup.ts'
-import { useOf } from './plan.ts'
+import { describeDiskUse } from './plan.ts'
 
 /** Reasons against pulling the disk, one sentence each; none if it does no harm. */
 export function whyNotPull(state: StateView, node: string, disk: PhysicalDisk): readonly string[] {
   const place = `${node}/${disk.kernelName}`
   const pools = poolsOnDisk(state, node, disk)
   if (pools.length === 0) {
-    const use = useOf(disk)
+    const use = describeDiskUse(disk)
     return use === '' ? [] : [`it ${use}`]
   }
   return pools.map((id) => {
     const name = id.slice(node.length + 1)
-    const volumes = thingsOn(state, { node, pool: name }).length
-    const snapshots = [...state.hosts.snapshotsOn(node)].filter((snapshot) =>
+    const volumes = workloadsOn(state, { node, pool: name }).length
+    const snapshots = [...state.nodeIndex.snapshotsOn(node)].filter((snapshot) =>
       state.snapshots.get(snapshot)?.status.replicas.some((one) => one.pool === name),
     ).length
     if (volumes > 0)

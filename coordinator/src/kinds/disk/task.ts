@@ -20,7 +20,7 @@ import {
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findPool } from '../common/lookup.ts'
 import { describeDisk, disksOf, findDisk, poolsOnDisk } from './lookup.ts'
-import { actionOf, problemOf, stablePath, useOf } from './plan.ts'
+import { describeDiskUse, plannedDiskAction, stablePath, whyDiskUnusable } from './plan.ts'
 import { diskSubject, followWipe } from './wipe.ts'
 
 /** How long it is remembered how a task ended. */
@@ -68,7 +68,7 @@ export function decideStartDiskTask(
 
 function refuseInUse(state: StateView, node: string, disk: PhysicalDisk): void {
   const [pool] = poolsOnDisk(state, node, disk)
-  const use = pool === undefined ? useOf(disk) : `is part of pool ${pool}`
+  const use = pool === undefined ? describeDiskUse(disk) : `is part of pool ${pool}`
   if (use === '') return
   throw new KeelsonError('FAILED_PRECONDITION', `disk ${disk.kernelName} of ${node} ${use}`, {
     reason: 'in-use',
@@ -100,7 +100,7 @@ export function recordDiskTask(draft: Draft, node: string, item: ObservedDiskTas
 }
 
 /** The IDs of tasks that are old enough to remove. */
-export function forgettableTasks(state: StateView, now: number): readonly string[] {
+export function expiredDiskTasks(state: StateView, now: number): readonly string[] {
   return state.diskTasks
     .sortedIds()
     .filter((id) => state.diskTasks.get(id)!.until + REMEMBERED_MS < now)
@@ -140,7 +140,7 @@ export function decideAdoptDisk(
     path: stablePath(disk),
     description: describeDisk(disk),
     sizeBytes: disk.sizeBytes ?? 0,
-    action: actionOf(disk, pool.spec),
+    action: plannedDiskAction(disk, pool.spec),
     problem: '',
   }
   const owners = poolsOnDisk(state, node, disk)
@@ -153,11 +153,13 @@ export function decideAdoptDisk(
   if (pool.status.phase === 'Deleting') refuse(`pool "${id}" is being deleted`)
   if (owners[0]) refuse(`disk ${disk.kernelName} of ${node} is part of pool ${owners[0]}`)
   requireNoConflict(state, diskSubject({ node, diskUid: disk.uid }), 'update', 'cannot join a pool')
-  const problem = problemOf(disk, false)
+  const problem = whyDiskUnusable(disk, false)
   if (problem !== '')
     refuse(
       `disk ${disk.kernelName} of ${node} ${problem}`,
-      ...(useOf(disk) === '' ? [`to erase it: keelson disk wipe ${node}/${disk.kernelName}`] : []),
+      ...(describeDiskUse(disk) === ''
+        ? [`to erase it: keelson disk wipe ${node}/${disk.kernelName}`]
+        : []),
     )
   const spec = { ...pool.spec, disks: [...(disks ?? []), plan.path] }
   draft.put('pool', id, { ...pool, spec })

@@ -3,10 +3,10 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { FailoverVerdict, VirtualMachine, Volume } from '@keelson/shared/model'
 import { sharesVolume } from '../../placement/index.ts'
 import { needsQuorum, type StateView, votersOf } from '../../state/index.ts'
-import { isOnline, offWord } from '../common/lookup.ts'
+import { currentOffConfirmation, isOnline } from '../common/lookup.ts'
 import { hasSelfFencing } from '../vm/outvoted.ts'
-import { wantsPlace } from '../vm/phase.ts'
-import { placeAgain } from '../vm/place.ts'
+import { needsPlacement } from '../vm/phase.ts'
+import { placeExistingVm } from '../vm/place.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { exceedsOfflineLimit, hasSurvivor } from './policy.ts'
 
@@ -52,7 +52,7 @@ function no(reason: string, message: string): FailoverVerdict {
 
 function whyNotMovable({ meta, spec, status }: VirtualMachine): string | undefined {
   if (meta.deletionRequestedAt !== undefined) return 'it is being deleted'
-  if (!wantsPlace(spec)) return 'it is being stopped'
+  if (!needsPlacement(spec)) return 'it is being stopped'
   if (spec.rules.pinned) return 'it is pinned to its node'
   if (spec.evictionPolicy === 'Block') return 'its eviction policy is Block'
   return status.engine ? undefined : 'it has not started yet'
@@ -69,7 +69,7 @@ function whyNotReplicated(state: StateView, { status }: VirtualMachine): string 
 
 function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
   try {
-    return placeAgain(state, vm, { excludedNodes: [vm.status.node] }, false).node !== ''
+    return placeExistingVm(state, vm, { excludedNodes: [vm.status.node] }, false).node !== ''
   } catch (error) {
     // The scheduler rejects contradictory rules, such as excluding the only allowed node.
     if (error instanceof KeelsonError) return false
@@ -79,7 +79,7 @@ function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
 
 function whyNoFencing(state: StateView, name: string, lost: readonly string[]): string | undefined {
   const node = state.nodes.get(name)
-  if (offWord(node)) return undefined
+  if (currentOffConfirmation(node)) return undefined
   const power = node?.status.power
   if (!power) return `no fencer is configured for ${name}`
   if (!power.automatic) return `automatic fencing is disabled for ${name}`

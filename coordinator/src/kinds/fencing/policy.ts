@@ -2,9 +2,9 @@
 import { isDiskful, type Node, type Volume } from '@keelson/shared/model'
 import { countByPhase, createSelection, type StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
-import { releasedBy } from '../node/confirm-off.ts'
-import { newerThan } from '../replica/newer-data.ts'
-import { witnessOf } from '../replica/silent-host.ts'
+import { workloadsReleasedBy } from '../node/confirm-off.ts'
+import { replicasNewerThan } from '../replica/newer-data.ts'
+import { connectedPeerOf } from '../replica/silent-host.ts'
 
 /** Servers with much memory spend minutes in their firmware. */
 const BOOT_MINUTES = 10
@@ -22,7 +22,7 @@ export function whyNotFence(state: StateView, node: Node, now: number): string |
   const peer = connectedPeer(state, name)
   if (peer !== undefined) return `${peer} still replicates with it, so only its agent may be down`
   // This spares drained nodes, which may be in the middle of a firmware update.
-  const { volumes } = releasedBy(state, name)
+  const { volumes } = workloadsReleasedBy(state, name)
   if (!volumes.some((volume) => hasSurvivor(state, state.volumes.get(volume)!, name)))
     return 'it uses no volume that is known to be up to date on another node'
   return undefined
@@ -58,7 +58,9 @@ export function hasSurvivor(state: StateView, volume: Volume, node: string): boo
     if (replica.node === node || !isDiskful(replica) || replica.phase === 'Deleting') return false
     const isCurrent =
       replica.replication?.disk === 'UpToDate' && stayedOnline(state, replica.node, node)
-    return isCurrent && newerThan(state, volume, replica).every((newer) => newer.node !== node)
+    return (
+      isCurrent && replicasNewerThan(state, volume, replica).every((newer) => newer.node !== node)
+    )
   })
 }
 
@@ -70,8 +72,8 @@ function stayedOnline({ nodes }: StateView, peer: string, node: string): boolean
 }
 
 function connectedPeer(state: StateView, node: string): string | undefined {
-  for (const volume of state.hosts.volumesOn(node)) {
-    const peer = witnessOf(state, state.volumes.get(volume)!, node)
+  for (const volume of state.nodeIndex.volumesOn(node)) {
+    const peer = connectedPeerOf(state, state.volumes.get(volume)!, node)
     if (peer !== undefined) return peer
   }
   return undefined

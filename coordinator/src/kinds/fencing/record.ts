@@ -3,7 +3,7 @@ import { type Node, type NodePower, sameData } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findNode, isOnline } from '../common/lookup.ts'
-import { forbid, occupied } from '../common/refuse.ts'
+import { refuseOccupied, refusePrecondition } from '../common/refuse.ts'
 import { isBooting, isNodeAlive, whyNotFence } from './policy.ts'
 
 const UNCHECKED: NodePower = {
@@ -42,12 +42,12 @@ export function decideBeginPowerChange(
   const draft = createDraft(state, stamp)
   if (action === 'Fence') {
     const obstacle = phase === 'Offline' ? whyNotFence(state, node, stamp.now) : `it is ${phase}`
-    if (obstacle !== undefined) forbid(`node "${name}" cannot be fenced: ${obstacle}`)
+    if (obstacle !== undefined) refusePrecondition(`node "${name}" cannot be fenced: ${obstacle}`)
     draft.event('Warning', 'NodeFencing', `node/${name}`, `power off through ${power.bmcAddress}`)
     return draft.decision({ name })
   }
   if (action !== 'On' && !force && isNodeAlive(state, name))
-    occupied(
+    refuseOccupied(
       `node "${name}" ${isOnline(state, name) ? 'is Online' : 'still replicates with other nodes'}: ` +
         'cutting its power stops its workloads without a shutdown',
       `to move them first: keelson node drain ${name}`,

@@ -4,44 +4,45 @@
  * lost or be deleted, and are recreated on demand.
  */
 import {
+  cloneSnapshotName,
   formatSize,
-  hiddenName,
   type Image,
   isDiskful,
   isImageCopy,
   isWithin,
   localName,
   type Volume,
-  wasMade,
+  wasProvisioned,
 } from '@keelson/shared/model'
 import { startOperation } from '../../operations/index.ts'
 import { type Draft, poolId, type StateView } from '../../state/index.ts'
-import { found } from '../common/lookup.ts'
-import { forbid, invalid } from '../common/refuse.ts'
-import { type Place, requireRoom } from '../replica/numbers.ts'
+import { requireFound } from '../common/lookup.ts'
+import { refuseInvalid, refusePrecondition } from '../common/refuse.ts'
+import { type PoolLocation, requirePoolCapacity } from '../replica/numbers.ts'
 
 export { isImageCopy }
 
 /** The capability of agents that convert images unprivileged, and know all formats. */
-export const SANDBOX = 'image-sandbox'
+export const IMAGE_SANDBOX_CAPABILITY = 'image-sandbox'
 
 /** INVALID_ARGUMENT for a name that users cannot give: nodes write images to such volumes. */
-export function refuseCopyName(name: string): void {
-  if (isImageCopy(localName(name))) invalid(`volume name "${name}" is reserved for cached images`)
+export function refuseImageCacheName(name: string): void {
+  if (isImageCopy(localName(name)))
+    refuseInvalid(`volume name "${name}" is reserved for cached images`)
 }
 
 /** The image of that name, if a volume of that size can begin with it. */
 export function requireImage(state: StateView, name: string, sizeBytes: number): Image {
-  const image = found(state.table('image').get(name), 'image', name)
+  const image = requireFound(state.table('image').get(name), 'image', name)
   const { message, phase } = image.status
   if (phase !== 'Ready') {
     const why = message === '' ? '' : `: ${message}`
-    forbid(`image "${name}" is ${phase}${why}`, 'to follow it: keelson image watch')
+    refusePrecondition(`image "${name}" is ${phase}${why}`, 'to follow it: keelson image watch')
   }
   const leastBytes = image.status.sizeBytes
   if (sizeBytes < leastBytes) {
     const sizes = `has ${formatSize(leastBytes)}, a volume of ${formatSize(sizeBytes)}`
-    invalid(`image "${name}" ${sizes} is too small`)
+    refuseInvalid(`image "${name}" ${sizes} is too small`)
   }
   return image
 }
@@ -50,26 +51,26 @@ export function requireImage(state: StateView, name: string, sizeBytes: number):
  * Returns the spec of a new volume and starts caching its image, if it has one. RESOURCE_EXHAUSTED
  * if both do not fit in the pool.
  */
-export function beginWithImage(
+export function prepareVolumeFromImage(
   draft: Draft,
   { meta, spec }: Pick<Volume, 'meta' | 'spec'>,
-  first: Place,
+  first: PoolLocation,
 ): Volume['spec'] {
   if (spec.image === undefined) return spec
   const { state } = draft
   const image = requireImage(state, spec.image, spec.sizeBytes)
   if (!state.nodes.get(first.node)?.status.capabilities.includes('image'))
-    forbid(
+    refusePrecondition(
       `node ${first.node} cannot import images: qemu-img is not installed`,
       'apt-get install qemu-utils there, or choose other nodes with --node',
     )
   requireUsable(state, image, meta.tenant ?? '', first.node)
   // For the moment of the copy there is a snapshot besides.
-  const others = state.volumes.has(copyIn(state, image, first)) ? 1 : 2
-  requireRoom(state, first, spec.sizeBytes + others * image.status.sizeBytes)
+  const others = state.volumes.has(imageCacheVolumeIn(state, image, first)) ? 1 : 2
+  requirePoolCapacity(state, first, spec.sizeBytes + others * image.status.sizeBytes)
   const message = `waiting for image ${spec.image}`
   startOperation(draft, 'VolumeClone', `volume/${meta.name}`, message, meta.uid)
-  return { ...spec, sourceSnapshot: hiddenName(image.meta.uid, meta.uid) }
+  return { ...spec, sourceSnapshot: cloneSnapshotName(image.meta.uid, meta.uid) }
 }
 
 function requireUsable(
@@ -80,26 +81,30 @@ function requireUsable(
 ): void {
   const owner = meta.tenant ?? ''
   if (!isWithin(tenant, owner) && !isWithin(owner, tenant))
-    forbid(
+    refusePrecondition(
       `image "${meta.name}" belongs to tenant "${owner}", so tenant "${tenant}" cannot use it`,
       'use one of its own images, or a shared one',
     )
   const isPlain = owner === '' && !status.compression && !['vhdx', 'vmdk'].includes(status.format)
-  if (!isPlain && !state.nodes.get(node)?.status.capabilities.includes(SANDBOX))
-    forbid(
+  if (!isPlain && !state.nodes.get(node)?.status.capabilities.includes(IMAGE_SANDBOX_CAPABILITY))
+    refusePrecondition(
       `the agent of node ${node} is too old to convert image "${meta.name}"`,
       'upgrade the agent',
     )
 }
 
 /** Volume that has the image in a pool, or is to have it. */
-export function copyIn(state: StateView, { meta }: Image, { node, pool }: Place): string {
-  const uid = found(state.pools.get(poolId(node, pool)), 'pool', `${node}/${pool}`).meta.uid
+export function imageCacheVolumeIn(
+  state: StateView,
+  { meta }: Image,
+  { node, pool }: PoolLocation,
+): string {
+  const uid = requireFound(state.pools.get(poolId(node, pool)), 'pool', `${node}/${pool}`).meta.uid
   return `image-${meta.uid.slice(0, 8)}-${uid.slice(0, 8)}`
 }
 
 /** Removes a deleted cache volume from its image. A deleted image goes with its last one. */
-export function forgetCopy(draft: Draft, name: string): void {
+export function removeImageCacheEntry(draft: Draft, name: string): void {
   if (!isImageCopy(name)) return
   for (const id of draft.state.table('image').sortedIds()) {
     const image = draft.get('image', id)
@@ -115,7 +120,11 @@ export function forgetCopy(draft: Draft, name: string): void {
 }
 
 /** Nodes that have to write the image to a volume, with those volumes. */
-export function unwrittenOn(state: StateView, { status }: Image, node: string): readonly Volume[] {
+export function pendingImageWrites(
+  state: StateView,
+  { status }: Image,
+  node: string,
+): readonly Volume[] {
   return status.copies.flatMap(({ volume, written }) => {
     const record = state.volumes.get(volume)
     const isHere = record?.status.replicas.some((one) => one.node === node && isDiskful(one))
@@ -124,17 +133,17 @@ export function unwrittenOn(state: StateView, { status }: Image, node: string): 
 }
 
 /** Whether a volume is an image cache on a node or pool that is to be drained. */
-export function isCopyInTheWay(state: StateView, { meta, status }: Volume): boolean {
+export function isEvictableImageCache(state: StateView, { meta, status }: Volume): boolean {
   const [replica] = status.replicas
   if (!isImageCopy(meta.name) || !replica || meta.deletionRequestedAt !== undefined) return false
   const { node, pool } = replica
   const isKept =
     state.nodes.get(node)?.spec.schedulable === true &&
     state.pools.get(poolId(node, pool))?.spec.cordoned !== true
-  if (isKept || state.hosts.snapshotsOf(meta.name).size > 0) return false
+  if (isKept || state.nodeIndex.snapshotsOf(meta.name).size > 0) return false
   const isBeingMade = (name: string) => {
     const volume = state.volumes.get(name)
-    return volume?.spec.image !== undefined && !volume.status.replicas.some(wasMade)
+    return volume?.spec.image !== undefined && !volume.status.replicas.some(wasProvisioned)
   }
-  return ![...state.hosts.volumesOn(node)].some(isBeingMade)
+  return ![...state.nodeIndex.volumesOn(node)].some(isBeingMade)
 }

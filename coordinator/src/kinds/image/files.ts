@@ -1,7 +1,7 @@
 /** Which files on the coordinator belong to which images. */
 import type { Image } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { found } from '../common/lookup.ts'
+import { requireFound } from '../common/lookup.ts'
 
 /** Identifies a file in the upload store. */
 export interface ImageFile {
@@ -12,7 +12,7 @@ export interface ImageFile {
 
 /** The owner of a tenant's uploads. Raises NOT_FOUND for an unknown tenant. */
 export function fileOwnerOf(state: StateView, tenant = ''): string {
-  return tenant && found(state.table('tenant').get(tenant), 'tenant', tenant).meta.uid
+  return tenant && requireFound(state.table('tenant').get(tenant), 'tenant', tenant).meta.uid
 }
 
 /** The file that an image needs on the coordinator, if any. */

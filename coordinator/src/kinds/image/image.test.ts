@@ -1,15 +1,15 @@
 import type { ObservedItem, VirtualMachineDisk } from '@keelson/shared/model'
 import { decodeItem } from '@keelson/shared/node-items'
 import { expect, it } from 'vitest'
-import { partOf } from '../../api/tenancy/view.ts'
+import { tenantViewOf } from '../../api/tenancy/view.ts'
 import { deriveDesiredState } from '../../dispatch/index.ts'
 import type { StateView } from '../../state/index.ts'
 import {
+  convergedReport,
   createPopulatedWorld,
-  faithfulReport,
   helloOf,
-  machineSpec,
   newDisk,
+  vmSpec,
   type World,
 } from '../../testing/index.ts'
 
@@ -33,7 +33,7 @@ function report(world: World, fails = ''): void {
       const status = { sizeBytes: 2 * GIB, format: 'qcow2', written }
       return { kind, uid, phase: 'Ready', message: '', status }
     })
-    const observed = { ...faithfulReport(world.state, node), items }
+    const observed = { ...convergedReport(world.state, node), items }
     world.run('RecordObserved', node, { node, observed })
   }
 }
@@ -163,7 +163,7 @@ it('is what the disks of a machine begin with, and all their replicas', () => {
     const wanted = { ...newVolume, spec: { ...newVolume.spec, image: 'debian' } }
     return { ...disk, source: { type: 'NewVolume', newVolume: wanted } }
   })
-  const spec = machineSpec({ disks })
+  const spec = vmSpec({ disks })
   const volumeUids = ['a', 'b'].map((name) => world.stamp(name).uid)
   const command = { name: 'web', labels: {}, spec, volumeUids }
   world.run('CreateVirtualMachine', 'web', command)
@@ -179,6 +179,6 @@ it('is shown to tenants without its ways', () => {
   const shown = (state: StateView) =>
     images.present!(image, { state, presence: () => undefined, isTenant: state !== world.state })
   expect(shown(world.state)).toEqual(image)
-  const { spec, status } = shown(partOf(world.state, 'shop'))
+  const { spec, status } = shown(tenantViewOf(world.state, 'shop'))
   expect([spec, status.node]).toEqual([{ ...SPEC, url: '' }, ''])
 })

@@ -3,11 +3,11 @@ import { formatSize, type Image, isHidden } from '@keelson/shared/model'
 import { requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { findVolume, found, isOnline, isThere, newMeta } from '../common/lookup.ts'
-import { forbid, invalid } from '../common/refuse.ts'
-import { SANDBOX } from '../image-copy/index.ts'
+import { findVolume, isOnline, isRepeatedCreate, newMeta, requireFound } from '../common/lookup.ts'
+import { refuseInvalid, refusePrecondition } from '../common/refuse.ts'
+import { IMAGE_SANDBOX_CAPABILITY } from '../image-copy/index.ts'
 import { refuseWithSnapshots } from '../replica/busy.ts'
-import { boundOf } from '../tenant/quota.ts'
+import { nearestQuota } from '../tenant/quota.ts'
 import { markDeleting } from '../volume/volume.ts'
 import { endExport, startExport } from '../volume-export/export.ts'
 
@@ -22,7 +22,7 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
   const { labels, name, spec, stamp, fileBytes, tenant = '' } = command
   const draft = createDraft(state, stamp)
   const existing = state.table('image').get(name)
-  const before = isThere('image', existing, spec, tenant) ? existing : undefined
+  const before = isRepeatedCreate('image', existing, spec, tenant) ? existing : undefined
   if (spec.volume !== undefined) {
     if (!before) createFromVolume(draft, command, spec.volume)
     return draft.decision({ name })
@@ -30,7 +30,7 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
   if (before && (before.status.phase === 'Ready' || isOnline(state, before.status.node)))
     return draft.decision({ name })
   const node = checkerOf(state, tenant !== '' || spec.maxSizeBytes !== undefined)
-  const quota = boundOf(state, tenant, 'storageBytes')
+  const quota = nearestQuota(state, tenant, 'storageBytes')
   const status: Image['status'] = {
     phase: 'Pending',
     message: '',
@@ -60,14 +60,14 @@ function createFromVolume(draft: Draft, command: CommandOf<'CreateImage'>, sourc
   const volume = findVolume(draft.state, source)
   const owner = volume.meta.tenant
   if (owner !== undefined && tenant === '' && !spec.private)
-    forbid(
+    refusePrecondition(
       `volume "${source}" belongs to tenant "${owner}", and image "${name}" would be shared with all tenants`,
       `add --tenant ${owner} or --private`,
     )
   const { sizeBytes } = volume.spec
   const limitBytes = Math.min(spec.maxSizeBytes ?? MAX_IMAGE_BYTES, MAX_IMAGE_BYTES)
   if (sizeBytes > limitBytes)
-    invalid(
+    refuseInvalid(
       `volume "${source}" has ${formatSize(sizeBytes)}, but the image is limited to ${formatSize(limitBytes)}`,
     )
   const { message } = startExport(draft, volume, name)
@@ -87,15 +87,17 @@ function checkerOf(state: StateView, needsSandbox: boolean): string {
     return isOnline(state, id) && spec.schedulable && status.capabilities.includes('image')
   })
   const load = (node: string) => busy.filter((one) => one === node).length
-  const sandboxed = able.filter((id) => state.nodes.get(id)!.status.capabilities.includes(SANDBOX))
+  const sandboxed = able.filter((id) =>
+    state.nodes.get(id)!.status.capabilities.includes(IMAGE_SANDBOX_CAPABILITY),
+  )
   if (needsSandbox && able.length > 0 && sandboxed.length === 0)
-    forbid(
+    refusePrecondition(
       'cannot import the image: the agents are too old to limit its conversion',
       'upgrade the agents',
     )
   const [node] = (sandboxed.length > 0 ? sandboxed : able).toSorted((a, b) => load(a) - load(b))
   if (node !== undefined) return node
-  forbid(
+  refusePrecondition(
     'cannot import the image: no online node has qemu-img',
     'on each node with pools for VMs: apt-get install qemu-utils',
   )
@@ -104,13 +106,13 @@ function checkerOf(state: StateView, needsSandbox: boolean): string {
 /** Deletes an image with its copies; what began with it stays. */
 export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteImage'>): Decision {
   const { name, stamp } = command
-  const image = found(state.table('image').get(name), 'image', name)
+  const image = requireFound(state.table('image').get(name), 'image', name)
   const draft = createDraft(state, stamp)
   if (image.status.phase === 'Deleting') return draft.decision({ name })
   requireNoConflict(state, `image/${name}`, 'delete', 'cannot be deleted')
   const copies = image.status.copies.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
   for (const { meta } of copies)
-    if (![...state.hosts.snapshotsOf(meta.name)].every(isHidden))
+    if (![...state.nodeIndex.snapshotsOf(meta.name)].every(isHidden))
       refuseWithSnapshots(state, meta.name)
   if (image.status.node !== '') draft.touchNode(image.status.node)
   endExport(draft, image.meta.uid)

@@ -1,7 +1,7 @@
 /** Disk images from which volumes are created. */
 
 import type { Image, ImageSpec } from '@keelson/shared/model'
-import type { OwnedCreation } from '../common/command.ts'
+import type { OwnedCreateFields } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideCreateImage, decideDeleteImage } from './image.ts'
 import { onNodes } from './on-nodes.ts'
@@ -16,7 +16,7 @@ declare module '../../state/records.ts' {
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly CreateImage: OwnedCreation<ImageSpec> & {
+    readonly CreateImage: OwnedCreateFields<ImageSpec> & {
       /** Size of the uploaded file. */
       readonly fileBytes?: number | undefined
     }

@@ -4,15 +4,15 @@ import { contentUidOf, formatSize, type Image, sameData } from '@keelson/shared/
 import type { ItemSpec } from '@keelson/shared/node-items'
 import { type Draft, imageBytes, type StateView } from '../../state/index.ts'
 import type { DirectOnNodes, Report } from '../common/on-nodes.ts'
-import { forgetCopy, unwrittenOn } from '../image-copy/index.ts'
-import { boundOf } from '../tenant/quota.ts'
+import { pendingImageWrites, removeImageCacheEntry } from '../image-copy/index.ts'
+import { nearestQuota } from '../tenant/quota.ts'
 
 /** The images that a node has to verify or write. */
 export function imagesOn(state: StateView, node: string): readonly Image[] {
   return [...state.table('image').values()].filter(
     (image) =>
       image.status.phase !== 'Deleting' &&
-      (image.status.node === node || unwrittenOn(state, image, node).length > 0),
+      (image.status.node === node || pendingImageWrites(state, image, node).length > 0),
   )
 }
 
@@ -31,7 +31,7 @@ export const onNodes: DirectOnNodes<'image'> = {
     const image = state.table('image').get(name)
     if (!image) return undefined
     const { maxSizeBytes, sha512, url } = image.spec
-    const volumes = unwrittenOn(state, image, node).map((volume) => ({
+    const volumes = pendingImageWrites(state, image, node).map((volume) => ({
       uid: contentUidOf(volume),
       name: volume.meta.name,
     }))
@@ -47,7 +47,7 @@ export const onNodes: DirectOnNodes<'image'> = {
     // Its volumes went before it.
     for (const { status } of draft.state.table('image').values())
       for (const { volume } of status.copies)
-        if (!draft.state.volumes.has(volume)) forgetCopy(draft, volume)
+        if (!draft.state.volumes.has(volume)) removeImageCacheEntry(draft, volume)
     for (const id of draft.state.table('image').sortedIds()) {
       const image = draft.get('image', id)
       if (image?.status.node !== node) continue
@@ -66,7 +66,7 @@ function recordImage(
   const { compression, format = '', sizeBytes = 0, written = [] } = reported
   const { name } = image.meta
   const here = new Map(
-    unwrittenOn(draft.state, image, node).map((one) => [one.meta.name, contentUidOf(one)]),
+    pendingImageWrites(draft.state, image, node).map((one) => [one.meta.name, contentUidOf(one)]),
   )
   const copies = image.status.copies.map((copy) => {
     const uid = here.get(copy.volume)
@@ -109,7 +109,7 @@ function failImage(draft: Draft, image: Image, message: string): void {
 /** The virtual size is known only now, and other objects may have taken the quota meanwhile. */
 function quotaExcess(draft: Draft, { meta, status }: Image, sizeBytes: number): string | undefined {
   const { state } = draft
-  const quotaOf = (tenant = '') => boundOf(state, tenant, 'storageBytes')
+  const quotaOf = (tenant = '') => nearestQuota(state, tenant, 'storageBytes')
   const quota = quotaOf(meta.tenant)
   if (!quota) return undefined
   let leftBytes = quota.left + (status.fileBytes ?? 0)

@@ -1,8 +1,8 @@
 /** Defines the API resource for images and validates their spec. */
 import { imageCodec, imageSpecCodec } from '@keelson/shared/codec'
 import { checkScopedName, type ImageSpec } from '@keelson/shared/model'
-import { at, refuseField } from '../common/rules.ts'
-import { defineResource, ofTenant } from '../kind.ts'
+import { refuseField, withFieldPath } from '../common/rules.ts'
+import { defineResource, selectByTenant } from '../kind.ts'
 
 const MOST_CHARACTERS = 2_000
 
@@ -12,7 +12,7 @@ export const images = defineResource({
   kind: 'image',
   noun: 'image',
   codec: imageCodec,
-  selects: ofTenant,
+  selects: selectByTenant,
   present(image, { isTenant }) {
     // Tenants see no nodes, and neither an image's source nor the locations of its copies.
     if (!isTenant) return image
@@ -43,7 +43,7 @@ export function admitImageSpec(spec: ImageSpec): ImageSpec {
 function admitVolume({ sha256, sha512, url }: ImageSpec, volume: string): ImageSpec {
   if (url || sha256 || sha512)
     refuseField('spec.volume', 'cannot be combined with a URL or checksum')
-  at('spec.volume', () => checkScopedName('volume', volume))
+  withFieldPath('spec.volume', () => checkScopedName('volume', volume))
   return { url, sha256, sha512, volume }
 }
 

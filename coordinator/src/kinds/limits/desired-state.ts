@@ -4,14 +4,14 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, sameData, type VirtualMachine } from '@keelson/shared/model'
-import { createTrial, type StateView, type Write } from '../../state/index.ts'
-import { requireSeedRoom, seedBytes, vmsSentTo } from '../cloud-init/index.ts'
+import { createTrialState, type StateView, type Write } from '../../state/index.ts'
+import { requireSeedFits, seedBytes, vmsSentTo } from '../cloud-init/index.ts'
 import { itemBytes, STORAGE_ITEM_BYTES } from '../common/item-size.ts'
 import { networkItem } from '../network/desired-items.ts'
-import { groupItems } from '../network/firewall.ts'
-import { mayUse } from '../network/records.ts'
+import { securityGroupItems } from '../network/firewall.ts'
+import { mayUseNetwork } from '../network/records.ts'
 import { routedNetworks } from '../network/routed-networks.ts'
-import { hostsOf, routerItem } from '../network/routing.ts'
+import { nodesNeeding, routerItem } from '../network/routing.ts'
 
 /** A message holds 4 MiB. */
 const MAX_NODE_BYTES = 3.5 * 2 ** 20
@@ -33,10 +33,10 @@ export function checkDesiredStateSize(state: StateView, writes: readonly Write[]
   const nodes = new Set(vms.flatMap((vm) => checkVm(state, vm)))
   for (const write of writes) checkStorage(state, write)
   if (nodes.size === 0 && networking.length === 0) return
-  const trial = createTrial(state)
+  const trial = createTrialState(state)
   trial.apply(writes, state.revision + 1)
   for (const name of networking.flatMap((write) => affectedNetworks(trial, write)))
-    for (const node of hostsOf(trial, { kind: 'network', name })) nodes.add(node)
+    for (const node of nodesNeeding(trial, { kind: 'network', name })) nodes.add(node)
   for (const node of nodes) checkGrowth(state, node, loadOf(trial, node))
 }
 
@@ -71,7 +71,7 @@ function checkVm(state: StateView, vm: VirtualMachine): readonly string[] {
       before?.status.node === node || before?.status.targetNode === node ? before : undefined
     if (node === '') return false
     if (had && sameData([had.spec, had.meta.labels], [vm.spec, vm.meta.labels])) return false
-    if (seedBytes(vm.spec) > (had ? seedBytes(had.spec) : 0)) requireSeedRoom(state, node, vm)
+    if (seedBytes(vm.spec) > (had ? seedBytes(had.spec) : 0)) requireSeedFits(state, node, vm)
     if (vm.status.interfaces.some(({ portKey }) => portKey !== undefined)) return true
     const growth = vmBytes(vm) - (had ? vmBytes(had) : 0)
     if (growth > 0 && loadOf(state, node).total + growth > MAX_NODE_BYTES) refuseNode()
@@ -99,7 +99,7 @@ function affectedNetworks(state: StateView, { id, kind, value }: Write): readonl
   if (kind === 'network') return [id]
   if (kind === 'securityGroup')
     return [...state.table('network').values()].flatMap((network) =>
-      mayUse(value?.meta.tenant ?? '', network) ? network.meta.name : [],
+      mayUseNetwork(value?.meta.tenant ?? '', network) ? network.meta.name : [],
     )
   const router = kind === 'loadBalancer' ? value!.spec.router : id
   // All networks of a router are on the same nodes.
@@ -110,9 +110,9 @@ function vmBytes({ spec }: VirtualMachine): number {
   return BYTES.vm + (spec.disks.length + spec.interfaces.length) * BYTES.device + seedBytes(spec)
 }
 
-function storageBytes({ hosts }: StateView, node: string): number {
+function storageBytes({ nodeIndex }: StateView, node: string): number {
   const { replica, snapshot } = STORAGE_ITEM_BYTES
-  return hosts.volumesOn(node).size * replica + hosts.snapshotsOn(node).size * snapshot
+  return nodeIndex.volumesOn(node).size * replica + nodeIndex.snapshotsOn(node).size * snapshot
 }
 
 function loadOf(state: StateView, node: string): Load {
@@ -131,7 +131,7 @@ function loadOf(state: StateView, node: string): Load {
     routers.add(router)
     add(ports.size * BYTES.port)
     add(itemBytes(networkItem(state, network, node)), network.meta.tenant)
-    for (const item of groupItems(state, network, node)) {
+    for (const item of securityGroupItems(state, network, node)) {
       const group = state.table('securityGroup').get(item.spec.name)
       add(itemBytes(item), group?.meta.tenant)
     }

@@ -1,7 +1,7 @@
 /** Limits on the size of a spec, and on the number of objects that have no quota. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { formatSize, lineOfTenant, type ObjectMeta } from '@keelson/shared/model'
+import { formatSize, type ObjectMeta, tenantAncestry } from '@keelson/shared/model'
 import {
   createTally,
   type ReadonlyTable,
@@ -9,7 +9,7 @@ import {
   type StateView,
   type Write,
 } from '../../state/index.ts'
-import { invalid } from '../common/refuse.ts'
+import { refuseInvalid } from '../common/refuse.ts'
 import { OWNED_KINDS } from '../ownership.ts'
 
 /** Leaves space in a transaction for the status and for related records. */
@@ -31,7 +31,8 @@ interface Counter {
 }
 
 function counter(plural: string, field: 'name' | 'tenant'): Counter {
-  const ownerOf = ({ meta }: Stored) => lineOfTenant(meta[field] ?? '').at(-2) ?? meta[field] ?? ''
+  const ownerOf = ({ meta }: Stored) =>
+    tenantAncestry(meta[field] ?? '').at(-2) ?? meta[field] ?? ''
   return { plural, ownerOf, count: createTally(ownerOf) }
 }
 
@@ -61,7 +62,7 @@ export function checkObjectLimits(state: StateView, { id, kind, value }: Write):
   if (record.spec === before?.spec) return
   const bytes = specBytes(record)
   if (bytes > MAX_SPEC_BYTES && bytes > specBytes(before))
-    invalid(
+    refuseInvalid(
       `the spec of "${id}" has ${formatSize(bytes)}; the limit is ${formatSize(MAX_SPEC_BYTES)}`,
     )
   const counted = COUNTERS.get(kind)

@@ -3,13 +3,13 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type LoadBalancerSpec, plural, sameData } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
+import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../common/lookup.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { chooseAddress } from '../network/plug.ts'
-import { takeProbes } from '../network/probing.ts'
+import { allocateHealthCheckAddresses } from '../network/probing.ts'
 import type { RouterRecord } from '../network/records.ts'
-import { subnetOutside } from '../network/routing.ts'
-import { addressOf, networkOf } from '../network/subnets.ts'
+import { externalSubnet } from '../network/routing.ts'
+import { parseCidrRange, parseIpAddress } from '../network/subnets.ts'
 
 /** Creates a load balancer, with an address of its own. */
 export function decideCreateBalancer(
@@ -18,13 +18,13 @@ export function decideCreateBalancer(
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isThere('load-balancer', state.table('loadBalancer').get(name), spec, tenant))
+  if (isRepeatedCreate('load-balancer', state.table('loadBalancer').get(name), spec, tenant))
     return draft.decision({ name })
   const router = routerFor(state, tenant, spec)
   const place = placeOf(router, spec)
   const meta = newMeta(name, labels, stamp, command)
   const address = takeAddress(draft, place, spec.address)
-  if (!spec.unchecked) takeProbes(draft, spec.router, address)
+  if (!spec.unchecked) allocateHealthCheckAddresses(draft, spec.router, address)
   draft.put('loadBalancer', name, { meta, spec, place, status: { address, machines: [] } })
   const subject = `load-balancer/${name}`
   draft.event('Normal', 'LoadBalancerCreated', subject, describe(address, spec))
@@ -37,18 +37,18 @@ export function decideUpdateBalancer(
   command: CommandOf<'UpdateLoadBalancer'>,
 ): Decision {
   const { expectedResourceVersion, name, spec, stamp } = command
-  const before = found(state.table('loadBalancer').get(name), 'load-balancer', name)
+  const before = requireFound(state.table('loadBalancer').get(name), 'load-balancer', name)
   checkVersion('load-balancer', name, before.meta, expectedResourceVersion)
   for (const field of ['router', 'network'] as const)
     if (spec[field] !== before.spec[field])
-      forbid(
+      refusePrecondition(
         `load balancer "${name}": ${field} is immutable (currently ${before.spec[field] || 'unset'})`,
       )
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
   const isSame = spec.address === '' || spec.address === before.status.address
   const address = isSame ? before.status.address : takeAddress(draft, before.place, spec.address)
-  if (!spec.unchecked) takeProbes(draft, spec.router, address)
+  if (!spec.unchecked) allocateHealthCheckAddresses(draft, spec.router, address)
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   draft.put('loadBalancer', name, { ...before, meta, spec, status: { address, machines: [] } })
   const subject = `load-balancer/${name}`
@@ -61,7 +61,7 @@ export function decideDeleteBalancer(
   state: StateView,
   { name, stamp }: CommandOf<'DeleteLoadBalancer'>,
 ): Decision {
-  const { status } = found(state.table('loadBalancer').get(name), 'load-balancer', name)
+  const { status } = requireFound(state.table('loadBalancer').get(name), 'load-balancer', name)
   const draft = createDraft(state, stamp)
   draft.remove('loadBalancer', name)
   const subject = `load-balancer/${name}`
@@ -83,9 +83,9 @@ function routerFor(state: StateView, tenant: string, { router }: LoadBalancerSpe
 /** The network that the address is in. */
 function placeOf({ meta, spec }: RouterRecord, { network }: LoadBalancerSpec): string {
   if (network !== '' && !spec.networks.includes(network))
-    return forbid(`network "${network}" is not attached to router "${meta.name}"`)
+    return refusePrecondition(`network "${network}" is not attached to router "${meta.name}"`)
   if (network === '' && !spec.exit)
-    return forbid(
+    return refusePrecondition(
       `router "${meta.name}" has no external network; specify one of its networks for the virtual IP`,
     )
   return network || spec.exit!.network
@@ -93,12 +93,12 @@ function placeOf({ meta, spec }: RouterRecord, { network }: LoadBalancerSpec): s
 
 function takeAddress(draft: Draft, place: string, wish: string): string {
   const network = draft.get('network', place)!
-  const family = addressOf(wish)?.family
+  const family = parseIpAddress(wish)?.family
   const isOutside = network.spec.kind !== 'Geneve'
   const subnet = isOutside
-    ? subnetOutside(network)
-    : network.spec.subnets.find(({ cidr }) => !family || networkOf(cidr)!.family === family)
-  if (!subnet) return forbid(`network "${place}" has no subnet for the virtual IP`)
+    ? externalSubnet(network)
+    : network.spec.subnets.find(({ cidr }) => !family || parseCidrRange(cidr)!.family === family)
+  if (!subnet) return refusePrecondition(`network "${place}" has no subnet for the virtual IP`)
   const taken = draft.state.plugged.of(place).addresses
   const address = chooseAddress(network, subnet, taken, wish)
   if (wish === '') {

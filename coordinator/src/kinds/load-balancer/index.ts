@@ -1,6 +1,6 @@
 /** Load balancers: one virtual IP for several backend VMs. */
 import type { LoadBalancerSpec } from '@keelson/shared/model'
-import type { OwnedCreation, Replacement } from '../common/command.ts'
+import type { OwnedCreateFields, ReplaceSpecFields } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideCreateBalancer, decideDeleteBalancer, decideUpdateBalancer } from './balancer.ts'
 import { loadBalancers } from './resource.ts'
@@ -8,8 +8,8 @@ import { tenancy } from './tenancy.ts'
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly CreateLoadBalancer: OwnedCreation<LoadBalancerSpec>
-    readonly UpdateLoadBalancer: Replacement<LoadBalancerSpec>
+    readonly CreateLoadBalancer: OwnedCreateFields<LoadBalancerSpec>
+    readonly UpdateLoadBalancer: ReplaceSpecFields<LoadBalancerSpec>
     readonly DeleteLoadBalancer: { readonly name: string }
   }
 }

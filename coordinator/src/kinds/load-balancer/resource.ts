@@ -1,10 +1,10 @@
 /** Defines the API resource for load balancers and validates their spec. */
 import { loadBalancerCodec, loadBalancerSpecCodec } from '@keelson/shared/codec'
 import { checkScopedName, type LoadBalancerSpec, parseSelector } from '@keelson/shared/model'
-import { at, checkLength, refuseField } from '../common/rules.ts'
-import { defineResource, ofTenant } from '../kind.ts'
-import { balancedMachines } from '../network/balancing.ts'
-import { addressOf, plainAddress } from '../network/subnets.ts'
+import { checkLength, refuseField, withFieldPath } from '../common/rules.ts'
+import { defineResource, selectByTenant } from '../kind.ts'
+import { backendVms } from '../network/balancing.ts'
+import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
 
 const MOST_PORTS = 64
 const LAST_PORT = 65_535
@@ -15,11 +15,11 @@ export const loadBalancers = defineResource({
   kind: 'loadBalancer',
   noun: 'load-balancer',
   codec: loadBalancerCodec,
-  selects: ofTenant,
+  selects: selectByTenant,
   derived: ['status.machines'],
   present: (balancer, { state }) => ({
     ...balancer,
-    status: { ...balancer.status, machines: balancedMachines(state, balancer) },
+    status: { ...balancer.status, machines: backendVms(state, balancer) },
   }),
   written: {
     codec: loadBalancerSpecCodec,
@@ -33,11 +33,11 @@ export const loadBalancers = defineResource({
 /** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitLoadBalancerSpec(spec: LoadBalancerSpec): LoadBalancerSpec {
   const { address, machineSelector, network, ports, router } = spec
-  at('spec.router', () => checkScopedName('router', router))
-  if (network !== '') at('spec.network', () => checkScopedName('network', network))
-  if (address !== '' && !addressOf(address))
+  withFieldPath('spec.router', () => checkScopedName('router', router))
+  if (network !== '') withFieldPath('spec.network', () => checkScopedName('network', network))
+  if (address !== '' && !parseIpAddress(address))
     refuseField('spec.address', `"${address.slice(0, 80)}" is not an IP address`)
-  at('spec.machine_selector', () => parseSelector(machineSelector))
+  withFieldPath('spec.machine_selector', () => parseSelector(machineSelector))
   checkLength('spec.ports', ports, MOST_PORTS)
   if (ports.length === 0) refuseField('spec.ports', 'needs at least one port')
   const seen = new Set<string>()
@@ -54,7 +54,7 @@ export function admitLoadBalancerSpec(spec: LoadBalancerSpec): LoadBalancerSpec 
   }
   return {
     ...spec,
-    address: address && plainAddress(address),
+    address: address && canonicalIpAddress(address),
     ports: ports.map((one) => ({ ...one, targetPort: one.targetPort || one.port })),
   }
 }

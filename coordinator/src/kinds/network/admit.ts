@@ -3,17 +3,17 @@
 import { isIP } from 'node:net'
 import type { DhcpOptions, NetworkSpec, Subnet } from '@keelson/shared/model'
 import { checkName, parseSelector } from '@keelson/shared/model'
-import { at, checkLength, refuseField } from '../common/rules.ts'
-import { OWN_BRIDGE } from './records.ts'
+import { checkLength, refuseField, withFieldPath } from '../common/rules.ts'
+import { INTEGRATION_BRIDGE } from './records.ts'
 import {
-  addressOf,
-  freeRanges,
-  networkOf,
+  assignableRanges,
+  canonicalIpAddress,
+  countAddresses,
+  formatIpAddress,
   overlaps,
-  plainAddress,
-  rangeOf,
-  sizeOf,
-  textOf,
+  parseCidrRange,
+  parseIpAddress,
+  parseIpRange,
 } from './subnets.ts'
 
 /** Maximum list length, because each of the network's nodes stores the whole spec. */
@@ -37,7 +37,7 @@ const RESERVED = Object.entries({
   'fd6b:6565:6c73::/63': 'links between routers',
   'fe80::/10': 'link-local addresses',
   'ff00::/8': 'multicast',
-}).map(([cidr, purpose]) => ({ cidr, purpose, range: networkOf(cidr)! }))
+}).map(([cidr, purpose]) => ({ cidr, purpose, range: parseCidrRange(cidr)! }))
 
 /** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
@@ -55,7 +55,8 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
         ? 'must be empty for an overlay network'
         : `${kind} requires a physical network name, such as "public"`,
     )
-  if (!isTunnel) at('spec.physical_network', () => checkName('physical network', physicalNetwork))
+  if (!isTunnel)
+    withFieldPath('spec.physical_network', () => checkName('physical network', physicalNetwork))
   if (vlanId > 4_094 || (vlanId > 0 && kind !== 'Vlan'))
     refuseField(
       'spec.vlan_id',
@@ -74,14 +75,14 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
   checkLength('spec.bridge_mappings', bridgeMappings, MOST)
   for (const [index, { bridge, nodeSelector }] of bridgeMappings.entries()) {
     const path = `spec.bridge_mappings[${index}]`
-    at(`${path}.node_selector`, () => parseSelector(nodeSelector))
-    if (bridge === OWN_BRIDGE)
+    withFieldPath(`${path}.node_selector`, () => parseSelector(nodeSelector))
+    if (bridge === INTEGRATION_BRIDGE)
       refuseField(`${path}.bridge`, `${bridge} is reserved for overlay networks`)
     if (!BRIDGE_NAME.test(bridge))
       refuseField(`${path}.bridge`, `"${bridge}" is not a valid bridge name`)
   }
   const admitted = subnets.map((subnet, index) => admitSubnet(subnet, `spec.subnets[${index}]`))
-  const families = admitted.map(({ cidr }) => networkOf(cidr)!.family)
+  const families = admitted.map(({ cidr }) => parseCidrRange(cidr)!.family)
   if (new Set(families).size !== families.length)
     refuseField('spec.subnets', 'at most one IPv4 and one IPv6 subnet are allowed')
   // Absent unless requested, as in records from older versions.
@@ -95,13 +96,13 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
 
 function admitSubnet(subnet: Subnet, path: string): Subnet {
   const { cidr, dhcp, excludedRanges, gateway } = subnet
-  const whole = networkOf(cidr)
+  const whole = parseCidrRange(cidr)
   if (!whole)
     return refuseField(
       `${path}.cidr`,
       `"${cidr.slice(0, 80)}" is not a CIDR such as "10.20.0.0/24"${nearest(cidr)}`,
     )
-  if (sizeOf([whole]) < 4n)
+  if (countAddresses([whole]) < 4n)
     refuseField(
       `${path}.cidr`,
       `${cidr} is too small: a subnet needs addresses for at least two VMs`,
@@ -113,12 +114,12 @@ function admitSubnet(subnet: Subnet, path: string): Subnet {
       `${cidr} overlaps ${reserved.cidr}, which is reserved for ${reserved.purpose}`,
     )
   const isInside = (one: string) => {
-    const range = rangeOf(one)
+    const range = parseIpRange(one)
     return range && overlaps(whole, range) && range.first >= whole.first && range.last <= whole.last
   }
   if (gateway !== '' && (isIP(gateway) === 0 || !isInside(gateway)))
     refuseField(`${path}.gateway`, `"${gateway.slice(0, 80)}" is not an address within ${cidr}`)
-  const gatewayAt = addressOf(gateway)?.first
+  const gatewayAt = parseIpAddress(gateway)?.first
   if (whole.family === 4 && (gatewayAt === whole.first || gatewayAt === whole.last))
     refuseField(
       `${path}.gateway`,
@@ -133,21 +134,22 @@ function admitSubnet(subnet: Subnet, path: string): Subnet {
       )
   const admitted = {
     ...subnet,
-    cidr: `${textOf(whole.family, whole.first)}/${cidr.slice(cidr.indexOf('/') + 1)}`,
-    gateway: gateway === '' ? '' : plainAddress(gateway),
+    cidr: `${formatIpAddress(whole.family, whole.first)}/${cidr.slice(cidr.indexOf('/') + 1)}`,
+    gateway: gateway === '' ? '' : canonicalIpAddress(gateway),
   }
-  if (freeRanges(admitted).length === 0) refuseField(path, `no address in ${cidr} is left for VMs`)
+  if (assignableRanges(admitted).length === 0)
+    refuseField(path, `no address in ${cidr} is left for VMs`)
   return dhcp ? { ...admitted, dhcp: admitDhcp(dhcp, whole.family, `${path}.dhcp`) } : admitted
 }
 
 /** Suggests the network address when the user gives a host address. */
 function nearest(cidr: string): string {
   const [address = '', length = ''] = cidr.split('/')
-  const known = addressOf(address)
+  const known = parseIpAddress(address)
   const bits = known?.family === 4 ? 32 : 128
   if (!known || !/^\d{1,3}$/.test(length) || Number(length) > bits) return ''
   const size = 1n << BigInt(bits - Number(length))
-  return `; did you mean "${textOf(known.family, known.first - (known.first % size))}/${length}"?`
+  return `; did you mean "${formatIpAddress(known.family, known.first - (known.first % size))}/${length}"?`
 }
 
 function admitDhcp(dhcp: DhcpOptions, family: 4 | 6, path: string): DhcpOptions {
@@ -178,7 +180,7 @@ function admitDhcp(dhcp: DhcpOptions, family: 4 | 6, path: string): DhcpOptions 
   checkLength(`${path}.routes`, routes, MOST)
   for (const [index, { destination, nextHop }] of routes.entries())
     if (
-      networkOf(destination)?.family !== family ||
+      parseCidrRange(destination)?.family !== family ||
       isIP(nextHop) !== family ||
       `${destination}${nextHop}`.includes('%')
     )
@@ -186,7 +188,7 @@ function admitDhcp(dhcp: DhcpOptions, family: 4 | 6, path: string): DhcpOptions 
   return {
     ...dhcp,
     leaseSeconds: leaseSeconds || LEASE_SECONDS,
-    dnsServers: dnsServers.map(plainAddress),
-    ntpServers: ntpServers.map(plainAddress),
+    dnsServers: dnsServers.map(canonicalIpAddress),
+    ntpServers: ntpServers.map(canonicalIpAddress),
   }
 }

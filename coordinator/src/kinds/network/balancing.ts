@@ -3,11 +3,11 @@
 import { assert } from '@keelson/shared/errors'
 import type { LoadBalancerMachine } from '@keelson/shared/model'
 import type { BalancedPortSpec, BalancerSpec } from '@keelson/shared/node-items'
-import type { Plugged, StateView } from '../../state/index.ts'
+import type { NetworkAllocations, StateView } from '../../state/index.ts'
 import { memberOf } from './firewall.ts'
-import { silentEnds } from './probing.ts'
+import { failedBackends } from './probing.ts'
 import type { LoadBalancerRecord, RouterRecord } from './records.ts'
-import { addressOf } from './subnets.ts'
+import { parseIpAddress } from './subnets.ts'
 
 const DOWN = 'the VM is not running'
 
@@ -18,7 +18,7 @@ export interface Backend extends LoadBalancerMachine {
 
 interface Known {
   /** What it was made of: all of it is the same objects as long as nothing changes. */
-  readonly basis: readonly Plugged[]
+  readonly basis: readonly NetworkAllocations[]
   readonly silent: RouterRecord['silent']
   readonly machines: readonly Backend[]
 }
@@ -26,32 +26,29 @@ interface Known {
 const known = new WeakMap<LoadBalancerRecord, Known>()
 
 /** The backends in name order, with the reason why some get no traffic. */
-export function balancedMachines(
-  state: StateView,
-  balancer: LoadBalancerRecord,
-): readonly Backend[] {
+export function backendVms(state: StateView, balancer: LoadBalancerRecord): readonly Backend[] {
   const router = state.table('router').get(balancer.spec.router)
   const basis = (router?.spec.networks ?? []).map((name) => state.plugged.of(name))
   const before = known.get(balancer)
   const isSame = before?.silent === router?.silent && before?.basis.length === basis.length
   if (isSame && basis.every((one, at) => one === before.basis[at])) return before.machines
-  const silent = router && !balancer.spec.unchecked ? silentEnds(router) : new Set<string>()
-  const machines = findMachines(balancer, basis, silent)
+  const silent = router && !balancer.spec.unchecked ? failedBackends(router) : new Set<string>()
+  const machines = findVms(balancer, basis, silent)
   known.set(balancer, { basis, machines, silent: router?.silent })
   return machines
 }
 
-function findMachines(
+function findVms(
   { meta, spec, status }: LoadBalancerRecord,
-  networks: readonly Plugged[],
+  networks: readonly NetworkAllocations[],
   silent: ReadonlySet<string>,
 ): readonly Backend[] {
   const isMember = memberOf({ meta, spec })
-  const family = addressOf(status.address)?.family
+  const family = parseIpAddress(status.address)?.family
   const found = new Map<string, Backend>()
   for (const { ports } of networks)
     for (const port of ports.values()) {
-      const address = port.ipAddresses.find((one) => addressOf(one)?.family === family)
+      const address = port.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
       if (address === undefined || found.has(port.machine) || !isMember(port)) continue
       const deaf = spec.ports.filter(({ targetPort }) => silent.has(endOf(address, targetPort)))
       const at = deaf.map(({ targetPort }) => targetPort).join(', ')
@@ -67,19 +64,19 @@ function endOf(address: string, port: number): string {
 }
 
 /** The desired state of a router's load balancers. */
-export function balancersOf(
+export function desiredLoadBalancers(
   state: StateView,
   router: RouterRecord,
   node: string,
 ): readonly BalancerSpec[] {
-  const silent = silentEnds(router, node)
+  const silent = failedBackends(router, node)
   const table = state.table('loadBalancer')
   const own = table.sortedIds().map((name) => table.get(name)!)
   return own
     .filter(({ spec }) => spec.router === router.meta.name)
     .map((balancer) => {
       const { spec, status } = balancer
-      const up = balancedMachines(state, balancer).filter(({ isRunning }) => isRunning)
+      const up = backendVms(state, balancer).filter(({ isRunning }) => isRunning)
       const ports = spec.ports.map(({ port, protocol, targetPort }): BalancedPortSpec => {
         assert(protocol === 'Tcp' || protocol === 'Udp', 'admission allows only TCP and UDP')
         const targets = up.map(({ address }) => endOf(address, targetPort))

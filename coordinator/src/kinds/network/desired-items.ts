@@ -1,14 +1,14 @@
 /** The items of a network. Its port items are cached, because all of its nodes get the same. */
 import type { NetworkSpec, PortSpec, PresentItem, SubnetSpec } from '@keelson/shared/node-items'
-import { bridgeTo, SHARED, SWITCH_LABEL } from '../../placement/index.ts'
+import { bridgeTo, SHARED_SWITCH, SWITCH_LABEL } from '../../placement/index.ts'
 import {
   interfaceLimitOf,
-  type Plugged,
+  type NetworkAllocations,
   type StateView,
   tunnelAddressOf,
 } from '../../state/index.ts'
-import { checksumOf, type Desired } from '../common/on-nodes.ts'
-import { groupItems } from './firewall.ts'
+import { checksumOf, type DesiredResource } from '../common/on-nodes.ts'
+import { securityGroupItems } from './firewall.ts'
 import { portNamer } from './port-names.ts'
 import type { NetworkRecord } from './records.ts'
 
@@ -22,18 +22,18 @@ interface PortItems {
   readonly limits: ReadonlyMap<string, number>
 }
 
-const ofPorts = new WeakMap<Plugged, PortItems>()
+const ofPorts = new WeakMap<NetworkAllocations, PortItems>()
 
 /** A network with its ports and the node's security groups. */
 export function desiredNetwork(
   state: StateView,
   name: string,
   node: string,
-): Desired<'network'> | undefined {
+): DesiredResource<'network'> | undefined {
   const network = state.table('network').get(name)
   if (!network) return undefined
   const item = networkItem(state, network, node)
-  const groups = groupItems(state, network, node)
+  const groups = securityGroupItems(state, network, node)
   const ports = portItems(state, network)
   return {
     uid: item.uid,
@@ -109,7 +109,7 @@ export function networkItem(
     tunnelAddress: tunnelAddressOf(state.nodes.get(node)),
     physical: bridge === undefined ? undefined : { bridge, vlanId },
     domain,
-    sharesSwitch: labels[SWITCH_LABEL] === SHARED || undefined,
+    sharesSwitch: labels[SWITCH_LABEL] === SHARED_SWITCH || undefined,
     hasMetadata: metadata || undefined,
   }
   return { kind: 'network', uid: meta.uid, intent: 'Present', spec: wanted }

@@ -4,7 +4,7 @@
 
 import { parseSelector, type SecurityGroup } from '@keelson/shared/model'
 import type { GroupRuleSpec, PresentItem } from '@keelson/shared/node-items'
-import type { Plugged, Port, StateView } from '../../state/index.ts'
+import type { NetworkAllocations, Port, StateView } from '../../state/index.ts'
 import type { NetworkRecord } from './records.ts'
 import { routedNetworks } from './routed-networks.ts'
 
@@ -15,7 +15,7 @@ interface Firewall {
   readonly itemsByNode: ReadonlyMap<string, readonly PresentItem<'securityGroup'>[]>
 }
 
-const firewalls = new WeakMap<Plugged, Firewall>()
+const firewalls = new WeakMap<NetworkAllocations, Firewall>()
 
 /** A resource that selects its tenant's VMs by label. */
 type Choosing = Pick<SecurityGroup, 'meta'> & {
@@ -30,7 +30,7 @@ export function memberOf({ meta, spec }: Choosing): (port: Port) => boolean {
 }
 
 /** The items for the security groups of a node's VMs in a network. */
-export function groupItems(
+export function securityGroupItems(
   state: StateView,
   network: NetworkRecord,
   node: string,
@@ -54,8 +54,8 @@ export function groupItems(
 function makeItems(
   groups: readonly SecurityGroup[],
   network: NetworkRecord,
-  plugged: Plugged,
-  within: readonly Plugged[],
+  plugged: NetworkAllocations,
+  within: readonly NetworkAllocations[],
 ): ReadonlyMap<string, readonly PresentItem<'securityGroup'>[]> {
   const ports = [...plugged.ports.values()]
   const near = within.flatMap((one) => [...one.ports.values()])

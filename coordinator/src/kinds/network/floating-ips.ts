@@ -10,7 +10,7 @@ function routersOf(draft: Draft, { status }: VirtualMachine): readonly RouterRec
 }
 
 /** FAILED_PRECONDITION if the VM in the draft has lost an interface that a floating IP needs. */
-export function keepFloatingIps(draft: Draft, before: VirtualMachine): void {
+export function requireFloatingIpInterfaces(draft: Draft, before: VirtualMachine): void {
   for (const router of routersOf(draft, before)) checkFloatingIps(draft, router, before.meta.name)
 }
 

@@ -4,7 +4,7 @@
  */
 
 import type { NetworkSpec } from '@keelson/shared/model'
-import type { OwnedCreation } from '../common/command.ts'
+import type { OwnedCreateFields } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideCreateNetwork, decideDeleteNetwork, decideUpdateNetwork } from './network.ts'
 import { onNodes } from './on-nodes.ts'
@@ -16,7 +16,7 @@ export { networks } from './resource.ts'
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly CreateNetwork: OwnedCreation<NetworkSpec>
+    readonly CreateNetwork: OwnedCreateFields<NetworkSpec>
     readonly UpdateNetwork: {
       readonly name: string
       /** The whole new spec; absent leaves it. */

@@ -11,7 +11,7 @@ const LAST_KEY = 2 ** 24 - 1
 const LAST_PORT_KEY = 32_767
 
 /** The lowest free keys, or the requested one; ALREADY_EXISTS if that is taken. */
-export function freeKeys(state: StateView, count: number, wish = 0): readonly number[] {
+export function allocateTunnelKeys(state: StateView, count: number, wish = 0): readonly number[] {
   const taken = new Map<number, string>()
   for (const { key, meta } of state.table('network').values())
     taken.set(key, `network "${meta.name}"`)
@@ -19,14 +19,14 @@ export function freeKeys(state: StateView, count: number, wish = 0): readonly nu
     for (const one of [key, joinKey]) taken.set(one, `router "${meta.name}"`)
   for (const { unmanagedSegments = [] } of nodesWithUnmanaged(state.nodes))
     for (const key of unmanagedSegments) taken.set(key, 'a network that is not in the backup')
-  if (wish === 0) return lowestFree(taken, { last: LAST_KEY, count, what: 'segment' })
+  if (wish === 0) return lowestFreeKeys(taken, { last: LAST_KEY, count, what: 'segment' })
   const owner = taken.get(wish)
   if (owner === undefined) return [wish]
   throw new KeelsonError('ALREADY_EXISTS', `segment ${wish} belongs to ${owner}`)
 }
 
 /** The lowest numbers that are not taken; RESOURCE_EXHAUSTED if there are not so many. */
-export function lowestFree(
+export function lowestFreeKeys(
   taken: ReadonlyMap<number, string>,
   { count, last, what }: { readonly last: number; readonly count: number; readonly what: string },
 ): readonly number[] {

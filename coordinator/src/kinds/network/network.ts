@@ -4,15 +4,15 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { checkLabels, type NetworkSpec, plural, sameData } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
-import { endDeletion } from './deletion.ts'
+import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../common/lookup.ts'
+import { finishNetworkDeletion } from './deletion.ts'
 import { checkDependents } from './dependents.ts'
-import { freeKeys, lowestFree } from './keys.ts'
+import { allocateTunnelKeys, lowestFreeKeys } from './keys.ts'
 import { checkMappings, checkMtu, checkSegment } from './physical.ts'
-import { takeProbes } from './probing.ts'
-import { ETHERNET_BYTES, isBelow, type NetworkRecord } from './records.ts'
-import { refuseSharedAddresses } from './shared-addresses.ts'
-import { addressOf, freeRanges, networkOf, overlaps } from './subnets.ts'
+import { allocateHealthCheckAddresses } from './probing.ts'
+import { ETHERNET_MTU, isInSharingScope, type NetworkRecord } from './records.ts'
+import { refuseOverlappingSubnets } from './shared-addresses.ts'
+import { assignableRanges, overlaps, parseCidrRange, parseIpAddress } from './subnets.ts'
 
 const LAST_VLAN = 4_094
 /** What is left of an Ethernet packet in a Geneve tunnel over IPv4, with OVN's options. */
@@ -29,11 +29,11 @@ export function decideCreateNetwork(
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isThere('network', state.table('network').get(name), spec, tenant))
+  if (isRepeatedCreate('network', state.table('network').get(name), spec, tenant))
     return draft.decision({ name })
   refuseUsedName(state, name)
   refuseOverlaps(state, name, spec, tenant)
-  const [key = 0] = freeKeys(state, 1, spec.vni)
+  const [key = 0] = allocateTunnelKeys(state, 1, spec.vni)
   const vlanId = spec.kind === 'Vlan' ? vlanFor(state, spec) : 0
   const meta = newMeta(name, labels, stamp, command)
   const isTunnel = spec.kind === 'Geneve'
@@ -63,7 +63,7 @@ export function decideCreateNetwork(
 
 function mtuOf(state: StateView, { kind, mtuBytes }: NetworkSpec): number {
   if (mtuBytes !== 0) return mtuBytes
-  if (kind !== 'Geneve') return ETHERNET_BYTES
+  if (kind !== 'Geneve') return ETHERNET_MTU
   return state.cluster.get('info')?.transitEncryption ? ENCRYPTED_TUNNEL_BYTES : TUNNEL_BYTES
 }
 
@@ -73,7 +73,7 @@ export function decideUpdateNetwork(
   command: CommandOf<'UpdateNetwork'>,
 ): Decision {
   const { expectedResourceVersion, name, removeLabels, setLabels, stamp } = command
-  const before = found(state.table('network').get(name), 'network', name)
+  const before = requireFound(state.table('network').get(name), 'network', name)
   const draft = createDraft(state, stamp)
   if (before.meta.deletionRequestedAt !== undefined)
     throw new KeelsonError('FAILED_PRECONDITION', `network "${name}" is being deleted`)
@@ -104,8 +104,8 @@ function followChange(draft: Draft, before: NetworkRecord): void {
   checkMtu(state, network)
   checkDependents(draft, before)
   const { router } = state.plugged.of(before.meta.name)
-  if (router !== '') refuseSharedAddresses(draft, router)
-  if (draft.get('router', router)?.probes) takeProbes(draft, router)
+  if (router !== '') refuseOverlappingSubnets(draft, router)
+  if (draft.get('router', router)?.probes) allocateHealthCheckAddresses(draft, router)
 }
 
 /** Deletes a network without VMs; its segment is free when every node has let go of it. */
@@ -113,7 +113,7 @@ export function decideDeleteNetwork(
   state: StateView,
   { name, stamp }: CommandOf<'DeleteNetwork'>,
 ): Decision {
-  const network = found(state.table('network').get(name), 'network', name)
+  const network = requireFound(state.table('network').get(name), 'network', name)
   const draft = createDraft(state, stamp)
   if (network.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
   const { addresses, ports, router } = state.plugged.of(name)
@@ -126,17 +126,17 @@ export function decideDeleteNetwork(
         details: [`routers: ${routersWith(state, name).join(', ')}`],
       },
     )
-  const machines = [...new Set([...ports.values()].map((one) => one.machine))]
-  if (machines.length > 0)
+  const vms = [...new Set([...ports.values()].map((one) => one.machine))]
+  if (vms.length > 0)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `network "${name}" has ${plural(machines.length, 'VM')} attached`,
-      { reason: 'in-use', details: [`VMs: ${machines.sort().slice(0, 20).join(', ')}`] },
+      `network "${name}" has ${plural(vms.length, 'VM')} attached`,
+      { reason: 'in-use', details: [`VMs: ${vms.sort().slice(0, 20).join(', ')}`] },
     )
   const meta = { ...network.meta, deletionRequestedAt: stamp.now }
   draft.put('network', name, { ...network, meta, status: { ...network.status, phase: 'Deleting' } })
   draft.event('Normal', 'NetworkDeleting', `network/${name}`, 'deletion requested')
-  endDeletion(draft, { kind: 'network', name })
+  finishNetworkDeletion(draft, { kind: 'network', name })
   return draft.decision({ name })
 }
 
@@ -169,12 +169,12 @@ function refuseOverlaps(state: StateView, name: string, spec: NetworkSpec, tenan
     const owner = meta.tenant ?? ''
     const isBeside =
       owner === tenant ||
-      (there.sharedWithChildren && isBelow(tenant, owner)) ||
-      (spec.sharedWithChildren && isBelow(owner, tenant))
+      (there.sharedWithChildren && isInSharingScope(tenant, owner)) ||
+      (spec.sharedWithChildren && isInSharingScope(owner, tenant))
     if (!isBeside || meta.name === name) continue
     for (const { cidr } of spec.subnets)
       for (const other of there.subnets)
-        if (overlaps(networkOf(cidr)!, networkOf(other.cidr)!))
+        if (overlaps(parseCidrRange(cidr)!, parseCidrRange(other.cidr)!))
           throw new KeelsonError(
             'FAILED_PRECONDITION',
             `${cidr} overlaps ${other.cidr} of network "${meta.name}", which the same VMs can use`,
@@ -188,7 +188,7 @@ function vlanFor(state: StateView, { physicalNetwork, vlanId }: NetworkSpec): nu
   )
   const taken = new Map(beside.map(({ meta, status }) => [status.vlanId, meta.name]))
   const what = `VLAN of ${physicalNetwork}`
-  if (vlanId === 0) return lowestFree(taken, { last: LAST_VLAN, count: 1, what })[0]!
+  if (vlanId === 0) return lowestFreeKeys(taken, { last: LAST_VLAN, count: 1, what })[0]!
   if (!taken.has(vlanId)) return vlanId
   const owner = taken.get(vlanId)
   throw new KeelsonError(
@@ -210,13 +210,13 @@ function checkChange(state: StateView, before: NetworkRecord, spec: NetworkSpec)
     refuse(`a gateway is required while router "${router}" is attached`)
   const ports = [...plugged.values()]
   const families = (one: NetworkSpec) =>
-    one.subnets.map(({ cidr }) => networkOf(cidr)!.family).sort()
+    one.subnets.map(({ cidr }) => parseCidrRange(cidr)!.family).sort()
   if (ports.length > 0 && !sameData(families(spec), families(before.spec)))
     refuse(
       `the IP families of its subnets cannot change while ${ports.length} ports have addresses`,
     )
-  const free = spec.subnets.flatMap(freeRanges)
-  const isLost = (one: string) => !free.some((range) => overlaps(range, addressOf(one)!))
+  const free = spec.subnets.flatMap(assignableRanges)
+  const isLost = (one: string) => !free.some((range) => overlaps(range, parseIpAddress(one)!))
   const stranded = ports.find(({ ipAddresses }) => ipAddresses.some(isLost))
   if (stranded)
     refuse(

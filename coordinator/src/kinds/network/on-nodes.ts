@@ -1,8 +1,8 @@
 /** Networks on nodes. */
 import type { TrackedOnNodes } from '../common/on-nodes.ts'
-import { endDeletion } from './deletion.ts'
+import { finishNetworkDeletion } from './deletion.ts'
 import { desiredNetwork } from './desired-items.ts'
-import { hostsOf } from './routing.ts'
+import { nodesNeeding } from './routing.ts'
 
 /** A node gets a network with its first VM in it, together with all of the network's ports. */
 export const onNodes: TrackedOnNodes<'network'> = {
@@ -11,7 +11,7 @@ export const onNodes: TrackedOnNodes<'network'> = {
   dependsOn: ['router', 'securityGroup', 'tenant', 'virtualMachine'],
   // Without its items, a network would keep its ports and lose their security groups.
   isEssential: true,
-  nodesOf: (state, name) => hostsOf(state, { kind: 'network', name }),
+  nodesOf: (state, name) => nodesNeeding(state, { kind: 'network', name }),
   desired: desiredNetwork,
   observed(draft, before, { message, phase }) {
     if (phase === 'Failed' && before.phase !== phase)
@@ -22,5 +22,5 @@ export const onNodes: TrackedOnNodes<'network'> = {
         `${before.node}: ${message}`,
       )
   },
-  removed: (draft, { name }) => endDeletion(draft, { kind: 'network', name }),
+  removed: (draft, { name }) => finishNetworkDeletion(draft, { kind: 'network', name }),
 }

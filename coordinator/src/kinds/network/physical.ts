@@ -3,11 +3,11 @@ import type { NetworkSpec, NicFacts, Node, Subnet } from '@keelson/shared/model'
 import { bridgeTo, NETWORK_LABEL_PREFIX, whyMtuTooLarge } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { Labels } from '../common/command.ts'
-import { forbid, invalid, occupied } from '../common/refuse.ts'
+import { refuseInvalid, refuseOccupied, refusePrecondition } from '../common/refuse.ts'
 import { BRIDGE_NAME } from './admit.ts'
 import type { NetworkRecord } from './records.ts'
-import { hostsOf } from './routing.ts'
-import { addressOf, freeRanges, overlaps } from './subnets.ts'
+import { nodesNeeding } from './routing.ts'
+import { assignableRanges, overlaps, parseIpAddress } from './subnets.ts'
 
 /** FAILED_PRECONDITION if another network on the same layer 2 segment uses the same addresses. */
 export function checkSegment(state: StateView, { meta, spec, status }: NetworkRecord): void {
@@ -19,7 +19,7 @@ export function checkSegment(state: StateView, { meta, spec, status }: NetworkRe
       other.spec.subnets.some((theirs) => assignsFrom(own, theirs) || assignsFrom(theirs, own)),
     )
     if (clash && shareBridge(state, spec, other.spec))
-      forbid(
+      refusePrecondition(
         `network "${meta.name}": ${clash.cidr} overlaps network "${other.meta.name}" on the same physical segment`,
         'use another subnet or VLAN, divide the subnet with excluded ranges, or share one network',
       )
@@ -28,8 +28,8 @@ export function checkSegment(state: StateView, { meta, spec, status }: NetworkRe
 
 /** Whether `subnet` can assign an address that `other` assigns or uses as its gateway. */
 function assignsFrom(subnet: Subnet, other: Subnet): boolean {
-  const used = freeRanges(other).concat(addressOf(other.gateway) ?? [])
-  return freeRanges(subnet).some((free) => used.some((range) => overlaps(free, range)))
+  const used = assignableRanges(other).concat(parseIpAddress(other.gateway) ?? [])
+  return assignableRanges(subnet).some((free) => used.some((range) => overlaps(free, range)))
 }
 
 function shareBridge(state: StateView, a: NetworkSpec, b: NetworkSpec): boolean {
@@ -42,7 +42,7 @@ function shareBridge(state: StateView, a: NetworkSpec, b: NetworkSpec): boolean 
 
 /** Nodes that have a VM or a NAT gateway in the network. */
 function nodesUsing(state: StateView, name: string): readonly Node[] {
-  const names = new Set(hostsOf(state, { kind: 'network', name }))
+  const names = new Set(nodesNeeding(state, { kind: 'network', name }))
   for (const { spec, status } of state.table('router').values())
     if (spec.exit?.network === name) names.add(status.exitNode)
   return [...names].flatMap((node) => state.nodes.get(node) ?? [])
@@ -53,7 +53,11 @@ export function checkMtu(state: StateView, { meta, spec }: NetworkRecord): void 
   for (const name of state.plugged.of(meta.name).nodes) {
     const node = state.nodes.get(name)
     const why = node && whyMtuTooLarge(state, node, spec)
-    if (why) forbid(`network "${meta.name}" is in use on node ${name}: ${why}`, 'use a smaller MTU')
+    if (why)
+      refusePrecondition(
+        `network "${meta.name}" is in use on node ${name}: ${why}`,
+        'use a smaller MTU',
+      )
   }
 }
 
@@ -73,7 +77,7 @@ export function checkNetworkLabels(state: StateView, node: Node, labels: Labels)
   for (const [key, value] of Object.entries(labels)) {
     const isNewBridge = key.startsWith(NETWORK_LABEL_PREFIX) && value && value !== before[key]
     if (isNewBridge && !BRIDGE_NAME.test(value))
-      invalid(`label ${key}: "${value}" is not a bridge name of at most 15 characters`)
+      refuseInvalid(`label ${key}: "${value}" is not a bridge name of at most 15 characters`)
   }
   for (const { meta, spec } of externalNetworksOn(state, name)) {
     const bridge = bridgeTo(spec, labels)
@@ -81,7 +85,10 @@ export function checkNetworkLabels(state: StateView, node: Node, labels: Labels)
       refuseDisconnect(name, meta.name)
     const why = whyMtuTooLarge(state, { ...node, meta: { ...node.meta, labels } }, spec)
     if (why && !whyMtuTooLarge(state, node, spec))
-      forbid(`network "${meta.name}" is in use on node ${name}: ${why}`, 'lower its MTU first')
+      refusePrecondition(
+        `network "${meta.name}" is in use on node ${name}: ${why}`,
+        'lower its MTU first',
+      )
   }
   for (const network of unmanagedNetworksOn(state, name)) {
     const key = `${NETWORK_LABEL_PREFIX}${network}`
@@ -102,7 +109,7 @@ export function checkBridgeUnused(state: StateView, node: string, bridge: string
 }
 
 function networksOfVmsOn(state: StateView, node: string): readonly string[] {
-  return [...state.hosts.machinesOn(node)].flatMap((name) => {
+  return [...state.nodeIndex.vmsOn(node)].flatMap((name) => {
     const { status } = state.virtualMachines.get(name)!
     const isThere = status.node === node || status.targetNode === node
     return isThere ? status.interfaces.map(({ network }) => network) : []
@@ -128,7 +135,7 @@ function hasLink(state: StateView, node: string, link: string | undefined): bool
 }
 
 function refuseDisconnect(node: string, network: string): never {
-  return occupied(
+  return refuseOccupied(
     `node ${node} would lose its bridge to network "${network}", which is in use there`,
     'move or delete the VMs and routers that use the network on that node first',
   )

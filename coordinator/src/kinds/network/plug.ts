@@ -7,15 +7,15 @@ import type {
 } from '@keelson/shared/model'
 import type { Draft } from '../../state/index.ts'
 import { nextPortKey } from './keys.ts'
-import { mayUse, type NetworkRecord } from './records.ts'
+import { mayUseNetwork, type NetworkRecord } from './records.ts'
 import {
-  addressOf,
-  freeRanges,
-  networkOf,
+  assignableRanges,
+  canonicalIpAddress,
+  countAddresses,
   nextAddress,
   overlaps,
-  plainAddress,
-  sizeOf,
+  parseCidrRange,
+  parseIpAddress,
 } from './subnets.ts'
 
 /** Whose interfaces they are. */
@@ -34,7 +34,7 @@ interface Owner {
  * not use, INVALID_ARGUMENT for addresses that are not in it, ALREADY_EXISTS for taken ones, and
  * RESOURCE_EXHAUSTED if none is left.
  */
-export function plugIn(
+export function allocatePorts(
   draft: Draft,
   owner: Owner,
   interfaces: readonly VirtualMachineInterface[],
@@ -59,7 +59,7 @@ export function plugIn(
 }
 
 /** Interfaces with the addresses that the guest says it has. */
-export function withObserved(
+export function withGuestAddresses(
   interfaces: readonly VirtualMachineInterfaceStatus[],
   engine: EngineReport | undefined,
 ): readonly VirtualMachineInterfaceStatus[] {
@@ -71,7 +71,7 @@ export function withObserved(
 function keeps(asked: VirtualMachineInterface, had: VirtualMachineInterfaceStatus): boolean {
   return (
     (asked.macAddress === '' || asked.macAddress === had.macAddress) &&
-    asked.ipAddresses.every((address) => had.ipAddresses.includes(plainAddress(address)))
+    asked.ipAddresses.every((address) => had.ipAddresses.includes(canonicalIpAddress(address)))
   )
 }
 
@@ -89,7 +89,7 @@ function choosePort(
 ): Pick<VirtualMachineInterfaceStatus, 'macAddress' | 'ipAddresses' | 'portKey' | 'outside'> {
   const { last, meta, spec } = network
   const { name } = meta
-  if (!mayUse(owner.tenant, network) || meta.deletionRequestedAt !== undefined)
+  if (!mayUseNetwork(owner.tenant, network) || meta.deletionRequestedAt !== undefined)
     throw new KeelsonError('NOT_FOUND', `network "${name}" does not exist`)
   const { addresses: known, keys } = draft.state.plugged.of(name)
   const here = [...takenHere].flatMap((one) =>
@@ -99,15 +99,15 @@ function choosePort(
   const addresses = { ...last.addresses }
   const kept = asked.previous?.network === name ? asked.previous : undefined
   const ipAddresses = spec.subnets.map((subnet) => {
-    const { family } = networkOf(subnet.cidr)!
-    const wish = asked.ipAddresses.find((one) => addressOf(one)?.family === family)
-    const own = kept?.ipAddresses.find((one) => addressOf(one)?.family === family)
-    if (own !== undefined && plainAddress(wish ?? own) === own) return own
+    const { family } = parseCidrRange(subnet.cidr)!
+    const wish = asked.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
+    const own = kept?.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
+    if (own !== undefined && canonicalIpAddress(wish ?? own) === own) return own
     const address = chooseAddress(network, subnet, taken, wish)
     if (wish === undefined) addresses[subnet.cidr] = address
     return address
   })
-  const unmet = asked.ipAddresses.filter((one) => !ipAddresses.includes(plainAddress(one)))
+  const unmet = asked.ipAddresses.filter((one) => !ipAddresses.includes(canonicalIpAddress(one)))
   if (unmet.length > 0)
     throw new KeelsonError(
       'INVALID_ARGUMENT',
@@ -130,10 +130,10 @@ export function chooseAddress(
   taken: ReadonlySet<string>,
   wish = '',
 ): string {
-  if (wish !== '') return wanted(name, subnet, plainAddress(wish), taken)
+  if (wish !== '') return wanted(name, subnet, canonicalIpAddress(wish), taken)
   const next = nextAddress(subnet, taken, last.addresses[subnet.cidr])
   if (next !== undefined) return next
-  throw exhausted(name, subnet.cidr, sizeOf(freeRanges(subnet)))
+  throw exhausted(name, subnet.cidr, countAddresses(assignableRanges(subnet)))
 }
 
 function wanted(
@@ -142,8 +142,8 @@ function wanted(
   address: string,
   taken: ReadonlySet<string>,
 ): string {
-  const range = addressOf(address)!
-  if (!freeRanges(subnet).some((free) => overlaps(free, range)))
+  const range = parseIpAddress(address)!
+  if (!assignableRanges(subnet).some((free) => overlaps(free, range)))
     throw new KeelsonError(
       'INVALID_ARGUMENT',
       `${address} is outside the allocation range of network "${network}"`,

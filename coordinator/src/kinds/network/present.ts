@@ -1,24 +1,30 @@
 /** Adds the derived status to a network: its nodes and address usage. */
 import type { Condition, NetworkNode, NetworkSpec, SubnetUsage } from '@keelson/shared/model'
-import { bridgeTo, reachingHosts } from '../../placement/index.ts'
-import type { Plugged, StateView } from '../../state/index.ts'
-import { hostItemId } from '../common/host-item.ts'
-import { type NetworkRecord, OWN_BRIDGE } from './records.ts'
-import { hostsOf } from './routing.ts'
-import { addressOf, freeRanges, networkOf, overlaps, sizeOf } from './subnets.ts'
+import { bridgeTo, reachingNodes } from '../../placement/index.ts'
+import type { NetworkAllocations, StateView } from '../../state/index.ts'
+import { assignmentRecordId } from '../common/host-item.ts'
+import { INTEGRATION_BRIDGE, type NetworkRecord } from './records.ts'
+import { nodesNeeding } from './routing.ts'
+import {
+  assignableRanges,
+  countAddresses,
+  overlaps,
+  parseCidrRange,
+  parseIpAddress,
+} from './subnets.ts'
 
 /** The network with its nodes and how much of it is used. */
 export function presentNetwork(state: StateView, network: NetworkRecord): NetworkRecord {
   const { meta, spec, status } = network
   const { ports } = state.plugged.of(meta.name)
   const own = { kind: 'network', name: meta.name } as const
-  const nodes = hostsOf(state, own).map((node): NetworkNode => {
-    const said = state.table('hostItem').get(hostItemId(node, own))
+  const nodes = nodesNeeding(state, own).map((node): NetworkNode => {
+    const said = state.table('hostItem').get(assignmentRecordId(node, own))
     const isOnline = state.nodes.get(node)?.status.phase === 'Online'
     const labels = state.nodes.get(node)?.meta.labels ?? {}
     return {
       node,
-      bridge: spec.kind === 'Geneve' ? OWN_BRIDGE : (bridgeTo(spec, labels) ?? ''),
+      bridge: spec.kind === 'Geneve' ? INTEGRATION_BRIDGE : (bridgeTo(spec, labels) ?? ''),
       ready: isOnline && said?.phase === 'Ready',
       message: isOnline ? (said?.message ?? '') : 'the node is offline',
     }
@@ -39,14 +45,14 @@ export function presentNetwork(state: StateView, network: NetworkRecord): Networ
       ...status,
       ...(meta.deletionRequestedAt === undefined && { phase, conditions: [ready] }),
       nodes,
-      reachableNodeCount: reachingHosts(state, meta.name).length,
+      reachableNodeCount: reachingNodes(state, meta.name).length,
       portCount: ports.size,
       subnets: subnetUsage(state, network),
     },
   }
 }
 
-const counted = new WeakMap<Plugged, readonly [NetworkSpec, readonly SubnetUsage[]]>()
+const counted = new WeakMap<NetworkAllocations, readonly [NetworkSpec, readonly SubnetUsage[]]>()
 
 /** How many addresses of each subnet are taken, counted once until one comes or goes. */
 export function subnetUsage(
@@ -65,11 +71,11 @@ function usageOf(
   subnet: NetworkRecord['spec']['subnets'][number],
   taken: ReadonlySet<string>,
 ): SubnetUsage {
-  const whole = networkOf(subnet.cidr)!
-  const total = sizeOf(freeRanges(subnet))
+  const whole = parseCidrRange(subnet.cidr)!
+  const total = countAddresses(assignableRanges(subnet))
   return {
     cidr: subnet.cidr,
     totalAddresses: Math.min(Number(total), Number.MAX_SAFE_INTEGER),
-    usedAddresses: [...taken].filter((one) => overlaps(whole, addressOf(one)!)).length,
+    usedAddresses: [...taken].filter((one) => overlaps(whole, parseIpAddress(one)!)).length,
   }
 }

@@ -2,7 +2,7 @@
 
 import { sameData } from '@keelson/shared/model'
 import type { Draft } from '../../state/index.ts'
-import type { HostItem } from '../common/host-item.ts'
+import type { AssignmentRecord } from '../common/host-item.ts'
 import { ownValue } from '../common/own-value.ts'
 import { chooseAddress } from './plug.ts'
 import type { RouterRecord } from './records.ts'
@@ -11,7 +11,7 @@ import type { RouterRecord } from './records.ts'
  * Gives a router a health check address in each subnet of its networks that lacks one. `reserved`
  * is an address that the same decision has assigned.
  */
-export function takeProbes(draft: Draft, name: string, reserved = ''): void {
+export function allocateHealthCheckAddresses(draft: Draft, name: string, reserved = ''): void {
   const router = draft.get('router', name)!
   const probes = Object.fromEntries(
     router.spec.networks.map((network) => [
@@ -41,9 +41,9 @@ function takeAddresses(
 }
 
 /** Records which of a node's own backends fail their health checks. */
-export function recordSilence(
+export function recordFailedBackends(
   draft: Draft,
-  { name, node }: HostItem,
+  { name, node }: AssignmentRecord,
   silent: readonly string[] = [],
 ): void {
   const router = draft.get('router', name)
@@ -63,6 +63,6 @@ export function recordSilence(
 }
 
 /** The backend endpoints that nodes other than `except` report as failed. */
-export function silentEnds({ silent = {} }: RouterRecord, except = ''): ReadonlySet<string> {
+export function failedBackends({ silent = {} }: RouterRecord, except = ''): ReadonlySet<string> {
   return new Set(Object.entries(silent).flatMap(([node, ends]) => (node === except ? [] : ends)))
 }

@@ -18,9 +18,9 @@ declare module '../../state/records.ts' {
 }
 
 /** Bridge that tunnels of networks end in, on every node. */
-export const OWN_BRIDGE = 'br-keelson'
+export const INTEGRATION_BRIDGE = 'br-keelson'
 /** The default MTU of a network. */
-export const ETHERNET_BYTES = 1_500
+export const ETHERNET_MTU = 1_500
 
 /** A network; what its status adds up is not stored. */
 export interface NetworkRecord extends Network {
@@ -60,16 +60,16 @@ export interface LoadBalancerRecord extends LoadBalancer {
  * Whether a resource that a tenant shares with its descendants reaches another tenant. The
  * administrator is above all tenants.
  */
-export function isBelow(tenant: string, owner: string): boolean {
+export function isInSharingScope(tenant: string, owner: string): boolean {
   return owner === '' || isWithin(tenant, owner)
 }
 
 /** Whether a tenant's VMs may attach to the network. The administrator's always may. */
-export function mayUse(
+export function mayUseNetwork(
   tenant: string,
   { meta, spec }: { readonly meta: ObjectMeta; readonly spec: Network['spec'] },
 ): boolean {
   const owner = meta.tenant ?? ''
   if (tenant === '' || tenant === owner) return true
-  return spec.sharedWithChildren && isBelow(tenant, owner)
+  return spec.sharedWithChildren && isInSharingScope(tenant, owner)
 }

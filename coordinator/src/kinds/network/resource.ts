@@ -1,6 +1,6 @@
 /** Defines the API resource for networks. */
 import { networkCodec } from '@keelson/shared/codec'
-import { defineResource, ofTenant } from '../kind.ts'
+import { defineResource, selectByTenant } from '../kind.ts'
 import { presentNetwork } from './present.ts'
 
 /** Networks in the API, each with its nodes and how much of it is used. */
@@ -9,7 +9,7 @@ export const networks = defineResource({
   kind: 'network',
   noun: 'network',
   codec: networkCodec,
-  selects: ofTenant,
+  selects: selectByTenant,
   derived: ['status'],
   present: (network, { state }) => presentNetwork(state, network),
 })

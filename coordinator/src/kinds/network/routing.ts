@@ -1,18 +1,18 @@
 /** Builds the desired state of routers, and finds the nodes that need each network or router. */
 
 import type {
-  ExitSpec,
+  NatGatewaySpec,
   PresentItem,
   RouterInterfaceSpec,
   RouterSpec,
 } from '@keelson/shared/node-items'
 import { bridgeTo } from '../../placement/index.ts'
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'
-import type { Carried } from '../common/host-item.ts'
+import type { AssignedResource } from '../common/host-item.ts'
 import { ownValue } from '../common/own-value.ts'
-import { balancersOf } from './balancing.ts'
+import { desiredLoadBalancers } from './balancing.ts'
 import type { NetworkRecord, RouterRecord } from './records.ts'
-import { addressOf, networkOf } from './subnets.ts'
+import { parseCidrRange, parseIpAddress } from './subnets.ts'
 
 /** Ports have lower numbers. */
 const EXIT_PORT = 0xff_ff
@@ -22,7 +22,10 @@ const EXIT_PORT = 0xff_ff
  * networks gets all of them, and those of its peers. The gateway node is included once there is any
  * other.
  */
-export function hostsOf(state: StateView, { kind, name }: Carried): readonly string[] {
+export function nodesNeeding(
+  state: StateView,
+  { kind, name }: AssignedResource,
+): readonly string[] {
   const routerName = kind === 'router' ? name : state.plugged.of(name).router
   if (routerName === '') return state.plugged.of(name).nodes
   const router = state.table('router').get(routerName)
@@ -59,7 +62,7 @@ export function routerItem(
     }
   })
   const exit = exitOf(state, router)
-  const balancers = balancersOf(state, router, node)
+  const balancers = desiredLoadBalancers(state, router, node)
   const peers = (router.status.connectedPeers ?? []).flatMap(
     (peer) => state.table('router').get(peer)?.meta.uid ?? [],
   )
@@ -78,18 +81,18 @@ export function routerItem(
 function exitOf(
   state: StateView,
   { joinKey, key, spec, status }: RouterRecord,
-): ExitSpec | undefined {
+): NatGatewaySpec | undefined {
   const { exitAddress, exitNode, floatingAddresses } = status
   const network = spec.exit && state.table('network').get(spec.exit.network)
-  const host = state.nodes.get(exitNode)
-  const bridge = network && host && bridgeTo(network.spec, host.meta.labels)
+  const node = state.nodes.get(exitNode)
+  const bridge = network && node && bridgeTo(network.spec, node.meta.labels)
   if (!spec.exit || !network || bridge === undefined) return undefined
-  const subnet = subnetOutside(network)
+  const subnet = externalSubnet(network)
   // Earlier releases let the external network lose its gateway; internal routing still works.
   if (!subnet) return undefined
   return {
     node: exitNode,
-    tunnelAddress: tunnelAddressOf(host),
+    tunnelAddress: tunnelAddressOf(node),
     joinKey,
     physical: { bridge, vlanId: network.status.vlanId },
     macAddress: macOf(key, EXIT_PORT),
@@ -97,28 +100,30 @@ function exitOf(
     nextHops: [subnet.gateway],
     snat: !spec.exit.keepSources,
     floating: floatingAddresses.flatMap(({ address, virtualMachine }) => {
-      const inside = addressWithin(state, spec.networks, virtualMachine)
+      const inside = vmAddressIn(state, spec.networks, virtualMachine)
       return inside === undefined ? [] : { outside: address, inside }
     }),
   }
 }
 
 /** The external network's IPv4 subnet that has a gateway. */
-export function subnetOutside({ spec }: Pick<NetworkRecord, 'spec'>) {
-  return spec.subnets.find(({ cidr, gateway }) => gateway !== '' && networkOf(cidr)?.family === 4)
+export function externalSubnet({ spec }: Pick<NetworkRecord, 'spec'>) {
+  return spec.subnets.find(
+    ({ cidr, gateway }) => gateway !== '' && parseCidrRange(cidr)?.family === 4,
+  )
 }
 
 /** The first IPv4 address that a VM has in one of the networks. */
-export function addressWithin(
+export function vmAddressIn(
   state: StateView,
   networks: readonly string[],
-  machine: string,
+  vm: string,
 ): string | undefined {
-  const { interfaces = [] } = state.virtualMachines.get(machine)?.status ?? {}
+  const { interfaces = [] } = state.virtualMachines.get(vm)?.status ?? {}
   return interfaces
     .filter(({ network, portKey }) => portKey !== undefined && networks.includes(network))
     .flatMap(({ ipAddresses }) => ipAddresses)
-    .find((address) => addressOf(address)?.family === 4)
+    .find((address) => parseIpAddress(address)?.family === 4)
 }
 
 const lengthOf = (cidr: string) => cidr.slice(cidr.indexOf('/') + 1)

@@ -1,20 +1,20 @@
 /** Refuses overlapping subnets among the networks that a router and its peers connect. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Draft } from '../../state/index.ts'
-import { networkOf, overlaps } from './subnets.ts'
+import { overlaps, parseCidrRange } from './subnets.ts'
 
 /**
  * FAILED_PRECONDITION if a network of the router has addresses of another one that it, or a peer of
  * it, reaches. That may be a third tenant's, so it is not named.
  */
-export function refuseSharedAddresses(draft: Draft, router: string): void {
+export function refuseOverlappingSubnets(draft: Draft, router: string): void {
   const recordOf = (name: string) => draft.get('router', name)
   const subnetsOf = (name: string) =>
     (recordOf(name)?.spec.networks ?? []).flatMap((network) =>
       (draft.get('network', network)?.spec.subnets ?? []).map(({ cidr }) => ({
         cidr,
         network,
-        range: networkOf(cidr)!,
+        range: parseCidrRange(cidr)!,
       })),
     )
   const own = subnetsOf(router)

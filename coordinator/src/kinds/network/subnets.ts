@@ -4,7 +4,7 @@ import type { Subnet } from '@keelson/shared/model'
 import ipaddr from 'ipaddr.js'
 
 /** Addresses from `first` to `last`, both included. */
-export interface Range {
+export interface IpRange {
   readonly family: 4 | 6
   readonly first: bigint
   readonly last: bigint
@@ -13,7 +13,7 @@ export interface Range {
 const BITS = { 4: 32n, 6: 128n } as const
 
 /** One address as a range, or undefined for what is none. */
-export function addressOf(text: string): Range | undefined {
+export function parseIpAddress(text: string): IpRange | undefined {
   const family = isIP(text)
   if (family !== 4 && family !== 6) return undefined
   const value = ipaddr
@@ -24,7 +24,7 @@ export function addressOf(text: string): Range | undefined {
 }
 
 /** The canonical text: "fd00::1", never "FD00:0::1". */
-export function textOf(family: 4 | 6, value: bigint): string {
+export function formatIpAddress(family: 4 | 6, value: bigint): string {
   const length = Number(BITS[family]) / 8
   const byteAt = (index: number) => Number((value >> BigInt(8 * (length - 1 - index))) & 255n)
   const bytes = Array.from({ length }, (_, index) => byteAt(index))
@@ -32,44 +32,44 @@ export function textOf(family: 4 | 6, value: bigint): string {
 }
 
 /** An address in canonical form. */
-export function plainAddress(address: string): string {
-  const { family, first } = addressOf(address)!
-  return textOf(family, first)
+export function canonicalIpAddress(address: string): string {
+  const { family, first } = parseIpAddress(address)!
+  return formatIpAddress(family, first)
 }
 
 /** "10.1.0.0/24" as a range; undefined for what is no network, or an address within one. */
-export function networkOf(cidr: string): Range | undefined {
+export function parseCidrRange(cidr: string): IpRange | undefined {
   const [, text = '', length = ''] = /^([^/]+)\/(\d{1,3})$/.exec(cidr) ?? []
-  const base = addressOf(text)
+  const base = parseIpAddress(text)
   if (!base || BigInt(length) > BITS[base.family]) return undefined
   const size = 1n << (BITS[base.family] - BigInt(length))
   return base.first % size === 0n ? { ...base, last: base.first + size - 1n } : undefined
 }
 
 /** "10.1.0.1-10.1.0.9" or one address; undefined for anything else. */
-export function rangeOf(text: string): Range | undefined {
+export function parseIpRange(text: string): IpRange | undefined {
   const [from = '', to = from] = text.split('-').map((part) => part.trim())
-  const [first, last] = [addressOf(from), addressOf(to)]
+  const [first, last] = [parseIpAddress(from), parseIpAddress(to)]
   if (first?.family !== last?.family || !first || !last || last.first < first.first)
     return undefined
   return { ...first, last: last.last }
 }
 
 /** Whether ranges have an address in common. */
-export function overlaps(a: Range, b: Range): boolean {
+export function overlaps(a: IpRange, b: IpRange): boolean {
   return a.family === b.family && a.first <= b.last && b.first <= a.last
 }
 
 /**
  * A subnet's addresses in order, without the network, broadcast, gateway and excluded addresses.
  */
-export function freeRanges({ cidr, excludedRanges, gateway }: Subnet): readonly Range[] {
-  const { family, first, last } = networkOf(cidr)!
+export function assignableRanges({ cidr, excludedRanges, gateway }: Subnet): readonly IpRange[] {
+  const { family, first, last } = parseCidrRange(cidr)!
   const taken = [...excludedRanges, ...(gateway === '' ? [] : [gateway])].map(
-    (one) => rangeOf(one)!,
+    (one) => parseIpRange(one)!,
   )
   const ends = family === 4 ? last - 1n : last
-  const free: Range[] = []
+  const free: IpRange[] = []
   let next = first + 1n
   for (const one of taken.toSorted((a, b) => (a.first < b.first ? -1 : 1))) {
     if (one.first > next) free.push({ family, first: next, last: min(one.first - 1n, ends) })
@@ -80,7 +80,7 @@ export function freeRanges({ cidr, excludedRanges, gateway }: Subnet): readonly 
 }
 
 /** How many addresses ranges have. */
-export function sizeOf(ranges: readonly Range[]): bigint {
+export function countAddresses(ranges: readonly IpRange[]): bigint {
   return ranges.reduce((sum, { first, last }) => sum + last - first + 1n, 0n)
 }
 
@@ -93,14 +93,14 @@ export function nextAddress(
   taken: ReadonlySet<string>,
   previous: string | undefined,
 ): string | undefined {
-  const ranges = freeRanges(subnet)
-  const after = previous === undefined ? 0n : addressOf(previous)!.first + 1n
+  const ranges = assignableRanges(subnet)
+  const after = previous === undefined ? 0n : parseIpAddress(previous)!.first + 1n
   const later = ranges.flatMap((range) =>
     range.last < after ? [] : [{ ...range, first: max(range.first, after) }],
   )
   for (const { family, first, last } of [...later, ...ranges])
     for (let value = first; value <= last; value++) {
-      const text = textOf(family, value)
+      const text = formatIpAddress(family, value)
       if (!taken.has(text)) return text
     }
   return undefined

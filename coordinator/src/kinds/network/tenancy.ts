@@ -1,10 +1,10 @@
 /** Tenancy rules for networks. */
 import { ref, type Tenancy } from '../common/tenancy.ts'
-import { mayUse, type NetworkRecord } from './records.ts'
+import { mayUseNetwork, type NetworkRecord } from './records.ts'
 
 /** Tenant access to networks. */
 export const tenancy: Tenancy = {
-  isSharedWith: (tenant, network: NetworkRecord) => mayUse(tenant, network),
+  isSharedWith: (tenant, network: NetworkRecord) => mayUseNetwork(tenant, network),
   methods: { ListNetworkPorts: 'read' },
   fields: {
     ListNetworkPortsRequest: { network: ref('own', 'network') },

@@ -1,10 +1,10 @@
 /** The load balancer step of a packet trace. */
 import type { TraceStep, TrafficProtocol } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { balancedMachines } from './balancing.ts'
+import { backendVms } from './balancing.ts'
 
 /** The packets to trace. */
-export interface Packets {
+export interface TracedPackets {
   /** The source VM. */
   readonly from: string
   /** The destination VM or IP address. */
@@ -15,17 +15,17 @@ export interface Packets {
 }
 
 /** A load balancer on the way, and the packets as it sends them on; absent if it does not. */
-export interface Dealt {
+export interface LoadBalancerHop {
   readonly step: TraceStep
-  readonly next?: Packets
+  readonly next?: TracedPackets
 }
 
 /** Undefined if they are not for a load balancer of one of these routers. */
-export function dealOut(
+export function traceLoadBalancer(
   state: StateView,
   routers: readonly string[],
-  packets: Packets,
-): Dealt | undefined {
+  packets: TracedPackets,
+): LoadBalancerHop | undefined {
   const { port, protocol, to } = packets
   const balancer = [...state.table('loadBalancer').values()].find(
     ({ spec, status }) => status.address === to && routers.includes(spec.router),
@@ -39,9 +39,9 @@ export function dealOut(
     const known = ports.map((one) => `${one.protocol.toLowerCase()}:${one.port}`)
     return stopped(`it balances only ${known.join(', ')}`)
   }
-  const machines = balancedMachines(state, balancer)
-  const [first, ...others] = machines.filter(({ message }) => message === '')
-  if (!first) return stopped(`none of its ${machines.length} backend VMs is running`)
+  const vms = backendVms(state, balancer)
+  const [first, ...others] = vms.filter(({ message }) => message === '')
+  if (!first) return stopped(`none of its ${vms.length} backend VMs is running`)
   const more = others.length > 0 ? ` or ${others.length} more` : ''
   return {
     step: { subject, passes: true, message: `forwards to ${first.name}${more}` },

@@ -4,10 +4,10 @@ import type { Port, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
 import { gatewayFor } from './dependents.ts'
 import type { RouterRecord } from './records.ts'
-import { addressWithin } from './routing.ts'
+import { vmAddressIn } from './routing.ts'
 
 /** One end of a trace: the port of a VM, or only an address. */
-export interface End {
+export interface TraceEndpoint {
   /** Empty for an address outside all networks that the source can reach. */
   readonly network: string
   readonly address: string
@@ -24,12 +24,12 @@ export function externalNetworkOf(state: StateView, network: string): string | u
 }
 
 /** The source of packets after they have left through its router's NAT gateway. */
-export function afterSnat(state: StateView, from: End): End {
+export function afterSnat(state: StateView, from: TraceEndpoint): TraceEndpoint {
   const router = routerOf(state, from.network)
   if (!router?.spec.exit) return from
   const { exit, networks } = router.spec
   const floating = router.status.floatingAddresses.find(
-    ({ virtualMachine }) => addressWithin(state, networks, virtualMachine) === from.address,
+    ({ virtualMachine }) => vmAddressIn(state, networks, virtualMachine) === from.address,
   )
   const address = floating?.address ?? (exit.keepSources ? from.address : router.status.exitAddress)
   return { network: exit.network, address }
@@ -38,12 +38,12 @@ export function afterSnat(state: StateView, from: End): End {
 /** The VM behind a floating IP; undefined for any other destination. */
 export function afterDnat(
   state: StateView,
-  to: End,
-): { readonly step: TraceStep; readonly end: End } | undefined {
+  to: TraceEndpoint,
+): { readonly step: TraceStep; readonly end: TraceEndpoint } | undefined {
   for (const { meta, spec, status } of state.table('router').values()) {
     const floating = status.floatingAddresses.find(({ address }) => address === to.address)
     if (!floating || spec.exit?.network !== to.network) continue
-    const address = addressWithin(state, spec.networks, floating.virtualMachine) ?? ''
+    const address = vmAddressIn(state, spec.networks, floating.virtualMachine) ?? ''
     const end = findPort(state, spec.networks, address)
     const passes = end !== undefined && isOnline(state, status.exitNode)
     const message = `${passes ? 'forwards' : 'cannot forward'} floating IP ${to.address} to ${floating.virtualMachine}`
@@ -57,7 +57,7 @@ export function findPort(
   state: StateView,
   networks: Iterable<string>,
   address: string,
-): End | undefined {
+): TraceEndpoint | undefined {
   for (const network of networks)
     for (const port of state.plugged.of(network).ports.values())
       if (port.ipAddresses.includes(address)) return { network, address, port }
@@ -65,7 +65,7 @@ export function findPort(
 }
 
 /** How the networks of both ends are connected. */
-export function routeStep(state: StateView, from: End, to: End): TraceStep {
+export function routeStep(state: StateView, from: TraceEndpoint, to: TraceEndpoint): TraceStep {
   const { spec } = state.table('network').get(from.network)!
   const subject = `network/${from.network}`
   if (from.network === to.network) {
@@ -86,7 +86,12 @@ export function routeStep(state: StateView, from: End, to: End): TraceStep {
   return missingGateway(state, from) ?? routerStep(state, router, from, to)
 }
 
-function routerStep(state: StateView, router: RouterRecord, from: End, to: End): TraceStep {
+function routerStep(
+  state: StateView,
+  router: RouterRecord,
+  from: TraceEndpoint,
+  to: TraceEndpoint,
+): TraceStep {
   const { meta, spec, status } = router
   const subject = `router/${meta.name}`
   const next = state.plugged.of(to.network).router
@@ -105,14 +110,17 @@ function routerStep(state: StateView, router: RouterRecord, from: End, to: End):
   return { subject, passes: true, message }
 }
 
-function missingGateway(state: StateView, { address, network }: End): TraceStep | undefined {
+function missingGateway(
+  state: StateView,
+  { address, network }: TraceEndpoint,
+): TraceStep | undefined {
   if (gatewayFor(state.table('network').get(network)?.spec, address) !== '') return undefined
   const message = `the subnet of ${address} has no gateway`
   return { subject: `network/${network}`, passes: false, message }
 }
 
 /** Stops packets to an address of an overlay network that neither a VM nor a router has. */
-export function unassignedStep(state: StateView, to: End): TraceStep | undefined {
+export function unassignedStep(state: StateView, to: TraceEndpoint): TraceStep | undefined {
   const spec = state.table('network').get(to.network)?.spec
   if (to.port || spec?.kind !== 'Geneve' || spec.allowSpoofing) return undefined
   if (routerOf(state, to.network) && gatewayFor(spec, to.address) === to.address) return undefined

@@ -2,19 +2,19 @@
 
 import type { SecurityGroup, SecurityRule, TraceStep } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { hostItemId } from '../common/host-item.ts'
-import { findMachine, isOnline } from '../common/lookup.ts'
+import { assignmentRecordId } from '../common/host-item.ts'
+import { findVm, isOnline } from '../common/lookup.ts'
 import { memberOf } from './firewall.ts'
 import { routedNetworks } from './routed-networks.ts'
-import { addressOf, networkOf, overlaps, plainAddress } from './subnets.ts'
-import { dealOut, type Packets } from './trace-load-balancer.ts'
+import { canonicalIpAddress, overlaps, parseCidrRange, parseIpAddress } from './subnets.ts'
+import { type TracedPackets, traceLoadBalancer } from './trace-load-balancer.ts'
 import {
   afterDnat,
   afterSnat,
-  type End,
   externalNetworkOf,
   findPort,
   routeStep,
+  type TraceEndpoint,
   unassignedStep,
 } from './trace-route.ts'
 
@@ -24,20 +24,23 @@ export interface Trace {
   readonly steps: readonly TraceStep[]
 }
 
-type Packet = Pick<Packets, 'protocol' | 'port'>
+type Packet = Pick<TracedPackets, 'protocol' | 'port'>
 
 /** Follows packets. Raises NOT_FOUND for a VM that is not there. */
-export function tracePackets(state: StateView, { from, port, protocol, to }: Packets): Trace {
+export function tracePackets(state: StateView, { from, port, protocol, to }: TracedPackets): Trace {
   const packet = { port, protocol }
   const sources = endsOf(state, from)
   const near = sources.flatMap(({ network }) => routersNear(state, network))
   const dealt =
-    addressOf(to) && dealOut(state, near, { from, port, protocol, to: plainAddress(to) })
+    parseIpAddress(to) &&
+    traceLoadBalancer(state, near, { from, port, protocol, to: canonicalIpAddress(to) })
   if (dealt) {
     const { arrives, steps } = dealt.next ? tracePackets(state, dealt.next) : stoppedAt([])
     return { arrives, steps: [dealt.step, ...steps] }
   }
-  const targets = addressOf(to) ? endsAt(state, sources, plainAddress(to)) : endsOf(state, to)
+  const targets = parseIpAddress(to)
+    ? endsAt(state, sources, canonicalIpAddress(to))
+    : endsOf(state, to)
   if (sources.length === 0)
     return stopped(`vm/${from}`, 'the VM is not attached to a Keelson network')
   if (targets.length === 0)
@@ -66,42 +69,44 @@ function routersNear(state: StateView, network: string): readonly string[] {
   return router ? [router.meta.name, ...(router.status.connectedPeers ?? [])] : []
 }
 
-function endsOf(state: StateView, machine: string): readonly End[] {
-  return findMachine(state, machine).status.interfaces.flatMap(
-    ({ ipAddresses, network, portKey }) => {
-      const port = state.plugged.of(network).ports.get(portKey ?? 0)
-      return port ? ipAddresses.map((address) => ({ network, address, port })) : []
-    },
-  )
+function endsOf(state: StateView, vm: string): readonly TraceEndpoint[] {
+  return findVm(state, vm).status.interfaces.flatMap(({ ipAddresses, network, portKey }) => {
+    const port = state.plugged.of(network).ports.get(portKey ?? 0)
+    return port ? ipAddresses.map((address) => ({ network, address, port })) : []
+  })
 }
 
 /** Who has an address in the networks that the sources reach; else it is outside of them. */
-function endsAt(state: StateView, sources: readonly End[], address: string): readonly End[] {
+function endsAt(
+  state: StateView,
+  sources: readonly TraceEndpoint[],
+  address: string,
+): readonly TraceEndpoint[] {
   const near = new Set(sources.flatMap(({ network }) => routedNetworks(state, network)))
   for (const { network } of sources) near.add(externalNetworkOf(state, network) ?? network)
   const owner = findPort(state, near, address)
   if (owner) return [owner]
-  const range = addressOf(address)!
+  const range = parseIpAddress(address)!
   const inside = [...near].find((name) =>
     (state.table('network').get(name)?.spec.subnets ?? []).some(({ cidr }) =>
-      overlaps(networkOf(cidr)!, range),
+      overlaps(parseCidrRange(cidr)!, range),
     ),
   )
   return [{ network: inside ?? '', address }]
 }
 
-function follow(state: StateView, from: End, to: End, packet: Packet): Trace {
+function follow(state: StateView, from: TraceEndpoint, to: TraceEndpoint, packet: Packet): Trace {
   const steps: TraceStep[] = []
   const dnat = afterDnat(state, to)
   const target = dnat?.end ?? to
   const isRouted = routedNetworks(state, from.network).includes(to.network)
   const source = isRouted ? from : afterSnat(state, from)
   const checks = [
-    () => hostStep(state, from),
+    () => nodeStep(state, from),
     () => groupStep(state, from, to, packet, 'Egress'),
     () => routeStep(state, from, to),
     () => dnat?.step ?? unassignedStep(state, to),
-    () => hostStep(state, target),
+    () => nodeStep(state, target),
     () => groupStep(state, target, source, packet, 'Ingress'),
   ]
   for (const check of checks) {
@@ -113,14 +118,16 @@ function follow(state: StateView, from: End, to: End, packet: Packet): Trace {
 }
 
 /** Whether an endpoint's node has its network. */
-function hostStep(state: StateView, { network, port }: End): TraceStep | undefined {
+function nodeStep(state: StateView, { network, port }: TraceEndpoint): TraceStep | undefined {
   if (!port) return undefined
   const { machine, node } = port
   if (node === '')
     return { subject: `vm/${machine}`, passes: false, message: 'the VM is not placed on a node' }
   const subject = `node/${node}`
   if (!isOnline(state, node)) return { subject, passes: false, message: 'the node is offline' }
-  const said = state.table('hostItem').get(hostItemId(node, { kind: 'network', name: network }))
+  const said = state
+    .table('hostItem')
+    .get(assignmentRecordId(node, { kind: 'network', name: network }))
   const passes = said?.phase === 'Ready'
   const why = said?.message || 'not yet'
   const message = passes
@@ -132,8 +139,8 @@ function hostStep(state: StateView, { network, port }: End): TraceStep | undefin
 /** What the security groups of one end say of the other. */
 function groupStep(
   state: StateView,
-  { network, port }: End,
-  other: End,
+  { network, port }: TraceEndpoint,
+  other: TraceEndpoint,
   packet: Packet,
   direction: SecurityRule['direction'],
 ): TraceStep | undefined {
@@ -164,15 +171,15 @@ function groupStep(
 function lets(
   state: StateView,
   { cidrs, fromPort, groups, protocol, toPort }: SecurityRule,
-  { address, port }: End,
+  { address, port }: TraceEndpoint,
   packet: Packet,
   [own]: readonly SecurityGroup[],
 ): boolean {
   if (protocol !== 'Any' && protocol !== packet.protocol) return false
   if (fromPort > 0 && (packet.port < fromPort || packet.port > (toPort || fromPort))) return false
   if (cidrs.length + groups.length === 0) return true
-  const range = addressOf(address)!
-  if (cidrs.some((cidr) => overlaps(networkOf(cidr)!, range))) return true
+  const range = parseIpAddress(address)!
+  if (cidrs.some((cidr) => overlaps(parseCidrRange(cidr)!, range))) return true
   return groups.some((name) => {
     const group = state.table('securityGroup').get(name)
     return port && group && group.meta.tenant === own?.meta.tenant && memberOf(group)(port)

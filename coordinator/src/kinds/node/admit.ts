@@ -1,12 +1,12 @@
 /** Validates a node's enrollment request. */
 import { checkLabels, checkName } from '@keelson/shared/model'
-import type { Admission, Fields } from '../common/admission.ts'
+import type { Admission, CommandFields } from '../common/admission.ts'
 import type { CommandOf } from '../common/command.ts'
 
 /** A node that wants to join. */
 export function enrollNodeCommand(
   admission: Admission,
-  request: Fields<'EnrollNode'>,
+  request: CommandFields<'EnrollNode'>,
 ): CommandOf<'EnrollNode'> {
   checkName('node', request.node)
   checkLabels(request.labels)

@@ -5,11 +5,11 @@
  */
 import type { Node } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../state/index.ts'
-import type { CommandOf, Decision, Released } from '../common/command.ts'
-import { findNode, offWord } from '../common/lookup.ts'
-import { invalid, occupied } from '../common/refuse.ts'
-import { isUsedOn, witnessOf } from '../replica/silent-host.ts'
-import { lossesWith } from './forget.ts'
+import type { CommandOf, Decision, ReleasedWorkloads } from '../common/command.ts'
+import { currentOffConfirmation, findNode } from '../common/lookup.ts'
+import { refuseInvalid, refuseOccupied } from '../common/refuse.ts'
+import { connectedPeerOf, isUsedOn } from '../replica/silent-host.ts'
+import { nodeLossImpact } from './forget.ts'
 
 const MAXIMUM_REASON_LENGTH = 200
 /** Until its session has ended, and the last connection of DRBD. */
@@ -21,12 +21,12 @@ export function decideConfirmNodeOff(
   { node: name, stamp, why }: CommandOf<'ConfirmNodeOff'>,
 ): Decision {
   if (why.length > MAXIMUM_REASON_LENGTH)
-    invalid(`reason: ${why.length} characters, at most ${MAXIMUM_REASON_LENGTH} are possible`)
+    refuseInvalid(`reason: ${why.length} characters, at most ${MAXIMUM_REASON_LENGTH} are possible`)
   const node = findNode(state, name)
   refuseHeard(state, node)
   const draft = createDraft(state, stamp)
-  const released = releasedBy(state, name)
-  if (offWord(node)) return draft.decision({ name, released })
+  const released = workloadsReleasedBy(state, name)
+  if (currentOffConfirmation(node)) return draft.decision({ name, released })
   const { offlineSince = stamp.now } = node.status
   const { actor, now } = stamp
   const confirmedOff = { confirmedAt: now, actor, reason: why, offlineSince }
@@ -44,16 +44,16 @@ function refuseHeard(state: StateView, { meta, status }: Node): void {
     const ready = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionAt
     const since = ready === undefined ? '' : ` since ${new Date(ready).toISOString()}`
     const from = status.address === '' ? '' : `, connected from ${status.address}`
-    occupied(
+    refuseOccupied(
       `node "${name}" is ${status.phase}${since}${from}: it is not off`,
       `to move its VMs and replicas: keelson node drain ${name}`,
       JUST_NOW,
     )
   }
-  for (const volume of [...state.hosts.volumesOn(name)].sort()) {
-    const witness = witnessOf(state, state.volumes.get(volume)!, name)
+  for (const volume of [...state.nodeIndex.volumesOn(name)].sort()) {
+    const witness = connectedPeerOf(state, state.volumes.get(volume)!, name)
     if (witness === undefined) continue
-    occupied(
+    refuseOccupied(
       `node "${name}" is not off: its agent is unreachable, but ${witness} still replicates ` +
         `volume "${volume}" with it`,
       JUST_NOW,
@@ -62,13 +62,13 @@ function refuseHeard(state: StateView, { meta, status }: Node): void {
 }
 
 /** What a confirmation that the node is off would release. */
-export function releasedBy(state: StateView, node: string): Released {
-  const { lost: waiting } = lossesWith(state, node)
+export function workloadsReleasedBy(state: StateView, node: string): ReleasedWorkloads {
+  const { lost: waiting } = nodeLossImpact(state, node)
   const isHeld = (name: string) => {
     const volume = state.volumes.get(name)!
     const isElsewhere = volume.status.attachments?.every((one) => one.node !== node) ?? false
     return isUsedOn(volume, node) && !isElsewhere && !waiting.includes(name)
   }
-  const volumes = [...state.hosts.volumesOn(node)].sort().filter(isHeld)
-  return { volumes, waiting, machines: [...state.hosts.machinesOn(node)].sort() }
+  const volumes = [...state.nodeIndex.volumesOn(node)].sort().filter(isHeld)
+  return { volumes, waiting, machines: [...state.nodeIndex.vmsOn(node)].sort() }
 }

@@ -2,11 +2,11 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, isDiskful, type Move } from '@keelson/shared/model'
-import { fleetView, playSteps, worldOfView } from '../../placement/index.ts'
+import { clusterModelOf, fleetView, simulateSteps } from '../../placement/index.ts'
 import {
   type ClusterState,
   createDraft,
-  createTrial,
+  createTrialState,
   type Draft,
   poolId,
   type StateView,
@@ -14,15 +14,15 @@ import {
 } from '../../state/index.ts'
 import type { DrainPlan, Stamp } from '../common/command.ts'
 import { findNode, findPool } from '../common/lookup.ts'
-import { type Emptied, thingsOn, toldOf } from '../rebalance/emptied.ts'
-import { nameOf } from '../rebalance/next-moves.ts'
+import { type DrainTarget, summarizeBlockers, workloadsOn } from '../rebalance/emptied.ts'
+import { moveSubjectName } from '../rebalance/next-moves.ts'
 import { MAXIMUM_MOVES } from '../rebalance/rebalance.ts'
 import { beginMove } from '../rebalance/step.ts'
 import { pendingExpendableSnapshots } from '../replica/busy.ts'
 import { isUsedOn } from '../replica/silent-host.ts'
 import { snapshotsOn } from '../replica/snapshot-copies.ts'
 import { withoutAttachment, withStatus } from '../replica/volume.ts'
-import { asArrived } from '../vm/move.ts'
+import { asMigrated } from '../vm/move.ts'
 
 /** Why unreplicated volumes cannot go offline, by "volume/NAME", as their node reports. */
 export type BusyVolumes = Readonly<Record<string, string>>
@@ -35,11 +35,11 @@ export type BusyVolumes = Readonly<Record<string, string>>
 export function planDrain(
   state: StateView,
   stamp: Stamp,
-  emptied: Emptied,
+  emptied: DrainTarget,
   isEvicted = false,
   busy: BusyVolumes = {},
 ): DrainPlan {
-  return emptyTrial(emptyingTrial(state, emptied, isEvicted), stamp, emptied, busy)
+  return simulateDrain(emptyingTrial(state, emptied, isEvicted), stamp, emptied, busy)
 }
 
 /**
@@ -47,7 +47,7 @@ export function planDrain(
  */
 export function emptyingTrial(
   state: StateView,
-  emptied: Emptied,
+  emptied: DrainTarget,
   isEvicted: boolean,
 ): ClusterState {
   const { node } = emptied
@@ -59,9 +59,9 @@ export function emptyingTrial(
         details: [`if it is permanently lost: keelson node delete ${node} --lost`],
       },
     )
-  const trial = createTrial(state)
-  const unused = isEvicted ? [...state.hosts.volumesOn(node)].map(unusedOn(state, node)) : []
-  trial.apply([closed(state, emptied), ...unused], state.revision)
+  const trial = createTrialState(state)
+  const unused = isEvicted ? [...state.nodeIndex.volumesOn(node)].map(unusedOn(state, node)) : []
+  trial.apply([asCordoned(state, emptied), ...unused], state.revision)
   return trial
 }
 
@@ -69,18 +69,19 @@ export function emptyingTrial(
  * Why a plan cannot be carried out as it was shown; undefined if it can. What could not leave then
  * stays, also if it could leave by now.
  */
-export function whatChanged(
+export function whyDrainPlanStale(
   state: StateView,
   stamp: Stamp,
-  emptied: Emptied,
+  emptied: DrainTarget,
   { blockers, moves }: DrainPlan,
   isEvicted = false,
 ): string | undefined {
   const trial = emptyingTrial(state, emptied, isEvicted)
-  const things = thingsOn(trial, emptied)
+  const things = workloadsOn(trial, emptied)
   const shown = new Set([...moves, ...blockers].map(({ subject }) => subject))
   const others = things.filter((subject) => !shown.has(subject))
-  if (others.length > 0) return `the plan does not include ${toldOf(others, () => undefined)}`
+  if (others.length > 0)
+    return `the plan does not include ${summarizeBlockers(others, () => undefined)}`
   for (const move of moves) {
     const { copiedBytes, subject, toNode } = move
     if (!things.includes(subject)) return `${subject} is no longer on the node`
@@ -108,22 +109,22 @@ function unusedOn(state: StateView, node: string): (name: string) => Write {
 }
 
 /** Plans a drain on a trial state in which the target is cordoned, and applies the moves to it. */
-export function emptyTrial(
+export function simulateDrain(
   trial: ClusterState,
   stamp: Stamp,
-  emptied: Emptied,
+  emptied: DrainTarget,
   busy: BusyVolumes = {},
 ): DrainPlan {
   const { node, pool, vmsOnly } = emptied
   // A node drain is planned as one problem; in a pool drain, each volume is placed separately.
   const steps = pool === undefined && !vmsOnly ? [{ type: 'DrainNode', node } as const] : []
-  const [played] = playSteps(worldOfView(fleetView(trial)), steps)
+  const [played] = simulateSteps(clusterModelOf(fleetView(trial)), steps)
   const planned = new Map(played?.moves.map((move) => [move.subject, move]))
   const moves: Move[] = []
   const blockers: { subject: string; reason: string }[] = []
   /** For each volume, the move of the VM that uses it, which comes first. */
   const users = new Map<string, number>()
-  for (const subject of thingsOn(trial, emptied)) {
+  for (const subject of workloadsOn(trial, emptied)) {
     if (moves.length === MAXIMUM_MOVES) {
       blockers.push({
         subject,
@@ -131,7 +132,8 @@ export function emptyTrial(
       })
       continue
     }
-    const move = planned.get(subject) ?? anywhere(subject, node, dataOn(trial, subject, node))
+    const move =
+      planned.get(subject) ?? moveWithoutTarget(subject, node, dataOn(trial, subject, node))
     const after = users.get(subject)
     const tried =
       busy[subject] ?? tryMove(trial, stamp, { ...move, after: after === undefined ? [] : [after] })
@@ -149,10 +151,10 @@ export function emptyTrial(
 
 /** Volumes that the node uses only for this VM, and releases once the VM has left. */
 function letGo(trial: ClusterState, move: Move): readonly string[] {
-  const disks = trial.virtualMachines.get(nameOf(move))?.status.disks ?? []
+  const disks = trial.virtualMachines.get(moveSubjectName(move))?.status.disks ?? []
   const names = disks.flatMap(({ volume }) => {
     const record = trial.volumes.get(volume)
-    const others = [...trial.hosts.machinesOf(volume)].filter(
+    const others = [...trial.nodeIndex.vmsOf(volume)].filter(
       (name) => trial.virtualMachines.get(name)?.status.node === move.fromNode,
     )
     return record && isUsedOn(record, move.fromNode) && others.length === 0 ? volume : []
@@ -162,7 +164,7 @@ function letGo(trial: ClusterState, move: Move): readonly string[] {
 }
 
 /** The node or pool as it is during a drain: cordoned. */
-export function closed(state: StateView, { node: name, pool }: Emptied): Write {
+export function asCordoned(state: StateView, { node: name, pool }: DrainTarget): Write {
   if (pool !== undefined) {
     const found = findPool(state, pool, name)
     const spec = { ...found.spec, cordoned: true }
@@ -174,7 +176,7 @@ export function closed(state: StateView, { node: name, pool }: Emptied): Write {
 }
 
 /** A move with an open destination, for subjects without data or without a simulated placement. */
-export function anywhere(subject: string, fromNode: string, copiedBytes: number): Move {
+export function moveWithoutTarget(subject: string, fromNode: string, copiedBytes: number): Move {
   return {
     number: 0,
     kind: subject.startsWith('vm/') ? 'Migrate' : 'Replica',
@@ -192,7 +194,9 @@ export function anywhere(subject: string, fromNode: string, copiedBytes: number)
 
 /** A volume's bytes on a node; 0 for a VM, a tiebreaker or a diskless client. */
 function dataOn(state: StateView, subject: string, node: string): number {
-  const volume = subject.startsWith('vm/') ? undefined : state.volumes.get(nameOf({ subject }))
+  const volume = subject.startsWith('vm/')
+    ? undefined
+    : state.volumes.get(moveSubjectName({ subject }))
   const here = volume?.status.replicas.find((replica) => replica.node === node)
   return volume && here && isDiskful(here) ? volume.spec.sizeBytes : 0
 }
@@ -202,7 +206,7 @@ function dataOn(state: StateView, subject: string, node: string): number {
  * that is not fixed goes elsewhere if it has to.
  */
 function tryMove(trial: ClusterState, stamp: Stamp, move: Move, isFixed = false): Move | string {
-  const volume = move.kind === 'Replica' ? trial.volumes.get(nameOf(move)) : undefined
+  const volume = move.kind === 'Replica' ? trial.volumes.get(moveSubjectName(move)) : undefined
   if (volume && isUsedOn(volume, move.fromNode))
     return `it is in use on ${move.fromNode}; detach it first`
   // These only delay the move, so the plan ignores them.
@@ -220,9 +224,9 @@ function tryMove(trial: ClusterState, stamp: Stamp, move: Move, isFixed = false)
 
 /** What a move that has begun in the draft leaves when it is over. */
 function endsOf(draft: Draft, move: Move): readonly Write[] {
-  const name = nameOf(move)
+  const name = moveSubjectName(move)
   if (move.kind !== 'Replica') {
-    const value = asArrived(draft.get('virtualMachine', name)!)
+    const value = asMigrated(draft.get('virtualMachine', name)!)
     return [{ kind: 'virtualMachine', id: name, value }]
   }
   const volume = draft.get('volume', name)
@@ -256,7 +260,7 @@ function endsOf(draft: Draft, move: Move): readonly Write[] {
 
 /** Where a move that has begun in the draft goes. */
 function placeOf(draft: Draft, move: Move): string {
-  const name = nameOf(move)
+  const name = moveSubjectName(move)
   if (move.kind === 'Replica') return draft.get('volume', name)?.status.move?.toNode ?? ''
   const { node, targetNode } = draft.get('virtualMachine', name)!.status
   return targetNode || node

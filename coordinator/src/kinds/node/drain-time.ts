@@ -1,18 +1,18 @@
 /** Estimates the duration of a drain from recent moves. */
 import type { Move, Operation } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { nameOf } from '../rebalance/next-moves.ts'
-import { isRunThere } from '../vm/phase.ts'
+import { moveSubjectName } from '../rebalance/next-moves.ts'
+import { runsOnAssignedNode } from '../vm/phase.ts'
 
 /** An estimate. */
-export interface DrainTime {
+export interface DrainEstimate {
   readonly durationMs: number
   /** Nothing of a sort that has to move did so lately, so that its speed is assumed. */
   readonly isAssumed: boolean
 }
 
 /** 0 means the default concurrency, or unlimited bandwidth. */
-export interface DrainPace {
+export interface DrainLimits {
   readonly concurrency?: number
   readonly bandwidthBytesPerSecond?: number
 }
@@ -30,7 +30,11 @@ const SAMPLES = 20
 type Sort = keyof typeof FIXED_BYTES
 
 /** Simulates the moves in order, within the concurrency limit. */
-export function drainTime(state: StateView, moves: readonly Move[], pace: DrainPace): DrainTime {
+export function estimateDrainTime(
+  state: StateView,
+  moves: readonly Move[],
+  pace: DrainLimits,
+): DrainEstimate {
   const rates = {
     VirtualMachineMove: rateOf(state, 'VirtualMachineMove'),
     VolumeMove: rateOf(state, 'VolumeMove'),
@@ -43,17 +47,17 @@ export function drainTime(state: StateView, moves: readonly Move[], pace: DrainP
   let copiedBytes = 0
   for (const move of moves) {
     const sort: Sort = move.kind === 'Replica' ? 'VolumeMove' : 'VirtualMachineMove'
-    const machine = sort === 'VolumeMove' ? undefined : state.virtualMachines.get(nameOf(move))
+    const vm = sort === 'VolumeMove' ? undefined : state.virtualMachines.get(moveSubjectName(move))
     // Without a guest only its record goes.
-    if (machine && !isRunThere(machine)) continue
-    const bytes = machine?.spec.compute.memoryBytes ?? move.copiedBytes
+    if (vm && !runsOnAssignedNode(vm)) continue
+    const bytes = vm?.spec.compute.memoryBytes ?? move.copiedBytes
     const turn = turns.indexOf(Math.min(...turns))
-    const paidMs = machine ? 0 : (1_000 * copiedBytes) / (pace.bandwidthBytesPerSecond || Infinity)
+    const paidMs = vm ? 0 : (1_000 * copiedBytes) / (pace.bandwidthBytesPerSecond || Infinity)
     const begin = Math.max(turns[turn]!, paidMs, ...move.after.map((one) => ends.get(one) ?? 0))
     turns[turn] = begin + (bytes + FIXED_BYTES[sort]) / (rates[sort] ?? ASSUMED_BYTES_PER_MS[sort])
     ends.set(move.number, turns[turn])
     isAssumed ||= rates[sort] === undefined
-    if (!machine) copiedBytes += bytes
+    if (!vm) copiedBytes += bytes
   }
   return { durationMs: Math.round(Math.max(0, ...turns)), isAssumed }
 }
@@ -62,7 +66,7 @@ export function drainTime(state: StateView, moves: readonly Move[], pace: DrainP
 function rateOf(state: StateView, sort: Sort): number | undefined {
   const sampleOf = ({ finishedAt, kind, meta, phase, subject }: Operation) => {
     if (kind !== sort || phase !== 'Succeeded' || finishedAt === undefined) return []
-    const name = nameOf({ subject })
+    const name = moveSubjectName({ subject })
     const bytes =
       sort === 'VolumeMove'
         ? state.volumes.get(name)?.spec.sizeBytes

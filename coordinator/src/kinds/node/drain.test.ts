@@ -1,6 +1,6 @@
 /** What an approved plan changes while it is carried out. The rest is in `testdata/drain.txt`. */
 import { expect, it } from 'vitest'
-import { createPopulatedWorld, faithfulReport } from '../../testing/index.ts'
+import { convergedReport, createPopulatedWorld } from '../../testing/index.ts'
 
 it.each([
   [true, 'Skipped'],
@@ -10,7 +10,7 @@ it.each([
   const spec = { sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 2, sourceSnapshot: '' }
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec: { ...spec, nodes: [] } })
   for (const node of world.state.nodes.sortedIds())
-    world.run('RecordObserved', node, { node, observed: faithfulReport(world.state, node) })
+    world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
   const { node } = world.state.volumes.get('data')!.status.replicas[0]!
   const wish = { node, concurrency: 0 }
   const shown = world.run('DrainNode', node, { ...wish, dryRun: true }).drain!

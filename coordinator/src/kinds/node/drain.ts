@@ -5,11 +5,11 @@
  */
 
 import {
-  closureOf,
   EVICTS_LABEL,
   formatSize,
   type MoveStatus,
   type Node,
+  whyPoolClosed,
 } from '@keelson/shared/model'
 import { requireNoConflict, startOperation } from '../../operations/index.ts'
 import {
@@ -21,18 +21,18 @@ import {
 } from '../../state/index.ts'
 import type { CommandOf, Decision, DrainPlan } from '../common/command.ts'
 import { findNode, findPool } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import {
+  type DrainTarget,
   drainPlanId,
-  type Emptied,
-  emptiedBy,
-  nameOfEmptied,
-  toldOf,
+  drainTargetName,
+  drainTargetOf,
+  summarizeBlockers,
 } from '../rebalance/emptied.ts'
 import { endDrain } from '../rebalance/life.ts'
 import { putRebalance } from '../rebalance/progress.ts'
 import { MAXIMUM_MOVES } from '../rebalance/rebalance.ts'
-import { anywhere, planDrain, whatChanged } from './drain-plan.ts'
+import { moveWithoutTarget, planDrain, whyDrainPlanStale } from './drain-plan.ts'
 import { DEFAULT_CONCURRENCY } from './drain-time.ts'
 import { enterMaintenance, withoutMaintenance } from './maintenance-mode.ts'
 
@@ -64,14 +64,14 @@ export function decideDrainPool(state: StateView, command: CommandOf<'DrainPool'
   if (!pool.spec.cordoned) {
     const closed = { ...pool, spec: { ...pool.spec, cordoned: true } }
     draft.put('pool', id, closed)
-    draft.event('Normal', 'PoolCordoned', `pool/${id}`, closureOf(closed) ?? '')
+    draft.event('Normal', 'PoolCordoned', `pool/${id}`, whyPoolClosed(closed) ?? '')
   }
   const emptied = { node: pool.spec.node, pool: name }
   const outcome = empty(draft, emptied, `pool/${id}`, command)
   const { blockers, moves } = outcome.drain
   if (moves.length === 0 && blockers.length > 0) {
     const why = new Map(blockers.map(({ reason, subject }) => [subject, reason]))
-    const told = toldOf([...why.keys()], (one) => why.get(one))
+    const told = summarizeBlockers([...why.keys()], (one) => why.get(one))
     draft.event('Warning', 'PoolNotEmptied', `pool/${id}`, `nothing can be moved: ${told}`)
   }
   return draft.decision({ name: id, ...outcome })
@@ -86,7 +86,7 @@ type Wishes = Pick<
 /** Begins the moves that empty something, unless they are under way or there are none. */
 function empty(
   draft: Draft,
-  emptied: Emptied,
+  emptied: DrainTarget,
   subject: string,
   { approved, bandwidthBytesPerSecond = 0, busy, concurrency }: Wishes,
 ): { readonly drain: DrainPlan; readonly operation?: string } {
@@ -100,14 +100,14 @@ function empty(
   if (approved) requireNoConflict(state, subject, 'plan', 'cannot start this plan')
   if (running && state.rebalances.get(running.meta.name)?.plan.id !== drainPlanId(emptied))
     requireNoConflict(state, subject, 'plan', 'cannot switch between a drain and maintenance mode')
-  const changed = approved && whatChanged(state, stamp, emptied, approved, hasPods)
+  const changed = approved && whyDrainPlanStale(state, stamp, emptied, approved, hasPods)
   if (changed !== undefined)
-    forbid(`${subject} has changed since this was planned: ${changed}`, 'plan again')
+    refusePrecondition(`${subject} has changed since this was planned: ${changed}`, 'plan again')
   const drain = approved ?? planDrain(state, stamp, emptied, hasPods, busy)
   if (running) return { operation: running.meta.name, drain }
   if (drain.moves.length === 0 && !hasPods) return { drain }
   const { copiedBytes, moves } = drain
-  const name = nameOfEmptied(emptied)
+  const name = drainTargetName(emptied)
   const summary = `draining ${name}: ${moves.length} moves, ${formatSize(copiedBytes)} to copy`
   const operation = startOperation(draft, kind, subject, summary)
   draft.put('rebalance', operation, {
@@ -153,7 +153,7 @@ export function decideReportEviction(
       putRebalance(draft, { ...record, eviction: told })
     return draft.decision({ name, operation: record.operation })
   }
-  const emptied = emptiedBy(record)!
+  const emptied = drainTargetOf(record)!
   const planned = record.approved ? {} : movesOf(planDrain(state, stamp, emptied), emptied)
   putRebalance(draft, { ...record, ...planned })
   draft.event(
@@ -168,11 +168,11 @@ export function decideReportEviction(
 /** What cannot leave is in the plan too, skipped from the start, so that the end can say why. */
 function movesOf(
   { blockers, copiedBytes, moves }: DrainPlan,
-  emptied: Emptied,
+  emptied: DrainTarget,
 ): Pick<RebalanceRecord, 'moves' | 'plan'> {
   const blocked = blockers.slice(0, MAXIMUM_MOVES - moves.length)
   const stay = blocked.map(({ subject }, index) => ({
-    ...anywhere(subject, emptied.node, 0),
+    ...moveWithoutTarget(subject, emptied.node, 0),
     number: moves.length + index + 1,
   }))
   const status = { copiedBytes: 0, message: '' }

@@ -8,11 +8,11 @@ import { KeelsonError } from '@keelson/shared/errors'
 import {
   countedReplicas,
   hasSnapshotCopy,
-  isBeingEmptied,
+  isClearingForRollback,
+  isConsistencyGroupOpen,
   isDiskful,
   isHidden,
   isJoining,
-  isMomentOpen,
   isMovingOffline,
   type Replica,
   type Snapshot,
@@ -23,28 +23,28 @@ import {
 } from '@keelson/shared/model'
 import { failOperations, notifyNodeDeleted } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
-import type { CommandOf, Decision, Losses } from '../common/command.ts'
+import type { CommandOf, Decision, NodeLossImpact } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
 import { refuseProtected } from '../common/protection.ts'
 import { isImageCopy } from '../image-copy/index.ts'
-import { hasNewest } from '../replica/newer-data.ts'
+import { hasNewestData } from '../replica/newer-data.ts'
 import { restoreInProgress, withAdoptedCopies } from '../replica/snapshot-copies.ts'
-import { copiesOf } from '../replica/stable.ts'
+import { dataReplicas } from '../replica/stable.ts'
 import { putVolume, volumeSubject, withoutAttachment, withStatus } from '../replica/volume.ts'
 import { dropSnapshots } from '../snapshot/moment.ts'
 import { markSnapshotDeleting, putSnapshot } from '../snapshot/records.ts'
 import { recreateIfEmptied } from '../snapshot/rollback.ts'
-import { wantsPlace } from '../vm/phase.ts'
-import { NOWHERE, placeAgain, withoutPlace, withPlace } from '../vm/place.ts'
-import { putReported } from '../volume/report.ts'
+import { needsPlacement } from '../vm/phase.ts'
+import { NO_PLACEMENT, placeExistingVm, withoutPlacement, withPlacement } from '../vm/place.ts'
+import { putReportedVolume } from '../volume/report.ts'
 import { markDeleting } from '../volume/volume.ts'
-import { forgetHardware } from './hardware.ts'
+import { deleteInventory } from './hardware.ts'
 
 /** What is lost if the node never returns. */
-export function lossesWith(state: StateView, node: string): Losses {
+export function nodeLossImpact(state: StateView, node: string): NodeLossImpact {
   const lost: string[] = []
   const degraded: string[] = []
-  for (const name of [...state.hosts.volumesOn(node)].sort()) {
+  for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
     // They are had again from where they came.
     if (isImageCopy(name)) continue
     const volume = state.volumes.get(name)!
@@ -60,12 +60,12 @@ export function lossesWith(state: StateView, node: string): Losses {
 export function isLastCopy(state: StateView, volume: Volume, replica: Replica): boolean {
   if (endsRollback(state, volume, replica.node)) return true
   if (isMovingOffline(volume)) return !isJoining(volume, replica)
-  return replica.sizeBytes > 0 && !hasNewest(state, volume, replica)
+  return replica.sizeBytes > 0 && !hasNewestData(state, volume, replica)
 }
 
 /** Whether a rollback has no other replica to recreate the volume from. */
 function endsRollback(state: StateView, volume: Volume, node: string): boolean {
-  return !!volume.status.rollback && !hasCopyLeft(state, volume, withoutHost(volume, node))
+  return !!volume.status.rollback && !hasCopyLeft(state, volume, withoutNode(volume, node))
 }
 
 /** "snapshot/NAME" for each one whose last copy is on a node or pool, unless its volume is lost. */
@@ -75,7 +75,7 @@ export function snapshotsLostWith(
   node: string,
   pool?: string,
 ): readonly string[] {
-  return [...state.hosts.snapshotsOn(node)].sort().flatMap((name) => {
+  return [...state.nodeIndex.snapshotsOn(node)].sort().flatMap((name) => {
     const snapshot = state.snapshots.get(name)!
     if (isHidden(name) || lostVolumes.includes(snapshot.spec.volume)) return []
     const copies = snapshotCopies(snapshot)
@@ -92,7 +92,7 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
   const { acceptDataLoss, node: name, stamp } = command
   const node = findNode(state, name)
   const draft = createDraft(state, stamp)
-  const losses = lossesWith(state, name)
+  const losses = nodeLossImpact(state, name)
   if (node.meta.deletionRequestedAt !== undefined) return draft.decision({ name, losses })
   if (node.status.phase === 'Online')
     throw new KeelsonError(
@@ -114,7 +114,7 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
       },
     )
   if (acceptDataLoss) for (const id of lost) refuseProtected('volume', state.volumes.get(id))
-  refuseMachines(state, name)
+  refuseVms(state, name)
   notifyNodeDeleted(draft, `node/${name}`, name)
   draft.put('node', name, { ...node, meta: { ...node.meta, deletionRequestedAt: stamp.now } })
   const message = [
@@ -127,14 +127,14 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
 }
 
 /** A VM cannot run without its disks, so an administrator must decide what happens to it. */
-function refuseMachines(state: StateView, node: string): void {
-  for (const name of [...state.hosts.volumesOn(node)].sort()) {
+function refuseVms(state: StateView, node: string): void {
+  for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
     const isAlone = !keepsCopy(state, name, node)
-    const [machine] = isAlone ? [...state.hosts.machinesOf(name)].sort() : []
-    if (machine === undefined) continue
+    const [vm] = isAlone ? [...state.nodeIndex.vmsOf(name)].sort() : []
+    if (vm === undefined) continue
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `VM "${machine}" uses volume "${name}", which is on node "${node}" only`,
+      `VM "${vm}" uses volume "${name}", which is on node "${node}" only`,
       { reason: 'in-use', details: ['delete the VM or detach the disk first'] },
     )
   }
@@ -157,8 +157,8 @@ export function decideForgetNode(
   const node = state.nodes.get(name)
   if (node?.meta.deletionRequestedAt === undefined) return draft.decision({ name })
   if (forgetSome(draft, name)) {
-    for (const id of state.hosts.poolsOn(name)) draft.remove('pool', id)
-    forgetHardware(draft, name)
+    for (const id of state.nodeIndex.poolsOn(name)) draft.remove('pool', id)
+    deleteInventory(draft, name)
     draft.remove('node', name)
     draft.remove('machine', name)
     draft.event(
@@ -178,19 +178,19 @@ export function decideForgetNode(
 /** Removes some of the node's resources; true if it had none. */
 function forgetSome(draft: Draft, name: string): boolean {
   const { state } = draft
-  const { machinesOn, snapshotsOn, volumesOn } = state.hosts
+  const { vmsOn, snapshotsOn, volumesOn } = state.nodeIndex
   const some = (names: ReadonlySet<string>) => [...names].sort().slice(0, THINGS_PER_STEP)
   // One VM at a time: each placement must see the capacity that the previous one took.
-  const [machine] = some(machinesOn(name))
-  if (machine !== undefined) {
-    displace(draft, state.virtualMachines.get(machine)!, name)
+  const [vm] = some(vmsOn(name))
+  if (vm !== undefined) {
+    displace(draft, state.virtualMachines.get(vm)!, name)
     return false
   }
   const snapshots = some(snapshotsOn(name))
-  for (const id of snapshots) forgetSnapshot(draft, state.snapshots.get(id)!, name)
+  for (const id of snapshots) removeLostSnapshotCopy(draft, state.snapshots.get(id)!, name)
   if (snapshots.length > 0) return false
   const isFree = (volume: string) =>
-    keepsCopy(state, volume, name) || state.hosts.machinesOf(volume).size === 0
+    keepsCopy(state, volume, name) || state.nodeIndex.vmsOf(volume).size === 0
   const volumes = some(new Set([...volumesOn(name)].filter(isFree)))
   for (const id of volumes) forgetReplica(draft, state.volumes.get(id)!, name)
   return volumesOn(name).size === 0
@@ -198,7 +198,7 @@ function forgetSome(draft: Draft, name: string): boolean {
 
 function keepsCopy(state: StateView, name: string, node: string): boolean {
   const volume = state.volumes.get(name)!
-  const copies = isMovingOffline(volume) ? countedReplicas(volume) : copiesOf(volume)
+  const copies = isMovingOffline(volume) ? countedReplicas(volume) : dataReplicas(volume)
   return copies.some((copy) => copy.node !== node)
 }
 
@@ -208,17 +208,17 @@ function displace(draft: Draft, before: VirtualMachine, lost: string): void {
   const { name } = before.meta
   const { node, standbyNode } = before.status
   notifyNodeDeleted(draft, `vm/${name}`, lost)
-  const machine = draft.get('virtualMachine', name)!
+  const vm = draft.get('virtualMachine', name)!
   if (node !== lost) {
     const standby = standbyNode === lost ? '' : standbyNode
-    const status = { ...machine.status, standbyNode: standby }
-    return draft.put('virtualMachine', name, { ...machine, status })
+    const status = { ...vm.status, standbyNode: standby }
+    return draft.put('virtualMachine', name, { ...vm, status })
   }
-  if (!wantsPlace(machine.spec) || machine.meta.deletionRequestedAt !== undefined)
-    return draft.put('virtualMachine', name, withoutPlace(state, machine, stamp.now))
-  const placement = placeAgain(state, machine, { excludedNodes: [lost] }, false)
-  const place = placement.node === '' ? NOWHERE : placement
-  draft.put('virtualMachine', name, withPlace(state, machine, place, stamp.now))
+  if (!needsPlacement(vm.spec) || vm.meta.deletionRequestedAt !== undefined)
+    return draft.put('virtualMachine', name, withoutPlacement(state, vm, stamp.now))
+  const placement = placeExistingVm(state, vm, { excludedNodes: [lost] }, false)
+  const place = placement.node === '' ? NO_PLACEMENT : placement
+  draft.put('virtualMachine', name, withPlacement(state, vm, place, stamp.now))
   if (placement.node === '')
     return draft.event('Warning', 'VirtualMachineDisplaced', `vm/${name}`, placement.report.summary)
   const message = `from ${lost}, which is lost, to ${placement.node}`
@@ -226,11 +226,11 @@ function displace(draft: Draft, before: VirtualMachine, lost: string): void {
 }
 
 /** Copies on other nodes remain usable. A consistency group in progress is aborted. */
-export function forgetSnapshot(draft: Draft, before: Snapshot, node: string): void {
+export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: string): void {
   const { name } = before.meta
   notifyNodeDeleted(
     draft,
-    `snapshot/${isMomentOpen(before) ? before.status.moment?.snapshots[0] : name}`,
+    `snapshot/${isConsistencyGroupOpen(before) ? before.status.moment?.snapshots[0] : name}`,
     node,
   )
   const current = draft.get('snapshot', name)!
@@ -256,15 +256,15 @@ function forgetReplica(draft: Draft, before: Volume, node: string): void {
   const volume = notifyVolumeOperations(draft, before, node)
   // The partial copy of the undone move must not count, so the next transaction looks again.
   if (isMovingOffline(before)) return
-  const next = withoutHost(volume, node)
+  const next = withoutNode(volume, node)
   if (!hasCopyLeft(draft.state, volume, next)) {
     if (!dropAllSnapshots(draft, volume)) loseVolume(draft, next, node)
     return
   }
   for (const other of next.status.replicas) draft.touchNode(other.node)
   draft.event('Warning', 'ReplicaLost', `volume/${volume.meta.name}`, `with ${node}`)
-  if (isBeingEmptied(volume)) return putVolume(draft, recreateIfEmptied(draft, next))
-  putReported(draft, next, next.status.replicas)
+  if (isClearingForRollback(volume)) return putVolume(draft, recreateIfEmptied(draft, next))
+  putReportedVolume(draft, next, next.status.replicas)
 }
 
 /** The volume after its operations have reacted to the permanent loss of its replica on a node. */
@@ -278,10 +278,10 @@ export function notifyVolumeOperations(draft: Draft, volume: Volume, node: strin
  * deleted, every copy is on its way out: that is not the loss of the last one.
  */
 export function hasCopyLeft(state: StateView, volume: Volume, next: Volume): boolean {
-  const isGoing = isBeingEmptied(volume) || volume.meta.deletionRequestedAt !== undefined
+  const isGoing = isClearingForRollback(volume) || volume.meta.deletionRequestedAt !== undefined
   const left = isGoing
     ? next.status.replicas.filter((one) => isDiskful(one) && !one.staleContentUid)
-    : copiesOf(next)
+    : dataReplicas(next)
   if (!awaitsFirstSync(state, volume)) return left.length > 0
   // Replicas without the snapshot start empty, and must not become the volume.
   const snapshot = state.snapshots.get(sourceOf(volume))
@@ -293,13 +293,13 @@ function awaitsFirstSync(state: StateView, volume: Volume): boolean {
   const { meta, status } = volume
   if (meta.deletionRequestedAt !== undefined) return false
   const restore = state.runningOperation('SnapshotRestore', `volume/${meta.name}`)
-  return isBeingEmptied(volume) || (!status.initialized && !!(status.rollback ?? restore))
+  return isClearingForRollback(volume) || (!status.initialized && !!(status.rollback ?? restore))
 }
 
 /** Asks every node to drop what it has of the volume's snapshots; whether there are any. */
 export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
   const { state } = draft
-  const names = [...state.hosts.snapshotsOf(volume.meta.name)]
+  const names = [...state.nodeIndex.snapshotsOf(volume.meta.name)]
   for (const name of names) {
     const snapshot = state.snapshots.get(name)!
     if (snapshot.meta.deletionRequestedAt === undefined) dropSnapshots(draft, snapshot)
@@ -308,10 +308,12 @@ export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
 }
 
 /** The volume without the node's replica and attachment. */
-export function withoutHost(volume: Volume, node: string): Volume {
+export function withoutNode(volume: Volume, node: string): Volume {
   const { discardingNode, replicas } = volume.status
   // Changes can be discarded only in favor of another replica.
-  const hasWinner = copiesOf(volume).some((one) => one.node !== node && one.node !== discardingNode)
+  const hasWinner = dataReplicas(volume).some(
+    (one) => one.node !== node && one.node !== discardingNode,
+  )
   return withStatus(withoutAttachment(volume, node), {
     replicas: replicas.filter((replica) => replica.node !== node),
     discardingNode: discardingNode === node || !hasWinner ? undefined : discardingNode,

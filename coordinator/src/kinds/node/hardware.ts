@@ -5,7 +5,7 @@ import type { CommandOf, Decision } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
 
 /** Removes a node's inventory and its history. */
-export function forgetHardware(draft: Draft, node: string): void {
+export function deleteInventory(draft: Draft, node: string): void {
   for (const kind of ['inventory', 'hardwareHistory', 'diskTask'] as const)
     for (const id of draft.state.table(kind).idsWithPrefix(`${node}/`)) draft.remove(kind, id)
 }

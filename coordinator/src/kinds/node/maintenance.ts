@@ -7,13 +7,13 @@ import type { Stamp } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
 import { type ControlPlane, controlPlaneBlockers } from './control-plane.ts'
 import { isEvicted } from './drain.ts'
-import { closed, emptyingTrial, emptyTrial } from './drain-plan.ts'
-import { drainTime, median } from './drain-time.ts'
+import { asCordoned, emptyingTrial, simulateDrain } from './drain-plan.ts'
+import { estimateDrainTime, median } from './drain-time.ts'
 import { whyNotReboot } from './reboot-check.ts'
 import { copyState } from './state-copy.ts'
 
 /** What is planned. */
-export interface MaintenanceWish {
+export interface MaintenanceRequest {
   /** Node names in the requested order; NOT_FOUND for an unknown one. */
   readonly nodes: readonly string[]
   /** Nodes are drained and stay empty; otherwise they go down temporarily with their workloads. */
@@ -46,7 +46,7 @@ export interface MaintenanceStep {
 export function* planMaintenance(
   state: StateView,
   stamp: Stamp,
-  wish: MaintenanceWish,
+  wish: MaintenanceRequest,
 ): Generator<MaintenanceStep | undefined, void> {
   const nodes = [...new Set(wish.nodes)]
   for (const node of nodes) findNode(state, node)
@@ -67,7 +67,7 @@ export function whyNotRebootInMaintenance(
   if (node.status.phase !== 'Online') return whyNotReboot(state, name)
   const emptied = { node: name, vmsOnly: true }
   const trial = emptyingTrial(state, emptied, isEvicted(node))
-  const { blockers } = emptyTrial(trial, stamp, emptied)
+  const { blockers } = simulateDrain(trial, stamp, emptied)
   if (blockers.length === 0) return whyNotReboot(trial, name)
   return blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
 }
@@ -85,7 +85,7 @@ function* planDrains(
   nodes: readonly string[],
   before: StateView,
 ): Generator<MaintenanceStep | undefined, void> {
-  const writes = nodes.map((node) => closed(trial, { node }))
+  const writes = nodes.map((node) => asCordoned(trial, { node }))
   trial.apply(writes, trial.revision)
   yield* prepareView(trial)
   for (const node of nodes) {
@@ -93,9 +93,9 @@ function* planDrains(
       yield { ...NOTHING, nodes: [node], reasons: [`${node} is offline, so its state is unknown`] }
       continue
     }
-    const { blockers, copiedBytes, moves } = emptyTrial(trial, stamp, { node })
+    const { blockers, copiedBytes, moves } = simulateDrain(trial, stamp, { node })
     const reasons = blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
-    const { durationMs, isAssumed } = drainTime(before, moves, {})
+    const { durationMs, isAssumed } = estimateDrainTime(before, moves, {})
     const known = isAssumed ? {} : { durationMs }
     yield { ...NOTHING, nodes: [node], reasons, copiedBytes, ...known }
   }
@@ -107,7 +107,7 @@ const NOTHING = { reasons: [], exposedVolumes: [], copiedBytes: 0 } as const
 function* planAbsences(
   trial: ClusterState,
   stamp: Stamp,
-  { controlPlane, maximumAway, moveVms, nodes }: MaintenanceWish,
+  { controlPlane, maximumAway, moveVms, nodes }: MaintenanceRequest,
   history: History,
 ): Generator<MaintenanceStep, void> {
   const waiting = new Set(nodes)
@@ -147,7 +147,7 @@ function absence(
 ): MaintenanceStep {
   const isThere = ({ node, phase }: Replica) =>
     phase === 'Ready' && trial.nodes.get(node)?.status.phase === 'Online'
-  const volumes = new Set(nodes.flatMap((node) => [...trial.hosts.volumesOn(node)]))
+  const volumes = new Set(nodes.flatMap((node) => [...trial.nodeIndex.volumesOn(node)]))
   const exposedVolumes = [...volumes].sort().filter((name) => {
     const copies = trial.volumes.get(name)!.status.replicas.filter(isDiskful)
     return copies.length > 1 && copies.filter(isThere).length === 1

@@ -14,13 +14,13 @@ import {
 } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { findNode, found, newMeta } from '../common/lookup.ts'
+import { findNode, newMeta, requireFound } from '../common/lookup.ts'
 import { checkNetworkLabels } from '../network/physical.ts'
 import { adoptProfiles } from '../profile/profile.ts'
 import { endDrain } from '../rebalance/life.ts'
 import { checkCanEncrypt } from '../transit-encryption/checks.ts'
 import { REPLACED } from '../volume/heal.ts'
-import { forgetHardware } from './hardware.ts'
+import { deleteInventory } from './hardware.ts'
 import { withoutMaintenance } from './maintenance-mode.ts'
 import { isRevoked, readmitNode } from './revocation.ts'
 
@@ -117,7 +117,7 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
   if (node.status.bootId !== '' && node.status.bootId !== hello.bootId)
     draft.event('Normal', 'NodeRebooted', `node/${hello.node}`, `boot id ${hello.bootId}`)
   keepAhead(draft, hello)
-  if (replicatesOtherwise(node, hello) && state.hosts.volumesOn(hello.node).size > 0)
+  if (hasReplicationChanged(node, hello) && state.nodeIndex.volumesOn(hello.node).size > 0)
     draft.touchNode(hello.node)
   const connected = withHello(node, hello, address)
   checkCanEncrypt(state, connected)
@@ -188,7 +188,7 @@ function withHello(node: Node, hello: Hello, address: string): Node {
  * Whether a node reports different replication details than before. That changes its peers' desired
  * states too, which may exceed one transaction and so follow by RefreshDocuments.
  */
-export function replicatesOtherwise({ status }: Node, { replication }: Hello): boolean {
+export function hasReplicationChanged({ status }: Node, { replication }: Hello): boolean {
   return !sameData(status.replication, replication)
 }
 
@@ -285,7 +285,7 @@ function namedProfile(
 ): string {
   if (profile === undefined || profile === '') return profile ?? spec.profile
   adoptProfiles(draft, adopted)
-  found(draft.get('hardwareProfile', profile), 'hardware profile', profile)
+  requireFound(draft.get('hardwareProfile', profile), 'hardware profile', profile)
   return profile
 }
 
@@ -305,13 +305,13 @@ function changedTaints(
 export function decideDeleteNode(state: StateView, command: CommandOf<'DeleteNode'>): Decision {
   const { node: name, stamp } = command
   const node = findNode(state, name)
-  const pools = state.hosts.poolsOn(name).size
-  const replicas = state.hosts.volumesOn(name).size
-  const machines = state.hosts.machinesOn(name).size
-  if (pools + replicas + machines > 0)
+  const pools = state.nodeIndex.poolsOn(name).size
+  const replicas = state.nodeIndex.volumesOn(name).size
+  const vms = state.nodeIndex.vmsOn(name).size
+  if (pools + replicas + vms > 0)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `node "${name}" still has ${pools} pools, ${replicas} replicas and ${machines} VMs`,
+      `node "${name}" still has ${pools} pools, ${replicas} replicas and ${vms} VMs`,
       { reason: 'in-use', details: ['delete or move them first'] },
     )
   if (node.status.phase === 'Online')
@@ -323,7 +323,7 @@ export function decideDeleteNode(state: StateView, command: CommandOf<'DeleteNod
   endDrain(draft, `node/${name}`, 'Succeeded', `${name} is empty`)
   draft.remove('node', name)
   draft.remove('machine', name)
-  forgetHardware(draft, name)
+  deleteInventory(draft, name)
   draft.event('Normal', 'NodeDeleted', `node/${name}`, 'forgotten')
   return draft.decision({ name })
 }

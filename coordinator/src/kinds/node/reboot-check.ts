@@ -5,8 +5,8 @@
 
 import {
   formatSize,
+  isConsistencyGroupOpen,
   isDiskful,
-  isMomentOpen,
   type PeerState,
   type Replica,
   type Volume,
@@ -14,7 +14,7 @@ import {
 import { needsQuorum, type StateView, votersOf } from '../../state/index.ts'
 import { findNode } from '../common/lookup.ts'
 import { isImageCopy } from '../image-copy/index.ts'
-import { isConnected, newerThan } from '../replica/newer-data.ts'
+import { isConnected, replicasNewerThan } from '../replica/newer-data.ts'
 import { transfersOn } from '../replica/transfer.ts'
 
 /** What a reboot would do to a volume: words before and after its name. */
@@ -30,12 +30,12 @@ export function whyNotReboot(state: StateView, name: string): readonly string[] 
   const { phase } = findNode(state, name).status
   if (phase === 'Offline')
     return [`${name} is offline, so its state is unknown; bring its agent back first`]
-  const machines = [...state.hosts.machinesOn(name)].filter((machine) => {
-    const { status } = state.virtualMachines.get(machine)!
+  const vms = [...state.nodeIndex.vmsOn(name)].filter((vm) => {
+    const { status } = state.virtualMachines.get(vm)!
     return RUNNING.has(status.phase) && [status.node, status.targetNode].includes(name)
   })
   return [
-    ...sentence([`${name} runs`, 'move it away or stop it'], 'virtual machine', machines),
+    ...sentence([`${name} runs`, 'move it away or stop it'], 'virtual machine', vms),
     ...harmToVolumes(state, name),
     ...sentence(
       [`${name} transfers data for`, 'wait for it, or cancel it'],
@@ -45,7 +45,9 @@ export function whyNotReboot(state: StateView, name: string): readonly string[] 
     ...sentence(
       [`${name} takes part in`, 'wait until it is taken'],
       'snapshot',
-      [...state.hosts.snapshotsOn(name)].filter((id) => isMomentOpen(state.snapshots.get(id)!)),
+      [...state.nodeIndex.snapshotsOn(name)].filter((id) =>
+        isConsistencyGroupOpen(state.snapshots.get(id)!),
+      ),
     ),
   ]
 }
@@ -53,7 +55,7 @@ export function whyNotReboot(state: StateView, name: string): readonly string[] 
 /** Volumes with the same trouble share a sentence. */
 function harmToVolumes(state: StateView, node: string): string[] {
   const harms = new Map<string, { readonly harm: Harm; readonly volumes: string[] }>()
-  for (const name of [...state.hosts.volumesOn(node)].sort()) {
+  for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
     // A cached image is downloaded again when it is needed.
     if (isImageCopy(name)) continue
     const harm = harmTo(state, state.volumes.get(name)!, node)
@@ -93,7 +95,7 @@ function harmToData(state: StateView, volume: Volume, own: Replica): Harm | unde
   if (others.length === 0)
     return ['no other node has a replica of', 'add a replica elsewhere, or move it away']
   const isBehind = (other: Replica) =>
-    newerThan(state, volume, other).some((newer) => newer.node === own.node)
+    replicasNewerThan(state, volume, other).some((newer) => newer.node === own.node)
   if (others.some((other) => isUp(state, other) && !isBehind(other))) return undefined
   return [
     `${stateWords(state, others)}: no other node has the newest data of`,

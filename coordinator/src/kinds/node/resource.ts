@@ -1,6 +1,6 @@
 /** Defines the API resource for nodes. */
 import { nodeCodec } from '@keelson/shared/codec'
-import { offWord } from '../common/lookup.ts'
+import { currentOffConfirmation } from '../common/lookup.ts'
 import { defineResource } from '../kind.ts'
 
 /** Nodes in the API, each with its generations, last heartbeat and the size of its pools. */
@@ -21,9 +21,9 @@ export const nodes = defineResource({
     const { name } = node.meta
     const seen = presence(name)
     const { confirmedOff: _, ...status } = node.status
-    const confirmedOff = offWord(node)
+    const confirmedOff = currentOffConfirmation(node)
     let storageBytes = 0
-    for (const id of state.hosts.poolsOn(name))
+    for (const id of state.nodeIndex.poolsOn(name))
       storageBytes += state.pools.get(id)?.status.totalBytes ?? 0
     return {
       ...node,

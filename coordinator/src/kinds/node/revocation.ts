@@ -2,7 +2,7 @@
 import type { JoinToken } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
+import { requireFound } from '../common/lookup.ts'
 
 /** Whether the node was revoked and has not been readmitted. */
 export function isRevoked(state: StateView, node: string): boolean {
@@ -19,7 +19,7 @@ export function decideRevokeNodeCertificate(
   state: StateView,
   { node, stamp }: CommandOf<'RevokeNodeCertificate'>,
 ): Decision {
-  const key = found(state.hostKeys.get(node), 'node', node)
+  const key = requireFound(state.hostKeys.get(node), 'node', node)
   const draft = createDraft(state, stamp)
   // A plain counter would repeat itself after a restore from a backup.
   const certificateGeneration = Math.max(Math.ceil(stamp.now), (key.certificateGeneration ?? 0) + 1)
@@ -36,10 +36,10 @@ export function readmitNode(
   { machineKeySha256, node, stamp }: CommandOf<'EnrollNode'>,
   token: JoinToken,
 ): Decision {
-  const { revokedAt: _, ...key } = found(state.hostKeys.get(node), 'node', node)
+  const { revokedAt: _, ...key } = requireFound(state.hostKeys.get(node), 'node', node)
   const draft = createDraft(state, stamp)
   // A reinstalled agent does not remember its pools, and its disks may have other names.
-  const wipedPoolUids = [...state.hosts.poolsOn(node)]
+  const wipedPoolUids = [...state.nodeIndex.poolsOn(node)]
     .sort()
     .map((id) => state.pools.get(id)!)
     .filter(({ spec }) => spec.wipe)

@@ -1,6 +1,6 @@
 /** Validation of the provider's settings. */
 import type { OidcGroup, OidcSettings } from '@keelson/shared/model'
-import { invalid } from '../common/refuse.ts'
+import { refuseInvalid } from '../common/refuse.ts'
 import { PERSONAL_ROLES, withoutSlash } from './grants.ts'
 
 const SESSION_SECONDS = { min: 60, default: 8 * 3600, max: 24 * 3600 }
@@ -16,29 +16,30 @@ export function isSecureUrl({ hostname, protocol }: URL): boolean {
 }
 
 function checkWord(field: string, value: string): string {
-  if (!WORD.test(value)) invalid(`${field} must be 1 to 256 ASCII characters without spaces`)
+  if (!WORD.test(value)) refuseInvalid(`${field} must be 1 to 256 ASCII characters without spaces`)
   return value
 }
 
 function checkIssuer(issuer: string): void {
   const url = URL.parse(checkWord('the issuer', issuer))
-  if (!url || !isSecureUrl(url)) invalid('the issuer must be an https:// URL')
+  if (!url || !isSecureUrl(url)) refuseInvalid('the issuer must be an https:// URL')
   if (url.username || url.password || url.search || url.hash)
-    invalid('the issuer must not contain credentials, a query or a fragment')
+    refuseInvalid('the issuer must not contain credentials, a query or a fragment')
   // The client library would not compare the issuer of such a document.
   if (url.href.includes('/.well-known/'))
-    invalid('the issuer must not include the path /.well-known/openid-configuration')
+    refuseInvalid('the issuer must not include the path /.well-known/openid-configuration')
 }
 
 function checkGroups(groups: readonly OidcGroup[]): void {
-  if (groups.length > MAX_GROUPS) invalid(`at most ${MAX_GROUPS} groups can be configured`)
+  if (groups.length > MAX_GROUPS) refuseInvalid(`at most ${MAX_GROUPS} groups can be configured`)
   const seen = new Set<string>()
   for (const { name, role } of groups) {
-    if (!/^\P{C}{1,256}$/u.test(name)) invalid('a group name must be 1 to 256 printable characters')
-    if (seen.has(withoutSlash(name))) invalid(`group "${name}" is listed twice`)
+    if (!/^\P{C}{1,256}$/u.test(name))
+      refuseInvalid('a group name must be 1 to 256 printable characters')
+    if (seen.has(withoutSlash(name))) refuseInvalid(`group "${name}" is listed twice`)
     seen.add(withoutSlash(name))
     if (!PERSONAL_ROLES.includes(role))
-      invalid(`group "${name}" cannot have the role ${role}; use admin, operator or viewer`)
+      refuseInvalid(`group "${name}" cannot have the role ${role}; use admin, operator or viewer`)
   }
 }
 
@@ -48,14 +49,16 @@ export function admitOidcSettings(settings: OidcSettings): OidcSettings {
   checkIssuer(settings.issuer)
   checkWord('the client ID', settings.clientId)
   checkGroups(settings.groups)
-  if (scopes.length > MAX_SCOPES) invalid(`at most ${MAX_SCOPES} scopes can be requested`)
+  if (scopes.length > MAX_SCOPES) refuseInvalid(`at most ${MAX_SCOPES} scopes can be requested`)
   for (const scope of scopes) checkWord('a scope', scope)
   const isCa = issuerCaPem.includes('BEGIN CERTIFICATE') && !issuerCaPem.includes('PRIVATE KEY')
   if (issuerCaPem !== '' && (!isCa || issuerCaPem.length > MAX_CA_LENGTH))
-    invalid("the issuer's CA must be at most 64 KiB of PEM certificates, without a private key")
+    refuseInvalid(
+      "the issuer's CA must be at most 64 KiB of PEM certificates, without a private key",
+    )
   const sessionSeconds = settings.sessionSeconds || SESSION_SECONDS.default
   if (sessionSeconds < SESSION_SECONDS.min || sessionSeconds > SESSION_SECONDS.max)
-    invalid('the session lifetime must be between 1 minute and 24 hours')
+    refuseInvalid('the session lifetime must be between 1 minute and 24 hours')
   return {
     ...settings,
     sessionSeconds,

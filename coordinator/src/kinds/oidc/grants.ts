@@ -1,9 +1,9 @@
 /** Maps a user's groups to a role and a tenant. */
 import {
   isWithin,
-  lineOfTenant,
   type OidcGroup,
   type Role,
+  tenantAncestry,
   tenantOfNamespace,
 } from '@keelson/shared/model'
 
@@ -24,12 +24,12 @@ export function withoutSlash(name: string): string {
 }
 
 function tenantGrants(name: string, tenantExists: (name: string) => boolean): OidcGroup[] {
-  const readings = LEVELS.flatMap(([suffix, role]) => {
+  const metrics = LEVELS.flatMap(([suffix, role]) => {
     const tenant = name.endsWith(suffix) ? tenantOfNamespace(name.slice(0, -suffix.length)) : ''
     return tenant !== '' && tenantExists(tenant) ? [{ name, role, tenant }] : []
   })
   // The admins of a tenant "shop-super" must not become super-admins of "shop".
-  return readings.slice(0, 1)
+  return metrics.slice(0, 1)
 }
 
 function byRole(a: OidcGroup, b: OidcGroup): number {
@@ -37,7 +37,7 @@ function byRole(a: OidcGroup, b: OidcGroup): number {
 }
 
 function byWidth(a: OidcGroup, b: OidcGroup): number {
-  const depth = lineOfTenant(a.tenant).length - lineOfTenant(b.tenant).length
+  const depth = tenantAncestry(a.tenant).length - tenantAncestry(b.tenant).length
   return depth || byRole(a, b) || (a.tenant < b.tenant ? -1 : 1)
 }
 

@@ -3,7 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { UserToken } from '@keelson/shared/model'
 import { createDraft, oidcProviderOf, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
+import { requireFound } from '../common/lookup.ts'
 
 const MAX_SESSIONS_PER_USER = 32
 const MAX_SESSIONS = 10_000
@@ -28,7 +28,7 @@ export function decideCreateOidcSession(
       'UNAUTHENTICATED',
       'the single sign-on settings have changed; sign in again',
     )
-  if (tenant !== undefined) found(state.table('tenant').get(tenant), 'tenant', tenant)
+  if (tenant !== undefined) requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
   const all = [...state.userTokens.values()].filter((one) => one.oidcEpoch === oidcEpoch)
   const own = all.filter((one) => one.oidcSubject === oidcSubject)
   const ending = evicted(own, session.parentId)

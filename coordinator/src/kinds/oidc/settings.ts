@@ -3,8 +3,8 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { OidcGroup, OidcSettings } from '@keelson/shared/model'
 import { createDraft, OIDC_PROVIDER, oidcProviderOf, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
-import { invalid } from '../common/refuse.ts'
+import { requireFound } from '../common/lookup.ts'
+import { refuseInvalid } from '../common/refuse.ts'
 
 const MAX_SECRET_LENGTH = 4096
 
@@ -41,10 +41,10 @@ export function decideSetOidcSettings(
     )
   const clientSecret = command.clientSecret ?? before?.clientSecret ?? ''
   if (clientSecret.length > MAX_SECRET_LENGTH)
-    invalid(`the client secret is longer than ${MAX_SECRET_LENGTH} characters`)
+    refuseInvalid(`the client secret is longer than ${MAX_SECRET_LENGTH} characters`)
   const added = settings.groups.filter((group) => !before || !hasGroup(before.settings, group))
   for (const { tenant } of added)
-    if (tenant !== '') found(state.table('tenant').get(tenant), 'tenant', tenant)
+    if (tenant !== '') requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
   const { epoch, flowKey } =
     before && keepsAccess(before.settings, settings)
       ? before

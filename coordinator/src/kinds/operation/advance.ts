@@ -3,9 +3,9 @@ import type { ObservedState } from '@keelson/shared/model'
 import { advanceOperation, cancelOperation } from '../../operations/index.ts'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
-import { momentOperation } from '../snapshot/moment.ts'
+import { requireFound } from '../common/lookup.ts'
+import { refusePrecondition } from '../common/refuse.ts'
+import { consistencyGroupOperation } from '../snapshot/moment.ts'
 import { NODE_LOSS_POLICY } from '../volume/heal.ts'
 
 /** Takes the next step of an operation; asking for one that is not due writes nothing. */
@@ -24,8 +24,9 @@ export function decideCancelOperation(
   state: StateView,
   { name, stamp }: CommandOf<'CancelOperation'>,
 ): Decision {
-  const operation = found(state.operations.get(name), 'operation', name)
-  if (operation.phase !== 'Running') forbid(`operation "${name}" has ended: ${operation.phase}`)
+  const operation = requireFound(state.operations.get(name), 'operation', name)
+  if (operation.phase !== 'Running')
+    refusePrecondition(`operation "${name}" has ended: ${operation.phase}`)
   const draft = createDraft(state, stamp)
   cancelOperation(draft, operation)
   return draft.decision({ name })
@@ -40,12 +41,15 @@ export function steppedOperations(state: StateView): string[] {
 }
 
 /** The operations whose next step may be due after a node's report. */
-export function operationsAfter(state: StateView, observed: ObservedState): readonly string[] {
+export function operationsDueAfterReport(
+  state: StateView,
+  observed: ObservedState,
+): readonly string[] {
   const names = new Set<string | undefined>()
   for (const { uid } of [...(observed.holds ?? []), ...observed.snapshots])
-    names.add(momentOperation(state, uid))
+    names.add(consistencyGroupOperation(state, uid))
   for (const { volumeUid } of observed.replicas) {
-    const subject = `volume/${state.hosts.volumeByUid(volumeUid)}`
+    const subject = `volume/${state.nodeIndex.volumeByUid(volumeUid)}`
     for (const kind of ['VolumeClone', 'VolumeRollback'] as const)
       names.add(state.runningOperation(kind, subject)?.meta.name)
   }

@@ -55,7 +55,8 @@ async function checkpointsOf(kind: OperationKind, scenario: Scenario): Promise<C
     const nodes = state.nodes
       .sortedIds()
       .filter(
-        (node) => state.hosts.volumesOn(node).size > 0 || waits.some((one) => one.node === node),
+        (node) =>
+          state.nodeIndex.volumesOn(node).size > 0 || waits.some((one) => one.node === node),
       )
     points.push({
       stored: cluster.save(),

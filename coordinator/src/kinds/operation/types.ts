@@ -5,7 +5,7 @@ import { backupRestore } from '../backup/restore-steps.ts'
 import { backupCreate } from '../backup/upload.ts'
 import { backupVerify } from '../backup/verify.ts'
 import { diskWipe } from '../disk/wipe.ts'
-import { nodeDrain, poolDrain, rebalancing } from '../rebalance/life.ts'
+import { nodeDrain, poolDrain, rebalanceOperation } from '../rebalance/life.ts'
 import { replicaAdd } from '../replica/add.ts'
 import { volumeMove } from '../replica/move.ts'
 import { volumeVerify } from '../replica/verify.ts'
@@ -28,7 +28,7 @@ export const OPERATION_TYPES: OperationTypes = registerOperationTypes({
   VolumeRollback: volumeRollback,
   VolumeClone: volumeClone,
   ReplicaAdd: replicaAdd,
-  Rebalance: rebalancing,
+  Rebalance: rebalanceOperation,
   NodeDrain: nodeDrain,
   PoolDrain: poolDrain,
   VirtualMachineMove: vmMigration,

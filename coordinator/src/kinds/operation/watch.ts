@@ -12,7 +12,10 @@ import { OPERATION_TYPES } from './types.ts'
  * Call before a command. Afterwards, the returned function names the operations that made an
  * undeclared transition. A lost subject may end one at any stage.
  */
-export function watchOperations(state: StateView, { type }: Command): () => readonly string[] {
+export function createTransitionCheck(
+  state: StateView,
+  { type }: Command,
+): () => readonly string[] {
   const running = state.runningOperations()
   const before = running.map(
     (operation) => [operation, stageOfOperation(state, operation)] as const,

@@ -5,7 +5,7 @@ import type { PlacementPolicy } from '@keelson/shared/model'
 import { checkPolicy } from '../../placement/index.ts'
 import { createDraft, KEPT_POLICIES, policyId, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
+import { requireFound } from '../common/lookup.ts'
 
 /**
  * Puts a policy as the next version of its scope; setting what holds already changes nothing.
@@ -15,7 +15,8 @@ import { found } from '../common/lookup.ts'
 export function decideSetPolicy(state: StateView, command: CommandOf<'SetPolicy'>): Decision {
   const { expectedVersion, policy, stamp } = command
   checkPolicy(policy)
-  if (policy.scope === 'StorageClass') found(state.classes.get(policy.name), 'class', policy.name)
+  if (policy.scope === 'StorageClass')
+    requireFound(state.classes.get(policy.name), 'class', policy.name)
   const id = policyId(policy.scope, policy.name)
   const versions = state.policies.get(id)?.versions ?? []
   const newest = versions.at(-1)

@@ -3,7 +3,7 @@ import { isAbsolute, normalize } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { StoragePoolKind, StoragePoolSpec } from '@keelson/shared/model'
 import { checkName, isFile, isThin } from '@keelson/shared/model'
-import { type Admission, admitNamed, type Named } from '../common/admission.ts'
+import { type Admission, admitNamed, type NamedRequest } from '../common/admission.ts'
 import type { CommandOf } from '../common/command.ts'
 import { admitEncryption } from './encryption.ts'
 
@@ -102,7 +102,7 @@ function invalid(problem: string): KeelsonError {
 export function createPoolCommand(
   admission: Admission,
   actor: string,
-  named: Named,
+  named: NamedRequest,
   spec: StoragePoolSpec,
 ): CommandOf<'CreatePool'> {
   checkName('pool', named.name)

@@ -2,7 +2,7 @@ import type { PoolEncryption, StoragePoolSpec } from '@keelson/shared/model'
 import { replay } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { deriveDesiredState } from '../../dispatch/index.ts'
-import { RECORD_FORMS } from '../../state/index.ts'
+import { RECORD_SCHEMAS } from '../../state/index.ts'
 import { createDecideScript, createWorld } from '../../testing/index.ts'
 import { admitPoolSpec } from './admit.ts'
 
@@ -42,5 +42,5 @@ it('gives older agents and coordinators nothing to make a plain pool from', asyn
   expect([path, disks]).toEqual(['', undefined])
   expect(encrypted).toEqual({ path: 'vault', disks: ['/dev/disk/by-id/ata-sdb'], encryption: TPM })
   const value = world.state.pools.get('n1/vault')
-  expect(() => RECORD_FORMS.encode({ kind: 'pool', value }, 17)).toThrow('no encrypted pool')
+  expect(() => RECORD_SCHEMAS.encode({ kind: 'pool', value }, 17)).toThrow('no encrypted pool')
 })

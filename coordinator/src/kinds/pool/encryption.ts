@@ -10,7 +10,7 @@ import {
 import { createDraft, poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findPool } from '../common/lookup.ts'
-import { forbid, invalid } from '../common/refuse.ts'
+import { refuseInvalid, refusePrecondition } from '../common/refuse.ts'
 
 /** The sealed key grows with each server, and must fit in the LUKS2 header's 12 KiB of JSON. */
 const MAX_TANG_SERVERS = 3
@@ -22,19 +22,22 @@ const SHA256_THUMBPRINT = /^[\w-]{43}$/
 export function admitEncryption(spec: StoragePoolSpec): PoolEncryption | undefined {
   if (!spec.encryption) return undefined
   const { tang, tpm } = spec.encryption
-  if (!spec.disks?.length) invalid('only an LVM or ZFS pool created on disks can be encrypted')
+  if (!spec.disks?.length)
+    refuseInvalid('only an LVM or ZFS pool created on disks can be encrypted')
   const usesTang = tang.length > 0
-  if (tpm === usesTang) invalid('encryption needs either the TPM or Tang servers')
+  if (tpm === usesTang) refuseInvalid('encryption needs either the TPM or Tang servers')
   if (tang.length > MAX_TANG_SERVERS)
-    invalid(`${tang.length} Tang servers, at most ${MAX_TANG_SERVERS} are possible`)
+    refuseInvalid(`${tang.length} Tang servers, at most ${MAX_TANG_SERVERS} are possible`)
   return { tpm, tang: tang.map(admitTangServer) }
 }
 
 function admitTangServer({ thumbprint, url }: TangServer): TangServer {
   if (url.length > MAX_URL_LENGTH || !TANG_URL.test(url) || !URL.canParse(url))
-    invalid(`a Tang URL has the form http[s]://HOST[:PORT][/PATH], in ${MAX_URL_LENGTH} characters`)
+    refuseInvalid(
+      `a Tang URL has the form http[s]://HOST[:PORT][/PATH], in ${MAX_URL_LENGTH} characters`,
+    )
   if (!SHA256_THUMBPRINT.test(thumbprint))
-    invalid(`Tang server ${url} needs the SHA-256 thumbprint that tang-show-keys prints`)
+    refuseInvalid(`Tang server ${url} needs the SHA-256 thumbprint that tang-show-keys prints`)
   return { url: url.replace(/\/+$/, ''), thumbprint }
 }
 
@@ -46,13 +49,16 @@ export function supportsEncryption(state: StateView, node: string): boolean {
 /** FAILED_PRECONDITION unless it does. */
 export function requireEncryptionSupport(state: StateView, node: string): void {
   if (supportsEncryption(state, node)) return
-  forbid(`the agent of ${node} does not support encrypted pools`, `keelson node upgrade ${node}`)
+  refusePrecondition(
+    `the agent of ${node} does not support encrypted pools`,
+    `keelson node upgrade ${node}`,
+  )
 }
 
 /** FAILED_PRECONDITION unless the pool's node can be asked to unlock it. */
 export function requireUnlockable(state: StateView, pool: StoragePool): void {
   const id = requireEncrypted(state, pool)
-  if (!isLocked(pool)) forbid(`pool "${id}" is not locked`)
+  if (!isLocked(pool)) refusePrecondition(`pool "${id}" is not locked`)
 }
 
 /** FAILED_PRECONDITION unless the pool's recovery key can be shown now. */
@@ -60,16 +66,16 @@ export function requireRevealable(state: StateView, pool: StoragePool): void {
   const id = requireEncrypted(state, pool)
   const { phase, recoveryKeyShownAt } = pool.status
   if (recoveryKeyShownAt !== undefined)
-    forbid(
+    refusePrecondition(
       `the recovery key of pool "${id}" has already been shown`,
       `root on ${pool.spec.node} can read it: clevis luks pass -s 0 -d ${pool.spec.disks?.[0]}`,
     )
-  if (phase !== 'Ready') forbid(`pool "${id}" is ${phase}; ask again when it is Ready`)
+  if (phase !== 'Ready') refusePrecondition(`pool "${id}" is ${phase}; ask again when it is Ready`)
 }
 
 function requireEncrypted(state: StateView, { meta, spec }: StoragePool): string {
   const id = poolId(spec.node, meta.name)
-  if (!spec.encryption) forbid(`pool "${id}" is not encrypted`)
+  if (!spec.encryption) refusePrecondition(`pool "${id}" is not encrypted`)
   requireEncryptionSupport(state, spec.node)
   return id
 }
@@ -81,7 +87,7 @@ export function decideRevealPoolKey(
 ): Decision {
   const pool = findPool(state, name, node)
   const id = poolId(node, name)
-  if (pool.meta.uid !== uid) forbid(`pool "${id}" was recreated; ask again`)
+  if (pool.meta.uid !== uid) refusePrecondition(`pool "${id}" was recreated; ask again`)
   requireRevealable(state, pool)
   const draft = createDraft(state, stamp)
   draft.put('pool', id, { ...pool, status: { ...pool.status, recoveryKeyShownAt: stamp.now } })

@@ -1,9 +1,9 @@
 /** Selects the pools to drain automatically because a disk is failing. */
 import { DISK_FAILING, isLocked, type StoragePool } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { thingsOn } from '../rebalance/emptied.ts'
+import { workloadsOn } from '../rebalance/emptied.ts'
 import { replicationSettings } from '../replication/settings.ts'
-import { soundness } from './judge.ts'
+import { poolDiskHealth } from './judge.ts'
 
 /**
  * Pools emptied at once. Firmware that calls a whole series of healthy disks failing must not set
@@ -15,10 +15,11 @@ const AT_ONCE = 2
  * The next pools to drain. Cordoned pools are skipped: their drain has been tried, and what remains
  * needs an administrator.
  */
-export function poolsToLeave(state: StateView): readonly StoragePool[] {
+export function poolsToDrain(state: StateView): readonly StoragePool[] {
   if (!replicationSettings(state).evacuateFailingDisks) return []
   const failing = [...state.pools.values()].filter(
-    (pool) => soundness(pool)?.status === 'False' && soundness(pool)?.reason === DISK_FAILING,
+    (pool) =>
+      poolDiskHealth(pool)?.status === 'False' && poolDiskHealth(pool)?.reason === DISK_FAILING,
   )
   const isBeingEmptied = ({ meta, spec }: StoragePool) =>
     state.runningOperation('PoolDrain', `pool/${spec.node}/${meta.name}`) !== undefined
@@ -28,7 +29,7 @@ export function poolsToLeave(state: StateView): readonly StoragePool[] {
     .filter(({ meta, spec, status }) => {
       if (spec.cordoned || status.phase === 'Deleting') return false
       if (state.nodes.get(spec.node)?.status.phase !== 'Online') return false
-      return thingsOn(state, { node: spec.node, pool: meta.name }).length > 0
+      return workloadsOn(state, { node: spec.node, pool: meta.name }).length > 0
     })
     .slice(0, Math.max(0, free))
 }

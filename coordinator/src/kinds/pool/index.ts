@@ -1,6 +1,6 @@
 /** Storage pools: creation, health and deletion. */
 import type { StoragePoolSpec } from '@keelson/shared/model'
-import type { Creation } from '../common/command.ts'
+import type { CreateFields } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideRevealPoolKey } from './encryption.ts'
 import { decideJudgePools } from './judge.ts'
@@ -10,7 +10,7 @@ import { pools } from './resource.ts'
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly CreatePool: Creation<StoragePoolSpec>
+    readonly CreatePool: CreateFields<StoragePoolSpec>
     readonly DeletePool: {
       readonly name: string
       readonly node: string

@@ -4,18 +4,18 @@
  */
 import {
   type Condition,
-  closureOf,
   DISK_FAILING,
   DISK_MISSING,
   describeHealth,
   isFailing,
-  SOUND,
+  SOUND_CONDITION,
   type StoragePool,
   setCondition,
+  whyPoolClosed,
 } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { diskHealthOf, disksOf, isBelow, isCalled } from '../disk/lookup.ts'
+import { diskBacksPool, diskHealthOf, diskMatchesName, disksOf } from '../disk/lookup.ts'
 
 /** Updates the pools' conditions, with an event for each change. */
 export function decideJudgePools(
@@ -28,29 +28,33 @@ export function decideJudgePools(
     const next = pool && judged(state, pool, stamp.now)
     if (!next || next === pool) continue
     draft.put('pool', id, next)
-    const { message = '', status } = soundness(next) ?? {}
+    const { message = '', status } = poolDiskHealth(next) ?? {}
     if (status === 'False') draft.event('Warning', 'PoolUnsound', `pool/${id}`, message)
-    else draft.event('Normal', 'PoolSound', `pool/${id}`, closureOf(next) ?? message)
+    else draft.event('Normal', 'PoolSound', `pool/${id}`, whyPoolClosed(next) ?? message)
   }
   return draft.decision({ name: '' })
 }
 
 /** Whether the pool's condition differs from its disks' current health. */
-export function isPoolMisjudged(state: StateView, id: string): boolean {
+export function isPoolHealthStale(state: StateView, id: string): boolean {
   const pool = state.pools.get(id)
   return pool !== undefined && judged(state, pool, 0) !== pool
 }
 
 /** Undefined as long as no disk has ever had a problem. */
-export function soundness({ status }: StoragePool): Condition | undefined {
-  return status.conditions.find(({ type }) => type === SOUND)
+export function poolDiskHealth({ status }: StoragePool): Condition | undefined {
+  return status.conditions.find(({ type }) => type === SOUND_CONDITION)
 }
 
 function judged(state: StateView, pool: StoragePool, now: number): StoragePool {
-  const before = soundness(pool)
+  const before = poolDiskHealth(pool)
   const verdict = verdictOn(state, pool)
   if (!verdict || (before === undefined && verdict.status === 'True')) return pool
-  const conditions = setCondition(pool.status.conditions, { type: SOUND, ...verdict }, now)
+  const conditions = setCondition(
+    pool.status.conditions,
+    { type: SOUND_CONDITION, ...verdict },
+    now,
+  )
   if (conditions === pool.status.conditions) return pool
   return { ...pool, status: { ...pool.status, conditions } }
 }
@@ -63,13 +67,13 @@ function verdictOn(
   const { disks: named = [], node } = pool.spec
   const known = disksOf(state, node)
   if (!known) return undefined
-  const missing = named.filter((name) => !known.some((disk) => isCalled(disk, name)))
+  const missing = named.filter((name) => !known.some((disk) => diskMatchesName(disk, name)))
   if (missing.length > 0)
     return { status: 'False', reason: DISK_MISSING, message: `${missing.join(', ')} is gone` }
   const health = diskHealthOf(state, node)
   const failing = known.flatMap((disk) => {
     const verdict = health.get(disk.uid)
-    if (!verdict || !isFailing(verdict) || !isBelow(disk, pool, known)) return []
+    if (!verdict || !isFailing(verdict) || !diskBacksPool(disk, pool, known)) return []
     return `disk ${disk.kernelName} is ${describeHealth(verdict)}`
   })
   if (failing.length > 0)

@@ -16,18 +16,18 @@ import {
 import { createDraft, type Draft, poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { refuseProtected } from '../common/protection.ts'
-import { inUse } from '../common/refuse.ts'
+import { refuseVolumeInUse } from '../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import {
   dropAllSnapshots,
-  forgetSnapshot,
   hasCopyLeft,
   isLastCopy,
   notifyVolumeOperations,
+  removeLostSnapshotCopy,
   snapshotsLostWith,
-  withoutHost,
+  withoutNode,
 } from '../node/forget.ts'
-import { machineBesideIt } from '../replica/busy.ts'
+import { vmRequiringLocalReplica } from '../replica/busy.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { markDeleting } from '../volume/volume.ts'
 
@@ -35,7 +35,7 @@ import { markDeleting } from '../volume/volume.ts'
 const THINGS_PER_STEP = 6
 
 /** FAILED_PRECONDITION unless the pool is lost and any data loss has been accepted. */
-export function requireLost(
+export function requirePoolLost(
   state: StateView,
   pool: StoragePool,
   { acceptDataLoss, dryRun }: CommandOf<'DeletePool'>,
@@ -66,9 +66,9 @@ export function requireLost(
     )
   const volumes = volumesIn(state, pool)
   for (const [volume, replica] of volumes) {
-    const machine = machineBesideIt(state, volume, replica.node)
+    const vm = vmRequiringLocalReplica(state, volume, replica.node)
     const alone = volume.status.replicas.filter(isDiskful).length === 1
-    if (machine !== undefined && alone) inUse(volume, `is used by VM "${machine}"`)
+    if (vm !== undefined && alone) refuseVolumeInUse(volume, `is used by VM "${vm}"`)
   }
   const lost = volumes
     .filter(
@@ -87,7 +87,7 @@ export function requireLost(
 }
 
 function volumesIn(state: StateView, { meta, spec }: StoragePool): [Volume, Replica][] {
-  return [...state.hosts.volumesOn(spec.node)].sort().flatMap((name) => {
+  return [...state.nodeIndex.volumesOn(spec.node)].sort().flatMap((name) => {
     const volume = state.volumes.get(name)!
     const own = volume.status.replicas.find((one) => one.node === spec.node)
     return own && isDiskful(own) && own.pool === meta.name ? [[volume, own]] : []
@@ -95,7 +95,7 @@ function volumesIn(state: StateView, { meta, spec }: StoragePool): [Volume, Repl
 }
 
 function snapshotsIn(state: StateView, { meta, spec }: StoragePool): string[] {
-  return [...state.hosts.snapshotsOn(spec.node)]
+  return [...state.nodeIndex.snapshotsOn(spec.node)]
     .sort()
     .filter((name) =>
       state.snapshots
@@ -121,7 +121,8 @@ export function decideForgetPool(
   const pool = state.pools.get(id)
   if (pool?.status.phase !== 'Deleting') return draft.decision({ name: id })
   const snapshots = snapshotsIn(state, pool).slice(0, THINGS_PER_STEP)
-  for (const name of snapshots) forgetSnapshot(draft, state.snapshots.get(name)!, pool.spec.node)
+  for (const name of snapshots)
+    removeLostSnapshotCopy(draft, state.snapshots.get(name)!, pool.spec.node)
   if (snapshots.length > 0) draft.touchNode(pool.spec.node)
   else
     for (const [volume, replica] of volumesIn(state, pool).slice(0, THINGS_PER_STEP))
@@ -145,7 +146,7 @@ function emptyReplica(draft: Draft, before: Volume, replica: Replica): void {
     sizeBytes: 0,
     allocatedBytes: 0,
   }
-  const others = withoutHost(volume, node)
+  const others = withoutNode(volume, node)
   const next = withStatus(others, { replicas: [...others.status.replicas, left] })
   if (!hasCopyLeft(draft.state, volume, next)) {
     if (dropAllSnapshots(draft, volume)) return

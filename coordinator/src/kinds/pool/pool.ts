@@ -9,16 +9,16 @@ import {
 import { createDraft, poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision, DiskPlan } from '../common/command.ts'
 import {
-  conflicting,
-  differences,
+  describeDifferences,
   findNode,
   findPool,
   newMeta,
-  stillDeleting,
+  refuseConflictingSpec,
+  refuseStillDeleting,
 } from '../common/lookup.ts'
 import { planDisks } from '../disk/plan.ts'
 import { requireEncryptionSupport } from './encryption.ts'
-import { requireLost } from './lost.ts'
+import { requirePoolLost } from './lost.ts'
 
 /** Creates a pool on a node; the node prepares it when it next looks. */
 export function decideCreatePool(state: StateView, command: CommandOf<'CreatePool'>): Decision {
@@ -30,10 +30,10 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   const spec = withStablePaths(command.spec, diskPlans)
   const existing = state.pools.get(id)
   if (existing) {
-    if (existing.status.phase === 'Deleting') stillDeleting('pool', id)
+    if (existing.status.phase === 'Deleting') refuseStillDeleting('pool', id)
     const wanted = { disks: undefined, encryption: undefined, wipe: undefined }
-    const changed = differences<object>(existing.spec, { ...wanted, ...spec })
-    if (changed.length > 0) conflicting('pool', id, changed)
+    const changed = describeDifferences<object>(existing.spec, { ...wanted, ...spec })
+    if (changed.length > 0) refuseConflictingSpec('pool', id, changed)
     return draft.decision({ name: id })
   }
   refuseSharedPlace(state, spec)
@@ -78,7 +78,7 @@ function requireFit(id: string, plans: readonly DiskPlan[]): void {
 
 /** Two pools in one place, or one inside the other, would count the same space twice. */
 function refuseSharedPlace(state: StateView, { kind, node, path }: StoragePoolSpec): void {
-  for (const id of state.hosts.poolsOn(node)) {
+  for (const id of state.nodeIndex.poolsOn(node)) {
     const other = state.pools.get(id)
     if (!other || familyOf(other.spec.kind) !== familyOf(kind)) continue
     const nested = `${path}/`.startsWith(`${other.spec.path}/`)
@@ -103,7 +103,7 @@ export function decideDeletePool(state: StateView, command: CommandOf<'DeletePoo
   const id = poolId(pool.spec.node, pool.meta.name)
   const draft = createDraft(state, command.stamp)
   if (pool.status.phase === 'Deleting') return draft.decision({ name: id })
-  if (command.lost) requireLost(state, pool, command)
+  if (command.lost) requirePoolLost(state, pool, command)
   else requireEmpty(state, pool)
   draft.put('pool', id, {
     ...pool,
@@ -118,9 +118,9 @@ export function decideDeletePool(state: StateView, command: CommandOf<'DeletePoo
 
 function requireEmpty(state: StateView, pool: StoragePool): void {
   const id = poolId(pool.spec.node, pool.meta.name)
-  const candidate = state.hosts.candidate(id)
+  const candidate = state.nodeIndex.candidate(id)
   const replicas = candidate?.replicaCount ?? 0
-  const snapshots = [...state.hosts.snapshotsOn(pool.spec.node)].filter((name) =>
+  const snapshots = [...state.nodeIndex.snapshotsOn(pool.spec.node)].filter((name) =>
     state.snapshots
       .get(name)
       ?.status.replicas.some((r) => r.node === pool.spec.node && r.pool === pool.meta.name),

@@ -10,7 +10,7 @@ import {
 } from '@keelson/shared/model'
 import type { Draft } from '../../state/index.ts'
 import { supportsEncryption } from './encryption.ts'
-import { judgeSpace } from './space.ts'
+import { withSpaceCondition } from './space.ts'
 
 /** A downgraded agent reports an encrypted pool as failed, although its data is intact. */
 const AGENT_TOO_OLD = {
@@ -21,7 +21,7 @@ const AGENT_TOO_OLD = {
 
 /** Records how a pool of the node fares; one on its way out is gone when its node says so. */
 export function recordPool(draft: Draft, node: string, item: ObservedPool): void {
-  const id = [...draft.state.hosts.poolsOn(node)].find(
+  const id = [...draft.state.nodeIndex.poolsOn(node)].find(
     (candidate) => draft.state.pools.get(candidate)?.meta.uid === item.uid,
   )
   const pool = id === undefined ? undefined : draft.get('pool', id)
@@ -34,7 +34,7 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
   }
   const isUnsupported = pool.spec.encryption && !supportsEncryption(draft.state, node)
   const report = isUnsupported ? { ...item, ...AGENT_TOO_OLD } : item
-  const next = judgeSpace(draft, withReport(pool, report, draft.stamp.now))
+  const next = withSpaceCondition(draft, withReport(pool, report, draft.stamp.now))
   if (sameData(next.status, pool.status)) return
   draft.put('pool', id, next)
   if (next.status.phase === pool.status.phase) return

@@ -1,7 +1,7 @@
 /** Defines the API resource for storage pools. */
 import { poolCodec } from '@keelson/shared/codec'
-import { closureOf } from '@keelson/shared/model'
-import { promisableBytes } from '../../placement/index.ts'
+import { whyPoolClosed } from '@keelson/shared/model'
+import { provisionableBytes } from '../../placement/index.ts'
 import { poolId } from '../../state/index.ts'
 import { findNode, findPool } from '../common/lookup.ts'
 import { defineResource } from '../kind.ts'
@@ -28,15 +28,15 @@ export const pools = defineResource({
     'status.closed',
   ],
   present(pool, { state }) {
-    const sums = state.hosts.candidate(poolId(pool.spec.node, pool.meta.name))
-    const closed = closureOf(pool)
+    const sums = state.nodeIndex.candidate(poolId(pool.spec.node, pool.meta.name))
+    const closed = whyPoolClosed(pool)
     return {
       ...pool,
       status: {
         ...pool.status,
         promisedBytes: sums?.promisedBytes ?? 0,
         replicaCount: sums?.replicaCount ?? 0,
-        ...(sums && { availableBytes: Math.max(0, promisableBytes(sums)) }),
+        ...(sums && { availableBytes: Math.max(0, provisionableBytes(sums)) }),
         ...(closed !== undefined && { closed }),
       },
     }

@@ -31,7 +31,7 @@ const LASTS_MS = 12 * HOUR_MS
 const HALF_PERCENT = 50
 
 /** The pool with the condition `HAS_SPACE`, and an event where that has changed. */
-export function judgeSpace(draft: Draft, reported: StoragePool): StoragePool {
+export function withSpaceCondition(draft: Draft, reported: StoragePool): StoragePool {
   const pool = withSample(reported, draft.stamp.now)
   const before = pool.status.conditions.find(({ type }) => type === HAS_SPACE)
   const verdict = verdictOn(draft, pool, before?.status === 'False')
@@ -95,7 +95,7 @@ function verdictOn(
 }
 
 function largestVolumes(state: StateView, { meta, spec }: StoragePool): string[] {
-  const sizes = [...state.hosts.volumesOn(spec.node)].flatMap((name) => {
+  const sizes = [...state.nodeIndex.volumesOn(spec.node)].flatMap((name) => {
     const replicas = state.volumes.get(name)?.status.replicas ?? []
     const here = replicas.find(({ node, pool }) => node === spec.node && pool === meta.name)
     return here && isDiskful(here) ? [{ name, bytes: here.allocatedBytes }] : []

@@ -7,17 +7,21 @@ import {
   describeHealth,
   type HardwareSection,
   type HealthFacts,
-  type HostReserve,
   isFailing,
   memoryPart,
   type Node,
+  type NodeReserve,
   type NodeResources,
   parseSize,
-  SOUND,
+  SOUND_CONDITION,
   sameData,
   setCondition,
 } from '@keelson/shared/model'
-import { judge, type ResolvedProfile, resolveProfile } from '@keelson/shared/profiles'
+import {
+  findProfileDeviations,
+  type ResolvedProfile,
+  resolveProfile,
+} from '@keelson/shared/profiles'
 import { type Change, createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 
@@ -36,7 +40,7 @@ export function decideJudgeHardware(
     if (!next || next === node) continue
     draft.put('node', name, next)
     tell(draft, [node, next], CONFORMANT, ['HardwareDeviates', 'HardwareConforms'])
-    tell(draft, [node, next], SOUND, ['NodeUnsound', 'NodeSound'])
+    tell(draft, [node, next], SOUND_CONDITION, ['NodeUnsound', 'NodeSound'])
   }
   return draft.decision({ name: '' })
 }
@@ -56,13 +60,13 @@ function tell(
 }
 
 /** Whether the node's condition differs from a fresh check. */
-export function isMisjudged(state: StateView, name: string): boolean {
+export function isConformanceStale(state: StateView, name: string): boolean {
   const node = state.nodes.get(name)
   return node !== undefined && judged(state, node, 0) !== node
 }
 
 /** Nodes that a change may have made more or less conformant; all of them for a profile. */
-export function changedHosts(state: StateView, { id, kind }: Change): readonly string[] {
+export function nodesToRecheck(state: StateView, { id, kind }: Change): readonly string[] {
   if (kind === 'hardwareProfile') return state.nodes.sortedIds()
   if (kind === 'inventory') return [id.slice(0, id.indexOf('/'))]
   return kind === 'node' ? [id] : []
@@ -82,14 +86,14 @@ function withSoundness(state: StateView, node: Node, now: number): Node {
   const { conditions } = node.status
   const health = state.inventory.get(`${node.meta.name}/health`)?.facts as HealthFacts | undefined
   const failing = (health?.memoryModules ?? []).filter(isFailing)
-  const isKnown = conditions.some(({ type }) => type === SOUND)
+  const isKnown = conditions.some(({ type }) => type === SOUND_CONDITION)
   if (!health || (failing.length === 0 && !isKnown)) return node
   const told = failing.map((part) => `${memoryPart(part.id)} is ${describeHealth(part)}`)
   const found =
     failing.length === 0
       ? ({ status: 'True', reason: 'MemorySound', message: 'its memory is healthy' } as const)
       : ({ status: 'False', reason: 'MemoryFailing', message: told.join('; ') } as const)
-  const next = setCondition(conditions, { type: SOUND, ...found }, now)
+  const next = setCondition(conditions, { type: SOUND_CONDITION, ...found }, now)
   return next === conditions ? node : { ...node, status: { ...node.status, conditions: next } }
 }
 
@@ -136,7 +140,9 @@ function unknown(message: string): Verdict {
 function verdict(profile: ResolvedProfile, sections: readonly HardwareSection[]): Verdict {
   const { name } = profile
   if (sections.length === 0) return unknown('the node has not reported its hardware yet')
-  const deviations = judge(profile, sections).filter(({ severity }) => severity !== 'info')
+  const deviations = findProfileDeviations(profile, sections).filter(
+    ({ severity }) => severity !== 'info',
+  )
   if (deviations.length === 0)
     return { status: 'True', reason: 'AsDeclared', message: `conforms to profile ${name}` }
   const told = deviations
@@ -155,7 +161,7 @@ function verdict(profile: ResolvedProfile, sections: readonly HardwareSection[])
 /** The capacity left for VMs; reserved huge pages are counted separately. */
 function leftFor(
   { status: { capacity } }: Node,
-  { cpus, memory }: HostReserve,
+  { cpus, memory }: NodeReserve,
   sections: readonly HardwareSection[],
 ): NodeResources | undefined {
   if (!capacity) return undefined

@@ -1,7 +1,7 @@
 import type { HardwareProfileSpec, HardwareSection, MemoryFacts } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { createPopulatedWorld, NODES, type World } from '../../testing/index.ts'
-import { changedHosts, isMisjudged } from './judge.ts'
+import { isConformanceStale, nodesToRecheck } from './judge.ts'
 
 const GIB = 2 ** 30
 const NODE = NODES[0]!
@@ -40,7 +40,7 @@ const report = (world: World, gib: number) =>
 
 function judge(world: World) {
   world.run('JudgeHardware', 'all', { nodes: [NODE] })
-  expect(isMisjudged(world.state, NODE)).toBe(false)
+  expect(isConformanceStale(world.state, NODE)).toBe(false)
   const { allocatable, conditions } = world.state.nodes.get(NODE)!.status
   const { message, reason, status } = conditions.find(({ type }) => type === 'Conformant') ?? {}
   return { allocatable, said: status && `${status} ${reason}: ${message}` }
@@ -53,7 +53,7 @@ describe('a host that names a profile', () => {
     name(world, 'strict')
     expect(judge(world).said).toBe('Unknown NotJudged: the node has not reported its hardware yet')
     report(world, 64)
-    expect(isMisjudged(world.state, NODE)).toBe(true)
+    expect(isConformanceStale(world.state, NODE)).toBe(true)
     expect(judge(world).said).toBe('True AsDeclared: conforms to profile strict')
     report(world, 32)
     expect(judge(world).said).toBe(
@@ -89,7 +89,7 @@ describe('a host that names a profile', () => {
   it('is looked at again after a change of its own or of any profile', () => {
     const { state } = createPopulatedWorld()
     const looked = (kind: 'inventory' | 'node' | 'hardwareProfile' | 'volume', id: string) =>
-      changedHosts(state, { kind, id })
+      nodesToRecheck(state, { kind, id })
     expect(looked('inventory', 'n1/cpu')).toEqual(['n1'])
     expect(looked('node', 'n1')).toEqual(['n1'])
     expect(looked('volume', 'n1')).toEqual([])

@@ -5,7 +5,7 @@ import type { HardwareProfile } from '@keelson/shared/model'
 import { resolveProfile } from '@keelson/shared/profiles'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { AdoptedProfile, CommandOf, Decision } from '../common/command.ts'
-import { conflicting, found, newMeta } from '../common/lookup.ts'
+import { newMeta, refuseConflictingSpec, requireFound } from '../common/lookup.ts'
 
 /** Creates a hardware profile, and what it extends if that is in the library only. */
 export function decideCreateHardwareProfile(
@@ -17,7 +17,7 @@ export function decideCreateHardwareProfile(
   const existing = state.hardwareProfiles.get(name)
   if (existing) {
     if (canonicalJson(existing.spec) !== canonicalJson(spec))
-      conflicting('hardware profile', name, ['the spec differs'])
+      refuseConflictingSpec('hardware profile', name, ['the spec differs'])
     return draft.decision({ name })
   }
   adoptProfiles(draft, adopted)
@@ -47,7 +47,11 @@ export function decideUpdateHardwareProfile(
   command: CommandOf<'UpdateHardwareProfile'>,
 ): Decision {
   const { adopted, expectedResourceVersion, name, spec, stamp } = command
-  const { meta, spec: before } = found(state.hardwareProfiles.get(name), 'hardware profile', name)
+  const { meta, spec: before } = requireFound(
+    state.hardwareProfiles.get(name),
+    'hardware profile',
+    name,
+  )
   if (expectedResourceVersion !== 0 && expectedResourceVersion !== meta.resourceVersion)
     throw new KeelsonError(
       'ABORTED',
@@ -71,7 +75,7 @@ export function decideDeleteHardwareProfile(
   command: CommandOf<'DeleteHardwareProfile'>,
 ): Decision {
   const { name, stamp } = command
-  found(state.hardwareProfiles.get(name), 'hardware profile', name)
+  requireFound(state.hardwareProfiles.get(name), 'hardware profile', name)
   const nodes = [...state.nodes.values()].filter(({ spec }) => spec.profile === name)
   const extending = [...state.hardwareProfiles.values()].filter(({ spec }) => spec.extends === name)
   if (nodes.length + extending.length > 0)

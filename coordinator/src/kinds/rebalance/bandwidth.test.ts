@@ -1,6 +1,6 @@
 import type { RebalanceLimits } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { bandwidthAt, payOff } from './bandwidth.ts'
+import { bandwidthAt, remainingDebt } from './bandwidth.ts'
 
 const MIB = 2 ** 20
 const day = (hours: number, minutes = 0) => Date.UTC(2026, 0, 5, hours, minutes)
@@ -51,20 +51,20 @@ describe('paying off', () => {
     ['again after it', day(12, 30), day(13, 1), 1000, 400],
   ]
   it.each(cases)('%s', (_name, from, to, mib, left) => {
-    expect(payOff({ bytes: mib * MIB, at: from }, LIMITS, to)).toEqual({
+    expect(remainingDebt({ bytes: mib * MIB, at: from }, LIMITS, to)).toEqual({
       bytes: left * MIB,
       at: to,
     })
   })
 
   it('is at once without a limit', () => {
-    expect(payOff({ bytes: 1e15, at: day(9) }, FREE, day(9) + 1).bytes).toBe(0)
+    expect(remainingDebt({ bytes: 1e15, at: day(9) }, FREE, day(9) + 1).bytes).toBe(0)
   })
 
   it('in many steps is as in one', () => {
     let debt = { bytes: 50_000 * MIB, at: day(5, 30) }
-    const whole = payOff(debt, LIMITS, day(6, 30))
-    for (let at = day(5, 30); at <= day(6, 30); at += 7_000) debt = payOff(debt, LIMITS, at)
-    expect(payOff(debt, LIMITS, day(6, 30)).bytes).toBeCloseTo(whole.bytes, -3)
+    const whole = remainingDebt(debt, LIMITS, day(6, 30))
+    for (let at = day(5, 30); at <= day(6, 30); at += 7_000) debt = remainingDebt(debt, LIMITS, at)
+    expect(remainingDebt(debt, LIMITS, day(6, 30)).bytes).toBeCloseTo(whole.bytes, -3)
   })
 })

@@ -7,7 +7,7 @@ import type { RebalanceLimits } from '@keelson/shared/model'
 import type { RebalanceRecord } from '../../state/index.ts'
 
 /** What is owed since when. */
-export type Debt = RebalanceRecord['owed']
+export type BandwidthDebt = RebalanceRecord['owed']
 
 const MINUTE_MS = 60_000
 const MINUTES_OF_DAY = 24 * 60
@@ -28,7 +28,11 @@ export function bandwidthAt(
 }
 
 /** What is still owed at `now`. */
-export function payOff(debt: Debt, limits: RebalanceLimits, now: number): Debt {
+export function remainingDebt(
+  debt: BandwidthDebt,
+  limits: RebalanceLimits,
+  now: number,
+): BandwidthDebt {
   let { at, bytes } = debt
   while (bytes > 0 && at < now) {
     const end = Math.min(now, (Math.floor(at / MINUTE_MS) + 1) * MINUTE_MS)

@@ -7,7 +7,7 @@ import { isImageCopy } from '../image-copy/index.ts'
 import { copyOn } from '../replica/snapshot-copies.ts'
 
 /** What is emptied: a whole node, or one of its pools. */
-export interface Emptied {
+export interface DrainTarget {
   readonly node: string
   /** Absent for the whole node. */
   readonly pool?: string | undefined
@@ -19,12 +19,12 @@ const PREFIX = 'drain/'
 const MAINTENANCE_PREFIX = 'maintenance/'
 
 /** ID of a drain's plan; distinguishes a drain from other rebalances. */
-export function drainPlanId(emptied: Emptied): string {
-  return `${emptied.vmsOnly ? MAINTENANCE_PREFIX : PREFIX}${nameOfEmptied(emptied)}`
+export function drainPlanId(emptied: DrainTarget): string {
+  return `${emptied.vmsOnly ? MAINTENANCE_PREFIX : PREFIX}${drainTargetName(emptied)}`
 }
 
 /** What a rebalance empties; undefined for one that does something else. */
-export function emptiedBy({ plan }: Pick<RebalanceRecord, 'plan'>): Emptied | undefined {
+export function drainTargetOf({ plan }: Pick<RebalanceRecord, 'plan'>): DrainTarget | undefined {
   if (plan.id.startsWith(MAINTENANCE_PREFIX))
     return { node: plan.id.slice(MAINTENANCE_PREFIX.length), vmsOnly: true }
   if (!plan.id.startsWith(PREFIX)) return undefined
@@ -33,7 +33,7 @@ export function emptiedBy({ plan }: Pick<RebalanceRecord, 'plan'>): Emptied | un
 }
 
 /** "n1", or "n1/fast". */
-export function nameOfEmptied({ node, pool }: Emptied): string {
+export function drainTargetName({ node, pool }: DrainTarget): string {
   return pool === undefined ? node : poolId(node, pool)
 }
 
@@ -43,21 +43,24 @@ export function nameOfEmptied({ node, pool }: Emptied): string {
  * there. Cached images and scratch volumes do not: they are deleted when their node or pool is
  * cordoned.
  */
-export function thingsOn(state: StateView, { node, pool, vmsOnly }: Emptied): readonly string[] {
-  const machines = [...(pool === undefined ? state.hosts.machinesOn(node) : [])]
+export function workloadsOn(
+  state: StateView,
+  { node, pool, vmsOnly }: DrainTarget,
+): readonly string[] {
+  const vms = [...(pool === undefined ? state.nodeIndex.vmsOn(node) : [])]
     .filter((name) => {
       const status = state.virtualMachines.get(name)?.status
       return status?.node === node || status?.targetNode === node
     })
     .map((name) => `vm/${name}`)
-  if (vmsOnly) return machines.sort()
-  const withReplica = [...state.hosts.volumesOn(node)].filter((name) =>
+  if (vmsOnly) return vms.sort()
+  const withReplica = [...state.nodeIndex.volumesOn(node)].filter((name) =>
     state.volumes.get(name)?.status.replicas.some((replica) => {
       if (replica.node !== node || replica.phase === 'Deleting') return false
       return pool === undefined || (isDiskful(replica) && replica.pool === pool)
     }),
   )
-  const withSnapshot = [...state.hosts.snapshotsOn(node)].flatMap((name) => {
+  const withSnapshot = [...state.nodeIndex.snapshotsOn(node)].flatMap((name) => {
     const snapshot = state.snapshots.get(name)!
     const copy = isHidden(name) || isExpendable(snapshot) ? undefined : copyOn(snapshot, node)
     return copy && (pool === undefined || copy.pool === pool) ? snapshot.spec.volume : []
@@ -65,28 +68,31 @@ export function thingsOn(state: StateView, { node, pool, vmsOnly }: Emptied): re
   const volumes = [...new Set([...withReplica, ...withSnapshot])]
     .filter((name) => !isImageCopy(name) && !isScratchVolume(state.volumes.get(name)!.meta))
     .map((name) => `volume/${name}`)
-  return [...machines.sort(), ...volumes.sort()]
+  return [...vms.sort(), ...volumes.sort()]
 }
 
 /** "n1 is empty", or what is left there with the reason of the first few. */
-export function leftOn(
+export function describeRemaining(
   state: StateView,
   { moves, plan }: RebalanceRecord,
-  emptied: Emptied,
+  emptied: DrainTarget,
 ): { readonly isEmpty: boolean; readonly message: string } {
-  const name = nameOfEmptied(emptied)
-  const left = thingsOn(state, emptied)
+  const name = drainTargetName(emptied)
+  const left = workloadsOn(state, emptied)
   if (left.length === 0)
     return {
       isEmpty: true,
       message: emptied.vmsOnly ? `${name} has no VMs left` : `${name} is empty`,
     }
   const why = new Map(plan.moves.map(({ subject }, index) => [subject, moves[index]?.message]))
-  return { isEmpty: false, message: `still on ${name}: ${toldOf(left, (one) => why.get(one))}` }
+  return {
+    isEmpty: false,
+    message: `still on ${name}: ${summarizeBlockers(left, (one) => why.get(one))}`,
+  }
 }
 
 /** The first few things with their reasons, and how many more there are. */
-export function toldOf(
+export function summarizeBlockers(
   things: readonly string[],
   reasonOf: (thing: string) => string | undefined,
 ): string {

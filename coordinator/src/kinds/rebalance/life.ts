@@ -15,16 +15,16 @@ import {
   waitsOfChild,
 } from '../../operations/index.ts'
 import type { Draft, RebalanceRecord, StateView } from '../../state/index.ts'
-import { emptiedBy, leftOn, nameOfEmptied } from './emptied.ts'
-import { openMoves, putRebalance, summaryOf } from './progress.ts'
+import { describeRemaining, drainTargetName, drainTargetOf } from './emptied.ts'
+import { countRunningMoves, putRebalance, summarizeRebalance } from './progress.ts'
 
 /** Ends the drain of "node/n1" or "pool/n1/fast", if one runs; what is under way may end. */
 export function endDrain(draft: Draft, subject: string, end: OperationEnd, message: string): void {
   const kind = subject.startsWith('node/') ? 'NodeDrain' : 'PoolDrain'
   const drain = runningOperation(draft, kind, subject)
-  const record = drain && rebalancing.find(draft, drain)
+  const record = drain && rebalanceOperation.find(draft, drain)
   if (!record) return
-  rebalancing.put(draft, withoutWaiting(draft, record))
+  rebalanceOperation.put(draft, withoutWaiting(draft, record))
   endOperation(draft, drain, end, message)
 }
 
@@ -40,7 +40,10 @@ function withoutWaiting({ stamp }: Draft, record: RebalanceRecord): RebalanceRec
 const cancelled: Step<RebalanceRecord> = (draft, record) => [withoutWaiting(draft, record)]
 
 /** The same for rebalances and for drains. */
-export const rebalancing: OperationType<RebalanceRecord, RebalanceRecord['phase'] | 'Evicting'> = {
+export const rebalanceOperation: OperationType<
+  RebalanceRecord,
+  RebalanceRecord['phase'] | 'Evicting'
+> = {
   kind: 'Rebalance',
   find: (draft, { meta }) => draft.get('rebalance', meta.name),
   put: putRebalance,
@@ -65,7 +68,7 @@ export const rebalancing: OperationType<RebalanceRecord, RebalanceRecord['phase'
     Done: {},
   },
   claims(record) {
-    const emptied = emptiedBy(record)
+    const emptied = drainTargetOf(record)
     if (!emptied)
       return [
         {
@@ -74,7 +77,7 @@ export const rebalancing: OperationType<RebalanceRecord, RebalanceRecord['phase'
           description: `rebalance "${record.operation}" is in progress`,
         },
       ]
-    const subject = `${emptied.pool === undefined ? 'node' : 'pool'}/${nameOfEmptied(emptied)}`
+    const subject = `${emptied.pool === undefined ? 'node' : 'pool'}/${drainTargetName(emptied)}`
     return [{ subject, activity: 'running-plan', description: 'it is already being drained' }]
   },
   waitingFor,
@@ -88,14 +91,14 @@ export const rebalancing: OperationType<RebalanceRecord, RebalanceRecord['phase'
 }
 
 /** A drain is a plan that empties a node. */
-export const nodeDrain: typeof rebalancing = { ...rebalancing, kind: 'NodeDrain' }
+export const nodeDrain: typeof rebalanceOperation = { ...rebalanceOperation, kind: 'NodeDrain' }
 
 /** The drain of one pool. */
-export const poolDrain: typeof rebalancing = { ...rebalancing, kind: 'PoolDrain' }
+export const poolDrain: typeof rebalanceOperation = { ...rebalanceOperation, kind: 'PoolDrain' }
 
 function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] {
   const { eviction, moves, operation, phase, plan } = record
-  const node = emptiedBy(record)?.node
+  const node = drainTargetOf(record)?.node
   if (eviction && node) return [{ reason: `the pods to leave ${node}`, node }]
   const expectedMs = Number.POSITIVE_INFINITY
   if (phase === 'Paused')
@@ -121,7 +124,7 @@ function onNodeLost(
   record: RebalanceRecord,
   { cause, message, node }: NodeLoss,
 ): Reaction<RebalanceRecord> {
-  const isOver = emptiedBy(record)?.node === node && (cause === 'deleted' || record.eviction)
+  const isOver = drainTargetOf(record)?.node === node && (cause === 'deleted' || record.eviction)
   if (!isOver) return { action: 'wait' }
   const ended = withoutWaiting(draft, record)
   const moves = ended.moves.map(
@@ -131,7 +134,7 @@ function onNodeLost(
 }
 
 function isAtRest(_: Draft, record: RebalanceRecord): StepResult<RebalanceRecord> {
-  return openMoves(record) === 0 ? [{ ...record, phase: 'Paused' }] : undefined
+  return countRunningMoves(record) === 0 ? [{ ...record, phase: 'Paused' }] : undefined
 }
 
 /** No move is left; what was to be better or empty is, or is not. */
@@ -139,10 +142,13 @@ function over(isReached: boolean): Step<RebalanceRecord> {
   return ({ state }, record) => {
     const { moves } = record
     if (moves.some(({ phase }) => phase === 'Running' || phase === 'Waiting')) return undefined
-    const emptied = emptiedBy(record)
+    const emptied = drainTargetOf(record)
     const { isEmpty, message } = emptied
-      ? leftOn(state, record, emptied)
-      : { isEmpty: moves.every(({ phase }) => phase !== 'Failed'), message: summaryOf(record) }
+      ? describeRemaining(state, record, emptied)
+      : {
+          isEmpty: moves.every(({ phase }) => phase !== 'Failed'),
+          message: summarizeRebalance(record),
+        }
     return isEmpty === isReached ? [{ ...record, phase: 'Done' }, message] : undefined
   }
 }

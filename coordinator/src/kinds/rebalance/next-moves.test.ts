@@ -1,7 +1,7 @@
 import type { Move, MoveStatus, RebalanceLimits, VolumeSpec } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import type { RebalanceRecord } from '../../state/index.ts'
-import { createPopulatedWorld, faithfulReport, type World } from '../../testing/index.ts'
+import { convergedReport, createPopulatedWorld, type World } from '../../testing/index.ts'
 import { nextMoves } from './next-moves.ts'
 
 const GIB = 2 ** 30
@@ -33,7 +33,7 @@ function world(places: Readonly<Record<string, readonly string[]>>): World {
     made.state.apply([{ kind: 'volume', id: name, value: free }], made.state.revision + 1)
   }
   for (const node of made.state.nodes.sortedIds())
-    made.run('RecordObserved', node, { node, observed: faithfulReport(made.state, node) })
+    made.run('RecordObserved', node, { node, observed: convergedReport(made.state, node) })
   return made
 }
 

@@ -16,11 +16,11 @@ import type { RebalanceRecord, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
 import { pendingExpendableSnapshots } from '../replica/busy.ts'
 import { hasOnlySnapshotsOn } from '../replica/move-start.ts'
-import { isOff, isUsedOn } from '../replica/silent-host.ts'
-import { bandwidthAt, payOff } from './bandwidth.ts'
+import { isConfirmedOff, isUsedOn } from '../replica/silent-host.ts'
+import { bandwidthAt, remainingDebt } from './bandwidth.ts'
 
 /** A move with the reason why it cannot start. */
-export interface HeldMove {
+export interface BlockedMove {
   readonly number: number
   /** One sentence with numbers. */
   readonly why: string
@@ -30,9 +30,9 @@ export interface HeldMove {
 export interface NextMoves {
   /** In order; all of them together keep the limits. */
   readonly start: readonly Move[]
-  readonly waiting: readonly HeldMove[]
+  readonly waiting: readonly BlockedMove[]
   /** They have become pointless. */
-  readonly skip: readonly HeldMove[]
+  readonly skip: readonly BlockedMove[]
 }
 
 /** Judges every move that waits. */
@@ -41,8 +41,8 @@ export function nextMoves(state: StateView, rebalance: RebalanceRecord, now: num
   const statuses = new Map(moves.map((status) => [status.number, status]))
   const limits = createLimits(state, rebalance, now)
   const start: Move[] = []
-  const waiting: HeldMove[] = []
-  const skip: HeldMove[] = []
+  const waiting: BlockedMove[] = []
+  const skip: BlockedMove[] = []
   for (const move of plan.moves) {
     const { number } = move
     if (statuses.get(number)?.phase !== 'Waiting') continue
@@ -76,11 +76,11 @@ function whyUnderWay(state: StateView, move: Move): string | undefined {
   if (move.kind !== 'Replica') {
     const conflict = findConflict(state, move.subject, 'migrate')
     if (conflict) return conflict.description
-    const disks = state.virtualMachines.get(nameOf(move))?.status.disks ?? []
+    const disks = state.virtualMachines.get(moveSubjectName(move))?.status.disks ?? []
     const [open] = disks.flatMap(({ volume }) => pendingExpendableSnapshots(state, volume))
     return open && `waits until snapshot ${open} is taken`
   }
-  const volume = state.volumes.get(nameOf(move))
+  const volume = state.volumes.get(moveSubjectName(move))
   if (volume && move.after.length > 0 && isBeingReleased(state, volume, move.fromNode))
     return `waiting for ${move.fromNode} to release it`
   return findConflict(state, move.subject, 'move-replica')?.description
@@ -88,7 +88,7 @@ function whyUnderWay(state: StateView, move: Move): string | undefined {
 
 /** Whether a node still uses a volume whose VMs are now on other nodes. */
 function isBeingReleased(state: StateView, volume: Volume, node: string): boolean {
-  const nodes = [...state.hosts.machinesOf(volume.meta.name)].flatMap(
+  const nodes = [...state.nodeIndex.vmsOf(volume.meta.name)].flatMap(
     (name) => state.virtualMachines.get(name)?.status.node || [],
   )
   return (
@@ -99,7 +99,7 @@ function isBeingReleased(state: StateView, volume: Volume, node: string): boolea
 /** Why a move gains nothing any more, if it does not. */
 function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): string | undefined {
   const { fromNode, kind, subject, toNode } = move
-  const name = nameOf(move)
+  const name = moveSubjectName(move)
   if (kind === 'AddReplica') return 'a rebalance adds no replicas'
   if (kind === 'Replica') {
     const volume = state.volumes.get(name)
@@ -112,15 +112,15 @@ function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): 
     if (there && there.role !== 'TieBreaker') return `${subject} already has a replica on ${toNode}`
     // A move changes the votes, which a failover needs as proof that the node has lost quorum.
     const lost = volume.status.attachments?.find(
-      ({ node }) => !isOnline(state, node) && !isOff(state, volume, node),
+      ({ node }) => !isOnline(state, node) && !isConfirmedOff(state, volume, node),
     )
     if (lost) return `${subject} is attached on ${lost.node}, which is offline`
     if (volume.spec.rules?.pinned) return `${subject} is now pinned`
   } else {
-    const machine = state.virtualMachines.get(name)
-    if (!machine) return `${subject} is gone`
-    if (machine.status.node !== fromNode) return `${subject} is not on ${fromNode} any more`
-    if (machine.spec.rules.pinned) return `${subject} is now pinned`
+    const vm = state.virtualMachines.get(name)
+    if (!vm) return `${subject} is gone`
+    if (vm.status.node !== fromNode) return `${subject} is not on ${fromNode} any more`
+    if (vm.spec.rules.pinned) return `${subject} is now pinned`
   }
   return plan.objective === 'Spread' && move.gain > 0 ? whyNoGain(state, move) : undefined
 }
@@ -131,16 +131,16 @@ function whyPointless(state: StateView, { plan }: RebalanceRecord, move: Move): 
  */
 function whyNoGain(state: StateView, { fromNode, kind, toNode }: Move): string | undefined {
   const { fleet } = fleetView(state)
-  const from = fleet.hostRow(fromNode)
-  const to = fleet.hostRow(toNode)
+  const from = fleet.nodeRow(fromNode)
+  const to = fleet.nodeRow(toNode)
   if (from < 0 || to < 0 || fleet.columns.some(({ standby }) => standby)) return undefined
   const column =
     ({ capacity, used }: (typeof fleet.columns)[number]) =>
-    (host: number) =>
-      used[host]! / capacity[host]!
-  const storage = (host: number) => {
+    (node: number) =>
+      used[node]! / capacity[node]!
+  const storage = (node: number) => {
     const sum = (of: Float64Array) =>
-      fleet.poolsOf(host).reduce((bytes, pool) => bytes + of[pool]!, 0)
+      fleet.poolsOf(node).reduce((bytes, pool) => bytes + of[pool]!, 0)
     return sum(fleet.poolPromised) / sum(fleet.poolCapacity)
   }
   const [memory, cpu] = [column(fleet.columns[0]!), column(fleet.columns[1]!)]
@@ -156,7 +156,7 @@ function whyNoGain(state: StateView, { fromNode, kind, toNode }: Move): string |
 }
 
 /** Name of what moves: "volume/data" is data. */
-export function nameOf({ subject }: Pick<Move, 'subject'>): string {
+export function moveSubjectName({ subject }: Pick<Move, 'subject'>): string {
   return subject.slice(subject.indexOf('/') + 1)
 }
 
@@ -181,13 +181,13 @@ function createLimits(state: StateView, { limits, owed }: RebalanceRecord, now: 
   }
   for (const { kind, phase, subject } of state.operations.values()) {
     if (phase !== 'Running') continue
-    const name = nameOf({ subject })
+    const name = moveSubjectName({ subject })
     const move = kind === 'VolumeMove' && state.volumes.get(name)?.status.move
     if (move) take(move.fromNode, move.toNode)
-    const machine = kind === 'VirtualMachineMove' && state.virtualMachines.get(name)?.status
-    if (machine) take(machine.node, machine.targetNode)
+    const vm = kind === 'VirtualMachineMove' && state.virtualMachines.get(name)?.status
+    if (vm) take(vm.node, vm.targetNode)
   }
-  let owing = payOff(owed, limits, now).bytes
+  let owing = remainingDebt(owed, limits, now).bytes
 
   return {
     /** Why a move has to wait; undefined if it may begin. */

@@ -1,38 +1,38 @@
 /** Computes and records the progress of a rebalance. */
 import { formatSize, type Move, type MoveStatus, plural } from '@keelson/shared/model'
 import type { Draft, RebalanceRecord } from '../../state/index.ts'
-import { emptiedBy } from './emptied.ts'
-import { nameOf } from './next-moves.ts'
+import { drainTargetOf } from './emptied.ts'
+import { moveSubjectName } from './next-moves.ts'
 
 /** Whether there is anything to follow or to begin. */
 export function isActive(record: RebalanceRecord): boolean {
-  return record.phase !== 'Done' || openMoves(record) > 0
+  return record.phase !== 'Done' || countRunningMoves(record) > 0
 }
 
 /** How many moves are under way. */
-export function openMoves({ moves }: RebalanceRecord): number {
+export function countRunningMoves({ moves }: RebalanceRecord): number {
   return moves.filter(({ phase }) => phase === 'Running').length
 }
 
 /** Puts the record, with its progress in its operation. */
 export function putRebalance(draft: Draft, record: RebalanceRecord): void {
   draft.put('rebalance', record.operation, record)
-  tellProgress(draft, record)
+  recordRebalanceProgress(draft, record)
 }
 
 /** Updates the progress of the running operation. */
-export function tellProgress(draft: Draft, record: RebalanceRecord): void {
+export function recordRebalanceProgress(draft: Draft, record: RebalanceRecord): void {
   const operation = draft.get('operation', record.operation)
   if (operation?.phase !== 'Running') return
   const { doneShare, leftBytes } = progressOf(draft, record)
   const progressPercent = Math.floor(doneShare * 100)
   const told = record.eviction
     ? evictionText(record.eviction)
-    : `${record.phase}: ${summaryOf(record)}`
+    : `${record.phase}: ${summarizeRebalance(record)}`
   // The remaining bytes are updated once per percent, not on every report.
   if (operation.progressPercent === progressPercent && operation.message.startsWith(told)) return
   // A user waiting for a drain wants to know how long it will take.
-  const copies = emptiedBy(record) && !record.eviction
+  const copies = drainTargetOf(record) && !record.eviction
   const message = copies ? `${told}; ${formatSize(leftBytes)} left to copy` : told
   draft.put('operation', operation.meta.name, { ...operation, progressPercent, message })
 }
@@ -63,12 +63,12 @@ function progressOf(
 
 /** How much of the replica that a move makes is there, from 0 to 1. */
 function copiedShare(draft: Draft, move: Move): number {
-  const operation = draft.get('volume', nameOf(move))?.status.move?.operation ?? ''
+  const operation = draft.get('volume', moveSubjectName(move))?.status.move?.operation ?? ''
   return (draft.get('operation', operation)?.progressPercent ?? 0) / 100
 }
 
 /** "3 of 8 moves done (20 GiB copied), 1 under way, 1 skipped". */
-export function summaryOf({ moves }: RebalanceRecord): string {
+export function summarizeRebalance({ moves }: RebalanceRecord): string {
   const count = (phase: MoveStatus['phase']) =>
     moves.filter((status) => status.phase === phase).length
   const copied = moves.reduce((bytes, status) => bytes + status.copiedBytes, 0)

@@ -16,19 +16,19 @@ import {
   type ClusterState,
   checkInvariants,
   createClusterState,
-  RECORD_FORMS,
   RECORD_KINDS,
+  RECORD_SCHEMAS,
   type Write,
 } from '../../state/index.ts'
 import {
+  convergedReport,
   createPopulatedWorld,
-  faithfulReport,
   fingerprint,
   helloOf,
   NODES,
   reportOf,
-  runs,
   VOLUMES,
+  walkRunOptions,
 } from '../../testing/index.ts'
 import { type Command, type CommandOf, decide } from '../index.ts'
 
@@ -73,8 +73,8 @@ function createCluster() {
       const next = createClusterState()
       for (const kind of RECORD_KINDS)
         for (const id of state.table(kind).sortedIds()) {
-          const text = RECORD_FORMS.encode({ kind, value: state.table(kind).get(id) }, 1)
-          const value = RECORD_FORMS.decode(kind, id, text)
+          const text = RECORD_SCHEMAS.encode({ kind, value: state.table(kind).get(id) }, 1)
+          const value = RECORD_SCHEMAS.decode(kind, id, text)
           const revision = 'meta' in value ? (value.meta as ObjectMeta).resourceVersion : 0
           next.apply([{ kind, id, value } as Write], revision)
         }
@@ -85,7 +85,7 @@ function createCluster() {
       const ledgerGeneration = state.generations.get(node)?.generation ?? 0
       const hello = helloOf(node, { ledgerGeneration })
       cluster.submit('RecordHello', { hello, address: '' })
-      const report = faithfulReport(state, node)
+      const report = convergedReport(state, node)
       cluster.submit('RecordObserved', { node, observed: report })
     },
     /** As the controller does it. */
@@ -202,7 +202,7 @@ function perform(cluster: Cluster, step: Action): void {
     case 'reportAll':
       return state.nodes.sortedIds().forEach(cluster.report)
     case 'fail': {
-      const honest = faithfulReport(state, step.node)
+      const honest = convergedReport(state, step.node)
       const replicas = honest.replicas.map((replica) => ({
         ...replica,
         phase: step.phase,
@@ -306,7 +306,7 @@ describe('whatever happens while a rebalance is carried out', () => {
           }
         }
       }),
-      runs(40),
+      walkRunOptions(40),
     )
   })
 
@@ -330,7 +330,7 @@ describe('whatever happens while a rebalance is carried out', () => {
         for (const { phase, subject } of cluster.state.operations.values())
           expect(phase, subject).not.toBe('Running')
       }),
-      runs(40),
+      walkRunOptions(40),
     )
   })
 
@@ -346,7 +346,7 @@ describe('whatever happens while a rebalance is carried out', () => {
         }
         expect(fingerprint(fresh.state) === fingerprint(steady.state), 'the same').toBe(true)
       }),
-      runs(12),
+      walkRunOptions(12),
     )
   })
 })

@@ -9,10 +9,10 @@ import { requireNoConflict, startOperation } from '../../operations/index.ts'
 import { effectivePolicy } from '../../placement/index.ts'
 import { createDraft, type RebalanceRecord, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision, Stamp } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
-import { forbid, invalid } from '../common/refuse.ts'
+import { requireFound } from '../common/lookup.ts'
+import { refuseInvalid, refusePrecondition } from '../common/refuse.ts'
 import { nextMoves } from './next-moves.ts'
-import { openMoves, putRebalance } from './progress.ts'
+import { countRunningMoves, putRebalance } from './progress.ts'
 import { beginMove } from './step.ts'
 
 /** Most moves of a plan: all of them are in one record, which every step writes again. */
@@ -28,9 +28,9 @@ export function decideApplyRebalance(
   { dryRun = false, limits, plan, stamp }: CommandOf<'ApplyRebalance'>,
 ): Decision {
   requireNoConflict(state, SUBJECT, 'plan', 'cannot start another rebalance')
-  if (plan.moves.length === 0) forbid(`plan "${plan.id}" has no moves: ${plan.summary}`)
+  if (plan.moves.length === 0) refusePrecondition(`plan "${plan.id}" has no moves: ${plan.summary}`)
   if (plan.moves.length > MAXIMUM_MOVES)
-    invalid(
+    refuseInvalid(
       `the plan has ${plan.moves.length} moves, but a rebalance is limited to ${MAXIMUM_MOVES}`,
     )
   const draft = createDraft(state, stamp)
@@ -81,7 +81,7 @@ function judged(state: StateView, record: RebalanceRecord, stamp: Stamp): Rebala
 
 /** The rebalance of that operation; without a name the one under way. */
 export function findRebalance(state: StateView, operation: string): RebalanceRecord {
-  if (operation !== '') return found(state.rebalances.get(operation), 'rebalance', operation)
+  if (operation !== '') return requireFound(state.rebalances.get(operation), 'rebalance', operation)
   const running = state.runningOperation('Rebalance', SUBJECT)
   const record = running && state.rebalances.get(running.meta.name)
   if (record) return record
@@ -97,7 +97,7 @@ export function decidePauseRebalance(
   const draft = createDraft(state, stamp)
   refuseDone(record)
   if (record.phase === 'Running') {
-    const phase = openMoves(record) > 0 ? 'Pausing' : 'Paused'
+    const phase = countRunningMoves(record) > 0 ? 'Pausing' : 'Paused'
     putRebalance(draft, { ...record, phase })
     draft.event('Normal', 'RebalancePaused', SUBJECT, `by ${stamp.actor}`)
   }
@@ -120,5 +120,5 @@ export function decideResumeRebalance(
 }
 
 function refuseDone({ operation, phase }: RebalanceRecord): void {
-  if (phase === 'Done') forbid(`rebalance "${operation}" has already ended`)
+  if (phase === 'Done') refusePrecondition(`rebalance "${operation}" has already ended`)
 }

@@ -1,10 +1,10 @@
 import { isDiskful, type PlacementPolicy, type RebalancePlan } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import {
+  convergedReport,
   createPopulatedWorld,
-  faithfulReport,
-  machineSpec,
   newDisk,
+  vmSpec,
   type World,
 } from '../../testing/index.ts'
 
@@ -26,14 +26,14 @@ const NO_LIMITS = {
 
 function reportAll(world: World): void {
   for (const node of world.state.nodes.sortedIds())
-    world.run('RecordObserved', node, { node, observed: faithfulReport(world.state, node) })
+    world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
 }
 
 /** A machine that must run beside its data, with its standby beside the other replica. */
 function createWorld(): World {
   const world = createPopulatedWorld()
   world.run('SetPolicy', 'policy', { policy: POLICY, expectedVersion: 0 })
-  const spec = machineSpec({
+  const spec = vmSpec({
     disks: [newDisk('web', 'root', { sizeBytes: GIB, replicas: 2 })],
     volumeLocality: 'Required',
   })
@@ -48,7 +48,7 @@ function createWorld(): World {
   return world
 }
 
-function hostsOf({ state }: World): string[] {
+function nodesOf({ state }: World): string[] {
   const { replicas } = state.volumes.get('web-root')!.status
   return replicas
     .filter(isDiskful)
@@ -60,7 +60,7 @@ describe('the standby of a machine', () => {
   it('follows the data when a rebalance moves the replica it is beside', () => {
     const world = createWorld()
     const { node, standbyNode } = world.state.virtualMachines.get('web')!.status
-    expect([node, standbyNode].sort()).toEqual(hostsOf(world))
+    expect([node, standbyNode].sort()).toEqual(nodesOf(world))
     const { replicas } = world.state.volumes.get('web-root')!.status
     const free = (name: string) => replicas.every((replica) => replica.node !== name)
     const toNode = world.state.nodes.sortedIds().find(free)!
@@ -93,7 +93,7 @@ describe('the standby of a machine', () => {
       world.run('AdvanceRebalance', operation, { operation })
       reportAll(world)
     }
-    expect(hostsOf(world)).toEqual([node, toNode].sort())
+    expect(nodesOf(world)).toEqual([node, toNode].sort())
     expect(world.state.rebalances.get(operation)?.phase).toBe('Done')
     expect(world.state.virtualMachines.get('web')!.status).toMatchObject({
       node,

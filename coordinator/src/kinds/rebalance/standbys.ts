@@ -3,18 +3,18 @@ import { type Move, sameData, setCondition, type VirtualMachine } from '@keelson
 import {
   isCovered,
   planStandbys,
+  revalidateStandbys,
   type StandbyChange,
-  settleStandbys,
 } from '../../placement/index.ts'
 import { createDraft, type Draft, policyId, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { GUARANTEED, placeAgain, withPlace, withTruth } from '../vm/place.ts'
-import { nameOf } from './next-moves.ts'
+import { GUARANTEED, placeExistingVm, withDerivedStatus, withPlacement } from '../vm/place.ts'
+import { moveSubjectName } from './next-moves.ts'
 
 export { hasStandbys } from '../../placement/index.ts'
 
 /** Maximum VMs whose failover node follows one replica: all change in one transaction. */
-const MACHINES_OF_A_VOLUME = 4
+const VMS_OF_A_VOLUME = 4
 
 /**
  * After a replica has moved: VMs whose standby was beside it get one beside the data again, on the
@@ -22,13 +22,13 @@ const MACHINES_OF_A_VOLUME = 4
  */
 export function moveStandbys(draft: Draft, { fromNode, ...move }: Move): void {
   const { stamp, state } = draft
-  const names = [...state.hosts.machinesOf(nameOf(move))].sort().slice(0, MACHINES_OF_A_VOLUME)
+  const names = [...state.nodeIndex.vmsOf(moveSubjectName(move))].sort().slice(0, VMS_OF_A_VOLUME)
   for (const name of names) {
-    const machine = draft.get('virtualMachine', name)
-    if (machine?.status.standbyNode !== fromNode) continue
-    const placement = placeAgain(state, machine, { nodes: [machine.status.node] }, false)
+    const vm = draft.get('virtualMachine', name)
+    if (vm?.status.standbyNode !== fromNode) continue
+    const placement = placeExistingVm(state, vm, { nodes: [vm.status.node] }, false)
     if (placement.node === '' || placement.standbyNode === fromNode) continue
-    draft.put('virtualMachine', name, withPlace(state, machine, placement, stamp.now))
+    draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
   }
 }
 
@@ -44,16 +44,16 @@ export function decideAssignStandbys(
   { standbys, stamp }: CommandOf<'AssignStandbys'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  const settled = settleStandbys(state, standbys)
+  const settled = revalidateStandbys(state, standbys)
   const without: string[] = []
-  for (const { machine: name, standbyNode } of settled.standbys) {
+  for (const { vm: name, standbyNode } of settled.standbys) {
     const before = state.virtualMachines.get(name)
     if (!before) continue
     const moved = { ...before, status: { ...before.status, standbyNode } }
     const broken = standbyNode === '' && isCovered(state, before)
     if (broken && !isBroken(before)) without.push(name)
     const told = broken ? withoutStandby(moved, stamp.now) : moved
-    const after = withTruth(state, told, stamp.now)
+    const after = withDerivedStatus(state, told, stamp.now)
     if (!sameData(after, before)) draft.put('virtualMachine', name, after)
   }
   if (without.length > 0) {
@@ -74,15 +74,15 @@ function isBroken({ status }: VirtualMachine): boolean {
   )
 }
 
-function withoutStandby(machine: VirtualMachine, now: number): VirtualMachine {
+function withoutStandby(vm: VirtualMachine, now: number): VirtualMachine {
   const broken = {
     type: GUARANTEED,
     status: 'False' as const,
     reason: 'NoStandby',
     message: 'no node in another failure domain has failover capacity for it',
   }
-  const conditions = setCondition(machine.status.conditions, broken, now)
-  return { ...machine, status: { ...machine.status, conditions } }
+  const conditions = setCondition(vm.status.conditions, broken, now)
+  return { ...vm, status: { ...vm.status, conditions } }
 }
 
 /**
@@ -93,9 +93,9 @@ export function pendingStandbys(
   state: StateView,
   plan = planStandbys(state),
 ): readonly StandbyChange[] {
-  return plan.filter(({ machine: name, standbyNode }) => {
-    const machine = state.virtualMachines.get(name)
-    if (!machine) return false
-    return standbyNode !== machine.status.standbyNode || !isBroken(machine)
+  return plan.filter(({ vm: name, standbyNode }) => {
+    const vm = state.virtualMachines.get(name)
+    if (!vm) return false
+    return standbyNode !== vm.status.standbyNode || !isBroken(vm)
   })
 }

@@ -14,12 +14,12 @@ import { createDraft, type Draft, type RebalanceRecord, type StateView } from '.
 import type { CommandOf, Decision } from '../common/command.ts'
 import { moveReplica } from '../replica/move-start.ts'
 import { snapshotsOn } from '../replica/snapshot-copies.ts'
-import { moveMachine } from '../vm/move.ts'
-import { payOff } from './bandwidth.ts'
-import { emptiedBy } from './emptied.ts'
-import { rebalancing } from './life.ts'
-import { nameOf, nextMoves } from './next-moves.ts'
-import { isActive, putRebalance, tellProgress } from './progress.ts'
+import { migrateVm } from '../vm/move.ts'
+import { remainingDebt } from './bandwidth.ts'
+import { drainTargetOf } from './emptied.ts'
+import { rebalanceOperation } from './life.ts'
+import { moveSubjectName, nextMoves } from './next-moves.ts'
+import { isActive, putRebalance, recordRebalanceProgress } from './progress.ts'
 import { moveStandbys } from './standbys.ts'
 
 /** Most ends of moves that one step notes, so that it fits one transaction. */
@@ -40,8 +40,8 @@ export function decideAdvanceRebalance(
   const mayBegin = followed.phase === 'Running' && !followed.eviction
   const begun = mayBegin ? beginNext(draft, followed) : followed
   const own = state.operations.get(operation)
-  const after = own ? takeStep(draft, rebalancing, own, begun) : begun
-  if (after === before) tellProgress(draft, after)
+  const after = own ? takeStep(draft, rebalanceOperation, own, begun) : begun
+  if (after === before) recordRebalanceProgress(draft, after)
   else putRebalance(draft, after)
   return draft.decision({ name: operation })
 }
@@ -67,7 +67,7 @@ type End = Pick<MoveStatus, 'phase' | 'copiedBytes' | 'message'>
 /** How a replica's move that had begun has ended; undefined while it goes on. */
 function endOf(state: StateView, move: Move): End | undefined {
   const { copiedBytes, fromNode, subject, toNode } = move
-  const volume = state.volumes.get(nameOf(move))
+  const volume = state.volumes.get(moveSubjectName(move))
   if (!volume || volume.meta.deletionRequestedAt !== undefined)
     return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
   const { move: underWay, replicas } = volume.status
@@ -92,7 +92,7 @@ function hasArrived(replicas: readonly Replica[], { fromNode, toNode }: Move): b
 /** How a VM's migration has ended; undefined while it runs. */
 function endOfMigration(state: StateView, move: Move): End | undefined {
   const { copiedBytes, fromNode, subject } = move
-  const status = state.virtualMachines.get(nameOf(move))?.status
+  const status = state.virtualMachines.get(moveSubjectName(move))?.status
   if (!status) return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
   if (status.targetNode !== '') return undefined
   if (status.node !== fromNode) return { phase: 'Done', copiedBytes, message: '' }
@@ -131,7 +131,7 @@ function beginNext(draft: Draft, record: RebalanceRecord): RebalanceRecord {
     const copiedBytes = phase === 'Done' ? move.copiedBytes : 0
     changes.set(move.number, { phase, copiedBytes })
     if (move.kind === 'Replica') {
-      owed = payOff(owed, record.limits, stamp.now)
+      owed = remainingDebt(owed, record.limits, stamp.now)
       owed = { ...owed, bytes: owed.bytes + move.copiedBytes }
     }
     break
@@ -143,7 +143,7 @@ function beginNext(draft: Draft, record: RebalanceRecord): RebalanceRecord {
 
 /** Where something is on its way to; undefined if it is there already. */
 function wayOf(draft: Draft, move: Move): string | undefined {
-  const name = nameOf(move)
+  const name = moveSubjectName(move)
   if (move.kind === 'Replica') return draft.get('volume', name)?.status.move?.toNode ?? move.toNode
   return draft.get('virtualMachine', name)?.status.targetNode || undefined
 }
@@ -153,7 +153,7 @@ function wayOf(draft: Draft, move: Move): string | undefined {
  * user approved the planned targets.
  */
 function beginPlanned(draft: Draft, record: RebalanceRecord, move: Move): string | undefined {
-  const empties = emptiedBy(record) !== undefined
+  const empties = drainTargetOf(record) !== undefined
   const why = beginMove(draft, move, { empties })
   const isFixed = !empties || record.approved !== undefined || move.toNode === ''
   if (why === undefined || isFixed) return why
@@ -169,7 +169,7 @@ function withPlace(plan: RebalancePlan, move: Move, toNode: string): RebalancePl
 const ATTEMPTS_PER_STEP = 10
 
 /** How a move begins. */
-export interface Beginning {
+export interface MoveStart {
   /** Also reports the closest fit, and how to free capacity. */
   readonly explain?: boolean
   /** The node is being drained: VMs leave according to their eviction policies. */
@@ -180,16 +180,16 @@ export interface Beginning {
 export function beginMove(
   draft: Draft,
   move: Move,
-  { empties = false, explain = false }: Beginning = {},
+  { empties = false, explain = false }: MoveStart = {},
 ): string | undefined {
   const { stamp } = draft
   const { fromNode, kind, toNode, toPool } = move
-  const name = nameOf(move)
+  const name = moveSubjectName(move)
   const asked = { stamp, toNode, dryRun: explain }
   try {
     if (kind === 'Replica')
       moveReplica(draft, { ...asked, volume: name, fromNode, toPool, requireDetached: true })
-    else moveMachine(draft, { ...asked, name, allowRestart: empties && isRestarted(draft, name) })
+    else migrateVm(draft, { ...asked, name, allowRestart: empties && isRestarted(draft, name) })
     return undefined
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error

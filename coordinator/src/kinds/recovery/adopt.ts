@@ -1,13 +1,13 @@
 /** Updates the record of a VM to the node, volumes and addresses that it was found with. */
 import { contentUidOf, type Replica, type Volume } from '@keelson/shared/model'
 import type { Draft, StateView, VmRecord } from '../../state/index.ts'
-import { addressOf, freeRanges, overlaps } from '../network/subnets.ts'
+import { assignableRanges, overlaps, parseIpAddress } from '../network/subnets.ts'
 import { newReplica } from '../replica/numbers.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
-import { endMove } from '../vm/move.ts'
-import { placeThere, withPlace } from '../vm/place.ts'
-import { plainRoom } from '../vm/room.ts'
+import { endMigration } from '../vm/move.ts'
+import { placeRunningVm, withPlacement } from '../vm/place.ts'
+import { reservationFromSpec } from '../vm/room.ts'
 import { isReplicated } from '../volume/attach.ts'
 import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'
@@ -30,7 +30,7 @@ export function moveRecord(
     for (const replica of volume.status.replicas) draft.touchNode(replica.node)
   }
   const end = before.status.targetNode === node ? 'Succeeded' : 'Failed'
-  const { spec, status } = endMove(draft, before, end, `found on ${node}`)
+  const { spec, status } = endMigration(draft, before, end, `found on ${node}`)
   const phase = found.claim === 'Running' ? 'Running' : 'Starting'
   const vm: VmRecord = {
     ...before,
@@ -45,12 +45,12 @@ export function moveRecord(
     `vm/${name}`,
     `on ${node}; the backup had it ${was}`,
   )
-  const place = placeThere(state, vm, node) ?? {
+  const place = placeRunningVm(state, vm, node) ?? {
     node,
-    reserved: plainRoom(state, vm),
+    reserved: reservationFromSpec(state, vm),
     standbyNode: '',
   }
-  return withPlace(state, vm, place, stamp.now)
+  return withPlacement(state, vm, place, stamp.now)
 }
 
 /** The volume with a replica on the node, which may be a diskless one added after the backup. */
@@ -70,8 +70,8 @@ function usableOn(
     return undefined
   const isTaken =
     replicas.some((replica) => replica.drbdNodeId === drbdNodeId) ||
-    state.hosts.minorsOn(node).has(drbdMinor) ||
-    state.hosts.portsOn(node).has(drbdPort)
+    state.nodeIndex.minorsOn(node).has(drbdMinor) ||
+    state.nodeIndex.portsOn(node).has(drbdPort)
   if (isTaken || !isReplicated(volume)) return undefined
   const blank = newReplica(state, { node, pool: '' }, drbdNodeId)
   const client: Replica = { ...blank, role: 'Diskless', drbdMinor, drbdPort }
@@ -97,7 +97,7 @@ export function withFoundAddresses(state: StateView, vm: VmRecord, { ports }: Fo
 }
 
 function isFree(state: StateView, network: string, address: string): boolean {
-  const ranges = state.table('network').get(network)!.spec.subnets.flatMap(freeRanges)
-  const isAssignable = ranges.some((range) => overlaps(range, addressOf(address)!))
+  const ranges = state.table('network').get(network)!.spec.subnets.flatMap(assignableRanges)
+  const isAssignable = ranges.some((range) => overlaps(range, parseIpAddress(address)!))
   return isAssignable && !state.plugged.of(network).addresses.has(address)
 }

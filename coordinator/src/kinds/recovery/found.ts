@@ -1,9 +1,9 @@
 /** Reads a node's first report after a restore. Agents of 0.2.0 report only uids and states. */
 
 import type { DesiredItem, DesiredReplica, ObjectMeta, ObservedState } from '@keelson/shared/model'
-import { type MachineState, specField, validFields } from '@keelson/shared/node-items'
+import { specField, type VmState, validFields } from '@keelson/shared/node-items'
 import type { ReadonlyTable, StateView } from '../../state/index.ts'
-import { type Carried, hostItemId } from '../common/host-item.ts'
+import { type AssignedResource, assignmentRecordId } from '../common/host-item.ts'
 
 /** An interface of a VM, in a network that the restored records have. */
 export interface FoundPort {
@@ -31,12 +31,12 @@ export interface FoundOnNode {
   /** VMs that the node was given and no longer has. */
   readonly missing: readonly string[]
   /** Networks and routers that have a record. */
-  readonly networkItems: readonly (Carried & { readonly uid: string })[]
+  readonly networkItems: readonly (AssignedResource & { readonly uid: string })[]
   /** Segments of the networks that have none. */
   readonly segments: readonly number[]
 }
 
-const CLAIMS: Readonly<Partial<Record<MachineState, FoundVm['claim']>>> = {
+const CLAIMS: Readonly<Partial<Record<VmState, FoundVm['claim']>>> = {
   Running: 'Running',
   Arriving: 'InTransit',
   Migrating: 'InTransit',
@@ -52,7 +52,7 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
   const networks = namesByUid(state.table('network'), uidsOf('network'))
   const routers = namesByUid(state.table('router'), uidsOf('router'))
   const uids = uidsOf('machine')
-  const names = namesByUid(state.virtualMachines, uids, state.hosts.machinesOn(node))
+  const names = namesByUid(state.virtualMachines, uids, state.nodeIndex.vmsOn(node))
   const ports = stored.flatMap((item) => portOf(item, networks))
   const vms = [...uids].map((uid): FoundVm => {
     const spec = validFields('machine', 'summary', stored.find((item) => item.uid === uid)?.spec)
@@ -73,8 +73,8 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
   })
   return {
     vms,
-    missing: [...state.hosts.machinesOn(node)].filter((name) => {
-      const given = state.table('hostItem').get(hostItemId(node, { kind: 'machine', name }))
+    missing: [...state.nodeIndex.vmsOn(node)].filter((name) => {
+      const given = state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name }))
       return given !== undefined && !uids.has(given.uid)
     }),
     networkItems: [

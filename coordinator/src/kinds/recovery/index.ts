@@ -3,7 +3,7 @@
  * node reports what it has before it gets a desired state; a VM is recorded where it is found, and
  * is not started while it could be on a node that has not reported.
  */
-import type { Carried } from '../common/host-item.ts'
+import type { AssignedResource } from '../common/host-item.ts'
 import { defineKind } from '../kind.ts'
 import type { FoundVm } from './found.ts'
 import { decideBeginRecovery, decideEndNodeRecovery, decideRecoverNetworkItem } from './nodes.ts'
@@ -20,7 +20,7 @@ declare module '../common/command.ts' {
     readonly BeginRecovery: { readonly kind: 'node' | 'virtualMachine'; readonly name: string }
     readonly RecoverVm: { readonly node: string; readonly found: FoundVm }
     readonly MarkVmMissing: { readonly node: string; readonly name: string }
-    readonly RecoverNetworkItem: Carried & { readonly node: string; readonly uid: string }
+    readonly RecoverNetworkItem: AssignedResource & { readonly node: string; readonly uid: string }
     readonly EndNodeRecovery: { readonly node: string; readonly segments: readonly number[] }
     /** Ends the hold on a VM once all nodes have reported. */
     readonly ReleaseVm: { readonly name: string }

@@ -7,7 +7,7 @@ import {
   type VmRecord,
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { type HostItem, hostItemId } from '../common/host-item.ts'
+import { type AssignmentRecord, assignmentRecordId } from '../common/host-item.ts'
 import { findNode } from '../common/lookup.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
 
@@ -44,9 +44,9 @@ export function decideBeginRecovery(
 /** Records that a node has an item. The assignment controller then updates or removes it. */
 export function recordOnNode(
   draft: Draft,
-  item: Pick<HostItem, 'kind' | 'name' | 'node' | 'uid' | 'isLeaving'>,
+  item: Pick<AssignmentRecord, 'kind' | 'name' | 'node' | 'uid' | 'isLeaving'>,
 ): void {
-  draft.put('hostItem', hostItemId(item.node, item), {
+  draft.put('hostItem', assignmentRecordId(item.node, item), {
     ...item,
     told: '',
     phase: 'Pending',
@@ -61,7 +61,7 @@ export function decideRecoverNetworkItem(
   { kind, name, node, stamp, uid }: CommandOf<'RecoverNetworkItem'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  if (!draft.get('hostItem', hostItemId(node, { kind, name })))
+  if (!draft.get('hostItem', assignmentRecordId(node, { kind, name })))
     recordOnNode(draft, { kind, name, node, uid, isLeaving: false })
   return draft.decision({ name })
 }

@@ -1,5 +1,5 @@
 /** After a restore, keeps nodes from starting VMs that may be running elsewhere. */
-import type { ItemSpec, MoveOrder } from '@keelson/shared/node-items'
+import type { ItemSpec, MigrationOrder } from '@keelson/shared/node-items'
 import type { Command } from '../common/command.ts'
 import type { TrackedOnNodes } from '../common/on-nodes.ts'
 import type { Kind } from '../kind.ts'
@@ -8,7 +8,7 @@ import { removeUnmanaged } from './unmanaged.ts'
 import { recoverVm } from './vms.ts'
 
 /** An agent keeps such a VM running if it does, and does not start it. */
-const HOLD: MoveOrder = { role: 'Waits', peer: { node: 'another node' } }
+const HOLD: MigrationOrder = { role: 'Waits', peer: { node: 'another node' } }
 
 const onNodes: TrackedOnNodes<'machine'> = {
   ...vms,

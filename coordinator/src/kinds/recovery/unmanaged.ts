@@ -7,7 +7,7 @@ import {
   type StateView,
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
+import { requireFound } from '../common/lookup.ts'
 import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'
 
@@ -37,7 +37,7 @@ export function decideDeleteUnmanagedVm(
   state: StateView,
   { stamp, uid }: CommandOf<'DeleteUnmanagedVm'>,
 ): Decision {
-  const node = found(nodeOfUnmanaged(state.nodes, uid), 'unmanaged VM', uid).meta.name
+  const node = requireFound(nodeOfUnmanaged(state.nodes, uid), 'unmanaged VM', uid).meta.name
   const draft = createDraft(state, stamp)
   recordOnNode(draft, { kind: 'machine', name: uid, node, uid, isLeaving: true })
   draft.event('Normal', 'VirtualMachineDeleting', `node/${node}`, `unmanaged VM ${uid}`)

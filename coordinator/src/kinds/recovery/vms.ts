@@ -8,8 +8,8 @@ import {
   type VmRecord,
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { isOnHost, wantsPlace } from '../vm/phase.ts'
-import { withoutPlace, withTruth } from '../vm/place.ts'
+import { isOnNode, needsPlacement } from '../vm/phase.ts'
+import { withDerivedStatus, withoutPlacement } from '../vm/place.ts'
 import { withPower } from '../vm/power.ts'
 import { moveRecord, withFoundAddresses } from './adopt.ts'
 import type { FoundVm } from './found.ts'
@@ -89,7 +89,7 @@ export function decideReleaseVm(
   const { recovery, ...released } = held
   const elsewhere = nodeOfUnmanaged(state.nodes, held.meta.uid)?.meta.name
   const mayStart = recovery === 'Unconfirmed' && !elsewhere
-  if (!mayStart && wantsPlace(held.spec)) halt(draft, elsewhere ? held : released, elsewhere)
+  if (!mayStart && needsPlacement(held.spec)) halt(draft, elsewhere ? held : released, elsewhere)
   else if (!elsewhere) draft.put('virtualMachine', name, released)
   return draft.decision({ name })
 }
@@ -102,7 +102,7 @@ function halt(draft: Draft, vm: VmRecord, elsewhere: string | undefined): void {
   const spec = { ...vm.spec, runPolicy: 'Halted' as const }
   const meta = { ...vm.meta, generation: vm.meta.generation + 1 }
   const halted = { ...vm, meta, spec, status: withPower(vm, spec) }
-  const settle = isOnHost(vm) ? withTruth : withoutPlace
+  const settle = isOnNode(vm) ? withDerivedStatus : withoutPlacement
   draft.put('virtualMachine', meta.name, settle(state, halted, stamp.now))
   const message = elsewhere
     ? `not started: it runs unmanaged on ${elsewhere}`

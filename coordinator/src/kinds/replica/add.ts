@@ -4,14 +4,14 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
-  isBeingEmptied,
+  isClearingForRollback,
   isDiskful,
   type Operation,
   type PlacementReport,
   type Replica,
   type Volume,
   volumePhase,
-  wasMade,
+  wasProvisioned,
 } from '@keelson/shared/model'
 import {
   type NodeLoss,
@@ -24,24 +24,24 @@ import {
 import { demandOfVolume, volumeWarnings } from '../../placement/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { findVolume, isOnline, stillDeleting } from '../common/lookup.ts'
-import { inUse, refuse } from '../common/refuse.ts'
-import { tellWarnings } from '../common/warn.ts'
-import { machineBesideIt } from './busy.ts'
-import { placeAdded } from './move-place.ts'
+import { findVolume, isOnline, refuseStillDeleting } from '../common/lookup.ts'
+import { refuseVolume, refuseVolumeInUse } from '../common/refuse.ts'
+import { recordPlacementWarnings } from '../common/warn.ts'
+import { vmRequiringLocalReplica } from './busy.ts'
+import { placeAddedReplica } from './move-place.ts'
 import { moveSnapshots } from './move-start.ts'
-import { whereAre, withNewCopy } from './numbers.ts'
-import { withParity } from './parity.ts'
+import { describeReplicaLocations, withNewDataReplica } from './numbers.ts'
+import { reconcileTiebreaker } from './parity.ts'
 import { hasSynced, retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'
 import { isUsedOn } from './silent-host.ts'
 import { snapshotsOn } from './snapshot-copies.ts'
-import { copiesOf, isComplete, phasesOf, requireInitialized } from './stable.ts'
+import { dataReplicas, describeReplicaPhases, isComplete, requireInitialized } from './stable.ts'
 import {
-  ON_VOLUME,
   putVolume,
   requireAvailable,
-  touchHosts,
+  touchNodes,
+  VOLUME_OPERATION_SUBJECT,
   volumeClaim,
   volumeSubject,
   withStatus,
@@ -69,23 +69,23 @@ export function addReplica(
   const { state } = draft
   const volume = findVolume(state, command.volume)
   const { name } = volume.meta
-  const copies = copiesOf(volume)
+  const copies = dataReplicas(volume)
   requireAvailable(state, volume, intent, 'cannot get another replica')
   requireInitialized(volume, 'cannot get another replica')
   if (copies.some(({ drbdNodeId }) => drbdNodeId === undefined))
-    refuse(
+    refuseVolume(
       volume,
       'is not replicated, so a replica cannot be added',
       `create a replicated clone: keelson volume clone ${name} --to NAME --replicas 2`,
     )
   if (copies.length >= MAXIMUM_COPIES)
-    refuse(volume, `already has the maximum of ${copies.length} replicas`)
+    refuseVolume(volume, `already has the maximum of ${copies.length} replicas`)
   if (!copies.some(({ phase }) => phase === 'Ready'))
-    refuse(volume, `has no replica that is Ready: ${phasesOf(copies)}`)
-  const { place, report } = placeAdded(state, volume, command)
+    refuseVolume(volume, `has no replica that is Ready: ${describeReplicaPhases(copies)}`)
+  const { place, report } = placeAddedReplica(state, volume, command)
   const { replicas } = volume.status
-  const { copy: added, replicas: all } = withNewCopy(state, replicas, place)
-  const message = `adding a replica on ${whereAre([added])}`
+  const { copy: added, replicas: all } = withNewDataReplica(state, replicas, place)
+  const message = `adding a replica on ${describeReplicaLocations([added])}`
   const operation = startOperation(draft, 'ReplicaAdd', `volume/${name}`, message)
   if (copies.length < volume.spec.replicas) {
     const started = draft.get('operation', operation)!
@@ -94,24 +94,24 @@ export function addReplica(
   }
   const more = withStatus(volume, { replicas: all })
   // A vote that becomes superfluous stays until the new copy is there.
-  const next = copies.length % 2 === 1 ? withParity(draft, more) : more
+  const next = copies.length % 2 === 1 ? reconcileTiebreaker(draft, more) : more
   putWanted(draft, next, Math.max(volume.spec.replicas, copies.length + 1))
   preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
-  const hosts = copiesOf(next).map(({ node }) => node)
-  const warnings = volumeWarnings(state, name, demandOfVolume(volume), hosts)
-  return { operation, report: tellWarnings(draft, `volume/${name}`, report, warnings) }
+  const nodes = dataReplicas(next).map(({ node }) => node)
+  const warnings = volumeWarnings(state, name, demandOfVolume(volume), nodes)
+  return { operation, report: recordPlacementWarnings(draft, `volume/${name}`, report, warnings) }
 }
 
 /** Stores a volume with this desired replica count, and notifies all its nodes. */
 function putWanted(draft: Draft, volume: Volume, replicas: number): void {
   const meta = { ...volume.meta, generation: volume.meta.generation + 1 }
   putVolume(draft, { ...volume, meta, spec: { ...volume.spec, replicas } })
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
 }
 
 /** The state machine of a replica add. */
 export const replicaAdd: OperationType<Volume, 'Copying'> = {
-  ...ON_VOLUME,
+  ...VOLUME_OPERATION_SUBJECT,
   kind: 'ReplicaAdd',
   stageOf: () => 'Copying',
   stages: {
@@ -125,13 +125,13 @@ export const replicaAdd: OperationType<Volume, 'Copying'> = {
 
 /** The newest data replica. In a store from before 0.4.0, a move or rollback may run as well. */
 function addedReplica(volume: Volume): Replica | undefined {
-  if (isBeingEmptied(volume)) return undefined
-  return copiesOf(volume).findLast(({ node }) => node !== volume.status.move?.toNode)
+  if (isClearingForRollback(volume)) return undefined
+  return dataReplicas(volume).findLast(({ node }) => node !== volume.status.move?.toNode)
 }
 
 function failIfNotCreated(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
   const added = addedReplica(volume)
-  if (added?.phase !== 'Failed' || wasMade(added)) return undefined
+  if (added?.phase !== 'Failed' || wasProvisioned(added)) return undefined
   if (whyNotRemovable(draft.state, volume, added, { isNew: true })) return undefined
   return [undoAdd(draft, volume, added, operation), `${added.node}: ${added.message}`]
 }
@@ -140,13 +140,13 @@ function finishWhenSynced(draft: Draft, volume: Volume): StepResult<Volume> {
   const added = addedReplica(volume)
   if (!added || !isComplete(volume, added)) return undefined
   if (volumePhase(false, volume.status.replicas) !== 'Ready') return undefined
-  return [adjustTiebreaker(draft, volume), `added on ${whereAre([added])}`]
+  return [adjustTiebreaker(draft, volume), `added on ${describeReplicaLocations([added])}`]
 }
 
 function cancelAdd(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
   const added = addedReplica(volume)
   if (!added) return [volume]
-  if (isUsedOn(volume, added.node)) inUse(volume, `is used on ${added.node} already`)
+  if (isUsedOn(volume, added.node)) refuseVolumeInUse(volume, `is used on ${added.node} already`)
   return [undoAdd(draft, volume, added, operation)]
 }
 
@@ -158,7 +158,7 @@ function onNodeLost(
   const { state } = draft
   const added = addedReplica(volume)
   if (!added) return { action: 'fail', record: volume, message }
-  const sources = copiesOf(volume).filter((one) => one.node !== node && hasSynced(one))
+  const sources = dataReplicas(volume).filter((one) => one.node !== node && hasSynced(one))
   if (cause === 'deleted')
     return added.node === node || sources.length === 0
       ? { action: 'fail', record: volume, message }
@@ -180,7 +180,7 @@ function onNodeLost(
   return {
     action: 'succeed',
     record: adjustTiebreaker(draft, volume),
-    message: `added on ${whereAre([added])}`,
+    message: `added on ${describeReplicaLocations([added])}`,
   }
 }
 
@@ -192,8 +192,8 @@ function undoAdd(draft: Draft, volume: Volume, added: Replica, { meta }: Operati
 
 function adjustTiebreaker(draft: Draft, volume: Volume): Volume {
   // The target of an overlapping move would count as a replica.
-  const next = volume.status.move ? volume : withParity(draft, volume)
-  if (next !== volume) touchHosts(draft, next)
+  const next = volume.status.move ? volume : reconcileTiebreaker(draft, volume)
+  if (next !== volume) touchNodes(draft, next)
   return next
 }
 
@@ -206,7 +206,7 @@ export function decideRemoveReplica(
   const volume = findVolume(state, name)
   const { replicas } = volume.status
   const leaving = replicas.find((replica) => replica.node === node)
-  if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
+  if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
   if (!leaving)
     throw new KeelsonError('NOT_FOUND', `volume "${name}" has no replica on "${node}"`, {
       details: [`its replicas are on ${replicas.map((one) => one.node).join(', ')}`],
@@ -216,10 +216,15 @@ export function decideRemoveReplica(
   const fewer = retireReplica(draft, volume, leaving)
   // Removing the tiebreaker means that the user wants none.
   const next = isDiskful(leaving)
-    ? withParity(draft, fewer)
+    ? reconcileTiebreaker(draft, fewer)
     : { ...fewer, spec: { ...fewer.spec, tieBreakerMode: 'Never' as const } }
-  putWanted(draft, next, Math.min(volume.spec.replicas, copiesOf(next).length))
-  draft.event('Normal', 'ReplicaRemoved', `volume/${name}`, `from ${whereAre([leaving])}`)
+  putWanted(draft, next, Math.min(volume.spec.replicas, dataReplicas(next).length))
+  draft.event(
+    'Normal',
+    'ReplicaRemoved',
+    `volume/${name}`,
+    `from ${describeReplicaLocations([leaving])}`,
+  )
   preemptOperations(
     draft,
     volumeSubject(volume),
@@ -234,11 +239,11 @@ export function decideRemoveReplica(
 function refuseRemoval(state: StateView, volume: Volume, leaving: Replica): void {
   const { node } = leaving
   if (leaving.role === 'Diskless')
-    refuse(volume, `has no data on ${node}`, `detach it from ${node}`)
+    refuseVolume(volume, `has no data on ${node}`, `detach it from ${node}`)
   requireAvailable(state, volume, 'remove-replica', `cannot lose its replica on ${node}`)
-  if (isUsedOn(volume, node)) inUse(volume, `is used on ${node}`, 'detach it first')
+  if (isUsedOn(volume, node)) refuseVolumeInUse(volume, `is used on ${node}`, 'detach it first')
   if (!isDiskful(leaving)) return
-  const machine = machineBesideIt(state, volume, node)
-  if (machine !== undefined)
-    refuse(volume, `is used by VM "${machine}" on ${node}, which requires a local replica`)
+  const vm = vmRequiringLocalReplica(state, volume, node)
+  if (vm !== undefined)
+    refuseVolume(volume, `is used by VM "${vm}" on ${node}, which requires a local replica`)
 }

@@ -1,13 +1,13 @@
 /** The VMs, attachments and snapshots that depend on a volume. */
 import { isExpendable, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { found, isOnline } from '../common/lookup.ts'
-import { inUse } from '../common/refuse.ts'
+import { isOnline, requireFound } from '../common/lookup.ts'
+import { refuseVolumeInUse } from '../common/refuse.ts'
 import { restoreInProgress } from './snapshot-copies.ts'
 
 /** The volume's snapshots that a schedule or backup is taking. A drain waits for them. */
 export function pendingExpendableSnapshots(state: StateView, name: string): readonly string[] {
-  return [...state.hosts.snapshotsOf(name)].filter((id) => {
+  return [...state.nodeIndex.snapshotsOf(name)].filter((id) => {
     const snapshot = state.snapshots.get(id)!
     return isExpendable(snapshot) && snapshot.status.phase === 'Pending'
   })
@@ -15,7 +15,7 @@ export function pendingExpendableSnapshots(state: StateView, name: string): read
 
 /** The snapshots that keep a volume from being deleted. Expendable ones do only while in use. */
 export function blockingSnapshots(state: StateView, name: string): ReadonlySet<string> {
-  const ids = [...state.hosts.snapshotsOf(name)].filter((id) => {
+  const ids = [...state.nodeIndex.snapshotsOf(name)].filter((id) => {
     const snapshot = state.snapshots.get(id)!
     if (!isExpendable(snapshot)) return true
     return (restoreInProgress(state, snapshot) ?? name) !== name
@@ -28,7 +28,8 @@ export function refuseWithSnapshots(state: StateView, name: string): void {
   const blocking = blockingSnapshots(state, name)
   const ofVms = [...blocking].flatMap((id) => state.snapshots.get(id)!.status.vmSnapshot ?? [])
   const told = toldOf(new Set(ofVms), 'VM snapshot') || toldOf(blocking, 'snapshot')
-  if (told !== '') inUse({ meta: { name } }, `has ${told}`, 'delete the snapshots first')
+  if (told !== '')
+    refuseVolumeInUse({ meta: { name } }, `has ${told}`, 'delete the snapshots first')
 }
 
 /**
@@ -39,12 +40,13 @@ export function refuseWithSnapshots(state: StateView, name: string): void {
 export function refuseAttached(state: StateView, volume: Volume): void {
   const { attachments = [], replicas } = volume.status
   const nodes = attachments.map(({ node }) => node).filter((node) => isOnline(state, node))
-  if (nodes.length > 0) inUse(volume, `is attached on ${nodes.join(' and ')}`, 'detach it first')
+  if (nodes.length > 0)
+    refuseVolumeInUse(volume, `is attached on ${nodes.join(' and ')}`, 'detach it first')
   const late = replicas.find(
     ({ node, replication }) => replication?.role === 'Primary' && isOnline(state, node),
   )
   if (late)
-    inUse(
+    refuseVolumeInUse(
       volume,
       `is still primary on ${late.node}, being detached`,
       'try again once it is detached',
@@ -53,9 +55,9 @@ export function refuseAttached(state: StateView, volume: Volume): void {
 
 /** FAILED_PRECONDITION while VMs use a volume. */
 export function refuseInUse(state: StateView, name: string): void {
-  const told = toldOf(state.hosts.machinesOf(name), 'VM')
+  const told = toldOf(state.nodeIndex.vmsOf(name), 'VM')
   const remedy = 'delete the VMs or detach the disk from them first'
-  if (told !== '') inUse({ meta: { name } }, `is used by ${told}`, remedy)
+  if (told !== '') refuseVolumeInUse({ meta: { name } }, `is used by ${told}`, remedy)
 }
 
 /** "2 snapshots: a, b"; empty for none. */
@@ -65,13 +67,13 @@ function toldOf(names: ReadonlySet<string>, noun: string): string {
 }
 
 /** A VM that runs on or migrates to the node and needs a local replica. */
-export function machineBesideIt(
+export function vmRequiringLocalReplica(
   state: StateView,
   { meta }: Volume,
   node: string,
 ): string | undefined {
-  return [...state.hosts.machinesOf(meta.name)].sort().find((name) => {
-    const { spec, status } = found(state.virtualMachines.get(name), 'vm', name)
+  return [...state.nodeIndex.vmsOf(meta.name)].sort().find((name) => {
+    const { spec, status } = requireFound(state.virtualMachines.get(name), 'vm', name)
     const there = status.node === node || status.targetNode === node
     return spec.volumeLocality === 'Required' && there
   })
@@ -84,15 +86,15 @@ export function attachedUser(
   node: string,
 ): { readonly problem: string; readonly remedy: string } | undefined {
   if (!status.attachments?.some((one) => one.node === node)) return undefined
-  const machines = [...state.hosts.machinesOf(meta.name)]
+  const vms = [...state.nodeIndex.vmsOf(meta.name)]
     .sort()
     .map((name) => state.virtualMachines.get(name)!)
-  const machine = machines.find((one) => one.status.node === node)
-  if (machine?.status.targetNode || (!machine && status.attachments.length > 1)) return undefined
-  if (machine)
+  const vm = vms.find((one) => one.status.node === node)
+  if (vm?.status.targetNode || (!vm && status.attachments.length > 1)) return undefined
+  if (vm)
     return {
-      problem: `is in use by VM "${machine.meta.name}" on ${node}`,
-      remedy: `keelson vm move ${machine.meta.name}, then move the volume again`,
+      problem: `is in use by VM "${vm.meta.name}" on ${node}`,
+      remedy: `keelson vm move ${vm.meta.name}, then move the volume again`,
     }
   return {
     problem: `is attached on ${node}`,

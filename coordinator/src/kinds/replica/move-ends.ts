@@ -3,8 +3,8 @@
 import { isDiskful, type Replica, type ReplicaMove, type Volume } from '@keelson/shared/model'
 import { type Draft, parkedNode, type StateView } from '../../state/index.ts'
 import { retireReplica } from './removal.ts'
-import { copiesOf } from './stable.ts'
-import { findReplica, touchHosts, withStatus } from './volume.ts'
+import { dataReplicas } from './stable.ts'
+import { findReplica, touchNodes, withStatus } from './volume.ts'
 
 /** Whether DRBD has a part in the move. */
 export function movesByReplication({ status: { move } }: Volume): boolean {
@@ -26,7 +26,7 @@ export function successMessage({ fromNode, toNode }: ReplicaMove): string {
 
 /** Ends the move, and leaves the replicas as they are. */
 export function withoutMove(draft: Draft, volume: Volume): Volume {
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
   return withStatus(volume, { move: undefined })
 }
 
@@ -57,7 +57,7 @@ export function withSourceOutdated(state: StateView, moving: Volume, ended: Volu
 function withTargetListed(volume: Volume): Volume {
   const { meta, spec } = volume
   const { target } = endsOf(volume)
-  const vacated = spec.nodes.find((node) => copiesOf(volume).every((one) => one.node !== node))
+  const vacated = spec.nodes.find((node) => dataReplicas(volume).every((one) => one.node !== node))
   if (vacated === undefined || !isDiskful(target) || spec.nodes.includes(target.node)) return volume
   const nodes = spec.nodes.map((node) => (node === vacated ? target.node : node)).sort()
   return { ...volume, meta: { ...meta, generation: meta.generation + 1 }, spec: { ...spec, nodes } }

@@ -12,15 +12,15 @@ import {
   demandOfVolume,
   effectivePolicy,
   guaranteeRules,
-  placeTieBreaker,
+  placeTiebreaker,
   placeVolume,
   type VolumePlacement,
 } from '../../placement/index.ts'
-import { replicationOf, replicationProblem, type StateView } from '../../state/index.ts'
+import { replicationProblem, replicationProfileOf, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { findNode } from '../common/lookup.ts'
-import { invalid, notPlaceable } from '../common/refuse.ts'
-import type { Place } from './numbers.ts'
+import { notPlaceable, refuseInvalid } from '../common/refuse.ts'
+import type { PoolLocation } from './numbers.ts'
 import { withStatus } from './volume.ts'
 
 /** What is asked for. */
@@ -38,8 +38,8 @@ export interface TargetNeeds {
 }
 
 /** Where a replica goes, and the report about it. */
-export interface NewPlace {
-  readonly place: Place
+export interface ReplicaPlacement {
+  readonly place: PoolLocation
   readonly report: PlacementReport
 }
 
@@ -47,22 +47,22 @@ export interface NewPlace {
  * A place for a replica that keeps the rules beside the ones that stay: RESOURCE_EXHAUSTED if there
  * is none. A tiebreaker needs no pool.
  */
-export function placeMoved(
+export function placeMovedReplica(
   state: StateView,
   volume: Volume,
   leaving: Replica,
   request: MoveRequest,
-): NewPlace {
+): ReplicaPlacement {
   if (!isDiskful(leaving)) return placeVote(state, volume, request)
   return placeCopy(state, volume, leaving, request)
 }
 
 /** A place for one replica more, with the same refusals. */
-export function placeAdded(
+export function placeAddedReplica(
   state: StateView,
   volume: Volume,
   { dryRun = false, node, pool, stamp }: Omit<CommandOf<'AddReplica'>, 'type'>,
-): NewPlace {
+): ReplicaPlacement {
   return placeCopy(state, volume, undefined, { dryRun, stamp, toNode: node, toPool: pool })
 }
 
@@ -72,10 +72,10 @@ function placeVote(
   state: StateView,
   volume: Volume,
   { stamp, toNode, toPool }: MoveRequest,
-): NewPlace {
+): ReplicaPlacement {
   const { name } = volume.meta
   const { replicas } = volume.status
-  if (toPool !== '') invalid('a tie-breaker is diskless, so it cannot have a pool')
+  if (toPool !== '') refuseInvalid('a tie-breaker is diskless, so it cannot have a pool')
   if (toNode !== '') findNode(state, toNode)
   const demand = demandOfVolume(volume)
   const { excludedNodes, nodes } = demand.rules
@@ -87,7 +87,7 @@ function placeVote(
   }
   const copies = replicas.filter(isDiskful).map(nodeOf)
   const allowed = toNode === '' || nodes.length === 0 || nodes.includes(toNode)
-  const node = allowed ? placeTieBreaker(state, stamp, { ...demand, rules }, copies) : ''
+  const node = allowed ? placeTiebreaker(state, stamp, { ...demand, rules }, copies) : ''
   const who = toNode === '' ? 'no other node can' : `node "${toNode}" cannot`
   if (node === '') throw nowhere(`${who} hold the tie-breaker of volume "${name}"`)
   const report = summaryReport(state, `volume/${name}`, `tie-breaker on ${node}`)
@@ -121,7 +121,7 @@ function placeCopy(
   volume: Volume,
   leaving: Replica | undefined,
   target: Target,
-): NewPlace {
+): ReplicaPlacement {
   const { places, report } = findPlace(state, volume, leaving, target)
   const place = places[0]
   if (place === undefined) throw notPlaceable(report)
@@ -141,10 +141,11 @@ function findPlace(
   const copies = stays.filter(isDiskful)
   const isOffline = leaving !== undefined && leaving.drbdNodeId === undefined
   const problemOn = (node: string) =>
-    (isOffline ? undefined : joinProblem(state, stays, node)) ?? needs?.problemOn(node)
+    (isOffline ? undefined : whyReplicationIncompatible(state, stays, node)) ??
+    needs?.problemOn(node)
   if (isOffline) {
-    const hosts = state.nodes.sortedIds().filter((node) => problemOn(node) === undefined)
-    const placed = placeAmong(state, volume, command, hosts)
+    const nodes = state.nodes.sortedIds().filter((node) => problemOn(node) === undefined)
+    const placed = placeAmong(state, volume, command, nodes)
     if (placed) return placed
     throw nowhere(whyNowhere(state, volume, stays, toNode, problemOn))
   }
@@ -153,21 +154,21 @@ function findPlace(
   // With two replicas, the tiebreaker is the third vote; with more, losing it and one replica keeps
   // quorum.
   const voting = copies.length === 1 ? stays : copies
-  const guaranteed = new Set(hostsBeside(state, voting, guaranteesOf(state, volume)))
+  const guaranteed = new Set(nodesBeside(state, voting, guaranteesOf(state, volume)))
   const beside = (others: readonly Replica[], kept: readonly ReplicaRule[]) =>
-    hostsBeside(state, others, kept).filter(
-      (host) => guaranteed.has(host) && !needs?.problemOn(host),
+    nodesBeside(state, others, kept).filter(
+      (node) => guaranteed.has(node) && !needs?.problemOn(node),
     )
   const preferred = toNode === '' ? [beside(stays, rules), beside(copies, rules)] : []
   const allowed = beside(copies, binding)
   let placed: VolumePlacement | undefined
-  for (const hosts of [...preferred, allowed]) {
-    placed = placeAmong(state, volume, command, hosts)
+  for (const nodes of [...preferred, allowed]) {
+    placed = placeAmong(state, volume, command, nodes)
     if (placed?.places[0]) return placed
   }
   // If no other node is left, a diskful replica takes priority over a tiebreaker.
   const votes = stays.filter(({ role }) => role === 'TieBreaker').map(nodeOf)
-  const voters = allowed.filter((host) => votes.includes(host))
+  const voters = allowed.filter((node) => votes.includes(node))
   const instead = placeAmong(state, withStatus(volume, { replicas: copies }), command, voters)
   if (instead?.places[0]) return instead
   if (placed) return placed
@@ -267,7 +268,7 @@ function guaranteesOf(state: StateView, { meta, spec }: Volume): readonly Replic
  * Nodes that support replication and satisfy every rule, given the remaining replicas. A tiebreaker
  * among those occupies its failure domain, but need not be colocated with diskful replicas.
  */
-function hostsBeside(
+function nodesBeside(
   state: StateView,
   stays: readonly Replica[],
   rules: readonly ReplicaRule[],
@@ -284,18 +285,18 @@ function hostsBeside(
     })
   return state.nodes
     .sortedIds()
-    .filter((name) => joinProblem(state, stays, name) === undefined && keeps(name))
+    .filter((name) => whyReplicationIncompatible(state, stays, name) === undefined && keeps(name))
 }
 
 /** Why the replication on a node does not go with that on the nodes that stay. */
-export function joinProblem(
+export function whyReplicationIncompatible(
   state: StateView,
   stays: readonly Replica[],
   name: string,
 ): string | undefined {
-  const profiles = stays.flatMap(({ node }) => replicationOf(state.nodes.get(node)) ?? [])
+  const profiles = stays.flatMap(({ node }) => replicationProfileOf(state.nodes.get(node)) ?? [])
   const other = profiles.find(
-    ({ quorum }) => quorum !== replicationOf(state.nodes.get(name))?.quorum,
+    ({ quorum }) => quorum !== replicationProfileOf(state.nodes.get(name))?.quorum,
   )
   const hosts = stays.filter(isDiskful).length + 1
   const needs = { hosts, quorum: stays.length >= hosts }

@@ -10,28 +10,33 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { preemptOperations, startOperation } from '../../operations/index.ts'
-import { demandOfVolume, promisableBytes, volumeWarnings } from '../../placement/index.ts'
+import { demandOfVolume, provisionableBytes, volumeWarnings } from '../../placement/index.ts'
 import { createDraft, type Draft, poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, isOnline } from '../common/lookup.ts'
-import { inUse, refuse } from '../common/refuse.ts'
-import { tellWarnings } from '../common/warn.ts'
+import { refuseVolume, refuseVolumeInUse } from '../common/refuse.ts'
+import { recordPlacementWarnings } from '../common/warn.ts'
 import { attachedUser } from './busy.ts'
-import { type MoveRequest, placeMoved, summaryReport, type TargetNeeds } from './move-place.ts'
+import {
+  type MoveRequest,
+  placeMovedReplica,
+  summaryReport,
+  type TargetNeeds,
+} from './move-place.ts'
 import { findMovableReplica } from './move-source.ts'
 import {
-  freeNodeId,
+  describeReplicaLocations,
+  freeDrbdNodeId,
   newReplica,
-  newTieBreaker,
-  type Place,
-  whereAre,
-  withNewCopy,
+  newTiebreaker,
+  type PoolLocation,
+  withNewDataReplica,
 } from './numbers.ts'
-import { machineNeeds, requireOfflineMove } from './offline-move.ts'
+import { requireOfflineMove, vmNeeds } from './offline-move.ts'
 import { reserveCopies, snapshotsOn } from './snapshot-copies.ts'
-import { copiesOf } from './stable.ts'
+import { dataReplicas } from './stable.ts'
 import { snapshotsToTransfer, targetProblem, withTransfer } from './transfer.ts'
-import { putVolume, requireAvailable, touchHosts, volumeSubject, withStatus } from './volume.ts'
+import { putVolume, requireAvailable, touchNodes, volumeSubject, withStatus } from './volume.ts'
 
 /** A move that has started. */
 export interface StartedMove {
@@ -70,7 +75,8 @@ function startMove(draft: Draft, volume: Volume, request: MoveRequest): StartedM
   // The replica of an offline node is replaced from its peers. Its snapshots wait for its return.
   if (!isOnline(state, fromNode)) return beginMove(draft, volume, leaving, request)
   const user = attachedUser(state, volume, fromNode)
-  if (user && request.requireDetached) inUse(volume, user.problem, `fix: ${user.remedy}`)
+  if (user && request.requireDetached)
+    refuseVolumeInUse(volume, user.problem, `fix: ${user.remedy}`)
   const snapshots = snapshotsToTransfer(state, volume, fromNode)
   return beginMove(draft, volume, leaving, request, snapshots)
 }
@@ -98,11 +104,11 @@ export function beginMove(
   const offline = leaving.drbdNodeId === undefined
   const needs = targetNeeds(state, volume, leaving, snapshots)
   const allowed = hasData ? withTargetAllowed(volume, request) : volume
-  const { place, report } = placeMoved(state, allowed, leaving, { ...request, needs })
+  const { place, report } = placeMovedReplica(state, allowed, leaving, { ...request, needs })
   const target = hasData || !snapshots[0] ? place : snapshotTarget(state, volume, snapshots, '')
   const replicas = withJoining(state, volume, leaving, place)
   const message = hasData
-    ? `moving the replica on ${whereAre([leaving])} to ${whereAre(replicas.slice(-1))}`
+    ? `moving the replica on ${describeReplicaLocations([leaving])} to ${describeReplicaLocations(replicas.slice(-1))}`
     : `moving the tie-breaker on ${fromNode} to ${place.node}`
   const operation = startOperation(draft, 'VolumeMove', subject, message)
   const awaitsDetach = isOnline(state, fromNode) && !!attachedUser(state, volume, fromNode)
@@ -115,10 +121,10 @@ export function beginMove(
   }
   const moving = withStatus(volume, { replicas })
   putMove(draft, moving, withTransfer(state, volume, move, snapshots, target))
-  const hosts = replicas.filter((one) => isDiskful(one) && one !== leaving).map(({ node }) => node)
+  const nodes = replicas.filter((one) => isDiskful(one) && one !== leaving).map(({ node }) => node)
   const demand = demandOfVolume(allowed)
-  const warnings = hasData ? volumeWarnings(state, volume.meta.name, demand, hosts) : []
-  return { operation, report: tellWarnings(draft, subject, report, warnings) }
+  const warnings = hasData ? volumeWarnings(state, volume.meta.name, demand, nodes) : []
+  return { operation, report: recordPlacementWarnings(draft, subject, report, warnings) }
 }
 
 /** Starts to remove a volume's snapshots from a node that keeps no replica of it. */
@@ -143,7 +149,7 @@ export function moveSnapshots(
 function putMove(draft: Draft, volume: Volume, move: ReplicaMove): void {
   const moving = withStatus(volume, { move })
   putVolume(draft, moving)
-  touchHosts(draft, moving)
+  touchNodes(draft, moving)
   reserveCopies(draft, moving)
 }
 
@@ -152,17 +158,17 @@ function withJoining(
   state: StateView,
   { status: { replicas } }: Volume,
   leaving: Replica,
-  place: Place,
+  place: PoolLocation,
 ): readonly Replica[] {
   if (leaving.drbdNodeId === undefined) return [...replicas, newReplica(state, place)]
-  if (isDiskful(leaving)) return withNewCopy(state, replicas, place).replicas
-  return [...replicas, newTieBreaker(state, place.node, freeNodeId(replicas))]
+  if (isDiskful(leaving)) return withNewDataReplica(state, replicas, place).replicas
+  return [...replicas, newTiebreaker(state, place.node, freeDrbdNodeId(replicas))]
 }
 
 /** A volume that fills all the nodes it was created for moves only to a node that a user names. */
 function withTargetAllowed(volume: Volume, request: MoveRequest): Volume {
   const { meta, spec } = volume
-  const holders = copiesOf(volume).map(({ node }) => node)
+  const holders = dataReplicas(volume).map(({ node }) => node)
   if (spec.nodes.length === 0 || !spec.nodes.every((node) => holders.includes(node))) return volume
   if (!request.isTargetNamed)
     throw new KeelsonError(
@@ -182,12 +188,11 @@ function targetNeeds(
   leaving: Replica,
   snapshots: readonly Snapshot[],
 ): TargetNeeds | undefined {
-  const machines =
-    leaving.drbdNodeId === undefined ? machineNeeds(state, volume, leaving) : undefined
-  if (!machines && snapshots.length === 0) return undefined
+  const vms = leaving.drbdNodeId === undefined ? vmNeeds(state, volume, leaving) : undefined
+  if (!vms && snapshots.length === 0) return undefined
   return {
-    extraBytes: totalBytes(snapshots) + (machines?.followingBytes ?? 0),
-    problemOn: (node) => targetProblem(state, snapshots, node) ?? machines?.problemOn(node),
+    extraBytes: totalBytes(snapshots) + (vms?.followingBytes ?? 0),
+    problemOn: (node) => targetProblem(state, snapshots, node) ?? vms?.problemOn(node),
   }
 }
 
@@ -197,22 +202,25 @@ function snapshotTarget(
   volume: Volume,
   snapshots: readonly Snapshot[],
   toNode: string,
-): Place {
+): PoolLocation {
   const bytes = totalBytes(snapshots)
-  const isCordoned = ({ node }: Place) => !state.nodes.get(node)?.spec.schedulable
-  const replicas = copiesOf(volume)
+  const isCordoned = ({ node }: PoolLocation) => !state.nodes.get(node)?.spec.schedulable
+  const replicas = dataReplicas(volume)
     .filter(({ node }) => toNode === '' || node === toNode)
     .sort((a, b) => Number(isCordoned(a)) - Number(isCordoned(b)))
   const problems = replicas.map(({ node, pool }) => {
-    const candidate = state.hosts.candidate(poolId(node, pool))
-    if (candidate && promisableBytes(candidate) >= bytes)
+    const candidate = state.nodeIndex.candidate(poolId(node, pool))
+    if (candidate && provisionableBytes(candidate) >= bytes)
       return targetProblem(state, snapshots, node)
     return `pool ${node}/${pool} has no space for ${formatSize(bytes)}`
   })
   const why = problems.join('; ') || `it has no replica on ${toNode}`
   return (
     replicas[problems.indexOf(undefined)] ??
-    refuse(volume, `has no replica that can take snapshot "${snapshots[0]?.meta.name}": ${why}`)
+    refuseVolume(
+      volume,
+      `has no replica that can take snapshot "${snapshots[0]?.meta.name}": ${why}`,
+    )
   )
 }
 

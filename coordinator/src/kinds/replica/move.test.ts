@@ -3,9 +3,9 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Attachment } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import {
+  convergedReport,
   createPopulatedWorld,
-  faithfulReport,
-  machineSpec,
+  vmSpec,
   volumeDisk,
   type World,
 } from '../../testing/index.ts'
@@ -26,16 +26,16 @@ function createWorld(node: string): World {
   world.state.apply([{ kind: 'volume', id: 'data', value: free }], world.state.revision + 1)
   report(world, 'n0', 'n1')
   const disks = [volumeDisk('data')]
-  const machine = machineSpec({ disks, volumeLocality: 'Required' })
+  const vm = vmSpec({ disks, volumeLocality: 'Required' })
   world.run('CreateVirtualMachine', 'web', {
     name: 'web',
     labels: {},
     tenant: '',
     volumeUids: [],
-    spec: { ...machine, rules: { ...machine.rules, nodes: [node] } },
+    spec: { ...vm, rules: { ...vm.rules, nodes: [node] } },
   })
   const web = world.state.virtualMachines.get('web')!
-  const roaming = { ...web, spec: machine }
+  const roaming = { ...web, spec: vm }
   world.state.apply(
     [{ kind: 'virtualMachine', id: 'web', value: roaming }],
     world.state.revision + 1,
@@ -45,7 +45,7 @@ function createWorld(node: string): World {
 
 function report(world: World, ...nodes: readonly string[]): void {
   for (const node of nodes)
-    world.run('RecordObserved', node, { node, observed: faithfulReport(world.state, node) })
+    world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
 }
 
 function move(world: World, fromNode: string): string {
@@ -105,7 +105,7 @@ describe('a new replica that cannot be made', () => {
     const volume = world.state.volumes.get('data')!
     const value = { ...volume, status: { ...volume.status, attachments } }
     world.state.apply([{ kind: 'volume', id: 'data', value }], world.state.revision + 1)
-    const { replicas, ...rest } = faithfulReport(world.state, 'n2')
+    const { replicas, ...rest } = convergedReport(world.state, 'n2')
     const failed = replicas.map((one) => ({ ...one, phase: 'Failed' as const, sizeBytes: 0 }))
     world.run('RecordObserved', 'n2', { node: 'n2', observed: { ...rest, replicas: failed } })
   }

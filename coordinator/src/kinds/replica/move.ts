@@ -15,7 +15,7 @@ import {
   TRANSFER_TIMEOUT_MS,
   type Volume,
   volumePhase,
-  wasMade,
+  wasProvisioned,
 } from '@keelson/shared/model'
 import {
   type Claim,
@@ -27,8 +27,8 @@ import {
 } from '../../operations/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
-import { forbid, inUse } from '../common/refuse.ts'
-import { attachedUser, machineBesideIt } from './busy.ts'
+import { refusePrecondition, refuseVolumeInUse } from '../common/refuse.ts'
+import { attachedUser, vmRequiringLocalReplica } from './busy.ts'
 import {
   endsOf,
   keepBothEnds,
@@ -41,7 +41,7 @@ import {
 import { onLossWhileCopying, onLossWhileDropping } from './move-node-loss.ts'
 import { waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'
-import { isGoneForLong, isHostLost, isUsedOn } from './silent-host.ts'
+import { isLongOffline, isNodeLost, isUsedOn } from './silent-host.ts'
 import {
   adoptCopies,
   areCopiesSettled,
@@ -49,14 +49,20 @@ import {
   offlineMs,
   reserveCopies,
 } from './snapshot-copies.ts'
-import { copiesOf, isComplete } from './stable.ts'
+import { dataReplicas, isComplete } from './stable.ts'
 import { isTransferred, transferFailure, transferProgress } from './transfer.ts'
-import { findReplica, ON_VOLUME, touchHosts, volumeClaim, withStatus } from './volume.ts'
+import {
+  findReplica,
+  touchNodes,
+  VOLUME_OPERATION_SUBJECT,
+  volumeClaim,
+  withStatus,
+} from './volume.ts'
 import { deletionWait, replicaWaits } from './waits.ts'
 
 /** The state machine of a move. */
 export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
-  ...ON_VOLUME,
+  ...VOLUME_OPERATION_SUBJECT,
   kind: 'VolumeMove',
   stageOf({ status: { move, replicas } }) {
     if (move?.toNode === '') return move.transfer ? 'Copying' : 'Dropping'
@@ -102,7 +108,7 @@ function claims(volume: Volume, state: StateView): readonly Claim[] {
       : `a replica is moving from ${fromNode} to ${toNode}`
   const snapshots = (transfer?.snapshotUids ?? []).map(
     (uid): Claim => ({
-      subject: `snapshot/${state.hosts.snapshotByUid(uid)}`,
+      subject: `snapshot/${state.nodeIndex.snapshotByUid(uid)}`,
       activity: 'reading',
       description: `it is being transferred to ${transfer?.target.node}`,
     }),
@@ -144,7 +150,7 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
     if (wait) return [wait]
     return isComplete(volume, target) ? [{ reason: `node ${node}`, node }] : []
   }
-  const vm = [...state.hosts.machinesOf(volume.meta.name)]
+  const vm = [...state.nodeIndex.vmsOf(volume.meta.name)]
     .sort()
     .find((name) => state.virtualMachines.get(name)?.status.node === node)
   if (!vm && !isUsedOn(volume, node))
@@ -184,7 +190,7 @@ function blockingUser(state: StateView, volume: Volume): ReturnType<typeof attac
 /** A VM that requires the source as its local replica. */
 function vmRequiringSource(state: StateView, volume: Volume): string | undefined {
   const { source } = endsOf(volume)
-  return isDiskful(source) ? machineBesideIt(state, volume, source.node) : undefined
+  return isDiskful(source) ? vmRequiringLocalReplica(state, volume, source.node) : undefined
 }
 
 function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
@@ -211,14 +217,17 @@ function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
 function isSourceNeeded(state: StateView, volume: Volume): boolean {
   const { source, target } = endsOf(volume)
   const isHealthy = isDiskful(source) && source.phase === 'Ready' && isOnline(state, source.node)
-  return isHealthy && isComplete(volume, target) && copiesOf(volume).length <= volume.spec.replicas
+  return (
+    isHealthy && isComplete(volume, target) && dataReplicas(volume).length <= volume.spec.replicas
+  )
 }
 
 /** The target cannot be created, or the source has been put to use meanwhile. */
 function whyPointless(state: StateView, volume: Volume): string | undefined {
   const { source, target } = endsOf(volume)
-  if (target.phase === 'Failed' && !wasMade(target)) return `${target.node}: ${target.message}`
-  if (machineBesideIt(state, volume, target.node) !== undefined) return undefined
+  if (target.phase === 'Failed' && !wasProvisioned(target))
+    return `${target.node}: ${target.message}`
+  if (vmRequiringLocalReplica(state, volume, target.node) !== undefined) return undefined
   const user = !volume.status.move?.awaitsDetach && blockingUser(state, volume)
   if (user) return `the volume ${user.problem} now; ${user.remedy}`
   const vm = isSourceRedundant(state, volume) && vmRequiringSource(state, volume)
@@ -233,7 +242,7 @@ function dropSource(draft: Draft, volume: Volume): StepResult<Volume> {
     (!isSourceRedundant(state, volume) || vmRequiringSource(state, volume))
   )
     return undefined
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
   const { transfer: _, ...move } = volume.status.move!
   return [withStatus(move.toNode === '' ? volume : retireSource(draft, volume), { move })]
 }
@@ -250,7 +259,7 @@ function isTransferOver(draft: Draft, volume: Volume): boolean {
 /** Whether all other replicas are Ready and connected, and the source node can drop its own. */
 function isSourceRedundant(state: StateView, volume: Volume): boolean {
   const { source, target } = endsOf(volume)
-  if (isHostLost(state, volume, source.node) || isUsedOn(volume, source.node)) return false
+  if (isNodeLost(state, volume, source.node) || isUsedOn(volume, source.node)) return false
   const others = volume.status.replicas.filter((replica) => replica !== source)
   return (
     isComplete(volume, target) &&
@@ -265,14 +274,14 @@ function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> 
   if (!movesByReplication(volume) || !isTransferOver(draft, volume)) return undefined
   const { source, target } = endsOf(volume)
   const { discardingNode, replicas } = volume.status
-  if (!isHostLost(state, volume, source.node) || !isComplete(volume, target)) return undefined
+  if (!isNodeLost(state, volume, source.node) || !isComplete(volume, target)) return undefined
   // A writer without quorum is suspended, and resumes if its node returns soon.
   const mayResume =
     isUsedOn(volume, source.node) &&
     discardingNode !== source.node &&
-    !isGoneForLong(state, source.node, stamp.now)
+    !isLongOffline(state, source.node, stamp.now)
   const isSettled = ({ node, phase }: Replica): boolean =>
-    phase === 'Ready' || phase === 'Deleting' || isHostLost(state, volume, node)
+    phase === 'Ready' || phase === 'Deleting' || isNodeLost(state, volume, node)
   if (mayResume || !replicas.every(isSettled) || whyNotRemovable(state, volume, source))
     return undefined
   return [
@@ -288,16 +297,16 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
   if (move.offline && target.phase === 'Pending') return undefined
   if (!areCopiesSettled(draft, volume, move)) return undefined
   // Copies that a failed transfer left unfinished are deleted when the move ends.
-  if (move.transferPool !== undefined) touchHosts(draft, volume)
+  if (move.transferPool !== undefined) touchNodes(draft, volume)
   return [withStatus(volume, { move: undefined }), successMessage(move)]
 }
 
 function cancelMove(draft: Draft, volume: Volume): StepResult<Volume> {
   const { toNode } = volume.status.move!
-  if (isUsedOn(volume, toNode)) inUse(volume, `is used on ${toNode} already`)
-  const vm = movesByReplication(volume) && machineBesideIt(draft.state, volume, toNode)
+  if (isUsedOn(volume, toNode)) refuseVolumeInUse(volume, `is used on ${toNode} already`)
+  const vm = movesByReplication(volume) && vmRequiringLocalReplica(draft.state, volume, toNode)
   if (vm)
-    forbid(
+    refusePrecondition(
       `VM "${vm}" runs on ${toNode} and requires the new local replica of volume "${volume.meta.name}"`,
     )
   return [undoMove(draft, volume)]

@@ -2,10 +2,10 @@
 import { formatSize, isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
 import { connectedReplicas, type StateView } from '../../state/index.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
-import { outvotes } from './reported-quorum.ts'
+import { supersedesByQuorum } from './reported-quorum.ts'
 
 /** A replica that may have been written while disconnected from another. */
-export interface Newer {
+export interface NewerReplica {
   readonly node: string
   /** What is known of the difference, as a part of a sentence. */
   readonly words: string
@@ -15,14 +15,18 @@ export interface Newer {
  * Replicas that were or could have been written while disconnected from the one on this node. For
  * an offline node, or one that is back but cannot report yet, the last report is the best evidence.
  */
-export function newerThan(state: StateView, volume: Volume, own: Replica): readonly Newer[] {
+export function replicasNewerThan(
+  state: StateView,
+  volume: Volume,
+  own: Replica,
+): readonly NewerReplica[] {
   return connectedReplicas(state, volume).flatMap((now) => {
     const other = { ...now, ...now.lastWords }
     if (now === own || !isDiskful(other)) return []
     const unsent = describeUnsentWrites(state, volume, other, own)
     if (unsent !== undefined) return { node: other.node, words: unsent }
-    if (outvotes(state, volume, own, now)) return []
-    if (!isLeftBehind(own) && wereConnected(own, other)) return []
+    if (supersedesByQuorum(state, volume, own, now)) return []
+    if (!isOutdatedAndDisconnected(own) && wereConnected(own, other)) return []
     const { node, replication, reportedAt = 0 } = other
     if (replication?.disk !== 'UpToDate' || isConnected(other, own.node)) return []
     // A node that does not list this peer had a different one, and tracks no out-of-sync data for
@@ -30,7 +34,7 @@ export function newerThan(state: StateView, volume: Volume, own: Replica): reado
     const isCounted = replication.peers.some((peer) => peer.node === own.node)
     const differs = outOfSyncBytes(other, own.node)
     const isSame = isCounted && replication.role !== 'Primary' && differs === 0
-    if (isSame && !isLeftBehind(own)) return []
+    if (isSame && !isOutdatedAndDisconnected(own)) return []
     const since = new Date(reportedAt).toISOString()
     const much = differs > 0 ? `${formatSize(differs)} differ` : 'the amount out of sync is unknown'
     return { node, words: `${node} continued without it and was last seen at ${since}: ${much}` }
@@ -38,13 +42,15 @@ export function newerThan(state: StateView, volume: Volume, own: Replica): reado
 }
 
 /** Whether another node has everything that this one has, as far as anybody knows. */
-export function hasNewest(state: StateView, volume: Volume, leaving: Replica): boolean {
+export function hasNewestData(state: StateView, volume: Volume, leaving: Replica): boolean {
   return volume.status.replicas.some((other) => {
     if (other === leaving || !isDiskful(other) || other.phase === 'Deleting') return false
     const isWhole = other.replication
       ? other.replication.disk === 'UpToDate'
       : other.phase === 'Ready' || other.phase === 'Unknown'
-    return isWhole && !newerThan(state, volume, other).some(({ node }) => node === leaving.node)
+    return (
+      isWhole && !replicasNewerThan(state, volume, other).some(({ node }) => node === leaving.node)
+    )
   })
 }
 
@@ -52,7 +58,7 @@ export function hasNewest(state: StateView, volume: Volume, leaving: Replica): b
  * Whether the replica is whole, but lacks what another one has, which it does not reach. One that
  * reaches it is equal again in a moment.
  */
-export function isLeftBehind({ replication }: Replica): boolean {
+export function isOutdatedAndDisconnected({ replication }: Replica): boolean {
   if (replication?.disk !== 'Outdated') return false
   return !replication.peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
 }
@@ -61,7 +67,7 @@ export function isLeftBehind({ replication }: Replica): boolean {
  * Two copies that are not connected as far as either node says, so that they may differ; undefined
  * if there are none. Nodes that say nothing of replication are taken at their word.
  */
-export function partedCopies({ status }: Volume): readonly [string, string] | undefined {
+export function disconnectedReplicaPair({ status }: Volume): readonly [string, string] | undefined {
   const copies = status.replicas.filter(
     (one) => isDiskful(one) && one.phase !== 'Deleting' && one.replication !== undefined,
   )
@@ -72,7 +78,7 @@ export function partedCopies({ status }: Volume): readonly [string, string] | un
 }
 
 /** A writing node and `node`, if either reports that they are disconnected. */
-export function partedFromWriter(
+export function disconnectedFromWriter(
   { status }: Volume,
   node: string,
 ): readonly [string, string] | undefined {

@@ -5,11 +5,11 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Replica, Snapshot, VolumeSpec } from '@keelson/shared/model'
 import { formatSize, hasSnapshotCopy, isDiskful } from '@keelson/shared/model'
-import { promisableBytes } from '../../placement/index.ts'
-import { type HostIndex, poolId, type StateView } from '../../state/index.ts'
+import { provisionableBytes } from '../../placement/index.ts'
+import { type NodeIndex, poolId, type StateView } from '../../state/index.ts'
 
 /** A pool of a node. */
-export interface Place {
+export interface PoolLocation {
   readonly node: string
   readonly pool: string
 }
@@ -20,18 +20,21 @@ const FIRST_MINOR = 1000
 const FIRST_PORT = 7000
 
 /** Looks up the DRBD numbers in use. */
-export interface TakenNumbers {
-  readonly hosts: Pick<HostIndex, 'minorsOn' | 'portsOn'>
+export interface UsedDrbdNumbers {
+  readonly nodeIndex: Pick<NodeIndex, 'minorsOn' | 'portsOn'>
 }
 
 /** The numbers taken in a state and by replicas that are to be made with it. */
-export function numbersBeside({ hosts }: StateView, made: readonly Replica[]): TakenNumbers {
+export function usedNumbersIncluding(
+  { nodeIndex }: StateView,
+  made: readonly Replica[],
+): UsedDrbdNumbers {
   const on = (node: string, number: 'drbdMinor' | 'drbdPort') =>
     made.flatMap((one) => (one.node === node ? (one[number] ?? []) : []))
   return {
-    hosts: {
-      minorsOn: (node) => new Set([...hosts.minorsOn(node), ...on(node, 'drbdMinor')]),
-      portsOn: (node) => new Set([...hosts.portsOn(node), ...on(node, 'drbdPort')]),
+    nodeIndex: {
+      minorsOn: (node) => new Set([...nodeIndex.minorsOn(node), ...on(node, 'drbdMinor')]),
+      portsOn: (node) => new Set([...nodeIndex.portsOn(node), ...on(node, 'drbdPort')]),
     },
   }
 }
@@ -49,25 +52,25 @@ export function alwaysReplicates(
  * DRBD's numbers if there are several, or if one alone is to have them too.
  */
 export function newReplicas(
-  state: TakenNumbers,
-  places: readonly Place[],
-  tieBreaker: string,
+  state: UsedDrbdNumbers,
+  places: readonly PoolLocation[],
+  tiebreaker: string,
   always: boolean,
 ): Replica[] {
   const replicated = always || places.length > 1
   const replicas = places.map((place, id) => newReplica(state, place, replicated ? id : undefined))
-  return tieBreaker === ''
+  return tiebreaker === ''
     ? replicas
-    : [...replicas, newTieBreaker(state, tieBreaker, places.length)]
+    : [...replicas, newTiebreaker(state, tiebreaker, places.length)]
 }
 
 /** The record of a new tiebreaker on this node. */
-export function newTieBreaker(state: TakenNumbers, node: string, drbdNodeId: number): Replica {
+export function newTiebreaker(state: UsedDrbdNumbers, node: string, drbdNodeId: number): Replica {
   return { ...newReplica(state, { node, pool: '' }, drbdNodeId), role: 'TieBreaker' }
 }
 
 /** "n1/p, n2/p, tiebreaker on n3". */
-export function whereAre(replicas: readonly Replica[]): string {
+export function describeReplicaLocations(replicas: readonly Replica[]): string {
   return replicas
     .map((replica) =>
       isDiskful(replica)
@@ -78,7 +81,11 @@ export function whereAre(replicas: readonly Replica[]): string {
 }
 
 /** A replica in this place, not made yet; with DRBD's numbers if it gets a node id. */
-export function newReplica(state: TakenNumbers, place: Place, drbdNodeId?: number): Replica {
+export function newReplica(
+  state: UsedDrbdNumbers,
+  place: PoolLocation,
+  drbdNodeId?: number,
+): Replica {
   const { node, pool } = place
   return {
     node,
@@ -92,8 +99,8 @@ export function newReplica(state: TakenNumbers, place: Place, drbdNodeId?: numbe
     message: '',
     ...(drbdNodeId !== undefined && {
       drbdNodeId,
-      drbdMinor: firstFree(state.hosts.minorsOn(node), FIRST_MINOR),
-      drbdPort: firstFree(state.hosts.portsOn(node), FIRST_PORT),
+      drbdMinor: firstFree(state.nodeIndex.minorsOn(node), FIRST_MINOR),
+      drbdPort: firstFree(state.nodeIndex.portsOn(node), FIRST_PORT),
     }),
   }
 }
@@ -102,13 +109,13 @@ export function newReplica(state: TakenNumbers, place: Place, drbdNodeId?: numbe
  * The replicas with a new one with data at the end. On the node of a tiebreaker it takes its place
  * and its numbers: the node knows the volume already.
  */
-export function withNewCopy(
-  state: TakenNumbers,
+export function withNewDataReplica(
+  state: UsedDrbdNumbers,
   replicas: readonly Replica[],
-  place: Place,
+  place: PoolLocation,
 ): { readonly copy: Replica; readonly replicas: readonly Replica[] } {
   const vote = replicas.find(({ node }) => node === place.node)
-  const fresh = newReplica(state, place, vote?.drbdNodeId ?? freeNodeId(replicas))
+  const fresh = newReplica(state, place, vote?.drbdNodeId ?? freeDrbdNodeId(replicas))
   const copy: Replica = {
     ...fresh,
     ...(vote?.drbdMinor !== undefined && { drbdMinor: vote.drbdMinor }),
@@ -138,7 +145,7 @@ export function withSnapshotHoldersFirst(
 }
 
 /** An unused DRBD node ID for one more replica. */
-export function freeNodeId(replicas: readonly Replica[]): number {
+export function freeDrbdNodeId(replicas: readonly Replica[]): number {
   return firstFree(new Set(replicas.flatMap(({ drbdNodeId }) => drbdNodeId ?? [])), 0)
 }
 
@@ -150,7 +157,11 @@ export function firstFree(taken: ReadonlySet<number>, from: number): number {
 }
 
 /** RESOURCE_EXHAUSTED, with figures, unless `sizeBytes` fit in the pool. */
-export function requireRoom(state: StateView, place: Place, sizeBytes: number): void {
+export function requirePoolCapacity(
+  state: StateView,
+  place: PoolLocation,
+  sizeBytes: number,
+): void {
   requirePromise(
     state,
     place,
@@ -161,20 +172,24 @@ export function requireRoom(state: StateView, place: Place, sizeBytes: number): 
 }
 
 /** RESOURCE_EXHAUSTED, with figures, unless the replica can grow in its pool. */
-export function requireGrowth(state: StateView, place: Place, growthBytes: number): void {
+export function requireCapacityToGrow(
+  state: StateView,
+  place: PoolLocation,
+  growthBytes: number,
+): void {
   const needs = `${formatSize(growthBytes)} more`
   requirePromise(state, place, growthBytes, 'cannot grow the replica', needs)
 }
 
 function requirePromise(
   state: StateView,
-  { node, pool }: Place,
+  { node, pool }: PoolLocation,
   bytes: number,
   problem: string,
   needs: string,
 ): void {
-  const candidate = state.hosts.candidate(poolId(node, pool))
-  const available = candidate ? promisableBytes(candidate) : 0
+  const candidate = state.nodeIndex.candidate(poolId(node, pool))
+  const available = candidate ? provisionableBytes(candidate) : 0
   if (bytes <= available) return
   const left = formatSize(Math.max(0, available))
   throw new KeelsonError(

@@ -1,8 +1,8 @@
 /** When and where an unreplicated volume can move. It is unusable while it is copied. */
 import { isPersistentVolume, type Replica, type Volume } from '@keelson/shared/model'
-import { compileMachine, demandOfMachine, fleetView } from '../../placement/index.ts'
+import { compileVm, demandOfVm, fleetView } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { inUse, refuse } from '../common/refuse.ts'
+import { refuseVolume, refuseVolumeInUse } from '../common/refuse.ts'
 import { snapshotsOn } from './snapshot-copies.ts'
 import { transferProblem } from './transfer.ts'
 
@@ -15,16 +15,16 @@ export function requireOfflineMove(
 ): void {
   const { name } = volume.meta
   const problem = transferProblem(state, node)
-  if (problem !== undefined) refuse(volume, `is not replicated and cannot move: ${problem}`)
+  if (problem !== undefined) refuseVolume(volume, `is not replicated and cannot move: ${problem}`)
   if (phase !== 'Ready')
-    refuse(volume, `cannot move: its only replica is ${phase}${message && `, ${message}`}`)
-  for (const { meta, spec, status } of machinesOf(state, volume)) {
+    refuseVolume(volume, `cannot move: its only replica is ${phase}${message && `, ${message}`}`)
+  for (const { meta, spec, status } of vmsOf(state, volume)) {
     if (status.node === '') continue
     const halt =
       spec.runPolicy === 'Manual'
         ? `keelson vm update ${meta.name} --run-policy halted`
         : `keelson vm stop ${meta.name}`
-    inUse(
+    refuseVolumeInUse(
       volume,
       `is not replicated, so it moves offline, but VM "${meta.name}" uses it`,
       `fix: ${halt}, then try again`,
@@ -32,7 +32,7 @@ export function requireOfflineMove(
   }
   // Kubernetes does not let the node affinity of a PersistentVolume change.
   if (isPersistentVolume(volume) && !isTargetNamed)
-    refuse(
+    refuseVolume(
       volume,
       `is not replicated, and its PersistentVolume is bound to node ${node}`,
       `fix: keelson volume move ${name} --from ${node} --to NODE, then recreate the PersistentVolume with that node affinity`,
@@ -40,7 +40,7 @@ export function requireOfflineMove(
 }
 
 /** What the stopped VMs of a volume need from its new node in order to start there. */
-export interface MachineNeeds {
+export interface VmNeeds {
   /** Why they could not start on a node; undefined if they could. */
   problemOn(node: string): string | undefined
   /** Space for their other unreplicated disks in the same pool, which have to follow. */
@@ -48,18 +48,18 @@ export interface MachineNeeds {
 }
 
 /** A VM runs where its unreplicated disks are, so all of them must go to one node. */
-export function machineNeeds(state: StateView, volume: Volume, from: Replica): MachineNeeds {
+export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeeds {
   const view = fleetView(state)
-  const checks: MachineNeeds['problemOn'][] = []
+  const checks: VmNeeds['problemOn'][] = []
   let followingBytes = 0
-  for (const machine of machinesOf(state, volume)) {
-    const { name } = machine.meta
-    const demand = { ...demandOfMachine(machine), volumes: [] }
-    const { open } = compileMachine(view, machine.meta, demand, []).mask
+  for (const vm of vmsOf(state, volume)) {
+    const { name } = vm.meta
+    const demand = { ...demandOfVm(vm), volumes: [] }
+    const { open } = compileVm(view, vm.meta, demand, []).mask
     checks.push((node) =>
-      open[view.fleet.hostRow(node)] ? undefined : `the rules of VM "${name}" exclude ${node}`,
+      open[view.fleet.nodeRow(node)] ? undefined : `the rules of VM "${name}" exclude ${node}`,
     )
-    for (const disk of machine.status.disks) {
+    for (const disk of vm.status.disks) {
       const other = state.volumes.get(disk.volume)
       const replica = other?.status.replicas.findLast(({ phase }) => phase !== 'Deleting')
       if (disk.volume === volume.meta.name || !other || !replica) continue
@@ -74,8 +74,8 @@ export function machineNeeds(state: StateView, volume: Volume, from: Replica): M
   return { followingBytes, problemOn: (node) => checks.map((check) => check(node)).find(Boolean) }
 }
 
-function machinesOf(state: StateView, { meta }: Volume) {
-  return [...state.hosts.machinesOf(meta.name)]
+function vmsOf(state: StateView, { meta }: Volume) {
+  return [...state.nodeIndex.vmsOf(meta.name)]
     .sort()
     .map((name) => state.virtualMachines.get(name)!)
 }

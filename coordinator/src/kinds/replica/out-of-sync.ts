@@ -9,8 +9,8 @@ import {
   setCondition,
   type Volume,
 } from '@keelson/shared/model'
-import { type Draft, isPair, type StateView } from '../../state/index.ts'
-import { refuse } from '../common/refuse.ts'
+import { type Draft, isLimitedToTwoNodes, type StateView } from '../../state/index.ts'
+import { refuseVolume } from '../common/refuse.ts'
 import { withStatus } from './volume.ts'
 
 /** Describes the writes that `source` has and `target` lacks; undefined if there are none. */
@@ -24,7 +24,8 @@ export function describeUnsentWrites(
   if (!peer?.outOfSyncBytes || peer.replication !== 'Established') return undefined
   const disks = [peer.disk, source.replication?.disk, target.replication?.disk]
   // DRBD 9 also marks blocks that both replicas got from a third node.
-  if (disks.some((disk) => disk !== 'UpToDate') || !isPair(state, volume)) return undefined
+  if (disks.some((disk) => disk !== 'UpToDate') || !isLimitedToTwoNodes(state, volume))
+    return undefined
   // A verify and a resize mark blocks on both nodes, which report one after the other.
   const { actualSizeBytes, verification } = volume.status
   if (verification && verification.finishedAt === undefined) return undefined
@@ -50,7 +51,7 @@ export function followOutOfSync(draft: Draft, volume: Volume): Volume {
 /** Raises FAILED_PRECONDITION for a change that could overwrite or hide unsent writes. */
 export function refuseWhileOutOfSync(state: StateView, volume: Volume): void {
   const problem = findProblem(state, volume)
-  if (problem !== undefined) refuse(volume, 'has replicas that are out of sync', problem)
+  if (problem !== undefined) refuseVolume(volume, 'has replicas that are out of sync', problem)
 }
 
 function findProblem(state: StateView, volume: Volume): string | undefined {

@@ -1,17 +1,17 @@
 /** Adds or removes a volume's tiebreaker, which an even number of data replicas needs. */
 import type { Replica, Volume } from '@keelson/shared/model'
 import { claimsOn } from '../../operations/index.ts'
-import { betterTieBreaker, demandOfVolume, placeTieBreaker } from '../../placement/index.ts'
+import { betterTiebreaker, demandOfVolume, placeTiebreaker } from '../../placement/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
-import { freeNodeId, newTieBreaker } from './numbers.ts'
+import { freeDrbdNodeId, newTiebreaker } from './numbers.ts'
 import { isUsedOn } from './silent-host.ts'
-import { copiesOf } from './stable.ts'
+import { dataReplicas } from './stable.ts'
 import { volumeSubject, withStatus } from './volume.ts'
 
 /** The volume with a tiebreaker where its copies want one and there is a node, else without. */
-export function withParity(draft: Draft, volume: Volume): Volume {
+export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
   const { replicas } = volume.status
-  const beside = copiesOf(volume).map(({ node }) => node)
+  const beside = dataReplicas(volume).map(({ node }) => node)
   const copies = beside.length
   const witness = replicas.find(({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting')
   const isWanted = copies > 0 && copies % 2 === 0
@@ -31,9 +31,9 @@ export function withParity(draft: Draft, volume: Volume): Volume {
   const others = replicas.map(({ node }) => node).filter((node) => !beside.includes(node))
   const excludedNodes = [...demand.rules.excludedNodes, ...others]
   const wanted = { ...demand, replicas: copies, rules: { ...demand.rules, excludedNodes } }
-  const node = placeTieBreaker(draft.state, draft.stamp, wanted, beside)
+  const node = placeTiebreaker(draft.state, draft.stamp, wanted, beside)
   if (node === '') return volume
-  const vote = newTieBreaker(draft.state, node, freeNodeId(replicas))
+  const vote = newTiebreaker(draft.state, node, freeDrbdNodeId(replicas))
   return withStatus(volume, { replicas: [...replicas, vote] })
 }
 
@@ -41,7 +41,7 @@ export function withParity(draft: Draft, volume: Volume): Volume {
  * A tiebreaker that shares a failure domain with copies though another node would not, and that may
  * go there now; undefined if it stands well.
  */
-export function voteToMove(
+export function misplacedTiebreaker(
   state: StateView,
   name: string,
 ): { readonly volume: string; readonly fromNode: string; readonly toNode: string } | undefined {
@@ -50,7 +50,7 @@ export function voteToMove(
     ({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting',
   )
   if (!volume || !vote || volume.status.phase !== 'Ready') return undefined
-  const toNode = betterTieBreaker(state, volume)
+  const toNode = betterTiebreaker(state, volume)
   // This move is optional, so it preempts no operation.
   if (toNode === '' || claimsOn(state, volumeSubject(volume)).length > 0) return undefined
   return { volume: name, fromNode: vote.node, toNode }

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest'
 import { deriveDesiredState } from '../../dispatch/index.ts'
 import { type ModelCluster, prepareCluster } from '../../testing/operations/index.ts'
-import { copiesOf } from './stable.ts'
+import { dataReplicas } from './stable.ts'
 
 /** The target d is complete, and the move waits for a detach from a. */
 const COPIED = ['volume attach v --node a', 'volume move v --from a --to d']
 
 function dataNodes({ state }: ModelCluster): string[] {
-  return copiesOf(state.volumes.get('v')!)
+  return dataReplicas(state.volumes.get('v')!)
     .map(({ node }) => node)
     .sort()
 }

@@ -12,16 +12,16 @@ import {
   type Replica,
   sourceOf,
   type Volume,
-  wasMade,
+  wasProvisioned,
 } from '@keelson/shared/model'
 import { offlineWait, type Wait } from '../../operations/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
-import { newerThan } from './newer-data.ts'
-import { isUsedOn, mayStillWrite, witnessOf } from './silent-host.ts'
-import { copiesOf, phasesOf } from './stable.ts'
+import { replicasNewerThan } from './newer-data.ts'
+import { connectedPeerOf, isUsedOn, mayStillWrite } from './silent-host.ts'
+import { dataReplicas, describeReplicaPhases } from './stable.ts'
 import { isTransferred } from './transfer.ts'
-import { touchHosts, withLeaving, withoutAttachment } from './volume.ts'
+import { touchNodes, withoutAttachment, withReplicasDeleting } from './volume.ts'
 
 /** The circumstances of a removal. */
 export interface RemovalOptions {
@@ -52,7 +52,7 @@ export function whyNotRemovable(
       problem: 'it was in use there and may still be written',
       remedy: `if ${node} is powered off: keelson node confirm-off ${node}`,
     }
-  const others = copiesOf(volume).filter((one) => one.node !== node)
+  const others = dataReplicas(volume).filter((one) => one.node !== node)
   if (others.length === 0) return { problem: 'it is the only one' }
   if (isMovingOffline(volume))
     return isNew || isTransferred(state, volume)
@@ -94,9 +94,9 @@ export function retireReplica(
   options?: RemovalOptions,
 ): Volume {
   requireRemovable(draft.state, volume, replica, options)
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
   return withoutAttachment(
-    withLeaving(volume, ({ node }) => node === replica.node),
+    withReplicasDeleting(volume, ({ node }) => node === replica.node),
     replica.node,
   )
 }
@@ -117,7 +117,7 @@ export function waitToRetire(
 
 /** The wait for an offline node that still replicates, because only its agent is down. */
 export function waitForAgent(state: StateView, volume: Volume, node: string): Wait | undefined {
-  const witness = witnessOf(state, volume, node)
+  const witness = connectedPeerOf(state, volume, node)
   if (witness === undefined) return undefined
   const reason = `the agent on ${node}, which is unreachable although ${witness} still replicates with the node`
   return { reason, node, remedy: `start the agent on ${node}, or power the node off` }
@@ -126,7 +126,7 @@ export function waitForAgent(state: StateView, volume: Volume, node: string): Wa
 /** Whether the replica had all of the volume's data when its node last reported on it. */
 export function hasSynced(replica: Replica): boolean {
   const { phase, replication } = { ...replica, ...replica.lastWords }
-  if (!wasMade(replica)) return false
+  if (!wasProvisioned(replica)) return false
   if (!replication) return phase === 'Ready' || phase === 'Unknown'
   return replication.disk === 'UpToDate' || replication.disk === 'Outdated'
 }
@@ -138,7 +138,7 @@ function canStartFromSnapshot(
   others: readonly Replica[],
 ): boolean {
   const snapshot = state.snapshots.get(sourceOf(volume))
-  if (volume.status.initialized || copiesOf(volume).some(hasSynced)) return false
+  if (volume.status.initialized || dataReplicas(volume).some(hasSynced)) return false
   // Any node can download an image.
   const awaitsImage = !snapshot && volume.spec.image !== undefined && !volume.status.rollback
   return others.some(
@@ -158,9 +158,9 @@ function whyLastCurrent(
   others: readonly Replica[],
 ): RemovalObstacle | undefined {
   const healthy = others.filter((one) => isHealthy(state, volume, one))
-  if (!healthy[0]) return { problem: `no other is healthy: ${phasesOf(others)}` }
+  if (!healthy[0]) return { problem: `no other is healthy: ${describeReplicaPhases(others)}` }
   const isBehind = (one: Replica): boolean =>
-    newerThan(state, volume, one).some((newer) => newer.node === node)
+    replicasNewerThan(state, volume, one).some((newer) => newer.node === node)
   if (volume.status.discardingNode === node || !healthy.every(isBehind)) return undefined
   return { problem: `${node} has changes that ${healthy[0].node} lacks` }
 }

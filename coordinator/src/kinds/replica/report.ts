@@ -10,7 +10,7 @@ import {
   type ReplicationState,
   sourceOf,
   type Volume,
-  wasMade,
+  wasProvisioned,
 } from '@keelson/shared/model'
 import { type Draft, firstReplica } from '../../state/index.ts'
 import { withStatus } from './volume.ts'
@@ -64,7 +64,8 @@ function phaseOf(replica: Replica, item: ObservedReplica): Pick<Replica, 'phase'
   const phase = replicaPhase(item.phase)
   if (!replication) return { phase, message }
   // A tiebreaker that is becoming diskful may report once more before it receives that change.
-  const awaitsDisk = isDiskful(replica) && !wasMade(replica) && replication.disk === 'Diskless'
+  const awaitsDisk =
+    isDiskful(replica) && !wasProvisioned(replica) && replication.disk === 'Diskless'
   if (awaitsDisk && phase !== 'Failed') return { phase: 'Pending', message: 'being set up' }
   const judged = isDiskful(replica)
     ? judgeData(replication, Math.max(item.sizeBytes, 1))
@@ -109,7 +110,7 @@ function apartWords({ connection, node }: PeerState): string {
  * and updates the node that was to do it. A pending discard ends once its node is connected to its
  * peers.
  */
-export function learnFrom(
+export function applyReportToVolume(
   draft: Draft,
   volume: Volume,
   seen: Replica,
@@ -124,7 +125,7 @@ export function learnFrom(
   // Replicas not yet provisioned now get the current data, not the volume's original source.
   if (began && sourceOf(volume) !== '')
     for (const one of volume.status.replicas)
-      if (isDiskful(one) && !wasMade(one)) draft.touchNode(one.node)
+      if (isDiskful(one) && !wasProvisioned(one)) draft.touchNode(one.node)
   if (gaveUp) draft.touchNode(seen.node)
   return withStatus(volume, {
     ...(gaveUp && { discardingNode: undefined }),

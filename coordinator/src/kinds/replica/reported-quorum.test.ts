@@ -1,7 +1,7 @@
 import type { Replica } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { prepareCluster } from '../../testing/operations/index.ts'
-import { outvotes } from './reported-quorum.ts'
+import { supersedesByQuorum } from './reported-quorum.ts'
 
 it.each([
   ['a majority of the earlier replicas', ['b', 'c', 'd'], true],
@@ -29,6 +29,6 @@ it.each([
     })
     const on = (name: string): Replica => replicas.find(({ node }) => node === name)!
     const healing = { ...volume, status: { ...volume.status, replicas } }
-    expect(outvotes(state, healing, on('b'), on('a'))).toBe(expected)
+    expect(supersedesByQuorum(state, healing, on('b'), on('a'))).toBe(expected)
   },
 )

@@ -26,7 +26,12 @@ export function mayWriteAlone(state: StateView, volume: Volume, replica: Replica
  * Whether quorum proves that `own` has every write that `other` acknowledged: `own` is up to date
  * in a partition with quorum, and `other` is outside it and needed a majority to write.
  */
-export function outvotes(state: StateView, current: Volume, own: Replica, other: Replica): boolean {
+export function supersedesByQuorum(
+  state: StateView,
+  current: Volume,
+  own: Replica,
+  other: Replica,
+): boolean {
   const volume = withoutUnknownTarget(current, other)
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication
   if (policy?.protocol === 'A' || !needsQuorum(state, volume) || !isQuorate(state, own))

@@ -6,21 +6,21 @@
 import { isDiskful, type Replica, type Resync, sameData, type Volume } from '@keelson/shared/model'
 import { createDraft, createSelection, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { findVolume, stillDeleting } from '../common/lookup.ts'
-import { refuse } from '../common/refuse.ts'
+import { findVolume, refuseStillDeleting } from '../common/lookup.ts'
+import { refuseVolume } from '../common/refuse.ts'
 import { replicationSettings } from '../replication/settings.ts'
-import { copiesOf } from './stable.ts'
-import { putVolume, touchHosts, withStatus } from './volume.ts'
+import { dataReplicas } from './stable.ts'
+import { putVolume, touchNodes, withStatus } from './volume.ts'
 
 /** A resync in the queue, without its speed. */
-export interface QueuedCopy extends Omit<Resync, 'expectedAt' | 'rateBytes'> {
+export interface QueuedResync extends Omit<Resync, 'expectedAt' | 'rateBytes'> {
   /** Whether the resync may proceed, regardless of its current state on the node. */
   readonly hasTurn: boolean
   /** When the node reported the remaining amount. */
   readonly reportedAt: number
 }
 
-interface Copy extends Omit<QueuedCopy, 'hasTurn' | 'state' | 'volume'> {
+interface Copy extends Omit<QueuedResync, 'hasTurn' | 'state' | 'volume'> {
   readonly volume: Volume
   readonly isRunning: boolean
   readonly isWaiting: boolean
@@ -33,7 +33,7 @@ interface Copy extends Omit<QueuedCopy, 'hasTurn' | 'state' | 'volume'> {
 const VOLUMES_PER_COMMAND = 12
 
 /** What is being copied or waits for that, in the order in which it goes. */
-export function resyncQueue(state: StateView): readonly QueuedCopy[] {
+export function resyncQueue(state: StateView): readonly QueuedResync[] {
   const { resyncPaused, resyncsPerNode } = replicationSettings(state)
   const busy = new Map<string, number>()
   const copies = behind(state.volumes).flatMap((volume) => copiesInto(state, volume))
@@ -83,7 +83,7 @@ function copiesInto(state: StateView, volume: Volume): readonly Copy[] {
     ]
   })
   if (copies.length === 0) return copies
-  const wholeReplicas = copiesOf(volume).filter(({ phase }) => phase === 'Ready').length
+  const wholeReplicas = dataReplicas(volume).filter(({ phase }) => phase === 'Ready').length
   return copies.map((copy) => ({ ...copy, wholeReplicas }))
 }
 
@@ -107,7 +107,7 @@ function compare(a: Copy, b: Copy): number {
 }
 
 /** Volumes whose record does not say what the queue does, with the nodes that are to wait. */
-export function staleTurns(state: StateView): ReadonlyMap<string, readonly string[]> {
+export function staleResyncWaits(state: StateView): ReadonlyMap<string, readonly string[]> {
   const waiting = new Map<string, string[]>()
   for (const { hasTurn, toNode, volume } of resyncQueue(state)) {
     const nodes = waiting.get(volume) ?? []
@@ -128,7 +128,7 @@ export function decideQueueResyncs(
   { stamp }: CommandOf<'QueueResyncs'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  for (const [name, nodes] of [...staleTurns(state)].slice(0, VOLUMES_PER_COMMAND)) {
+  for (const [name, nodes] of [...staleResyncWaits(state)].slice(0, VOLUMES_PER_COMMAND)) {
     const volume = state.volumes.get(name)!
     const { replicas, resyncWaitingNodes = [] } = volume.status
     const waiting = nodes.length > 0 ? nodes : undefined
@@ -145,9 +145,9 @@ export function decideUpdateResync(
   { paused, priority, stamp, volume: name }: CommandOf<'UpdateResync'>,
 ): Decision {
   const volume = findVolume(state, name)
-  if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
+  if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
   if (!volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined))
-    refuse(volume, 'is not replicated, so it has no resync')
+    refuseVolume(volume, 'is not replicated, so it has no resync')
   const draft = createDraft(state, stamp)
   const { resyncPaused = false, resyncPriority = 0 } = volume.status
   const isPaused = paused ?? resyncPaused
@@ -156,7 +156,7 @@ export function decideUpdateResync(
   const wishes = { resyncPaused: isPaused || undefined, resyncPriority: place || undefined }
   putVolume(draft, withStatus(volume, wishes))
   if (isPaused !== resyncPaused) {
-    touchHosts(draft, volume)
+    touchNodes(draft, volume)
     const reason = isPaused ? 'ResyncPaused' : 'ResyncResumed'
     draft.event('Normal', reason, `volume/${name}`, isPaused ? 'resync paused' : 'resync resumed')
   }

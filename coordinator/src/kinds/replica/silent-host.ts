@@ -1,7 +1,7 @@
 /** Determines whether an unreachable node is lost, and whether it may still write to a volume. */
 import { countedReplicas, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView, votersOf } from '../../state/index.ts'
-import { isOnline, offWord } from '../common/lookup.ts'
+import { currentOffConfirmation, isOnline } from '../common/lookup.ts'
 import { replicationSettings } from '../replication/settings.ts'
 import { isConnected } from './newer-data.ts'
 import { mayWriteAlone } from './reported-quorum.ts'
@@ -17,33 +17,39 @@ export function isUsedOn({ status }: Volume, node: string): boolean {
  * Whether the node is gone as far as this volume goes. An agent may be silent while its node lives:
  * then the other nodes still see its replica.
  */
-export function isHostLost(state: StateView, volume: Volume, node: string): boolean {
-  return !isOnline(state, node) && witnessOf(state, volume, node) === undefined
+export function isNodeLost(state: StateView, volume: Volume, node: string): boolean {
+  return !isOnline(state, node) && connectedPeerOf(state, volume, node) === undefined
 }
 
 /** A node that is online and exchanges data of the volume with that one. */
-export function witnessOf(state: StateView, { status }: Volume, node: string): string | undefined {
+export function connectedPeerOf(
+  state: StateView,
+  { status }: Volume,
+  node: string,
+): string | undefined {
   const sees = (other: Replica) =>
     other.node !== node && isOnline(state, other.node) && isConnected(other, node)
   return status.replicas.find(sees)?.node
 }
 
 /** Whether the node has been offline too long to wait for. */
-export function isGoneForLong(state: StateView, node: string, now: number): boolean {
+export function isLongOffline(state: StateView, node: string, now: number): boolean {
   const { maintenanceUntil = now, offlineSince = now, phase } = state.nodes.get(node)?.status ?? {}
   if (now < maintenanceUntil) return false
   return phase === 'Offline' && now - offlineSince >= replicationSettings(state).healAfterMs
 }
 
 /** Whether the node was confirmed off and has not been seen since. */
-export function isOff(state: StateView, volume: Volume, node: string): boolean {
-  return offWord(state.nodes.get(node)) !== undefined && isHostLost(state, volume, node)
+export function isConfirmedOff(state: StateView, volume: Volume, node: string): boolean {
+  return (
+    currentOffConfirmation(state.nodes.get(node)) !== undefined && isNodeLost(state, volume, node)
+  )
 }
 
 /** Whether a lost node may go on writing: it is not known to be off, and may have a majority. */
 export function mayStillWrite(state: StateView, volume: Volume, node: string): boolean {
   if (!isUsedOn(volume, node) || volume.status.discardingNode === node) return false
-  return !isOff(state, volume, node) && !lacksMajority(state, volume, node)
+  return !isConfirmedOff(state, volume, node) && !lacksMajority(state, volume, node)
 }
 
 /**
@@ -55,7 +61,7 @@ export function lacksMajority(state: StateView, volume: Volume, node: string): b
   const known = { ...volume, status: { ...volume.status, replicas: countedReplicas(volume) } }
   const own = known.status.replicas.find((one) => one.node === node)
   const { replication } = { ...own, ...own?.lastWords }
-  if (!own || !replication || !needsQuorum(state, known) || !isHostLost(state, volume, node))
+  if (!own || !replication || !needsQuorum(state, known) || !isNodeLost(state, volume, node))
     return false
   if (mayWriteAlone(state, known, own)) return false
   const votes = votersOf(state, known)

@@ -14,7 +14,7 @@ import {
   sourceOf,
   TRANSFER_TIMEOUT_MS,
   type Volume,
-  wasMade,
+  wasProvisioned,
 } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
@@ -24,7 +24,7 @@ const BATCH = 16
 
 /** The user's snapshots of a volume, oldest first. Hidden and expendable ones do not move. */
 export function snapshotsOf(state: StateView, { meta }: Volume): readonly Snapshot[] {
-  return [...state.hosts.snapshotsOf(meta.name)]
+  return [...state.nodeIndex.snapshotsOf(meta.name)]
     .filter((name) => !isHidden(name))
     .sort()
     .map((name) => state.snapshots.get(name)!)
@@ -168,12 +168,12 @@ export function restoreInProgress(state: StateView, snapshot: Snapshot): string 
   const own = state.volumes.get(snapshot.spec.volume)
   if (own?.status.rollback?.snapshot === snapshot.meta.name) return own.meta.name
   for (const { node } of snapshot.status.replicas)
-    for (const name of state.hosts.volumesOn(node)) {
+    for (const name of state.nodeIndex.volumesOn(node)) {
       const volume = state.volumes.get(name)
       if (!volume || sourceOf(volume) !== snapshot.meta.name) continue
       if (state.runningOperation('SnapshotRestore', `volume/${name}`)) return name
       if (volume.status.move) continue
-      if (volume.status.replicas.some((one) => isDiskful(one) && !wasMade(one))) return name
+      if (volume.status.replicas.some((one) => isDiskful(one) && !wasProvisioned(one))) return name
     }
   return undefined
 }

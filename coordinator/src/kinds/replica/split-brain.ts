@@ -14,12 +14,12 @@ import { preemptOperations } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume } from '../common/lookup.ts'
-import { inUse, refuse } from '../common/refuse.ts'
+import { refuseVolume, refuseVolumeInUse } from '../common/refuse.ts'
 import { isConnected, outOfSyncBytes } from './newer-data.ts'
 import { isQuorate } from './reported-quorum.ts'
 import { isUsedOn } from './silent-host.ts'
-import { copiesOf } from './stable.ts'
-import { putVolume, requireAvailable, touchHosts, volumeSubject, withStatus } from './volume.ts'
+import { dataReplicas } from './stable.ts'
+import { putVolume, requireAvailable, touchNodes, volumeSubject, withStatus } from './volume.ts'
 
 const CONDITION = 'SplitBrain'
 
@@ -32,10 +32,10 @@ export function decideResolveSplitBrain(
   const draft = createDraft(state, stamp)
   if (volume.status.discardingNode === discardNode) return draft.decision({ name })
   requireAvailable(state, volume, 'remove-replica', 'cannot discard changes')
-  const copies = copiesOf(volume)
+  const copies = dataReplicas(volume)
   const loser = copies.find(({ node }) => node === discardNode)
   if (!loser)
-    return refuse(
+    return refuseVolume(
       volume,
       `has no data on ${discardNode}`,
       `its replicas are on ${copies.map(({ node }) => node).join(', ')}`,
@@ -46,11 +46,14 @@ export function decideResolveSplitBrain(
     (one) => one !== loser && (areApart(one, loser) || (isKnown && !isConnected(one, loser.node))),
   )
   if (winners.length === 0)
-    refuse(volume, `has no split brain: ${discardNode} has no known changes to discard`)
+    refuseVolume(volume, `has no split brain: ${discardNode} has no known changes to discard`)
   if (!winners.some(({ phase }) => phase === 'Ready'))
-    refuse(volume, `has no other replica that is up to date: ${discardNode} has the best data`)
+    refuseVolume(
+      volume,
+      `has no other replica that is up to date: ${discardNode} has the best data`,
+    )
   if (isUsedOn(volume, discardNode))
-    inUse(
+    refuseVolumeInUse(
       volume,
       `is in use on ${discardNode}, so its changes there cannot be discarded`,
       'detach it first',
@@ -58,7 +61,7 @@ export function decideResolveSplitBrain(
   const primary = volume.status.attachments?.find(({ node }) => isConnected(loser, node))
   const hasOnlyQuorum = isQuorate(state, loser) && winners.every(lacksQuorum)
   if (primary || hasOnlyQuorum)
-    refuse(
+    refuseVolume(
       volume,
       `is up to date on node ${discardNode}: its data cannot be discarded`,
       primary ? `it is in sync with the primary on ${primary.node}` : 'only its side has quorum',
@@ -67,7 +70,7 @@ export function decideResolveSplitBrain(
   const message = `${discardNode} discards its changes; ${sidesOf([loser, ...winners])}`
   const told = withCondition(volume, 'ChangesGivenUp', message, stamp.now)
   putVolume(draft, withStatus(told, { discardingNode: discardNode }))
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
   preemptOperations(
     draft,
     volumeSubject(volume),
@@ -125,13 +128,13 @@ function sidesOf(replicas: readonly Replica[]): string {
 }
 
 /** After a report: the condition follows what nodes say, with an event when it becomes true. */
-export function followSplitBrain(draft: Draft, volume: Volume, seen: Replica): Volume {
+export function updateSplitBrainCondition(draft: Draft, volume: Volume, seen: Replica): Volume {
   const { discardingNode, initialized, move } = volume.status
   // Replicas cannot diverge before the volume is initialized, and the nodes of a move are
   // disconnected on purpose.
   if (!initialized || move) return volume
   const isKnown = hasSplitBrain(volume)
-  const others = copiesOf(volume).filter(({ node }) => node !== seen.node)
+  const others = dataReplicas(volume).filter(({ node }) => node !== seen.node)
   if (!isDiskful(seen) || others.length === 0) return volume
   const apart = others.filter((other) => haveDiverged(seen, other))
   if (isKnown && others.every(({ node }) => isConnected(seen, node)))

@@ -1,15 +1,19 @@
 /** Lists a volume's data replicas, and checks that they are fully created and synced. */
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import { refuse } from '../common/refuse.ts'
+import { refuseVolume } from '../common/refuse.ts'
 
 /** Raises FAILED_PRECONDITION until the replicas have their size and agree on their data. */
 export function requireInitialized(volume: Volume, problem: string): void {
   const { spec, status } = volume
   if (status.actualSizeBytes !== spec.sizeBytes)
-    refuse(volume, `${problem}: it is still being created or resized`)
-  if (isBeforeFirstSync(volume)) refuse(volume, `${problem}: its initial sync has not finished`)
+    refuseVolume(volume, `${problem}: it is still being created or resized`)
+  if (isBeforeFirstSync(volume))
+    refuseVolume(volume, `${problem}: its initial sync has not finished`)
   if (status.discardingNode !== undefined)
-    refuse(volume, `${problem}: the changes made on ${status.discardingNode} are being discarded`)
+    refuseVolume(
+      volume,
+      `${problem}: the changes made on ${status.discardingNode} are being discarded`,
+    )
 }
 
 /** Whether nodes have begun the volume, and none has said that its data counts. */
@@ -18,12 +22,12 @@ export function isBeforeFirstSync({ status }: Volume): boolean {
 }
 
 /** Replicas with data that are not on their way out. */
-export function copiesOf({ status }: Volume): readonly Replica[] {
+export function dataReplicas({ status }: Volume): readonly Replica[] {
   return status.replicas.filter((one) => isDiskful(one) && one.phase !== 'Deleting')
 }
 
 /** "n1 is Pending; n2 is Failed, why". */
-export function phasesOf(replicas: readonly Replica[]): string {
+export function describeReplicaPhases(replicas: readonly Replica[]): string {
   return replicas
     .map(({ message, node, phase }) => `${node} is ${phase}${message && `, ${message}`}`)
     .join('; ')

@@ -2,7 +2,7 @@ import { replay } from '@keelson/shared/testing'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../dispatch/index.ts'
 import { planMoves } from '../../placement/index.ts'
-import { RECORD_FORMS } from '../../state/index.ts'
+import { RECORD_SCHEMAS } from '../../state/index.ts'
 import { createDecideScript, createWorld, type World } from '../../testing/index.ts'
 
 let world: World
@@ -122,7 +122,7 @@ describe('an offline move', () => {
     for (let index = 2; index <= 40; index++)
       await run(`snapshot create s${index} --volume data`, 'report n1')
     await complete('pool drain n1 p')
-    const { snapshotsOn } = world.state.hosts
+    const { snapshotsOn } = world.state.nodeIndex
     expect([snapshotsOn('n1').size, snapshotsOn('n2').size]).toEqual([0, 40])
   })
 
@@ -164,7 +164,7 @@ describe('an offline move', () => {
 
   it('is not stored in the form of version 0.2.0', async () => {
     await run(MOVE)
-    expect(() => RECORD_FORMS.encode({ kind: 'volume', value: volume() }, 13)).toThrow('move of')
+    expect(() => RECORD_SCHEMAS.encode({ kind: 'volume', value: volume() }, 13)).toThrow('move of')
   })
 })
 

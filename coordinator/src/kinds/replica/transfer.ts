@@ -9,12 +9,12 @@ import {
   TRANSFER_TIMEOUT_MS,
   type TransferPeer,
   type Volume,
-  wasMade,
+  wasProvisioned,
 } from '@keelson/shared/model'
 import { createSelection, type Draft, poolId, type StateView } from '../../state/index.ts'
 import { findNode, isOnline } from '../common/lookup.ts'
-import { refuse } from '../common/refuse.ts'
-import type { Place } from './numbers.ts'
+import { refuseVolume } from '../common/refuse.ts'
+import type { PoolLocation } from './numbers.ts'
 import { copyOn, lastCopiesOn, offlineMs } from './snapshot-copies.ts'
 import { withStatus } from './volume.ts'
 
@@ -52,7 +52,7 @@ export function snapshotsToTransfer(
     const { message, phase } = copyOn(snapshot, node)!
     const problem = phase === 'Ready' ? transferProblem(state, node) : message || `it is ${phase}`
     if (problem !== undefined)
-      refuse(
+      refuseVolume(
         volume,
         `has the last copy of snapshot "${name}" on ${node}, which cannot be transferred: ${problem}`,
         `fix that, or give up the snapshot: keelson snapshot delete ${name}`,
@@ -67,7 +67,7 @@ export function withTransfer(
   volume: Volume,
   move: ReplicaMove,
   lastCopies: readonly Snapshot[],
-  target: Place,
+  target: PoolLocation,
 ): ReplicaMove {
   const snapshots = lastCopies.filter((snapshot) => !copyOn(snapshot, target.node))
   if (snapshots.length === 0 && !move.offline) return move
@@ -135,9 +135,9 @@ interface TransferItem {
 function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly TransferItem[] {
   const { copiedBytes = 0, offline, transfer } = status.move ?? {}
   if (!transfer) return []
-  const isOnTarget = ({ node }: Place) => node === transfer.target.node
+  const isOnTarget = ({ node }: PoolLocation) => node === transfer.target.node
   const items = transfer.snapshotUids.map((uid, index): TransferItem => {
-    const snapshot = state.snapshots.get(state.hosts.snapshotByUid(uid) ?? '')
+    const snapshot = state.snapshots.get(state.nodeIndex.snapshotByUid(uid) ?? '')
     const copy = snapshot?.status.replicas.find(isOnTarget)
     const isLost = !snapshot || snapshot.status.phase === 'Deleting'
     return {
@@ -155,7 +155,7 @@ function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly Tra
       subject: `volume ${meta.name}`,
       sizeBytes: spec.sizeBytes,
       copiedBytes,
-      isVerified: replica.phase === 'Pending' && wasMade(replica),
+      isVerified: replica.phase === 'Pending' && wasProvisioned(replica),
       hasFailed: replica.phase === 'Failed',
       message: replica.message,
     })

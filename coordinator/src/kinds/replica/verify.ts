@@ -13,15 +13,15 @@ import {
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { findVolume, isOnline } from '../common/lookup.ts'
-import { refuse } from '../common/refuse.ts'
-import { partedCopies } from './newer-data.ts'
+import { refuseVolume } from '../common/refuse.ts'
+import { disconnectedReplicaPair } from './newer-data.ts'
 import { refuseWhileOutOfSync } from './out-of-sync.ts'
-import { copiesOf, requireInitialized } from './stable.ts'
+import { dataReplicas, requireInitialized } from './stable.ts'
 import {
-  ON_VOLUME,
   putVolume,
   requireAvailable,
-  touchHosts,
+  touchNodes,
+  VOLUME_OPERATION_SUBJECT,
   volumeClaim,
   volumeSubject,
   withStatus,
@@ -38,14 +38,15 @@ export function decideVerifyVolume(
   if (running) return draft.decision({ name, operation: running.meta.name })
   requireAvailable(state, volume, 'verify', 'cannot be verified')
   requireInitialized(volume, 'cannot be verified')
-  const copies = copiesOf(volume)
-  if (copies.length < 2) refuse(volume, 'has one replica: there is nothing to compare')
+  const copies = dataReplicas(volume)
+  if (copies.length < 2) refuseVolume(volume, 'has one replica: there is nothing to compare')
   for (const { message, node, phase } of copies)
     if (phase !== 'Ready')
-      refuse(volume, `cannot be verified: ${node} is ${phase}${message && `, ${message}`}`)
+      refuseVolume(volume, `cannot be verified: ${node} is ${phase}${message && `, ${message}`}`)
   refuseWhileOutOfSync(state, volume)
-  const parted = partedCopies(volume)
-  if (parted) refuse(volume, `cannot be verified: ${parted[0]} is not connected to ${parted[1]}`)
+  const parted = disconnectedReplicaPair(volume)
+  if (parted)
+    refuseVolume(volume, `cannot be verified: ${parted[0]} is not connected to ${parted[1]}`)
   const words = `comparing ${copies.length} × ${formatSize(volume.spec.sizeBytes)}`
   const operation = startOperation(draft, 'VolumeVerify', `volume/${name}`, words)
   const verification = { operation, startedAt: stamp.now, outOfSyncBytes: 0, comparedNodes: [] }
@@ -56,7 +57,7 @@ export function decideVerifyVolume(
 
 /** The state machine of a verify. It has a result only if the replicas stay the same throughout. */
 export const volumeVerify: OperationType<Volume, 'Comparing'> = {
-  ...ON_VOLUME,
+  ...VOLUME_OPERATION_SUBJECT,
   kind: 'VolumeVerify',
   stageOf: () => 'Comparing',
   stages: {
@@ -68,7 +69,7 @@ export const volumeVerify: OperationType<Volume, 'Comparing'> = {
   },
   claims: (volume) => [volumeClaim(volume, 'verifying', 'its replicas are being verified')],
   waitingFor: (state, volume) =>
-    copiesOf(volume)
+    dataReplicas(volume)
       .filter(
         ({ node }) =>
           !volume.status.verification?.comparedNodes.includes(node) || !isOnline(state, node),
@@ -80,7 +81,7 @@ export const volumeVerify: OperationType<Volume, 'Comparing'> = {
       })),
   onNodeLost: {
     Comparing(draft, volume, { message, node }) {
-      if (copiesOf(volume).every((one) => one.node !== node))
+      if (dataReplicas(volume).every((one) => one.node !== node))
         return { action: 'continue', record: volume }
       return {
         action: 'fail',
@@ -93,26 +94,26 @@ export const volumeVerify: OperationType<Volume, 'Comparing'> = {
 }
 
 function stopVerify(draft: Draft, volume: Volume): Volume {
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
   return withStatus(volume, { verification: undefined })
 }
 
 /** Coordinators before 0.4.0 changed the replicas without preempting the verify. */
 function failIfReplicasChanged(draft: Draft, volume: Volume): StepResult<Volume> {
   const hasChanged =
-    copiesOf(volume).length < 2 || findConflict(draft.state, volumeSubject(volume), 'heal')
+    dataReplicas(volume).length < 2 || findConflict(draft.state, volumeSubject(volume), 'heal')
   return hasChanged
     ? [stopVerify(draft, volume), 'the replicas changed before all were compared']
     : undefined
 }
 
 /** The volume with what a node has found. */
-export function noteCompared(volume: Volume, node: string, item: ObservedReplica): Volume {
+export function withVerifyResult(volume: Volume, node: string, item: ObservedReplica): Volume {
   const { verification } = volume.status
   if (!verification || verification.finishedAt !== undefined) return volume
   const { comparedNodes, operation } = verification
   if (item.verifiedToken !== operation || comparedNodes.includes(node)) return volume
-  const copies = copiesOf(volume).map((one) => one.node)
+  const copies = dataReplicas(volume).map((one) => one.node)
   const peers = item.replication?.peers.filter((peer) => copies.includes(peer.node)) ?? []
   const found = peers.map((peer) => peer.outOfSyncBytes)
   const outOfSyncBytes = Math.max(verification.outOfSyncBytes, ...found)
@@ -122,7 +123,7 @@ export function noteCompared(volume: Volume, node: string, item: ObservedReplica
 
 function allCompared(draft: Draft, volume: Volume): StepResult<Volume> {
   const { verification } = volume.status
-  const copies = copiesOf(volume)
+  const copies = dataReplicas(volume)
   if (!verification || !copies.every(({ node }) => verification.comparedNodes.includes(node)))
     return undefined
   for (const { node } of copies) draft.touchNode(node)

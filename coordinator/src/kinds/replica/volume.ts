@@ -22,10 +22,10 @@ import {
   takeStep,
 } from '../../operations/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
-import { found, stillDeleting } from '../common/lookup.ts'
+import { refuseStillDeleting, requireFound } from '../common/lookup.ts'
 
 /** Record access for operations on volumes. None advances on a volume that is being deleted. */
-export const ON_VOLUME: Pick<OperationType<Volume>, 'find' | 'put'> = {
+export const VOLUME_OPERATION_SUBJECT: Pick<OperationType<Volume>, 'find' | 'put'> = {
   find(draft, operation) {
     const volume = draft.get('volume', subjectName(operation))
     return volume?.meta.deletionRequestedAt === undefined ? volume : undefined
@@ -50,7 +50,7 @@ export function requireAvailable(
   intent: Intent,
   problem: string,
 ): void {
-  if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', volume.meta.name)
+  if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', volume.meta.name)
   requireNoConflict(state, volumeSubject(volume), intent, problem)
 }
 
@@ -60,7 +60,11 @@ export function findReplica({ status }: Volume, node: string): Replica | undefin
 }
 
 /** The volume after the next step of its operation of that kind, if one runs and is due. */
-export function follow(draft: Draft, type: OperationType<Volume>, volume: Volume): Volume {
+export function advanceVolumeOperation(
+  draft: Draft,
+  type: OperationType<Volume>,
+  volume: Volume,
+): Volume {
   const operation = runningOperation(draft, type.kind, `volume/${volume.meta.name}`)
   return operation && type.find(draft, operation)
     ? takeStep(draft, type, operation, volume)
@@ -85,7 +89,10 @@ export function withoutAttachment(volume: Volume, node: string): Volume {
 }
 
 /** Marks replicas for deletion, unchecked. Use `retireReplica` if the volume keeps its data. */
-export function withLeaving(volume: Volume, isMeant: (replica: Replica) => boolean): Volume {
+export function withReplicasDeleting(
+  volume: Volume,
+  isMeant: (replica: Replica) => boolean,
+): Volume {
   const replicas = volume.status.replicas.map((one) =>
     isMeant(one) ? { ...one, phase: 'Deleting' as const } : one,
   )
@@ -103,7 +110,7 @@ export function withActualSize(volume: Volume): Volume {
 }
 
 /** Increments the desired state generation of all nodes of the volume. */
-export function touchHosts(draft: Draft, { status }: Volume): void {
+export function touchNodes(draft: Draft, { status }: Volume): void {
   for (const { node } of status.replicas) draft.touchNode(node)
   // The source of a transfer may have snapshots only.
   const source = status.move?.transfer?.source.node
@@ -134,7 +141,8 @@ export function putVolume(draft: Draft, wanted: Volume): void {
 /** The class's rules where the request leaves a choice; NOT_FOUND if there is no such class. */
 export function completeVolumeSpec(state: StateView, spec: VolumeSpec): VolumeSpec {
   const { storageClass: name } = spec
-  const ofClass = name === '' ? undefined : found(state.classes.get(name), 'class', name).spec
+  const ofClass =
+    name === '' ? undefined : requireFound(state.classes.get(name), 'class', name).spec
   return {
     ...spec,
     replicas: spec.replicas || ofClass?.replicas || 1,
@@ -145,8 +153,8 @@ export function completeVolumeSpec(state: StateView, spec: VolumeSpec): VolumeSp
 /** A name that exists nowhere is a mistake, not a shortage: NOT_FOUND before placing. */
 export function checkVolumeNames(state: StateView, spec: VolumeSpec): void {
   for (const node of [...spec.nodes, ...(spec.rules?.nodes ?? [])])
-    found(state.nodes.get(node), 'node', node)
+    requireFound(state.nodes.get(node), 'node', node)
   if (spec.pool === '') return
-  const known = state.hosts.candidates().some(({ pool }) => pool.meta.name === spec.pool)
+  const known = state.nodeIndex.candidates().some(({ pool }) => pool.meta.name === spec.pool)
   if (!known) throw new KeelsonError('NOT_FOUND', `pool "${spec.pool}" does not exist on any node`)
 }

@@ -4,7 +4,7 @@ import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { copyTimeMs, type Wait } from '../../operations/index.ts'
 import { parkedNode, type StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
-import { partedCopies } from './newer-data.ts'
+import { disconnectedReplicaPair } from './newer-data.ts'
 
 /** A wait for each replica and tiebreaker that is offline, not Ready, too small or disconnected. */
 export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] {
@@ -21,7 +21,7 @@ export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] 
     const isSmall = isDiskful(replica) && sizeBytes < volume.spec.sizeBytes
     return isSmall ? { reason: `the replica on ${node} to grow`, node } : []
   })
-  const parted = parked === undefined && partedCopies(volume)
+  const parted = parked === undefined && disconnectedReplicaPair(volume)
   return parted
     ? [...waits, { reason: `${parted[0]} to connect to ${parted[1]}`, node: parted[0] }]
     : waits

@@ -2,7 +2,7 @@
 import { DEFAULT_REPLICATION_SETTINGS, type ReplicationSettings } from '@keelson/shared/model'
 import { createDraft, type Draft, REPLICATION_SETTINGS, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { differences } from '../common/lookup.ts'
+import { describeDifferences } from '../common/lookup.ts'
 
 /** How the cluster cares for replicas by itself. */
 export function replicationSettings({
@@ -40,7 +40,7 @@ export function replicationField<K extends keyof ReplicationSettings>(
 
 function writeFields(draft: Draft, fields: Partial<ReplicationSettings>): void {
   const before = draft.get('settings', REPLICATION_SETTINGS) ?? DEFAULT_REPLICATION_SETTINGS
-  if (differences<Partial<ReplicationSettings>>(before, fields).length === 0) return
+  if (describeDifferences<Partial<ReplicationSettings>>(before, fields).length === 0) return
   draft.put('settings', REPLICATION_SETTINGS, { ...before, ...fields })
   const changes = Object.entries(fields).map(([name, value]) => `${name} ${value}`)
   draft.event('Normal', 'SettingsChanged', `settings/${REPLICATION_SETTINGS}`, changes.join(', '))

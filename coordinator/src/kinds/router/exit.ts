@@ -1,5 +1,5 @@
 /** Chooses the single NAT gateway node of a router, and replaces it when it goes offline. */
-import { reachingHosts } from '../../placement/index.ts'
+import { reachingNodes } from '../../placement/index.ts'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { isOnline } from '../common/lookup.ts'
@@ -9,8 +9,8 @@ import type { RouterRecord } from '../network/records.ts'
  * Keeps the current node if possible, or else picks the one with the fewest gateways. Empty if no
  * online node reaches the external network.
  */
-export function exitNodeFor(state: StateView, network: string, before = ''): string {
-  const online = reachingHosts(state, network).filter((node) => isOnline(state, node))
+export function chooseGatewayNode(state: StateView, network: string, before = ''): string {
+  const online = reachingNodes(state, network).filter((node) => isOnline(state, node))
   const inService = online.filter((node) => isInService(state, node))
   const able = inService.length > 0 ? inService : online
   if (able.includes(before)) return before
@@ -22,7 +22,7 @@ export function exitNodeFor(state: StateView, network: string, before = ''): str
 }
 
 /** Routers whose gateway must move to another node, and can. */
-export function lostExits(state: StateView): readonly string[] {
+export function routersNeedingFailover(state: StateView): readonly string[] {
   return [...state.table('router').values()].flatMap((router) =>
     nextExitNode(state, router) === undefined ? [] : router.meta.name,
   )
@@ -55,7 +55,7 @@ function nextExitNode(state: StateView, { meta, spec, status }: RouterRecord): s
   const { exitNode } = status
   if (!spec.exit || meta.deletionRequestedAt !== undefined) return undefined
   if (exitNode !== '' && isInService(state, exitNode)) return undefined
-  const next = exitNodeFor(state, spec.exit.network, exitNode)
+  const next = chooseGatewayNode(state, spec.exit.network, exitNode)
   return next === '' || next === exitNode ? undefined : next
 }
 

@@ -1,7 +1,7 @@
 /** Routers between networks, each with at most one NAT gateway node. */
 
 import type { RouterSpec } from '@keelson/shared/model'
-import type { OwnedCreation, Replacement } from '../common/command.ts'
+import type { OwnedCreateFields, ReplaceSpecFields } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideMoveExits } from './exit.ts'
 import { onNodes } from './on-nodes.ts'
@@ -11,8 +11,8 @@ import { tenancy } from './tenancy.ts'
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly CreateRouter: OwnedCreation<RouterSpec>
-    readonly UpdateRouter: Replacement<RouterSpec>
+    readonly CreateRouter: OwnedCreateFields<RouterSpec>
+    readonly UpdateRouter: ReplaceSpecFields<RouterSpec>
     readonly DeleteRouter: { readonly name: string }
     /** Moves NAT gateways from offline nodes to other nodes. */
     readonly MoveRouterExits: { readonly routers: readonly string[] }

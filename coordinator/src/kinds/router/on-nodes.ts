@@ -1,15 +1,15 @@
 /** Routers on nodes. */
 import type { TrackedOnNodes } from '../common/on-nodes.ts'
-import { endDeletion } from '../network/deletion.ts'
-import { recordSilence } from '../network/probing.ts'
-import { hostsOf, routerItem } from '../network/routing.ts'
+import { finishNetworkDeletion } from '../network/deletion.ts'
+import { recordFailedBackends } from '../network/probing.ts'
+import { nodesNeeding, routerItem } from '../network/routing.ts'
 
 /** A node gets a router with the first of its networks. */
 export const onNodes: TrackedOnNodes<'router'> = {
   item: 'router',
   table: 'router',
   dependsOn: ['loadBalancer', 'network', 'virtualMachine'],
-  nodesOf: (state, name) => hostsOf(state, { kind: 'router', name }),
+  nodesOf: (state, name) => nodesNeeding(state, { kind: 'router', name }),
   desired(state, name, node) {
     const router = state.table('router').get(name)
     return router && routerItem(state, router, node)
@@ -17,10 +17,10 @@ export const onNodes: TrackedOnNodes<'router'> = {
   observed(draft, before, { message, phase, status }) {
     if (phase === 'Failed' && before.phase !== phase)
       draft.event('Warning', 'RouterFailed', `router/${before.name}`, `${before.node}: ${message}`)
-    recordSilence(draft, before, status.silent)
+    recordFailedBackends(draft, before, status.silent)
   },
   removed(draft, assignment) {
-    recordSilence(draft, assignment)
-    endDeletion(draft, { kind: 'router', name: assignment.name })
+    recordFailedBackends(draft, assignment)
+    finishNetworkDeletion(draft, { kind: 'router', name: assignment.name })
   },
 }

@@ -3,7 +3,7 @@
 import { localName, qualifiedName, sameData, scopeOf } from '@keelson/shared/model'
 import type { Draft } from '../../state/index.ts'
 import type { RouterRecord } from '../network/records.ts'
-import { refuseSharedAddresses } from '../network/shared-addresses.ts'
+import { refuseOverlappingSubnets } from '../network/shared-addresses.ts'
 
 /**
  * Connects a router with those that it names and that name it, and with no others; `before` are
@@ -25,7 +25,7 @@ export function connectPeers(draft: Draft, name: string, before: readonly string
   }
   put(draft, router, connected)
   if (isGone) for (const peer of before) rememberDeleted(draft, peer, router)
-  refuseSharedAddresses(draft, name)
+  refuseOverlappingSubnets(draft, name)
 }
 
 /**

@@ -2,12 +2,12 @@
 import { routerCodec, routerSpecCodec } from '@keelson/shared/codec'
 import { checkScopedName, type RouterSpec } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { hostItemId } from '../common/host-item.ts'
-import { at, checkLength, refuseField } from '../common/rules.ts'
-import { defineResource, ofTenant } from '../kind.ts'
+import { assignmentRecordId } from '../common/host-item.ts'
+import { checkLength, refuseField, withFieldPath } from '../common/rules.ts'
+import { defineResource, selectByTenant } from '../kind.ts'
 import type { RouterRecord } from '../network/records.ts'
-import { hostsOf } from '../network/routing.ts'
-import { addressOf, plainAddress } from '../network/subnets.ts'
+import { nodesNeeding } from '../network/routing.ts'
+import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
 
 const MOST_NETWORKS = 64
 /** For nodes that have not reported. */
@@ -21,7 +21,7 @@ export const routers = defineResource({
   kind: 'router',
   noun: 'router',
   codec: routerCodec,
-  selects: ofTenant,
+  selects: selectByTenant,
   derived: ['status.phase', 'status.message'],
   present: (router, { state }) => presentRouter(state, router),
   written: {
@@ -37,21 +37,21 @@ export const routers = defineResource({
 export function admitRouterSpec({ exit, networks, peers = [] }: RouterSpec): RouterSpec {
   checkLength('spec.networks', networks, MOST_NETWORKS)
   for (const [index, name] of networks.entries())
-    at(`spec.networks[${index}]`, () => checkScopedName('network', name))
+    withFieldPath(`spec.networks[${index}]`, () => checkScopedName('network', name))
   const all = [...new Set(networks)].sort()
   checkLength('spec.peers', peers, MOST_PEERS)
   for (const [index, name] of peers.entries())
-    at(`spec.peers[${index}]`, () => checkScopedName('router', name))
+    withFieldPath(`spec.peers[${index}]`, () => checkScopedName('router', name))
   const others = peers.length > 0 ? { peers: [...new Set(peers)].sort() } : {}
   if (!exit) return { networks: all, ...others }
-  at('spec.exit.network', () => checkScopedName('network', exit.network))
+  withFieldPath('spec.exit.network', () => checkScopedName('network', exit.network))
   const path = 'spec.exit.floating_addresses'
   checkLength(path, exit.floatingAddresses, MOST_ADDRESSES)
   const floatingAddresses = exit.floatingAddresses.map(({ address, virtualMachine }, index) => {
-    at(`${path}[${index}].virtual_machine`, () => checkScopedName('VM', virtualMachine))
-    if (address !== '' && addressOf(address)?.family !== 4)
+    withFieldPath(`${path}[${index}].virtual_machine`, () => checkScopedName('VM', virtualMachine))
+    if (address !== '' && parseIpAddress(address)?.family !== 4)
       refuseField(`${path}[${index}].address`, `"${address.slice(0, 80)}" is not an IPv4 address`)
-    return { virtualMachine, address: address && plainAddress(address) }
+    return { virtualMachine, address: address && canonicalIpAddress(address) }
   })
   return { networks: all, exit: { ...exit, floatingAddresses }, ...others }
 }
@@ -60,8 +60,8 @@ function presentRouter(state: StateView, router: RouterRecord): RouterRecord {
   const { meta, spec, status } = router
   if (meta.deletionRequestedAt !== undefined) return router
   const own = { kind: 'router', name: meta.name } as const
-  const ill = hostsOf(state, own).flatMap((node) => {
-    const said = state.table('hostItem').get(hostItemId(node, own))
+  const ill = nodesNeeding(state, own).flatMap((node) => {
+    const said = state.table('hostItem').get(assignmentRecordId(node, own))
     return said?.phase === 'Ready' ? [] : { node, message: said?.message }
   })
   const isStranded = spec.exit !== undefined && status.exitNode === ''

@@ -4,25 +4,31 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { plural, type RouterExit, type RouterSpec, sameData } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { checkVersion, found, isThere, newMeta, stillDeleting } from '../common/lookup.ts'
+import {
+  checkVersion,
+  isRepeatedCreate,
+  newMeta,
+  refuseStillDeleting,
+  requireFound,
+} from '../common/lookup.ts'
 import { ownValue } from '../common/own-value.ts'
-import { endDeletion } from '../network/deletion.ts'
+import { finishNetworkDeletion } from '../network/deletion.ts'
 import { checkFloatingIps, checkRouterNetworks } from '../network/dependents.ts'
-import { freeKeys, nextPortKey } from '../network/keys.ts'
+import { allocateTunnelKeys, nextPortKey } from '../network/keys.ts'
 import { chooseAddress } from '../network/plug.ts'
-import { takeProbes } from '../network/probing.ts'
-import { mayUse, type NetworkRecord, type RouterRecord } from '../network/records.ts'
-import { addressWithin, subnetOutside } from '../network/routing.ts'
-import { exitNodeFor } from './exit.ts'
+import { allocateHealthCheckAddresses } from '../network/probing.ts'
+import { mayUseNetwork, type NetworkRecord, type RouterRecord } from '../network/records.ts'
+import { externalSubnet, vmAddressIn } from '../network/routing.ts'
+import { chooseGatewayNode } from './exit.ts'
 import { connectPeers } from './peers.ts'
 
 /** Creates a router. */
 export function decideCreateRouter(state: StateView, command: CommandOf<'CreateRouter'>): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isThere('router', state.table('router').get(name), spec, tenant))
+  if (isRepeatedCreate('router', state.table('router').get(name), spec, tenant))
     return draft.decision({ name })
-  const [key = 0, joinKey = 0] = freeKeys(state, 2)
+  const [key = 0, joinKey = 0] = allocateTunnelKeys(state, 2)
   const meta = newMeta(name, labels, stamp, command)
   const parts = layOut(draft, { name, tenant }, spec)
   putRouter(draft, { meta, spec, key, joinKey, ...parts })
@@ -34,8 +40,8 @@ export function decideCreateRouter(state: StateView, command: CommandOf<'CreateR
 /** Replaces the spec; networks that stay keep their port, VMs their addresses outside. */
 export function decideUpdateRouter(state: StateView, command: CommandOf<'UpdateRouter'>): Decision {
   const { expectedResourceVersion, name, spec, stamp } = command
-  const before = found(state.table('router').get(name), 'router', name)
-  if (before.meta.deletionRequestedAt !== undefined) stillDeleting('router', name)
+  const before = requireFound(state.table('router').get(name), 'router', name)
+  if (before.meta.deletionRequestedAt !== undefined) refuseStillDeleting('router', name)
   checkVersion('router', name, before.meta, expectedResourceVersion)
   const draft = createDraft(state, stamp)
   if (sameData(spec, before.spec)) return draft.decision({ name })
@@ -43,7 +49,7 @@ export function decideUpdateRouter(state: StateView, command: CommandOf<'UpdateR
   const parts = layOut(draft, { name, tenant: before.meta.tenant ?? '' }, spec, before)
   const meta = { ...before.meta, generation: before.meta.generation + 1 }
   putRouter(draft, { ...before, meta, spec, ...parts })
-  if (before.probes) takeProbes(draft, name)
+  if (before.probes) allocateHealthCheckAddresses(draft, name)
   connectPeers(draft, name, before.status.connectedPeers)
   draft.event('Normal', 'RouterUpdated', `router/${name}`, describe(spec, parts))
   return draft.decision({ name })
@@ -54,7 +60,7 @@ export function decideDeleteRouter(
   state: StateView,
   { name, stamp }: CommandOf<'DeleteRouter'>,
 ): Decision {
-  const before = found(state.table('router').get(name), 'router', name)
+  const before = requireFound(state.table('router').get(name), 'router', name)
   const draft = createDraft(state, stamp)
   if (before.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
   refuseStranded(state, name)
@@ -65,7 +71,7 @@ export function decideDeleteRouter(
   draft.put('router', name, { ...before, meta, ports: {}, status })
   connectPeers(draft, name, before.status.connectedPeers)
   draft.event('Normal', 'RouterDeleting', `router/${name}`, 'deletion requested')
-  endDeletion(draft, { kind: 'router', name })
+  finishNetworkDeletion(draft, { kind: 'router', name })
   return draft.decision({ name })
 }
 
@@ -112,7 +118,7 @@ function layOut(draft: Draft, owner: Owner, spec: RouterSpec, before?: RouterRec
 
 function usable(draft: Draft, { tenant }: Owner, name: string): NetworkRecord {
   const network = draft.get('network', name)
-  if (network && mayUse(tenant, network) && network.meta.deletionRequestedAt === undefined)
+  if (network && mayUseNetwork(tenant, network) && network.meta.deletionRequestedAt === undefined)
     return network
   throw new KeelsonError('NOT_FOUND', `network "${name}" does not exist`)
 }
@@ -160,7 +166,7 @@ function openExit(
     forbid(
       `network "${meta.name}" is an overlay network; the external network must be VLAN or flat`,
     )
-  const subnet = subnetOutside({ spec })
+  const subnet = externalSubnet({ spec })
   if (!subnet) return forbid(`network "${meta.name}" has no IPv4 subnet with a gateway`)
   const had = before?.spec.exit?.network === exit.network ? before.status : undefined
   const own = [had?.exitAddress, ...(had?.floatingAddresses ?? []).map(({ address }) => address)]
@@ -178,7 +184,7 @@ function openExit(
   // Requested and kept addresses come first, so that no automatic choice takes one of them.
   const keptExit = had?.exitAddress && choose(had.exitAddress)
   const fixed = exit.floatingAddresses.map(({ address, virtualMachine }) => {
-    if (addressWithin(state, networks, virtualMachine) === undefined)
+    if (vmAddressIn(state, networks, virtualMachine) === undefined)
       forbid(`VM "${virtualMachine}" has no IPv4 address in a network of the router`)
     const earlier = had?.floatingAddresses.find((one) => one.virtualMachine === virtualMachine)
     const wish = address || earlier?.address
@@ -187,6 +193,6 @@ function openExit(
   const exitAddress = keptExit || choose('')
   const floatingAddresses = fixed.map((one) => ({ ...one, address: one.address || choose('') }))
   // A temporarily offline node is better than none.
-  const exitNode = exitNodeFor(state, exit.network, had?.exitNode) || (had?.exitNode ?? '')
+  const exitNode = chooseGatewayNode(state, exit.network, had?.exitNode) || (had?.exitNode ?? '')
   return { exitNode, exitAddress, floatingAddresses }
 }

@@ -1,6 +1,6 @@
 /** Validates the spec of a schedule. */
 import { checkName, parseSelector, type ScheduleSpec } from '@keelson/shared/model'
-import { at, checkLength, refuseField } from '../common/rules.ts'
+import { checkLength, refuseField, withFieldPath } from '../common/rules.ts'
 import { dueAfter } from './cron.ts'
 import { KEEP_RULES } from './retention.ts'
 
@@ -50,10 +50,10 @@ function admitTimeZone(timeZone: string): string {
 }
 
 function checkSources({ action, selector, sources, sourceTenants }: ScheduleSpec): void {
-  at('spec.selector', () => parseSelector(selector))
+  withFieldPath('spec.selector', () => parseSelector(selector))
   checkLength('spec.source_tenants', sourceTenants, MAX_TENANTS)
   for (const [index, tenant] of sourceTenants.entries())
-    at(`spec.source_tenants[${index}]`, () => checkName('tenant', tenant))
+    withFieldPath(`spec.source_tenants[${index}]`, () => checkName('tenant', tenant))
   const selects = selector !== '' || sources !== 'All' || sourceTenants.length > 0
   if (action === 'ClusterBackup' && selects)
     refuseField('spec.selector', 'a cluster backup cannot select VMs, volumes or tenants')
@@ -65,7 +65,7 @@ function checkTarget({ action, target }: ScheduleSpec): void {
       refuseField('spec.target', 'a backup schedule needs a backup target')
   } else if (action === 'Snapshot')
     refuseField('spec.target', 'snapshots stay in their pool and have no backup target')
-  else at('spec.target', () => checkName('backup target', target))
+  else withFieldPath('spec.target', () => checkName('backup target', target))
 }
 
 function checkRetention(spec: ScheduleSpec): void {

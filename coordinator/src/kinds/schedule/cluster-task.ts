@@ -2,7 +2,7 @@
 import { createDraft, type StateView } from '../../state/index.ts'
 import { decideRecordBackup } from '../cluster/backup.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { include } from '../common/compose.ts'
+import { includeDecision } from '../common/compose.ts'
 import type { ScheduleRecord, ScheduleTask } from './records.ts'
 import { finish, retry, type Step } from './task.ts'
 
@@ -36,7 +36,7 @@ export function decideReportClusterBackup(
     // After a restore, the run finds its earlier upload, which is not a new backup.
     const taken = { ...stamp, now: result.createdAt }
     const command = { type: 'RecordBackup', stamp: taken, revision: result.revision } as const
-    include(draft, (trial) => decideRecordBackup(trial, command))
+    includeDecision(draft, (trial) => decideRecordBackup(trial, command))
   }
   draft.put('schedule', name, { ...schedule, progress: { cursor: task.subject, tasks: [next] } })
   return draft.decision({ name })

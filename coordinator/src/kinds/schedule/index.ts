@@ -1,6 +1,6 @@
 /** Schedules for snapshots, backups and restore tests, and the backup coverage that results. */
 import type { ScheduleSpec } from '@keelson/shared/model'
-import type { OwnedCreation, Replacement } from '../common/command.ts'
+import type { OwnedCreateFields, ReplaceSpecFields } from '../common/command.ts'
 import { ref } from '../common/tenancy.ts'
 import { defineKind } from '../kind.ts'
 import { decideReportClusterBackup } from './cluster-task.ts'
@@ -17,8 +17,8 @@ export { schedules }
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly CreateSchedule: OwnedCreation<ScheduleSpec>
-    readonly UpdateSchedule: Replacement<ScheduleSpec>
+    readonly CreateSchedule: OwnedCreateFields<ScheduleSpec>
+    readonly UpdateSchedule: ReplaceSpecFields<ScheduleSpec>
     readonly DeleteSchedule: { readonly name: string }
     readonly RunSchedule: { readonly name: string }
     readonly AdvanceSchedule: { readonly name: string }

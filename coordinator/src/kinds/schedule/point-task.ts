@@ -4,7 +4,7 @@ import { SCHEDULE_LABEL } from '../backup-job/records.ts'
 import { idFor } from '../common/ids.ts'
 import type { NamedKind } from '../common/tenancy.ts'
 import { DRAIN_GRACE_MS, drainAwaiting } from '../rebalance/awaited.ts'
-import { expiredOf, type Point, pointsOf } from './points.ts'
+import { expiredPointsOf, recoveryPointsOf, type SourceRecoveryPoint } from './points.ts'
 import type { ScheduleTask } from './records.ts'
 import type { Source } from './sources.ts'
 import { type Attempt, finish, postpone, retry, type Step, type TaskContext } from './task.ts'
@@ -15,7 +15,11 @@ const GRACE_MS = 3_600_000
 const MAX_PREFIX_LENGTH = 42
 
 /** The next step. */
-export function stepPointTask(context: TaskContext, task: ScheduleTask, source: Source): Step {
+export function stepRecoveryPointTask(
+  context: TaskContext,
+  task: ScheduleTask,
+  source: Source,
+): Step {
   if (task.stage === 'Wait') return awaitPoint(context, task, source)
   if (task.stage === 'Prune') return deleteOneExpired(context, source) ? task : 'Done'
   // A first attempt does not wait, or a long drain would leave its volumes without backups.
@@ -54,7 +58,7 @@ function createPoint({ attempt, draft, schedule }: TaskContext, { kind, meta }: 
 
 function awaitPoint(context: TaskContext, task: ScheduleTask, source: Source): Step {
   const { draft, schedule } = context
-  const points = pointsOf(draft.state, schedule, source)
+  const points = recoveryPointsOf(draft.state, schedule, source)
   const point = points.find(({ meta }) => meta.name === task.created)
   if (point?.health === 'Good') return finish(task, draft.stamp.now)
   if (schedule.spec.action === 'Backup') return awaitBackup(context, task, point)
@@ -65,7 +69,11 @@ function awaitPoint(context: TaskContext, task: ScheduleTask, source: Source): S
   return retry(context, task, point?.message || `snapshot "${task.created}" did not complete`)
 }
 
-function awaitBackup(context: TaskContext, task: ScheduleTask, point: Point | undefined): Step {
+function awaitBackup(
+  context: TaskContext,
+  task: ScheduleTask,
+  point: SourceRecoveryPoint | undefined,
+): Step {
   const { now } = context.draft.stamp
   const { nextRunAt = Infinity } = context.schedule.status
   const title = `backup "${task.created}"`
@@ -77,12 +85,16 @@ function awaitBackup(context: TaskContext, task: ScheduleTask, point: Point | un
 
 /** A point that is in use, as by a restore, is left for the next run. */
 function deleteOneExpired(context: TaskContext, source: Source): boolean {
-  const expired = expiredOf(context.draft.state, context.schedule, source)
+  const expired = expiredPointsOf(context.draft.state, context.schedule, source)
   return expired.some((point) => deletePoint(context, source, point))
 }
 
 /** Returns whether the deletion was accepted. */
-function deletePoint({ attempt, schedule }: TaskContext, source: Source, point: Point): boolean {
+function deletePoint(
+  { attempt, schedule }: TaskContext,
+  source: Source,
+  point: SourceRecoveryPoint,
+): boolean {
   const deleteSnapshot = source.kind === 'vm' ? 'DeleteVmSnapshot' : 'DeleteSnapshot'
   const type = schedule.spec.action === 'Backup' ? 'DeleteBackup' : deleteSnapshot
   return !('refusal' in attempt(type, { name: point.meta.name }))

@@ -13,7 +13,7 @@ import { expiredPoints, type RecoveryPoint } from './retention.ts'
 import { type Source, selectorOf } from './sources.ts'
 
 /** A snapshot, VM snapshot or backup. */
-export interface Point extends RecoveryPoint {
+export interface SourceRecoveryPoint extends RecoveryPoint {
   readonly meta: ObjectMeta
   /** Progress or error. */
   readonly message: string
@@ -32,7 +32,7 @@ export function goodBackups(state: StateView, { meta }: Source, target = ''): Ba
 
 type Stored = Backup | Snapshot | VmSnapshot
 
-function healthOf({ status }: Stored): Point['health'] {
+function healthOf({ status }: Stored): SourceRecoveryPoint['health'] {
   if (status.phase === 'Ready') return 'damaged' in status && status.damaged ? 'Damaged' : 'Good'
   return status.phase === 'Failed' ? 'Failed' : 'Pending'
 }
@@ -53,7 +53,11 @@ function recordsOf(state: StateView, { spec }: Schedule, { kind, meta }: Source)
 }
 
 /** The source's points of the kind that the schedule creates, except those being deleted. */
-export function pointsOf(state: StateView, schedule: Schedule, source: Source): Point[] {
+export function recoveryPointsOf(
+  state: StateView,
+  schedule: Schedule,
+  source: Source,
+): SourceRecoveryPoint[] {
   return recordsOf(state, schedule, source)
     .filter(({ meta }) => meta.deletionRequestedAt === undefined)
     .map((record) => ({
@@ -65,13 +69,17 @@ export function pointsOf(state: StateView, schedule: Schedule, source: Source): 
 }
 
 /** The schedule's own points of a source that are outside its retention rules. */
-export function expiredOf(state: StateView, schedule: Schedule, source: Source): Point[] {
+export function expiredPointsOf(
+  state: StateView,
+  schedule: Schedule,
+  source: Source,
+): SourceRecoveryPoint[] {
   const label = flatName(schedule.meta.name)
-  const all = pointsOf(state, schedule, source)
+  const all = recoveryPointsOf(state, schedule, source)
   const own = all.filter(({ meta }) => meta.labels[SCHEDULE_LABEL] === label)
   const damaged = all.filter(({ health }) => health === 'Damaged')
   // Later backups, even full ones, may reuse damaged data, so they cannot replace earlier ones.
-  const precedesDamage = ({ createdAt, health }: Point): boolean =>
+  const precedesDamage = ({ createdAt, health }: SourceRecoveryPoint): boolean =>
     health === 'Good' && damaged.some((one) => createdAt < one.createdAt)
   const expired = expiredPoints(own, schedule.spec).filter((point) => !precedesDamage(point))
   if (expired.length === 0) return []

@@ -2,9 +2,9 @@
 import { scheduleCodec, scheduleSpecCodec } from '@keelson/shared/codec'
 import type { ScheduleFailure, ScheduleRun, ScheduleStatus } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { defineResource, ofTenant } from '../kind.ts'
+import { defineResource, selectByTenant } from '../kind.ts'
 import { admitScheduleSpec } from './admit.ts'
-import { expiredOf } from './points.ts'
+import { expiredPointsOf } from './points.ts'
 import type { ScheduleRecord } from './records.ts'
 import { MAX_LISTED_FAILURES } from './run.ts'
 import { allSources, selectorOf } from './sources.ts'
@@ -15,7 +15,7 @@ export const schedules = defineResource({
   kind: 'schedule',
   noun: 'schedule',
   codec: scheduleCodec,
-  selects: ofTenant,
+  selects: selectByTenant,
   derived: ['status.sourceCount', 'status.expiredCount', 'status.currentRun.failures'],
   present: (schedule, { state }) => ({ ...schedule, status: statusOf(state, schedule) }),
   written: {
@@ -34,7 +34,7 @@ function statusOf(state: StateView, schedule: ScheduleRecord): ScheduleStatus {
     ...status,
     ...(status.currentRun && { currentRun: withRetries(status.currentRun, schedule) }),
     sourceCount: spec.action === 'ClusterBackup' ? 1 : sources.length,
-    expiredCount: sources.flatMap((source) => expiredOf(state, schedule, source)).length,
+    expiredCount: sources.flatMap((source) => expiredPointsOf(state, schedule, source)).length,
   }
 }
 

@@ -3,11 +3,11 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ScheduleAction, ScheduleRun } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { Command, CommandOf, Decision } from '../common/command.ts'
-import { include } from '../common/compose.ts'
-import { found } from '../common/lookup.ts'
-import { occupied } from '../common/refuse.ts'
+import { includeDecision } from '../common/compose.ts'
+import { requireFound } from '../common/lookup.ts'
+import { refuseOccupied } from '../common/refuse.ts'
 import { CLUSTER_SUBJECT, stepClusterTask } from './cluster-task.ts'
-import { stepPointTask } from './point-task.ts'
+import { stepRecoveryPointTask } from './point-task.ts'
 import type { RunProgress, ScheduleRecord, ScheduleTask } from './records.ts'
 import { stepRestoreTask } from './restore-task.ts'
 import { withNextRun } from './schedule.ts'
@@ -38,9 +38,9 @@ export function decideRunSchedule(
   state: StateView,
   { name, stamp }: CommandOf<'RunSchedule'>,
 ): Decision {
-  const schedule = found(state.table('schedule').get(name), 'schedule', name)
+  const schedule = requireFound(state.table('schedule').get(name), 'schedule', name)
   if (schedule.status.currentRun)
-    occupied(`schedule "${name}" is already running`, `keelson schedule show ${name}`)
+    refuseOccupied(`schedule "${name}" is already running`, `keelson schedule show ${name}`)
   const draft = createDraft(state, stamp)
   draft.put('schedule', name, startRun(schedule, stamp.now))
   draft.event('Normal', 'ScheduleStarted', `schedule/${name}`, 'run requested')
@@ -86,7 +86,7 @@ function contextOf(draft: Draft, schedule: ScheduleRecord, decide: DecideChecked
     attempt(type, fields) {
       const command = { ...fields, type, stamp: draft.stamp } as unknown as Command
       try {
-        return include(draft, (state) => decide(state, command, hasQuota))
+        return includeDecision(draft, (state) => decide(state, command, hasQuota))
       } catch (error) {
         if (error instanceof KeelsonError) return { refusal: error.message }
         throw error
@@ -122,7 +122,7 @@ function stepTask(context: TaskContext, task: ScheduleTask): Step {
   if (action === 'ClusterBackup') return stepClusterTask(task, stamp.now)
   const source = sourceOfTask(state, task)
   if (!source) return 'Skipped'
-  const step = action === 'RestoreTest' ? stepRestoreTask : stepPointTask
+  const step = action === 'RestoreTest' ? stepRestoreTask : stepRecoveryPointTask
   return step(context, task, source)
 }
 

@@ -3,8 +3,8 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, type ScheduleSpec, sameData } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
+import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../common/lookup.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { refuseField } from '../common/rules.ts'
 import { dueAfter } from './cron.ts'
 import type { ScheduleRecord } from './records.ts'
@@ -23,7 +23,7 @@ export function decideCreateSchedule(
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isThere('schedule', state.table('schedule').get(name), spec, tenant))
+  if (isRepeatedCreate('schedule', state.table('schedule').get(name), spec, tenant))
     return draft.decision({ name })
   if (spec.action === 'ClusterBackup' && tenant !== '')
     throw new KeelsonError(
@@ -47,7 +47,7 @@ export function decideUpdateSchedule(
   state: StateView,
   { expectedResourceVersion: expected, name, spec, stamp }: CommandOf<'UpdateSchedule'>,
 ): Decision {
-  const before = found(state.table('schedule').get(name), 'schedule', name)
+  const before = requireFound(state.table('schedule').get(name), 'schedule', name)
   // Each step of a run changes the resource version, which must not prevent suspending it.
   const hasSeenSpec = expected > before.specRevision && expected <= before.meta.resourceVersion
   if (!hasSeenSpec) checkVersion('schedule', name, before.meta, expected)
@@ -69,7 +69,7 @@ export function decideDeleteSchedule(
   state: StateView,
   { name, stamp }: CommandOf<'DeleteSchedule'>,
 ): Decision {
-  found(state.table('schedule').get(name), 'schedule', name)
+  requireFound(state.table('schedule').get(name), 'schedule', name)
   const draft = createDraft(state, stamp)
   draft.remove('schedule', name)
   draft.event('Normal', 'ScheduleDeleted', `schedule/${name}`, 'deleted')
@@ -91,10 +91,14 @@ function checkReferences(
     if (owner !== '' && !isWithin(name, owner))
       refuseField('spec.source_tenants', `"${name}" is not tenant "${owner}" or a descendant`)
     if (!before?.sourceTenants.includes(name))
-      found(state.table('tenant').get(name), 'tenant', name)
+      requireFound(state.table('tenant').get(name), 'tenant', name)
   }
   if (target === '' || target === before?.target) return
-  const { spec } = found(state.table('dataBackupTarget').get(target), 'backup target', target)
+  const { spec } = requireFound(
+    state.table('dataBackupTarget').get(target),
+    'backup target',
+    target,
+  )
   if (spec.readOnly && action !== 'RestoreTest')
-    forbid(`backup target "${target}" is read-only`, 'choose a writable target')
+    refusePrecondition(`backup target "${target}" is read-only`, 'choose a writable target')
 }

@@ -59,7 +59,7 @@ export function* allSources(state: StateView, cursor = ''): Generator<Source> {
 /** The VMs that have this source as a writable disk. */
 export function vmsWithDisk(state: StateView, { kind, meta }: Source): VirtualMachine[] {
   if (kind === 'vm') return []
-  return [...state.hosts.machinesOf(meta.name)]
+  return [...state.nodeIndex.vmsOf(meta.name)]
     .flatMap((name) => state.virtualMachines.get(name) ?? [])
     .filter(({ spec }) => writableDisks(spec).some((disk) => volumeOf(disk) === meta.name))
 }

@@ -1,19 +1,19 @@
 /** What the tasks of all actions have in common. */
 
 import type { Draft } from '../../state/index.ts'
-import type { Fields } from '../common/admission.ts'
-import type { Command, Outcome } from '../common/command.ts'
+import type { CommandFields } from '../common/admission.ts'
+import type { Command, DecisionOutcome } from '../common/command.ts'
 import type { ScheduleRecord, ScheduleTask } from './records.ts'
 
 /** A command's outcome, or the reason for its refusal. */
-export type Attempt = Outcome | { readonly refusal: string }
+export type Attempt = DecisionOutcome | { readonly refusal: string }
 
 /** What a step of a task works with. */
 export interface TaskContext {
   readonly draft: Draft
   readonly schedule: ScheduleRecord
   /** Adds a command's writes to the draft, unless the command is refused. */
-  attempt<T extends Command['type']>(type: T, fields: Fields<T>): Attempt
+  attempt<T extends Command['type']>(type: T, fields: CommandFields<T>): Attempt
 }
 
 /** The task's next state, its end, or undefined to wait. Done with an error is a failure. */

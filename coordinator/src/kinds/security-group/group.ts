@@ -3,7 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { plural, type SecurityGroupSpec, sameData } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { checkVersion, found, isThere, newMeta } from '../common/lookup.ts'
+import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../common/lookup.ts'
 
 /** Creates a security group. */
 export function decideCreateGroup(
@@ -12,7 +12,7 @@ export function decideCreateGroup(
 ): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
-  if (isThere('security-group', state.table('securityGroup').get(name), spec, tenant))
+  if (isRepeatedCreate('security-group', state.table('securityGroup').get(name), spec, tenant))
     return draft.decision({ name })
   checkGroups(state, tenant, name, spec)
   const meta = newMeta(name, labels, stamp, command)
@@ -27,7 +27,7 @@ export function decideUpdateGroup(
   command: CommandOf<'UpdateSecurityGroup'>,
 ): Decision {
   const { expectedResourceVersion, name, spec, stamp } = command
-  const before = found(state.table('securityGroup').get(name), 'security-group', name)
+  const before = requireFound(state.table('securityGroup').get(name), 'security-group', name)
   checkVersion('security-group', name, before.meta, expectedResourceVersion)
   checkGroups(state, before.meta.tenant ?? '', name, spec)
   const draft = createDraft(state, stamp)
@@ -43,7 +43,7 @@ export function decideDeleteGroup(
   state: StateView,
   { name, stamp }: CommandOf<'DeleteSecurityGroup'>,
 ): Decision {
-  found(state.table('securityGroup').get(name), 'security-group', name)
+  requireFound(state.table('securityGroup').get(name), 'security-group', name)
   const users = [...state.table('securityGroup').values()].flatMap((other) =>
     other.meta.name !== name && other.spec.rules.some((rule) => rule.groups.includes(name))
       ? other.meta.name

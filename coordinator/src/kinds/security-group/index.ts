@@ -1,6 +1,6 @@
 /** Security groups: ingress and egress firewall rules for VMs. */
 import type { SecurityGroupSpec } from '@keelson/shared/model'
-import type { OwnedCreation, Replacement } from '../common/command.ts'
+import type { OwnedCreateFields, ReplaceSpecFields } from '../common/command.ts'
 import { defineKind } from '../kind.ts'
 import { decideCreateGroup, decideDeleteGroup, decideUpdateGroup } from './group.ts'
 import { securityGroups } from './resource.ts'
@@ -8,8 +8,8 @@ import { tenancy } from './tenancy.ts'
 
 declare module '../common/command.ts' {
   interface Commands {
-    readonly CreateSecurityGroup: OwnedCreation<SecurityGroupSpec>
-    readonly UpdateSecurityGroup: Replacement<SecurityGroupSpec>
+    readonly CreateSecurityGroup: OwnedCreateFields<SecurityGroupSpec>
+    readonly UpdateSecurityGroup: ReplaceSpecFields<SecurityGroupSpec>
     readonly DeleteSecurityGroup: { readonly name: string }
   }
 }

@@ -7,10 +7,10 @@ import {
   type SecurityRule,
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { at, checkLength, refuseField } from '../common/rules.ts'
-import { defineResource, ofTenant } from '../kind.ts'
+import { checkLength, refuseField, withFieldPath } from '../common/rules.ts'
+import { defineResource, selectByTenant } from '../kind.ts'
 import { memberOf } from '../network/firewall.ts'
-import { networkOf } from '../network/subnets.ts'
+import { parseCidrRange } from '../network/subnets.ts'
 
 /** Maximum list length: nodes generate rules for each entry. */
 const MOST = 64
@@ -22,7 +22,7 @@ export const securityGroups = defineResource({
   kind: 'securityGroup',
   noun: 'security-group',
   codec: securityGroupCodec,
-  selects: ofTenant,
+  selects: selectByTenant,
   derived: ['status'],
   present: (group, { state }) => ({ ...group, status: { machineCount: countOf(state, group) } }),
   written: {
@@ -36,7 +36,7 @@ export const securityGroups = defineResource({
 
 /** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitSecurityGroupSpec({ machineSelector, rules }: SecurityGroupSpec) {
-  at('spec.machine_selector', () => parseSelector(machineSelector))
+  withFieldPath('spec.machine_selector', () => parseSelector(machineSelector))
   checkLength('spec.rules', rules, MOST)
   const admitted = rules.map((rule, index) => admitRule(rule, `spec.rules[${index}]`))
   return { machineSelector, rules: admitted }
@@ -56,22 +56,22 @@ function admitRule(rule: SecurityRule, path: string): SecurityRule {
     refuseField(`${path}.from_port`, 'a port range also needs its first port')
   checkLength(`${path}.cidrs`, cidrs, MOST)
   for (const [index, cidr] of cidrs.entries())
-    if (!networkOf(cidr) || cidr.includes('%'))
+    if (!parseCidrRange(cidr) || cidr.includes('%'))
       refuseField(
         `${path}.cidrs[${index}]`,
         `"${cidr.slice(0, 80)}" is not a CIDR such as "10.0.0.0/8"`,
       )
   checkLength(`${path}.groups`, groups, MOST)
   for (const [index, name] of groups.entries())
-    at(`${path}.groups[${index}]`, () => checkScopedName('security-group', name))
+    withFieldPath(`${path}.groups[${index}]`, () => checkScopedName('security-group', name))
   return rule
 }
 
 function countOf(state: StateView, group: Parameters<typeof memberOf>[0]): number {
   const isMember = memberOf(group)
-  const machines = new Set<string>()
+  const vms = new Set<string>()
   for (const network of state.table('network').sortedIds())
     for (const port of state.plugged.of(network).ports.values())
-      if (isMember(port)) machines.add(port.machine)
-  return machines.size
+      if (isMember(port)) vms.add(port.machine)
+  return vms.size
 }

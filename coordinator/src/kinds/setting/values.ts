@@ -3,7 +3,7 @@ import { suggestion } from '@keelson/shared/errors'
 import type { Setting } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { invalid } from '../common/refuse.ts'
+import { refuseInvalid } from '../common/refuse.ts'
 import type { SettingDefinition } from './define.ts'
 import { SETTINGS } from './settings.ts'
 import type { SettingValue } from './value-types.ts'
@@ -26,14 +26,14 @@ export function parseSettings(texts: Readonly<Record<string, string>>): SettingV
 
 /** INVALID_ARGUMENT for an invalid value. */
 export function parseSetting({ name, type }: SettingDefinition, text: string): SettingValue {
-  return type.parse(text.trim()) ?? invalid(`setting ${name} must be ${type.accepts}`)
+  return type.parse(text.trim()) ?? refuseInvalid(`setting ${name} must be ${type.accepts}`)
 }
 
 function findSetting(name: string): SettingDefinition {
   const setting = BY_NAME.get(name)
   if (setting) return setting
   const shown = name.slice(0, 80)
-  return invalid(`unknown setting "${shown}"${suggestion(shown, [...BY_NAME.keys()])}`)
+  return refuseInvalid(`unknown setting "${shown}"${suggestion(shown, [...BY_NAME.keys()])}`)
 }
 
 /** Writes the values that differ from the current ones. */

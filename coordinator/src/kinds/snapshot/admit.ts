@@ -4,12 +4,12 @@ import {
   type Admission,
   admitNamed,
   admitOwner,
-  type Fields,
-  type Named,
+  type CommandFields,
+  type NamedRequest,
 } from '../common/admission.ts'
 import type { CommandOf } from '../common/command.ts'
-import { invalid } from '../common/refuse.ts'
-import { refuseCopyName } from '../image-copy/index.ts'
+import { refuseInvalid } from '../common/refuse.ts'
+import { refuseImageCacheName } from '../image-copy/index.ts'
 import { checkSize } from '../replica/admit.ts'
 
 const MAXIMUM_GROUP = 16
@@ -18,7 +18,7 @@ const MAXIMUM_GROUP = 16
 export function createSnapshotCommand(
   admission: Admission,
   actor: string,
-  named: Named,
+  named: NamedRequest,
   volume: string,
 ): CommandOf<'CreateSnapshot'> {
   checkSnapshotName(named.name)
@@ -29,7 +29,7 @@ export function createSnapshotCommand(
 export function createSnapshotGroupCommand(
   admission: Admission,
   actor: string,
-  named: Named,
+  named: NamedRequest,
   volumes: readonly string[],
 ): CommandOf<'CreateSnapshotGroup'> {
   const uids = checkGroup(named.name, volumes).map(() => admission.uuid())
@@ -41,9 +41,9 @@ export function createSnapshotGroupCommand(
 export function restoreSnapshotCommand(
   admission: Admission,
   actor: string,
-  request: Fields<'RestoreSnapshot'>,
+  request: CommandFields<'RestoreSnapshot'>,
 ): CommandOf<'RestoreSnapshot'> {
-  refuseCopyName(checkScopedName('volume', request.volume))
+  refuseImageCacheName(checkScopedName('volume', request.volume))
   checkLabels(request.labels)
   const owner = { kubernetes: undefined, ...admitOwner(request) }
   const sizeBytes = request.sizeBytes === 0 ? 0 : checkSize(request.sizeBytes)
@@ -52,17 +52,19 @@ export function restoreSnapshotCommand(
 
 function checkSnapshotName(name: string): void {
   checkScopedName('snapshot', name)
-  if (isHidden(localName(name))) invalid(`snapshot name "${name}" is reserved for clones`)
+  if (isHidden(localName(name))) refuseInvalid(`snapshot name "${name}" is reserved for clones`)
 }
 
 /** The volumes; INVALID_ARGUMENT unless each can have a snapshot named after group and volume. */
 function checkGroup(name: string, volumes: readonly string[]): readonly string[] {
   checkName('group', name)
   if (volumes.length < 2 || volumes.length > MAXIMUM_GROUP)
-    invalid(`volumes: a snapshot group needs 2 to ${MAXIMUM_GROUP} volumes, got ${volumes.length}`)
+    refuseInvalid(
+      `volumes: a snapshot group needs 2 to ${MAXIMUM_GROUP} volumes, got ${volumes.length}`,
+    )
   for (const [index, volume] of volumes.entries()) {
     checkSnapshotName(`${name}-${localName(volume)}`)
-    if (volumes.indexOf(volume) !== index) invalid(`volumes: "${volume}" is named twice`)
+    if (volumes.indexOf(volume) !== index) refuseInvalid(`volumes: "${volume}" is named twice`)
   }
   return volumes
 }

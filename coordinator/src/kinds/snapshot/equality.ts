@@ -2,7 +2,7 @@
 import type { SnapshotMoment, Volume } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { isConnected, outOfSyncBytes } from '../replica/newer-data.ts'
-import { copiesOf } from '../replica/stable.ts'
+import { dataReplicas } from '../replica/stable.ts'
 
 /**
  * Whether a snapshot that has just been taken of the volume is the same on every node. Each
@@ -14,7 +14,7 @@ export function provesEquality(state: StateView, volume: Volume, moment: Snapsho
   // With protocols A and B a write completes before it is on the peers' disks.
   const { protocol = 'C' } = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
   if (protocol !== 'C') return false
-  const copies = copiesOf(volume)
+  const copies = dataReplicas(volume)
   return copies.every((one) =>
     copies.every(
       ({ node }) =>

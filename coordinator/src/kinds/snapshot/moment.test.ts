@@ -1,8 +1,8 @@
 import type { ItemPhase } from '@keelson/shared/model'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../dispatch/index.ts'
-import { createPopulatedWorld, faithfulReport, reportOf, type World } from '../../testing/index.ts'
-import { operationsAfter, steppedOperations } from '../index.ts'
+import { convergedReport, createPopulatedWorld, reportOf, type World } from '../../testing/index.ts'
+import { operationsDueAfterReport, steppedOperations } from '../index.ts'
 
 const SPEC = { sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 2, sourceSnapshot: '' }
 
@@ -24,9 +24,9 @@ describe('writes are held back', () => {
     world.run('CreateSnapshot', 's1', { name: 's1', labels: {}, volume: 'data' })
   })
 
-  function report(node: string, observed = faithfulReport(world.state, node)): void {
+  function report(node: string, observed = convergedReport(world.state, node)): void {
     world.run('RecordObserved', node, { node, observed })
-    for (const name of operationsAfter(world.state, observed))
+    for (const name of operationsDueAfterReport(world.state, observed))
       world.run('AdvanceOperation', name, { name })
   }
 

@@ -17,7 +17,7 @@
 import { assert } from '@keelson/shared/errors'
 import {
   finishOperation,
-  isMomentOpen,
+  isConsistencyGroupOpen,
   type ObservedHold,
   type Snapshot,
   type SnapshotMoment,
@@ -40,31 +40,31 @@ import {
 } from '../../operations/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
-import { partedCopies, partedFromWriter } from '../replica/newer-data.ts'
+import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/newer-data.ts'
 import { volumeClaim } from '../replica/volume.ts'
 import { provesEquality } from './equality.ts'
 import { markSnapshotDeleting, putSnapshot } from './records.ts'
 
 /** I/O resumes after this time, even without a coordinator. */
-export const HOLD_LEASE_MS = 10_000
+export const IO_SUSPEND_LEASE_MS = 10_000
 /** A moment with writes held back that is not over by then is given up. */
-const MOMENT_TIMEOUT_MS = 3 * HOLD_LEASE_MS
+const MOMENT_TIMEOUT_MS = 3 * IO_SUSPEND_LEASE_MS
 
 /** How long a snapshot without writers waits for a node that is offline or keeps failing. */
 const QUIET_TIMEOUT_MS = 600_000
 
 /** The nodes that may write to the volume, and so must suspend I/O. */
-export function hostsOfWriters({ status }: Volume): readonly string[] {
+export function writerNodes({ status }: Volume): readonly string[] {
   return (status.attachments ?? []).map(({ node }) => node)
 }
 
 /** Nodes that suspend writes to the volume for a snapshot: through DRBD, or by pausing its VM. */
-export function holdersOf(
+export function suspendingNodes(
   volume: Volume,
   { pausedNode }: Pick<SnapshotMoment, 'pausedNode'>,
 ): readonly string[] {
   const isUnreplicated = volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId === undefined)
-  return isUnreplicated && pausedNode !== undefined ? [pausedNode] : hostsOfWriters(volume)
+  return isUnreplicated && pausedNode !== undefined ? [pausedNode] : writerNodes(volume)
 }
 
 /** A moment with what belongs to it. */
@@ -78,7 +78,7 @@ interface Taking {
 /** The open moment that the snapshot is part of. */
 function openMoment(draft: Draft, snapshot: Snapshot | undefined): Taking | undefined {
   const moment = snapshot?.status.moment
-  if (!snapshot || !moment || !isMomentOpen(snapshot)) return undefined
+  if (!snapshot || !moment || !isConsistencyGroupOpen(snapshot)) return undefined
   const snapshots = moment.snapshots.map((name) => {
     const member = draft.get('snapshot', name)
     assert(member, `snapshot ${name} of an open moment`)
@@ -86,14 +86,14 @@ function openMoment(draft: Draft, snapshot: Snapshot | undefined): Taking | unde
   })
   const holders = snapshots.flatMap(({ spec }) => {
     const volume = draft.get('volume', spec.volume)
-    return volume ? holdersOf(volume, moment) : []
+    return volume ? suspendingNodes(volume, moment) : []
   })
   return { moment, snapshots, holders: [...new Set(holders)] }
 }
 
 /** Records a node's report on its suspended I/O. */
-export function recordHold(draft: Draft, node: string, item: ObservedHold): void {
-  const first = draft.state.hosts.snapshotByUid(item.uid)
+export function recordIoSuspension(draft: Draft, node: string, item: ObservedHold): void {
+  const first = draft.state.nodeIndex.snapshotByUid(item.uid)
   const taking = openMoment(draft, first === undefined ? undefined : draft.get('snapshot', first))
   if (!taking?.holders.includes(node)) return
   const { confirmedNodes = [], heldMs, stage } = taking.moment
@@ -156,7 +156,8 @@ function claimsOf(state: StateView, snapshot: Snapshot): readonly Claim[] {
     `snapshot "${snapshot.meta.name}" of the volume is being taken`,
   )
   // A guest needs no attachment for an unreplicated disk, and could write between two snapshots.
-  const isExposed = isMomentOpen(snapshot) && volume.status.replicas[0]?.drbdNodeId === undefined
+  const isExposed =
+    isConsistencyGroupOpen(snapshot) && volume.status.replicas[0]?.drbdNodeId === undefined
   return isExposed ? [claim, { ...claim, activity: 'excluding-guests' }] : [claim]
 }
 
@@ -173,7 +174,7 @@ function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
       }))
   const verb = moment.stage === 'Holding' ? 'suspend' : 'resume'
   return members
-    .flatMap(({ spec }) => holdersOf(state.volumes.get(spec.volume)!, moment))
+    .flatMap(({ spec }) => suspendingNodes(state.volumes.get(spec.volume)!, moment))
     .filter((node) => !moment.heldMs[node])
     .map((node) => ({ reason: `${node} to ${verb} writes`, node }))
 }
@@ -270,8 +271,8 @@ function whyNotOneMoment(draft: Draft, taking: Taking): string | undefined {
     const [first, second] = status.replicas
     const parted =
       volume &&
-      partedCopies(volume) &&
-      (second ? partedCopies(volume) : partedFromWriter(volume, first!.node))
+      disconnectedReplicaPair(volume) &&
+      (second ? disconnectedReplicaPair(volume) : disconnectedFromWriter(volume, first!.node))
     if (parted && !mayDisconnect(taking))
       return `${parted[0]} lost its connection to ${parted[1]}: the replicas of ${spec.volume} may differ`
   }
@@ -318,7 +319,7 @@ export function dropSnapshots(draft: Draft, snapshot: Snapshot): void {
 }
 
 /** Also ends the operation that takes it, without an event. */
-export function giveUpSnapshot(draft: Draft, snapshot: Snapshot, why: string): void {
+export function abortSnapshot(draft: Draft, snapshot: Snapshot, why: string): void {
   dropSnapshots(draft, snapshot)
   const taking = runningOperation(draft, 'SnapshotCreate', `snapshot/${snapshot.meta.name}`)
   if (!taking) return
@@ -335,15 +336,15 @@ function dropMoment(draft: Draft, { holders, moment, snapshots }: Taking): void 
 }
 
 /** Updates the desired state of the nodes that suspended I/O for an aborted snapshot. */
-export function touchHolders(draft: Draft, { spec, status }: Snapshot): void {
+export function touchSuspendingNodes(draft: Draft, { spec, status }: Snapshot): void {
   if (!status.moment || status.moment.stage === 'Taken') return
   const volume = draft.get('volume', spec.volume)
-  for (const node of volume ? holdersOf(volume, status.moment) : []) draft.touchNode(node)
+  for (const node of volume ? suspendingNodes(volume, status.moment) : []) draft.touchNode(node)
 }
 
 /** The operation that takes the snapshot of that uid together with others; undefined if over. */
-export function momentOperation(state: StateView, uid: string): string | undefined {
-  const moment = state.snapshots.get(state.hosts.snapshotByUid(uid) ?? '')?.status.moment
+export function consistencyGroupOperation(state: StateView, uid: string): string | undefined {
+  const moment = state.snapshots.get(state.nodeIndex.snapshotByUid(uid) ?? '')?.status.moment
   if (!moment || moment.stage === 'Taken') return undefined
   return state.runningOperation('SnapshotCreate', `snapshot/${moment.snapshots[0]}`)?.meta.name
 }

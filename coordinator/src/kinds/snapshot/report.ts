@@ -10,12 +10,12 @@ import {
 import { recordProgress, runningOperation, takeStep } from '../../operations/index.ts'
 import type { Draft } from '../../state/index.ts'
 import { isUnwantedCopy } from '../replica/snapshot-copies.ts'
-import { snapshotCreate, touchHolders } from './moment.ts'
+import { snapshotCreate, touchSuspendingNodes } from './moment.ts'
 import { putSnapshot } from './records.ts'
 
 /** Records how the node's part of a snapshot fares. */
 export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapshot): void {
-  const name = draft.state.hosts.snapshotByUid(item.uid)
+  const name = draft.state.nodeIndex.snapshotByUid(item.uid)
   const snapshot = name === undefined ? undefined : draft.get('snapshot', name)
   const replica = snapshot?.status.replicas.find((candidate) => candidate.node === node)
   if (name === undefined || !snapshot || !replica) return
@@ -27,7 +27,7 @@ export function recordSnapshot(draft: Draft, node: string, item: ObservedSnapsho
     if (others.length > 0)
       return putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas: others } })
     draft.remove('snapshot', name)
-    touchHolders(draft, snapshot)
+    touchSuspendingNodes(draft, snapshot)
     draft.event('Normal', 'SnapshotDeleted', `snapshot/${name}`, 'removed from all nodes')
     return
   }

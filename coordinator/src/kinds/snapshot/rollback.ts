@@ -8,7 +8,7 @@ import {
   contentUidOf,
   formatSize,
   hasSnapshotCopy,
-  isBeingEmptied,
+  isClearingForRollback,
   isDiskful,
   type Replica,
   type Snapshot,
@@ -33,22 +33,22 @@ import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { derivedUid } from '../common/compose.ts'
 import { renewGenerationIds } from '../common/generation-id.ts'
-import { findSnapshot, findVolume, found, isOnline } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
+import { findSnapshot, findVolume, isOnline, requireFound } from '../common/lookup.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../common/request-id.ts'
 import { withSnapshotHoldersFirst } from '../replica/numbers.ts'
 import { hasSynced, retireReplica, waitForAgent, waitToRetire } from '../replica/removal.ts'
-import { copiesOf } from '../replica/stable.ts'
+import { dataReplicas } from '../replica/stable.ts'
 import {
   findReplica,
-  ON_VOLUME,
   putVolume,
   requireAvailable,
-  touchHosts,
+  touchNodes,
+  VOLUME_OPERATION_SUBJECT,
   volumeClaim,
   volumeSubject,
   withActualSize,
-  withLeaving,
+  withReplicasDeleting,
   withStatus,
 } from '../replica/volume.ts'
 import { deletionWait, replicaWaits } from '../replica/waits.ts'
@@ -85,9 +85,9 @@ const DISKLESS_TIMEOUT_MS = 30_000
 
 /** Every node deletes its replica. Then all replicas are recreated from the snapshot. */
 export const volumeRollback: OperationType<Volume, 'Emptying' | 'Making'> = {
-  ...ON_VOLUME,
+  ...VOLUME_OPERATION_SUBJECT,
   kind: 'VolumeRollback',
-  stageOf: (volume) => (isBeingEmptied(volume) ? 'Emptying' : 'Making'),
+  stageOf: (volume) => (isClearingForRollback(volume) ? 'Emptying' : 'Making'),
   stages: {
     Emptying: { Making: externalStep },
     Making: { Succeeded: finishWhenRecreated, Emptying: externalStep },
@@ -95,10 +95,12 @@ export const volumeRollback: OperationType<Volume, 'Emptying' | 'Making'> = {
   claims(volume) {
     const description = `it is rolling back to snapshot "${sourceOf(volume)}"`
     const claim = volumeClaim(volume, 'rolling-back', description)
-    return isBeingEmptied(volume) ? [claim, { ...claim, activity: 'excluding-guests' }] : [claim]
+    return isClearingForRollback(volume)
+      ? [claim, { ...claim, activity: 'excluding-guests' }]
+      : [claim]
   },
   waitingFor: (state, volume) =>
-    isBeingEmptied(volume)
+    isClearingForRollback(volume)
       ? volume.status.replicas.filter(isEmptying).map(deletionWait)
       : replicaWaits(state, volume),
   onNodeLost: { Emptying: onLossWhileEmptying, Making: onLossWhileMaking },
@@ -134,12 +136,12 @@ function onLossWhileMaking(
 ): Reaction<Volume> {
   const { state } = draft
   const lost = findReplica(volume, node)!
-  const others = copiesOf(volume).filter((one) => one !== lost)
+  const others = dataReplicas(volume).filter((one) => one !== lost)
   const isDispensable = !isDiskful(lost) || lost.phase === 'Deleting' || others.some(hasSynced)
   if (cause === 'deleted') {
     if (isDispensable || !volume.status.initialized) return { action: 'continue', record: volume }
     if (otherSnapshotHolders(state, volume, node).length === 0) {
-      touchHosts(draft, volume)
+      touchNodes(draft, volume)
       return { action: 'fail', record: withStatus(volume, { rollback: undefined }), message }
     }
     return { action: 'continue', record: startEmptying(draft, volume) }
@@ -170,7 +172,7 @@ function waitForSnapshot(state: StateView, volume: Volume, node: string): Wait |
 
 function otherSnapshotHolders(state: StateView, volume: Volume, node: string): readonly Replica[] {
   const snapshot = state.snapshots.get(sourceOf(volume))
-  const members = isBeingEmptied(volume) ? volume.status.replicas : copiesOf(volume)
+  const members = isClearingForRollback(volume) ? volume.status.replicas : dataReplicas(volume)
   return members.filter(
     (one) =>
       one.node !== node && !one.staleContentUid && snapshot && hasSnapshotCopy(snapshot, one),
@@ -179,13 +181,13 @@ function otherSnapshotHolders(state: StateView, volume: Volume, node: string): r
 
 /** Tells all nodes to delete the current content. Replicas that were leaving are not recreated. */
 function startEmptying(draft: Draft, volume: Volume): Volume {
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
   const next = leaveBehind(
     volume,
     ({ node, phase, role }) =>
       phase === 'Deleting' && (role !== 'Diskless' || !isOnline(draft.state, node)),
   )
-  return withLeaving(next, () => true)
+  return withReplicasDeleting(next, () => true)
 }
 
 /** Takes replicas out of the rollback. Their nodes delete the old content when they return. */
@@ -210,21 +212,21 @@ export function refuseRollback(
 ): void {
   const { meta, spec, status } = volume
   const refuse = (problem: string, ...details: string[]) =>
-    forbid(
+    refusePrecondition(
       `cannot roll back volume "${meta.name}" to snapshot "${snapshot.meta.name}": ${problem}`,
       ...details,
     )
   requireAvailable(state, volume, 'rollback', 'cannot be rolled back')
   if (snapshot.status.phase !== 'Ready') refuse(`the snapshot is ${snapshot.status.phase}`)
-  const user = hostInUse(state, volume)
+  const user = nodeUsingVolume(state, volume)
   const released = stopping?.status.node || stopping?.status.lastNode
   if (user !== undefined && user !== released)
     refuse(`it is in use on ${user}`, `detach it from ${user} first`)
-  const machine = [...state.hosts.machinesOf(meta.name)]
+  const vm = [...state.nodeIndex.vmsOf(meta.name)]
     .filter((name) => name !== stopping?.meta.name)
     .sort()
     .find((name) => state.virtualMachines.get(name)?.spec.runPolicy !== 'Halted')
-  if (machine !== undefined) refuse(`VM "${machine}" uses it`, 'stop the VM first')
+  if (vm !== undefined) refuse(`VM "${vm}" uses it`, 'stop the VM first')
   if (status.actualSizeBytes !== spec.sizeBytes)
     refuse(`it is growing to ${formatSize(spec.sizeBytes)}`, 'wait for the resize to finish')
   const offline = status.replicas.find(
@@ -235,7 +237,7 @@ export function refuseRollback(
     (one) => isDiskful(one) && one.phase === 'Deleting' && isOnline(state, one.node),
   )
   if (leaving) refuse(`its replica on ${leaving.node} is still being deleted`, 'try again then')
-  if (copiesOf(volume).some((replica) => hasSnapshotCopy(snapshot, replica))) return
+  if (dataReplicas(volume).some((replica) => hasSnapshotCopy(snapshot, replica))) return
   const holder = snapshotCopies(snapshot)[0]?.node
   refuse(
     `the snapshot is on ${holder}, but not in the pool of any replica`,
@@ -245,7 +247,7 @@ export function refuseRollback(
 }
 
 /** A node where the volume is used, or was and has not let go of it yet. */
-export function hostInUse(state: StateView, { status }: Volume): string | undefined {
+export function nodeUsingVolume(state: StateView, { status }: Volume): string | undefined {
   const primary = status.replicas.find(
     ({ node, phase, replication }) =>
       replication?.role === 'Primary' && (phase !== 'Deleting' || isOnline(state, node)),
@@ -257,7 +259,7 @@ export function hostInUse(state: StateView, { status }: Volume): string | undefi
  * Records that a node has removed its replica; the last one starts the recreation. Diskless clients
  * and replicas in lost pools are not recreated.
  */
-export function emptyReplica(draft: Draft, volume: Volume, node: string): void {
+export function recordReplicaCleared(draft: Draft, volume: Volume, node: string): void {
   const replicas = volume.status.replicas.flatMap((one) => {
     if (one.node !== node) return one
     return one.role === 'Diskless' ? [] : blankReplica(one)
@@ -274,7 +276,7 @@ export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
   const { operation: name = '', snapshot = '' } = rollback ?? {}
   // A rollback that starts over needs another UID each time.
   const contentUid = derivedUid(
-    startUidOf(found(draft.get('operation', name), 'operation', name)),
+    startUidOf(requireFound(draft.get('operation', name), 'operation', name)),
     contentUidOf(volume),
   )
   const emptied = all.filter(({ phase }) => phase !== 'Deleting')
@@ -284,7 +286,7 @@ export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
     ...leftBehind,
   ]
   const reset = { initialized: undefined, verification: undefined, discardingNode: undefined }
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
   return withStatus(volume, { ...reset, contentUid, replicas })
 }
 
@@ -307,9 +309,9 @@ function blankReplica({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Rep
 }
 
 function finishWhenRecreated(draft: Draft, volume: Volume): StepResult<Volume> {
-  const copies = copiesOf(volume)
+  const copies = dataReplicas(volume)
   if (copies.length === 0 || !copies.every(({ phase }) => phase === 'Ready')) return undefined
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
   const { snapshot } = volume.status.rollback ?? {}
   const next = withStatus(withActualSize(volume), { rollback: undefined })
   return [next, `rolled back to ${snapshot}`]

@@ -2,7 +2,7 @@
 
 import {
   formatSize,
-  isMomentOpen,
+  isConsistencyGroupOpen,
   localName,
   type Replica,
   type Snapshot,
@@ -19,15 +19,21 @@ import {
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { idFor } from '../common/ids.ts'
-import { conflicting, findSnapshot, findVolume, isThere, newMeta } from '../common/lookup.ts'
-import { invalid, occupied, refuse } from '../common/refuse.ts'
-import { partedCopies, partedFromWriter } from '../replica/newer-data.ts'
-import { requireRoom } from '../replica/numbers.ts'
+import {
+  findSnapshot,
+  findVolume,
+  isRepeatedCreate,
+  newMeta,
+  refuseConflictingSpec,
+} from '../common/lookup.ts'
+import { refuseInvalid, refuseOccupied, refuseVolume } from '../common/refuse.ts'
+import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/newer-data.ts'
+import { requirePoolCapacity } from '../replica/numbers.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
 import { restoreInProgress } from '../replica/snapshot-copies.ts'
-import { copiesOf } from '../replica/stable.ts'
+import { dataReplicas } from '../replica/stable.ts'
 import { requireAvailable } from '../replica/volume.ts'
-import { giveUpSnapshot, hostsOfWriters } from './moment.ts'
+import { abortSnapshot, writerNodes } from './moment.ts'
 
 /** Takes a snapshot on every node with data of the volume. */
 export function decideCreateSnapshot(
@@ -38,8 +44,9 @@ export function decideCreateSnapshot(
   const volume = findVolume(state, command.volume)
   const draft = createDraft(state, stamp)
   const existing = state.snapshots.get(name)
-  if (isThere('snapshot', existing, { volume: command.volume })) return draft.decision({ name })
-  const sources = sourcesOf(state, volume)
+  if (isRepeatedCreate('snapshot', existing, { volume: command.volume }))
+    return draft.decision({ name })
+  const sources = snapshotSourceReplicas(state, volume)
   const wanted = { name, uid: stamp.uid, volume, sources }
   const operation = takeSnapshots(draft, [wanted], labels, sources.length > 1)
   return draft.decision({ name, operation })
@@ -55,19 +62,20 @@ export function decideCreateSnapshotGroup(
   const draft = createDraft(state, stamp)
   const wanted = volumes.map((volume) => ({ volume, name: groupMemberId(state, name, volume) }))
   const there = wanted.filter(({ name, volume }) =>
-    isThere('snapshot', state.snapshots.get(name), { volume: volume.meta.name }),
+    isRepeatedCreate('snapshot', state.snapshots.get(name), { volume: volume.meta.name }),
   )
   const snapshots = wanted.map((one) => one.name)
   if (there.length === wanted.length) return draft.decision({ name, snapshots })
-  if (there[0]) conflicting('snapshot', there[0].name, ['it is not part of this snapshot group'])
+  if (there[0])
+    refuseConflictingSpec('snapshot', there[0].name, ['it is not part of this snapshot group'])
   const items = wanted.map(({ volume, ...one }, index) => {
     if (volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId === undefined))
-      refuse(
+      refuseVolume(
         volume,
         'is not replicated, so its writes cannot be suspended for a group snapshot',
         'snapshot it separately, or use a storage class that always replicates',
       )
-    return { ...one, uid: uids[index]!, volume, sources: sourcesOf(state, volume) }
+    return { ...one, uid: uids[index]!, volume, sources: snapshotSourceReplicas(state, volume) }
   })
   return draft.decision({ name, snapshots, operation: takeSnapshots(draft, items, labels, true) })
 }
@@ -78,30 +86,38 @@ function groupMemberId(state: StateView, group: string, { meta }: Volume): strin
 }
 
 /** The replicas to take a snapshot of, or why none can be taken now. A backup needs `only` one. */
-export function sourcesOf(state: StateView, volume: Volume, only?: Replica): readonly Replica[] {
+export function snapshotSourceReplicas(
+  state: StateView,
+  volume: Volume,
+  only?: Replica,
+): readonly Replica[] {
   requireAvailable(state, volume, 'snapshot', 'cannot have a snapshot taken')
-  const sources = only ? [only] : copiesOf(volume)
+  const sources = only ? [only] : dataReplicas(volume)
   if (sources.some(({ phase }) => phase !== 'Ready'))
-    refuse(volume, `is ${volume.status.phase}, a snapshot needs every replica Ready`)
+    refuseVolume(volume, `is ${volume.status.phase}, a snapshot needs every replica Ready`)
   refuseWhileOutOfSync(state, volume)
-  const parted = only ? partedFromWriter(volume, only.node) : partedCopies(volume)
+  const parted = only ? disconnectedFromWriter(volume, only.node) : disconnectedReplicaPair(volume)
   if (parted)
-    refuse(volume, `may have diverging replicas: ${parted[0]} is not connected to ${parted[1]}`)
+    refuseVolume(
+      volume,
+      `may have diverging replicas: ${parted[0]} is not connected to ${parted[1]}`,
+    )
   const leaving = volume.status.replicas.find(
     ({ node, replication }) =>
-      replication?.role === 'Primary' && !hostsOfWriters(volume).includes(node),
+      replication?.role === 'Primary' && !writerNodes(volume).includes(node),
   )
-  if (leaving) refuse(volume, `is still primary on ${leaving.node}, being detached`, 'try again')
+  if (leaving)
+    refuseVolume(volume, `is still primary on ${leaving.node}, being detached`, 'try again')
   const { sizeBytes } = volume.spec
   const growth = `${formatSize(volume.status.actualSizeBytes)} to ${formatSize(sizeBytes)}`
   if (volume.status.actualSizeBytes !== sizeBytes)
-    refuse(volume, `is growing from ${growth}; its replicas differ in size until then`)
-  for (const replica of sources) requireRoom(state, replica, sizeBytes)
+    refuseVolume(volume, `is growing from ${growth}; its replicas differ in size until then`)
+  for (const replica of sources) requirePoolCapacity(state, replica, sizeBytes)
   return sources
 }
 
 /** A snapshot to take. */
-export interface Wanted {
+export interface SnapshotToTake {
   readonly name: string
   readonly uid: string
   readonly volume: Volume
@@ -109,11 +125,11 @@ export interface Wanted {
 }
 
 /** Whether writes must be suspended. One snapshot on the only writing node is atomic by itself. */
-export function needsCoordination(items: readonly Wanted[]): boolean {
+export function needsCoordination(items: readonly SnapshotToTake[]): boolean {
   if (items.flatMap(({ sources }) => sources).length > 1) return true
   return items.some(
     ({ sources, volume }) =>
-      copiesOf(volume).length > 1 && hostsOfWriters(volume).join() !== sources[0]?.node,
+      dataReplicas(volume).length > 1 && writerNodes(volume).join() !== sources[0]?.node,
   )
 }
 
@@ -123,7 +139,7 @@ function ownerOf({ meta: { tenant } }: Volume) {
 }
 
 /** Maximum nodes in one consistent snapshot, so that each step fits in one transaction. */
-const MAXIMUM_HOSTS = MAXIMUM_WRITES - 24
+const MAXIMUM_NODES = MAXIMUM_WRITES - 24
 
 /**
  * Writes the snapshots, those of one moment if it is shared, and starts the operation that takes
@@ -131,18 +147,18 @@ const MAXIMUM_HOSTS = MAXIMUM_WRITES - 24
  */
 export function takeSnapshots(
   draft: Draft,
-  items: readonly Wanted[],
+  items: readonly SnapshotToTake[],
   labels: Readonly<Record<string, string>>,
   shared: boolean,
   pausedNode?: string,
 ): string {
   const { state, stamp } = draft
-  const writers = shared ? items.flatMap(({ volume }) => hostsOfWriters(volume)) : []
+  const writers = shared ? items.flatMap(({ volume }) => writerNodes(volume)) : []
   if (pausedNode !== undefined) writers.push(pausedNode)
-  const hosts = new Set([...writers, ...items.flatMap(({ sources }) => sources.map((s) => s.node))])
-  if (hosts.size > MAXIMUM_HOSTS)
-    invalid(
-      `the volumes are on ${hosts.size} nodes, but a snapshot group can span at most ${MAXIMUM_HOSTS}`,
+  const nodes = new Set([...writers, ...items.flatMap(({ sources }) => sources.map((s) => s.node))])
+  if (nodes.size > MAXIMUM_NODES)
+    refuseInvalid(
+      `the volumes are on ${nodes.size} nodes, but a snapshot group can span at most ${MAXIMUM_NODES}`,
     )
   if (writers.length > 0) requireHold(state, items)
   const first = items[0]!
@@ -168,7 +184,7 @@ export function takeSnapshots(
       },
     })
   }
-  for (const node of hosts) draft.touchNode(node)
+  for (const node of nodes) draft.touchNode(node)
   const what = items.map(({ volume }) => volume.meta.name).join(', ')
   const sizeBytes = items.reduce((sum, { volume }) => sum + volume.spec.sizeBytes, 0)
   const message = `taking a snapshot of ${what} (${formatSize(sizeBytes)})`
@@ -179,20 +195,20 @@ export function takeSnapshots(
  * Writes can be suspended for one snapshot at a time, only on online nodes, and not for a full
  * copy.
  */
-function requireHold(state: StateView, items: readonly Wanted[]): void {
+function requireHold(state: StateView, items: readonly SnapshotToTake[]): void {
   for (const { sources, volume } of items) {
     const { name } = volume.meta
-    const writers = hostsOfWriters(volume)
+    const writers = writerNodes(volume)
     if (writers.length > 0)
       requireAvailable(state, volume, 'freeze', 'cannot have a snapshot taken')
     const lost = writers.find((node) => state.nodes.get(node)?.status.phase !== 'Online')
     if (lost !== undefined)
-      refuse(volume, `is attached on ${lost}, which is offline: writes cannot be suspended`)
+      refuseVolume(volume, `is attached on ${lost}, which is offline: writes cannot be suspended`)
     const copying = sources.find(
       ({ node, pool }) => !state.pools.get(poolId(node, pool))?.status.reflink,
     )
     if (copying)
-      occupied(
+      refuseOccupied(
         `pool ${copying.node}/${copying.pool} takes snapshots as full copies, and writes to ` +
           `volume "${name}" cannot be suspended that long`,
         'detach the volume first',
@@ -215,13 +231,13 @@ export function decideDeleteSnapshot(
   if (snapshot.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
   const { vmSnapshot } = snapshot.status
   if (vmSnapshot !== undefined)
-    occupied(
+    refuseOccupied(
       `snapshot "${name}" is part of VM snapshot "${vmSnapshot}"`,
       `keelson vm snapshot delete ${vmSnapshot}`,
     )
   refuseShared(snapshot)
   refuseWhileRead(state, snapshot)
-  giveUpSnapshot(draft, snapshot, 'the snapshot was deleted')
+  abortSnapshot(draft, snapshot, 'the snapshot was deleted')
   draft.event('Normal', 'SnapshotDeleting', `snapshot/${name}`, 'deletion requested')
   return draft.decision({ name })
 }
@@ -232,7 +248,7 @@ export function refuseWhileRead(state: StateView, snapshot: Snapshot): void {
   requireNoConflict(state, `snapshot/${name}`, 'delete', 'cannot be deleted')
   const reader = restoreInProgress(state, snapshot)
   if (reader)
-    occupied(
+    refuseOccupied(
       `snapshot "${name}" is being restored to volume "${reader}"`,
       'wait for the restore, or cancel its operation',
     )
@@ -241,8 +257,8 @@ export function refuseWhileRead(state: StateView, snapshot: Snapshot): void {
 /** One of several that are being taken cannot go alone. */
 function refuseShared(snapshot: Snapshot): void {
   const { snapshots = [] } = snapshot.status.moment ?? {}
-  if (snapshots.length < 2 || !isMomentOpen(snapshot)) return
-  occupied(
+  if (snapshots.length < 2 || !isConsistencyGroupOpen(snapshot)) return
+  refuseOccupied(
     `snapshot "${snapshot.meta.name}" is being taken together with ${snapshots.length - 1} more`,
     'wait for the snapshots, or cancel their operation',
   )

@@ -8,7 +8,7 @@ import {
   type TenantSpec,
 } from '@keelson/shared/model'
 import { checkBandwidthLimit } from '../common/bandwidth-limit.ts'
-import { at, refuseField } from '../common/rules.ts'
+import { refuseField, withFieldPath } from '../common/rules.ts'
 
 /** "tenant-" and the name is a namespace, which has 63 characters at most. */
 const LONGEST_NAME = 56
@@ -30,7 +30,7 @@ export function admitTenantSpec(name: string, spec: TenantSpec): TenantSpec {
       'spec.parent',
       `the parent of "${name}" is "${parent}": a child tenant is named <parent>-<word>`,
     )
-  at('spec.node_selector', () => parseSelector(spec.nodeSelector))
+  withFieldPath('spec.node_selector', () => parseSelector(spec.nodeSelector))
   if (name === ROOT_TENANT && spec.allowedStorageClasses.length > 0)
     refuseField('spec.allowed_storage_classes', 'the root tenant cannot be restricted')
   const { interfaceLimitBitsPerSecond: limit, ...unlimited } = spec

@@ -8,13 +8,13 @@ import {
   type Amounts,
   amountsOf,
   createDraft,
-  idleIn,
   resourcesOf,
   type StateView,
+  unusedGrantOf,
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { differences } from '../common/lookup.ts'
-import { boundKeys, boundOf, idleUnder, sharersOf } from './quota.ts'
+import { describeDifferences } from '../common/lookup.ts'
+import { limitedQuotaKeys, nearestQuota, tenantsSharingQuota, unusedGrantsUnder } from './quota.ts'
 import { findTenant } from './tenant.ts'
 
 /** What a ResourceQuota cannot hold back: the coordinator itself is asked for these. */
@@ -41,7 +41,7 @@ export function decideGrantQuota(state: StateView, command: CommandOf<'GrantQuot
   const { granted, limits } = grant(state, tenant, amountsOf(enforced), amountsOf(used), stamp.now)
   const kubernetesGrant: KubernetesGrant = { granted: resourcesOf(granted), used }
   const before = tenant.status.kubernetesGrant
-  if (!before || differences(before, kubernetesGrant).length > 0)
+  if (!before || describeDifferences(before, kubernetesGrant).length > 0)
     draft.put('tenant', command.tenant, {
       ...tenant,
       status: { ...tenant.status, kubernetesGrant },
@@ -59,9 +59,9 @@ function grant(
   const limits = new Map<string, number>()
   const granted = new Map<string, number>()
   const standing = state.tenancy.standing(name)
-  for (const key of boundKeys(state, name)) {
+  for (const key of limitedQuotaKeys(state, name)) {
     if (OWN_KEYS.has(key)) continue
-    const bound = boundOf(state, name, key)!
+    const bound = nearestQuota(state, name, key)!
     const drawn = standing.drawn.get(key) ?? 0
     const needed = Math.max(used.get(key) ?? 0, drawn)
     const had = Math.max(standing.granted.get(key) ?? 0, drawn)
@@ -91,9 +91,10 @@ interface Sharing {
  * unused amount, minus the amount held back for waiting requests.
  */
 function shareOf(state: StateView, { key, left, now, owner, tenant }: Sharing): number {
-  const others = idleUnder(state, owner, key) - idleIn(state.tenancy.standing(tenant), key)
+  const others =
+    unusedGrantsUnder(state, owner, key) - unusedGrantOf(state.tenancy.standing(tenant), key)
   const idle = left + others - heldBack(state, owner, key, now)
-  const sharers = sharersOf(state, owner, key).filter(
+  const sharers = tenantsSharingQuota(state, owner, key).filter(
     (name) => name === tenant || state.table('tenant').get(name)?.status.kubernetesGrant,
   )
   return Math.floor(idle / sharers.length)

@@ -5,14 +5,14 @@ import { defineKind } from '../kind.ts'
 import { decideGrantQuota, decideHoldBack } from './grant.ts'
 import { tenants } from './resource.ts'
 import { decideCreateTenant, decideMakeTenants, decideUpdateTenant } from './tenant.ts'
-import { decideRecordUsage, type MonthOfUse } from './usage.ts'
+import { decideRecordUsage, type MonthlyUsage } from './usage.ts'
 
 declare module '../../state/records.ts' {
   interface RecordTypes {
     /** With the sums of its status left out: they are derived. */
     readonly tenant: Tenant
     /** By `<tenant>/<month>`. */
-    readonly tenantUsage: MonthOfUse
+    readonly tenantUsage: MonthlyUsage
   }
 }
 

@@ -2,27 +2,27 @@
 import {
   type Condition,
   type IsolationLevel,
-  lineOfTenant,
   type Tenant,
   type TenantResources,
   type TenantStatus,
+  tenantAncestry,
 } from '@keelson/shared/model'
 import {
   type Amounts,
   addTo,
   amountsOf,
-  idleIn,
   resourcesOf,
   type StateView,
+  unusedGrantOf,
   usedBy,
 } from '../../state/index.ts'
-import { boundKeys, boundOf, nameOf, say } from './quota.ts'
+import { formatQuotaAmount, limitedQuotaKeys, nearestQuota, quotaKeyLabel } from './quota.ts'
 
 /** All zero: no usage, or no limit. */
 export const NO_AMOUNTS: TenantResources = { classStorageBytes: {}, devices: {}, extended: {} }
 
 /** The status that is stored; what it lacks is derived. */
-export function withoutSums(
+export function withoutUsageTotals(
   kept: Pick<TenantStatus, 'heldBack' | 'kubernetesGrant'> = {},
 ): TenantStatus {
   return {
@@ -40,7 +40,7 @@ export function withoutSums(
 }
 
 /** The same with its sums. */
-export function withSums(tenant: Tenant, state: StateView): Tenant {
+export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
   const { name } = tenant.meta
   const children = state.tenancy.childrenOf(name)
   const reserved = new Map<string, number>()
@@ -51,7 +51,7 @@ export function withSums(tenant: Tenant, state: StateView): Tenant {
   const status: TenantStatus = {
     ...tenant.status,
     conditions: conditionsOf(tenant, state),
-    ancestors: lineOfTenant(name).slice(1).reverse(),
+    ancestors: tenantAncestry(name).slice(1).reverse(),
     used: resourcesOf(used),
     usedInTree: resourcesOf(tree),
     reservedForChildren: resourcesOf(reserved),
@@ -72,17 +72,17 @@ function addBelow(state: StateView, name: string, sum: Map<string, number>): voi
 /** What is left under the quotas that bound a tenant, for each sort that has one. */
 function availableTo(state: StateView, name: string): Amounts {
   const available = new Map<string, number>()
-  for (const key of boundKeys(state, name)) {
-    const { left = 0 } = boundOf(state, name, key) ?? {}
+  for (const key of limitedQuotaKeys(state, name)) {
+    const { left = 0 } = nearestQuota(state, name, key) ?? {}
     // What its own namespace was granted and does not use is still its own.
-    available.set(key, Math.max(0, left + idleIn(state.tenancy.standing(name), key)))
+    available.set(key, Math.max(0, left + unusedGrantOf(state.tenancy.standing(name), key)))
   }
   return available
 }
 
 /** The level in force: its own, or the nearest ancestor's that has one. */
 export function isolationOf(state: StateView, name: string): IsolationLevel {
-  for (const at of lineOfTenant(name)) {
+  for (const at of tenantAncestry(name)) {
     const own = state.table('tenant').get(at)?.spec.isolationLevel
     if (own !== undefined) return own
   }
@@ -92,7 +92,7 @@ export function isolationOf(state: StateView, name: string): IsolationLevel {
 function conditionsOf({ meta, spec }: Tenant, state: StateView): readonly Condition[] {
   const over = [...amountsOf(spec.quota)].flatMap(([key, quota]) => {
     const surplus = state.tenancy.load(meta.name, key) - quota
-    return surplus > 0 ? `${say(key, surplus)} of ${nameOf(key)}` : []
+    return surplus > 0 ? `${formatQuotaAmount(key, surplus)} of ${quotaKeyLabel(key)}` : []
   })
   const lastTransitionAt = meta.createdAt
   const isWithin = over.length === 0

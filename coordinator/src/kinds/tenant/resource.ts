@@ -2,7 +2,7 @@
 import { tenantCodec } from '@keelson/shared/codec'
 import { isWithin } from '@keelson/shared/model'
 import { defineResource } from '../kind.ts'
-import { withSums } from './present.ts'
+import { withUsageTotals } from './present.ts'
 
 /** Tenants in the API. */
 export const tenants = defineResource({
@@ -11,7 +11,7 @@ export const tenants = defineResource({
   noun: 'tenant',
   codec: tenantCodec,
   derived: ['status'],
-  present: (tenant, { state }) => withSums(tenant, state),
+  present: (tenant, { state }) => withUsageTotals(tenant, state),
   selects({ ancestor = '' }) {
     return ({ meta }) =>
       ancestor === '' || (meta.name !== ancestor && isWithin(meta.name, ancestor))

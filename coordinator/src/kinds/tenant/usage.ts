@@ -8,17 +8,17 @@ import {
   createDraft,
   type Draft,
   MAXIMUM_WRITES,
+  quotaUsageOf,
+  type RecordUsage,
   type StateView,
   splitKey,
-  type Use,
   usedBy,
-  useOf,
   type Write,
 } from '../../state/index.ts'
 import type { CommandOf, Decision, Stamp } from '../common/command.ts'
 
 /** One month of a tenant. */
-export interface MonthOfUse {
+export interface MonthlyUsage {
   /** Everything up to here is counted. */
   readonly countedUntil: number
   /** Whether it may have used anything since then. */
@@ -77,9 +77,9 @@ function billedTenant(state: StateView, write: Write): string | undefined {
     const used = state.table(kind).get(id)?.status.kubernetesGrant?.used
     return sameData(used, value?.status.kubernetesGrant?.used) ? undefined : id
   }
-  const before = useOf({ kind, value: state.table(kind).get(id) } as Write)
-  const after = useOf(write)
-  const billed = (use: Use | undefined) =>
+  const before = quotaUsageOf({ kind, value: state.table(kind).get(id) } as Write)
+  const after = quotaUsageOf(write)
+  const billed = (use: RecordUsage | undefined) =>
     use ? [...use.direct, ...use.drawn].filter(([key]) => isBilled(key)) : []
   return sameData(billed(before), billed(after)) ? undefined : (after ?? before)?.tenant
 }
@@ -104,7 +104,7 @@ function countUntilNow(draft: Draft, tenant: string, isChanging: boolean): void 
   } while (from < stamp.now)
 }
 
-function newestMonth(state: StateView, tenant: string): MonthOfUse | undefined {
+function newestMonth(state: StateView, tenant: string): MonthlyUsage | undefined {
   const months = state.table('tenantUsage')
   const newest = months.idsWithPrefix(`${tenant}/`).at(-1)
   return newest === undefined ? undefined : months.get(newest)

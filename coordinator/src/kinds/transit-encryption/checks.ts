@@ -2,7 +2,7 @@
 import type { Node } from '@keelson/shared/model'
 import { whyMtuTooLarge } from '../../placement/index.ts'
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'
-import { forbid } from '../common/refuse.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { membersOf, phaseOf } from './mesh.ts'
 
 const MAX_DETAILS = 10
@@ -19,13 +19,20 @@ export function checkCanEnable(state: StateView): void {
   ]
   if (problems.length === 0) return
   const more = problems.length > MAX_DETAILS ? [`… and ${problems.length - MAX_DETAILS} more`] : []
-  forbid('cannot enable encryption in transit', ...problems.slice(0, MAX_DETAILS), ...more)
+  refusePrecondition(
+    'cannot enable encryption in transit',
+    ...problems.slice(0, MAX_DETAILS),
+    ...more,
+  )
 }
 
 /** Refuses the session of an agent that would send plain text. */
 export function checkCanEncrypt(state: StateView, node: Node): void {
   const why = phaseOf(state) !== 'Disabled' && whyUnsupported(state, node)
-  if (why) forbid(`node "${node.meta.name}" cannot use the cluster's encryption in transit: ${why}`)
+  if (why)
+    refusePrecondition(
+      `node "${node.meta.name}" cannot use the cluster's encryption in transit: ${why}`,
+    )
 }
 
 function whyUnsupported(state: StateView, node: Node): string | undefined {

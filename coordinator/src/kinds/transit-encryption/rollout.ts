@@ -5,7 +5,7 @@
 import type { TransitEncryptionPhase } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { forbid } from '../common/refuse.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { checkCanEnable } from './checks.ts'
 import { type Member, membersOf, meshOf, phaseOf, type TunnelRecord } from './mesh.ts'
 
@@ -21,7 +21,7 @@ export function isTransitEncryptionOn(state: StateView): boolean {
 /** Starts or reverses a rollout. */
 export function setTransitEncryption(draft: Draft, enabled: boolean): void {
   if (enabled && phaseOf(draft.state) === 'Removing')
-    forbid(
+    refusePrecondition(
       'the nodes are still removing their WireGuard interfaces',
       'try again when keelson cluster transit-encryption show reports Disabled',
     )

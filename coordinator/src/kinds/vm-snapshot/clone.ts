@@ -4,7 +4,7 @@
  */
 import {
   checkScopedName,
-  hiddenName,
+  cloneSnapshotName,
   localName,
   type Operation,
   plural,
@@ -15,7 +15,7 @@ import {
   type VmSnapshot,
   type VmSnapshotDisk,
   type Volume,
-  wasMade,
+  wasProvisioned,
 } from '@keelson/shared/model'
 import {
   keepWaiting,
@@ -26,17 +26,17 @@ import {
 } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView, type VmRecord } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { derivedUid, include } from '../common/compose.ts'
+import { derivedUid, includeDecision } from '../common/compose.ts'
 import { idFor } from '../common/ids.ts'
-import { conflicting, findMachine, stillDeleting } from '../common/lookup.ts'
-import { forbid, invalid } from '../common/refuse.ts'
-import { refuseCopyName } from '../image-copy/index.ts'
+import { findVm, refuseConflictingSpec, refuseStillDeleting } from '../common/lookup.ts'
+import { refuseInvalid, refusePrecondition } from '../common/refuse.ts'
+import { refuseImageCacheName } from '../image-copy/index.ts'
 import { volumeSubject } from '../replica/volume.ts'
-import { MOST_NEW_VOLUMES } from '../vm/admit.ts'
-import { endDeletion } from '../vm/delete.ts'
+import { MAX_NEW_VOLUMES } from '../vm/admit.ts'
+import { finishVmDeletion } from '../vm/delete.ts'
 import { createVmFromVolumes } from '../vm/from-volumes.ts'
 import { withHardwareVersion } from '../vm/layout.ts'
-import { decideCloneFromHidden, decideRestoreSnapshot, isMade } from '../volume/copy.ts'
+import { decideCloneFromHidden, decideRestoreSnapshot, isCloneComplete } from '../volume/copy.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { savedSpec, snapshotVmDisks, writableDisks } from './disks.ts'
 import { findVmSnapshot, requireUsable, type VmSnapshotRecord } from './status.ts'
@@ -53,22 +53,22 @@ export function decideCloneVm(state: StateView, command: Clone): Decision {
   const subject = `vm/${name}`
   const existing = state.virtualMachines.get(name)
   if (existing) {
-    if (existing.meta.deletionRequestedAt !== undefined) stillDeleting('VM', name)
+    if (existing.meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
     if (existing.status.sourceUid !== sourceUid)
-      conflicting('VM', name, [`it is not a clone of "${source.meta.name}"`])
+      refuseConflictingSpec('VM', name, [`it is not a clone of "${source.meta.name}"`])
     const operation = state.runningOperation('VirtualMachineClone', subject)?.meta.name ?? ''
     return draft.decision({ name, operation })
   }
   const saved = isSnapshot(source) ? savedSpec(state, source) : source.spec
   const count = writableDisks(saved).length
-  if (count > MOST_NEW_VOLUMES)
-    forbid(
-      `cannot clone "${source.meta.name}": it has ${count} writable disks, and the limit is ${MOST_NEW_VOLUMES}`,
+  if (count > MAX_NEW_VOLUMES)
+    refusePrecondition(
+      `cannot clone "${source.meta.name}": it has ${count} writable disks, and the limit is ${MAX_NEW_VOLUMES}`,
       'take a VM snapshot, and restore its volume snapshots one by one',
     )
   const disks = isSnapshot(source)
     ? source.status.disks
-    : snapshotVmDisks(draft, source, (_, uid) => hiddenName(sourceUid, uid), {}).disks
+    : snapshotVmDisks(draft, source, (_, uid) => cloneSnapshotName(sourceUid, uid), {}).disks
   const copies = new Map(disks.map((disk) => [disk.name, copyDisk(draft, command, disk, tenant)]))
   const spec = clonedSpec(saved, copies, start)
   createVmFromVolumes(draft, { name, labels, tenant, spec, ownedVolumes: [...copies.values()] })
@@ -82,8 +82,8 @@ export function decideCloneVm(state: StateView, command: Clone): Decision {
 }
 
 function findSource(state: StateView, command: Clone): VmRecord | VmSnapshotRecord {
-  const vm = command.virtualMachine === '' ? undefined : findMachine(state, command.virtualMachine)
-  if (command.snapshot === '') return vm ?? invalid('name a VM or a VM snapshot to clone')
+  const vm = command.virtualMachine === '' ? undefined : findVm(state, command.virtualMachine)
+  if (command.snapshot === '') return vm ?? refuseInvalid('name a VM or a VM snapshot to clone')
   const snapshot = findVmSnapshot(state, command.snapshot)
   requireUsable(state, snapshot, vm)
   return snapshot
@@ -96,11 +96,13 @@ function isSnapshot(source: VirtualMachine | VmSnapshot): source is VmSnapshot {
 /** Adds the disk's new volume to the draft, and returns its ID. */
 function copyDisk(draft: Draft, clone: Clone, disk: VmSnapshotDisk, tenant: string): string {
   const volume = idFor(draft.state, 'volume', tenant, `${localName(clone.name)}-${disk.name}`)
-  refuseCopyName(checkScopedName('volume', volume))
+  refuseImageCacheName(checkScopedName('volume', volume))
   if (draft.get('volume', volume))
-    conflicting('volume', volume, ['it is not a disk of the clone, which needs another name'])
+    refuseConflictingSpec('volume', volume, [
+      'it is not a disk of the clone, which needs another name',
+    ])
   const copy = clone.snapshot === '' ? decideCloneFromHidden : decideRestoreSnapshot
-  include(draft, (state) =>
+  includeDecision(draft, (state) =>
     copy(state, {
       type: 'RestoreSnapshot',
       stamp: { ...draft.stamp, uid: derivedUid(draft.stamp.uid, `volume/${volume}`) },
@@ -143,7 +145,7 @@ export const vmClone: OperationType<VirtualMachine, 'Copying'> = {
   onNodeLost: { Copying: keepWaiting },
   percentOf(vm, state) {
     const volumes = volumesOf(state, vm)
-    return Math.floor((100 * volumes.filter(isMade).length) / volumes.length)
+    return Math.floor((100 * volumes.filter(isCloneComplete).length) / volumes.length)
   },
   whyNotCancellable: ({ meta }) => `VM "${meta.name}" may already be running; delete it instead`,
 }
@@ -168,7 +170,8 @@ function copyOperation(state: StateView, volume: Volume): Operation | undefined 
 /** Whether a disk has no usable replica yet, so that no guest can have written anything. */
 function cannotHaveRun(state: StateView, vm: VirtualMachine): boolean {
   const isEmpty = ({ status }: Volume): boolean =>
-    !status.initialized && status.replicas.every((one) => one.role !== 'Diskful' || !wasMade(one))
+    !status.initialized &&
+    status.replicas.every((one) => one.role !== 'Diskful' || !wasProvisioned(one))
   return vm.status.startedAt === undefined && unfinished(state, vm).some(isEmpty)
 }
 
@@ -180,7 +183,7 @@ function finish({ state }: Draft, vm: VirtualMachine): StepResult<VirtualMachine
 function failWithoutSource(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   const isLost = (volume: Volume): boolean => {
     const source = draft.get('snapshot', volume.spec.sourceSnapshot)
-    return !isMade(volume) && (!source || source.status.phase === 'Deleting')
+    return !isCloneComplete(volume) && (!source || source.status.phase === 'Deleting')
   }
   if (!unfinished(draft.state, vm).some(isLost) || !cancel(draft, vm)) return undefined
   return [vm, 'the snapshot for the clone failed or was lost, so the clone was deleted']
@@ -188,6 +191,6 @@ function failWithoutSource(draft: Draft, vm: VirtualMachine): StepResult<Virtual
 
 function cancel(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   if (!cannotHaveRun(draft.state, vm)) return undefined
-  endDeletion(draft, vm)
+  finishVmDeletion(draft, vm)
   return [vm]
 }

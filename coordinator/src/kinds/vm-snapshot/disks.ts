@@ -12,13 +12,23 @@ import { requireNoConflict } from '../../operations/index.ts'
 import { type Draft, poolId, type StateView } from '../../state/index.ts'
 import type { Labels } from '../common/command.ts'
 import { derivedUid } from '../common/compose.ts'
-import { conflicting, findNode, findVolume, stillDeleting } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
-import { requireRoom } from '../replica/numbers.ts'
+import {
+  findNode,
+  findVolume,
+  refuseConflictingSpec,
+  refuseStillDeleting,
+} from '../common/lookup.ts'
+import { refusePrecondition } from '../common/refuse.ts'
+import { requirePoolCapacity } from '../replica/numbers.ts'
 import { requireAvailable } from '../replica/volume.ts'
-import { needsCoordination, sourcesOf, takeSnapshots, type Wanted } from '../snapshot/snapshot.ts'
+import {
+  needsCoordination,
+  type SnapshotToTake,
+  snapshotSourceReplicas,
+  takeSnapshots,
+} from '../snapshot/snapshot.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
-import { wantsPlace } from '../vm/phase.ts'
+import { needsPlacement } from '../vm/phase.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { volumeOf } from '../volume/writers.ts'
 
@@ -71,9 +81,16 @@ export function snapshotVmDisks(
     const volume = findVolume(state, volumeOf(disk))
     const uid = derivedUid(stamp.uid, `snapshot/${volume.meta.uid}`)
     const name = nameOf(disk, uid)
-    if (draft.get('snapshot', name)) conflicting('snapshot', name, ['it was taken earlier'])
+    if (draft.get('snapshot', name))
+      refuseConflictingSpec('snapshot', name, ['it was taken earlier'])
     requireAvailable(state, volume, 'freeze', 'cannot have a snapshot taken')
-    return { disk, name, uid, volume, sources: sourcesOf(state, volume, onlyReplica?.(volume)) }
+    return {
+      disk,
+      name,
+      uid,
+      volume,
+      sources: snapshotSourceReplicas(state, volume, onlyReplica?.(volume)),
+    }
   })
   const isCoordinated = needsCoordination(items)
   checkPools(state, vm, items, isCoordinated && vm.status.node !== '')
@@ -90,12 +107,12 @@ export function snapshotVmDisks(
 }
 
 function refuse({ meta }: VirtualMachine, problem: string, ...details: string[]): never {
-  forbid(`cannot take a snapshot of VM "${meta.name}": ${problem}`, ...details)
+  refusePrecondition(`cannot take a snapshot of VM "${meta.name}": ${problem}`, ...details)
 }
 
 function checkVm(state: StateView, vm: VirtualMachine): void {
   const { meta, spec } = vm
-  if (meta.deletionRequestedAt !== undefined) stillDeleting('VM', meta.name)
+  if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', meta.name)
   requireNoConflict(state, `vm/${meta.name}`, 'snapshot', 'cannot have a snapshot taken')
   const count = writableDisks(spec).length
   if (count === 0) refuse(vm, 'it has no writable disk')
@@ -105,7 +122,7 @@ function checkVm(state: StateView, vm: VirtualMachine): void {
 function checkPools(
   state: StateView,
   vm: VirtualMachine,
-  items: readonly Wanted[],
+  items: readonly SnapshotToTake[],
   suspendsWrites: boolean,
 ): void {
   const neededBytes = new Map<string, number>()
@@ -113,7 +130,7 @@ function checkPools(
     for (const source of sources) {
       const id = poolId(source.node, source.pool)
       neededBytes.set(id, (neededBytes.get(id) ?? 0) + volume.spec.sizeBytes)
-      requireRoom(state, source, neededBytes.get(id)!)
+      requirePoolCapacity(state, source, neededBytes.get(id)!)
       if (suspendsWrites && !state.pools.get(id)?.status.reflink)
         refuse(
           vm,
@@ -126,7 +143,7 @@ function checkPools(
 /** Without DRBD, only pausing the guest suspends its writes. Undefined for a halted VM. */
 function nodeToPause(state: StateView, vm: VirtualMachine): string | undefined {
   const { engine, node, phase } = vm.status
-  if (node === '' && !wantsPlace(vm.spec)) return undefined
+  if (node === '' && !needsPlacement(vm.spec)) return undefined
   if (node === '' || !engine) refuse(vm, `it is ${phase}`, 'wait until it runs, or stop it')
   if (engine.name !== LIBVIRT)
     refuse(

@@ -1,6 +1,6 @@
 /** Defines the API resource for VM snapshots. */
 import { vmSnapshotCodec } from '@keelson/shared/codec'
-import { findMachine } from '../common/lookup.ts'
+import { findVm } from '../common/lookup.ts'
 import { defineResource } from '../kind.ts'
 import { withCurrentPhase } from './status.ts'
 
@@ -12,7 +12,7 @@ export const vmSnapshots = defineResource({
   codec: vmSnapshotCodec,
   selects({ virtualMachine = '' }, state) {
     if (virtualMachine === '') return undefined
-    const { uid } = findMachine(state, virtualMachine).meta
+    const { uid } = findVm(state, virtualMachine).meta
     return ({ status }) => status.vmUid === uid
   },
   // The stored phase follows shortly after the snapshot's operation has ended.

@@ -26,17 +26,17 @@ import {
 } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision, Stamp } from '../common/command.ts'
-import { derivedUid, include } from '../common/compose.ts'
-import { refuseElsewhere } from '../common/elsewhere.ts'
-import { hostItemId } from '../common/host-item.ts'
-import { findMachine, findSnapshot, findVolume } from '../common/lookup.ts'
-import { occupied } from '../common/refuse.ts'
+import { derivedUid, includeDecision } from '../common/compose.ts'
+import { refuseKubernetesOwned } from '../common/elsewhere.ts'
+import { assignmentRecordId } from '../common/host-item.ts'
+import { findSnapshot, findVm, findVolume } from '../common/lookup.ts'
+import { refuseOccupied } from '../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../common/request-id.ts'
-import { decideRollbackSnapshot, hostInUse, refuseRollback } from '../snapshot/rollback.ts'
-import { holdToQuotas } from '../tenant/quota.ts'
+import { decideRollbackSnapshot, nodeUsingVolume, refuseRollback } from '../snapshot/rollback.ts'
+import { enforceQuotas } from '../tenant/quota.ts'
 import { decideUpdateVirtualMachine } from '../vm/change.ts'
 import { asExistingVolume } from '../vm/from-volumes.ts'
-import { wantsPlace } from '../vm/phase.ts'
+import { needsPlacement } from '../vm/phase.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { findVmSnapshot, requireUsable } from './status.ts'
 
@@ -49,7 +49,7 @@ export function decideRollbackVm(
   command: CommandOf<'RollbackVirtualMachine'>,
 ): Decision {
   const { name, requestId, restart, stamp } = command
-  const vm = findMachine(state, name)
+  const vm = findVm(state, name)
   const snapshot = findVmSnapshot(state, command.snapshot)
   const draft = createDraft(state, stamp)
   const retried = retriedRollback(state, `vm/${name}`, requestId, snapshot)
@@ -57,15 +57,15 @@ export function decideRollbackVm(
   if (requestId === '' && vm.status.rollback?.snapshot === command.snapshot)
     return draft.decision({ name, operation: vm.status.rollback.operation })
   requireNoConflict(state, `vm/${name}`, 'rollback', 'cannot be rolled back')
-  refuseElsewhere('VM', vm.meta, stamp, 'edit')
+  refuseKubernetesOwned('VM', vm.meta, stamp, 'edit')
   requireUsable(state, snapshot, vm)
-  if (wantsPlace(vm.spec) && vm.status.phase !== 'Stopped' && !restart)
-    occupied(
+  if (needsPlacement(vm.spec) && vm.status.phase !== 'Stopped' && !restart)
+    refuseOccupied(
       `cannot roll back VM "${name}" while it is ${vm.status.phase}`,
       'stop it first, or use --restart to stop it now and start it after the rollback',
     )
   for (const disk of snapshot.status.disks) {
-    const user = state.hosts.machinesOf(disk.volume).has(name) ? vm : undefined
+    const user = state.nodeIndex.vmsOf(disk.volume).has(name) ? vm : undefined
     refuseRollback(state, findVolume(state, disk.volume), findSnapshot(state, disk.snapshot), user)
   }
   // Refuses now what would fail after the shutdown, such as more memory than the quota allows.
@@ -161,7 +161,7 @@ function withoutRollback(vm: VirtualMachine): VirtualMachine {
 function updateVm(draft: Draft, vm: VirtualMachine, spec: VirtualMachineSpec): VirtualMachine {
   const { name } = vm.meta
   draft.put('virtualMachine', name, withoutRollback(vm))
-  include(draft, (state) => {
+  includeDecision(draft, (state) => {
     const decision = decideUpdateVirtualMachine(state, {
       type: 'UpdateVirtualMachine',
       stamp: draft.stamp,
@@ -171,7 +171,7 @@ function updateVm(draft: Draft, vm: VirtualMachine, spec: VirtualMachineSpec): V
       removeLabels: [],
       expectedResourceVersion: 0,
     })
-    holdToQuotas(state, decision.writes)
+    enforceQuotas(state, decision.writes)
     return decision
   })
   return draft.get('virtualMachine', name)!
@@ -180,12 +180,12 @@ function updateVm(draft: Draft, vm: VirtualMachine, spec: VirtualMachineSpec): V
 /** The node must also have removed the domain, whose firmware files would outlive the rollback. */
 function isReleased(state: StateView, { meta, status }: VirtualMachine): boolean {
   const { lastNode = '', node, rollback } = status
-  const assignment = hostItemId(lastNode, { kind: 'machine', name: meta.name })
+  const assignment = assignmentRecordId(lastNode, { kind: 'machine', name: meta.name })
   if (node !== '' || state.table('hostItem').has(assignment)) return false
   const disks = state.table('vmSnapshot').get(rollback!.snapshot)?.status.disks ?? []
   return !disks
     .flatMap(({ volume }) => state.volumes.get(volume) ?? [])
-    .some((volume) => hostInUse(state, volume))
+    .some((volume) => nodeUsingVolume(state, volume))
 }
 
 function restore(
@@ -200,7 +200,7 @@ function restore(
   updateVm(draft, vm, restoredSpec(vm, saved))
   for (const { snapshot } of saved.status.disks) {
     const stamp: Stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, snapshot) }
-    include(draft, (state) =>
+    includeDecision(draft, (state) =>
       decideRollbackSnapshot(state, { type: 'RollbackSnapshot', snapshot, stamp }),
     )
   }

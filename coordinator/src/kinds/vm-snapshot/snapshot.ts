@@ -10,7 +10,13 @@ import { requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type StateView, type VmRecord } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { idFor } from '../common/ids.ts'
-import { conflicting, findMachine, findVolume, isThere, newMeta } from '../common/lookup.ts'
+import {
+  findVm,
+  findVolume,
+  isRepeatedCreate,
+  newMeta,
+  refuseConflictingSpec,
+} from '../common/lookup.ts'
 import { refuseWhileRead } from '../snapshot/snapshot.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { snapshotVmDisks } from './disks.ts'
@@ -22,12 +28,12 @@ export function decideCreateVmSnapshot(
   { labels, name, stamp, virtualMachine }: CommandOf<'CreateVmSnapshot'>,
 ): Decision {
   checkScopedName('VM snapshot', name)
-  const vm = findMachine(state, virtualMachine)
+  const vm = findVm(state, virtualMachine)
   const draft = createDraft(state, stamp)
   const existing = state.table('vmSnapshot').get(name)
-  if (existing && isThere('VM snapshot', existing, { virtualMachine })) {
+  if (existing && isRepeatedCreate('VM snapshot', existing, { virtualMachine })) {
     if (existing.status.vmUid !== vm.meta.uid)
-      conflicting('VM snapshot', name, ['it was taken of an earlier VM with this name'])
+      refuseConflictingSpec('VM snapshot', name, ['it was taken of an earlier VM with this name'])
     return draft.decision({ name, operation: takingOperation(state, existing) })
   }
   function nameOf(disk: VirtualMachineDisk, uid: string): string {

@@ -9,27 +9,30 @@ import {
 } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView, type VmRecord } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
+import { requireFound } from '../common/lookup.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { restoreInProgress } from '../replica/snapshot-copies.ts'
-import { giveUpSnapshot } from '../snapshot/moment.ts'
+import { abortSnapshot } from '../snapshot/moment.ts'
 
 /** The VM snapshot of that name, or NOT_FOUND. */
 export function findVmSnapshot(state: StateView, name: string): VmSnapshot {
-  return found(state.table('vmSnapshot').get(name), 'VM snapshot', name)
+  return requireFound(state.table('vmSnapshot').get(name), 'VM snapshot', name)
 }
 
 /** FAILED_PRECONDITION unless the snapshot is Ready and, if `vm` is given, was taken of it. */
 export function requireUsable(state: StateView, snapshot: VmSnapshot, vm?: VirtualMachine): void {
   const { name } = snapshot.meta
   if (vm && vm.meta.uid !== snapshot.status.vmUid)
-    forbid(
+    refusePrecondition(
       `VM snapshot "${name}" was not taken of VM "${vm.meta.name}"`,
       `keelson vm snapshot list --vm ${vm.meta.name}`,
     )
   const { message, phase } = currentPhase(state, snapshot)
   if (phase !== 'Ready')
-    forbid(`VM snapshot "${name}" is ${phase}`, message || 'only a Ready snapshot can be used')
+    refusePrecondition(
+      `VM snapshot "${name}" is ${phase}`,
+      message || 'only a Ready snapshot can be used',
+    )
 }
 
 /** The volume snapshots that still exist. */
@@ -105,7 +108,7 @@ export function markVmSnapshotDeleting(draft: Draft, snapshot: VmSnapshot): void
     // Giving up one snapshot of an unfinished group gives up the others too.
     const member = draft.get('snapshot', meta.name)!
     if (member.meta.deletionRequestedAt === undefined)
-      giveUpSnapshot(draft, member, 'the VM snapshot was deleted')
+      abortSnapshot(draft, member, 'the VM snapshot was deleted')
   }
   draft.put('vmSnapshot', snapshot.meta.name, {
     ...snapshot,

@@ -4,7 +4,7 @@ import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { createAdmission } from '../../commit/index.ts'
-import { machineSpec, newDisk, volumeDisk } from '../../testing/index.ts'
+import { newDisk, vmSpec, volumeDisk } from '../../testing/index.ts'
 import {
   createVirtualMachineCommand,
   createVolumeCommand,
@@ -17,9 +17,9 @@ const MIB = 2 ** 20
 const GIB = 2 ** 30
 
 const admit = (spec: Partial<VirtualMachineSpec>) =>
-  createVirtualMachineCommand(admission, 'user/ada', named, machineSpec(spec))
+  createVirtualMachineCommand(admission, 'user/ada', named, vmSpec(spec))
 const compute = (changes: Partial<VirtualMachineSpec['compute']>) => ({
-  compute: { ...machineSpec().compute, ...changes },
+  compute: { ...vmSpec().compute, ...changes },
 })
 const rules = (changes: Partial<PlacementRules>) => ({ rules: { ...NO_RULES, ...changes } })
 const nic = (changes: Partial<VirtualMachineSpec['interfaces'][number]>) => ({
@@ -164,7 +164,7 @@ describe('a change of a machine', () => {
     })
 
   it('of the whole spec says what it is based on, and has one run policy', () => {
-    const spec = machineSpec()
+    const spec = vmSpec()
     expect(() => change({ spec })).toThrow('expected_resource_version')
     const both = { spec, expectedResourceVersion: 3, runPolicy: 'Halted' }
     expect(() => change(both)).toThrow('run_policy')

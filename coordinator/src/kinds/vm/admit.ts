@@ -17,15 +17,21 @@ import {
   type Admission,
   admitNamed,
   admitOwner,
-  type Fields,
-  type Named,
-  type Owned,
+  type CommandFields,
+  type NamedRequest,
+  type OwnedRequest,
 } from '../common/admission.ts'
 import { checkBandwidthLimit } from '../common/bandwidth-limit.ts'
 import type { CommandOf } from '../common/command.ts'
 import { admitKubernetesObject } from '../common/elsewhere.ts'
-import { admitRules, at, checkLength, checkUnique, refuseField } from '../common/rules.ts'
-import { refuseCopyName } from '../image-copy/index.ts'
+import {
+  admitPlacementRules,
+  checkLength,
+  checkUnique,
+  refuseField,
+  withFieldPath,
+} from '../common/rules.ts'
+import { refuseImageCacheName } from '../image-copy/index.ts'
 import { admitVolumeSpec } from '../replica/admit.ts'
 
 const MIB = 2 ** 20
@@ -36,9 +42,9 @@ const HUGEPAGE_SIZES: readonly number[] = [0, 2 * MIB, 1024 * MIB]
 const MOST_DEVICES = 64
 const MOST_FEATURES = 64
 /** Most disks of one VM. */
-export const MOST_DISKS = 64
+export const MAX_VM_DISKS = 64
 /** A VM, its new volumes and the generations of all their nodes must fit in one transaction. */
-export const MOST_NEW_VOLUMES = 8
+export const MAX_NEW_VOLUMES = 8
 const MOST_INTERFACES = 32
 
 const PCI_ID = /^[0-9a-f]{4}:[0-9a-f]{4}$/
@@ -50,7 +56,7 @@ const MAC = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/
  * The spec of a VM with the names of its new volumes filled in. Raises INVALID_ARGUMENT with the
  * path of the field.
  */
-export function admitMachineSpec(name: string, spec: VirtualMachineSpec): VirtualMachineSpec {
+export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMachineSpec {
   checkCompute(spec.compute, 'spec.compute')
   const { disks } = spec
   // Defaults are stored as absent fields, so that both ways to write them are the same spec.
@@ -67,7 +73,7 @@ export function admitMachineSpec(name: string, spec: VirtualMachineSpec): Virtua
     sshKeys: spec.cloudInit.sshKeys.map((key) => key.trim()),
   }
   if (cloudInit) checkCloudInit(cloudInit, 'spec.cloud_init')
-  checkLength('spec.disks', disks, MOST_DISKS)
+  checkLength('spec.disks', disks, MAX_VM_DISKS)
   checkLength('spec.interfaces', interfaces, MOST_INTERFACES)
   for (const [index, item] of interfaces.entries())
     checkInterface(item, `spec.interfaces[${index}]`)
@@ -78,7 +84,7 @@ export function admitMachineSpec(name: string, spec: VirtualMachineSpec): Virtua
   return {
     ...spec,
     compute: guestOs === 'Windows' ? spec.compute : compute,
-    rules: admitRules(spec.rules, 'spec.rules'),
+    rules: admitPlacementRules(spec.rules, 'spec.rules'),
     disks: admitDisks(name, disks),
     interfaces,
     ...(cloudInit && { cloudInit }),
@@ -135,10 +141,10 @@ function checkDevice({ count, pciId, resource }: DeviceDemand, path: string): vo
 }
 
 function admitDisks(
-  machine: string,
+  vm: string,
   disks: readonly VirtualMachineDisk[],
 ): readonly VirtualMachineDisk[] {
-  const admitted = disks.map((disk, index) => admitDisk(machine, disk, `spec.disks[${index}]`))
+  const admitted = disks.map((disk, index) => admitDisk(vm, disk, `spec.disks[${index}]`))
   checkUnique(
     'spec.disks',
     disks.map(({ name }) => name),
@@ -148,11 +154,8 @@ function admitDisks(
   if (firmware.length > 1 || firmware[0]?.readOnly)
     refuseField('spec.disks', 'at most one disk can use the bus FIRMWARE, and it must be writable')
   const made = disks.filter(({ bus, source }) => source.type === 'NewVolume' && bus !== 'Firmware')
-  if (made.length > MOST_NEW_VOLUMES)
-    refuseField(
-      'spec.disks',
-      `${made.length} new volumes, at most ${MOST_NEW_VOLUMES} are possible`,
-    )
+  if (made.length > MAX_NEW_VOLUMES)
+    refuseField('spec.disks', `${made.length} new volumes, at most ${MAX_NEW_VOLUMES} are possible`)
   return admitted
 }
 
@@ -160,25 +163,27 @@ function volumeOf({ source }: VirtualMachineDisk): string {
   return source.type === 'Volume' ? source.volume : source.newVolume.name
 }
 
-function admitDisk(machine: string, disk: VirtualMachineDisk, path: string): VirtualMachineDisk {
+function admitDisk(vm: string, disk: VirtualMachineDisk, path: string): VirtualMachineDisk {
   const { name, source } = disk
-  at(`${path}.name`, () => checkName('disk', name))
+  withFieldPath(`${path}.name`, () => checkName('disk', name))
   if (source.type === 'Volume') {
-    at(`${path}.volume`, () => checkScopedName('volume', source.volume))
+    withFieldPath(`${path}.volume`, () => checkScopedName('volume', source.volume))
     return disk
   }
   const { newVolume } = source
-  const volume = newVolume.name || `${machine}-${name}`
-  at(`${path}.new_volume.name`, () => refuseCopyName(checkScopedName('volume', volume)))
+  const volume = newVolume.name || `${vm}-${name}`
+  withFieldPath(`${path}.new_volume.name`, () =>
+    refuseImageCacheName(checkScopedName('volume', volume)),
+  )
   const specPath = `${path}.new_volume.spec`
-  const spec = at(specPath, () => admitVolumeSpec(newVolume.spec, 'spec'))
+  const spec = withFieldPath(specPath, () => admitVolumeSpec(newVolume.spec, 'spec'))
   return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, name: volume, spec } } }
 }
 
 function checkInterface(item: VirtualMachineInterface, path: string): void {
   const { ipAddresses, macAddress, name, network } = item
-  at(`${path}.name`, () => checkName('interface', name))
-  at(`${path}.network`, () => checkScopedName('network', network))
+  withFieldPath(`${path}.name`, () => checkName('interface', name))
+  withFieldPath(`${path}.network`, () => checkScopedName('network', network))
   checkBandwidthLimit(`${path}.limit_bits_per_second`, item.limitBitsPerSecond)
   if (macAddress !== '' && !MAC.test(macAddress))
     refuseField(
@@ -206,11 +211,11 @@ function checkInterface(item: VirtualMachineInterface, path: string): void {
 export function createVirtualMachineCommand(
   admission: Admission,
   actor: string,
-  named: Named & Owned,
+  named: NamedRequest & OwnedRequest,
   spec: VirtualMachineSpec,
 ): CommandOf<'CreateVirtualMachine'> {
   checkScopedName('VM', named.name)
-  const wanted = admitMachineSpec(named.name, spec)
+  const wanted = admitVmSpec(named.name, spec)
   const made = wanted.disks.filter(({ source }) => source.type === 'NewVolume')
   return admission.plain('CreateVirtualMachine', actor, {
     ...admitNamed(named),
@@ -224,7 +229,7 @@ export function createVirtualMachineCommand(
 export function updateVirtualMachineCommand(
   admission: Admission,
   actor: string,
-  request: Fields<'UpdateVirtualMachine'>,
+  request: CommandFields<'UpdateVirtualMachine'>,
 ): CommandOf<'UpdateVirtualMachine'> {
   const { expectedResourceVersion, name, runPolicy, spec } = request
   if (spec && runPolicy)
@@ -237,7 +242,7 @@ export function updateVirtualMachineCommand(
       'INVALID_ARGUMENT',
       'expected_resource_version: is required when replacing the whole spec',
     )
-  const wanted = spec && { spec: admitMachineSpec(name, spec) }
+  const wanted = spec && { spec: admitVmSpec(name, spec) }
   if (request.kubernetes) admitKubernetesObject(request.kubernetes)
   return admission.plain('UpdateVirtualMachine', actor, { ...request, ...wanted })
 }

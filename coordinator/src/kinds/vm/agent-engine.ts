@@ -1,7 +1,7 @@
 /** Which VMs the agents run with libvirt. KubeVirt runs the others, and never the same ones. */
 import type { Node, VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
 import { engineOf, needsLibvirt, type StateView, vmEngineStatus } from '../../state/index.ts'
-import { forbid } from '../common/refuse.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { LIBVIRT } from './libvirt.ts'
 
 /** The capability of agents that can run VMs. */
@@ -10,7 +10,7 @@ const CAPABILITY = 'machine'
 /** FAILED_PRECONDITION for what the engine that would run a new VM does not do. */
 export function checkEngine(state: StateView, spec: VirtualMachineSpec): void {
   if (needsLibvirt(spec) && vmEngineStatus(state).engine !== LIBVIRT)
-    forbid(
+    refusePrecondition(
       'KubeVirt runs the new VMs of this cluster, and takes cloud-init and firmware settings only from a VMInstance',
       'create a VMInstance, or run: keelson cluster vm-engine set libvirt',
     )

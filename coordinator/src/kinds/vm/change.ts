@@ -9,24 +9,24 @@ import {
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { requireNoConflict } from '../../operations/index.ts'
-import { checkRules, demandOfMachine, type MachinePlacement } from '../../placement/index.ts'
+import { checkRules, demandOfVm, type VmPlacement } from '../../placement/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import { checkCloudInitContent } from '../cloud-init/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { refuseElsewhere } from '../common/elsewhere.ts'
-import { findMachine, found, stillDeleting } from '../common/lookup.ts'
+import { refuseKubernetesOwned } from '../common/elsewhere.ts'
+import { findVm, refuseStillDeleting, requireFound } from '../common/lookup.ts'
 import { notPlaceable } from '../common/refuse.ts'
-import { keepFloatingIps } from '../network/floating-ips.ts'
-import { plugIn, withObserved } from '../network/plug.ts'
+import { requireFloatingIpInterfaces } from '../network/floating-ips.ts'
+import { allocatePorts, withGuestAddresses } from '../network/plug.ts'
 import { volumeOf } from '../volume/writers.ts'
-import { canGo, endDeletion } from './delete.ts'
+import { canFinishVmDeletion, finishVmDeletion } from './delete.ts'
 import { checkHotplug, detachRemovedDisks } from './hotplug.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { tellCosts } from './move.ts'
-import { isOnHost, machinePhase, wantsPlace } from './phase.ts'
-import { placeAgain, withoutPlace, withPlace, withTruth } from './place.ts'
+import { recordVmPlacementWarnings } from './move.ts'
+import { isOnNode, needsPlacement, vmPhase } from './phase.ts'
+import { placeExistingVm, withDerivedStatus, withoutPlacement, withPlacement } from './place.ts'
 import { withPower } from './power.ts'
-import { heldAfterResize, roomWithGuest } from './room.ts'
+import { heldAfterResize, reservationWithGuest } from './room.ts'
 import { refuseUnsupported } from './unsupported.ts'
 import { checkAttachable, completeDisks, diskStatuses } from './volumes.ts'
 
@@ -39,7 +39,7 @@ export function decideUpdateVirtualMachine(
   command: CommandOf<'UpdateVirtualMachine'>,
 ): Decision {
   const { name, stamp } = command
-  const before = findMachine(state, name)
+  const before = findVm(state, name)
   refuseOutdated(before, command.expectedResourceVersion)
   if (command.spec || command.runPolicy)
     requireNoConflict(state, `vm/${name}`, 'update', 'cannot be changed')
@@ -48,7 +48,7 @@ export function decideUpdateVirtualMachine(
   for (const key of command.removeLabels) delete labels[key]
   checkLabels(labels)
   const spec = changedSpec(state, before, command)
-  if (before.status.node === '' && wantsPlace(spec)) {
+  if (before.status.node === '' && needsPlacement(spec)) {
     for (const disk of spec.disks)
       requireNoConflict(
         state,
@@ -64,7 +64,7 @@ export function decideUpdateVirtualMachine(
     return draft.decision({ name })
   const generation = before.meta.generation + (changed ? 1 : 0)
   const { kubernetes: _, ...meta } = before.meta
-  const machine: VirtualMachine = {
+  const vm: VirtualMachine = {
     ...before,
     meta: { ...meta, labels, generation, ...(kubernetes && { kubernetes }) },
     spec,
@@ -72,33 +72,36 @@ export function decideUpdateVirtualMachine(
       ...withPower(before, spec),
       ...heldAfterResize(before, spec.compute),
       disks: diskStatuses(spec),
-      interfaces: withObserved(
-        plugIn(draft, interfaceOwner(before), spec.interfaces, before.status.interfaces),
+      interfaces: withGuestAddresses(
+        allocatePorts(draft, interfaceOwner(before), spec.interfaces, before.status.interfaces),
         before.status.engine,
       ),
     },
   }
-  checkRules(state, machine.meta, demandOfMachine(machine))
-  const placement = placementFor(state, before, machine, command.dryRun === true)
+  checkRules(state, vm.meta, demandOfVm(vm))
+  const placement = placementFor(state, before, vm, command.dryRun === true)
   if (placement?.node === '') throw notPlaceable(placement.report)
-  const reserved = roomWithGuest(before, placement?.reserved)
+  const reserved = reservationWithGuest(before, placement?.reserved)
   const next = placement
-    ? withPlace(state, machine, { ...placement, reserved }, stamp.now)
-    : wantsPlace(spec) || isOnHost(machine)
-      ? withTruth(state, machine, stamp.now)
-      : withoutPlace(state, machine, stamp.now)
+    ? withPlacement(state, vm, { ...placement, reserved }, stamp.now)
+    : needsPlacement(spec) || isOnNode(vm)
+      ? withDerivedStatus(state, vm, stamp.now)
+      : withoutPlacement(state, vm, stamp.now)
   draft.put('virtualMachine', name, next)
   if (command.spec) {
-    keepFloatingIps(draft, before)
+    requireFloatingIpInterfaces(draft, before)
     checkHotplug(state, before, next)
     refuseUnsupported(state, next, before)
     detachRemovedDisks(draft, before)
   }
   sayChange(draft, before, next)
-  return draft.decision({ name, ...(placement && { report: tellCosts(draft, next, placement) }) })
+  return draft.decision({
+    name,
+    ...(placement && { report: recordVmPlacementWarnings(draft, next, placement) }),
+  })
 }
 
-function interfaceOwner({ meta, status }: VirtualMachine): Parameters<typeof plugIn>[1] {
+function interfaceOwner({ meta, status }: VirtualMachine): Parameters<typeof allocatePorts>[1] {
   const isKubeVirt = status.engine ? status.engine.name !== LIBVIRT : meta.kubernetes !== undefined
   return { uid: meta.uid, tenant: meta.tenant ?? '', isKubeVirt }
 }
@@ -109,8 +112,8 @@ function changedOrigin(
   { kubernetes, runPolicy, spec, stamp }: CommandOf<'UpdateVirtualMachine'>,
 ): KubernetesObject | undefined {
   if (!spec && !runPolicy && !kubernetes) return meta.kubernetes
-  refuseElsewhere('VM', meta, stamp, 'edit')
-  if (meta.deletionRequestedAt !== undefined) stillDeleting('VM', meta.name)
+  refuseKubernetesOwned('VM', meta, stamp, 'edit')
+  if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', meta.name)
   if (!kubernetes) return meta.kubernetes
   return kubernetes.name === '' ? undefined : kubernetes
 }
@@ -131,7 +134,7 @@ function changedSpec(
 ): VirtualMachineSpec {
   if (!spec) return { ...before.spec, ...(runPolicy && { runPolicy }) }
   for (const node of spec.rules.nodes)
-    if (!before.spec.rules.nodes.includes(node)) found(state.nodes.get(node), 'node', node)
+    if (!before.spec.rules.nodes.includes(node)) requireFound(state.nodes.get(node), 'node', node)
   checkCloudInitContent(spec.cloudInit, before.spec.cloudInit)
   // A storage class may have changed since a disk was created with it.
   const disks = spec.disks.flatMap((disk) =>
@@ -159,8 +162,8 @@ function needsNoVolume({ spec }: VirtualMachine, disk: VirtualMachineDisk): bool
 }
 
 /** New volumes are created only with the VM; a disk added later must name an existing volume. */
-function refuseMaking(machine: VirtualMachine, disk: VirtualMachineDisk): void {
-  if (needsNoVolume(machine, disk)) return
+function refuseMaking(vm: VirtualMachine, disk: VirtualMachineDisk): void {
+  if (needsNoVolume(vm, disk)) return
   throw new KeelsonError(
     'INVALID_ARGUMENT',
     `spec.disks: disk "${disk.name}" requests a new volume that the VM was not created with`,
@@ -172,22 +175,22 @@ function refuseMaking(machine: VirtualMachine, disk: VirtualMachineDisk): void {
 function placementFor(
   state: StateView,
   before: VirtualMachine,
-  machine: VirtualMachine,
+  vm: VirtualMachine,
   explain: boolean,
-): MachinePlacement | undefined {
+): VmPlacement | undefined {
   const { lastNode = '', node } = before.status
-  if (!wantsPlace(machine.spec) || machine.meta.deletionRequestedAt !== undefined) return undefined
+  if (!needsPlacement(vm.spec) || vm.meta.deletionRequestedAt !== undefined) return undefined
   if (node !== '') {
-    if (sameData(machine.spec.compute, before.spec.compute)) return undefined
+    if (sameData(vm.spec.compute, before.spec.compute)) return undefined
     requireNoConflict(state, `vm/${before.meta.name}`, 'resize', 'cannot be resized')
-    return placeAgain(state, machine, { nodes: [node] }, explain)
+    return placeExistingVm(state, vm, { nodes: [node] }, explain)
   }
-  const { nodes } = machine.spec.rules
+  const { nodes } = vm.spec.rules
   if (state.nodes.has(lastNode) && (nodes.length === 0 || nodes.includes(lastNode))) {
-    const back = placeAgain(state, machine, { nodes: [lastNode] }, explain)
+    const back = placeExistingVm(state, vm, { nodes: [lastNode] }, explain)
     if (back.node !== '') return back
   }
-  return placeAgain(state, machine, {}, explain)
+  return placeExistingVm(state, vm, {}, explain)
 }
 
 function sayChange(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {
@@ -195,7 +198,8 @@ function sayChange(draft: Draft, before: VirtualMachine, after: VirtualMachine):
   const { node } = after.status
   if (before.status.node === '' && node !== '')
     return draft.event('Normal', 'VirtualMachinePlaced', subject, `placed on ${node}`)
-  if (before.status.node !== '' && node === '') return sayHalted(draft, subject, before.status.node)
+  if (before.status.node !== '' && node === '')
+    return emitHaltedEvent(draft, subject, before.status.node)
   if (after.status.phase === 'Stopping' && before.status.phase !== 'Stopping')
     return draft.event(
       'Normal',
@@ -207,7 +211,7 @@ function sayChange(draft: Draft, before: VirtualMachine, after: VirtualMachine):
 }
 
 /** Reports that a VM's reservation was released. */
-export function sayHalted(draft: Draft, subject: string, node: string): void {
+export function emitHaltedEvent(draft: Draft, subject: string, node: string): void {
   draft.event('Normal', 'VirtualMachineHalted', subject, `its reservation on ${node} is released`)
 }
 
@@ -222,25 +226,25 @@ export function decideRefreshVirtualMachines(
   const draft = createDraft(state, command.stamp)
   const going = command.machines.find((name) => isOver(state, state.virtualMachines.get(name)))
   for (const name of command.machines) {
-    const machine = state.virtualMachines.get(name)
-    if (!machine) continue
+    const vm = state.virtualMachines.get(name)
+    if (!vm) continue
     if (name === going) {
-      endDeletion(draft, machine)
+      finishVmDeletion(draft, vm)
       continue
     }
-    const next = withTruth(state, machine, command.stamp.now)
-    if (!sameData(next, machine)) draft.put('virtualMachine', name, next)
+    const next = withDerivedStatus(state, vm, command.stamp.now)
+    if (!sameData(next, vm)) draft.put('virtualMachine', name, next)
   }
   return draft.decision({ name: '' })
 }
 
-function isOver(state: StateView, machine: VirtualMachine | undefined): boolean {
-  return machine !== undefined && canGo(state, machine)
+function isOver(state: StateView, vm: VirtualMachine | undefined): boolean {
+  return vm !== undefined && canFinishVmDeletion(state, vm)
 }
 
 /** Whether a VM is not as its nodes would have it; quick, unlike judging its rules. */
 export function hasStalePhase(state: StateView, name: string): boolean {
-  const machine = state.virtualMachines.get(name)
-  if (!machine) return false
-  return machine.status.phase !== machinePhase(state, machine) || canGo(state, machine)
+  const vm = state.virtualMachines.get(name)
+  if (!vm) return false
+  return vm.status.phase !== vmPhase(state, vm) || canFinishVmDeletion(state, vm)
 }

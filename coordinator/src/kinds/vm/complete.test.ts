@@ -1,13 +1,13 @@
 import type { VirtualMachineSpec } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { commonModel } from '../../placement/index.ts'
-import { createPopulatedWorld, drbdOf, helloOf, machineSpec, newDisk } from '../../testing/index.ts'
-import { admitMachineSpec } from './admit.ts'
-import { completeMachineSpec } from './complete.ts'
+import { createPopulatedWorld, drbdOf, helloOf, newDisk, vmSpec } from '../../testing/index.ts'
+import { admitVmSpec } from './admit.ts'
+import { completeVmSpec } from './complete.ts'
 
-const { compute } = machineSpec()
+const { compute } = vmSpec()
 const root = newDisk('win', 'root', { sizeBytes: 2 ** 30, replicas: 2 })
-const sealed = machineSpec({ compute: { ...compute, tpm: true }, disks: [root] })
+const sealed = vmSpec({ compute: { ...compute, tpm: true }, disks: [root] })
 
 function begin(capabilities: readonly string[]) {
   const world = createPopulatedWorld()
@@ -19,7 +19,7 @@ function begin(capabilities: readonly string[]) {
     world.run('RecordHello', node, { hello, address: '' })
   }
   const complete = (spec: VirtualMachineSpec) =>
-    admitMachineSpec('win', completeMachineSpec(world.state, 'win', spec))
+    admitVmSpec('win', completeVmSpec(world.state, 'win', spec))
   const create = (spec: VirtualMachineSpec) =>
     world.run('CreateVirtualMachine', 'win', {
       name: 'win',
@@ -57,12 +57,12 @@ it.each([
   ['Haswell-noTSX', [intel(...HASWELL, 'adx', 'rdseed'), intel(...HASWELL)]],
   [undefined, [intel(...HASWELL), { ...intel(...HASWELL), vendor: 'AuthenticAMD' }]],
   [undefined, []],
-])('finds the baseline %s', (model, hosts) => {
-  expect(commonModel(hosts)).toBe(model)
+])('finds the baseline %s', (model, nodes) => {
+  expect(commonModel(nodes)).toBe(model)
 })
 
 it('says that there is no baseline', () => {
-  const spec = machineSpec({ compute: { ...compute, cpuModel: 'baseline' } })
+  const spec = vmSpec({ compute: { ...compute, cpuModel: 'baseline' } })
   expect(() => begin(['kvm']).complete(spec)).toThrow(
     "no CPU model is common to the VM's 0 eligible",
   )

@@ -6,8 +6,8 @@ import {
   type VolumeSpec,
 } from '@keelson/shared/model'
 import { defaultClassOf, type StateView } from '../../state/index.ts'
-import { findVolume, type Origin } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
+import { findVolume, type ResourceOrigin } from '../common/lookup.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { isAgentEngine } from './agent-engine.ts'
 import { resolveCpuModel } from './cpu-model.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -20,11 +20,11 @@ const LONGEST_NAME = 63
  * there keeps what it got, so that a request can be repeated. FAILED_PRECONDITION where there is no
  * such model, or no such disk can be had.
  */
-export function completeMachineSpec(
+export function completeVmSpec(
   state: StateView,
   name: string,
   asked: VirtualMachineSpec,
-  origin: Origin = {},
+  origin: ResourceOrigin = {},
 ): VirtualMachineSpec {
   const existing = state.virtualMachines.get(name)
   const spec = withDefaultClass(
@@ -43,7 +43,7 @@ export function completeMachineSpec(
       : completed
   const own = existing.spec.disks.find(isFirmware)
   if (!own && compute.tpm && !existing.spec.compute.tpm && existing.status.engine?.name === LIBVIRT)
-    forbid(
+    refusePrecondition(
       `VM "${name}" has no disk for its TPM state`,
       'create a volume of 4MiB, and add it to the spec as a disk with the bus FIRMWARE',
     )

@@ -8,16 +8,16 @@ import {
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
 import {
-  type CpuKnowledge,
   commonModel,
   cpuOf,
   EMULATION_LABEL,
   fleetView,
   modelObstacle,
+  type NodeCpuInfo,
 } from '../../placement/index.ts'
 import { type Draft, type StateView, vmEngineStatus } from '../../state/index.ts'
-import type { Origin } from '../common/lookup.ts'
-import { forbid, invalid } from '../common/refuse.ts'
+import type { ResourceOrigin } from '../common/lookup.ts'
+import { refuseInvalid, refusePrecondition } from '../common/refuse.ts'
 
 /** Stands for the newest model that all eligible nodes support. */
 const BASELINE = 'baseline'
@@ -32,9 +32,9 @@ export function defaultCpuModel(state: StateView): string {
 /** Sets the default CPU model; INVALID_ARGUMENT for one that no node supports. */
 export function setDefaultCpuModel(draft: Draft, cpuModel: string): void {
   const keywords = [BASELINE, HOST_MODEL, 'host-passthrough']
-  const supports = (cpu: CpuKnowledge): boolean => modelObstacle(cpuModel, cpu) === null
+  const supports = (cpu: NodeCpuInfo): boolean => modelObstacle(cpuModel, cpu) === null
   if (!keywords.includes(cpuModel) && !cpusOf(draft.state, NO_RULES).some(supports))
-    invalid(
+    refuseInvalid(
       `no node supports the CPU model "${cpuModel}"; use ${keywords.join(', ')} or a name such as EPYC-Milan`,
     )
   const { defaultCpuModel: _, ...info } = draft.get('cluster', 'info')!
@@ -48,7 +48,7 @@ export function resolveCpuModel(
   state: StateView,
   { compute, rules }: VirtualMachineSpec,
   existing: VirtualMachine | undefined,
-  origin: Origin,
+  origin: ResourceOrigin,
 ): string {
   const stored = existing?.spec.compute.cpuModel
   // VMInstances follow KubeVirt's own default.
@@ -65,7 +65,7 @@ function baselineOf(state: StateView, rules: PlacementRules): string {
   const model = commonModel(cpus)
   if (model !== undefined) return model
   const vendors = [...new Set(cpus.flatMap(({ vendor }) => vendor ?? []))].sort().join(' and ')
-  return forbid(
+  return refusePrecondition(
     `no CPU model is common to the VM's ${cpus.length} eligible nodes`,
     ...(vendors === '' ? [] : [`their CPUs are from ${vendors}`]),
     'select nodes of one CPU vendor with --node-selector, or pass --cpu-model host-model',
@@ -76,7 +76,7 @@ function baselineOf(state: StateView, rules: PlacementRules): string {
 function cpusOf(
   state: StateView,
   { excludedNodes, nodes, nodeSelector }: PlacementRules,
-): readonly CpuKnowledge[] {
+): readonly NodeCpuInfo[] {
   const selects = parseSelector(nodeSelector)
   const view = fleetView(state)
   const isLibvirt = vmEngineStatus(state).engine === 'libvirt'
@@ -85,7 +85,7 @@ function cpusOf(
     if (!isNamed || excludedNodes.includes(name) || !selects(labels)) return []
     const accelerator = isLibvirt ? status.hypervisor?.accelerator : undefined
     if (accelerator === 'qemu' && labels[EMULATION_LABEL] !== 'true') return []
-    const cpu = cpuOf(view, view.fleet.hostRow(name), isLibvirt)
+    const cpu = cpuOf(view, view.fleet.nodeRow(name), isLibvirt)
     return cpu.usableModels || (cpu.flags && accelerator !== '') ? cpu : []
   })
 }

@@ -4,11 +4,11 @@ import { flatName, type RunPolicy, type VirtualMachine } from '@keelson/shared/m
 import type { ItemSpec, VmDiskSpec } from '@keelson/shared/node-items'
 import { bridgeNamed } from '../../placement/index.ts'
 import type { StateView, VmRecord } from '../../state/index.ts'
-import { seedOf } from '../cloud-init/index.ts'
+import { buildCloudInitSeed } from '../cloud-init/index.ts'
 import { generationIdOf } from '../common/generation-id.ts'
-import { ETHERNET_BYTES, OWN_BRIDGE } from '../network/records.ts'
+import { ETHERNET_MTU, INTEGRATION_BRIDGE } from '../network/records.ts'
 import { desiredLayout } from './layout.ts'
-import { wantsPlace } from './phase.ts'
+import { needsPlacement } from './phase.ts'
 import { diskLimitsOf } from './unsupported.ts'
 
 /** How long a guest may take to shut down before it is switched off. */
@@ -26,31 +26,32 @@ const RESTARTS: Readonly<Record<RunPolicy, ItemSpec<'machine'>['restarts']>> = {
 }
 
 /** Whether the guest should run on its node now. */
-export function isToRun({ meta, spec, status }: VirtualMachine): boolean {
-  const isWanted = wantsPlace(spec) && (spec.runPolicy !== 'Manual' || status.poweredOn === true)
+export function shouldGuestRun({ meta, spec, status }: VirtualMachine): boolean {
+  const isWanted =
+    needsPlacement(spec) && (spec.runPolicy !== 'Manual' || status.poweredOn === true)
   // One that is on its way stops here before it starts there.
   return isWanted && status.targetNode === '' && meta.deletionRequestedAt === undefined
 }
 
 /** The VM on a node, apart from any migration. */
-export function vmSpec(state: StateView, machine: VmRecord, node: string): ItemSpec<'machine'> {
-  const { meta, spec, status } = machine
+export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'machine'> {
+  const { meta, spec, status } = vm
   const { cpuModel, firmware, memoryBytes, tpm, vcpus } = spec.compute
   const { devices = [], hugepageSizeBytes = 0, numaNodes = [] } = status.reserved ?? {}
   const isNumaBound = spec.compute.numaPolicy !== 'Any' && numaNodes.length > 0
   const volumes = new Map(status.disks.map((disk) => [disk.name, flatName(disk.volume)]))
-  const files = seedOf(state, machine)
+  const files = buildCloudInitSeed(state, vm)
   const seed: VmDiskSpec = { ...SEED, volume: `cloud-init.${meta.uid}`, files }
   return {
     name: flatName(meta.name),
-    isRunning: isToRun(machine),
+    isRunning: shouldGuestRun(vm),
     restarts: RESTARTS[spec.runPolicy],
     vcpus,
     memoryBytes,
     cpuModel,
     hugepageSizeBytes,
     firmware,
-    cpuIds: pinnedCpus(machine),
+    cpuIds: pinnedCpus(vm),
     devices: devices.flatMap(({ pciAddress }) => pciAddress || []),
     disks: [
       ...spec.disks.map((disk) => ({
@@ -65,8 +66,8 @@ export function vmSpec(state: StateView, machine: VmRecord, node: string): ItemS
     interfaces: status.interfaces.map((one, index) => {
       const { macAddress, name: nic, network, portKey } = one
       const own = portKey === undefined ? undefined : state.table('network').get(network)
-      const bridge = own ? OWN_BRIDGE : bridgeNamed(state, node, network)
-      const mtuBytes = own?.status.mtuBytes ?? ETHERNET_BYTES
+      const bridge = own ? INTEGRATION_BRIDGE : bridgeNamed(state, node, network)
+      const mtuBytes = own?.status.mtuBytes ?? ETHERNET_MTU
       const port = own ? `${meta.uid}-${nic}` : ''
       const model = spec.interfaces[index]?.model === 'E1000e' ? 'E1000e' : undefined
       return { name: nic, macAddress, bridge, port, mtuBytes, model }
@@ -77,9 +78,9 @@ export function vmSpec(state: StateView, machine: VmRecord, node: string): ItemS
     priority: spec.priority || undefined,
     hasTpm: tpm || undefined,
     numaNodes: isNumaBound ? numaNodes.map(({ numaNode }) => numaNode) : undefined,
-    hardwareVersion: machine.hardwareVersion,
-    generationId: generationIdOf(state, machine),
-    layout: desiredLayout(state, machine),
+    hardwareVersion: vm.hardwareVersion,
+    generationId: generationIdOf(state, vm),
+    layout: desiredLayout(state, vm),
     isWindows: spec.compute.guestOs === 'Windows' || undefined,
     isHeadless: spec.compute.headless || undefined,
   }

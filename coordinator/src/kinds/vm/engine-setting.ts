@@ -9,7 +9,7 @@ import {
   vmEngineStatus,
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { forbid } from '../common/refuse.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { LIBVIRT } from './libvirt.ts'
 
 /** Chooses the engine of new VMs. */
@@ -40,5 +40,5 @@ function change(draft: Draft, next: ClusterInfo, cause: string): void {
 /** An engine reports a VM before it starts it, so refusing the report prevents a second guest. */
 export function refuseSecondEngine(state: StateView, vm: VirtualMachine, engine: string): void {
   if (engine !== LIBVIRT && (boundEngine(vm) ?? vmEngineStatus(state).setting) === LIBVIRT)
-    forbid(`VM "${vm.meta.name}" belongs to libvirt, so ${engine} must not run it`)
+    refusePrecondition(`VM "${vm.meta.name}" belongs to libvirt, so ${engine} must not run it`)
 }

@@ -6,45 +6,46 @@ import type {
   VirtualMachinePhase,
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { offWord } from '../common/lookup.ts'
+import { currentOffConfirmation } from '../common/lookup.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { whyNotLive } from './live.ts'
-import { OUTVOTED_MS, whyNotOutvoted } from './outvoted.ts'
+import { whyNotLiveMigratable } from './live.ts'
+import { QUORUM_FAILOVER_DELAY_MS, whyNoQuorumFailover } from './outvoted.ts'
 
 type Found = Omit<Condition, 'lastTransitionAt'>
 
 /** Conditions that only VMs with an engine have. */
-export const OF_ENGINES: readonly string[] = ['Ready', 'LiveMigratable']
+export const ENGINE_CONDITION_TYPES: readonly string[] = ['Ready', 'LiveMigratable']
 
 /** What an engine's report says about a VM in that phase; nothing where there is none. */
 export function engineConditions(
   state: StateView,
-  machine: VirtualMachine,
+  vm: VirtualMachine,
   phase: VirtualMachinePhase,
 ): readonly Found[] {
-  const { engine, node } = machine.status
+  const { engine, node } = vm.status
   if (!engine) return []
-  const why = node === '' ? undefined : whyNotLive(state, machine)
+  const why = node === '' ? undefined : whyNotLiveMigratable(state, vm)
   const migratable: Found = {
     type: 'LiveMigratable',
     status: why ? 'False' : 'True',
     reason: why?.reason ?? 'Migratable',
     message: why?.message ?? '',
   }
-  const ready = phase === 'Unknown' ? unknown(state, machine) : readyCondition(engine, node, phase)
+  const ready = phase === 'Unknown' ? unknown(state, vm) : readyCondition(engine, node, phase)
   return [ready, ...(node === '' ? [] : [migratable])]
 }
 
 const READY: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
 
 /** Explains what a VM on an unreachable node is waiting for, if Keelson controls its failover. */
-function unknown(state: StateView, machine: VirtualMachine): Found {
-  const { engine, node } = machine.status
-  const isOpen = engine?.name === LIBVIRT && offWord(state.nodes.get(node)) === undefined
-  const why = isOpen ? whyNotOutvoted(state, machine) : undefined
+function unknown(state: StateView, vm: VirtualMachine): Found {
+  const { engine, node } = vm.status
+  const isOpen =
+    engine?.name === LIBVIRT && currentOffConfirmation(state.nodes.get(node)) === undefined
+  const why = isOpen ? whyNoQuorumFailover(state, vm) : undefined
   const waits = why
     ? ` and may still run it: ${why}; if it is off: keelson node confirm-off ${node}`
-    : ` and has lost quorum: the VM can fail over after ${OUTVOTED_MS / 1_000} s`
+    : ` and has lost quorum: the VM can fail over after ${QUORUM_FAILOVER_DELAY_MS / 1_000} s`
   const message = `${node} is offline${isOpen ? waits : ''}`
   return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
 }

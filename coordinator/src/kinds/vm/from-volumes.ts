@@ -1,11 +1,11 @@
 /** Creates a VM on volumes that were prepared for it, as a clone or a restore does. */
 import type { VirtualMachineDisk, VirtualMachineSpec } from '@keelson/shared/model'
 import type { Draft } from '../../state/index.ts'
-import type { Labels, Outcome } from '../common/command.ts'
-import { include } from '../common/compose.ts'
-import { conflicting } from '../common/lookup.ts'
+import type { DecisionOutcome, Labels } from '../common/command.ts'
+import { includeDecision } from '../common/compose.ts'
+import { refuseConflictingSpec } from '../common/lookup.ts'
 import { volumeOf } from '../volume/writers.ts'
-import { admitMachineSpec, MOST_NEW_VOLUMES } from './admit.ts'
+import { admitVmSpec, MAX_NEW_VOLUMES } from './admit.ts'
 import { decideCreateVirtualMachine } from './machine.ts'
 
 /** A VM whose volumes exist, in the state or in the draft. */
@@ -20,22 +20,22 @@ export interface VmFromVolumes {
 }
 
 /** Adds the VM to the draft, with the UID of its stamp. Raises what creating a VM raises. */
-export function createVmFromVolumes(draft: Draft, wanted: VmFromVolumes): Outcome {
+export function createVmFromVolumes(draft: Draft, wanted: VmFromVolumes): DecisionOutcome {
   const { labels, name, ownedVolumes, spec, tenant = '' } = wanted
-  if (draft.get('virtualMachine', name)) conflicting('VM', name, ['it has other disks'])
-  const outcome = include(draft, (state) =>
+  if (draft.get('virtualMachine', name)) refuseConflictingSpec('VM', name, ['it has other disks'])
+  const outcome = includeDecision(draft, (state) =>
     decideCreateVirtualMachine(state, {
       type: 'CreateVirtualMachine',
       stamp: draft.stamp,
       name,
       labels,
       tenant,
-      spec: admitMachineSpec(name, { ...spec, disks: spec.disks.map(asExistingVolume) }),
+      spec: admitVmSpec(name, { ...spec, disks: spec.disks.map(asExistingVolume) }),
       volumeUids: [],
     }),
   )
   const vm = draft.get('virtualMachine', name)!
-  const owned = new Set(ownedVolumes.slice(0, MOST_NEW_VOLUMES))
+  const owned = new Set(ownedVolumes.slice(0, MAX_NEW_VOLUMES))
   const disks = vm.spec.disks.map((disk) =>
     owned.has(volumeOf(disk)) ? asOwnedVolume(draft, disk) : disk,
   )

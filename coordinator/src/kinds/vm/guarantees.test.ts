@@ -5,20 +5,20 @@ import { describe, expect, it } from 'vitest'
 import { effectivePolicy, enforcedRules, fleetView, verifyLoss } from '../../placement/index.ts'
 import { policyId } from '../../state/index.ts'
 import {
+  convergedReport,
   createWorld,
-  faithfulReport,
   helloOf,
-  machineSpec,
   newDisk,
   observedPool,
   reportOf,
-  runs,
+  vmSpec,
   type World,
+  walkRunOptions,
 } from '../../testing/index.ts'
 import { pendingStandbys } from '../index.ts'
 
 const GIB = 2 ** 30
-const HOSTS = ['n0', 'n1', 'n2', 'n3', 'n4'] as const
+const NODES = ['n0', 'n1', 'n2', 'n3', 'n4'] as const
 const RACKS = ['a', 'b', 'c'] as const
 const LABELS = ['', RACK_LABEL]
 
@@ -32,7 +32,7 @@ function createCluster(): World {
     expiresAt: Number.MAX_SAFE_INTEGER,
     node: '',
   })
-  for (const [index, node] of HOSTS.entries()) {
+  for (const [index, node] of NODES.entries()) {
     world.run('EnrollNode', node, {
       node,
       joinTokenId: 'all',
@@ -59,7 +59,7 @@ type Step =
   | { does: 'offline' | 'online' | 'cordon' | 'uncordon'; host: string }
   | { does: 'label'; host: string; rack: string }
 
-const host = fc.constantFrom(...HOSTS)
+const node = fc.constantFrom(...NODES)
 const tenant = fc.constantFrom('', 'blue')
 const mode = fc.constantFrom<GuaranteeMode>('Off', 'Warn', 'Enforce', 'Enforce')
 const step = (weight: number, arbitrary: fc.Arbitrary<unknown>) => ({
@@ -81,22 +81,25 @@ const anySteps = fc.array(
     step(4, fc.record({ does: fc.constant('move'), index: fc.nat(20) })),
     step(2, fc.record({ does: fc.constant('delete'), index: fc.nat(20) })),
     step(3, fc.record({ does: fc.constant('policy'), tenant, hosts: mode, rack: mode })),
-    step(3, fc.record({ does: fc.constantFrom('offline', 'online', 'cordon', 'uncordon'), host })),
-    step(1, fc.record({ does: fc.constant('label'), host, rack: fc.constantFrom(...RACKS) })),
+    step(
+      3,
+      fc.record({ does: fc.constantFrom('offline', 'online', 'cordon', 'uncordon'), host: node }),
+    ),
+    step(1, fc.record({ does: fc.constant('label'), host: node, rack: fc.constantFrom(...RACKS) })),
   ),
   { minLength: 5, maxLength: 30, size: 'max' },
 )
 
 function play(world: World, step: Step, number: number): void {
   const { state } = world
-  const machines = state.virtualMachines.sortedIds()
+  const vms = state.virtualMachines.sortedIds()
   switch (step.does) {
     case 'create': {
       const { copies, gib, required } = step
       const name = `m${number}`
-      const { compute } = machineSpec()
+      const { compute } = vmSpec()
       const size = { sizeBytes: GIB, replicas: copies }
-      const spec = machineSpec({
+      const spec = vmSpec({
         compute: { ...compute, memoryBytes: gib * GIB },
         disks: copies === 0 ? [] : [newDisk(name, 'd', size)],
         volumeLocality: required ? 'Required' : 'Preferred',
@@ -107,12 +110,12 @@ function play(world: World, step: Step, number: number): void {
       break
     }
     case 'move': {
-      const name = machines[step.index % machines.length] ?? 'none'
+      const name = vms[step.index % vms.length] ?? 'none'
       world.run('MoveVirtualMachine', name, { name, toNode: '' })
       break
     }
     case 'delete': {
-      const name = machines[step.index % machines.length] ?? 'none'
+      const name = vms[step.index % vms.length] ?? 'none'
       world.run('DeleteVirtualMachine', name, { name, keepVolumes: false })
       break
     }
@@ -153,7 +156,7 @@ function report(world: World): void {
   const { state } = world
   for (const node of state.nodes.sortedIds())
     if (state.nodes.get(node)!.status.phase === 'Online')
-      world.run('RecordObserved', node, { node, observed: faithfulReport(state, node) })
+      world.run('RecordObserved', node, { node, observed: convergedReport(state, node) })
 }
 
 /** What the controller does, until nothing is left to be done. */
@@ -239,7 +242,7 @@ describe('guarantees, whatever happens', () => {
           expect(eventsOf(world) - before.events).toBe(fresh.length > 0 ? 1 : 0)
         })
       }),
-      runs(120),
+      walkRunOptions(120),
     )
   })
 
@@ -254,7 +257,7 @@ describe('guarantees, whatever happens', () => {
           expect([...breaksOf(world)]).toEqual([])
         })
       }),
-      runs(120),
+      walkRunOptions(120),
     )
     expect(admitted).toBeGreaterThan(100)
   })

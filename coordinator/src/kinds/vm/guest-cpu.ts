@@ -58,11 +58,11 @@ const HOST_MODELS: ReadonlySet<string> = new Set(['', 'host-model', 'host-passth
 
 function missingFeatures(state: StateView, vm: VmRecord, to: string): readonly string[] {
   const { node } = vm.status
-  const followsHost = HOST_MODELS.has(vm.spec.compute.cpuModel)
-  const needed = currentCpu(vm)?.features ?? (followsHost ? featuresOf(state, node) : [])
+  const followsNode = HOST_MODELS.has(vm.spec.compute.cpuModel)
+  const needed = currentCpu(vm)?.features ?? (followsNode ? featuresOf(state, node) : [])
   const offered = featuresOf(state, to)
   if (needed && offered) return needed.filter((feature) => !offered.includes(feature))
-  return followsHost ? missingKernelFlags(state, node, to) : []
+  return followsNode ? missingKernelFlags(state, node, to) : []
 }
 
 /** Kernel flags that programs in guests use. */
@@ -73,7 +73,7 @@ const GUEST_FLAGS =
 function missingKernelFlags(state: StateView, from: string, to: string): readonly string[] {
   const { facts, fleet } = fleetView(state)
   const [source, target] = [from, to].map((name) => {
-    const row = fleet.hostRow(name)
+    const row = fleet.nodeRow(name)
     return row < 0 ? undefined : facts(row).cpuFlags
   })
   if (!source || !target) return []

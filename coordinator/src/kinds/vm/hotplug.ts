@@ -2,7 +2,7 @@
 import type { VirtualMachine } from '@keelson/shared/model'
 import { sharedVolumeCheck, whyUnreachable } from '../../placement/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
-import { forbid } from '../common/refuse.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { isAssigned, releaseVolume } from '../volume/deferred-detach.ts'
 
@@ -25,7 +25,7 @@ export function checkHotplug(
       ...volumes.map(({ volume }) => sharedVolumeCheck(state, after.meta.name, volume)?.(host)),
     ].find((why) => why !== undefined)
     if (problem)
-      forbid(
+      refusePrecondition(
         `cannot update VM "${after.meta.name}" on node ${host}: ${problem}`,
         'migrate the VM first, or stop it so that its next start chooses another node',
       )
@@ -36,7 +36,7 @@ export function checkHotplug(
 export function detachRemovedDisks(draft: Draft, { meta, status }: VirtualMachine): void {
   const { state } = draft
   for (const { volume } of status.disks) {
-    const users = [...state.hosts.machinesOf(volume)].filter((name) =>
+    const users = [...state.nodeIndex.vmsOf(volume)].filter((name) =>
       draft.get('virtualMachine', name)?.status.disks.some((disk) => disk.volume === volume),
     )
     for (const { node } of state.volumes.get(volume)?.status.attachments ?? [])

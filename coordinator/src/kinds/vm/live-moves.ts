@@ -7,22 +7,22 @@
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { ItemSpec } from '@keelson/shared/node-items'
 import { type Draft, type StateView, tunnelAddressOf } from '../../state/index.ts'
-import { type HostItem, hostItemId } from '../common/host-item.ts'
-import { isOnline, offWord } from '../common/lookup.ts'
+import { type AssignmentRecord, assignmentRecordId } from '../common/host-item.ts'
+import { currentOffConfirmation, isOnline } from '../common/lookup.ts'
 import type { Report } from '../common/on-nodes.ts'
 import { isReplicated } from '../volume/attach.ts'
-import { liveTarget } from './live.ts'
-import { endMove } from './move.ts'
+import { liveMigrationTarget } from './live.ts'
+import { endMigration } from './move.ts'
 
 /** The fields of the VM's spec that a migration or failover overrides on a node. */
-export function orderFor(
+export function migrationOverrides(
   state: StateView,
-  machine: VirtualMachine,
+  vm: VirtualMachine,
   node: string,
 ): Partial<ItemSpec<'machine'>> | undefined {
-  const { name } = machine.meta
-  const { node: from, startedAt } = machine.status
-  const to = liveTarget(state, machine)
+  const { name } = vm.meta
+  const { node: from, startedAt } = vm.status
+  const to = liveMigrationTarget(state, vm)
   const placeOf = (host: string) => {
     const record = state.nodes.get(host)
     return { node: host, uid: record?.meta.uid ?? '', address: tunnelAddressOf(record) }
@@ -33,7 +33,7 @@ export function orderFor(
   }
   if (node === to) {
     const { address } = placeOf(to)
-    const until = sharedUntil(state, machine, to)
+    const until = sharedUntil(state, vm, to)
     return {
       isRunning: false,
       move: { role: 'Arrives', peer: placeOf(from), address, startedAt, until },
@@ -62,32 +62,36 @@ function sharedUntil(
 /** Another node that may hold the VM; undefined if there is none. */
 function holderOf(
   state: StateView,
-  { name, node }: Pick<HostItem, 'name' | 'node'>,
+  { name, node }: Pick<AssignmentRecord, 'name' | 'node'>,
 ): string | undefined {
-  const item = state.table('hostItem').get(hostItemId(node, { kind: 'machine', name }))
+  const item = state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name }))
   if (item?.heldBy === undefined || holds(state, name, item.heldBy)) return item?.heldBy
   return findHolder(state, item)
 }
 
-function findHolder(state: StateView, { name, node }: HostItem): string | undefined {
+function findHolder(state: StateView, { name, node }: AssignmentRecord): string | undefined {
   return state.nodes.sortedIds().find((other) => other !== node && holds(state, name, other))
 }
 
 /** Whether a node was assigned a VM, has not released it, and may be powered on. */
 function holds(state: StateView, name: string, node: string): boolean {
-  const item = state.table('hostItem').get(hostItemId(node, { kind: 'machine', name }))
-  return item !== undefined && !item.isOutvoted && offWord(state.nodes.get(node)) === undefined
+  const item = state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name }))
+  return (
+    item !== undefined &&
+    !item.isOutvoted &&
+    currentOffConfirmation(state.nodes.get(node)) === undefined
+  )
 }
 
 /** Records which other node may still have the VM. */
-export function rememberHolder(draft: Draft, { kind, name, node }: HostItem): void {
+export function recordPreviousHolder(draft: Draft, { kind, name, node }: AssignmentRecord): void {
   const { state } = draft
-  const machine = draft.get('virtualMachine', name)
-  const id = hostItemId(node, { kind, name })
+  const vm = draft.get('virtualMachine', name)
+  const id = assignmentRecordId(node, { kind, name })
   const item = draft.get('hostItem', id)
-  if (!machine || !item) return
+  if (!vm || !item) return
   const { heldBy: before, isOutvoted, ...rest } = item
-  const target = liveTarget(state, machine)
+  const target = liveMigrationTarget(state, vm)
   const heldBy = target === undefined || target === node ? findHolder(state, item) : target
   if (heldBy !== before || isOutvoted)
     draft.put('hostItem', id, { ...rest, ...(heldBy && { heldBy }) })
@@ -97,15 +101,15 @@ export function rememberHolder(draft: Draft, { kind, name, node }: HostItem): vo
  * The node to which a VM has migrated, as reported by that node or by the VM's own. A returning
  * node may still report a VM that now runs elsewhere.
  */
-export function arrivedOn(
+export function migrationArrivalNode(
   draft: Draft,
-  { name, node }: HostItem,
+  { name, node }: AssignmentRecord,
   item: Report<'machine'>,
 ): string | undefined {
-  const machine = draft.get('virtualMachine', name)
+  const vm = draft.get('virtualMachine', name)
   const { movedTo, state } = item.status
-  if (!machine) return undefined
-  const { node: own, targetNode } = machine.status
+  if (!vm) return undefined
+  const { node: own, targetNode } = vm.status
   if (own === node) {
     const isThere = movedTo !== undefined && movedTo !== node && holds(draft.state, name, movedTo)
     return isThere ? movedTo : undefined
@@ -119,43 +123,43 @@ export function arrivedOn(
  * Two migrations may fail with the same message, so the message alone does not show a second
  * failure.
  */
-export function noteFailure(
+export function recordMigrationFailure(
   draft: Draft,
-  { name, node }: HostItem,
+  { name, node }: AssignmentRecord,
   { message, status }: Report<'machine'>,
 ): void {
-  const machine = draft.get('virtualMachine', name)
+  const vm = draft.get('virtualMachine', name)
   const operation = draft.state.runningOperation('VirtualMachineMove', `vm/${name}`)
   const { gaveUp } = status
-  if (machine?.status.node !== node || !operation || operation.meta.name !== gaveUp) return
-  draft.put('virtualMachine', name, endMove(draft, machine, 'Failed', message))
+  if (vm?.status.node !== node || !operation || operation.meta.name !== gaveUp) return
+  draft.put('virtualMachine', name, endMigration(draft, vm, 'Failed', message))
 }
 
 /** VMs whose node waits until another one has let go of them. */
-export function waitingMachines(state: StateView): readonly string[] {
+export function vmsAwaitingRelease(state: StateView): readonly string[] {
   const items = [...state.table('hostItem').values()]
   return items.flatMap(({ heldBy, name }) => (heldBy === undefined ? [] : name))
 }
 
 /** How long a dual-primary attachment lasts unless it is renewed. */
-export const SHARED_MS = 600_000
+export const DUAL_PRIMARY_MS = 600_000
 
 /**
  * The volumes to attach on a migration's target. They are listed again at half their attachment's
  * lifetime.
  */
-export function volumesToShare(
+export function volumesNeedingDualPrimary(
   state: StateView,
-  { isLeaving, kind, name, node }: HostItem,
+  { isLeaving, kind, name, node }: AssignmentRecord,
   now: number,
 ): readonly string[] {
-  const machine = kind === 'machine' && !isLeaving ? state.virtualMachines.get(name) : undefined
-  if (!machine || liveTarget(state, machine) !== node) return []
-  return machine.status.disks.flatMap(({ volume }) => {
+  const vm = kind === 'machine' && !isLeaving ? state.virtualMachines.get(name) : undefined
+  if (!vm || liveMigrationTarget(state, vm) !== node) return []
+  return vm.status.disks.flatMap(({ volume }) => {
     const record = state.volumes.get(volume)
     if (!record || !isReplicated(record)) return []
     const own = record.status.attachments?.find((one) => one.node === node)
-    const isFresh = own && (own.expiresAt ?? Number.POSITIVE_INFINITY) > now + SHARED_MS / 2
+    const isFresh = own && (own.expiresAt ?? Number.POSITIVE_INFINITY) > now + DUAL_PRIMARY_MS / 2
     return isFresh ? [] : volume
   })
 }

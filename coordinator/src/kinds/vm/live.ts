@@ -3,28 +3,28 @@
 import type { VirtualMachine } from '@keelson/shared/model'
 import { bridgeNamed } from '../../placement/index.ts'
 import type { StateView, VmRecord } from '../../state/index.ts'
-import { hostItemId } from '../common/host-item.ts'
+import { assignmentRecordId } from '../common/host-item.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { whyCpuIncompatible } from './guest-cpu.ts'
 import { whyQemuTooOld } from './layout.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { wantsPlace } from './phase.ts'
+import { needsPlacement } from './phase.ts'
 import { whyAgentTooOld } from './unsupported.ts'
 
 /** The capability of agents that support live migration. */
 const CAPABILITY = 'machine-move'
 
 /** A reason code and a message. */
-export interface Obstacle {
+export interface MigrationObstacle {
   readonly reason: string
   readonly message: string
 }
 
 /** What keeps a VM from being migrated live; undefined if nothing is known to. */
-export function whyNotLive(
+export function whyNotLiveMigratable(
   state: StateView,
   { binding, spec, status }: VmRecord,
-): Obstacle | undefined {
+): MigrationObstacle | undefined {
   const { confidentialMode, devices } = spec.compute
   const isOnAgent = status.engine?.name === LIBVIRT
   if (isOnAgent && !canMove(state, status.node))
@@ -61,7 +61,11 @@ function canMove(state: StateView, node: string): boolean {
  * Why a libvirt guest cannot migrate to a node that could start it; undefined if it can. The result
  * is stable while the nodes are unchanged, so it does not flip during a migration.
  */
-export function whyNotTo(state: StateView, vm: VirtualMachine, to: string): string | undefined {
+export function whyNotMigratableTo(
+  state: StateView,
+  vm: VirtualMachine,
+  to: string,
+): string | undefined {
   if (!canMove(state, to)) return 'its agent does not support live migration'
   const { status } = vm
   const incompatible = whyQemuTooOld(state, vm, to) ?? whyCpuIncompatible(state, vm, to)
@@ -75,28 +79,33 @@ export function whyNotTo(state: StateView, vm: VirtualMachine, to: string): stri
 }
 
 /** Nodes that cannot take a guest which agents run, as it runs now, with the reason. */
-export function unfitHosts(state: StateView, machine: VirtualMachine): ReadonlyMap<string, string> {
-  if (machine.status.engine?.name !== LIBVIRT) return new Map()
+export function incompatibleMigrationTargets(
+  state: StateView,
+  vm: VirtualMachine,
+): ReadonlyMap<string, string> {
+  if (vm.status.engine?.name !== LIBVIRT) return new Map()
   const unfit = new Map<string, string>()
-  const { meta, spec } = machine
+  const { meta, spec } = vm
   for (const [name, { status }] of state.nodes.entries()) {
-    const item = hostItemId(name, { kind: 'machine', name: meta.name })
+    const item = assignmentRecordId(name, { kind: 'machine', name: meta.name })
     const why = !status.capabilities.includes('machine')
       ? 'it cannot run VMs now'
       : state.table('hostItem').has(item)
         ? 'it has not released the VM yet'
-        : (whyNotTo(state, machine, name) ?? whyAgentTooOld(state, spec, meta.tenant ?? '', name))
+        : (whyNotMigratableTo(state, vm, name) ??
+          whyAgentTooOld(state, spec, meta.tenant ?? '', name))
     if (why !== undefined) unfit.set(name, why)
   }
   return unfit
 }
 
 /** The node to which agents take a VM while it runs; undefined if it goes to none. */
-export function liveTarget(state: StateView, machine: VirtualMachine): string | undefined {
-  const { meta, spec, status } = machine
+export function liveMigrationTarget(state: StateView, vm: VirtualMachine): string | undefined {
+  const { meta, spec, status } = vm
   const { engine, targetNode } = status
   const isOnAgent = targetNode !== '' && engine?.name === LIBVIRT
-  if (!isOnAgent || !wantsPlace(spec) || meta.deletionRequestedAt !== undefined) return undefined
-  const isLive = !whyNotLive(state, machine) && !whyNotTo(state, machine, targetNode)
+  if (!isOnAgent || !needsPlacement(spec) || meta.deletionRequestedAt !== undefined)
+    return undefined
+  const isLive = !whyNotLiveMigratable(state, vm) && !whyNotMigratableTo(state, vm, targetNode)
   return isLive ? targetNode : undefined
 }

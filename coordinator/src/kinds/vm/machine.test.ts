@@ -1,7 +1,7 @@
 import { isDiskful, type PlacementPolicy } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { MAXIMUM_WRITES } from '../../state/index.ts'
-import { createPopulatedWorld, machineSpec, newDisk, type World } from '../../testing/index.ts'
+import { createPopulatedWorld, newDisk, vmSpec, type World } from '../../testing/index.ts'
 import { type CommandOf, planVirtualMachines } from '../index.ts'
 
 const GIB = 2 ** 30
@@ -18,7 +18,7 @@ const POLICY: PlacementPolicy = {
 function creation(
   world: World,
   name: string,
-  spec = machineSpec({ disks: [newDisk(name, 'root', { sizeBytes: GIB, replicas: 2 })] }),
+  spec = vmSpec({ disks: [newDisk(name, 'root', { sizeBytes: GIB, replicas: 2 })] }),
 ): CommandOf<'CreateVirtualMachine'> {
   const volumeUids = spec.disks.map((disk) => world.stamp(`${name}/${disk.name}`).uid)
   const stamp = world.stamp(name)
@@ -49,7 +49,7 @@ describe('machines that are planned together', () => {
 
   it('go elsewhere if their place is taken by now', () => {
     const world = createPopulatedWorld()
-    const spec = machineSpec({ compute: { ...machineSpec().compute, memoryBytes: 5 * GIB } })
+    const spec = vmSpec({ compute: { ...vmSpec().compute, memoryBytes: 5 * GIB } })
     const command = creation(world, 'late', spec)
     const [plan] = planVirtualMachines(world.state, [command])
     const rules = { ...spec.rules, nodes: [plan!.node] }
@@ -66,7 +66,7 @@ describe('the largest machine', () => {
     const disks = Array.from({ length: 8 }, (_, index) =>
       newDisk('web', `d${index}`, { sizeBytes: GIB / 8, replicas: 4 }),
     )
-    const made = world.decide(creation(world, 'web', machineSpec({ disks })))
+    const made = world.decide(creation(world, 'web', vmSpec({ disks })))
     // One record and one event for each volume and the machine, and the document of each host; no
     // host is left for a tie-breaker.
     expect(made.writes.length).toBe(9 + 9 + 4)

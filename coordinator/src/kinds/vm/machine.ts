@@ -4,30 +4,36 @@ import { sameData, type VirtualMachine, type VirtualMachineSpec } from '@keelson
 import { VM_HARDWARE_VERSION } from '@keelson/shared/node-items'
 import {
   checkRules,
-  type MachinePlacement,
-  type MachineWanted,
-  machineWarnings,
-  placeMachines,
+  placeVms,
+  type VmPlacement,
+  type VmToPlace,
+  vmWarnings,
 } from '../../placement/index.ts'
 import { createDraft, type Draft, type StateView, type VmRecord } from '../../state/index.ts'
 import { checkCloudInitContent } from '../cloud-init/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { conflicting, differences, found, newMeta, stillDeleting } from '../common/lookup.ts'
+import {
+  describeDifferences,
+  newMeta,
+  refuseConflictingSpec,
+  refuseStillDeleting,
+  requireFound,
+} from '../common/lookup.ts'
 import { notPlaceable } from '../common/refuse.ts'
-import { tellWarnings } from '../common/warn.ts'
-import { plugIn } from '../network/plug.ts'
+import { recordPlacementWarnings } from '../common/warn.ts'
+import { allocatePorts } from '../network/plug.ts'
 import { checkVolumeNames } from '../replica/volume.ts'
 import { checkEngine } from './agent-engine.ts'
 import { migrationWarning } from './migration-warning.ts'
-import { wantsPlace } from './phase.ts'
-import { demandOf, NOWHERE, placeNew, withPlace } from './place.ts'
+import { needsPlacement } from './phase.ts'
+import { demandOf, NO_PLACEMENT, placeNewVm, withPlacement } from './place.ts'
 import { refuseUnsupported } from './unsupported.ts'
 import {
   checkAttachable,
   checkNewNames,
   completeDisks,
+  createVmVolumes,
   diskStatuses,
-  makeVolumes,
   newVolumesOf,
   refuseAttachedElsewhere,
 } from './volumes.ts'
@@ -46,34 +52,34 @@ export function decideCreateVirtualMachine(
   const draft = createDraft(state, stamp)
   const existing = state.virtualMachines.get(name)
   if (existing) {
-    if (existing.meta.deletionRequestedAt !== undefined) stillDeleting('VM', name)
+    if (existing.meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
     refuseOther(existing, spec, command)
     return draft.decision({ name })
   }
   checkNames(state, name, spec)
   checkEngine(state, spec)
   checkCloudInitContent(spec.cloudInit)
-  const halted = !wantsPlace(spec)
-  const machine = newMachine(draft, command, spec)
-  refuseUnsupported(state, machine)
+  const halted = !needsPlacement(spec)
+  const vm = newVm(draft, command, spec)
+  refuseUnsupported(state, vm)
   if (halted && volumeUids.length === 0) {
-    checkRules(state, machine.meta, demandOf(spec, tenant))
-    draft.put('virtualMachine', name, withPlace(state, machine, NOWHERE, stamp.now))
+    checkRules(state, vm.meta, demandOf(spec, tenant))
+    draft.put('virtualMachine', name, withPlacement(state, vm, NO_PLACEMENT, stamp.now))
     draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, 'the VM is not running')
     return draft.decision({ name })
   }
-  const placement = placeNew(state, command, spec)
+  const placement = placeNewVm(state, command, spec)
   if (placement.node === '') throw notPlaceable(placement.report)
-  const { tieBreakers, volumes: places } = placement
-  makeVolumes(draft, { spec, origin: command, uids: volumeUids, places, tieBreakers })
-  const place = halted ? NOWHERE : placement
+  const { tiebreakers, volumes: places } = placement
+  createVmVolumes(draft, { spec, origin: command, uids: volumeUids, places, tiebreakers })
+  const place = halted ? NO_PLACEMENT : placement
   if (!halted) refuseAttachedElsewhere(state, placement.node, spec)
   const names = newVolumesOf(spec).map((volume) => volume.name)
   const demand = demandOf(spec, tenant)
   const placed = { ...placement, ...place }
-  const warnings = machineWarnings(state, machine.meta, demand, names, placed)
-  const report = tellWarnings(draft, `vm/${name}`, placement.report, warnings)
-  const created = withPlace(state, machine, place, stamp.now)
+  const warnings = vmWarnings(state, vm.meta, demand, names, placed)
+  const report = recordPlacementWarnings(draft, `vm/${name}`, placement.report, warnings)
+  const created = withPlacement(state, vm, place, stamp.now)
   refuseUnsupported(state, created)
   draft.put('virtualMachine', name, created)
   const message = halted ? 'the VM is not running' : `placed on ${placement.node}`
@@ -83,7 +89,7 @@ export function decideCreateVirtualMachine(
   return draft.decision({ name, report, ...(warning && { migrationWarning: warning }) })
 }
 
-function newMachine(
+function newVm(
   draft: Draft,
   command: CommandOf<'CreateVirtualMachine'>,
   spec: VirtualMachineSpec,
@@ -99,7 +105,7 @@ function newMachine(
       node: '',
       targetNode: '',
       disks: diskStatuses(spec),
-      interfaces: plugIn(
+      interfaces: allocatePorts(
         draft,
         { uid: stamp.uid, tenant, isKubeVirt: command.kubernetes !== undefined },
         spec.interfaces,
@@ -117,24 +123,24 @@ function refuseOther(
   const { cloudInit: told, compute: has, ...others } = existing
   const { cloudInit, compute: wants, ...wanted } = spec
   const changed = [
-    ...differences({ tenant: meta.tenant ?? '' }, { tenant }),
-    ...differences({ kubernetes: meta.kubernetes }, { kubernetes }),
-    ...differences<object>(has, {
+    ...describeDifferences({ tenant: meta.tenant ?? '' }, { tenant }),
+    ...describeDifferences({ kubernetes: meta.kubernetes }, { kubernetes }),
+    ...describeDifferences<object>(has, {
       confidentialMode: undefined,
       firmware: undefined,
       guestOs: undefined,
       ...wants,
     }),
-    ...differences(others, wanted),
+    ...describeDifferences(others, wanted),
     // Not what it says: users write passwords into it.
     ...(sameData(told, cloudInit) ? [] : ['cloudInit differs']),
   ]
-  if (changed.length > 0) conflicting('VM', meta.name, changed)
+  if (changed.length > 0) refuseConflictingSpec('VM', meta.name, changed)
 }
 
 /** A name that exists nowhere is a mistake, not a shortage: NOT_FOUND before placing. */
 function checkNames(state: StateView, name: string, spec: VirtualMachineSpec): void {
-  for (const node of spec.rules.nodes) found(state.nodes.get(node), 'node', node)
+  for (const node of spec.rules.nodes) requireFound(state.nodes.get(node), 'node', node)
   const existing = spec.disks.filter(({ source }) => source.type === 'Volume')
   checkAttachable(state, name, existing)
   checkNewNames(state, spec)
@@ -148,9 +154,9 @@ function checkNames(state: StateView, name: string, spec: VirtualMachineSpec): v
 export function planVirtualMachines(
   state: StateView,
   commands: readonly CommandOf<'CreateVirtualMachine'>[],
-): readonly (MachinePlacement | undefined)[] {
+): readonly (VmPlacement | undefined)[] {
   const wanted = commands.map((command) => plannable(state, command))
-  const placements = placeMachines(
+  const placements = placeVms(
     state,
     wanted.flatMap((one) => one ?? []),
   )
@@ -161,13 +167,13 @@ export function planVirtualMachines(
 function plannable(
   state: StateView,
   { kubernetes, labels, name, spec, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
-): MachineWanted | undefined {
+): VmToPlace | undefined {
   if (state.virtualMachines.has(name)) return undefined
   try {
     const completed = completeDisks(state, spec)
     checkNames(state, name, completed)
     const newVolumes = newVolumesOf(completed).map((volume) => volume.name)
-    if (!wantsPlace(completed) && newVolumes.length === 0) return undefined
+    if (!needsPlacement(completed) && newVolumes.length === 0) return undefined
     const subject = { name, uid: stamp.uid, labels, kubernetes }
     return { subject, demand: demandOf(completed, tenant), newVolumes }
   } catch (error) {

@@ -1,10 +1,10 @@
 /** Tells the creator of a VM that a drain of its node would have to restart it. */
 import type { VirtualMachine, Volume } from '@keelson/shared/model'
-import { demandOfMachine, fleetView, standingMachineRules } from '../../placement/index.ts'
-import { type Draft, engineOf, replicationOf } from '../../state/index.ts'
+import { demandOfVm, fleetView, staticVmRules } from '../../placement/index.ts'
+import { type Draft, engineOf, replicationProfileOf } from '../../state/index.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { isRunByAgent } from './agent-engine.ts'
-import { whyNotLive, whyNotTo } from './live.ts'
+import { whyNotLiveMigratable, whyNotMigratableTo } from './live.ts'
 
 /** Rules about conditions that pass. */
 const TEMPORARY: ReadonlySet<string> = new Set(['node-online', 'node-schedulable'])
@@ -18,7 +18,7 @@ export function migrationWarning(draft: Draft, vm: VirtualMachine): string | und
   const volumes = vm.status.disks.flatMap(({ volume }) => draft.get('volume', volume) ?? [])
   const why =
     (state.nodes.size === 1 ? 'the cluster has one node' : undefined) ??
-    whyNotLive(state, vm)?.message ??
+    whyNotLiveMigratable(state, vm)?.message ??
     whyTiedToNode(vm, volumes, isLibvirt) ??
     whyNoTarget(draft, vm, volumes, isLibvirt)
   return why && `VM "${vm.meta.name}" cannot live-migrate to any other node: ${why}`
@@ -44,12 +44,12 @@ function whyNoTarget(
 ): string | undefined {
   const { spec, status } = vm
   const view = fleetView(state)
-  const rules = standingMachineRules(view, demandOfMachine(vm), isLibvirt).filter(
+  const rules = staticVmRules(view, demandOfVm(vm), isLibvirt).filter(
     ({ name }) => !TEMPORARY.has(name),
   )
   const needsReplica =
     spec.volumeLocality === 'Required' ||
-    replicationOf(state.nodes.get(status.node))?.quorum === false
+    replicationProfileOf(state.nodes.get(status.node))?.quorum === false
   const hasData = (name: string): boolean =>
     volumes.every((volume) =>
       volume.status.replicas.some(({ node, role }) => node === name && role === 'Diskful'),
@@ -57,8 +57,8 @@ function whyNoTarget(
   let obstacle: string | undefined
   for (const name of spec.rules.nodes.length > 0 ? spec.rules.nodes : state.nodes.sortedIds()) {
     if (name === status.node || (needsReplica && !hasData(name))) continue
-    if (rules.some(({ check }) => check(view.fleet.hostRow(name)) !== null)) continue
-    const why = isLibvirt ? whyNotTo(state, vm, name) : undefined
+    if (rules.some(({ check }) => check(view.fleet.nodeRow(name)) !== null)) continue
+    const why = isLibvirt ? whyNotMigratableTo(state, vm, name) : undefined
     if (why === undefined) return undefined
     obstacle ??= `on ${name}, ${why}`
   }

@@ -2,19 +2,25 @@
 
 import type { ItemPart } from '@keelson/shared/node-items'
 import type { Draft, StateView } from '../../state/index.ts'
-import { type HostItem, hostItemId } from '../common/host-item.ts'
+import { type AssignmentRecord, assignmentRecordId } from '../common/host-item.ts'
 import type { Report, TrackedOnNodes } from '../common/on-nodes.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { releaseVolume } from '../volume/deferred-detach.ts'
 import { isRunByAgent } from './agent-engine.ts'
-import { isToRun, vmSpec } from './desired-item.ts'
+import { shouldGuestRun, vmSpec } from './desired-item.ts'
 import { recordCpuRefusal, recordGuestCpu } from './guest-cpu.ts'
 import { recordLayout } from './layout.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { liveTarget } from './live.ts'
-import { arrivedOn, noteFailure, orderFor, rememberHolder, waitingMachines } from './live-moves.ts'
+import { liveMigrationTarget } from './live.ts'
+import {
+  migrationArrivalNode,
+  migrationOverrides,
+  recordMigrationFailure,
+  recordPreviousHolder,
+  vmsAwaitingRelease,
+} from './live-moves.ts'
 import { recordRelay } from './migration-relay.ts'
-import { recordReport } from './report.ts'
+import { recordEngineReport } from './report.ts'
 
 /** A VM is on its node, and on the target too during a live migration. */
 export const onNodes: TrackedOnNodes<'machine'> = {
@@ -22,12 +28,15 @@ export const onNodes: TrackedOnNodes<'machine'> = {
   table: 'virtualMachine',
   dependsOn: ['class'],
   nodesOf,
-  waiting: waitingMachines,
+  waiting: vmsAwaitingRelease,
   desired(state, name, node) {
     // The assignment can be outdated, if the VM has only just moved.
     if (!nodesOf(state, name).includes(node)) return undefined
     const vm = state.virtualMachines.get(name)!
-    return { uid: vm.meta.uid, spec: { ...vmSpec(state, vm, node), ...orderFor(state, vm, node) } }
+    return {
+      uid: vm.meta.uid,
+      spec: { ...vmSpec(state, vm, node), ...migrationOverrides(state, vm, node) },
+    }
   },
   removal(state, name): ItemPart<'machine', 'removal'> {
     const meta = state.virtualMachines.get(name)?.meta
@@ -38,25 +47,25 @@ export const onNodes: TrackedOnNodes<'machine'> = {
     const vm = draft.get('virtualMachine', name)
     if (vm && !vm.status.engine) {
       // The node may have the VM from now on, so a deletion has to wait for it.
-      const phase = isToRun(vm) ? 'Starting' : 'Stopped'
-      recordReport(draft, name, { name: LIBVIRT, phase, node, message: '', addresses: [] })
+      const phase = shouldGuestRun(vm) ? 'Starting' : 'Stopped'
+      recordEngineReport(draft, name, { name: LIBVIRT, phase, node, message: '', addresses: [] })
     }
-    rememberHolder(draft, assignment)
+    recordPreviousHolder(draft, assignment)
   },
   observed,
   removed(draft, { name, node }) {
     const vm = draft.get('virtualMachine', name)
     for (const { volume } of vm?.status.disks ?? []) {
-      const users = [...draft.state.hosts.machinesOf(volume)]
+      const users = [...draft.state.nodeIndex.vmsOf(volume)]
       const isStillUsed = users.some(
         (other) =>
           other !== name &&
-          draft.get('hostItem', hostItemId(node, { kind: 'machine', name: other })),
+          draft.get('hostItem', assignmentRecordId(node, { kind: 'machine', name: other })),
       )
       if (!isStillUsed) releaseVolume(draft, volume, node, 'VmLeft')
     }
     if (!vm || (vm.status.node !== node && vm.status.node !== '')) return
-    recordReport(draft, name, undefined)
+    recordEngineReport(draft, name, undefined)
   },
 }
 
@@ -65,19 +74,19 @@ function nodesOf(state: StateView, name: string): readonly string[] {
   if (!vm || vm.meta.deletionRequestedAt !== undefined) return []
   const { node } = vm.status
   if (node === '' || !isRunByAgent(state, vm)) return []
-  const target = liveTarget(state, vm)
+  const target = liveMigrationTarget(state, vm)
   return target ? [node, target] : [node]
 }
 
-function observed(draft: Draft, assignment: HostItem, report: Report<'machine'>): void {
+function observed(draft: Draft, assignment: AssignmentRecord, report: Report<'machine'>): void {
   const { name, node } = assignment
   const { addresses = [], gaveUp, generation, relayReason, startedAt, state } = report.status
   // The report of a failed migration can be repeated after the next one has begun.
   if (relayReason !== undefined && gaveUp === undefined) recordRelay(draft, name, relayReason)
   const since = startedAt === undefined ? {} : { startedAt }
-  const arrived = arrivedOn(draft, assignment, report)
+  const arrived = migrationArrivalNode(draft, assignment, report)
   if (arrived !== undefined)
-    return recordReport(draft, name, {
+    return recordEngineReport(draft, name, {
       name: LIBVIRT,
       phase: 'Running',
       node: arrived,
@@ -86,7 +95,7 @@ function observed(draft: Draft, assignment: HostItem, report: Report<'machine'>)
       ...since,
     })
   const target = draft.get('virtualMachine', name)?.status.targetNode
-  noteFailure(draft, assignment, report)
+  recordMigrationFailure(draft, assignment, report)
   if (target) recordCpuRefusal(draft, name, target, report.message)
   // A node that comes back can report a VM that runs elsewhere by now.
   if (draft.get('virtualMachine', name)?.status.node !== node) return
@@ -95,7 +104,7 @@ function observed(draft: Draft, assignment: HostItem, report: Report<'machine'>)
   recordLayout(draft, name, report.status)
   recordGuestCpu(draft, name, report)
   const phase = state ?? (report.phase === 'Failed' ? 'Failed' : 'Starting')
-  recordReport(draft, name, {
+  recordEngineReport(draft, name, {
     name: LIBVIRT,
     phase,
     node: phase === 'Stopped' || phase === 'Failed' ? '' : node,
@@ -109,11 +118,11 @@ function observed(draft: Draft, assignment: HostItem, report: Report<'machine'>)
 /** Volumes that a node has to be given before a VM can run there. */
 export function volumesToAttach(
   state: StateView,
-  { isLeaving, kind, name, node }: HostItem,
+  { isLeaving, kind, name, node }: AssignmentRecord,
 ): readonly string[] {
-  const machine = kind === 'machine' && !isLeaving ? state.virtualMachines.get(name) : undefined
-  if (!machine || machine.status.node !== node || !isToRun(machine)) return []
-  return machine.status.disks.flatMap(({ volume }) => {
+  const vm = kind === 'machine' && !isLeaving ? state.virtualMachines.get(name) : undefined
+  if (!vm || vm.status.node !== node || !shouldGuestRun(vm)) return []
+  return vm.status.disks.flatMap(({ volume }) => {
     const record = state.volumes.get(volume)
     if (!record || !isReplicated(record)) return []
     return record.status.attachments?.some((one) => one.node === node) ? [] : volume

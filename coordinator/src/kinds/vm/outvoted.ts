@@ -4,7 +4,7 @@
  */
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { hasWrittenAll } from '../volume/users.ts'
+import { areWritesReplicated } from '../volume/users.ts'
 import { volumeOf } from '../volume/writers.ts'
 import { LIBVIRT } from './libvirt.ts'
 
@@ -12,7 +12,7 @@ import { LIBVIRT } from './libvirt.ts'
 const CAPABILITY = 'machine-watchdog'
 
 /** How long the node must lack quorum: twice its self-fencing timeout. */
-export const OUTVOTED_MS = 60_000
+export const QUORUM_FAILOVER_DELAY_MS = 60_000
 
 /** Whether the VM's agent stops it when its volumes lose quorum. */
 export function hasSelfFencing(state: StateView, { status }: VirtualMachine): boolean {
@@ -23,14 +23,14 @@ export function hasSelfFencing(state: StateView, { status }: VirtualMachine): bo
 /**
  * Why the unreachable node may keep running the VM; undefined if loss of quorum rules that out now.
  */
-export function whyNotOutvoted(state: StateView, vm: VirtualMachine): string | undefined {
+export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): string | undefined {
   const { node } = vm.status
   if (!hasSelfFencing(state, vm)) return `${node} does not support self-fencing`
   const written = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
   if (written.length === 0) return 'it writes to no volume that is protected by quorum'
   const open = written.find((name) => {
     const volume = state.volumes.get(name)
-    return !volume || !hasWrittenAll(state, volume, node)
+    return !volume || !areWritesReplicated(state, volume, node)
   })
   return open && `volume ${open} is not known to have quorum on other nodes`
 }

@@ -9,12 +9,12 @@ import type { StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
 
 /** Whether a VM is to have a place. */
-export function wantsPlace({ runPolicy }: Pick<VirtualMachineSpec, 'runPolicy'>): boolean {
+export function needsPlacement({ runPolicy }: Pick<VirtualMachineSpec, 'runPolicy'>): boolean {
   return runPolicy !== 'Halted'
 }
 
 /** Phases in which an engine has a VM on a node. */
-export const ON_A_HOST: ReadonlySet<VirtualMachinePhase> = new Set([
+export const PHASES_ON_NODE: ReadonlySet<VirtualMachinePhase> = new Set([
   'Starting',
   'Running',
   'Migrating',
@@ -22,33 +22,33 @@ export const ON_A_HOST: ReadonlySet<VirtualMachinePhase> = new Set([
 ])
 
 /** Whether an engine has something of the VM on a node, so that its capacity there is taken. */
-export function isOnHost({ status }: VirtualMachine): boolean {
-  return status.engine !== undefined && ON_A_HOST.has(status.engine.phase)
+export function isOnNode({ status }: VirtualMachine): boolean {
+  return status.engine !== undefined && PHASES_ON_NODE.has(status.engine.phase)
 }
 
 /** Whether a guest runs, or is about to where an engine has put it: another node has to get it. */
-export function hasGuest(machine: VirtualMachine): boolean {
-  const { engine } = machine.status
-  return isOnHost(machine) && !(engine?.phase === 'Starting' && engine.node === '')
+export function hasGuest(vm: VirtualMachine): boolean {
+  const { engine } = vm.status
+  return isOnNode(vm) && !(engine?.phase === 'Starting' && engine.node === '')
 }
 
 /** Whether its guest is on the node that the VM has, as far as anybody knows. */
-export function isRunThere(machine: VirtualMachine): boolean {
-  const { engine, node } = machine.status
-  return hasGuest(machine) && node !== '' && (engine?.node || node) === node
+export function runsOnAssignedNode(vm: VirtualMachine): boolean {
+  const { engine, node } = vm.status
+  return hasGuest(vm) && node !== '' && (engine?.node || node) === node
 }
 
 /** The phase that follows from what is wanted, from the node, and from what an engine says. */
-export function machinePhase(state: StateView, machine: VirtualMachine): VirtualMachinePhase {
-  const { meta, spec, status } = machine
+export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePhase {
+  const { meta, spec, status } = vm
   const { engine, node } = status
   if (meta.deletionRequestedAt !== undefined) return 'Deleting'
-  if (node === '') return wantsPlace(spec) ? 'Pending' : 'Stopped'
+  if (node === '') return needsPlacement(spec) ? 'Pending' : 'Stopped'
   if (!isOnline(state, node)) return 'Unknown'
   // Its place is given up when it has stopped, not before.
-  if (!wantsPlace(spec)) return 'Stopping'
+  if (!needsPlacement(spec)) return 'Stopping'
   if (!engine) return spec.runPolicy === 'Manual' ? 'Stopped' : 'Starting'
-  return enginePhase(machine, engine)
+  return enginePhase(vm, engine)
 }
 
 function enginePhase(

@@ -14,18 +14,18 @@ import {
   brokenRules,
   demandOfVolume,
   isCovered,
-  type MachinePlacement,
   networkReservations,
-  placeMachine,
-  placeMachineAgain,
-  placeMachineOn,
+  placeVm,
+  rescheduleVm,
+  rescheduleVmOn,
+  type VmPlacement,
 } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { hasSeedRoom } from '../cloud-init/index.ts'
-import type { CommandOf, MachinePlan } from '../common/command.ts'
-import { engineConditions, OF_ENGINES } from './engine.ts'
+import { seedFitsOnNode } from '../cloud-init/index.ts'
+import type { CommandOf, VmPlan } from '../common/command.ts'
+import { ENGINE_CONDITION_TYPES, engineConditions } from './engine.ts'
 import { whyQemuTooOld } from './layout.ts'
-import { machinePhase, wantsPlace } from './phase.ts'
+import { needsPlacement, vmPhase } from './phase.ts'
 import { unsupportedSettings, whyAgentTooOld } from './unsupported.ts'
 import { newVolumesOf } from './volumes.ts'
 
@@ -46,25 +46,25 @@ export function demandOf(spec: VirtualMachineSpec, tenant: string): VirtualMachi
 }
 
 /** A place for a VM and its new volumes: the planned one if it still keeps every rule. */
-export function placeNew(
+export function placeNewVm(
   state: StateView,
   { dryRun, kubernetes, labels, name, plan, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
   spec: VirtualMachineSpec,
-): MachinePlacement {
+): VmPlacement {
   const demand = demandOf(spec, tenant)
   const volumes = newVolumesOf(spec).map((volume) => volume.name)
   const subject = { name, uid: stamp.uid, labels, kubernetes }
   const options = { explain: dryRun === true }
   const suits = (node: string): boolean =>
-    hasSeedRoom(state, node, name, spec) && !whyAgentTooOld(state, spec, tenant, node)
+    seedFitsOnNode(state, node, name, spec) && !whyAgentTooOld(state, spec, tenant, node)
   if (plan) {
     const narrowed = asPlanned(demand, plan)
     const again = { ...options, asked: demand }
-    const planned = placeMachine(state, subject, narrowed, volumes, again)
+    const planned = placeVm(state, subject, narrowed, volumes, again)
     if (planned.node !== '' && suits(planned.node)) return planned
   }
   return avoidFullNodes(demand, suits, (narrowed) =>
-    placeMachine(state, subject, narrowed, volumes, options),
+    placeVm(state, subject, narrowed, volumes, options),
   )
 }
 
@@ -72,8 +72,8 @@ export function placeNew(
 function avoidFullNodes(
   demand: VirtualMachineDemand,
   hasRoom: (node: string) => boolean,
-  place: (demand: VirtualMachineDemand) => MachinePlacement,
-): MachinePlacement {
+  place: (demand: VirtualMachineDemand) => VmPlacement,
+): VmPlacement {
   const first = place(demand)
   if (first.node === '' || hasRoom(first.node)) return first
   const { rules } = demand
@@ -91,11 +91,11 @@ function avoidFullNodes(
 /**
  * Allows only the planned nodes; the VM's node and failover node may swap, which breaks no rule.
  */
-function asPlanned(demand: VirtualMachineDemand, plan: MachinePlan): VirtualMachineDemand {
-  const hosts = [plan.node, plan.standbyNode].filter((node) => node !== '')
+function asPlanned(demand: VirtualMachineDemand, plan: VmPlan): VirtualMachineDemand {
+  const nodes = [plan.node, plan.standbyNode].filter((node) => node !== '')
   return {
     ...demand,
-    rules: { ...demand.rules, nodes: hosts },
+    rules: { ...demand.rules, nodes: nodes },
     newVolumes: demand.newVolumes.map((volume, index) => {
       const nodes = plan.volumes[index]!.map(({ node }) => node)
       return { ...volume, rules: { ...volume.rules, nodes } }
@@ -107,12 +107,12 @@ function asPlanned(demand: VirtualMachineDemand, plan: MachinePlan): VirtualMach
  * A place for a VM that exists, on one of `nodes` if some are given. Taints keep newcomers away,
  * not what stays where it is.
  */
-export function placeAgain(
+export function placeExistingVm(
   state: StateView,
   vm: VirtualMachine,
   limits: { readonly nodes?: readonly string[]; readonly excludedNodes?: readonly string[] },
   explain: boolean,
-): MachinePlacement {
+): VmPlacement {
   const { meta, spec, status } = vm
   const { nodes = spec.rules.nodes, excludedNodes = [] } = limits
   const only = limits.nodes?.length === 1 ? limits.nodes[0] : undefined
@@ -131,14 +131,14 @@ export function placeAgain(
     newVolumes: [],
   }
   // The failover node may be elsewhere, so the single node is not made a placement rule of the VM.
-  if (only !== undefined) return placeMachineOn(state, meta, demand, only, { explain })
+  if (only !== undefined) return rescheduleVmOn(state, meta, demand, only, { explain })
   return avoidFullNodes(
     demand,
     (node) =>
-      hasSeedRoom(state, node, meta.name, spec) &&
+      seedFitsOnNode(state, node, meta.name, spec) &&
       !whyAgentTooOld(state, spec, demand.tenant, node) &&
       !whyQemuTooOld(state, vm, node),
-    (narrowed) => placeMachineAgain(state, meta, narrowed, { explain }),
+    (narrowed) => rescheduleVm(state, meta, narrowed, { explain }),
   )
 }
 
@@ -146,13 +146,13 @@ export function placeAgain(
  * The same for a VM whose guest runs on that node already; undefined if it does not fit or breaks a
  * rule there, which does not take it away.
  */
-export function placeThere(
+export function placeRunningVm(
   state: StateView,
-  machine: VirtualMachine,
+  vm: VirtualMachine,
   node: string,
-): MachinePlacement | undefined {
+): VmPlacement | undefined {
   try {
-    const placement = placeAgain(state, machine, { nodes: [node] }, false)
+    const placement = placeExistingVm(state, vm, { nodes: [node] }, false)
     return placement.node === '' ? undefined : placement
   } catch (error) {
     if (error instanceof KeelsonError) return undefined
@@ -161,53 +161,50 @@ export function placeThere(
 }
 
 /** The VM in its place, or without one if placement names none. */
-export function withPlace(
+export function withPlacement(
   state: StateView,
-  machine: VirtualMachine,
-  { node, reserved, standbyNode }: Pick<MachinePlacement, 'node' | 'reserved' | 'standbyNode'>,
+  vm: VirtualMachine,
+  { node, reserved, standbyNode }: Pick<VmPlacement, 'node' | 'reserved' | 'standbyNode'>,
   now: number,
 ): VirtualMachine {
-  const { reserved: _, ...status } = machine.status
+  const { reserved: _, ...status } = vm.status
   const placed = { ...status, node, standbyNode, ...(reserved && { reserved }) }
-  return withTruth(state, { ...machine, status: placed }, now)
+  return withDerivedStatus(state, { ...vm, status: placed }, now)
 }
 
 /** The VM without its place, which it gets again if it can. */
-export function withoutPlace(state: StateView, machine: VirtualMachine, now: number) {
-  const { node } = machine.status
+export function withoutPlacement(state: StateView, vm: VirtualMachine, now: number) {
+  const { node } = vm.status
   const lastNode = node === '' ? {} : { lastNode: node }
-  return withPlace(state, { ...machine, status: { ...machine.status, ...lastNode } }, NOWHERE, now)
+  return withPlacement(state, { ...vm, status: { ...vm.status, ...lastNode } }, NO_PLACEMENT, now)
 }
 
 /** No place. */
-export const NOWHERE = { node: '', standbyNode: '', reserved: undefined } as const
+export const NO_PLACEMENT = { node: '', standbyNode: '', reserved: undefined } as const
 
 /** The VM with the phase and the conditions that follow from its place and its node. */
-export function withTruth(state: StateView, machine: VirtualMachine, now: number): VirtualMachine {
-  const phase = machinePhase(state, machine)
-  const engine = engineConditions(state, machine, phase)
-  const found = [placedCondition(machine), compliantCondition(state, machine), ...engine]
+export function withDerivedStatus(
+  state: StateView,
+  vm: VirtualMachine,
+  now: number,
+): VirtualMachine {
+  const phase = vmPhase(state, vm)
+  const engine = engineConditions(state, vm, phase)
+  const found = [placedCondition(vm), compliantCondition(state, vm), ...engine]
   const told = new Set(found.map(({ type }) => type))
   const conditions = found
-    .reduce(
-      (all, condition) => setCondition(all, condition, now),
-      withGuarantee(state, machine, now),
-    )
-    .filter(({ type }) => told.has(type) || !OF_ENGINES.includes(type))
-  return { ...machine, status: { ...machine.status, phase, conditions } }
+    .reduce((all, condition) => setCondition(all, condition, now), withGuarantee(state, vm, now))
+    .filter(({ type }) => told.has(type) || !ENGINE_CONDITION_TYPES.includes(type))
+  return { ...vm, status: { ...vm.status, phase, conditions } }
 }
 
 /** Condition of VMs that an enforced guarantee covers: whether a standby reserves capacity. */
 export const GUARANTEED = 'Guaranteed'
 
 /** Missing failover capacity is reported where it is detected; this only clears that report. */
-function withGuarantee(
-  state: StateView,
-  machine: VirtualMachine,
-  now: number,
-): readonly Condition[] {
-  const { conditions, standbyNode } = machine.status
-  if (!isCovered(state, machine)) {
+function withGuarantee(state: StateView, vm: VirtualMachine, now: number): readonly Condition[] {
+  const { conditions, standbyNode } = vm.status
+  if (!isCovered(state, vm)) {
     const others = conditions.filter(({ type }) => type !== GUARANTEED)
     return others.length < conditions.length ? others : conditions
   }
@@ -225,25 +222,25 @@ function placedCondition({ spec, status }: VirtualMachine) {
     message,
   })
   if (status.node !== '') return condition('True', 'Placed', `on ${status.node}`)
-  if (!wantsPlace(spec))
+  if (!needsPlacement(spec))
     return condition('False', 'Halted', 'the VM is not running and has no reservation')
   return condition('False', 'NoRoom', 'the VM is not placed')
 }
 
-function compliantCondition(state: StateView, machine: VirtualMachine) {
+function compliantCondition(state: StateView, vm: VirtualMachine) {
   const condition = (truth: ConditionStatus, reason: string, message: string) => ({
     type: COMPLIANT,
     status: truth,
     reason,
     message,
   })
-  if (machine.status.node === '') return condition('Unknown', 'NoPlace', 'the VM is not placed')
-  const broken = brokenRules(state, machine).concat(unsupportedSettings(state, machine))
+  if (vm.status.node === '') return condition('Unknown', 'NoPlace', 'the VM is not placed')
+  const broken = brokenRules(state, vm).concat(unsupportedSettings(state, vm))
   if (broken.length === 0) return condition('True', 'RulesKept', '')
   return condition('False', 'RulesBroken', broken.join('; '))
 }
 
 /** FAILED_PRECONDITION about a VM. */
-export function refuseMachine(name: string, problem: string, ...details: string[]): never {
+export function refuseVm(name: string, problem: string, ...details: string[]): never {
   throw new KeelsonError('FAILED_PRECONDITION', `VM "${name}" ${problem}`, { details })
 }

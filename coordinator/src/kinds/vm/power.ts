@@ -3,34 +3,34 @@ import type { VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
 import { requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { refuseElsewhere } from '../common/elsewhere.ts'
-import { findMachine, stillDeleting } from '../common/lookup.ts'
+import { refuseKubernetesOwned } from '../common/elsewhere.ts'
+import { findVm, refuseStillDeleting } from '../common/lookup.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { hasGuest, wantsPlace } from './phase.ts'
-import { refuseMachine, withTruth } from './place.ts'
+import { hasGuest, needsPlacement } from './phase.ts'
+import { refuseVm, withDerivedStatus } from './place.ts'
 
 type Asked = CommandOf<'PowerVirtualMachine'>
 
 /** Notifies the VM's engine; writes nothing if the power state already matches. */
 export function decidePowerVirtualMachine(state: StateView, command: Asked): Decision {
   const { action, name, seenStarts, stamp } = command
-  const machine = findMachine(state, name)
-  refusePower(machine, command)
+  const vm = findVm(state, name)
+  refusePower(vm, command)
   requireNoConflict(state, `vm/${name}`, 'power', `cannot ${action.toLowerCase()}`)
   const draft = createDraft(state, stamp)
-  const { poweredOn = false, starts = 0 } = machine.status
+  const { poweredOn = false, starts = 0 } = vm.status
   const isDone = {
-    Start: poweredOn && hasGuest(machine),
+    Start: poweredOn && hasGuest(vm),
     Stop: !poweredOn,
     Restart: starts > (seenStarts ?? starts),
   }
   if (isDone[action]) return draft.decision({ name })
   const status = {
-    ...machine.status,
-    ...(machine.spec.runPolicy === 'Manual' && { poweredOn: action !== 'Stop' }),
+    ...vm.status,
+    ...(vm.spec.runPolicy === 'Manual' && { poweredOn: action !== 'Stop' }),
     ...(action !== 'Stop' && { starts: starts + 1 }),
   }
-  draft.put('virtualMachine', name, withTruth(state, { ...machine, status }, stamp.now))
+  draft.put('virtualMachine', name, withDerivedStatus(state, { ...vm, status }, stamp.now))
   draft.event('Normal', `VirtualMachine${action}Asked`, `vm/${name}`, `on ${status.node}`)
   return draft.decision({ name })
 }
@@ -39,15 +39,15 @@ function refusePower({ meta, spec, status }: VirtualMachine, { action, stamp }: 
   const { name } = meta
   const { engine, node } = status
   const verb = action.toLowerCase()
-  if (meta.deletionRequestedAt !== undefined) stillDeleting('VM', name)
-  refuseElsewhere('VM', meta, stamp, 'edit')
-  if (!wantsPlace(spec)) refuseMachine(name, 'is halted', `keelson vm start ${name}`)
+  if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
+  refuseKubernetesOwned('VM', meta, stamp, 'edit')
+  if (!needsPlacement(spec)) refuseVm(name, 'is halted', `keelson vm start ${name}`)
   if (action !== 'Restart' && spec.runPolicy !== 'Manual')
-    refuseMachine(name, `has the run policy ${spec.runPolicy}`, `keelson vm ${verb} ${name}`)
-  if (!engine || node === '') refuseMachine(name, 'is not running on any node')
+    refuseVm(name, `has the run policy ${spec.runPolicy}`, `keelson vm ${verb} ${name}`)
+  if (!engine || node === '') refuseVm(name, 'is not running on any node')
   // The others are not started again by KubeVirt when their guest is taken away.
   if (engine.name !== LIBVIRT && spec.runPolicy !== 'Always')
-    refuseMachine(name, `is ${spec.runPolicy} in ${engine.name}`, `use "virtctl ${verb}"`)
+    refuseVm(name, `is ${spec.runPolicy} in ${engine.name}`, `use "virtctl ${verb}"`)
 }
 
 /**
@@ -61,7 +61,7 @@ export function withPower(
   if (runPolicy === before.spec.runPolicy) return before.status
   const { poweredOn: _, ...status } = before.status
   if (status.engine?.name !== LIBVIRT) return status
-  if (wantsPlace(before.spec))
+  if (needsPlacement(before.spec))
     return runPolicy === 'Manual' && hasGuest(before) ? { ...status, poweredOn: true } : status
   return { ...status, starts: (status.starts ?? 0) + 1 }
 }

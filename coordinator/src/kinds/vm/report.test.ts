@@ -1,6 +1,6 @@
 import { type GroupRule, NO_RULES, type VirtualMachine } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { createPopulatedWorld, machineSpec } from '../../testing/index.ts'
+import { createPopulatedWorld, vmSpec } from '../../testing/index.ts'
 import { decide } from '../decide.ts'
 
 it('a guest is where it is, whatever its rules say', () => {
@@ -12,7 +12,7 @@ it('a guest is where it is, whatever its rules say', () => {
     strength: 'Required',
     maximumPerDomain: 1,
   }
-  const spec = machineSpec({ rules: { ...NO_RULES, groups: [group] } })
+  const spec = vmSpec({ rules: { ...NO_RULES, groups: [group] } })
   for (const name of ['a', 'b'])
     world.run('CreateVirtualMachine', name, { name, labels: {}, spec, volumeUids: [] })
   const { node } = world.state.virtualMachines.get('b')!.status

@@ -16,8 +16,8 @@ export const virtualMachines = defineResource({
       (node === '' || status.node === node) && (tenant === '' || meta.tenant === tenant)
   },
   derived: ['status.disks.local', 'status.disks.message'],
-  present(machine, { state }) {
-    const { disks, node } = machine.status
+  present(vm, { state }) {
+    const { disks, node } = vm.status
     const shown = disks.map((disk) => {
       const volume = state.volumes.get(disk.volume)?.status
       const local = volume?.replicas.some(
@@ -26,6 +26,6 @@ export const virtualMachines = defineResource({
       const message = volume?.phase === 'Ready' ? '' : `the volume is ${volume?.phase ?? 'gone'}`
       return { ...disk, local: local === true, message }
     })
-    return { ...machine, status: { ...machine.status, disks: shown } }
+    return { ...vm, status: { ...vm.status, disks: shown } }
   },
 })

@@ -10,16 +10,16 @@ import {
 } from '@keelson/shared/model'
 import { effectivePolicy, reservationFor } from '../../placement/index.ts'
 import { heldCompute, type StateView } from '../../state/index.ts'
-import { isOnHost } from './phase.ts'
-import { placeThere, withPlace, withTruth } from './place.ts'
+import { isOnNode } from './phase.ts'
+import { placeRunningVm, withDerivedStatus, withPlacement } from './place.ts'
 
 /** A reservation that covers both the running guest, if any, and the new spec. */
-export function roomWithGuest(
+export function reservationWithGuest(
   before: VirtualMachine,
   gets: HostReservation | undefined,
 ): HostReservation | undefined {
   const has = before.status.reserved
-  if (!has || !gets || !isOnHost(before)) return gets
+  if (!has || !gets || !isOnNode(before)) return gets
   const hasMorePages = has.hugepageBytes > gets.hugepageBytes
   return {
     ...gets,
@@ -32,22 +32,29 @@ export function roomWithGuest(
 }
 
 /** What a node sets aside for a VM by its spec, wherever on the node that is. */
-export function plainRoom(state: StateView, { meta, spec }: VirtualMachine): HostReservation {
+export function reservationFromSpec(
+  state: StateView,
+  { meta, spec }: VirtualMachine,
+): HostReservation {
   const { cpuOvercommitPercent } = effectivePolicy(state, { tenant: meta.tenant ?? '' })
   return reservationFor(spec.compute, cpuOvercommitPercent)
 }
 
 /** Shrinks the reservation to the spec, after the previous guest has stopped. */
-export function withOwnRoom(state: StateView, before: VirtualMachine, now: number): VirtualMachine {
-  const machine = withoutHeldCompute(before)
-  const { node, reserved, standbyNode } = machine.status
-  const needed = plainRoom(state, machine)
+export function withSpecReservation(
+  state: StateView,
+  before: VirtualMachine,
+  now: number,
+): VirtualMachine {
+  const vm = withoutHeldCompute(before)
+  const { node, reserved, standbyNode } = vm.status
+  const needed = reservationFromSpec(state, vm)
   const isRight = (['cpuMillis', 'memoryBytes', 'hugepageBytes'] as const).every(
     (key) => reserved?.[key] === needed[key],
   )
-  const placement = isRight || node === '' ? undefined : placeThere(state, machine, node)
-  if (!placement) return withTruth(state, machine, now)
-  return withPlace(state, machine, { ...placement, standbyNode }, now)
+  const placement = isRight || node === '' ? undefined : placeRunningVm(state, vm, node)
+  if (!placement) return withDerivedStatus(state, vm, now)
+  return withPlacement(state, vm, { ...placement, standbyNode }, now)
 }
 
 function withoutHeldCompute(vm: VirtualMachine): VirtualMachine {
@@ -61,6 +68,6 @@ export function heldAfterResize(
   before: VirtualMachine,
   compute: ComputeDemand,
 ): Pick<VirtualMachine['status'], 'reserved'> {
-  const reserved = roomWithGuest(before, before.status.reserved)
+  const reserved = reservationWithGuest(before, before.status.reserved)
   return reserved && !sameData(compute, before.spec.compute) ? { reserved } : {}
 }

@@ -8,7 +8,7 @@ import type {
 } from '@keelson/shared/model'
 import { VM_TUNING } from '@keelson/shared/node-items'
 import { engineOf, interfaceLimitOf, needsLibvirt, type StateView } from '../../state/index.ts'
-import { forbid } from '../common/refuse.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { isAgentEngine, isRunByAgent } from './agent-engine.ts'
 import { LIBVIRT } from './libvirt.ts'
 
@@ -23,7 +23,7 @@ export function refuseUnsupported(
 ): void {
   const known = before ? unsupportedSettings(state, before) : []
   const [problem, ...others] = unsupportedSettings(state, vm).filter((one) => !known.includes(one))
-  if (problem) forbid(`VM "${vm.meta.name}" is refused: ${problem}`, ...others)
+  if (problem) refusePrecondition(`VM "${vm.meta.name}" is refused: ${problem}`, ...others)
 }
 
 /** Each setting that is not in effect, with its cause and remedy. */

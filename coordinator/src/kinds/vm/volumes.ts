@@ -8,13 +8,18 @@ import {
   type VirtualMachineDiskStatus,
   type VirtualMachineSpec,
 } from '@keelson/shared/model'
-import type { Place } from '../../placement/index.ts'
+import type { PoolLocation } from '../../placement/index.ts'
 import type { Draft, StateView } from '../../state/index.ts'
 import type { Stamp } from '../common/command.ts'
-import { findVolume, newMeta, type Origin, stillDeleting } from '../common/lookup.ts'
-import { forbid, inUse } from '../common/refuse.ts'
-import { beginWithImage, isImageCopy, requireImage } from '../image-copy/index.ts'
-import { alwaysReplicates, newReplicas, numbersBeside, whereAre } from '../replica/numbers.ts'
+import { findVolume, newMeta, type ResourceOrigin, refuseStillDeleting } from '../common/lookup.ts'
+import { refusePrecondition, refuseVolumeInUse } from '../common/refuse.ts'
+import { isImageCopy, prepareVolumeFromImage, requireImage } from '../image-copy/index.ts'
+import {
+  alwaysReplicates,
+  describeReplicaLocations,
+  newReplicas,
+  usedNumbersIncluding,
+} from '../replica/numbers.ts'
 import { completeVolumeSpec, putVolume } from '../replica/volume.ts'
 import { volumeOf } from '../volume/writers.ts'
 
@@ -41,18 +46,20 @@ export function completeDisks(state: StateView, spec: VirtualMachineSpec): Virtu
  */
 export function checkAttachable(
   state: StateView,
-  machine: string,
+  vm: string,
   disks: readonly VirtualMachineDisk[],
 ): void {
   for (const disk of disks) {
     const name = volumeOf(disk)
     const volume = findVolume(state, name)
-    if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
+    if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
     if (isImageCopy(name))
-      forbid(`volume "${name}" is a cached image; create a volume from the image instead`)
+      refusePrecondition(
+        `volume "${name}" is a cached image; create a volume from the image instead`,
+      )
     if (disk.readOnly) continue
-    const writer = [...state.hosts.machinesOf(name)].sort().find((other) => {
-      if (other === machine) return false
+    const writer = [...state.nodeIndex.vmsOf(name)].sort().find((other) => {
+      if (other === vm) return false
       const used = state.virtualMachines.get(other)!.spec.disks
       return used.some((one) => volumeOf(one) === name && !one.readOnly)
     })
@@ -76,7 +83,7 @@ export function refuseAttachedElsewhere(
     const other = volume?.status.attachments?.find((one) => one.node !== node)
     if (!volume || !other) continue
     const { name } = volume.meta
-    inUse(
+    refuseVolumeInUse(
       volume,
       `is attached on ${other.node}, and the VM would run on ${node}`,
       `keelson volume detach ${name} --node ${other.node}`,
@@ -96,36 +103,36 @@ export function checkNewNames(state: StateView, spec: VirtualMachineSpec): void 
 }
 
 /** How new volumes are made. */
-export interface VolumesToMake {
+export interface VmVolumeCreation {
   readonly spec: VirtualMachineSpec
   /** The VM's origin. */
-  readonly origin: Origin
+  readonly origin: ResourceOrigin
   /** One for each. */
   readonly uids: readonly string[]
   /** For each the places of its replicas. */
-  readonly places: readonly (readonly Place[])[]
+  readonly places: readonly (readonly PoolLocation[])[]
   /** The tiebreaker node of each volume; empty for none. */
-  readonly tieBreakers: readonly string[]
+  readonly tiebreakers: readonly string[]
 }
 
 /** Makes the volumes of a VM. Together they get DRBD numbers as one after the other would. */
-export function makeVolumes(draft: Draft, volumes: VolumesToMake): void {
-  const { origin, places, spec, tieBreakers, uids } = volumes
+export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
+  const { origin, places, spec, tiebreakers, uids } = volumes
   const made: Replica[] = []
   for (const [index, { name, spec: wanted }] of newVolumesOf(spec).entries()) {
     const stamp: Stamp = { ...draft.stamp, uid: uids[index]! }
-    const taken = numbersBeside(draft.state, made)
+    const taken = usedNumbersIncluding(draft.state, made)
     const always = alwaysReplicates(draft.state, wanted)
-    const replicas = newReplicas(taken, places[index]!, tieBreakers[index]!, always)
+    const replicas = newReplicas(taken, places[index]!, tiebreakers[index]!, always)
     made.push(...replicas)
     const meta = newMeta(name, {}, stamp, origin)
     putVolume(draft, {
       meta,
-      spec: beginWithImage(draft, { meta, spec: wanted }, places[index]![0]!),
+      spec: prepareVolumeFromImage(draft, { meta, spec: wanted }, places[index]![0]!),
       status: { phase: 'Pending', conditions: [], replicas, actualSizeBytes: 0 },
     })
     for (const { node } of replicas) draft.touchNode(node)
-    const placed = `${formatSize(wanted.sizeBytes)} placed on ${whereAre(replicas)}`
+    const placed = `${formatSize(wanted.sizeBytes)} placed on ${describeReplicaLocations(replicas)}`
     draft.event('Normal', 'VolumeCreated', `volume/${name}`, placed)
   }
 }

@@ -1,7 +1,7 @@
 /** Starting, advancing and ending exports. */
 import {
+  cloneSnapshotName,
   formatSize,
-  hiddenName,
   type Image,
   type Operation,
   type Volume,
@@ -24,11 +24,11 @@ import {
 } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { findVolume, found, isOnline } from '../common/lookup.ts'
-import { inUse, refuse } from '../common/refuse.ts'
+import { findVolume, isOnline, requireFound } from '../common/lookup.ts'
+import { refuseVolume, refuseVolumeInUse } from '../common/refuse.ts'
 import { requireAvailable, volumeSubject } from '../replica/volume.ts'
-import { giveUpSnapshot } from '../snapshot/moment.ts'
-import { sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
+import { abortSnapshot } from '../snapshot/moment.ts'
+import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
 import { NODE_LOSS_POLICY } from '../volume/heal.ts'
 import type { VolumeExport } from './record.ts'
 
@@ -83,15 +83,22 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
   // An export without a stored operation has no claim.
   for (const other of state.table('volumeExport').values())
     if (other.volume === name && other.phase !== 'Failed')
-      inUse(volume, 'is already being exported or copied to an image', 'wait for that to finish')
-  const sources = sourcesOf(state, volume)
+      refuseVolumeInUse(
+        volume,
+        'is already being exported or copied to an image',
+        'wait for that to finish',
+      )
+  const sources = snapshotSourceReplicas(state, volume)
   const sender = sources.find(
     ({ node }) =>
       isOnline(state, node) && state.nodes.get(node)!.status.capabilities.includes('volumeExport'),
   )
   if (!sender)
-    refuse(volume, 'cannot be read: its nodes are offline, simulated, or run agents before 0.3.0')
-  const snapshot = hiddenName(volume.meta.uid, uid)
+    refuseVolume(
+      volume,
+      'cannot be read: its nodes are offline, simulated, or run agents before 0.3.0',
+    )
+  const snapshot = cloneSnapshotName(volume.meta.uid, uid)
   takeSnapshots(draft, [{ name: snapshot, uid, volume, sources }], {}, sources.length > 1)
   const record: VolumeExport = {
     uid,
@@ -191,7 +198,7 @@ export function decideCompleteImage(
 ): Decision {
   const draft = createDraft(state, stamp)
   const stored = state.table('volumeExport').get(uid)
-  const record = found(stored?.phase === 'Sending' ? stored : undefined, 'export', uid)
+  const record = requireFound(stored?.phase === 'Sending' ? stored : undefined, 'export', uid)
   updateImage(draft, record, { phase: 'Ready', message: '', format: 'qcow2', sha256 })
   draft.event(
     'Normal',
@@ -250,7 +257,7 @@ export function endExport(draft: Draft, uid: string): void {
   if (draft.state.nodes.has(record.node)) draft.touchNode(record.node)
   const snapshot = draft.get('snapshot', record.snapshot)
   if (snapshot && snapshot.meta.deletionRequestedAt === undefined)
-    giveUpSnapshot(draft, snapshot, 'the export has ended')
+    abortSnapshot(draft, snapshot, 'the export has ended')
 }
 
 function updateImage(draft: Draft, record: VolumeExport, change: Partial<Image['status']>): void {

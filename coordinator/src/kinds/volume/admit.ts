@@ -4,13 +4,13 @@ import {
   type Admission,
   admitNamed,
   admitOwner,
-  type Fields,
-  type Named,
-  type Owned,
+  type CommandFields,
+  type NamedRequest,
+  type OwnedRequest,
 } from '../common/admission.ts'
 import type { CommandOf } from '../common/command.ts'
-import { invalid } from '../common/refuse.ts'
-import { refuseCopyName } from '../image-copy/index.ts'
+import { refuseInvalid } from '../common/refuse.ts'
+import { refuseImageCacheName } from '../image-copy/index.ts'
 import { admitVolumeSpec, checkSize } from '../replica/admit.ts'
 
 /** Maximum time that two nodes may share a volume: a live migration finishes by then or never. */
@@ -20,10 +20,10 @@ const MAXIMUM_SHARED_MS = 3_600_000
 export function createVolumeCommand(
   admission: Admission,
   actor: string,
-  named: Named & Owned,
+  named: NamedRequest & OwnedRequest,
   spec: VolumeSpec,
 ): CommandOf<'CreateVolume'> {
-  refuseCopyName(checkScopedName('volume', named.name))
+  refuseImageCacheName(checkScopedName('volume', named.name))
   const fields = { ...admitNamed(named), ...admitOwner(named), spec: admitVolumeSpec(spec) }
   return admission.plain('CreateVolume', actor, fields)
 }
@@ -32,7 +32,7 @@ export function createVolumeCommand(
 export function resizeVolumeCommand(
   admission: Admission,
   actor: string,
-  request: Fields<'ResizeVolume'>,
+  request: CommandFields<'ResizeVolume'>,
 ): CommandOf<'ResizeVolume'> {
   const sizeBytes = checkSize(request.sizeBytes)
   return admission.plain('ResizeVolume', actor, { ...request, sizeBytes })
@@ -42,9 +42,9 @@ export function resizeVolumeCommand(
 export function cloneVolumeCommand(
   admission: Admission,
   actor: string,
-  request: Omit<Fields<'CloneVolume'>, 'snapshotUid'>,
+  request: Omit<CommandFields<'CloneVolume'>, 'snapshotUid'>,
 ): CommandOf<'CloneVolume'> {
-  refuseCopyName(checkScopedName('volume', request.name))
+  refuseImageCacheName(checkScopedName('volume', request.name))
   checkLabels(request.labels)
   const owner = { kubernetes: undefined, ...admitOwner(request) }
   const sizeBytes = request.sizeBytes === 0 ? 0 : checkSize(request.sizeBytes)
@@ -53,7 +53,7 @@ export function cloneVolumeCommand(
 }
 
 /** How long two nodes may use a volume; raises INVALID_ARGUMENT. */
-export function checkSharedMs(sharedMs: number): number {
+export function checkDualPrimaryMs(sharedMs: number): number {
   if (sharedMs <= MAXIMUM_SHARED_MS) return sharedMs
-  invalid(`shared_ms ${sharedMs} exceeds the dual-primary time limit of ${MAXIMUM_SHARED_MS}`)
+  refuseInvalid(`shared_ms ${sharedMs} exceeds the dual-primary time limit of ${MAXIMUM_SHARED_MS}`)
 }

@@ -1,23 +1,23 @@
 /** Checks whether a node can attach a replicated volume, with a local or a diskless replica. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Attachment, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
-import { type Draft, parkedNode, replicationOf, type StateView } from '../../state/index.ts'
+import { type Draft, parkedNode, replicationProfileOf, type StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
 import { isOnline } from '../common/lookup.ts'
-import { inUse, refuse } from '../common/refuse.ts'
-import { isConnected, isLeftBehind, newerThan } from '../replica/newer-data.ts'
-import { freeNodeId, newReplica } from '../replica/numbers.ts'
-import { copiesOf } from '../replica/stable.ts'
+import { refuseVolume, refuseVolumeInUse } from '../common/refuse.ts'
+import { isConnected, isOutdatedAndDisconnected, replicasNewerThan } from '../replica/newer-data.ts'
+import { freeDrbdNodeId, newReplica } from '../replica/numbers.ts'
+import { dataReplicas } from '../replica/stable.ts'
 import { withStatus } from '../replica/volume.ts'
 
 /** Maximum nodes per volume, including those that have not released it yet. */
-const MAXIMUM_HOSTS = 12
+const MAXIMUM_NODES = 12
 
 /**
  * The volume with a usable replica on the node: one that is up to date or reaches a peer's data.
  * Nodes whose newer changes are discarded are recorded, so that they discard them when they return.
  */
-export function usableReplica(
+export function withUsableReplica(
   draft: Draft,
   volume: Volume,
   { force, node }: Pick<CommandOf<'AttachVolume'>, 'force' | 'node'>,
@@ -27,23 +27,24 @@ export function usableReplica(
   const own = replicas.find((replica) => replica.node === node)
   if (!own || !isDiskful(own)) refuseOldSource(draft.state, volume, node)
   if (!own) return addClient(draft.state, volume, node)
-  if (own.phase === 'Deleting') refuse(volume, `is still being removed from ${node}`)
+  if (own.phase === 'Deleting') refuseVolume(volume, `is still being removed from ${node}`)
   if (parkedNode(draft.state, volume) === node)
-    refuse(
+    refuseVolume(
       volume,
       `cannot be used on ${node}: another replica is taking its place`,
       `wait for operation ${move?.operation}, or cancel it`,
     )
   if (discardingNode === node && !force)
-    refuse(
+    refuseVolume(
       volume,
       `is outdated on ${node}; wait for that replica to resync`,
-      ...forceHint(draft.state, volume, node, copiesOf(volume)),
+      ...forceHint(draft.state, volume, node, dataReplicas(volume)),
     )
   if (!isDiskful(own)) return volume
-  if (own.phase !== 'Ready' && !isLeftBehind(own) && !isInUse(own)) refuseUnready(volume, own)
-  const newer = newerThan(draft.state, volume, own)
-  if ((newer.length > 0 || isLeftBehind(own)) && !force)
+  if (own.phase !== 'Ready' && !isOutdatedAndDisconnected(own) && !isInUse(own))
+    refuseUnready(volume, own)
+  const newer = replicasNewerThan(draft.state, volume, own)
+  if ((newer.length > 0 || isOutdatedAndDisconnected(own)) && !force)
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `the data of volume "${volume.meta.name}" on ${node} may be outdated`,
@@ -59,7 +60,7 @@ export function usableReplica(
   const lost = new Set([...silenced, ...newer.map((one) => one.node)])
   const losers = replicas.filter((one) => isDiskful(one) && lost.has(one.node))
   if (losers.length > 1)
-    refuse(volume, `has newer data on ${losers.length} nodes; attach it on one of them`)
+    refuseVolume(volume, `has newer data on ${losers.length} nodes; attach it on one of them`)
   const [loser] = losers
   if (!loser && discardingNode !== node) return volume
   return withStatus(volume, { discardingNode: loser?.node })
@@ -74,7 +75,7 @@ function refuseOldSource(state: StateView, volume: Volume, node: string): void {
   const counts = (one: { readonly node: string }) => one.node !== discardingNode
   for (const copy of replicas.filter((one) => isDiskful(one) && counts(one))) {
     if (copy.phase !== 'Ready' || !isOnline(state, copy.node)) continue
-    const [newer] = newerThan(state, volume, copy).filter(counts)
+    const [newer] = replicasNewerThan(state, volume, copy).filter(counts)
     if (!newer) continue
     const { name } = volume.meta
     throw new KeelsonError(
@@ -114,7 +115,7 @@ function isInUse({ replication }: Replica): boolean {
 }
 
 function refuseUnready(volume: Volume, { message, node, phase }: Replica): never {
-  return refuse(
+  return refuseVolume(
     volume,
     `cannot be used on ${node}: its replica there is ${phase}${message ? `, ${message}` : ''}`,
   )
@@ -125,28 +126,28 @@ function addClient(state: StateView, volume: Volume, node: string): Volume {
   const { replicas } = volume.status
   const places = replicas.filter(isDiskful).map((one) => one.node)
   for (const name of [node, ...places]) {
-    const profile = replicationOf(state.nodes.get(name))
+    const profile = replicationProfileOf(state.nodes.get(name))
     if (profile?.quorum) continue
     const why = profile
       ? `DRBD ${profile.moduleVersion} on ${name} does not support diskless clients`
       : `${name} cannot replicate (no DRBD)`
-    refuse(
+    refuseVolume(
       volume,
       `has no replica on ${node}, and ${why}`,
       `attach it on ${places.join(' or ')}, or move a replica to ${node} first`,
     )
   }
-  if (replicas.length >= MAXIMUM_HOSTS)
-    refuse(
+  if (replicas.length >= MAXIMUM_NODES)
+    refuseVolume(
       volume,
       `is already configured on ${replicas.length} nodes; remove a replica or diskless client first`,
     )
-  const client = newReplica(state, { node, pool: '' }, freeNodeId(replicas))
+  const client = newReplica(state, { node, pool: '' }, freeDrbdNodeId(replicas))
   return withStatus(volume, { replicas: [...replicas, { ...client, role: 'Diskless' }] })
 }
 
 /** FAILED_PRECONDITION unless replication is synchronous and the two nodes are connected. */
-export function refuseSharing(
+export function requireDualPrimarySafe(
   state: StateView,
   volume: Volume,
   others: readonly Attachment[],
@@ -154,12 +155,12 @@ export function refuseSharing(
 ): void {
   const [first, second] = others
   if (!first) return
-  if (second) inUse(volume, `is attached on ${first.node} and ${second.node} already`)
+  if (second) refuseVolumeInUse(volume, `is attached on ${first.node} and ${second.node} already`)
   const { protocol = 'C' } = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
   if (protocol !== 'C')
-    refuse(volume, `uses DRBD protocol ${protocol}, but dual-primary requires protocol C`)
+    refuseVolume(volume, `uses DRBD protocol ${protocol}, but dual-primary requires protocol C`)
   const here = volume.status.replicas.find((one) => one.node === node)
   const there = volume.status.replicas.find((one) => one.node === first.node)
   if (!here || !there?.replication || isConnected(there, node)) return
-  refuse(volume, `cannot be shared: ${first.node} is not connected to ${node}`)
+  refuseVolume(volume, `cannot be shared: ${first.node} is not connected to ${node}`)
 }

@@ -2,10 +2,10 @@
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView } from '../../state/index.ts'
 import { isOnline } from '../common/lookup.ts'
-import { refuse } from '../common/refuse.ts'
+import { refuseVolume } from '../common/refuse.ts'
 import { isConnected } from '../replica/newer-data.ts'
 import { isQuorate } from '../replica/reported-quorum.ts'
-import { copiesOf } from '../replica/stable.ts'
+import { dataReplicas } from '../replica/stable.ts'
 
 /** Whether the node has no quorum. A diskless node takes its quorum from the diskful ones. */
 export function lacksQuorumOn(state: StateView, volume: Volume, node: string): boolean {
@@ -13,7 +13,7 @@ export function lacksQuorumOn(state: StateView, volume: Volume, node: string): b
   const hasNone = ({ replication }: Replica): boolean => replication?.quorum === false
   const own = volume.status.replicas.find((one) => one.node === node)
   if (own && isDiskful(own)) return hasNone(own)
-  return copiesOf(volume).every((one) => hasNone(one) || !isOnline(state, one.node))
+  return dataReplicas(volume).every((one) => hasNone(one) || !isOnline(state, one.node))
 }
 
 /**
@@ -28,19 +28,19 @@ export function requireQuorumOverride(
 ): void {
   const { name } = volume.meta
   const problem = `has no quorum on node ${node}`
-  const copies = copiesOf(volume)
+  const copies = dataReplicas(volume)
   const own = copies.find((one) => one.node === node)
-  if (!own) refuse(volume, problem, `no replica has quorum; see keelson volume show ${name}`)
+  if (!own) refuseVolume(volume, problem, `no replica has quorum; see keelson volume show ${name}`)
   const missing = copies.filter((one) => one !== own && !isConnected(own, one.node))
   const nodes = missing.map((one) => one.node).join(', ')
   const quorate = missing.find((one) => isQuorate(state, one))
   const repair = `restore the replication link to ${nodes}`
-  if (quorate) refuse(volume, problem, `${repair}, or use ${quorate.node}, which has quorum`)
-  if (missing.some((one) => isOnline(state, one.node))) refuse(volume, problem, repair)
+  if (quorate) refuseVolume(volume, problem, `${repair}, or use ${quorate.node}, which has quorum`)
+  if (missing.some((one) => isOnline(state, one.node))) refuseVolume(volume, problem, repair)
   const isPrimary = own.replication?.role === 'Primary'
   if (force && !isPrimary) return
   const detach = isPrimary ? `keelson volume detach ${name}, then ` : ''
-  refuse(
+  refuseVolume(
     volume,
     problem,
     `bring ${nodes} back online`,

@@ -7,18 +7,18 @@ import { type Attachment, DETACHING_FROM, type Replica, type Volume } from '@kee
 import { findConflict, requireNoConflict } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { findNode, findVolume, isOnline, stillDeleting } from '../common/lookup.ts'
-import { inUse, refuse } from '../common/refuse.ts'
+import { findNode, findVolume, isOnline, refuseStillDeleting } from '../common/lookup.ts'
+import { refuseVolume, refuseVolumeInUse } from '../common/refuse.ts'
 import {
   putVolume,
   requireAvailable,
   volumeSubject,
-  withLeaving,
+  withReplicasDeleting,
   withStatus,
 } from '../replica/volume.ts'
-import { refuseSharing, usableReplica } from './attach-place.ts'
+import { requireDualPrimarySafe, withUsableReplica } from './attach-place.ts'
 import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
-import { isStopped, refuseSilent, requireUnused } from './users.ts'
+import { isWriterFenced, refuseUnreachableWriter, requireUnused } from './users.ts'
 import { writerElsewhere } from './writers.ts'
 
 /** Attaches a volume to a node. */
@@ -28,7 +28,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const { name } = volume.meta
   findNode(state, node)
   const draft = createDraft(state, stamp)
-  if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
+  if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
   if (!isReplicated(volume)) {
     requireAvailable(state, volume, 'open', 'cannot be attached')
     requireLocal(volume, node)
@@ -43,20 +43,21 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     return draft.decision({ name })
   }
   requireAvailable(state, volume, 'attach', 'cannot be attached')
-  if (!isOnline(state, node)) refuse(volume, `cannot be attached on ${node}, which is not online`)
+  if (!isOnline(state, node))
+    refuseVolume(volume, `cannot be attached on ${node}, which is not online`)
   const writer = sharedMs === 0 && writerElsewhere(state, name, node)
   if (writer)
-    inUse(
+    refuseVolumeInUse(
       volume,
       `is attached read-write to VM "${writer.meta.name}" on ${writer.status.node}`,
       `attach it there, or stop the VM: keelson vm stop ${writer.meta.name}`,
     )
   const others = attachments.filter((one) => one.node !== node)
   const isShared = sharedMs > 0 && others.length > 0 && !overridesQuorum
-  if (isShared) refuseSharing(state, volume, others, node)
+  if (isShared) requireDualPrimarySafe(state, volume, others, node)
   const silenced = isShared ? [] : requireUnused(state, volume, command)
   if (overridesQuorum) requireQuorumOverride(state, volume, node, command.force)
-  const usable = usableReplica(draft, volume, command, silenced)
+  const usable = withUsableReplica(draft, volume, command, silenced)
   const expiresAt = isShared ? { expiresAt: stamp.now + sharedMs } : {}
   const granted: Attachment = overridesQuorum
     ? { node, attachedAt: stamp.now, overridesQuorum }
@@ -80,7 +81,7 @@ export function isReplicated({ status }: Volume): boolean {
 function requireLocal(volume: Volume, node: string): void {
   const places = volume.status.replicas.map((replica) => replica.node)
   if (places.includes(node)) return
-  refuse(
+  refuseVolume(
     volume,
     `is not replicated, and can be used on ${places.join(', ')} only`,
     'give it a class that always replicates, or use it there',
@@ -116,9 +117,9 @@ export function decideDetachVolume(
   if (!attached && !client) return draft.decision({ name })
   requireNoConflict(state, volumeSubject(volume), 'detach', 'cannot be detached')
   const silent = volume.status.attachments?.find(
-    (one) => isMeant(one) && !isOnline(state, one.node) && !isStopped(state, volume, one.node),
+    (one) => isMeant(one) && !isOnline(state, one.node) && !isWriterFenced(state, volume, one.node),
   )
-  if (silent) refuseSilent(state, volume, silent.node, 'is attached')
+  if (silent) refuseUnreachableWriter(state, volume, silent.node, 'is attached')
   detach(draft, volume, isMeant)
   return draft.decision({ name })
 }
@@ -156,7 +157,7 @@ function detach(
   const left = isAlone ? others.map(({ attachedAt, node }) => ({ node, attachedAt })) : others
   const isClient = (one: Replica) => isIdleClient(one) && isMeant(one)
   const hasClient = volume.status.replicas.some(isClient)
-  putAttachments(draft, hasClient ? withLeaving(volume, isClient) : volume, left)
+  putAttachments(draft, hasClient ? withReplicasDeleting(volume, isClient) : volume, left)
   const from = attachments.filter(isMeant).map(({ node }) => node)
   draft.event('Normal', 'VolumeDetached', `volume/${volume.meta.name}`, `from ${from.join(', ')}`)
 }

@@ -6,8 +6,8 @@
  */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
+  cloneSnapshotName,
   formatSize,
-  hiddenName,
   type Operation,
   type Replica,
   type Snapshot,
@@ -23,43 +23,43 @@ import {
   type StepResult,
   startOperation,
 } from '../../operations/index.ts'
-import { demandOfVolume, placeTieBreaker } from '../../placement/index.ts'
+import { demandOfVolume, placeTiebreaker } from '../../placement/index.ts'
 import { createDraft, type Draft, poolId, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import {
   findSnapshot,
   findVolume,
   isOnline,
-  isThere,
+  isRepeatedCreate,
   newMeta,
-  type Origin,
+  type ResourceOrigin,
 } from '../common/lookup.ts'
-import { forbid } from '../common/refuse.ts'
+import { refusePrecondition } from '../common/refuse.ts'
 import { refuseAttached, refuseInUse } from '../replica/busy.ts'
-import { joinProblem, placeAdded } from '../replica/move-place.ts'
+import { placeAddedReplica, whyReplicationIncompatible } from '../replica/move-place.ts'
 import {
   alwaysReplicates,
-  freeNodeId,
+  freeDrbdNodeId,
   newReplicas,
-  newTieBreaker,
-  type Place,
-  requireRoom,
-  withNewCopy,
+  newTiebreaker,
+  type PoolLocation,
+  requirePoolCapacity,
+  withNewDataReplica,
   withSnapshotHoldersFirst,
 } from '../replica/numbers.ts'
 import { hasSynced, retireReplica, waitToRetire } from '../replica/removal.ts'
-import { copiesOf } from '../replica/stable.ts'
+import { dataReplicas } from '../replica/stable.ts'
 import {
   completeVolumeSpec,
   findReplica,
-  ON_VOLUME,
   putVolume,
+  VOLUME_OPERATION_SUBJECT,
   volumeClaim,
 } from '../replica/volume.ts'
 import { replicaWaits } from '../replica/waits.ts'
 import { dropSnapshots } from '../snapshot/moment.ts'
-import { sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
-import { prepareSource } from './image-source.ts'
+import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
+import { prepareImageSource } from './image-source.ts'
 import { markDeleting } from './volume.ts'
 
 /** Makes a volume of a snapshot, on the nodes that have the snapshot. */
@@ -77,9 +77,10 @@ export function decideRestoreSnapshot(
   const spec = { ...base, ...protection, sizeBytes, sourceSnapshot: command.snapshot }
   const draft = createDraft(state, stamp)
   const { tenant = '' } = originOf(command, source)
-  if (isThere('volume', state.volumes.get(name), spec, tenant)) return draft.decision({ name })
+  if (isRepeatedCreate('volume', state.volumes.get(name), spec, tenant))
+    return draft.decision({ name })
   if (snapshot.status.phase !== 'Ready')
-    forbid(
+    refusePrecondition(
       `snapshot "${command.snapshot}" is ${snapshot.status.phase}, only a Ready one can be restored`,
     )
   const meta = newMeta(name, command.labels, stamp, originOf(command, source))
@@ -96,7 +97,7 @@ function restoreSources(state: StateView, snapshot: Snapshot) {
   const copies = snapshotCopies(snapshot)
   const online = copies.filter(({ node }) => isOnline(state, node))
   if (online.length === 0)
-    forbid(
+    refusePrecondition(
       `snapshot "${snapshot.meta.name}" is only on offline nodes: ${copies.map(({ node }) => node).join(', ')}`,
       'bring one of them back, then restore it again',
     )
@@ -111,15 +112,15 @@ export function decideCloneVolume(state: StateView, command: CommandOf<'CloneVol
   const volume = findVolume(state, command.volume)
   const draft = createDraft(state, stamp)
   const existing = state.volumes.get(name)
-  const snapshot = hiddenName(volume.meta.uid, existing?.meta.uid ?? stamp.uid)
+  const snapshot = cloneSnapshotName(volume.meta.uid, existing?.meta.uid ?? stamp.uid)
   const { sizeBytes: least } = volume.spec
   const sizeBytes = atLeast(least, command.sizeBytes, `volume "${command.volume}"`, 'a copy')
   const spec = { ...copiedSpec(state, volume.spec, command), sizeBytes, sourceSnapshot: snapshot }
   const { tenant = '' } = originOf(command, volume)
-  if (isThere('volume', existing, spec, tenant)) return draft.decision({ name })
+  if (isRepeatedCreate('volume', existing, spec, tenant)) return draft.decision({ name })
   if (state.snapshots.has(snapshot))
     throw new KeelsonError('ABORTED', `snapshot "${snapshot}" exists; try again`)
-  const sources = sourcesOf(state, volume)
+  const sources = snapshotSourceReplicas(state, volume)
   const wanted = { name: snapshot, uid: snapshotUid, volume, sources }
   takeSnapshots(draft, [wanted], {}, sources.length > 1)
   const meta = newMeta(name, labels, stamp, originOf(command, volume))
@@ -148,7 +149,7 @@ export function decideCloneFromHidden(
 
 /** Reports of the new volume and of the snapshot carry it on. */
 export const volumeClone: OperationType<Volume, 'Copying'> = {
-  ...ON_VOLUME,
+  ...VOLUME_OPERATION_SUBJECT,
   kind: 'VolumeClone',
   stageOf: () => 'Copying',
   stages: { Copying: { Succeeded: isCopied, Failed: hasNoSource, Cancelled: deleteAgain } },
@@ -176,7 +177,7 @@ export const volumeClone: OperationType<Volume, 'Copying'> = {
 }
 
 function isCopied(draft: Draft, volume: Volume): StepResult<Volume> {
-  if (!isMade(volume)) return undefined
+  if (!isCloneComplete(volume)) return undefined
   const snapshot = draft.state.snapshots.get(volume.spec.sourceSnapshot)
   if (snapshot) dropSnapshots(draft, snapshot)
   return [volume, `copied ${formatSize(volume.spec.sizeBytes)}`]
@@ -188,18 +189,20 @@ function hasNoSource(draft: Draft, volume: Volume, operation: Operation): StepRe
   if (snapshot && snapshot.status.phase !== 'Deleting') return undefined
   if (image !== undefined) {
     if (!snapshot)
-      recordProgress(draft, operation.meta.name, { message: prepareSource(draft, volume, image) })
+      recordProgress(draft, operation.meta.name, {
+        message: prepareImageSource(draft, volume, image),
+      })
     return undefined
   }
   // A VM cannot lose a disk. If the VM is a clone, its own operation deletes both.
-  if (draft.state.hosts.machinesOf(volume.meta.name).size > 0) return undefined
+  if (draft.state.nodeIndex.vmsOf(volume.meta.name).size > 0) return undefined
   markDeleting(draft, volume)
   return [volume, 'the snapshot for the clone could not be taken']
 }
 
 /** Ends when every copy is there. */
 export const snapshotRestore: OperationType<Volume, 'Copying'> = {
-  ...ON_VOLUME,
+  ...VOLUME_OPERATION_SUBJECT,
   kind: 'SnapshotRestore',
   stageOf: () => 'Copying',
   stages: { Copying: { Succeeded: isRestored, Cancelled: deleteAgain } },
@@ -223,7 +226,7 @@ function continueWithoutNode(
   if (cause === 'deleted') {
     const hasSource =
       !volume.status.initialized ||
-      copiesOf(volume).some((one) => one.node !== node && hasSynced(one))
+      dataReplicas(volume).some((one) => one.node !== node && hasSynced(one))
     return hasSource
       ? { action: 'continue', record: volume }
       : { action: 'fail', record: volume, message }
@@ -236,13 +239,13 @@ function continueWithoutNode(
 }
 
 function isRestored(_: Draft, volume: Volume): StepResult<Volume> {
-  if (!isMade(volume)) return undefined
+  if (!isCloneComplete(volume)) return undefined
   return [volume, `restored ${formatSize(volume.status.actualSizeBytes)}`]
 }
 
 /** Whether all initial data of the volume is copied. */
-export function isMade(volume: Volume): boolean {
-  const copies = copiesOf(volume)
+export function isCloneComplete(volume: Volume): boolean {
+  const copies = dataReplicas(volume)
   return copies.length > 0 && copies.every(({ phase }) => phase === 'Ready')
 }
 
@@ -257,7 +260,7 @@ function deleteAgain(draft: Draft, volume: Volume): StepResult<Volume> {
 /** What a restore does when placement finds no node for another replica. */
 interface Fallbacks {
   /** More pools that have the snapshot. */
-  readonly spare?: readonly Place[]
+  readonly spare?: readonly PoolLocation[]
   /** The request named no replica count, so healing may add the missing replicas later. */
   readonly isCountImplied?: boolean
 }
@@ -268,22 +271,22 @@ interface Fallbacks {
  */
 function makeOf(
   draft: Draft,
-  sources: readonly Place[],
+  sources: readonly PoolLocation[],
   { meta, spec }: Pick<Volume, 'meta' | 'spec'>,
   neededBytes: number,
   { isCountImplied = false, spare = [] }: Fallbacks = {},
 ): void {
   const { state } = draft
   const needsEncryption = state.classes.get(spec.storageClass)?.spec.encrypted
-  const isAllowed = ({ node, pool }: Place): boolean =>
+  const isAllowed = ({ node, pool }: PoolLocation): boolean =>
     !needsEncryption || state.pools.get(poolId(node, pool))?.spec.encryption !== undefined
   const used = sources.filter(isAllowed).slice(0, spec.replicas)
   if (needsEncryption && used.length === 0)
-    forbid(
+    refusePrecondition(
       `class "${spec.storageClass}" requires encryption, but the source is in an unencrypted pool`,
       'a copy starts in the pool of its source; move the source to an encrypted pool first',
     )
-  for (const source of used) requireRoom(state, source, neededBytes)
+  for (const source of used) requirePoolCapacity(state, source, neededBytes)
   const isReplicated = spec.replicas > 1 || alwaysReplicates(state, spec)
   if (isReplicated) for (const { node } of used) requireReplication(state, node, meta.name)
   const status = { phase: 'Pending' as const, conditions: [], actualSizeBytes: 0 }
@@ -292,7 +295,11 @@ function makeOf(
     const volume = { meta, spec, status: { ...status, replicas } }
     try {
       const request = { node: '', pool: '', stamp: draft.stamp, volume: meta.name }
-      replicas = withNewCopy(state, replicas, placeAdded(state, volume, request).place).replicas
+      replicas = withNewDataReplica(
+        state,
+        replicas,
+        placeAddedReplica(state, volume, request).place,
+      ).replicas
     } catch (error) {
       if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
       const place = spare
@@ -300,24 +307,26 @@ function makeOf(
         .find(({ node }) => replicas.every((one) => one.node !== node))
       if (!place && isCountImplied) break
       if (!place) throw error
-      requireRoom(state, place, neededBytes)
-      replicas = withNewCopy(state, replicas, place).replicas
+      requirePoolCapacity(state, place, neededBytes)
+      replicas = withNewDataReplica(state, replicas, place).replicas
     }
   }
   replicas = withSnapshotHoldersFirst(replicas, state.snapshots.get(spec.sourceSnapshot))
   const nodes = replicas.map(({ node }) => node)
-  const tieBreaker = placeTieBreaker(state, meta, demandOfVolume({ meta, spec }), nodes)
-  if (tieBreaker !== '')
-    replicas = [...replicas, newTieBreaker(state, tieBreaker, freeNodeId(replicas))]
+  const tiebreaker = placeTiebreaker(state, meta, demandOfVolume({ meta, spec }), nodes)
+  if (tiebreaker !== '')
+    replicas = [...replicas, newTiebreaker(state, tiebreaker, freeDrbdNodeId(replicas))]
   putVolume(draft, { meta, spec, status: { ...status, replicas } })
   for (const { node } of replicas) draft.touchNode(node)
 }
 
 /** An unreplicated snapshot may be on a node that does not support replication. */
 function requireReplication(state: StateView, node: string, name: string): void {
-  const problem = joinProblem(state, [], node)
+  const problem = whyReplicationIncompatible(state, [], node)
   if (problem === undefined) return
-  forbid(`volume "${name}" cannot be replicated: its source data is on ${node}, and ${problem}`)
+  refusePrecondition(
+    `volume "${name}" cannot be replicated: its source data is on ${node}, and ${problem}`,
+  )
 }
 
 /**
@@ -343,7 +352,7 @@ function copiedSpec(
 function originOf(
   { kubernetes, tenant }: Pick<CommandOf<'CloneVolume'>, 'kubernetes' | 'tenant'>,
   { meta }: Volume,
-): Origin {
+): ResourceOrigin {
   const owner = tenant || meta.tenant
   return { ...(owner !== undefined && { tenant: owner }), ...(kubernetes && { kubernetes }) }
 }

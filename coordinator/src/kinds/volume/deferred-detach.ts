@@ -6,7 +6,7 @@ import { DETACHING_FROM, setCondition } from '@keelson/shared/model'
 import { findConflict } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { hostItemId } from '../common/host-item.ts'
+import { assignmentRecordId } from '../common/host-item.ts'
 import { isOnline } from '../common/lookup.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { cancelDetach, detachFrom } from './attach.ts'
@@ -36,7 +36,7 @@ function obstacleOf(
   if (!isOnline(state, node)) return 'waiting for the node, which is offline'
   const isShared = state.volumes.get(name)?.status.attachments?.length === 2
   // No record says which VM had the disk.
-  const isMigrating = [...state.hosts.machinesOn(node)].some(
+  const isMigrating = [...state.nodeIndex.vmsOn(node)].some(
     (vm) => state.virtualMachines.get(vm)?.status.targetNode,
   )
   return isShared && isMigrating ? 'waiting for a live migration' : undefined
@@ -52,7 +52,7 @@ export function decideFinishDetaches(
     for (const { reason, type } of state.volumes.get(name)?.status.conditions ?? []) {
       if (!type.startsWith(DETACHING_FROM)) continue
       const node = type.slice(DETACHING_FROM.length)
-      const isUsed = [...state.hosts.machinesOf(name)].some((vm) => isAssigned(state, vm, node))
+      const isUsed = [...state.nodeIndex.vmsOf(name)].some((vm) => isAssigned(state, vm, node))
       if (isUsed) cancelDetach(draft, name, node)
       else releaseVolume(draft, name, node, reason as Release)
     }
@@ -61,5 +61,5 @@ export function decideFinishDetaches(
 
 /** Whether the node was sent the VM, and has not confirmed its removal. */
 export function isAssigned(state: StateView, vm: string, node: string): boolean {
-  return state.table('hostItem').has(hostItemId(node, { kind: 'machine', name: vm }))
+  return state.table('hostItem').has(assignmentRecordId(node, { kind: 'machine', name: vm }))
 }

@@ -13,21 +13,21 @@ import {
   type StateView,
 } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { found, offWord } from '../common/lookup.ts'
-import { refuse } from '../common/refuse.ts'
+import { currentOffConfirmation, requireFound } from '../common/lookup.ts'
+import { refuseVolume } from '../common/refuse.ts'
 import { isImageCopy } from '../image-copy/index.ts'
 import { addReplica } from '../replica/add.ts'
 import { beginMove } from '../replica/move-start.ts'
-import { whereAre } from '../replica/numbers.ts'
-import { withParity } from '../replica/parity.ts'
+import { describeReplicaLocations } from '../replica/numbers.ts'
+import { reconcileTiebreaker } from '../replica/parity.ts'
 import { requireRemovable } from '../replica/removal.ts'
-import { isGoneForLong, isHostLost, isOff } from '../replica/silent-host.ts'
-import { copiesOf } from '../replica/stable.ts'
+import { isConfirmedOff, isLongOffline, isNodeLost } from '../replica/silent-host.ts'
+import { dataReplicas } from '../replica/stable.ts'
 import {
   findReplica,
   HEALED,
   putVolume,
-  touchHosts,
+  touchNodes,
   volumeSubject,
   withoutAttachment,
   withStatus,
@@ -38,7 +38,7 @@ import { replicationSettings } from '../replication/settings.ts'
 export function lostNodes(state: StateView, now: number): readonly Node[] {
   if (!replicationSettings(state).heal) return []
   return offline(state.nodes).filter(
-    ({ meta }) => meta.deletionRequestedAt === undefined && isGoneForLong(state, meta.name, now),
+    ({ meta }) => meta.deletionRequestedAt === undefined && isLongOffline(state, meta.name, now),
   )
 }
 
@@ -64,11 +64,11 @@ export function healingDelayMs(state: StateView, node: string): number {
 /** Operations give up on a node when healing does. */
 export const NODE_LOSS_POLICY: NodeLossPolicy = {
   healingDelayMs,
-  isConfirmedOff: (state, node) => offWord(state.nodes.get(node)) !== undefined,
+  isConfirmedOff: (state, node) => currentOffConfirmation(state.nodes.get(node)) !== undefined,
 }
 
 /** Whether the node's `REPLACED` condition is missing or out of date. */
-export function isUnjudged(state: StateView, node: Node): boolean {
+export function isHealingConditionStale(state: StateView, node: Node): boolean {
   const reason = node.status.conditions.find(({ type }) => type === REPLACED)?.reason
   return reason !== (whyNotHealing(state) === undefined ? 'HostGone' : 'ManyOffline')
 }
@@ -80,7 +80,7 @@ export function decideJudgeLostNode(
 ): Decision {
   const draft = createDraft(state, stamp)
   const node = lostNodes(state, stamp.now).find(({ meta }) => meta.name === name)
-  if (!node || !isUnjudged(state, node)) return draft.decision({ name })
+  if (!node || !isHealingConditionStale(state, node)) return draft.decision({ name })
   const why = whyNotHealing(state)
   const minutes = Math.floor((stamp.now - (node.status.offlineSince ?? stamp.now)) / 60_000)
   const message = why
@@ -102,8 +102,8 @@ export function decideJudgeLostNode(
 /** "to be rebuilt elsewhere: 12 replicas; without another replica: a, b, c". */
 function countsOf(state: StateView, node: string): string {
   const replaced = replaceableVolumes(state, node).length
-  const alone = [...state.hosts.volumesOn(node)].sort().filter((name) => {
-    const copies = copiesOf(state.volumes.get(name)!)
+  const alone = [...state.nodeIndex.volumesOn(node)].sort().filter((name) => {
+    const copies = dataReplicas(state.volumes.get(name)!)
     return copies.length === 1 && copies[0]!.node === node && !isImageCopy(name)
   })
   const some = `${alone.slice(0, 10).join(', ')}${alone.length > 10 ? ', …' : ''}`
@@ -124,11 +124,11 @@ function canHeal(state: StateView, name: string): boolean {
 
 /** The volumes that have a replica or tiebreaker on the node, and data on another. */
 function replaceableVolumes(state: StateView, node: string): readonly string[] {
-  return [...state.hosts.volumesOn(node)].sort().filter((name) => {
+  return [...state.nodeIndex.volumesOn(node)].sort().filter((name) => {
     const volume = state.volumes.get(name)!
     const own = findReplica(volume, node)
     if (!own || own.phase === 'Deleting' || own.role === 'Diskless') return false
-    return copiesOf(volume).some((copy) => copy.node !== node)
+    return dataReplicas(volume).some((copy) => copy.node !== node)
   })
 }
 
@@ -136,7 +136,7 @@ function replaceableVolumes(state: StateView, node: string): readonly string[] {
  * Volumes that have fewer copies than they should, because a node was forgotten, or no tiebreaker
  * beside an even number, because a copy has taken its place or no node was there for it.
  */
-export function shortVolumes(state: StateView): readonly string[] {
+export function underReplicatedVolumes(state: StateView): readonly string[] {
   return short(state.volumes)
     .map(({ meta }) => meta.name)
     .filter((name) => canHeal(state, name))
@@ -150,14 +150,14 @@ function isShort(volume: Volume): boolean {
 }
 
 function lacksCopy(volume: Volume): boolean {
-  const copies = copiesOf(volume)
+  const copies = dataReplicas(volume)
   return copies.length < volume.spec.replicas && copies[0]?.drbdNodeId !== undefined
 }
 
 function lacksVote(volume: Volume): boolean {
   const { replicas } = volume.status
   const isThere = replicas.some(({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting')
-  const copies = copiesOf(volume)
+  const copies = dataReplicas(volume)
   const isEven = copies.length > 0 && copies.length % 2 === 0
   return !isThere && isEven && copies.every(({ phase }) => phase === 'Ready')
 }
@@ -176,7 +176,7 @@ export function decideHealVolume(
       node === ''
         ? addReplica(draft, { stamp, volume: name, node: '', pool: '' }, 'heal').operation
         : replace(draft, volume, node)
-    const healing = found(draft.get('volume', name), 'volume', name)
+    const healing = requireFound(draft.get('volume', name), 'volume', name)
     const conditions = healing.status.conditions.filter(({ type }) => type !== HEALED)
     putVolume(draft, withStatus(healing, { conditions }))
     return draft.decision({ name, operation })
@@ -191,11 +191,16 @@ function addVote(draft: Draft, volume: Volume): Decision {
   const { name } = volume.meta
   const next = findConflict(draft.state, volumeSubject(volume), 'add-tiebreaker')
     ? volume
-    : withParity(draft, volume)
+    : reconcileTiebreaker(draft, volume)
   if (next === volume) return draft.decision({ name })
   putVolume(draft, next)
-  touchHosts(draft, next)
-  draft.event('Normal', 'TieBreakerAdded', `volume/${name}`, whereAre(next.status.replicas))
+  touchNodes(draft, next)
+  draft.event(
+    'Normal',
+    'TieBreakerAdded',
+    `volume/${name}`,
+    describeReplicaLocations(next.status.replicas),
+  )
   return draft.decision({ name })
 }
 
@@ -209,8 +214,8 @@ function isMeant(state: StateView, volume: string, node: string, now: number): b
 }
 
 function requireLost(state: StateView, volume: Volume, node: string): void {
-  if (isHostLost(state, volume, node)) return
-  refuse(
+  if (isNodeLost(state, volume, node)) return
+  refuseVolume(
     volume,
     `keeps its replica on ${node}: the agent is unreachable, but DRBD peers are still connected`,
   )
@@ -224,7 +229,7 @@ function replace(draft: Draft, volume: Volume, node: string): string {
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
   // A replica that is parked while it is replaced cannot be attached; a node that is off needs no
   // attachment.
-  const freed = isOff(state, volume, node) ? withoutAttachment(volume, node) : volume
+  const freed = isConfirmedOff(state, volume, node) ? withoutAttachment(volume, node) : volume
   const { operation } = beginMove(draft, freed, own, request)
   preemptOperations(
     draft,

@@ -3,21 +3,21 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp, type Image, VOLUME_ALIGNMENT_BYTES, type Volume } from '@keelson/shared/model'
 import { type Draft, firstReplica } from '../../state/index.ts'
 import { newMeta } from '../common/lookup.ts'
-import { copyIn } from '../image-copy/index.ts'
-import { newReplicas, type Place, requireRoom } from '../replica/numbers.ts'
+import { imageCacheVolumeIn } from '../image-copy/index.ts'
+import { newReplicas, type PoolLocation, requirePoolCapacity } from '../replica/numbers.ts'
 import { putVolume } from '../replica/volume.ts'
-import { sourcesOf, takeSnapshots } from '../snapshot/snapshot.ts'
+import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
 
 /**
  * Sees to it that there is a snapshot that the volume can be made of, and says what that waits for.
  * Each call takes one step of it.
  */
-export function prepareSource(draft: Draft, volume: Volume, imageName: string): string {
+export function prepareImageSource(draft: Draft, volume: Volume, imageName: string): string {
   const { state } = draft
   const image = draft.get('image', imageName)
   const first = firstReplica(volume)
   if (!image || !first) return `image "${imageName}" is gone`
-  const name = copyIn(state, image, first)
+  const name = imageCacheVolumeIn(state, image, first)
   const copy = draft.get('volume', name)
   try {
     if (!copy) return makeCopy(draft, image, name, first)
@@ -25,7 +25,7 @@ export function prepareSource(draft: Draft, volume: Volume, imageName: string): 
       image.status.copies.find((one) => one.volume === name) ?? {}
     if (!written) return `${first.node}: ${message || `waits for volume ${name}`}`
     const { sourceSnapshot } = volume.spec
-    const sources = sourcesOf(state, copy)
+    const sources = snapshotSourceReplicas(state, copy)
     const wanted = { name: sourceSnapshot, uid: draft.stamp.uid, volume: copy, sources }
     takeSnapshots(draft, [wanted], {}, false)
     return `copying image ${imageName}`
@@ -35,11 +35,11 @@ export function prepareSource(draft: Draft, volume: Volume, imageName: string): 
   }
 }
 
-function makeCopy(draft: Draft, image: Image, name: string, place: Place): string {
+function makeCopy(draft: Draft, image: Image, name: string, place: PoolLocation): string {
   const { state } = draft
   const { node, pool } = place
   const sizeBytes = alignUp(image.status.sizeBytes, VOLUME_ALIGNMENT_BYTES)
-  requireRoom(state, place, sizeBytes)
+  requirePoolCapacity(state, place, sizeBytes)
   putVolume(draft, {
     meta: newMeta(name, {}, draft.stamp),
     spec: {

@@ -2,32 +2,38 @@
 
 import {
   contentUidOf,
-  isBeingEmptied,
+  isClearingForRollback,
   type ObservedReplica,
   type Replica,
   sameData,
   type Volume,
-  wasMade,
+  wasProvisioned,
 } from '@keelson/shared/model'
 import { failOperations, type OperationType } from '../../operations/index.ts'
 import type { Draft } from '../../state/index.ts'
-import { forgetCopy, isImageCopy } from '../image-copy/index.ts'
+import { isImageCopy, removeImageCacheEntry } from '../image-copy/index.ts'
 import { replicaAdd } from '../replica/add.ts'
 import { volumeMove } from '../replica/move.ts'
 import { firstFree } from '../replica/numbers.ts'
 import { followOutOfSync } from '../replica/out-of-sync.ts'
-import { learnFrom, replicaWithReport } from '../replica/report.ts'
-import { followSplitBrain } from '../replica/split-brain.ts'
+import { applyReportToVolume, replicaWithReport } from '../replica/report.ts'
+import { updateSplitBrainCondition } from '../replica/split-brain.ts'
 import { withTransferReport } from '../replica/transfer.ts'
-import { noteCompared, volumeVerify } from '../replica/verify.ts'
-import { follow, putVolume, touchHosts, withActualSize, withStatus } from '../replica/volume.ts'
-import { emptyReplica } from '../snapshot/rollback.ts'
+import { volumeVerify, withVerifyResult } from '../replica/verify.ts'
+import {
+  advanceVolumeOperation,
+  putVolume,
+  touchNodes,
+  withActualSize,
+  withStatus,
+} from '../replica/volume.ts'
+import { recordReplicaCleared } from '../snapshot/rollback.ts'
 import { snapshotRestore } from './copy.ts'
 import { volumeResize } from './resize.ts'
 
 /** Records how a replica on the node fares. */
 export function recordReplica(draft: Draft, node: string, report: ObservedReplica): void {
-  const name = draft.state.hosts.volumeByUid(report.volumeUid)
+  const name = draft.state.nodeIndex.volumeByUid(report.volumeUid)
   const volume = name === undefined ? undefined : draft.get('volume', name)
   const replica = volume?.status.replicas.find((candidate) => candidate.node === node)
   if (!volume || !replica) return
@@ -35,19 +41,24 @@ export function recordReplica(draft: Draft, node: string, report: ObservedReplic
   const [progressed, item] = withTransferReport(volume, node, report)
   if (replica.phase === 'Deleting') {
     if (item.phase !== 'Absent') return tellDelay(draft, volume, replica, item)
-    const letGo = isBeingEmptied(volume) && !replica.staleContentUid ? emptyReplica : dropReplica
+    const letGo =
+      isClearingForRollback(volume) && !replica.staleContentUid ? recordReplicaCleared : dropReplica
     return letGo(draft, volume, node)
   }
-  if (isBeingEmptied(volume)) return
+  if (isClearingForRollback(volume)) return
   if (item.takenPort !== undefined && item.takenPort === replica.drbdPort)
     return changePort(draft, volume, replica)
   const next = replicaWithReport(replica, item, draft.stamp.now)
-  const told = followSplitBrain(draft, learnFrom(draft, progressed, next, item), next)
-  const known = follow(draft, volumeVerify, noteCompared(told, node, item))
+  const told = updateSplitBrainCondition(
+    draft,
+    applyReportToVolume(draft, progressed, next, item),
+    next,
+  )
+  const known = advanceVolumeOperation(draft, volumeVerify, withVerifyResult(told, node, item))
   if (known === volume && sameReport(next, replica)) return
   const replicas = volume.status.replicas.map((other) => (other === replica ? next : other))
-  putReported(draft, known, replicas)
-  if (wasMade(next) && !wasMade(replica)) draft.touchNode(node)
+  putReportedVolume(draft, known, replicas)
+  if (wasProvisioned(next) && !wasProvisioned(replica)) draft.touchNode(node)
   const subject = `volume/${volume.meta.name}`
   if (next.phase === replica.phase) return
   if (next.phase === 'Failed')
@@ -82,14 +93,18 @@ function sameReport(a: Replica, b: Replica): boolean {
 const FOLLOWING = [volumeMove, replicaAdd, volumeResize, snapshotRestore]
 
 /** Puts a volume with new replica reports, and takes the steps that they make due. */
-export function putReported(draft: Draft, volume: Volume, replicas: readonly Replica[]): void {
+export function putReportedVolume(
+  draft: Draft,
+  volume: Volume,
+  replicas: readonly Replica[],
+): void {
   // A cancelled resize may have reached a node first, and a grown replica does not shrink.
   const sizeBytes = Math.max(volume.spec.sizeBytes, ...replicas.map((replica) => replica.sizeBytes))
   const reported = withStatus({ ...volume, spec: { ...volume.spec, sizeBytes } }, { replicas })
   const goOn = (one: Volume, type: OperationType<Volume>) =>
-    follow(draft, type, withActualSize(one))
+    advanceVolumeOperation(draft, type, withActualSize(one))
   putVolume(draft, FOLLOWING.reduce(goOn, followOutOfSync(draft, reported)))
-  if (sizeBytes > volume.spec.sizeBytes) touchHosts(draft, reported)
+  if (sizeBytes > volume.spec.sizeBytes) touchNodes(draft, reported)
 }
 
 /** A node has released its replica; the last release also removes the volume's record. */
@@ -103,9 +118,12 @@ function dropReplica(draft: Draft, volume: Volume, node: string): void {
   // The others were connected with a client until it had finished.
   if (isClient) for (const other of replicas) draft.touchNode(other.node)
   if (replicas.length > 0)
-    return putVolume(draft, follow(draft, volumeMove, withStatus(volume, { replicas })))
+    return putVolume(
+      draft,
+      advanceVolumeOperation(draft, volumeMove, withStatus(volume, { replicas })),
+    )
   // Nodes learn of a snapshot's deletion only while its volume has a record.
-  const hasSnapshots = [...draft.state.hosts.snapshotsOf(name)].some((id) =>
+  const hasSnapshots = [...draft.state.nodeIndex.snapshotsOf(name)].some((id) =>
     draft.get('snapshot', id),
   )
   if (hasSnapshots && !isImageCopy(name)) putVolume(draft, withStatus(volume, { replicas }))
@@ -117,7 +135,7 @@ export function removeVolume(draft: Draft, name: string): void {
   draft.remove('volume', name)
   draft.event('Normal', 'VolumeDeleted', `volume/${name}`, 'removed from all nodes')
   failOperations(draft, `volume/${name}`, 'the volume was deleted')
-  forgetCopy(draft, name)
+  removeImageCacheEntry(draft, name)
 }
 
 /**
@@ -126,12 +144,12 @@ export function removeVolume(draft: Draft, name: string): void {
  */
 function changePort(draft: Draft, volume: Volume, replica: Replica): void {
   const { drbdPort = 0, node } = replica
-  const port = firstFree(draft.state.hosts.portsOn(node), drbdPort + 1)
+  const port = firstFree(draft.state.nodeIndex.portsOn(node), drbdPort + 1)
   const replicas = volume.status.replicas.map((other) =>
     other === replica ? { ...replica, drbdPort: port } : other,
   )
   putVolume(draft, withStatus(volume, { replicas }))
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
   const message = `port ${drbdPort} on ${node} is used by another program; the volume now uses port ${port}`
   draft.event('Normal', 'PortChanged', `volume/${volume.meta.name}`, message)
 }

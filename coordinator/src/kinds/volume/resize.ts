@@ -10,17 +10,17 @@ import {
 } from '../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { findVolume, stillDeleting } from '../common/lookup.ts'
-import { invalid, refuse } from '../common/refuse.ts'
-import { requireGrowth } from '../replica/numbers.ts'
+import { findVolume, refuseStillDeleting } from '../common/lookup.ts'
+import { refuseInvalid, refuseVolume } from '../common/refuse.ts'
+import { requireCapacityToGrow } from '../replica/numbers.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
 import { waitToRetire } from '../replica/removal.ts'
 import {
   findReplica,
-  ON_VOLUME,
   putVolume,
   requireAvailable,
-  touchHosts,
+  touchNodes,
+  VOLUME_OPERATION_SUBJECT,
   volumeClaim,
   volumeSubject,
   withActualSize,
@@ -31,21 +31,21 @@ import { replicaWaits } from '../replica/waits.ts'
 export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeVolume'>): Decision {
   const { name, sizeBytes, stamp } = command
   const volume = findVolume(state, name)
-  if (volume.meta.deletionRequestedAt !== undefined) stillDeleting('volume', name)
+  if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
   const draft = createDraft(state, stamp)
   if (sizeBytes === volume.spec.sizeBytes) return draft.decision({ name })
   if (sizeBytes < volume.spec.sizeBytes)
-    invalid(
+    refuseInvalid(
       `volume "${name}" has ${formatSize(volume.spec.sizeBytes)}, it cannot shrink to ${formatSize(sizeBytes)}`,
     )
   requireAvailable(state, volume, 'resize', 'cannot grow')
   refuseWhileOutOfSync(state, volume)
   const growthBytes = sizeBytes - volume.spec.sizeBytes
   for (const replica of volume.status.replicas)
-    if (isDiskful(replica)) requireGrowth(state, replica, growthBytes)
+    if (isDiskful(replica)) requireCapacityToGrow(state, replica, growthBytes)
   const meta = { ...volume.meta, generation: volume.meta.generation + 1 }
   putVolume(draft, { ...volume, meta, spec: { ...volume.spec, sizeBytes } })
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
   preemptOperations(draft, volumeSubject(volume), 'resize', `a resize to ${formatSize(sizeBytes)}`)
   const message = `growing from ${formatSize(volume.spec.sizeBytes)} to ${formatSize(sizeBytes)}`
   const operation = startOperation(draft, 'VolumeResize', `volume/${name}`, message)
@@ -54,7 +54,7 @@ export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeV
 
 /** Another size that is asked for meanwhile cancels it, too. */
 export const volumeResize: OperationType<Volume, 'Growing'> = {
-  ...ON_VOLUME,
+  ...VOLUME_OPERATION_SUBJECT,
   kind: 'VolumeResize',
   stageOf: () => 'Growing',
   stages: { Growing: { Succeeded: hasGrown, Cancelled: shrinkBack } },
@@ -87,9 +87,15 @@ function shrinkBack(draft: Draft, volume: Volume): StepResult<Volume> {
   const { actualSizeBytes: sizeBytes, replicas } = volume.status
   const reached = Math.max(...replicas.map((replica) => replica.sizeBytes))
   if (sizeBytes === 0)
-    refuse(volume, 'is not created on every node yet, so there is no earlier size to return to')
+    refuseVolume(
+      volume,
+      'is not created on every node yet, so there is no earlier size to return to',
+    )
   if (reached > sizeBytes)
-    refuse(volume, `has a replica of ${formatSize(reached)} already, growing cannot be undone`)
-  touchHosts(draft, volume)
+    refuseVolume(
+      volume,
+      `has a replica of ${formatSize(reached)} already, growing cannot be undone`,
+    )
+  touchNodes(draft, volume)
   return [{ ...volume, spec: { ...volume.spec, sizeBytes } }]
 }

@@ -11,7 +11,7 @@ export const volumes = defineResource({
   codec: volumeCodec,
   selects({ node = '' }, state) {
     if (node === '') return undefined
-    const names = state.hosts.volumesOn(findNode(state, node).meta.name)
+    const names = state.nodeIndex.volumesOn(findNode(state, node).meta.name)
     return ({ meta }) => names.has(meta.name)
   },
 })

@@ -10,7 +10,7 @@ import { brokenVolumeRules } from '../../placement/index.ts'
 import { createDraft, type Draft, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { isOnline } from '../common/lookup.ts'
-import { isCopyInTheWay } from '../image-copy/index.ts'
+import { isEvictableImageCache } from '../image-copy/index.ts'
 import { putVolume, withStatus } from '../replica/volume.ts'
 import { markDeleting } from './volume.ts'
 
@@ -26,7 +26,7 @@ export function decideRefreshVolumes(
   for (const name of command.volumes) {
     const volume = state.volumes.get(name)
     if (!volume) continue
-    if (isCopyInTheWay(state, volume)) {
+    if (isEvictableImageCache(state, volume)) {
       markDeleting(draft, volume)
       continue
     }

@@ -5,8 +5,8 @@
 import type { Volume } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { CommandOf } from '../common/command.ts'
-import { inUse } from '../common/refuse.ts'
-import { isOff, lacksMajority, witnessOf } from '../replica/silent-host.ts'
+import { refuseVolumeInUse } from '../common/refuse.ts'
+import { connectedPeerOf, isConfirmedOff, lacksMajority } from '../replica/silent-host.ts'
 
 /**
  * Requires that no other node uses or might use the volume. Returns the unreachable nodes that used
@@ -26,8 +26,9 @@ export function requireUnused(
   for (const user of users) {
     if (state.nodes.get(user)?.status.phase === 'Online')
       refuseUsed(volume, user, attached.includes(user))
-    if (user === discardingNode || (!force && hasWrittenAll(state, volume, user))) continue
-    if (!force && !isOff(state, volume, user)) refuseSilent(state, volume, user, 'was last used')
+    if (user === discardingNode || (!force && areWritesReplicated(state, volume, user))) continue
+    if (!force && !isConfirmedOff(state, volume, user))
+      refuseUnreachableWriter(state, volume, user, 'was last used')
     silenced.push(user)
   }
   return silenced
@@ -35,31 +36,34 @@ export function requireUnused(
 
 function refuseUsed(volume: Volume, user: string, isAttached: boolean): never {
   if (isAttached)
-    inUse(
+    refuseVolumeInUse(
       volume,
       `is attached on ${user}`,
       `keelson volume detach ${volume.meta.name} --node ${user}`,
     )
   const why = volume.status.replicas.find((one) => one.node === user)?.message
-  return inUse(volume, `is still primary on ${user}, being detached${why ? `: ${why}` : ''}`)
+  return refuseVolumeInUse(
+    volume,
+    `is still primary on ${user}, being detached${why ? `: ${why}` : ''}`,
+  )
 }
 
 /** Whether an unreachable node has certainly stopped writing. */
-export function isStopped(state: StateView, volume: Volume, node: string): boolean {
-  return isOff(state, volume, node) || hasWrittenAll(state, volume, node)
+export function isWriterFenced(state: StateView, volume: Volume, node: string): boolean {
+  return isConfirmedOff(state, volume, node) || areWritesReplicated(state, volume, node)
 }
 
 /**
  * Whether a lost node cannot write, and others have all that it has: it lacks a majority, and no
  * write counted before it was there.
  */
-export function hasWrittenAll(state: StateView, volume: Volume, node: string): boolean {
+export function areWritesReplicated(state: StateView, volume: Volume, node: string): boolean {
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication
   return policy?.protocol !== 'A' && lacksMajority(state, volume, node)
 }
 
 /** FAILED_PRECONDITION, reason `in-use`: the node's state is unknown. */
-export function refuseSilent(
+export function refuseUnreachableWriter(
   state: StateView,
   volume: Volume,
   node: string,
@@ -67,14 +71,14 @@ export function refuseSilent(
 ): never {
   const { offlineSince } = state.nodes.get(node)?.status ?? {}
   const since = offlineSince ? ` since ${new Date(offlineSince).toISOString()}` : ''
-  const witness = witnessOf(state, volume, node)
+  const witness = connectedPeerOf(state, volume, node)
   if (witness !== undefined)
-    inUse(
+    refuseVolumeInUse(
       volume,
       `${problem} on ${node}, whose agent is unreachable${since}; but ${witness} still sees the node`,
       `start its agent again, or switch ${node} off`,
     )
-  return inUse(
+  return refuseVolumeInUse(
     volume,
     `${problem} on ${node}, which is offline${since} and may still write`,
     `if ${node} is powered off: keelson node confirm-off ${node}`,

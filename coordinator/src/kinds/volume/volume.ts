@@ -4,22 +4,22 @@ import { endOperation, runningOperation } from '../../operations/index.ts'
 import { demandOfVolume, findVolumePlaces, volumeWarnings } from '../../placement/index.ts'
 import { createDraft, type Draft, defaultClassOf, type StateView } from '../../state/index.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
-import { findVolume, isThere, newMeta } from '../common/lookup.ts'
+import { findVolume, isRepeatedCreate, newMeta } from '../common/lookup.ts'
 import { refuseProtected } from '../common/protection.ts'
 import { notPlaceable } from '../common/refuse.ts'
-import { tellWarnings } from '../common/warn.ts'
-import { beginWithImage, requireImage } from '../image-copy/index.ts'
+import { recordPlacementWarnings } from '../common/warn.ts'
+import { prepareVolumeFromImage, requireImage } from '../image-copy/index.ts'
 import { refuseAttached, refuseInUse, refuseWithSnapshots } from '../replica/busy.ts'
-import { alwaysReplicates, newReplicas, whereAre } from '../replica/numbers.ts'
+import { alwaysReplicates, describeReplicaLocations, newReplicas } from '../replica/numbers.ts'
 import {
   checkVolumeNames,
   completeVolumeSpec,
   putVolume,
-  touchHosts,
-  withLeaving,
+  touchNodes,
+  withReplicasDeleting,
   withStatus,
 } from '../replica/volume.ts'
-import { giveUpSnapshot } from '../snapshot/moment.ts'
+import { abortSnapshot } from '../snapshot/moment.ts'
 
 /** Places and creates a volume; the same name with the same parameters is the same volume. */
 export function decideCreateVolume(state: StateView, command: CommandOf<'CreateVolume'>): Decision {
@@ -27,7 +27,7 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   const spec = completeVolumeSpec(state, { ...command.spec, storageClass: classOf(state, command) })
   const meta = newMeta(name, labels, stamp, command)
   const existing = state.volumes.get(name)
-  if (isThere('volume', existing && comparable(existing), comparable({ meta, spec }).spec))
+  if (isRepeatedCreate('volume', existing && comparable(existing), comparable({ meta, spec }).spec))
     return createDraft(state, stamp).decision({ name })
   checkVolumeNames(state, spec)
   if (spec.image !== undefined) requireImage(state, spec.image, spec.sizeBytes)
@@ -38,7 +38,7 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   const draft = createDraft(state, stamp)
   const volume: Volume = {
     meta,
-    spec: beginWithImage(draft, { meta, spec }, places[0]!),
+    spec: prepareVolumeFromImage(draft, { meta, spec }, places[0]!),
     status: {
       phase: 'Pending',
       conditions: [],
@@ -47,13 +47,16 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
     },
   }
   putVolume(draft, volume)
-  touchHosts(draft, volume)
-  const where = `${formatSize(spec.sizeBytes)} placed on ${whereAre(volume.status.replicas)}`
+  touchNodes(draft, volume)
+  const where = `${formatSize(spec.sizeBytes)} placed on ${describeReplicaLocations(volume.status.replicas)}`
   draft.event('Normal', 'VolumeCreated', `volume/${name}`, where)
-  const hosts = places.map(({ node }) => node)
-  const warnings = volumeWarnings(state, name, demand, hosts)
+  const nodes = places.map(({ node }) => node)
+  const warnings = volumeWarnings(state, name, demand, nodes)
   if (command.isUnreported && warnings.length === 0) return draft.decision({ name })
-  return draft.decision({ name, report: tellWarnings(draft, `volume/${name}`, tell(), warnings) })
+  return draft.decision({
+    name,
+    report: recordPlacementWarnings(draft, `volume/${name}`, tell(), warnings),
+  })
 }
 
 /** With the fields that a spec may leave out, so that a comparison sees them. */
@@ -94,14 +97,14 @@ export function markDeleting(draft: Draft, volume: Volume): void {
   const { sourceSnapshot } = volume.spec
   const source = isHidden(sourceSnapshot) && draft.get('snapshot', sourceSnapshot)
   if (source && source.meta.deletionRequestedAt === undefined)
-    giveUpSnapshot(draft, source, 'the clone was cancelled')
+    abortSnapshot(draft, source, 'the clone was cancelled')
   const idle = { attachments: undefined, move: undefined, rollback: undefined }
   const next = withStatus(
-    withLeaving(volume, () => true),
+    withReplicasDeleting(volume, () => true),
     idle,
   )
   putVolume(draft, { ...next, meta: { ...volume.meta, deletionRequestedAt: draft.stamp.now } })
-  touchHosts(draft, volume)
+  touchNodes(draft, volume)
 }
 
 /** A claim gets exactly the class of its StorageClass, and a repeated create what it got before. */

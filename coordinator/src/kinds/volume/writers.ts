@@ -13,7 +13,7 @@ export function writerElsewhere(
   volume: string,
   node: string,
 ): VirtualMachine | undefined {
-  return [...state.hosts.machinesOf(volume)]
+  return [...state.nodeIndex.vmsOf(volume)]
     .sort()
     .map((name) => state.virtualMachines.get(name)!)
     .find(

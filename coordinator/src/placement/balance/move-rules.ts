@@ -8,13 +8,8 @@ import {
 import type { StateView } from '../../state/index.ts'
 import type { Fleet } from '../fleet/index.ts'
 import type { MoveRules } from '../rebalance/index.ts'
-import {
-  type CompiledMachine,
-  type CompiledVolume,
-  compileMachine,
-  compileVolume,
-} from '../rules/index.ts'
-import { demandOfMachine, demandOfVolume, type FleetView } from '../view/index.ts'
+import { type CompiledVm, type CompiledVolume, compileVm, compileVolume } from '../rules/index.ts'
+import { demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
 
 /**
  * The rules of a view. What depends on neighbours is judged as the neighbours are now; a move that
@@ -22,15 +17,15 @@ import { demandOfMachine, demandOfVolume, type FleetView } from '../view/index.t
  */
 export function moveRules(view: FleetView): MoveRules {
   const { state } = view
-  const machines = new Map<string, CompiledMachine>()
+  const vms = new Map<string, CompiledVm>()
   const volumes = new Map<string, CompiledVolume>()
 
-  function machine(name: string): CompiledMachine | undefined {
+  function vm(name: string): CompiledVm | undefined {
     const record = state.virtualMachines.get(name)
-    const known = machines.get(name)
+    const known = vms.get(name)
     if (known || !record) return known
-    const compiled = compileMachine(view, record.meta, demandOfMachine(record), [])
-    machines.set(name, compiled)
+    const compiled = compileVm(view, record.meta, demandOfVm(record), [])
+    vms.set(name, compiled)
     return compiled
   }
   function volume(name: string): CompiledVolume | undefined {
@@ -43,14 +38,14 @@ export function moveRules(view: FleetView): MoveRules {
   }
 
   return {
-    machineHosts: (name) => machine(name)?.mask.open,
+    vmNodes: (name) => vm(name)?.mask.open,
     volumePools: (name) => volume(name)?.mask.open,
     volumeSpread: (name) => volume(name)?.request.spread ?? [],
     locality(name) {
-      const locality = machine(name)?.request.locality ?? 'Ignored'
+      const locality = vm(name)?.request.locality ?? 'Ignored'
       return locality === 'Preferred' && usesLocalReplicas(state, name) ? 'Required' : locality
     },
-    standby: (name) => machine(name)?.request.standby ?? 'None',
+    standby: (name) => vm(name)?.request.standby ?? 'None',
     dynamic: () => false,
   }
 }
@@ -65,17 +60,16 @@ function usesLocalReplicas(state: StateView, name: string): boolean {
 }
 
 /** A fleet in which everything that cannot move at present is pinned. */
-export function pinned({ fleet, state }: FleetView): Fleet {
+export function withImmovablePinned({ fleet, state }: FleetView): Fleet {
   const clone = fleet.clone()
   for (const volume of fleet.volumes.values()) {
     const record = state.volumes.get(volume.name)
     if (!volume.pinned && !(record && canMoveVolume(state, record)))
       clone.putVolume({ ...volume, pinned: true })
   }
-  for (const machine of fleet.machines.values()) {
-    const record = state.virtualMachines.get(machine.name)
-    if (!machine.pinned && !(record && canMoveMachine(record)))
-      clone.putMachine({ ...machine, pinned: true })
+  for (const vm of fleet.vms.values()) {
+    const record = state.virtualMachines.get(vm.name)
+    if (!vm.pinned && !(record && canMoveVm(record))) clone.putVm({ ...vm, pinned: true })
   }
   return clone
 }
@@ -87,7 +81,7 @@ function canMoveVolume(state: StateView, volume: Volume): boolean {
   const diskful = status.replicas.filter(({ role }) => role === 'Diskful')
   return (
     status.move === undefined &&
-    ![...state.hosts.snapshotsOf(volume.meta.name)].some(isBeingTaken) &&
+    ![...state.nodeIndex.snapshotsOf(volume.meta.name)].some(isBeingTaken) &&
     status.actualSizeBytes === spec.sizeBytes &&
     diskful.every(
       ({ drbdNodeId, node, phase }) =>
@@ -98,12 +92,12 @@ function canMoveVolume(state: StateView, volume: Volume): boolean {
 
 /** A rebalance takes an unreplicated volume offline only if no VM or pod could want to start. */
 function canMoveOffline(state: StateView, volume: Volume, node: string): boolean {
-  const isClaimed = state.hosts.machinesOf(volume.meta.name).size > 0 || isPersistentVolume(volume)
+  const isClaimed = state.nodeIndex.vmsOf(volume.meta.name).size > 0 || isPersistentVolume(volume)
   return !isClaimed && state.nodes.get(node)?.status.transferAddress !== undefined
 }
 
 /** Whether a VM can move without being stopped. */
-function canMoveMachine({ spec, status }: VirtualMachine): boolean {
+function canMoveVm({ spec, status }: VirtualMachine): boolean {
   const { conditions, phase } = status
   if (spec.evictionPolicy === 'Block' || phase === 'Unknown' || phase === 'Stopping') return false
   const isStuck = conditions.some(

@@ -2,11 +2,16 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RebalanceObjective } from '@keelson/shared/model'
 import { CPU, type Fleet } from '../fleet/index.ts'
-import { capacityObjective, loadObjective, type Objective, SPREAD } from '../rebalance/index.ts'
+import {
+  capacityObjective,
+  loadObjective,
+  type Objective,
+  SPREAD_OBJECTIVE,
+} from '../rebalance/index.ts'
 import type { FleetView } from '../view/index.ts'
 
 /** CPU usage in millicores, by VM name. */
-export type Loads = ReadonlyMap<string, number>
+export type VmCpuLoads = ReadonlyMap<string, number>
 
 /**
  * Resolves an objective for this cluster, excluding unschedulable nodes. Raises FAILED_PRECONDITION
@@ -15,14 +20,14 @@ export type Loads = ReadonlyMap<string, number>
 export function objectiveOf(
   view: FleetView,
   objective: RebalanceObjective,
-  loads: Loads,
+  loads: VmCpuLoads,
 ): Objective {
   const excluded = Uint8Array.from(view.nodes, (node) =>
     node?.status.phase === 'Online' && node.spec.schedulable ? 0 : 1,
   )
   switch (objective) {
     case 'Spread':
-      return { ...SPREAD, excluded }
+      return { ...SPREAD_OBJECTIVE, excluded }
     case 'Capacity':
       return { ...capacityObjective(usualNeeds(view.fleet)), excluded }
     case 'Load':
@@ -42,15 +47,15 @@ function unmeasured(message: string): KeelsonError {
 
 /** The needs of a typical workload: the mean VM, or the mean volume if there are no VMs. */
 function usualNeeds(fleet: Fleet): Parameters<typeof capacityObjective>[0] {
-  const { machines, volumes } = fleet
+  const { vms, volumes } = fleet
   const bytes = volumes.values().reduce((sum, volume) => sum + volume.sizeBytes, 0)
-  if (machines.size === 0) return { amounts: {}, storageBytes: bytes / Math.max(1, volumes.size) }
+  if (vms.size === 0) return { amounts: {}, storageBytes: bytes / Math.max(1, volumes.size) }
   const mean = (column: number) => {
     const { used } = fleet.columns[column]!
-    return used.reduce((sum, amount) => sum + amount, 0) / machines.size
+    return used.reduce((sum, amount) => sum + amount, 0) / vms.size
   }
   return {
     amounts: { memory: mean(0), cpu: mean(1) },
-    storageBytes: bytes / machines.size,
+    storageBytes: bytes / vms.size,
   }
 }

@@ -3,13 +3,13 @@ import { type EvictionPolicy, isDiskful, RACK_LABEL } from '@keelson/shared/mode
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
+  convergedEngineReport,
+  convergedReport,
   createPopulatedWorld,
-  faithfulEngine,
-  faithfulReport,
-  machineSpec,
   newDisk,
-  runs,
+  vmSpec,
   type World,
+  walkRunOptions,
 } from '../../testing/index.ts'
 import { planMoves } from './plan-moves.ts'
 
@@ -31,14 +31,14 @@ const SPREAD = {
 
 function reportAll(world: World): void {
   for (const node of world.state.nodes.sortedIds())
-    world.run('RecordObserved', node, { node, observed: faithfulReport(world.state, node) })
-  for (const machine of [...world.state.virtualMachines.values()])
-    if (machine.status.engine) reportRun(world, machine.meta.name)
+    world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
+  for (const vm of [...world.state.virtualMachines.values()])
+    if (vm.status.engine) reportRun(world, vm.meta.name)
 }
 
 /** The engine has done what the record of the machine asks for. */
 function reportRun({ run, state }: World, name: string): void {
-  run('ReportVirtualMachine', name, faithfulEngine(state.virtualMachines.get(name)!))
+  run('ReportVirtualMachine', name, convergedEngineReport(state.virtualMachines.get(name)!))
 }
 
 function cordon(world: World, nodes: readonly string[], schedulable: boolean): void {
@@ -49,14 +49,14 @@ function cordon(world: World, nodes: readonly string[], schedulable: boolean): v
 interface Draw {
   readonly sizes: readonly number[]
   readonly classes: readonly boolean[]
-  readonly machines: number
+  readonly vms: number
   /** Whether they have guests. */
   readonly areRun?: boolean
   readonly evictionPolicy?: EvictionPolicy
 }
 
 /** Everything on n0 and n1, as if n2 and n3 had come later. */
-function lopsided({ areRun, classes, evictionPolicy, machines, sizes }: Draw): World {
+function lopsided({ areRun, classes, evictionPolicy, vms, sizes }: Draw): World {
   const world = createPopulatedWorld()
   cordon(world, ['n2', 'n3'], false)
   for (const [index, size] of sizes.entries()) {
@@ -65,9 +65,9 @@ function lopsided({ areRun, classes, evictionPolicy, machines, sizes }: Draw): W
     const spec = { sizeBytes: size * GIB, storageClass, pool: '', replicas: 2, nodes: [] }
     world.run('CreateVolume', name, { name, labels: {}, spec: { ...spec, sourceSnapshot: '' } })
   }
-  for (let index = 0; index < machines; index++) {
+  for (let index = 0; index < vms; index++) {
     const name = `m${index}`
-    const spec = machineSpec({
+    const spec = vmSpec({
       disks: [newDisk(name, 'root', { sizeBytes: GIB, replicas: 2 })],
       volumeLocality: index % 2 === 0 ? 'Required' : 'Preferred',
       ...(evictionPolicy && { evictionPolicy }),
@@ -84,7 +84,7 @@ function lopsided({ areRun, classes, evictionPolicy, machines, sizes }: Draw): W
 const draws: fc.Arbitrary<Draw> = fc.record({
   sizes: fc.array(fc.integer({ min: 1, max: 2 }), { minLength: 1, maxLength: 5 }),
   classes: fc.array(fc.boolean(), { minLength: 5, maxLength: 5 }),
-  machines: fc.integer({ min: 0, max: 4 }),
+  vms: fc.integer({ min: 0, max: 4 }),
   areRun: fc.boolean(),
 })
 
@@ -118,12 +118,12 @@ describe('a plan for the cluster as it is', () => {
         const after = planMoves(world.state, SPREAD)
         expect(after.imbalanceBefore).toBeCloseTo(plan.imbalanceAfter, 6)
       }),
-      runs(12),
+      walkRunOptions(12),
     )
   })
 
   it('leaves alone what cannot move', () => {
-    const world = lopsided({ sizes: [1, 1, 1, 1], classes: [], machines: 0 })
+    const world = lopsided({ sizes: [1, 1, 1, 1], classes: [], vms: 0 })
     world.run('CreateSnapshot', 's', { name: 's', labels: {}, volume: 'v0' })
     world.run('MoveReplica', 'v1', { volume: 'v1', fromNode: 'n0', toNode: 'n2', toPool: '' })
     const subjects = planMoves(world.state, SPREAD).moves.map(({ subject }) => subject)
@@ -133,15 +133,15 @@ describe('a plan for the cluster as it is', () => {
   })
 
   it('parts the machines that are busy, by what is measured', () => {
-    const { state } = lopsided({ sizes: [], classes: [], machines: 4, areRun: true })
-    const hostOf = (name: string) => state.virtualMachines.get(name)!.status.node
+    const { state } = lopsided({ sizes: [], classes: [], vms: 4, areRun: true })
+    const nodeOf = (name: string) => state.virtualMachines.get(name)!.status.node
     const busy = ['m0', 'm1', 'm2', 'm3']
-      .filter((name) => hostOf(name) === hostOf('m0'))
+      .filter((name) => nodeOf(name) === nodeOf('m0'))
       .slice(0, 2)
     const loads = Object.fromEntries(busy.map((name) => [name, 1_500]))
     const { moves } = planMoves(state, { ...SPREAD, objective: 'Load', loads })
     const ends = busy.map(
-      (name) => moves.findLast(({ subject }) => subject === `vm/${name}`)?.toNode ?? hostOf(name),
+      (name) => moves.findLast(({ subject }) => subject === `vm/${name}`)?.toNode ?? nodeOf(name),
     )
     expect([busy.length, new Set(ends).size]).toEqual([2, 2])
     const reasons = moves.map(({ reason }) => reason).join()
@@ -149,20 +149,20 @@ describe('a plan for the cluster as it is', () => {
   })
 
   it('migrates guests, and stops none', () => {
-    const few = { sizes: [], classes: [], machines: 4, areRun: true }
-    const machinesOf = (draw: Draw) =>
+    const few = { sizes: [], classes: [], vms: 4, areRun: true }
+    const vmsOf = (draw: Draw) =>
       planMoves(lopsided(draw).state, SPREAD).moves.filter(({ kind }) => kind !== 'Replica')
-    expect(new Set(machinesOf(few).map(({ kind }) => kind))).toEqual(new Set(['Migrate']))
-    expect(machinesOf({ ...few, evictionPolicy: 'Restart' })).toEqual([])
+    expect(new Set(vmsOf(few).map(({ kind }) => kind))).toEqual(new Set(['Migrate']))
+    expect(vmsOf({ ...few, evictionPolicy: 'Restart' })).toEqual([])
   })
 
   it('neither empties nor fills hosts that are offline, and fills no cordoned one', () => {
-    const world = lopsided({ sizes: [1, 1, 1, 1], classes: [], machines: 0 })
+    const world = lopsided({ sizes: [1, 1, 1, 1], classes: [], vms: 0 })
     cordon(world, ['n3'], false)
     world.run('SetNodePhase', 'n2', { node: 'n2', phase: 'Offline', reason: 'no heartbeat' })
-    const hosts = planMoves(world.state, SPREAD).moves.flatMap(({ toNode }) => toNode)
-    expect(hosts).not.toContain('n2')
-    expect(hosts).not.toContain('n3')
+    const nodes = planMoves(world.state, SPREAD).moves.flatMap(({ toNode }) => toNode)
+    expect(nodes).not.toContain('n2')
+    expect(nodes).not.toContain('n3')
   })
 })
 

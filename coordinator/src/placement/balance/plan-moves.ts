@@ -13,8 +13,8 @@ import type { StateView } from '../../state/index.ts'
 import { CPU, type Fleet } from '../fleet/index.ts'
 import { applyMove, type PlannedMove, planRebalance } from '../rebalance/index.ts'
 import { type FleetView, fleetView } from '../view/index.ts'
-import { moveRules, pinned } from './move-rules.ts'
-import { type Loads, objectiveOf } from './objectives.ts'
+import { moveRules, withImmovablePinned } from './move-rules.ts'
+import { objectiveOf, type VmCpuLoads } from './objectives.ts'
 import { planRepairs, type Repair } from './repairs.ts'
 
 /** What to plan. */
@@ -46,20 +46,20 @@ const COST_OF_RULES = 6
  */
 export function planMoves(state: StateView, request: PlanRequest): Omit<RebalancePlan, 'id'> {
   const view = fleetView(state)
-  const now = pinned(view)
+  const now = withImmovablePinned(view)
   const fleet = now.clone()
-  const hosts = hostsTakingPart(view, request.labelSelector)
+  const nodes = nodesTakingPart(view, request.labelSelector)
   const budgetBytes = request.budgetBytes || Number.POSITIVE_INFINITY
   const { maximumMoves, objective, seed } = request
   const loads = new Map(Object.entries(request.loads ?? {}))
-  const repairs = planRepairs(view, fleet, { budgetBytes, maximumMoves, hosts })
+  const repairs = planRepairs(view, fleet, { budgetBytes, maximumMoves, nodes })
   const spentBytes = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
   const { after, before, moves } = planRebalance(fleet, moveRules(view), {
     objective: objectiveOf(view, objective, loads),
-    hosts,
+    nodes,
     seed,
     maximumMoves: maximumMoves - repairs.length,
-    evaluations: evaluationsFor(fleet.machines.size + fleet.volumes.size),
+    evaluations: evaluationsFor(fleet.vms.size + fleet.volumes.size),
     ...(request.budgetBytes > 0 && { budgetBytes: budgetBytes - spentBytes }),
   })
   const told = tellMoves(view, now, [...repairs, ...moves], loads)
@@ -92,7 +92,7 @@ function evaluationsFor(workloads: number): number {
 }
 
 /** The selected online nodes: the only sources and targets of moves. */
-function hostsTakingPart(view: FleetView, labelSelector: string): Uint8Array {
+function nodesTakingPart(view: FleetView, labelSelector: string): Uint8Array {
   const selects = parseSelector(labelSelector)
   return Uint8Array.from(view.nodes, (node) =>
     node?.status.phase === 'Online' && selects(node.meta.labels) ? 1 : 0,
@@ -107,7 +107,7 @@ function tellMoves(
   view: FleetView,
   fleet: Fleet,
   planned: readonly (PlannedMove | Repair)[],
-  loads: Loads,
+  loads: VmCpuLoads,
 ): Move[] {
   const shadow = fleet.clone()
   const told: Move[] = []
@@ -125,14 +125,23 @@ function tellMove(
   { state }: FleetView,
   fleet: Fleet,
   planned: PlannedMove | Repair,
-  loads: Loads,
+  loads: VmCpuLoads,
 ): Omit<Move, 'number' | 'after'> {
-  const { copiedBytes, fromHost, fromPool, gain, kind, memoryBytes, subject, toHost, toPool } =
-    planned
-  const fromNode = fleet.hosts[fromHost]!.name
-  const toNode = fleet.hosts[toHost]!.name
+  const {
+    copiedBytes,
+    fromNode: fromHost,
+    fromPool,
+    gain,
+    kind,
+    memoryBytes,
+    subject,
+    toNode: toHost,
+    toPool,
+  } = planned
+  const fromNode = fleet.nodes[fromHost]!.name
+  const toNode = fleet.nodes[toHost]!.name
   const percent = (part: number) => `${(part * 100).toFixed(1)} %`
-  const compare = (share: (host: number) => number, what: string) =>
+  const compare = (share: (node: number) => number, what: string) =>
     `${fromNode} has ${percent(share(fromHost))} of its ${what} in use, ${toNode} ${percent(share(toHost))}`
   if (kind === 'Replica')
     return {
@@ -166,23 +175,23 @@ function tellMove(
   }
 }
 
-function storageShare({ poolCapacity, poolPromised, poolsOf }: Fleet): (host: number) => number {
-  return (host) => {
-    const sum = (of: Float64Array) => poolsOf(host).reduce((bytes, pool) => bytes + of[pool]!, 0)
+function storageShare({ poolCapacity, poolPromised, poolsOf }: Fleet): (node: number) => number {
+  return (node) => {
+    const sum = (of: Float64Array) => poolsOf(node).reduce((bytes, pool) => bytes + of[pool]!, 0)
     return sum(poolPromised) / sum(poolCapacity)
   }
 }
 
-function busyShare({ columns, machines }: Fleet, loads: Loads): (host: number) => number {
-  return (host) => {
+function busyShare({ columns, vms }: Fleet, loads: VmCpuLoads): (node: number) => number {
+  return (node) => {
     let millis = 0
-    for (const [name, load] of loads) if (machines.get(name)?.host === host) millis += load
-    return millis / columns[CPU]!.capacity[host]!
+    for (const [name, load] of loads) if (vms.get(name)?.node === node) millis += load
+    return millis / columns[CPU]!.capacity[node]!
   }
 }
 
-function memoryShare({ columns }: Fleet): (host: number) => number {
-  return (host) => columns[0]!.used[host]! / columns[0]!.capacity[host]!
+function memoryShare({ columns }: Fleet): (node: number) => number {
+  return (node) => columns[0]!.used[node]! / columns[0]!.capacity[node]!
 }
 
 /**

@@ -17,7 +17,7 @@ export interface RepairLimits {
   readonly budgetBytes: number
   readonly maximumMoves: number
   /** 1 for participating nodes. */
-  readonly hosts: Uint8Array
+  readonly nodes: Uint8Array
 }
 
 /**
@@ -26,7 +26,7 @@ export interface RepairLimits {
  */
 export function planRepairs(view: FleetView, fleet: Fleet, limits: RepairLimits): Repair[] {
   const repairs: Repair[] = []
-  const repair = createRepairer(view, fleet, limits.hosts)
+  const repair = createRepairer(view, fleet, limits.nodes)
   let leftBytes = limits.budgetBytes
   for (const volume of view.state.volumes.values()) {
     const verdict = volume.status.conditions.find(({ type }) => type === COMPLIANT)
@@ -40,10 +40,10 @@ export function planRepairs(view: FleetView, fleet: Fleet, limits: RepairLimits)
   return repairs
 }
 
-function createRepairer(view: FleetView, fleet: Fleet, hosts: Uint8Array) {
+function createRepairer(view: FleetView, fleet: Fleet, nodes: Uint8Array) {
   const rules = placedRules(view)
   const finder = createPoolFinder(fleet)
-  const { poolHost } = fleet
+  const { poolNode } = fleet
 
   return (record: Volume): Omit<Repair, 'number' | 'step'> | undefined => {
     const { meta, status } = record
@@ -57,12 +57,12 @@ function createRepairer(view: FleetView, fleet: Fleet, hosts: Uint8Array) {
       .filter((one) => isDiskful(one) && broken.nodes.includes(one.node))
       .sort((a, b) => Number(isUsed(a.node)) - Number(isUsed(b.node)))
     for (const { node } of leaving) {
-      const fromPool = volume.pools.find((pool) => fleet.hosts[poolHost[pool]!]!.name === node)
-      if (fromPool === undefined || hosts[poolHost[fromPool]!] !== 1) continue
-      const beside = volume.pools.filter((pool) => pool !== fromPool).map((pool) => poolHost[pool]!)
+      const fromPool = volume.pools.find((pool) => fleet.nodes[poolNode[pool]!]!.name === node)
+      if (fromPool === undefined || nodes[poolNode[fromPool]!] !== 1) continue
+      const beside = volume.pools.filter((pool) => pool !== fromPool).map((pool) => poolNode[pool]!)
       const { witnesses } = rules.votes(meta.name)
       const toPool = finder.find(volume, rules.room(meta.name), beside, witnesses)
-      if (toPool < 0 || hosts[poolHost[toPool]!] !== 1) continue
+      if (toPool < 0 || nodes[poolNode[toPool]!] !== 1) continue
       const pools = volume.pools.map((pool) => (pool === fromPool ? toPool : pool))
       fleet.putVolume({ ...volume, pools })
       finder.changed(toPool)
@@ -72,8 +72,8 @@ function createRepairer(view: FleetView, fleet: Fleet, hosts: Uint8Array) {
         why: broken.why,
         fromPool,
         toPool,
-        fromHost: poolHost[fromPool]!,
-        toHost: poolHost[toPool]!,
+        fromNode: poolNode[fromPool]!,
+        toNode: poolNode[toPool]!,
         copiedBytes: volume.sizeBytes,
         memoryBytes: 0,
         gain: 0,

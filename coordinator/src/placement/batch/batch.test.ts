@@ -1,7 +1,14 @@
 import { expect, test } from 'vitest'
 import { applyChoice, createChooser } from '../choose/index.ts'
-import { createFleet, type Fleet, type MachineRequest } from '../fleet/index.ts'
-import { brokenRules, chanceOf, copyOf, placesOf, randomFleet, randomRequest } from './fixture.ts'
+import { createFleet, type Fleet, type VmRequest } from '../fleet/index.ts'
+import {
+  brokenRules,
+  copyOf,
+  createTestRandom,
+  placesOf,
+  randomFleet,
+  randomRequest,
+} from './fixture.ts'
 import { type BatchPlacement, placeBatch } from './index.ts'
 
 const SEEDS = Array.from({ length: 60 }, (_, seed) => seed)
@@ -9,11 +16,11 @@ const SEEDS = Array.from({ length: 60 }, (_, seed) => seed)
 interface Case {
   readonly seed: number
   readonly fleet: Fleet
-  readonly requests: readonly MachineRequest[]
+  readonly requests: readonly VmRequest[]
 }
 
 function randomCase(seed: number): Case {
-  const chance = chanceOf(seed)
+  const chance = createTestRandom(seed)
   const fleet = randomFleet(chance, 7, 10)
   const requests = Array.from({ length: 1 + chance.below(14) }, (_, index) =>
     copyOf(randomRequest(chance, fleet, 'new'), index),
@@ -93,23 +100,23 @@ test('what would fit alone is not left out while nothing else is placed', () => 
 test('equal seeds give equal answers, and the fleet stays as it is', () => {
   for (const seed of SEEDS.slice(0, 50)) {
     const { fleet, requests } = randomCase(seed)
-    const before = JSON.stringify([...fleet.machines.values(), ...fleet.poolPromised])
+    const before = JSON.stringify([...fleet.vms.values(), ...fleet.poolPromised])
     const first = placeBatch(fleet, requests, { seed })
     expect(placeBatch(fleet, requests, { seed }), `seed ${seed}`).toEqual(first)
-    expect(JSON.stringify([...fleet.machines.values(), ...fleet.poolPromised])).toBe(before)
+    expect(JSON.stringify([...fleet.vms.values(), ...fleet.poolPromised])).toBe(before)
   }
 })
 
 /** Hosts with so much memory each, and a machine that wants some of it. */
 function memoryFleet(...sizes: readonly number[]): Fleet {
-  const hosts = sizes.map((memory, row) => ({ name: `h${row}`, labels: {}, capacity: { memory } }))
-  return createFleet({ hosts, pools: [], standbyColumns: [], lossLabel: '' })
+  const nodes = sizes.map((memory, row) => ({ name: `h${row}`, labels: {}, capacity: { memory } }))
+  return createFleet({ nodes, pools: [], standbyColumns: [], lossLabel: '' })
 }
-function machine(amount: number, hosts?: readonly number[]): MachineRequest {
+function vm(amount: number, nodes?: readonly number[]): VmRequest {
   return {
     name: `wants-${amount}`,
     amounts: [{ column: 0, amount }],
-    hosts: hosts && Uint8Array.from(hosts),
+    nodes: nodes && Uint8Array.from(nodes),
     volumes: [],
     attached: [],
     locality: 'Ignored',
@@ -123,43 +130,43 @@ function machine(amount: number, hosts?: readonly number[]): MachineRequest {
 const batches: readonly {
   readonly name: string
   readonly fleet: Fleet
-  readonly requests: readonly MachineRequest[]
+  readonly requests: readonly VmRequest[]
   readonly placed: readonly number[]
 }[] = [
   {
     name: 'large ones go before small ones that would be in their way',
     fleet: memoryFleet(4, 4),
-    requests: [machine(2), machine(2), machine(4)],
+    requests: [vm(2), vm(2), vm(4)],
     placed: [0, 1, 2],
   },
   {
     name: 'who has one host only gets it',
     fleet: memoryFleet(4, 4),
-    requests: [machine(4), machine(4, [1, 0])],
+    requests: [vm(4), vm(4, [1, 0])],
     placed: [0, 1],
   },
   {
     name: 'the largest first is wrong here: 6+4 and 5+3+2',
     fleet: memoryFleet(10, 10),
-    requests: [machine(6), machine(5), machine(4), machine(3), machine(2)],
+    requests: [vm(6), vm(5), vm(4), vm(3), vm(2)],
     placed: [0, 1, 2, 3, 4],
   },
   {
     name: 'of equals that do not all fit, the earlier ones are placed',
     fleet: memoryFleet(4, 4),
-    requests: [machine(3), machine(3), machine(3), machine(3)],
+    requests: [vm(3), vm(3), vm(3), vm(3)],
     placed: [0, 1],
   },
   {
     name: 'one either way: the earlier one, although the later is larger',
     fleet: memoryFleet(4),
-    requests: [machine(3), machine(4)],
+    requests: [vm(3), vm(4)],
     placed: [0],
   },
   {
     name: 'two small ones rather than a large one that was asked for first',
     fleet: memoryFleet(4),
-    requests: [machine(4), machine(2), machine(2)],
+    requests: [vm(4), vm(2), vm(2)],
     placed: [1, 2],
   },
 ]

@@ -1,12 +1,12 @@
 /** Places a batch of different VMs as one optimization problem. */
 
-import { createChance } from '../chance.ts'
+import { createSeededRandom } from '../chance.ts'
 import type { ChooseWeights } from '../choose/index.ts'
-import type { Choice, Fleet, MachineRequest } from '../fleet/index.ts'
-import { type Board, createBoard } from './board.ts'
+import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
+import { type BatchWorkspace, createBatchWorkspace } from './board.ts'
 import { placeByBranching } from './branch.ts'
 import { hardestFirst } from './order.ts'
-import { repair } from './repair.ts'
+import { repairBatch } from './repair.ts'
 
 /** How a batch is placed. */
 export interface BatchOptions {
@@ -20,7 +20,7 @@ export interface BatchOptions {
 /** Where a batch goes. */
 export interface BatchPlacement {
   /** For each request, in the order given, its place, or null. */
-  readonly choices: readonly (Choice | null)[]
+  readonly choices: readonly (PlacementChoice | null)[]
   /** Indexes of the placed requests; applied in this order, each choice keeps the rules. */
   readonly order: readonly number[]
 }
@@ -43,12 +43,12 @@ const BRANCHES = 4
  */
 export function placeBatch(
   fleet: Fleet,
-  requests: readonly MachineRequest[],
+  requests: readonly VmRequest[],
   { effort = 1, seed, weights }: BatchOptions,
 ): BatchPlacement {
   const hardest = hardestFirst(fleet, requests)
   const inOrder = (order: readonly number[]): Attempt => {
-    const board = createBoard(fleet, requests, { weights })
+    const board = createBatchWorkspace(fleet, requests, { weights })
     for (const index of order) board.place(index)
     return { board, order }
   }
@@ -66,11 +66,11 @@ export function placeBatch(
 
 /** A batch placed in an order. */
 interface Attempt {
-  readonly board: Board
+  readonly board: BatchWorkspace
   readonly order: readonly number[]
 }
 
-function isBetter({ choices, count }: Board, other: Board): boolean {
+function isBetter({ choices, count }: BatchWorkspace, other: BatchWorkspace): boolean {
   if (count !== other.count) return count > other.count
   const first = choices.findIndex((choice, index) => !choice !== !other.choices[index])
   return first >= 0 && choices[first] !== null
@@ -79,11 +79,11 @@ function isBetter({ choices, count }: Board, other: Board): boolean {
 /** Those that would not fit even if nothing else of the batch were placed. */
 function impossible(
   fleet: Fleet,
-  requests: readonly MachineRequest[],
+  requests: readonly VmRequest[],
   indexes: readonly number[],
   weights: ChooseWeights | undefined,
 ): Set<number> {
-  const empty = createBoard(fleet, requests, { weights })
+  const empty = createBatchWorkspace(fleet, requests, { weights })
   return new Set(
     indexes.filter((index) => {
       if (!empty.place(index)) return true
@@ -105,7 +105,7 @@ function improve(
   const movable = order.filter((index) => !hopeless.has(index))
   const hopeful = movable.length - board.count
   const attempts = Math.ceil(effort * Math.min(MOST_ATTEMPTS, ATTEMPTS_EACH * hopeful))
-  repair(board, { attempts, random: createChance(seed).next, hopeless, alike: false })
+  repairBatch(board, { attempts, random: createSeededRandom(seed).next, hopeless, alike: false })
   if (movable.length > SMALL_BATCH || board.count === movable.length) return
   const before = [...board.choices]
   const { count } = board
@@ -116,6 +116,6 @@ function improve(
   for (const index of movable) if (before[index]) board.put(index, before[index])
 }
 
-function takeAll(board: Board, indexes: readonly number[]): void {
+function takeAll(board: BatchWorkspace, indexes: readonly number[]): void {
   for (const index of indexes) if (board.choices[index]) board.take(index)
 }

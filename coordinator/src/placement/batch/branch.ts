@@ -1,6 +1,6 @@
 /** Backtracking search over the placements of a few requests, within a budget. */
-import type { Choice } from '../fleet/index.ts'
-import type { Board } from './board.ts'
+import type { PlacementChoice } from '../fleet/index.ts'
+import type { BatchWorkspace } from './board.ts'
 
 /** The extra cost of a node that was already tried. */
 const AVERSION = 1e4
@@ -19,12 +19,12 @@ export interface BranchOptions {
  * once when all are placed.
  */
 export function placeByBranching(
-  board: Board,
+  board: BatchWorkspace,
   indexes: readonly number[],
   { branches, nodes }: BranchOptions,
 ): void {
   let left = nodes
-  let best: (Choice | null)[] = indexes.map(() => null)
+  let best: (PlacementChoice | null)[] = indexes.map(() => null)
   let bestCount = -1
 
   function search(depth: number, count: number): void {
@@ -40,18 +40,18 @@ export function placeByBranching(
     for (let branch = 0; branch < branches && left > 0; branch++) {
       left--
       if (!board.place(index, taste)) break
-      const { host } = board.choices[index]!
-      if (tried.has(host)) {
+      const { node } = board.choices[index]!
+      if (tried.has(node)) {
         board.take(index)
         break
       }
-      tried.add(host)
+      tried.add(node)
       search(depth + 1, count + 1)
       board.take(index)
       if (bestCount === indexes.length) return
       // The node is penalized, not forbidden, so that another is chosen if there is one.
-      taste = taste?.slice() ?? new Float64Array(board.fleet.hostCount)
-      taste[host] = -AVERSION
+      taste = taste?.slice() ?? new Float64Array(board.fleet.nodeCount)
+      taste[node] = -AVERSION
     }
     search(depth + 1, count)
   }

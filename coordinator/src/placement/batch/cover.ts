@@ -5,10 +5,10 @@
 import type { PairPlan, PairProblem } from './pairs.ts'
 
 /** Assigns failover nodes to as many VMs of a plan as possible. */
-export type Cover = (plan: PairPlan) => void
+export type FailoverFlow = (plan: PairPlan) => void
 
 /** Creates the solver for the plans of one problem. */
-export function createCover(problem: PairProblem): Cover {
+export function createFailoverFlow(problem: PairProblem): FailoverFlow {
   const chain = createChain(problem)
   return (plan) => {
     coverPlainly(problem, plan)
@@ -26,9 +26,9 @@ function coverPlainly(problem: PairProblem, plan: PairPlan): void {
     more = false
     for (let group = 0; group < problem.groupCount; group++) {
       if (covered[group]! >= wanted[group]!) continue
-      const host = emptiest(problem, plan, group)
-      if (host < 0) continue
-      plan.back(host, group, 1)
+      const node = emptiest(problem, plan, group)
+      if (node < 0) continue
+      plan.back(node, group, 1)
       more = true
     }
   }
@@ -36,16 +36,16 @@ function coverPlainly(problem: PairProblem, plan: PairPlan): void {
 
 /** Of the nodes that can cover one more VM, the one with most spare replicas; -1 if none. */
 function emptiest(problem: PairProblem, plan: PairPlan, group: number): number {
-  const { groupCount, hostCount, replicas, room } = problem
+  const { groupCount, nodeCount, replicas, room } = problem
   const { backups, held, running } = plan
   let best = -1
   let most = 0
-  for (let host = 0; host < hostCount; host++) {
-    const spare = replicas[host]! - running[host]! - held[host]!
+  for (let node = 0; node < nodeCount; node++) {
+    const spare = replicas[node]! - running[node]! - held[node]!
     if (spare <= most) continue
-    const cell = host * groupCount + group
-    if (backups[cell]! + running[host]! >= room[cell]!) continue
-    best = host
+    const cell = node * groupCount + group
+    if (backups[cell]! + running[node]! >= room[cell]!) continue
+    best = node
     most = spare
   }
   return best
@@ -57,8 +57,8 @@ const START = -1
 /**
  * Covers one more VM by moving other failover slots along a shortest chain; false if there is none.
  */
-function createChain({ groupCount, hostCount, replicas, room }: PairProblem): Improve {
-  const hostFrom = new Int32Array(hostCount)
+function createChain({ groupCount, nodeCount, replicas, room }: PairProblem): Improve {
+  const nodeFrom = new Int32Array(nodeCount)
   const groupFrom = new Int32Array(groupCount)
   const queue = new Int32Array(groupCount)
 
@@ -67,7 +67,7 @@ function createChain({ groupCount, hostCount, replicas, room }: PairProblem): Im
    * capacity.
    */
   function search({ backups, covered, held, running, wanted }: PairPlan): number {
-    hostFrom.fill(UNSEEN)
+    nodeFrom.fill(UNSEEN)
     groupFrom.fill(UNSEEN)
     let length = 0
     for (let group = 0; group < groupCount; group++) {
@@ -77,15 +77,15 @@ function createChain({ groupCount, hostCount, replicas, room }: PairProblem): Im
     }
     for (let next = 0; next < length; next++) {
       const group = queue[next]!
-      for (let host = 0; host < hostCount; host++) {
-        const row = host * groupCount
-        if (hostFrom[host]! !== UNSEEN) continue
-        if (backups[row + group]! + running[host]! >= room[row + group]!) continue
-        hostFrom[host] = group
-        if (held[host]! + running[host]! < replicas[host]!) return host
+      for (let node = 0; node < nodeCount; node++) {
+        const row = node * groupCount
+        if (nodeFrom[node]! !== UNSEEN) continue
+        if (backups[row + group]! + running[node]! >= room[row + group]!) continue
+        nodeFrom[node] = group
+        if (held[node]! + running[node]! < replicas[node]!) return node
         for (let other = 0; other < groupCount; other++) {
           if (groupFrom[other]! !== UNSEEN || backups[row + other] === 0) continue
-          groupFrom[other] = host
+          groupFrom[other] = node
           queue[length++] = other
         }
       }
@@ -93,14 +93,14 @@ function createChain({ groupCount, hostCount, replicas, room }: PairProblem): Im
     return -1
   }
   return (plan) => {
-    let host = search(plan)
-    if (host < 0) return false
+    let node = search(plan)
+    if (node < 0) return false
     for (;;) {
-      const group = hostFrom[host]!
-      plan.back(host, group, 1)
-      host = groupFrom[group]!
-      if (host === START) return true
-      plan.back(host, group, -1)
+      const group = nodeFrom[node]!
+      plan.back(node, group, 1)
+      node = groupFrom[group]!
+      if (node === START) return true
+      plan.back(node, group, -1)
     }
   }
 }

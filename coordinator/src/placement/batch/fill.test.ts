@@ -1,20 +1,20 @@
 import { expect, test } from 'vitest'
 import { applyChoice, createChooser } from '../choose/index.ts'
-import type { Fleet, MachineRequest } from '../fleet/index.ts'
+import type { Fleet, VmRequest } from '../fleet/index.ts'
 import {
   brokenRules,
-  chanceOf,
+  bruteForceMaximum,
   copyOf,
-  mostByTrying,
+  createTestRandom,
   randomFleet,
   randomPair,
   randomRequest,
 } from './fixture.ts'
-import { countInBlocks, fill, fillIdentical, pairProblemOf } from './index.ts'
+import { countInBlocks, fillIdentical, fillWithBound, pairProblemOf } from './index.ts'
 
 const SEEDS = Array.from({ length: 60 }, (_, seed) => seed)
 
-function rulesOf(fleet: Fleet, request: MachineRequest, limit?: number): string[] {
+function rulesOf(fleet: Fleet, request: VmRequest, limit?: number): string[] {
   const options = limit === undefined ? { seed: 1 } : { seed: 1, limit }
   const choices = fillIdentical(fleet, request, options)
   return brokenRules(
@@ -24,7 +24,7 @@ function rulesOf(fleet: Fleet, request: MachineRequest, limit?: number): string[
 }
 
 /** What placing one by one reaches. */
-function oneByOne(original: Fleet, request: MachineRequest): number {
+function oneByOne(original: Fleet, request: VmRequest): number {
   const fleet = original.clone()
   const chooser = createChooser(fleet)
   for (let count = 0; ; count++) {
@@ -41,7 +41,7 @@ for (const [kind, draw] of [
 ] as const) {
   test(`${kind}: no rule is broken, and never fewer are placed than one by one`, () => {
     for (const seed of SEEDS) {
-      const chance = chanceOf(seed)
+      const chance = createTestRandom(seed)
       const fleet = randomFleet(chance, 8, 12)
       const request = draw(chance, fleet, 'new')
       expect(rulesOf(fleet, request), `seed ${seed}`).toEqual([])
@@ -54,13 +54,13 @@ for (const [kind, draw] of [
 test('pairs: as many are placed on tiny fleets as any search finds, and the bound holds', () => {
   let compared = 0
   for (const seed of SEEDS) {
-    const chance = chanceOf(seed)
+    const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 4, 6)
     const request = randomPair(chance, fleet, 'new')
-    const most = mostByTrying(fleet, request, 3000)
+    const most = bruteForceMaximum(fleet, request, 3000)
     if (most === undefined) continue
     compared++
-    const { bound, choices } = fill(fleet, request, { seed })
+    const { bound, choices } = fillWithBound(fleet, request, { seed })
     expect(choices.length, `seed ${seed}`).toBe(most)
     if (bound !== undefined) expect(bound, `seed ${seed}`).toBeGreaterThanOrEqual(most)
   }
@@ -69,7 +69,7 @@ test('pairs: as many are placed on tiny fleets as any search finds, and the boun
 
 test('a limit is kept, and so are the rules below it', () => {
   for (const seed of SEEDS) {
-    const chance = chanceOf(seed)
+    const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 6, 10)
     const request = randomRequest(chance, fleet, 'new')
     const all = fillIdentical(fleet, request, { seed }).length
@@ -83,14 +83,14 @@ test('a limit is kept, and so are the rules below it', () => {
 test('machines run within the hosts that are asked for, and standbys may be elsewhere', () => {
   let elsewhere = 0
   for (const seed of SEEDS) {
-    const chance = chanceOf(seed)
+    const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 6, 10)
     const request = chance.percent(50)
       ? randomPair(chance, fleet, 'new')
       : randomRequest(chance, fleet, 'new')
-    const within = Uint8Array.from(fleet.hosts, (_, row) => row % 2)
-    for (const { host, standby } of fillIdentical(fleet, request, { seed, within })) {
-      expect(within[host], `seed ${seed}`).toBe(1)
+    const within = Uint8Array.from(fleet.nodes, (_, row) => row % 2)
+    for (const { node, standby } of fillIdentical(fleet, request, { seed, within })) {
+      expect(within[node], `seed ${seed}`).toBe(1)
       if (within[standby] === 0) elsewhere++
     }
   }
@@ -99,30 +99,30 @@ test('machines run within the hosts that are asked for, and standbys may be else
 
 test('equal seeds give equal answers, and the fleet stays as it is', () => {
   for (const seed of SEEDS.slice(0, 40)) {
-    const chance = chanceOf(seed)
+    const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 8, 12)
     const request = randomRequest(chance, fleet, 'new')
-    const before = JSON.stringify([...fleet.machines.values(), ...fleet.poolPromised])
+    const before = JSON.stringify([...fleet.vms.values(), ...fleet.poolPromised])
     const first = fillIdentical(fleet, request, { seed })
     expect(fillIdentical(fleet, request, { seed }), `seed ${seed}`).toEqual(first)
-    expect(JSON.stringify([...fleet.machines.values(), ...fleet.poolPromised])).toBe(before)
+    expect(JSON.stringify([...fleet.vms.values(), ...fleet.poolPromised])).toBe(before)
   }
 })
 
 test('copies that take nothing need a limit', () => {
-  const fleet = randomFleet(chanceOf(1), 6, 10)
-  const request = { ...randomRequest(chanceOf(1), fleet, 'new'), amounts: [], volumes: [] }
-  const free: MachineRequest = { ...request, hosts: undefined, standby: 'None' }
+  const fleet = randomFleet(createTestRandom(1), 6, 10)
+  const request = { ...randomRequest(createTestRandom(1), fleet, 'new'), amounts: [], volumes: [] }
+  const free: VmRequest = { ...request, nodes: undefined, standby: 'None' }
   expect(() => fillIdentical(fleet, free, { seed: 1 })).toThrow('need a limit')
   expect(fillIdentical(fleet, free, { seed: 1, limit: 3 })).toHaveLength(3)
 })
 
 test('what is a pair problem, and what is not', () => {
-  const fleet = randomFleet(chanceOf(1), 6, 10)
-  const pair = { ...randomPair(chanceOf(1), fleet, 'new'), hosts: undefined }
+  const fleet = randomFleet(createTestRandom(1), 6, 10)
+  const pair = { ...randomPair(createTestRandom(1), fleet, 'new'), nodes: undefined }
   const [volume] = pair.volumes.map((one) => ({ ...one, spread: [] }))
   const plain = { ...pair, volumes: [volume!] }
-  const cases: [string, MachineRequest, boolean][] = [
+  const cases: [string, VmRequest, boolean][] = [
     ['a volume on two hosts', plain, true],
     ['without standby', { ...plain, standby: 'None' }, true],
     ['no volume, standby anywhere', { ...plain, volumes: [], standby: 'Any' }, true],
@@ -138,7 +138,7 @@ test('what is a pair problem, and what is not', () => {
 
 test('in blocks as many fit as one by one, or nearly, whether they are few or millions', () => {
   for (const seed of SEEDS) {
-    const chance = chanceOf(seed)
+    const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 8, 12)
     const request = randomPair(chance, fleet, 'new')
     const few = countInBlocks(fleet, request, 1_000, { seed })

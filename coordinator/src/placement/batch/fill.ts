@@ -1,13 +1,13 @@
 /** Places as many identical VMs as fit. */
 import { assert } from '@keelson/shared/errors'
-import { createChance } from '../chance.ts'
+import { createSeededRandom } from '../chance.ts'
 import type { ChooseWeights } from '../choose/index.ts'
-import type { Choice, Fleet, MachineRequest } from '../fleet/index.ts'
-import { type Board, createBoard } from './board.ts'
+import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
+import { type BatchWorkspace, createBatchWorkspace } from './board.ts'
 import { type PairsFound, searchPairs } from './pair-search.ts'
 import { choicesOf, pairProblemOf } from './pair-shape.ts'
 import type { PairProblem } from './pairs.ts'
-import { repair } from './repair.ts'
+import { repairBatch } from './repair.ts'
 
 /** How a fleet is filled. */
 export interface FillOptions {
@@ -23,8 +23,8 @@ export interface FillOptions {
 }
 
 /** The result of filling a fleet. */
-export interface Filling {
-  readonly choices: readonly Choice[]
+export interface FillResult {
+  readonly choices: readonly PlacementChoice[]
   /** No more than this many fit, if that is known; the limit is not part of it. */
   readonly bound: number | undefined
 }
@@ -43,10 +43,10 @@ const MOST_ATTEMPTS = 1000
  */
 export function fillIdentical(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   options: FillOptions,
-): readonly Choice[] {
-  return fill(fleet, request, options).choices
+): readonly PlacementChoice[] {
+  return fillWithBound(fleet, request, options).choices
 }
 
 /**
@@ -54,15 +54,15 @@ export function fillIdentical(
  * stand as they would if they came one by one, with capacity left for others; otherwise they stand
  * as densely as possible.
  */
-export function fill(fleet: Fleet, request: MachineRequest, options: FillOptions): Filling {
+export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOptions): FillResult {
   const { effort = 1, limit = Infinity, seed, within } = options
   assert(limit < Infinity || takesSomething(request), 'copies that take nothing need a limit')
-  const random = createChance(seed).next
+  const random = createSeededRandom(seed).next
   const problem = pairProblemOf(fleet, request, within, effort * MOST_CELLS)
   let found =
     problem && options.limit === undefined ? searchPairs(problem, random, { effort }) : undefined
   if (problem && found && found.plan.total >= found.bound) return fillingOf(problem, found)
-  const board = createBoard(fleet, [], options)
+  const board = createBatchWorkspace(fleet, [], options)
   while (board.count < limit && board.place(board.add(request)));
   if (!problem && board.count < limit) makeRoom(board, request, { limit, effort, random })
   const placed = board.choices.filter((choice) => choice !== null)
@@ -72,12 +72,12 @@ export function fill(fleet: Fleet, request: MachineRequest, options: FillOptions
     found = searchPairs(problem, random, { effort, start: runningOf(placed) })
   return fillingOf(problem, found)
 
-  function fillingOf(pairs: PairProblem, { bound, plan }: PairsFound): Filling {
+  function fillingOf(pairs: PairProblem, { bound, plan }: PairsFound): FillResult {
     return { choices: choicesOf(fleet, request, pairs, plan).slice(0, limit), bound }
   }
-  function runningOf(choices: readonly Choice[]): Int32Array {
-    const running = new Int32Array(fleet.hostCount)
-    for (const { host } of choices) running[host]!++
+  function runningOf(choices: readonly PlacementChoice[]): Int32Array {
+    const running = new Int32Array(fleet.nodeCount)
+    for (const { node } of choices) running[node]!++
     return running
   }
 }
@@ -85,7 +85,7 @@ export function fill(fleet: Fleet, request: MachineRequest, options: FillOptions
 /** Number of initial-size blocks that represent all copies; few blocks pack well on few nodes. */
 const MANY_BLOCKS = 2048
 const FEW_BLOCKS = 16
-const FEW_HOSTS = 100
+const FEW_NODES = 100
 
 /**
  * How many copies of a request were found to fit, up to `most`, where they are too many to be
@@ -94,11 +94,11 @@ const FEW_HOSTS = 100
  */
 export function countInBlocks(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   most: number,
   options: FillOptions,
 ): number {
-  const tries = fleet.hostCount > FEW_HOSTS ? [MANY_BLOCKS] : [MANY_BLOCKS, FEW_BLOCKS]
+  const tries = fleet.nodeCount > FEW_NODES ? [MANY_BLOCKS] : [MANY_BLOCKS, FEW_BLOCKS]
   const counts = tries.map((blocks) => {
     const first = 2 ** Math.max(0, Math.ceil(Math.log2(most / blocks)))
     return countFrom(fleet, request, first, most, options)
@@ -109,12 +109,12 @@ export function countInBlocks(
 /** How many are placed in blocks that begin with a size. */
 function countFrom(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   first: number,
   most: number,
   options: FillOptions,
 ): number {
-  const board = createBoard(fleet, [], options)
+  const board = createBatchWorkspace(fleet, [], options)
   let count = 0
   for (let size = first; size >= 1; size /= 2) {
     const block = blockOf(request, size)
@@ -123,7 +123,7 @@ function countFrom(
   return count
 }
 
-function blockOf(request: MachineRequest, size: number): MachineRequest {
+function blockOf(request: VmRequest, size: number): VmRequest {
   return {
     ...request,
     amounts: request.amounts.map((one) => ({ ...one, amount: one.amount * size })),
@@ -136,7 +136,7 @@ function blockOf(request: MachineRequest, size: number): MachineRequest {
   }
 }
 
-function takesSomething({ amounts, volumes }: MachineRequest): boolean {
+function takesSomething({ amounts, volumes }: VmRequest): boolean {
   return (
     amounts.some(({ amount }) => amount > 0) ||
     volumes.some(({ replicas, sizeBytes }) => replicas * sizeBytes > 0)
@@ -145,15 +145,15 @@ function takesSomething({ amounts, volumes }: MachineRequest): boolean {
 
 /** Goes on where the choices one by one ended. The last request of the board has no place. */
 function makeRoom(
-  board: Board,
-  request: MachineRequest,
+  board: BatchWorkspace,
+  request: VmRequest,
   { effort, limit, random }: { limit: number; effort: number; random: () => number },
 ): void {
-  const most = effort * Math.min(MOST_ATTEMPTS, MOST_WORK / board.fleet.hostCount)
+  const most = effort * Math.min(MOST_ATTEMPTS, MOST_WORK / board.fleet.nodeCount)
   for (let count = -1; count < board.count && board.count < limit; ) {
     count = board.count
     if (board.choices.every((choice) => choice !== null)) board.add(request)
     const attempts = Math.ceil(Math.min(most, ATTEMPTS_EACH * (count + 1)))
-    repair(board, { attempts, random, alike: true })
+    repairBatch(board, { attempts, random, alike: true })
   }
 }

@@ -2,20 +2,20 @@
  * Test fixture: small random fleets and requests, and an independent check of all placement rules.
  */
 
-import { createChance } from '../chance.ts'
+import { createSeededRandom } from '../chance.ts'
 import { applyChoice, createChooser } from '../choose/index.ts'
 import {
-  type Choice,
   createFleet,
   type DomainRule,
   type Fleet,
-  type HostInput,
-  type MachineRequest,
+  type NodeInput,
+  type PlacementChoice,
+  type VmRequest,
   type VolumeRequest,
 } from '../fleet/index.ts'
 
 /** Draws from a seed. */
-export interface Chance {
+export interface TestRandom {
   /** A whole number from 0 to below `end`. */
   below(end: number): number
   /** True so many times in a hundred. */
@@ -23,8 +23,8 @@ export interface Chance {
   of<Value>(values: readonly Value[]): Value
 }
 
-export function chanceOf(seed: number): Chance {
-  const random = createChance(seed).next
+export function createTestRandom(seed: number): TestRandom {
+  const random = createSeededRandom(seed).next
   const below = (end: number) => Math.floor(random() * end)
   return {
     below,
@@ -34,25 +34,25 @@ export function chanceOf(seed: number): Chance {
 }
 
 /** A fleet of a few nodes, racks and pools, with a little on it. */
-export function randomFleet(chance: Chance, mostHosts: number, mostUnits: number): Fleet {
+export function randomFleet(chance: TestRandom, mostNodes: number, mostUnits: number): Fleet {
   const racks = chance.below(2) === 0 ? '' : 'rack'
-  const hosts = Array.from(
-    { length: 2 + chance.below(mostHosts - 1) },
-    (_, row): HostInput => ({
+  const nodes = Array.from(
+    { length: 2 + chance.below(mostNodes - 1) },
+    (_, row): NodeInput => ({
       name: `h${row}`,
       labels: chance.percent(95) ? { rack: `r${chance.below(4)}`, row: `w${chance.below(2)}` } : {},
       capacity: { memory: 1 + chance.below(mostUnits), cpu: 2 + chance.below(mostUnits), slots: 4 },
     }),
   )
-  const pools = hosts.flatMap((_, host) =>
+  const pools = nodes.flatMap((_, node) =>
     Array.from({ length: chance.of([1, 1, 1, 2, 0]) }, (_, row) => ({
-      name: `p${host}-${row}`,
-      host,
+      name: `p${node}-${row}`,
+      node,
       capacityBytes: 1 + chance.below(mostUnits),
     })),
   )
   const fleet = createFleet({
-    hosts,
+    nodes,
     pools,
     columns: ['slots'],
     standbyColumns: chance.percent(80) ? ['memory'] : [],
@@ -68,13 +68,13 @@ export function randomFleet(chance: Chance, mostHosts: number, mostUnits: number
 }
 
 /** A pair: one volume with two replicas, on the node and on its standby. */
-export function randomPair(chance: Chance, fleet: Fleet, name: string): MachineRequest {
+export function randomPair(chance: TestRandom, fleet: Fleet, name: string): VmRequest {
   const request = randomRequest(chance, fleet, name)
   const volume = { ...randomVolume(chance, fleet, `${name}-data`), replicas: 2 }
   return { ...request, volumes: [volume], locality: 'Required', standby: 'Replica' }
 }
 
-export function randomRequest(chance: Chance, fleet: Fleet, name: string): MachineRequest {
+export function randomRequest(chance: TestRandom, fleet: Fleet, name: string): VmRequest {
   const volumes = Array.from({ length: chance.of([0, 1, 1, 1, 2]) }, (_, row) =>
     randomVolume(chance, fleet, `${name}-${row}`),
   )
@@ -86,7 +86,7 @@ export function randomRequest(chance: Chance, fleet: Fleet, name: string): Machi
   return {
     name,
     amounts,
-    hosts: chance.percent(20) ? mask(chance, fleet.hostCount) : undefined,
+    nodes: chance.percent(20) ? mask(chance, fleet.nodeCount) : undefined,
     volumes,
     attached: [],
     locality: chance.of(['Required', 'Required', 'Preferred', 'Ignored']),
@@ -97,7 +97,7 @@ export function randomRequest(chance: Chance, fleet: Fleet, name: string): Machi
   }
 }
 
-function randomVolume(chance: Chance, fleet: Fleet, name: string): VolumeRequest {
+function randomVolume(chance: TestRandom, fleet: Fleet, name: string): VolumeRequest {
   const rule = (): DomainRule => ({
     domains: fleet.domainsOf(chance.of(['rack', 'row', ''])),
     mode: chance.of(['Different', 'PreferDifferent', 'Same']),
@@ -113,12 +113,12 @@ function randomVolume(chance: Chance, fleet: Fleet, name: string): VolumeRequest
   }
 }
 
-function mask(chance: Chance, length: number): Uint8Array {
+function mask(chance: TestRandom, length: number): Uint8Array {
   return Uint8Array.from({ length }, () => Number(chance.percent(70)))
 }
 
 /** A request under a name of its own. */
-export function copyOf(request: MachineRequest, index: number): MachineRequest {
+export function copyOf(request: VmRequest, index: number): VmRequest {
   const name = `copy-${index}`
   const volumes = request.volumes.map((volume, row) => ({ ...volume, name: `${name}-${row}` }))
   return { ...request, name, volumes }
@@ -126,32 +126,32 @@ export function copyOf(request: MachineRequest, index: number): MachineRequest {
 
 /** One request with its place. */
 export interface Placed {
-  readonly request: MachineRequest
-  readonly choice: Choice
+  readonly request: VmRequest
+  readonly choice: PlacementChoice
 }
 
 /** Rules that are broken when these stand on the fleet besides what stands there, in words. */
 export function brokenRules(fleet: Fleet, placed: readonly Placed[]): string[] {
   return [
     ...placed.flatMap(({ choice, request }) => brokenByOne(fleet, request, choice)),
-    ...overfullHosts(fleet, placed),
+    ...overfullNodes(fleet, placed),
     ...overfullPools(fleet, placed),
   ]
 }
 
-function brokenByOne(fleet: Fleet, request: MachineRequest, choice: Choice): string[] {
-  const { host, pools, standby } = choice
-  const { attached, hosts, locality, name, volumes } = request
+function brokenByOne(fleet: Fleet, request: VmRequest, choice: PlacementChoice): string[] {
+  const { node, pools, standby } = choice
+  const { attached, nodes, locality, name, volumes } = request
   const broken: string[] = []
   const must = (kept: boolean, rule: string) => {
     if (!kept) broken.push(`${name}: ${rule}`)
   }
-  must(hosts?.[host] !== 0, 'host is masked')
+  must(nodes?.[node] !== 0, 'host is masked')
   must(standby >= 0 === (request.standby !== 'None'), 'standby as asked')
-  const replicas = pools.map((rows) => rows.map((pool) => fleet.poolHost[pool]!))
+  const replicas = pools.map((rows) => rows.map((pool) => fleet.poolNode[pool]!))
   if (standby >= 0) {
-    must(hosts?.[standby] !== 0, 'standby is masked')
-    must(fleet.lossDomains[host] !== fleet.lossDomains[standby], 'standby is lost with the host')
+    must(nodes?.[standby] !== 0, 'standby is masked')
+    must(fleet.lossDomains[node] !== fleet.lossDomains[standby], 'standby is lost with the host')
     if (request.standby === 'Replica')
       must(
         [...replicas, ...attached].every((rows) => rows.includes(standby)),
@@ -160,7 +160,7 @@ function brokenByOne(fleet: Fleet, request: MachineRequest, choice: Choice): str
   }
   if (locality === 'Required')
     must(
-      [...replicas, ...attached].every((rows) => rows.includes(host)),
+      [...replicas, ...attached].every((rows) => rows.includes(node)),
       'data on host',
     )
   must(pools.length === volumes.length, 'a place for every volume')
@@ -183,24 +183,24 @@ function brokenByOne(fleet: Fleet, request: MachineRequest, choice: Choice): str
 }
 
 /** Recounts everything from the VMs. */
-function overfullHosts(fleet: Fleet, placed: readonly Placed[]): string[] {
-  const machines = [
-    ...fleet.machines.values(),
+function overfullNodes(fleet: Fleet, placed: readonly Placed[]): string[] {
+  const vms = [
+    ...fleet.vms.values(),
     ...placed.map(({ choice, request }) => ({ ...choice, amounts: request.amounts })),
   ]
   return fleet.columns.flatMap(({ capacity, name, standby }, column) =>
-    fleet.hosts.flatMap((_, host) => {
+    fleet.nodes.flatMap((_, node) => {
       let used = 0
       const brought = new Map<number, number>()
-      for (const machine of machines) {
-        const wanted = machine.amounts.find((amount) => amount.column === column)?.amount ?? 0
-        if (machine.host === host) used += wanted
-        if (machine.standby !== host || !standby) continue
-        const domain = fleet.lossDomains[machine.host]!
+      for (const vm of vms) {
+        const wanted = vm.amounts.find((amount) => amount.column === column)?.amount ?? 0
+        if (vm.node === node) used += wanted
+        if (vm.standby !== node || !standby) continue
+        const domain = fleet.lossDomains[vm.node]!
         brought.set(domain, (brought.get(domain) ?? 0) + wanted)
       }
       const needed = used + Math.max(0, ...brought.values())
-      return needed > capacity[host]! ? [`host ${host}: ${name} ${needed}`] : []
+      return needed > capacity[node]! ? [`host ${node}: ${name} ${needed}`] : []
     }),
   )
 }
@@ -218,8 +218,8 @@ function overfullPools(fleet: Fleet, placed: readonly Placed[]): string[] {
 }
 
 /** Every place a request could have, by its own rules. */
-export function placesOf(fleet: Fleet, request: MachineRequest): Choice[] {
-  const rows = [...fleet.hosts.keys()]
+export function placesOf(fleet: Fleet, request: VmRequest): PlacementChoice[] {
+  const rows = [...fleet.nodes.keys()]
   const standbys = request.standby === 'None' ? [-1] : rows
   let sets: number[][][] = [[]]
   for (const { replicas } of request.volumes) {
@@ -227,8 +227,8 @@ export function placesOf(fleet: Fleet, request: MachineRequest): Choice[] {
     sets = sets.flatMap((before) => found.map((pools) => [...before, pools]))
   }
   return rows
-    .flatMap((host) =>
-      standbys.flatMap((standby) => sets.map((pools) => ({ host, standby, pools, cost: 0 }))),
+    .flatMap((node) =>
+      standbys.flatMap((standby) => sets.map((pools) => ({ node, standby, pools, cost: 0 }))),
     )
     .filter((choice) => brokenByOne(fleet, request, choice).length === 0)
 }
@@ -241,9 +241,9 @@ function subsets(values: readonly number[], size: number): number[][] {
 }
 
 /** The most copies that fit, by trying everything; undefined if that takes too long. */
-export function mostByTrying(
+export function bruteForceMaximum(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   budget: number,
 ): number | undefined {
   const places = placesOf(fleet, request)

@@ -5,7 +5,7 @@ import type { PairProblem } from './pairs.ts'
 const TOLERANCE = 1e-9
 
 /** The optimal choice of each node at given prices. */
-export interface Market {
+export interface NodeSubproblems {
   readonly prices: Float64Array
   /** The number of VMs that each node chose to run. */
   readonly running: Int32Array
@@ -16,31 +16,31 @@ export interface Market {
 }
 
 /** All prices start at zero. */
-export function createMarket({
+export function createNodeSubproblems({
   groupCount,
   groupOf,
-  hostCount,
+  nodeCount,
   primaries,
   replicas,
   room,
-}: PairProblem): Market {
+}: PairProblem): NodeSubproblems {
   const prices = new Float64Array(groupCount)
-  const running = new Int32Array(hostCount)
+  const running = new Int32Array(nodeCount)
   const excess = new Float64Array(groupCount)
   const order = Int32Array.from(prices.keys())
   const largest = new Float64Array(groupCount)
   /** For each VM, a node may have forgone earnings below the tolerance. */
   const missed = TOLERANCE * primaries.reduce((sum, count) => sum + count, 0)
-  for (let host = 0; host < hostCount; host++) largest[groupOf[host]!]! += primaries[host]!
+  for (let node = 0; node < nodeCount; node++) largest[groupOf[node]!]! += primaries[node]!
 
   /**
    * A node's earnings if it runs `count` VMs and covers the highest-priced groups it has capacity
    * for.
    */
-  function earned(host: number, count: number, tally: 0 | 1): number {
-    let left = replicas[host]! - count
-    let sum = (1 - prices[groupOf[host]!]!) * count
-    const row = host * groupCount
+  function earned(node: number, count: number, tally: 0 | 1): number {
+    let left = replicas[node]! - count
+    let sum = (1 - prices[groupOf[node]!]!) * count
+    const row = node * groupCount
     for (let next = 0; next < groupCount && left > 0; next++) {
       const group = order[next]!
       if (prices[group]! <= 0) break
@@ -55,12 +55,12 @@ export function createMarket({
   /**
    * The first count that one more VM does not improve. A node's earnings are concave in the count.
    */
-  function decide(host: number): number {
+  function decide(node: number): number {
     let low = 0
-    let high = primaries[host]!
+    let high = primaries[node]!
     while (low < high) {
       const middle = (low + high) >> 1
-      if (earned(host, middle + 1, 0) > earned(host, middle, 0) + TOLERANCE) low = middle + 1
+      if (earned(node, middle + 1, 0) > earned(node, middle, 0) + TOLERANCE) low = middle + 1
       else high = middle
     }
     return low
@@ -73,11 +73,11 @@ export function createMarket({
       order.sort((one, other) => prices[other]! - prices[one]!)
       excess.fill(0)
       let sum = missed
-      for (let host = 0; host < hostCount; host++) {
-        const count = decide(host)
-        running[host] = count
-        sum += earned(host, count, 1)
-        excess[groupOf[host]!]! -= count
+      for (let node = 0; node < nodeCount; node++) {
+        const count = decide(node)
+        running[node] = count
+        sum += earned(node, count, 1)
+        excess[groupOf[node]!]! -= count
       }
       return sum
     },

@@ -1,25 +1,25 @@
 /** Which requests of a batch go first. */
-import type { Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
+import type { Fleet, VmRequest, VolumeRequest } from '../fleet/index.ts'
 
 /**
  * Indexes of requests, the hardest first: those that want the largest share of what their own nodes
  * and pools have free. Large ones and ones with few nodes are both hard by this measure.
  */
-export function hardestFirst(fleet: Fleet, requests: readonly MachineRequest[]): number[] {
+export function hardestFirst(fleet: Fleet, requests: readonly VmRequest[]): number[] {
   const shares = requests.map((request) => dominantShare(fleet, request))
   return [...requests.keys()].sort((one, other) => shares[other]! - shares[one]! || one - other)
 }
 
 /** Largest share, over all resources, of what is free where a request may go. */
-function dominantShare(fleet: Fleet, { amounts, hosts, volumes }: MachineRequest): number {
-  const { columns, hostCount } = fleet
+function dominantShare(fleet: Fleet, { amounts, nodes, volumes }: VmRequest): number {
+  const { columns, nodeCount } = fleet
   let largest = 0
   for (const { amount, column } of amounts) {
     const { capacity, standby, used } = columns[column]!
     let free = 0
-    for (let host = 0; host < hostCount; host++)
-      if (hosts?.[host] !== 0)
-        free += Math.max(0, capacity[host]! - used[host]! - (standby?.reserve[host] ?? 0))
+    for (let node = 0; node < nodeCount; node++)
+      if (nodes?.[node] !== 0)
+        free += Math.max(0, capacity[node]! - used[node]! - (standby?.reserve[node] ?? 0))
     largest = Math.max(largest, amount / free)
   }
   for (const volume of volumes) largest = Math.max(largest, spaceShare(fleet, volume))

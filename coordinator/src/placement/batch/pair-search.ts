@@ -2,7 +2,7 @@
  * Maximizes the number of pairs (see `pairs.ts`): prices choose the primary nodes, a maximum flow
  * the failover nodes, and local search repairs the plan.
  */
-import { type Cover, createCover } from './cover.ts'
+import { createFailoverFlow, type FailoverFlow } from './cover.ts'
 import { createPairPlan, type PairPlan, type PairProblem } from './pairs.ts'
 import { createPrices } from './prices.ts'
 
@@ -39,11 +39,11 @@ export function searchPairs(
 ): PairsFound {
   const prices = createPrices(problem, random)
   prices.level()
-  const cover = createCover(problem)
+  const cover = createFailoverFlow(problem)
   const plan = createPairPlan(problem)
   const trial = createPairPlan(problem)
   const tryRunning = (running: ArrayLike<number>) => {
-    for (let host = 0; host < problem.hostCount; host++) trial.run(host, running[host]!)
+    for (let node = 0; node < problem.nodeCount; node++) trial.run(node, running[node]!)
     adopt(plan, trial, cover)
   }
   if (start) tryRunning(start)
@@ -67,7 +67,7 @@ export function searchPairs(
  * full plans. The flow reassigns failover slots that lost their capacity; VMs left without one are
  * dropped.
  */
-function adopt(plan: PairPlan, trial: PairPlan, cover: Cover): void {
+function adopt(plan: PairPlan, trial: PairPlan, cover: FailoverFlow): void {
   cover(trial)
   trial.trim()
   if (trial.total >= plan.total) plan.copyFrom(trial)
@@ -75,11 +75,11 @@ function adopt(plan: PairPlan, trial: PairPlan, cover: Cover): void {
 
 /** Runs one more VM on some node, and perhaps one more or fewer on others. */
 function changeSome(problem: PairProblem, trial: PairPlan, random: () => number): void {
-  const { hostCount, primaries } = problem
+  const { nodeCount, primaries } = problem
   for (let changes = 1 + Math.floor(random() * MOST_CHANGES); changes > 0; changes--) {
-    const host = Math.floor(random() * hostCount)
+    const node = Math.floor(random() * nodeCount)
     const more = changes === 1 || random() < 0.5 ? 1 : -1
-    const running = trial.running[host]! + more
-    if (running >= 0 && running <= primaries[host]!) trial.run(host, running)
+    const running = trial.running[node]! + more
+    if (running >= 0 && running <= primaries[node]!) trial.run(node, running)
   }
 }

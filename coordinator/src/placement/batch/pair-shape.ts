@@ -1,5 +1,5 @@
 /** Converts a VM request to a pair problem (see `pairs.ts`), and a solution back to placements. */
-import type { Amount, Choice, Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
+import type { Amount, Fleet, PlacementChoice, VmRequest, VolumeRequest } from '../fleet/index.ts'
 import type { PairPlan, PairProblem } from './pairs.ts'
 
 /** More than any node can hold. */
@@ -16,7 +16,7 @@ const MOST_CELLS = 4e6
  */
 export function pairProblemOf(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   within?: Uint8Array,
   mostCells = MOST_CELLS,
 ): PairProblem | undefined {
@@ -24,31 +24,31 @@ export function pairProblemOf(
   const [volume] = request.volumes
   const groupOf = groupsOf(fleet, request, volume)
   if (!groupOf) return undefined
-  const { hostCount } = fleet
+  const { nodeCount } = fleet
   const groupCount = groupOf.reduce((most, group) => Math.max(most, group), -1) + 1
-  if (hostCount * groupCount > mostCells) return undefined
+  if (nodeCount * groupCount > mostCells) return undefined
   const may = createMay(fleet, request, volume)
-  const primaries = new Int32Array(hostCount)
-  const replicas = new Int32Array(hostCount)
-  const room = new Int32Array(hostCount * groupCount)
+  const primaries = new Int32Array(nodeCount)
+  const replicas = new Int32Array(nodeCount)
+  const room = new Int32Array(nodeCount * groupCount)
   const members = membersOf(groupOf, groupCount)
-  for (let host = 0; host < hostCount; host++) {
-    const space = volume ? spaceOn(fleet, volume, host) : UNLIMITED
-    if (request.hosts?.[host] !== 0 && within?.[host] !== 0)
-      primaries[host] = mostOn(fleet, request.amounts, host, space)
-    if (!may.keep(host)) {
-      replicas[host] = primaries[host]!
+  for (let node = 0; node < nodeCount; node++) {
+    const space = volume ? spaceOn(fleet, volume, node) : UNLIMITED
+    if (request.nodes?.[node] !== 0 && within?.[node] !== 0)
+      primaries[node] = mostOn(fleet, request.amounts, node, space)
+    if (!may.keep(node)) {
+      replicas[node] = primaries[node]!
       continue
     }
-    replicas[host] = space
+    replicas[node] = space
     for (let group = 0; group < groupCount; group++) {
       const member = members[group]!
-      if (!may.pair(member, host)) continue
-      const most = request.standby === 'None' ? UNLIMITED : roomFor(fleet, request, host, member)
-      room[host * groupCount + group] = most
+      if (!may.pair(member, node)) continue
+      const most = request.standby === 'None' ? UNLIMITED : roomFor(fleet, request, node, member)
+      room[node * groupCount + group] = most
     }
   }
-  return { hostCount, groupCount, groupOf, primaries, replicas, room }
+  return { nodeCount, groupCount, groupOf, primaries, replicas, room }
 }
 
 /** Whether copies of a request are pairs, wherever they stand. */
@@ -59,7 +59,7 @@ export function isPair({
   numa,
   standby,
   volumes,
-}: MachineRequest): boolean {
+}: VmRequest): boolean {
   if (attached.length > 0 || numa) return false
   if (volumes.length === 0) return standby === 'Any' && amounts.length > 0
   return (
@@ -81,15 +81,15 @@ function strictRules(volume: VolumeRequest | undefined): VolumeRequest['spread']
  */
 function groupsOf(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   volume: VolumeRequest | undefined,
 ): Int32Array | undefined {
   if (request.standby === 'None') return fleet.domainsOf('')
   const groupOf = fleet.lossDomains
   for (const { domains, mode, maximumPerDomain } of strictRules(volume)) {
     const known = new Map<number, number>()
-    for (const [host, group] of groupOf.entries()) {
-      const domain = domains[host]!
+    for (const [node, group] of groupOf.entries()) {
+      const domain = domains[node]!
       if ((known.get(group) ?? domain) !== domain) {
         const harmless = mode === 'Different' && maximumPerDomain > 1
         if (!harmless || domain < 0 || known.get(group)! < 0) return undefined
@@ -103,33 +103,33 @@ function groupsOf(
 /** One node of each group: its members are equivalent to their failover nodes. */
 function membersOf(groupOf: Int32Array, groupCount: number): Int32Array {
   const members = new Int32Array(groupCount)
-  for (let host = groupOf.length - 1; host >= 0; host--) members[groupOf[host]!] = host
+  for (let node = groupOf.length - 1; node >= 0; node--) members[groupOf[node]!] = node
   return members
 }
 
 /** Evaluates the rules for single nodes and pairs of nodes. */
 function createMay(
-  { columns, hostCount, lossDomains }: Fleet,
-  { amounts, hosts, standby }: MachineRequest,
+  { columns, nodeCount, lossDomains }: Fleet,
+  { amounts, nodes, standby }: VmRequest,
   volume: VolumeRequest | undefined,
-): { keep(host: number): boolean; pair(host: number, other: number): boolean } {
+): { keep(node: number): boolean; pair(node: number, other: number): boolean } {
   const rules = strictRules(volume)
-  const kept = new Uint8Array(hostCount)
-  for (let host = 0; host < hostCount; host++) {
-    if (standby !== 'None' && hosts?.[host] === 0) continue
+  const kept = new Uint8Array(nodeCount)
+  for (let node = 0; node < nodeCount; node++) {
+    if (standby !== 'None' && nodes?.[node] === 0) continue
     const overfull = amounts.some(({ column }) => {
       const { capacity, standby: book, used } = columns[column]!
-      return book && used[host]! + book.reserve[host]! > capacity[host]!
+      return book && used[node]! + book.reserve[node]! > capacity[node]!
     })
-    if (standby === 'None' || !overfull) kept[host] = 1
+    if (standby === 'None' || !overfull) kept[node] = 1
   }
   return {
-    keep: (host) => kept[host] === 1,
-    pair(host, other) {
-      if (host === other) return false
-      if (standby !== 'None' && lossDomains[host] === lossDomains[other]) return false
+    keep: (node) => kept[node] === 1,
+    pair(node, other) {
+      if (node === other) return false
+      if (standby !== 'None' && lossDomains[node] === lossDomains[other]) return false
       return rules.every(({ domains, maximumPerDomain, mode }) => {
-        const [one, two] = [domains[host]!, domains[other]!]
+        const [one, two] = [domains[node]!, domains[other]!]
         if (one < 0 || two < 0) return false
         if (mode === 'Same') return one === two
         return maximumPerDomain > 1 || (maximumPerDomain === 1 && one !== two)
@@ -139,9 +139,9 @@ function createMay(
 }
 
 /** The number of replicas that a node's pools can hold. */
-function spaceOn(fleet: Fleet, volume: VolumeRequest, host: number): number {
+function spaceOn(fleet: Fleet, volume: VolumeRequest, node: number): number {
   let count = 0
-  for (const pool of fleet.poolsOf(host)) count += spaceIn(fleet, volume, pool)
+  for (const pool of fleet.poolsOf(node)) count += spaceIn(fleet, volume, pool)
   return Math.min(UNLIMITED, count)
 }
 
@@ -156,13 +156,13 @@ function spaceIn(fleet: Fleet, { pools, sizeBytes }: VolumeRequest, pool: number
 function mostOn(
   { columns }: Fleet,
   amounts: readonly Amount[],
-  host: number,
+  node: number,
   space: number,
 ): number {
   let most = space
   for (const { amount, column } of amounts) {
     const { capacity, standby, used } = columns[column]!
-    const free = capacity[host]! - used[host]! - (standby?.reserve[host] ?? 0)
+    const free = capacity[node]! - used[node]! - (standby?.reserve[node] ?? 0)
     most = Math.min(most, Math.floor(free / amount))
   }
   return Math.max(0, most)
@@ -171,15 +171,15 @@ function mostOn(
 /** The number of VMs that fit on a node: its own plus those from the domain of `member`. */
 function roomFor(
   { columns, lossDomains }: Fleet,
-  { amounts }: MachineRequest,
-  host: number,
+  { amounts }: VmRequest,
+  node: number,
   member: number,
 ): number {
   let most = UNLIMITED
   for (const { amount, column } of amounts) {
     const { capacity, standby, used } = columns[column]!
     if (!standby) continue
-    const free = capacity[host]! - used[host]! - standby.inbound(host, lossDomains[member]!)
+    const free = capacity[node]! - used[node]! - standby.inbound(node, lossDomains[member]!)
     most = Math.min(most, Math.floor(free / amount))
   }
   return Math.max(0, most)
@@ -188,33 +188,33 @@ function roomFor(
 /** A plan as choices for the same fleet, in an order in which each keeps the rules. */
 export function choicesOf(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   { groupCount, groupOf }: PairProblem,
   plan: PairPlan,
-): Choice[] {
+): PlacementChoice[] {
   const [volume] = request.volumes
   const running = plan.running.slice()
   const space = Float64Array.from(fleet.poolCapacity, (_, pool) =>
     volume ? spaceIn(fleet, volume, pool) : 0,
   )
   const members: number[][] = Array.from({ length: groupCount }, () => [])
-  for (const [host, group] of groupOf.entries()) members[group]!.push(host)
-  function takePool(host: number): number {
-    const pools = fleet.poolsOf(host)
+  for (const [node, group] of groupOf.entries()) members[group]!.push(node)
+  function takePool(node: number): number {
+    const pools = fleet.poolsOf(node)
     const pool = pools.reduce((one, other) => (space[other]! > space[one]! ? other : one))
     space[pool]!--
     return pool
   }
-  const choices: Choice[] = []
+  const choices: PlacementChoice[] = []
   for (const [cell, count] of plan.backups.entries()) {
     const standby = Math.floor(cell / groupCount)
     for (let copy = 0; copy < count; copy++) {
-      const host = members[cell % groupCount]!.find((member) => running[member]! > 0)!
-      running[host]!--
+      const node = members[cell % groupCount]!.find((member) => running[member]! > 0)!
+      running[node]!--
       choices.push({
-        host,
+        node,
         standby: request.standby === 'None' ? -1 : standby,
-        pools: volume ? [[takePool(host), takePool(standby)]] : [],
+        pools: volume ? [[takePool(node), takePool(standby)]] : [],
         cost: 0,
       })
     }

@@ -7,7 +7,7 @@
 
 /** How many pairs nodes can take, in whole VMs. */
 export interface PairProblem {
-  readonly hostCount: number
+  readonly nodeCount: number
   readonly groupCount: number
   /**
    * Each node's group. A group's nodes fail together, so they are equivalent to their failover
@@ -40,9 +40,9 @@ export interface PairPlan {
   /** VMs with a failover slot. */
   readonly total: number
   /** Adds or removes a node's failover slots for a group, without checking capacity. */
-  back(host: number, group: number, more: number): void
+  back(node: number, group: number, more: number): void
   /** Sets the number of VMs on a node; failover slots that no longer fit are dropped. */
-  run(host: number, count: number): void
+  run(node: number, count: number): void
   /** Drops running VMs that have no failover slot. */
   trim(): void
   /** Becomes equal to a plan of the same problem. */
@@ -51,11 +51,11 @@ export interface PairPlan {
 
 /** A plan in which nothing runs. */
 export function createPairPlan(problem: PairProblem): PairPlan {
-  const { groupCount, groupOf, hostCount } = problem
-  const running = new Int32Array(hostCount)
-  const backups = new Int32Array(hostCount * groupCount)
+  const { groupCount, groupOf, nodeCount } = problem
+  const running = new Int32Array(nodeCount)
+  const backups = new Int32Array(nodeCount * groupCount)
   const covered = new Int32Array(groupCount)
-  const held = new Int32Array(hostCount)
+  const held = new Int32Array(nodeCount)
   const wanted = new Int32Array(groupCount)
   let total = 0
   const plan: PairPlan = {
@@ -67,23 +67,23 @@ export function createPairPlan(problem: PairProblem): PairPlan {
     get total() {
       return total
     },
-    back(host, group, more) {
-      backups[host * groupCount + group]! += more
+    back(node, group, more) {
+      backups[node * groupCount + group]! += more
       covered[group]! += more
-      held[host]! += more
+      held[node]! += more
       total += more
     },
-    run(host, count) {
-      wanted[groupOf[host]!]! += count - running[host]!
-      running[host] = count
-      dropFrom(problem, plan, host)
-      dropOf(problem, plan, groupOf[host]!)
+    run(node, count) {
+      wanted[groupOf[node]!]! += count - running[node]!
+      running[node] = count
+      dropFrom(problem, plan, node)
+      dropOf(problem, plan, groupOf[node]!)
     },
     trim() {
-      for (let host = 0; host < hostCount; host++) {
-        const group = groupOf[host]!
-        const surplus = Math.min(running[host]!, wanted[group]! - covered[group]!)
-        running[host]! -= surplus
+      for (let node = 0; node < nodeCount; node++) {
+        const group = groupOf[node]!
+        const surplus = Math.min(running[node]!, wanted[group]! - covered[group]!)
+        running[node]! -= surplus
         wanted[group]! -= surplus
       }
     },
@@ -100,26 +100,26 @@ export function createPairPlan(problem: PairProblem): PairPlan {
 }
 
 /** Drops the failover slots that exceed a node's capacity. */
-function dropFrom({ groupCount, replicas, room }: PairProblem, plan: PairPlan, host: number): void {
+function dropFrom({ groupCount, replicas, room }: PairProblem, plan: PairPlan, node: number): void {
   const { backups, held, running } = plan
-  const row = host * groupCount
+  const row = node * groupCount
   for (let group = 0; group < groupCount; group++) {
-    const excess = backups[row + group]! - Math.max(0, room[row + group]! - running[host]!)
-    if (excess > 0) plan.back(host, group, -excess)
+    const excess = backups[row + group]! - Math.max(0, room[row + group]! - running[node]!)
+    if (excess > 0) plan.back(node, group, -excess)
   }
   for (let group = 0; group < groupCount; group++) {
-    const excess = held[host]! + running[host]! - replicas[host]!
+    const excess = held[node]! + running[node]! - replicas[node]!
     if (excess <= 0) return
-    plan.back(host, group, -Math.min(excess, backups[row + group]!))
+    plan.back(node, group, -Math.min(excess, backups[row + group]!))
   }
 }
 
 /** Drops the failover slots of a group's VMs that no longer run. */
-function dropOf({ groupCount, hostCount }: PairProblem, plan: PairPlan, group: number): void {
+function dropOf({ groupCount, nodeCount }: PairProblem, plan: PairPlan, group: number): void {
   const { backups, covered, wanted } = plan
-  for (let host = 0; host < hostCount; host++) {
+  for (let node = 0; node < nodeCount; node++) {
     const excess = covered[group]! - wanted[group]!
     if (excess <= 0) return
-    plan.back(host, group, -Math.min(excess, backups[host * groupCount + group]!))
+    plan.back(node, group, -Math.min(excess, backups[node * groupCount + group]!))
   }
 }

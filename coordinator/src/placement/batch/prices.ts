@@ -7,7 +7,7 @@
  * polytope has integer vertices.
  */
 import { createDilation, type Dilation } from './dilation.ts'
-import { createMarket } from './market.ts'
+import { createNodeSubproblems } from './market.ts'
 import type { PairProblem } from './pairs.ts'
 
 /** Prices of a problem. */
@@ -40,11 +40,11 @@ const MOST_STEPS = 8
 
 /** Prices of a problem, none set yet. */
 export function createPrices(problem: PairProblem, random: () => number): Prices {
-  const { groupCount, hostCount } = problem
-  const market = createMarket(problem)
+  const { groupCount, nodeCount } = problem
+  const market = createNodeSubproblems(problem)
   const { excess, prices, running } = market
-  const best = new Int32Array(hostCount)
-  const average = new Float64Array(hostCount)
+  const best = new Int32Array(nodeCount)
+  const average = new Float64Array(nodeCount)
   const direction = new Float64Array(groupCount)
   const change = new Float64Array(groupCount)
   let dilation: Dilation | undefined
@@ -53,8 +53,8 @@ export function createPrices(problem: PairProblem, random: () => number): Prices
 
   function evaluate(): void {
     const sum = market.open()
-    for (let host = 0; host < hostCount; host++)
-      average[host]! += (running[host]! - average[host]!) * FORGET
+    for (let node = 0; node < nodeCount; node++)
+      average[node]! += (running[node]! - average[node]!) * FORGET
     if (sum >= least) return
     least = sum
     best.set(running)

@@ -2,8 +2,8 @@
  * Local search for unplaced requests: removes a few nearby placements and places them again, the
  * unplaced request first. Keeps any result that is no worse.
  */
-import type { Choice } from '../fleet/index.ts'
-import type { Board } from './board.ts'
+import type { PlacementChoice } from '../fleet/index.ts'
+import type { BatchWorkspace } from './board.ts'
 
 /** Most requests that are taken away at once. */
 const MOST_TAKEN = 4
@@ -24,7 +24,7 @@ export interface RepairOptions {
  * Tries to place those that have no place, until all have one or the attempts are used up. As many
  * are placed as before or more; unless they are alike, none is given up for a later one.
  */
-export function repair(board: Board, options: RepairOptions): void {
+export function repairBatch(board: BatchWorkspace, options: RepairOptions): void {
   const { attempts, hopeless, random } = options
   for (let attempt = 0; attempt < attempts; attempt++) {
     const placed: number[] = []
@@ -40,32 +40,36 @@ export function repair(board: Board, options: RepairOptions): void {
 }
 
 /** A few placed requests that share nodes, as far as a quick search finds any. */
-function neighbours(board: Board, placed: readonly number[], random: () => number): number[] {
+function neighbours(
+  board: BatchWorkspace,
+  placed: readonly number[],
+  random: () => number,
+): number[] {
   const draw = () => placed[Math.floor(random() * placed.length)]!
   const taken = new Set([draw()])
-  const hosts = new Set(hostsOf(board, board.choices[[...taken][0]!]!))
+  const nodes = new Set(nodesOf(board, board.choices[[...taken][0]!]!))
   const wanted = Math.min(placed.length, 1 + Math.floor(random() * MOST_TAKEN))
   for (let look = 0; look < wanted * LOOKS && taken.size < wanted; look++) {
     const other = draw()
-    const close = hostsOf(board, board.choices[other]!).some((host) => hosts.has(host))
+    const close = nodesOf(board, board.choices[other]!).some((node) => nodes.has(node))
     if (close || look % LOOKS === LOOKS - 1) taken.add(other)
   }
   return [...taken].sort((one, other) => one - other)
 }
 
-function hostsOf({ fleet }: Board, { host, pools, standby }: Choice): number[] {
-  return [host, standby, ...pools.flat().map((pool) => fleet.poolHost[pool]!)]
+function nodesOf({ fleet }: BatchWorkspace, { node, pools, standby }: PlacementChoice): number[] {
+  return [node, standby, ...pools.flat().map((pool) => fleet.poolNode[pool]!)]
 }
 
 /** Places `indexes` again with a random bias; reverts if the result is worse. */
 function tryOther(
-  board: Board,
+  board: BatchWorkspace,
   indexes: readonly number[],
   { alike, random }: RepairOptions,
 ): void {
   const before = indexes.map((index) => board.choices[index] ?? null)
   const count = board.count
-  const taste = new Float64Array(board.fleet.hostCount).map(random)
+  const taste = new Float64Array(board.fleet.nodeCount).map(random)
   for (const index of indexes) if (board.choices[index]) board.take(index)
   for (const index of indexes) board.place(index, taste)
   if (board.count > count) return
@@ -76,9 +80,9 @@ function tryOther(
 
 /** Whether the first request that differs in having a place had one before. */
 function losesEarlier(
-  board: Board,
+  board: BatchWorkspace,
   indexes: readonly number[],
-  before: readonly (Choice | null)[],
+  before: readonly (PlacementChoice | null)[],
 ): boolean {
   let first = Infinity
   let lost = false

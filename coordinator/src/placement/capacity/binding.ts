@@ -1,5 +1,5 @@
 /** Finds the resources that limit how many more VMs fit. */
-import type { Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
+import type { Fleet, VmRequest, VolumeRequest } from '../fleet/index.ts'
 import { upperBound } from './bound.ts'
 
 /** Something that limits how many copies fit. */
@@ -22,7 +22,7 @@ export interface BindingResource {
  */
 export function bindingResources(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   bound: number,
   effort = 1,
 ): BindingResource[] {
@@ -47,12 +47,12 @@ function compare(one: number, other: number): number {
 /** A request with one resource only, and one that takes less of it. */
 interface Variant {
   readonly name: string
-  readonly only: MachineRequest | undefined
-  readonly relieved: MachineRequest
+  readonly only: VmRequest | undefined
+  readonly relieved: VmRequest
 }
 
-function variantsOf(fleet: Fleet, request: MachineRequest): Variant[] {
-  const { amounts, hosts, standby, volumes } = request
+function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
+  const { amounts, nodes, standby, volumes } = request
   const variants: Variant[] = amounts.map((amount) => ({
     name: fleet.columns[amount.column]!.name,
     only: {
@@ -69,7 +69,7 @@ function variantsOf(fleet: Fleet, request: MachineRequest): Variant[] {
       ),
     },
   }))
-  const withVolumes = (change: Partial<VolumeRequest>): MachineRequest => ({
+  const withVolumes = (change: Partial<VolumeRequest>): VmRequest => ({
     ...request,
     volumes: volumes.map((volume) => ({ ...volume, ...change })),
   })
@@ -86,11 +86,11 @@ function variantsOf(fleet: Fleet, request: MachineRequest): Variant[] {
     variants.push({ name: 'standby', only: undefined, relieved: { ...request, standby: 'None' } })
   if (volumes.some(({ spread }) => spread.length > 0))
     variants.push({ name: 'domains', only: undefined, relieved: withVolumes({ spread: [] }) })
-  if (hosts || volumes.some(({ pools }) => pools))
+  if (nodes || volumes.some(({ pools }) => pools))
     variants.push({
       name: 'rules',
       only: undefined,
-      relieved: { ...withVolumes({ pools: undefined }), hosts: undefined },
+      relieved: { ...withVolumes({ pools: undefined }), nodes: undefined },
     })
   return variants
 }

@@ -13,8 +13,8 @@
  */
 
 import { createPrices, isPair, pairProblemOf } from '../batch/index.ts'
-import { createChance } from '../chance.ts'
-import type { DomainRule, Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
+import { createSeededRandom } from '../chance.ts'
+import type { DomainRule, Fleet, VmRequest, VolumeRequest } from '../fleet/index.ts'
 
 /** What a bound is about. */
 export interface BoundOptions {
@@ -33,10 +33,10 @@ const LARGEST_PROBLEM = 2.5e5
 /** No more copies than this fit; Infinity for a request that takes nothing. */
 export function upperBound(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   { effort = 1, within }: BoundOptions = {},
 ): number {
-  let least = Math.min(hostBound(fleet, request, within), byteBound(fleet, request.volumes))
+  let least = Math.min(nodeBound(fleet, request, within), byteBound(fleet, request.volumes))
   for (const volume of request.volumes) least = Math.min(least, spaceBound(fleet, volume))
   for (const pairs of relaxedToPairs(fleet, request)) {
     if (least === 0) return 0
@@ -46,19 +46,19 @@ export function upperBound(
 }
 
 /** The number of VMs that fit when each node is considered separately. */
-function hostBound(
+function nodeBound(
   fleet: Fleet,
-  { amounts, attached, hosts, locality }: MachineRequest,
+  { amounts, attached, nodes, locality }: VmRequest,
   within: Uint8Array | undefined,
 ): number {
   let sum = 0
-  for (let host = 0; host < fleet.hostCount; host++) {
-    if (hosts?.[host] === 0 || within?.[host] === 0) continue
-    if (locality === 'Required' && attached.some((rows) => !rows.includes(host))) continue
+  for (let node = 0; node < fleet.nodeCount; node++) {
+    if (nodes?.[node] === 0 || within?.[node] === 0) continue
+    if (locality === 'Required' && attached.some((rows) => !rows.includes(node))) continue
     let most = Infinity
     for (const { amount, column } of amounts) {
       const { capacity, standby, used } = fleet.columns[column]!
-      const free = capacity[host]! - used[host]! - (standby?.reserve[host] ?? 0)
+      const free = capacity[node]! - used[node]! - (standby?.reserve[node] ?? 0)
       if (amount > 0) most = Math.min(most, Math.max(0, Math.floor(free / amount)))
       else if (free < amount) most = 0
     }
@@ -75,9 +75,9 @@ export function spaceBound(fleet: Fleet, volume: VolumeRequest): number {
   // Rules are about how replicas stand to each other: to one replica they say nothing.
   for (const { domains, maximumPerDomain, mode } of replicas > 1 ? spread : []) {
     if (mode === 'PreferDifferent') continue
-    const byDomain = Map.groupBy([...places.keys()], (host) => domains[host]!)
+    const byDomain = Map.groupBy([...places.keys()], (node) => domains[node]!)
     byDomain.delete(-1)
-    const parts = [...byDomain.values()].map((hosts) => hosts.map((host) => places[host]!))
+    const parts = [...byDomain.values()].map((nodes) => nodes.map((node) => places[node]!))
     least = Math.min(
       least,
       mode === 'Same'
@@ -93,11 +93,11 @@ const HUGE = 2 ** 40
 
 /** The number of replicas that each node can hold. */
 function placesOf(fleet: Fleet, { pools, sizeBytes }: VolumeRequest): number[] {
-  const places = new Array<number>(fleet.hostCount).fill(0)
+  const places = new Array<number>(fleet.nodeCount).fill(0)
   for (let pool = 0; pool < fleet.poolCount; pool++) {
     const free = fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!
     if (pools?.[pool] === 0 || free < 0) continue
-    places[fleet.poolHost[pool]!]! += sizeBytes > 0 ? Math.floor(free / sizeBytes) : HUGE
+    places[fleet.poolNode[pool]!]! += sizeBytes > 0 ? Math.floor(free / sizeBytes) : HUGE
   }
   return places
 }
@@ -131,10 +131,10 @@ function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
 }
 
 /** Requests that are pairs and fit at least as often. */
-function* relaxedToPairs(fleet: Fleet, request: MachineRequest): Iterable<MachineRequest> {
+function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> {
   const { locality, standby, volumes } = request
   if (isPair(request)) return yield request
-  const rest: MachineRequest = { ...request, attached: [], numa: undefined }
+  const rest: VmRequest = { ...request, attached: [], numa: undefined }
   if (standby !== 'None') yield { ...rest, volumes: [], standby: 'Any', locality: 'Ignored' }
   if (locality !== 'Required' || standby === 'Any') return
   const paired = volumes.filter(({ replicas }) => replicas >= 2)
@@ -146,8 +146,8 @@ function* relaxedToPairs(fleet: Fleet, request: MachineRequest): Iterable<Machin
 /** Merges volumes that share the same two nodes into one, if no node has several pools. */
 function mergedVolume(fleet: Fleet, volumes: readonly VolumeRequest[]): VolumeRequest | undefined {
   const pools = new Uint8Array(fleet.poolCount)
-  for (let host = 0; host < fleet.hostCount; host++) {
-    const [pool, ...others] = fleet.poolsOf(host)
+  for (let node = 0; node < fleet.nodeCount; node++) {
+    const [pool, ...others] = fleet.poolsOf(node)
     if (others.length > 0) return undefined
     if (pool !== undefined && volumes.every((volume) => volume.pools?.[pool] !== 0)) pools[pool] = 1
   }
@@ -158,15 +158,15 @@ function mergedVolume(fleet: Fleet, volumes: readonly VolumeRequest[]): VolumeRe
 
 function pairBound(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   within: Uint8Array | undefined,
   effort: number,
 ): number {
   const problem = pairProblemOf(fleet, request, within, effort * LARGEST_PROBLEM)
   if (!problem) return Infinity
-  const prices = createPrices(problem, createChance(1).next)
+  const prices = createPrices(problem, createSeededRandom(1).next)
   prices.level()
-  const cells = problem.hostCount * problem.groupCount
+  const cells = problem.nodeCount * problem.groupCount
   prices.refine(Math.min(MOST_REFINEMENTS, Math.floor((effort * MOST_CELLS) / cells)), 0)
   return prices.bound < UNLIMITED ? prices.bound : Infinity
 }

@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest'
-import { chanceOf, mostByTrying, randomFleet, randomPair, randomRequest } from '../batch/fixture.ts'
-import { createFleet, type Fleet, type MachineRequest } from '../fleet/index.ts'
+import {
+  bruteForceMaximum,
+  createTestRandom,
+  randomFleet,
+  randomPair,
+  randomRequest,
+} from '../batch/fixture.ts'
+import { createFleet, type Fleet, type VmRequest } from '../fleet/index.ts'
 import { type ClusterKind, createCluster, pairOf, STANDARD } from './clusters-fixture.ts'
 import { countByDomain, countCapacity, upperBound } from './index.ts'
 
@@ -9,7 +15,7 @@ const SEEDS = Array.from({ length: 80 }, (_, seed) => seed)
 /** The most that fit, by an exact solver, and what they run out of. */
 const KNOWN: readonly (readonly [
   ClusterKind,
-  hosts: number,
+  nodes: number,
   seed: number,
   most: number,
   string,
@@ -49,12 +55,12 @@ for (const [kind, draw, leastExact] of [
     let compared = 0
     let exact = 0
     for (const seed of SEEDS) {
-      const chance = chanceOf(seed)
+      const chance = createTestRandom(seed)
       const fleet = randomFleet(chance, 4, 6)
       const request = draw(chance, fleet, 'new')
       const { count, upperBound: bound } = countCapacity(fleet, request, { seed })
       expect(bound, `seed ${seed}`).toBeGreaterThanOrEqual(count)
-      const most = mostByTrying(fleet, request, 2000)
+      const most = bruteForceMaximum(fleet, request, 2000)
       if (most === undefined) continue
       compared++
       if (count === most) exact++
@@ -67,7 +73,7 @@ for (const [kind, draw, leastExact] of [
 
 test('the bound holds for domains too, and what fits into one fits into the fleet', () => {
   for (const seed of SEEDS) {
-    const chance = chanceOf(seed)
+    const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 6, 8)
     const request = randomRequest(chance, fleet, 'new')
     const bound = upperBound(fleet, request)
@@ -80,10 +86,10 @@ test('the bound holds for domains too, and what fits into one fits into the flee
 
 test('racks: less fits if whole racks may be lost, and more into one that is filled alone', () => {
   const kind = 'hetero'
-  const hosts = createCluster({ kind, count: 20, filled: 0 })
+  const nodes = createCluster({ kind, count: 20, filled: 0 })
   const racks = createCluster({ kind, count: 20, filled: 0, racks: 4 })
   const request = pairOf(STANDARD[kind])
-  const { count: one } = countCapacity(hosts, request, { seed: 1 })
+  const { count: one } = countCapacity(nodes, request, { seed: 1 })
   const { count: rack } = countCapacity(racks, request, { seed: 1 })
   expect(rack).toBeLessThan(one)
   const rooms = countByDomain(racks, request, 'rack', { seed: 1 })
@@ -95,17 +101,17 @@ test('racks: less fits if whole racks may be lost, and more into one that is fil
 function plainFleet(memory: number, cpu: number, bytes: number): Fleet {
   const rows = [0, 1, 2, 3]
   return createFleet({
-    hosts: rows.map((row) => ({
+    nodes: rows.map((row) => ({
       name: `h${row}`,
       labels: { row: `w${row % 2}` },
       capacity: { memory, cpu },
     })),
-    pools: rows.map((host) => ({ name: `p${host}`, host, capacityBytes: bytes })),
+    pools: rows.map((node) => ({ name: `p${node}`, node, capacityBytes: bytes })),
     standbyColumns: ['memory'],
     lossLabel: '',
   })
 }
-function machine(fleet: Fleet, change: Partial<MachineRequest> = {}): MachineRequest {
+function vm(fleet: Fleet, change: Partial<VmRequest> = {}): VmRequest {
   const spread = {
     domains: fleet.domainsOf('row'),
     mode: 'Different',
@@ -120,23 +126,23 @@ function machine(fleet: Fleet, change: Partial<MachineRequest> = {}): MachineReq
   return { ...request, amounts, volumes, standby: 'None', ...change }
 }
 
-const binding: readonly (readonly [string, Fleet, Partial<MachineRequest>, string, number])[] = [
+const binding: readonly (readonly [string, Fleet, Partial<VmRequest>, string, number])[] = [
   ['memory', plainFleet(3, 100, 100), {}, 'memory', 12],
   ['cpu', plainFleet(100, 3, 100), {}, 'cpu', 12],
   ['pools', plainFleet(100, 100, 3), {}, 'storage', 6],
-  ['half of all hosts', plainFleet(4, 100, 100), { hosts: Uint8Array.of(1, 1, 0, 0) }, 'memory', 8],
-  ['one host', plainFleet(3, 100, 100), { hosts: Uint8Array.of(1, 0, 0, 0) }, 'rules', 3],
+  ['half of all hosts', plainFleet(4, 100, 100), { nodes: Uint8Array.of(1, 1, 0, 0) }, 'memory', 8],
+  ['one host', plainFleet(3, 100, 100), { nodes: Uint8Array.of(1, 0, 0, 0) }, 'rules', 3],
   ['room for standbys', plainFleet(3, 100, 9), { standby: 'Replica' }, 'memory', 8],
 ]
 for (const [name, fleet, change, bindingResource, count] of binding)
   test(`what binds: ${name}`, () => {
-    const capacity = countCapacity(fleet, machine(fleet, change), { seed: 1 })
+    const capacity = countCapacity(fleet, vm(fleet, change), { seed: 1 })
     expect(capacity).toMatchObject({ bindingResource, count, upperBound: count })
   })
 
 test('what binds: domains, if replicas must stand in three of two rows', () => {
   const fleet = plainFleet(9, 9, 9)
-  const request = machine(fleet)
+  const request = vm(fleet)
   const volumes = [{ ...request.volumes[0]!, replicas: 3 }]
   const {
     bindingResource,
@@ -152,7 +158,7 @@ test('what binds: domains, if replicas must stand in three of two rows', () => {
 
 test('a machine that takes nothing fits without end, where it fits at all', () => {
   const fleet = plainFleet(1, 1, 1)
-  const request = machine(fleet, { amounts: [], volumes: [] })
+  const request = vm(fleet, { amounts: [], volumes: [] })
   const capacity = countCapacity(fleet, request, { seed: 1 })
   expect(capacity).toEqual({
     count: Infinity,
@@ -160,13 +166,13 @@ test('a machine that takes nothing fits without end, where it fits at all', () =
     bindingResource: undefined,
     resources: [],
   })
-  const nowhere = { ...request, hosts: new Uint8Array(4) }
+  const nowhere = { ...request, nodes: new Uint8Array(4) }
   expect(countCapacity(fleet, nowhere, { seed: 1 })).toMatchObject({ count: 0, upperBound: 0 })
 })
 
 test('a fleet without hosts has room for nothing', () => {
-  const fleet = createFleet({ hosts: [], pools: [], standbyColumns: ['memory'], lossLabel: '' })
-  const capacity = countCapacity(fleet, machine(fleet, { standby: 'Replica' }), { seed: 1 })
+  const fleet = createFleet({ nodes: [], pools: [], standbyColumns: ['memory'], lossLabel: '' })
+  const capacity = countCapacity(fleet, vm(fleet, { standby: 'Replica' }), { seed: 1 })
   expect(capacity).toMatchObject({ count: 0, upperBound: 0 })
-  expect(countByDomain(fleet, machine(fleet), 'row', { seed: 1 })).toEqual([])
+  expect(countByDomain(fleet, vm(fleet), 'row', { seed: 1 })).toEqual([])
 })

@@ -1,7 +1,7 @@
 /** Counts how many more VMs of one size fit, and which resource runs out first. */
-import { countInBlocks, type FillOptions, fill, isPair } from '../batch/index.ts'
+import { countInBlocks, type FillOptions, fillWithBound, isPair } from '../batch/index.ts'
 import type { ChooseWeights } from '../choose/index.ts'
-import type { Fleet, MachineRequest } from '../fleet/index.ts'
+import type { Fleet, VmRequest } from '../fleet/index.ts'
 import { type BindingResource, bindingResources } from './binding.ts'
 import { upperBound } from './bound.ts'
 
@@ -36,7 +36,7 @@ export interface Capacity {
  */
 export function countCapacity(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   options: CapacityOptions,
 ): Capacity {
   const { effort = 1 } = options
@@ -54,13 +54,13 @@ const FEW = 200
 
 function countWithin(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   options: FillOptions,
   bound: number,
 ): Pick<Capacity, 'count' | 'upperBound'> {
   if (bound === 0) return { count: 0, upperBound: 0 }
   if (bound === Infinity) {
-    const fits = fill(fleet, request, { ...options, limit: 1 }).choices.length > 0
+    const fits = fillWithBound(fleet, request, { ...options, limit: 1 }).choices.length > 0
     return { count: fits ? Infinity : 0, upperBound: fits ? Infinity : 0 }
   }
   const { effort = 1 } = options
@@ -68,7 +68,7 @@ function countWithin(
     return { count: countInBlocks(fleet, request, bound, options), upperBound: bound }
   // The pair search computes its own bound; a one-by-one fill is given a limit.
   const limited = isPair(request) ? options : { ...options, limit: bound }
-  const filling = fill(fleet, request, limited)
+  const filling = fillWithBound(fleet, request, limited)
   return {
     count: filling.choices.length,
     upperBound: Math.min(bound, filling.bound ?? Infinity),
@@ -90,14 +90,14 @@ export interface DomainCapacity {
  */
 export function countByDomain(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   label: string,
   options: CapacityOptions,
 ): DomainCapacity[] {
   const domains = fleet.domainsOf(label)
   const names = new Map<number, string>()
-  for (const [host, domain] of domains.entries()) {
-    const { labels, name } = fleet.hosts[host]!
+  for (const [node, domain] of domains.entries()) {
+    const { labels, name } = fleet.nodes[node]!
     if (domain >= 0 && !names.has(domain)) names.set(domain, labels[label] ?? name)
   }
   const effort = (options.effort ?? 1) / names.size

@@ -3,7 +3,7 @@
  * Sizes are MiB. A node may use all but one unit of its free capacity, to match the tool that the
  * numbers are compared with.
  */
-import { createFleet, type Fleet, type MachineRequest } from '../fleet/index.ts'
+import { createFleet, type Fleet, type VmRequest } from '../fleet/index.ts'
 
 const MIB = 1024 ** 2
 const CPU_RATIO = 4
@@ -79,7 +79,7 @@ export function createCluster(options: ClusterOptions): Fleet {
   const shapeOf = (row: number) => shapes[row % 5 < 2 ? 0 : row % 5 < 4 ? 1 : 2] ?? shapes[0]!
   const rows = Array.from({ length: count }, (_, row) => row)
   const fleet = createFleet({
-    hosts: rows.map((row) => {
+    nodes: rows.map((row) => {
       const [memory, system, , cores] = shapeOf(row)
       return {
         name: `h${row}`,
@@ -87,10 +87,10 @@ export function createCluster(options: ClusterOptions): Fleet {
         capacity: { memory: (memory - system - 1) * MIB, cpu: CPU_RATIO * cores * 1000 },
       }
     }),
-    pools: rows.map((host) => ({
-      name: `p${host}`,
-      host,
-      capacityBytes: (shapeOf(host)[2] - 1) * MIB,
+    pools: rows.map((node) => ({
+      name: `p${node}`,
+      node,
+      capacityBytes: (shapeOf(node)[2] - 1) * MIB,
     })),
     standbyColumns: ['memory'],
     lossLabel: racks === undefined ? '' : 'rack',
@@ -106,23 +106,23 @@ function scatter(fleet: Fleet, random: () => number, bytes: number): void {
   const { reserve } = memory!.standby!
   let taken = 0
   while (taken < bytes) {
-    const request = pairOf(draw(random), `old-${fleet.machines.size}`)
-    const host = Math.floor(random() * fleet.hostCount)
-    const standby = Math.floor(random() * fleet.hostCount)
+    const request = pairOf(draw(random), `old-${fleet.vms.size}`)
+    const node = Math.floor(random() * fleet.nodeCount)
+    const standby = Math.floor(random() * fleet.nodeCount)
     const needs = request.amounts[0]!.amount
     const { name, sizeBytes } = request.volumes[0]!
-    const after = memory!.standby!.inbound(standby, fleet.lossDomains[host]!) + needs
+    const after = memory!.standby!.inbound(standby, fleet.lossDomains[node]!) + needs
     const fits =
-      fleet.lossDomains[host] !== fleet.lossDomains[standby] &&
-      memory!.used[host]! + reserve[host]! + needs <= memory!.capacity[host]! &&
+      fleet.lossDomains[node] !== fleet.lossDomains[standby] &&
+      memory!.used[node]! + reserve[node]! + needs <= memory!.capacity[node]! &&
       memory!.used[standby]! + Math.max(reserve[standby]!, after) <= memory!.capacity[standby]! &&
-      cpu!.used[host]! + request.amounts[1]!.amount <= cpu!.capacity[host]! &&
-      [host, standby].every(
+      cpu!.used[node]! + request.amounts[1]!.amount <= cpu!.capacity[node]! &&
+      [node, standby].every(
         (pool) => fleet.poolPromised[pool]! + sizeBytes <= fleet.poolCapacity[pool]!,
       )
     if (!fits) continue
-    fleet.putVolume({ name, sizeBytes, pools: [host, standby], pinned: false })
-    fleet.putMachine({ ...request, host, standby, volumes: [name], pinned: false })
+    fleet.putVolume({ name, sizeBytes, pools: [node, standby], pinned: false })
+    fleet.putVm({ ...request, node, standby, volumes: [name], pinned: false })
     taken += needs
   }
 }
@@ -137,7 +137,7 @@ function draw(random: () => number): Size {
 }
 
 /** A VM of this size with its disk on two nodes, the other of which reserves capacity for it. */
-export function pairOf([memory, disk, cores]: Size, name = 'new'): MachineRequest {
+export function pairOf([memory, disk, cores]: Size, name = 'new'): VmRequest {
   const sizeBytes = disk * MIB
   return {
     name,
@@ -145,7 +145,7 @@ export function pairOf([memory, disk, cores]: Size, name = 'new'): MachineReques
       { column: 0, amount: memory * MIB },
       { column: 1, amount: cores * 1000 },
     ],
-    hosts: undefined,
+    nodes: undefined,
     volumes: [
       {
         name: `${name}-disk`,

@@ -1,27 +1,27 @@
 import { describe, expect, it } from 'vitest'
-import { type Choice, createFleet, type Fleet, type MachineRequest } from '../fleet/index.ts'
+import { createFleet, type Fleet, type PlacementChoice, type VmRequest } from '../fleet/index.ts'
 import { applyChoice, createChooser } from './chooser.ts'
 import { createCosts } from './cost.ts'
 import {
-  broken,
-  type Chance,
-  chanceOf,
   costOf,
+  createTestRandom,
   leastCost,
   randomFleet,
-  randomMachine,
+  randomVm,
   randomVolume,
+  type TestRandom,
+  whyChoiceInvalid,
 } from './fixture.ts'
-import { weightsAlone } from './weights.ts'
+import { standaloneVolumeWeights } from './weights.ts'
 
 /** Changes the fleet behind the chooser's back, as growth, failures and removals do. */
-function disturb(chance: Chance, fleet: Fleet): void {
-  const row = Math.floor(chance() * fleet.hostCount)
+function disturb(chance: TestRandom, fleet: Fleet): void {
+  const row = Math.floor(chance() * fleet.nodeCount)
   if (chance() < 0.2) fleet.setCapacity(row, 0, Math.floor(chance() * 40))
   const pool = fleet.poolsOf(row)[0]
   if (chance() < 0.2 && pool !== undefined) fleet.setPoolCapacity(pool, Math.floor(chance() * 90))
-  const [machine] = fleet.machines.values().map(({ name }) => name)
-  if (chance() < 0.2 && machine !== undefined) fleet.removeMachine(machine)
+  const [vm] = fleet.vms.values().map(({ name }) => name)
+  if (chance() < 0.2 && vm !== undefined) fleet.removeVm(vm)
   const [volume] = fleet.volumes.values().map(({ name }) => name)
   if (chance() < 0.2 && volume !== undefined) fleet.removeVolume(volume)
 }
@@ -29,14 +29,14 @@ function disturb(chance: Chance, fleet: Fleet): void {
 /** A fleet's history: requests of a few shapes, each decided and applied. */
 function* history(
   seed: number,
-  mostHosts: number,
-  decide: (fleet: Fleet) => (request: MachineRequest) => Choice | null,
+  mostNodes: number,
+  decide: (fleet: Fleet) => (request: VmRequest) => PlacementChoice | null,
   steps = 12,
-): Generator<{ fleet: Fleet; request: MachineRequest; choice: Choice | null }> {
-  const chance = chanceOf(seed)
-  const fleet = randomFleet(chance, mostHosts)
+): Generator<{ fleet: Fleet; request: VmRequest; choice: PlacementChoice | null }> {
+  const chance = createTestRandom(seed)
+  const fleet = randomFleet(chance, mostNodes)
   const chooseIn = decide(fleet)
-  const shapes = Array.from({ length: 4 }, (_, i) => randomMachine(chance, fleet, `m${i}`))
+  const shapes = Array.from({ length: 4 }, (_, i) => randomVm(chance, fleet, `m${i}`))
   for (let step = 0; step < steps; step++) {
     const shape = shapes[Math.floor(chance() * shapes.length)]!
     const request = {
@@ -67,7 +67,7 @@ describe('a choice', () => {
           continue
         }
         placed++
-        expect(broken(fleet, request, choice), where).toBe(undefined)
+        expect(whyChoiceInvalid(fleet, request, choice), where).toBe(undefined)
         expect(costOf(fleet, costs, request, choice), where).toBeCloseTo(choice.cost, 9)
       }
     expect(placed).toBeGreaterThan(1000)
@@ -80,7 +80,7 @@ describe('a choice', () => {
       const both = (fleet: Fleet) => {
         const kept = createChooser(fleet, undefined, { shapes: 3 })
         const anew = createChooser(fleet, undefined, { shapes: 0 })
-        return (request: MachineRequest) => {
+        return (request: VmRequest) => {
           const choice = kept.choose(request)
           expect(choice, `seed ${seed}, ${request.name}`).toEqual(anew.choose(request))
           compared++
@@ -96,37 +96,37 @@ describe('a choice', () => {
 describe('pools of a volume alone', () => {
   it('are the cheapest that keep the rules', () => {
     for (let seed = 1; seed <= 500; seed++) {
-      const chance = chanceOf(seed)
+      const chance = createTestRandom(seed)
       const fleet = randomFleet(chance, 8)
       const volume = randomVolume(chance, fleet, 'data')
       const request = {
-        ...randomMachine(chance, fleet, 'none'),
+        ...randomVm(chance, fleet, 'none'),
         amounts: [],
-        hosts: undefined,
+        nodes: undefined,
         volumes: [volume],
         attached: [],
         locality: 'Ignored',
         standby: 'None',
         preference: undefined,
       } as const
-      const costs = createCosts(fleet, weightsAlone({ rare: 0 }))
+      const costs = createCosts(fleet, standaloneVolumeWeights({ rare: 0 }))
       const pools = createChooser(fleet).chooseVolume(volume, seed)
       const cost = pools
-        ? costOf(fleet, costs, request, { host: 0, standby: -1, pools: [pools], cost: 0 })
+        ? costOf(fleet, costs, request, { node: 0, standby: -1, pools: [pools], cost: 0 })
         : Infinity
       expect(cost, `seed ${seed}`).toBeCloseTo(leastCost(fleet, costs, request), 9)
     }
   })
 
   it('spread over hosts, however small the volumes and unlike the hosts are', () => {
-    const memory = Array.from({ length: 20 }, (_, host) => 64 + 32 * (host % 5))
+    const memory = Array.from({ length: 20 }, (_, node) => 64 + 32 * (node % 5))
     const fleet = createFleet({
-      hosts: memory.map((gib, host) => ({
-        name: `n${host}`,
+      nodes: memory.map((gib, node) => ({
+        name: `n${node}`,
         labels: {},
         capacity: { memory: gib * 2 ** 30, cpu: 32_000 },
       })),
-      pools: memory.map((_, host) => ({ name: 'local', host, capacityBytes: 100 * 2 ** 40 })),
+      pools: memory.map((_, node) => ({ name: 'local', node, capacityBytes: 100 * 2 ** 40 })),
       standbyColumns: [],
       lossLabel: '',
     })

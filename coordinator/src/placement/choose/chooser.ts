@@ -1,10 +1,10 @@
 /** Chooses the lowest-cost placement for a VM or volume, and applies it to the fleet. */
-import type { Choice, Fleet, MachineRequest, VolumeRequest } from '../fleet/index.ts'
-import { createCosts, fromSteps } from './cost.ts'
+import type { Fleet, PlacementChoice, VmRequest, VolumeRequest } from '../fleet/index.ts'
+import { costFromSteps, createCosts } from './cost.ts'
 import { poolsFound } from './replicas.ts'
-import { createSearchContext, search } from './search.ts'
+import { createSearchContext, searchCheapestChoice } from './search.ts'
 import { createShapeCache } from './shape.ts'
-import { type ChooseWeights, weightsAlone } from './weights.ts'
+import { type ChooseWeights, standaloneVolumeWeights } from './weights.ts'
 
 /**
  * Chooses placements in a fleet, using its current state on each call. The masks, domains and
@@ -15,7 +15,7 @@ export interface Chooser {
    * The best placement for a VM and its new volumes, or null if none satisfies the rules. NUMA fit
    * is not checked here: the mask excludes nodes without a fitting cell.
    */
-  choose(request: MachineRequest): Choice | null
+  choose(request: VmRequest): PlacementChoice | null
   /** The best pools for a volume alone, or null. The seed breaks ties. */
   chooseVolume(request: VolumeRequest, seed: number): readonly number[] | null
 }
@@ -35,11 +35,15 @@ export function createChooser(
   const costs = createCosts(fleet, weights)
   const context = createSearchContext(fleet, costs)
   const cache = createShapeCache(fleet, costs, shapes)
-  const cacheAlone = createShapeCache(fleet, createCosts(fleet, weightsAlone(weights)), shapes)
+  const cacheAlone = createShapeCache(
+    fleet,
+    createCosts(fleet, standaloneVolumeWeights(weights)),
+    shapes,
+  )
   return {
     choose(request) {
-      const found = search(context, request, cache.get(request))
-      return found && { ...found, cost: fromSteps(found.cost) }
+      const found = searchCheapestChoice(context, request, cache.get(request))
+      return found && { ...found, cost: costFromSteps(found.cost) }
     },
     chooseVolume(request, seed) {
       const [view] = cacheAlone.get(alone(request, seed)).volumes
@@ -51,11 +55,11 @@ export function createChooser(
 }
 
 /** Wraps a volume in a VM request that needs no other resources. */
-function alone(volume: VolumeRequest, seed: number): MachineRequest {
+function alone(volume: VolumeRequest, seed: number): VmRequest {
   return {
     name: volume.name,
     amounts: [],
-    hosts: undefined,
+    nodes: undefined,
     volumes: [volume],
     attached: [],
     locality: 'Ignored',
@@ -70,7 +74,7 @@ function alone(volume: VolumeRequest, seed: number): MachineRequest {
  * Applies a choice to the fleet: the new volumes and their VM. The names of existing volumes are
  * unknown here; a caller that attaches them must put the VM with all names.
  */
-export function applyChoice(fleet: Fleet, request: MachineRequest, choice: Choice): void {
+export function applyChoice(fleet: Fleet, request: VmRequest, choice: PlacementChoice): void {
   const { amounts, name, volumes } = request
   for (const [index, volume] of volumes.entries())
     fleet.putVolume({
@@ -79,9 +83,9 @@ export function applyChoice(fleet: Fleet, request: MachineRequest, choice: Choic
       pools: choice.pools[index]!,
       pinned: false,
     })
-  fleet.putMachine({
+  fleet.putVm({
     name,
-    host: choice.host,
+    node: choice.node,
     standby: choice.standby,
     amounts,
     volumes: volumes.map((volume) => volume.name),

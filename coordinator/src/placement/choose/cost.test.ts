@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest'
-import { createFleet, type Fleet, type MachineRequest } from '../fleet/index.ts'
+import { createFleet, type Fleet, type VmRequest } from '../fleet/index.ts'
 import { applyChoice, createChooser } from './chooser.ts'
-import { createCosts, fromSteps, machineScoreParts, volumeScoreParts } from './cost.ts'
-import { chanceOf, randomFleet, randomMachine } from './fixture.ts'
-import { brokenHoles, stockOf } from './stock.ts'
-import { weightsAlone } from './weights.ts'
+import { costFromSteps, createCosts, vmScoreParts, volumeScoreParts } from './cost.ts'
+import { createTestRandom, randomFleet, randomVm } from './fixture.ts'
+import { fragmentationCost, resourceScalesOf } from './stock.ts'
+import { standaloneVolumeWeights } from './weights.ts'
 
 const sumOf = (parts: readonly { readonly value: number; readonly weight: number }[]) =>
   parts.reduce((sum, { value, weight }) => sum + value * weight, 0)
 
-const MACHINE: MachineRequest = {
+const VM: VmRequest = {
   name: 'new',
   amounts: [
     { column: 0, amount: 8 },
     { column: 1, amount: 1 },
   ],
-  hosts: undefined,
+  nodes: undefined,
   volumes: [],
   attached: [],
   locality: 'Ignored',
@@ -29,33 +29,33 @@ const OLD = { name: 'old', standby: -1, volumes: [], pinned: false }
 
 /** Hosts with this much memory, of which some has a GPU. */
 function fleetOf(memory: readonly number[], gpus: readonly number[] = []): Fleet {
-  const hosts = memory.map((amount, row) => ({
+  const nodes = memory.map((amount, row) => ({
     name: `host-${row}`,
     labels: {},
     capacity: { memory: amount, cpu: 100, gpu: gpus[row] ?? 0 },
   }))
   const columns = ['gpu']
-  return createFleet({ hosts, pools: [], columns, standbyColumns: ['memory'], lossLabel: '' })
+  return createFleet({ nodes, pools: [], columns, standbyColumns: ['memory'], lossLabel: '' })
 }
 
 describe('the parts of a score', () => {
   it('add up to minus the cost, but for a constant that preferences bring', () => {
     for (let seed = 1; seed <= 100; seed++) {
-      const chance = chanceOf(seed)
+      const chance = createTestRandom(seed)
       const fleet = randomFleet(chance, 12)
       for (let step = 0; step < 6; step++) {
-        const request = randomMachine(chance, fleet, `m${step}`)
+        const request = randomVm(chance, fleet, `m${step}`)
         const costs = createCosts(fleet)
         const offsets = new Set<number>()
-        for (let host = 0; host < fleet.hostCount; host++) {
-          const cost = fromSteps(costs.machine(request, host))
+        for (let node = 0; node < fleet.nodeCount; node++) {
+          const cost = costFromSteps(costs.vm(request, node))
           if (cost === Infinity) continue
-          offsets.add(Math.round((cost + sumOf(machineScoreParts(fleet, request, host))) * 1e5))
+          offsets.add(Math.round((cost + sumOf(vmScoreParts(fleet, request, node))) * 1e5))
         }
         expect(offsets.size, `seed ${seed}`).toBeLessThan(2)
         for (const volume of request.volumes)
           for (let pool = 0; pool < fleet.poolCount; pool++) {
-            const cost = fromSteps(costs.replica(volume, pool))
+            const cost = costFromSteps(costs.replica(volume, pool))
             if (cost === Infinity || volume.preference) continue
             expect(-sumOf(volumeScoreParts(fleet, volume, pool))).toBeCloseTo(cost, 5)
           }
@@ -70,10 +70,10 @@ describe('the parts of a score', () => {
     fleet.setCapacity(2, 0, 0)
     const costs = createCosts(fleet)
     for (const amount of [0, 1, 64])
-      for (let host = 0; host < 3; host++)
-        expect(
-          costs.machine({ ...MACHINE, amounts: [{ column: 0, amount }] }, host),
-        ).toBeGreaterThanOrEqual(0)
+      for (let node = 0; node < 3; node++)
+        expect(costs.vm({ ...VM, amounts: [{ column: 0, amount }] }, node)).toBeGreaterThanOrEqual(
+          0,
+        )
   })
 })
 
@@ -89,38 +89,38 @@ describe('holes', () => {
   ])('of a host of %i with %i in use, %i more break %i and, between, of %i', (...row) => {
     const [capacity, used, amount, halves, between] = row
     const fleet = fleetOf([capacity])
-    fleet.putMachine({ ...OLD, host: 0, amounts: [{ column: 0, amount: used }] })
-    const broken = brokenHoles(stockOf(fleet)[0]!, 0, amount) * capacity
+    fleet.putVm({ ...OLD, node: 0, amounts: [{ column: 0, amount: used }] })
+    const broken = fragmentationCost(resourceScalesOf(fleet)[0]!, 0, amount) * capacity
     expect(broken).toBeCloseTo(halves + between * Math.SQRT1_2, 9)
   })
 
   it('are kept: a small machine goes where no room for a large one is lost', () => {
     const fleet = fleetOf([128, 128])
-    fleet.putMachine({ ...OLD, host: 1, amounts: [{ column: 0, amount: 24 }] })
-    expect(createChooser(fleet).choose(MACHINE)?.host).toBe(1)
-    expect(createChooser(fleet, { holes: 0 }).choose(MACHINE)?.host).toBe(0)
+    fleet.putVm({ ...OLD, node: 1, amounts: [{ column: 0, amount: 24 }] })
+    expect(createChooser(fleet).choose(VM)?.node).toBe(1)
+    expect(createChooser(fleet, { holes: 0 }).choose(VM)?.node).toBe(0)
   })
 })
 
 it('a machine leaves hosts with what few have to those that want it', () => {
   const fleet = fleetOf([64, 64, 64, 64], [4, 0, 0, 0])
   for (let seed = 0; seed < 400; seed++)
-    expect(createChooser(fleet).choose({ ...MACHINE, seed })?.host).not.toBe(0)
-  const withGpu = { ...MACHINE, amounts: [...MACHINE.amounts, { column: 2, amount: 1 }] }
-  expect(createChooser(fleet).choose(withGpu)?.host).toBe(0)
+    expect(createChooser(fleet).choose({ ...VM, seed })?.node).not.toBe(0)
+  const withGpu = { ...VM, amounts: [...VM.amounts, { column: 2, amount: 1 }] }
+  expect(createChooser(fleet).choose(withGpu)?.node).toBe(0)
 })
 
 /** Hosts of 64 with a pool each, of these names and sizes; none where the name is empty. */
 function fleetWithPools(pools: readonly (readonly [name: string, capacityBytes: number])[]): Fleet {
-  const hosts = pools.map((_, row) => ({
+  const nodes = pools.map((_, row) => ({
     name: `host-${row}`,
     labels: {},
     capacity: { memory: 64, cpu: 100 },
   }))
   return createFleet({
-    hosts,
-    pools: pools.flatMap(([name, capacityBytes], host) =>
-      name === '' ? [] : [{ name, host, capacityBytes }],
+    nodes,
+    pools: pools.flatMap(([name, capacityBytes], node) =>
+      name === '' ? [] : [{ name, node, capacityBytes }],
     ),
     standbyColumns: ['memory'],
     lossLabel: '',
@@ -136,8 +136,8 @@ const VOLUME = {
   preference: undefined,
 }
 
-const poolsPart = (fleet: Fleet, host: number) =>
-  0 - machineScoreParts(fleet, MACHINE, host).find(({ name }) => name === 'pools')!.value
+const poolsPart = (fleet: Fleet, node: number) =>
+  0 - vmScoreParts(fleet, VM, node).find(({ name }) => name === 'pools')!.value
 
 describe('pools', () => {
   it('that few hosts have are left to those that want them, as long as they are free', () => {
@@ -148,10 +148,10 @@ describe('pools', () => {
       ['', 0],
     ])
     const share = 8 / 64 + 1 / 100
-    expect(fleet.hosts.map((_, host) => poolsPart(fleet, host))).toEqual(
+    expect(fleet.nodes.map((_, node) => poolsPart(fleet, node))).toEqual(
       [0.75, 0.5, 0.5, 0].map((rarity) => expect.closeTo(rarity * share, 9)),
     )
-    expect(createChooser(fleet).choose(MACHINE)?.host).toBe(3)
+    expect(createChooser(fleet).choose(VM)?.node).toBe(3)
     fleet.putVolume({ name: 'old', sizeBytes: 100, pools: [0], pinned: false })
     expect(poolsPart(fleet, 0)).toBe(0)
     fleet.setPoolCapacity(0, 0)
@@ -164,7 +164,7 @@ describe('pools', () => {
       ['b', 100],
       ['c', 100],
     ])
-    expect(own.hosts.map((_, host) => poolsPart(own, host))).toEqual([0, 0, 0])
+    expect(own.nodes.map((_, node) => poolsPart(own, node))).toEqual([0, 0, 0])
   })
 })
 
@@ -175,12 +175,12 @@ describe('a replica', () => {
       ['p', 100],
       ['p', 100],
     ])
-    fleet.putMachine({ ...OLD, host: 1, amounts: [{ column: 0, amount: 48 }] })
+    fleet.putVm({ ...OLD, node: 1, amounts: [{ column: 0, amount: 48 }] })
     const costs = createCosts(fleet)
     const [first, filled, last] = [0, 1, 2].map((pool) => costs.replica(VOLUME, pool))
     expect(first).toBe(last)
     expect(filled).toBeLessThan(first!)
-    const alone = createCosts(fleet, weightsAlone(undefined))
+    const alone = createCosts(fleet, standaloneVolumeWeights(undefined))
     expect(alone.replica(VOLUME, 1)).toBe(alone.replica(VOLUME, 0))
   })
 
@@ -192,7 +192,7 @@ describe('a replica', () => {
     ['in the last space, where the price ends', 0, 90, 0.4],
   ])('binds memory: %s', (_, memory, promised, bound) => {
     const fleet = fleetWithPools([['p', 100]])
-    fleet.putMachine({ ...OLD, host: 0, amounts: [{ column: 0, amount: memory }] })
+    fleet.putVm({ ...OLD, node: 0, amounts: [{ column: 0, amount: memory }] })
     fleet.putVolume({ name: 'old', sizeBytes: promised, pools: [0], pinned: false })
     const part = volumeScoreParts(fleet, VOLUME, 0).find(({ name }) => name === 'bind')
     expect(-part!.value).toBeCloseTo(bound, 9)
@@ -202,9 +202,9 @@ describe('a replica', () => {
 it('a preference moves a machine, and its weight says how far', () => {
   const fleet = fleetOf([64, 64])
   const preference = Float64Array.of(0, 1)
-  const preferring = { ...MACHINE, preference }
-  expect(createChooser(fleet).choose(preferring)?.host).toBe(1)
-  fleet.putMachine({ ...OLD, host: 1, amounts: [{ column: 0, amount: 50 }] })
-  expect(createChooser(fleet).choose(preferring)?.host).toBe(1)
-  expect(createChooser(fleet, { preference: 0.01, holes: 0 }).choose(preferring)?.host).toBe(0)
+  const preferring = { ...VM, preference }
+  expect(createChooser(fleet).choose(preferring)?.node).toBe(1)
+  fleet.putVm({ ...OLD, node: 1, amounts: [{ column: 0, amount: 50 }] })
+  expect(createChooser(fleet).choose(preferring)?.node).toBe(1)
+  expect(createChooser(fleet, { preference: 0.01, holes: 0 }).choose(preferring)?.node).toBe(0)
 })

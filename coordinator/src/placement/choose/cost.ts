@@ -7,21 +7,21 @@ import type { ScorePart } from '@keelson/shared/model'
 import {
   type Amount,
   type Fleet,
-  type MachineRequest,
   MEMORY,
+  type VmRequest,
   type VolumeRequest,
 } from '../fleet/index.ts'
-import { canStandBy, firstShort } from './obstacle.ts'
+import { canStandBy, firstShortage } from './obstacle.ts'
 import {
-  brokenHoles,
-  filling,
-  free,
-  type PoolStock,
-  poolStockOf,
-  type Stock,
-  stockOf,
+  fragmentationCost,
+  freeCapacity,
+  type PoolScale,
+  poolScaleOf,
+  type ResourceScale,
+  resourceScalesOf,
+  utilizationWith,
 } from './stock.ts'
-import { type ChooseWeights, completeWeights, type Part } from './weights.ts'
+import { type ChooseWeights, type CostTerm, completeWeights } from './weights.ts'
 
 /** Costs are whole multiples of this part of 1, so that sums do not depend on their order. */
 const STEPS = 2 ** 24
@@ -31,13 +31,13 @@ function toSteps(cost: number): number {
 }
 
 /** Converts a cost from internal steps to its reported value. */
-export function fromSteps(steps: number): number {
+export function costFromSteps(steps: number): number {
   return steps / STEPS
 }
 
 /** The costs of a fleet in steps, never negative; Infinity where a rule forbids the place. */
 export interface Costs {
-  machine(request: MachineRequest, host: number): number
+  vm(request: VmRequest, node: number): number
   replica(request: VolumeRequest, pool: number): number
   /**
    * Cost of reserving failover capacity on `standby` for a VM in `domain`; -1 is a domain with no
@@ -53,21 +53,21 @@ export interface Costs {
 /** The costs of a fleet under these weights. */
 export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
   const weights = completeWeights(chosen)
-  const stock = stockOf(fleet)
-  const pools = poolStockOf(fleet)
-  const { poolCapacity, poolHost, poolPromised } = fleet
+  const stock = resourceScalesOf(fleet)
+  const pools = poolScaleOf(fleet)
+  const { poolCapacity, poolNode, poolPromised } = fleet
   const disfavour = createDisfavour(weights.preference)
   return {
-    machine(request, host) {
-      const { amounts, hosts, preference } = request
-      if (hosts?.[host] === 0 || firstShort(fleet, amounts, host) >= 0) return Infinity
+    vm(request, node) {
+      const { amounts, nodes, preference } = request
+      if (nodes?.[node] === 0 || firstShortage(fleet, amounts, node) >= 0) return Infinity
       const cost =
-        weights.headroom * headroom(stock, amounts, host) +
-        weights.scarcity * scarcity(stock, amounts, host) +
-        weights.holes * holes(stock, amounts, host) +
-        weights.rare * rare(stock, amounts, host) +
-        weights.pools * blockedPools(fleet, pools, stock, amounts, host)
-      return toSteps(cost + disfavour(preference, host))
+        weights.headroom * headroom(stock, amounts, node) +
+        weights.scarcity * scarcity(stock, amounts, node) +
+        weights.holes * holes(stock, amounts, node) +
+        weights.rare * rare(stock, amounts, node) +
+        weights.pools * blockedPools(fleet, pools, stock, amounts, node)
+      return toSteps(cost + disfavour(preference, node))
     },
     replica({ pools: usable, preference, sizeBytes }, pool) {
       if (usable?.[pool] === 0) return Infinity
@@ -75,7 +75,7 @@ export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
       const cost =
         weights.space * space(fleet, pools, sizeBytes, pool) +
         weights.bind * bind(fleet, pools, stock[MEMORY]!, sizeBytes, pool)
-      return toSteps(cost + disfavour(preference, poolHost[pool]!))
+      return toSteps(cost + disfavour(preference, poolNode[pool]!))
     },
     standby(amounts, standby, domain) {
       if (!canStandBy(fleet, amounts, standby, domain)) return Infinity
@@ -84,12 +84,12 @@ export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
         const added = addedReserve(fleet, column, standby, domain, amount)
         if (added === 0) continue
         const kept = stock[column]!
-        const full = filling(kept, standby, added)
+        const full = utilizationWith(kept, standby, added)
         const share = added / kept.usual
         cost +=
           weights.reserve * share +
           weights.standby * weights.scarcity * share * full +
-          weights.standby * weights.holes * brokenHoles(kept, standby, added)
+          weights.standby * weights.holes * fragmentationCost(kept, standby, added)
       }
       return toSteps(cost)
     },
@@ -104,50 +104,58 @@ export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
  */
 function createDisfavour(
   weight: number,
-): (preference: Float64Array | undefined, host: number) => number {
+): (preference: Float64Array | undefined, node: number) => number {
   const peaks = new WeakMap<Float64Array, number>()
-  return (preference, host) => {
+  return (preference, node) => {
     if (!preference) return 0
     let peak = peaks.get(preference)
     if (peak === undefined) {
       peak = preference.reduce((highest, value) => Math.max(highest, value), -Infinity)
       peaks.set(preference, peak)
     }
-    return weight * (peak - preference[host]!)
+    return weight * (peak - preference[node]!)
   }
 }
 
-function headroom(stock: readonly Stock[], amounts: readonly Amount[], host: number): number {
+function headroom(
+  stock: readonly ResourceScale[],
+  amounts: readonly Amount[],
+  node: number,
+): number {
   let sum = 0
   for (let i = 0; i < amounts.length; i++)
-    sum += filling(stock[amounts[i]!.column]!, host, amounts[i]!.amount)
+    sum += utilizationWith(stock[amounts[i]!.column]!, node, amounts[i]!.amount)
   return sum
 }
 
-function scarcity(stock: readonly Stock[], amounts: readonly Amount[], host: number): number {
+function scarcity(
+  stock: readonly ResourceScale[],
+  amounts: readonly Amount[],
+  node: number,
+): number {
   let sum = 0
   for (let i = 0; i < amounts.length; i++) {
     const { amount, column } = amounts[i]!
-    sum += (amount / stock[column]!.usual) * filling(stock[column]!, host, amount)
+    sum += (amount / stock[column]!.usual) * utilizationWith(stock[column]!, node, amount)
   }
   return sum
 }
 
-function holes(stock: readonly Stock[], amounts: readonly Amount[], host: number): number {
+function holes(stock: readonly ResourceScale[], amounts: readonly Amount[], node: number): number {
   let sum = 0
   for (let i = 0; i < amounts.length; i++)
-    sum += brokenHoles(stock[amounts[i]!.column]!, host, amounts[i]!.amount)
+    sum += fragmentationCost(stock[amounts[i]!.column]!, node, amounts[i]!.amount)
   return sum
 }
 
 /** Free shares of the resources that the VM does not need and few nodes have. */
-function rare(stock: readonly Stock[], amounts: readonly Amount[], host: number): number {
+function rare(stock: readonly ResourceScale[], amounts: readonly Amount[], node: number): number {
   let sum = 0
   for (let column = 0; column < stock.length; column++) {
     const { capacity, rarity } = stock[column]!
-    if (rarity === 0 || !(capacity[host]! > 0)) continue
+    if (rarity === 0 || !(capacity[node]! > 0)) continue
     if (amounts.some((one) => one.column === column)) continue
-    sum += rarity * Math.max(0, 1 - filling(stock[column]!, host, 0))
+    sum += rarity * Math.max(0, 1 - utilizationWith(stock[column]!, node, 0))
   }
   return sum
 }
@@ -159,14 +167,14 @@ function rare(stock: readonly Stock[], amounts: readonly Amount[], host: number)
  */
 function blockedPools(
   fleet: Fleet,
-  { rarity }: PoolStock,
-  stock: readonly Stock[],
+  { rarity }: PoolScale,
+  stock: readonly ResourceScale[],
   amounts: readonly Amount[],
-  host: number,
+  node: number,
 ): number {
   const { poolCapacity, poolPromised, poolRows, poolStarts } = fleet
   let blocked = 0
-  for (let at = poolStarts[host]!; at < poolStarts[host + 1]!; at++) {
+  for (let at = poolStarts[node]!; at < poolStarts[node + 1]!; at++) {
     const pool = poolRows[at]!
     if (rarity[pool] === 0 || !(poolCapacity[pool]! > 0)) continue
     blocked += rarity[pool]! * Math.max(0, 1 - poolPromised[pool]! / poolCapacity[pool]!)
@@ -181,7 +189,7 @@ function blockedPools(
 /** What a replica takes, as a share of a usual pool, at the price of the pool. */
 function space(
   { poolCapacity, poolPromised }: Fleet,
-  { usual }: PoolStock,
+  { usual }: PoolScale,
   sizeBytes: number,
   pool: number,
 ): number {
@@ -199,19 +207,19 @@ const MOST_BOUND = 4
  */
 function bind(
   fleet: Fleet,
-  { usual }: PoolStock,
-  memory: Stock,
+  { usual }: PoolScale,
+  memory: ResourceScale,
   sizeBytes: number,
   pool: number,
 ): number {
   if (!(sizeBytes > 0)) return 0
   const { poolCapacity, poolPromised, poolRows, poolStarts } = fleet
-  const host = fleet.poolHost[pool]!
+  const node = fleet.poolNode[pool]!
   let left = 0
-  for (let at = poolStarts[host]!; at < poolStarts[host + 1]!; at++)
+  for (let at = poolStarts[node]!; at < poolStarts[node + 1]!; at++)
     left += poolCapacity[poolRows[at]!]! - poolPromised[poolRows[at]!]!
   const share = sizeBytes / usual
-  const idle = Math.max(0, free(memory, host)) / memory.usual
+  const idle = Math.max(0, freeCapacity(memory, node)) / memory.usual
   return share * Math.min(MOST_BOUND, idle / Math.max(share, left / usual))
 }
 
@@ -232,20 +240,20 @@ function addedReserve(
  * What speaks for a node, as the search sees it. Parts are the higher the better: their sum is
  * minus the cost of the node, but for a constant that is the same for all nodes.
  */
-export function machineScoreParts(
+export function vmScoreParts(
   fleet: Fleet,
-  { amounts, preference }: MachineRequest,
-  host: number,
+  { amounts, preference }: VmRequest,
+  node: number,
   weights?: ChooseWeights,
 ): ScorePart[] {
-  const stock = stockOf(fleet)
+  const stock = resourceScalesOf(fleet)
   return scoreParts(weights, {
-    headroom: -headroom(stock, amounts, host),
-    scarcity: -scarcity(stock, amounts, host),
-    holes: -holes(stock, amounts, host),
-    rare: -rare(stock, amounts, host),
-    pools: -blockedPools(fleet, poolStockOf(fleet), stock, amounts, host),
-    preference: preference?.[host] ?? 0,
+    headroom: -headroom(stock, amounts, node),
+    scarcity: -scarcity(stock, amounts, node),
+    holes: -holes(stock, amounts, node),
+    rare: -rare(stock, amounts, node),
+    pools: -blockedPools(fleet, poolScaleOf(fleet), stock, amounts, node),
+    preference: preference?.[node] ?? 0,
   })
 }
 
@@ -256,23 +264,23 @@ export function volumeScoreParts(
   pool: number,
   weights?: ChooseWeights,
 ): ScorePart[] {
-  const pools = poolStockOf(fleet)
+  const pools = poolScaleOf(fleet)
   return scoreParts(weights, {
     space: -space(fleet, pools, sizeBytes, pool),
-    bind: -bind(fleet, pools, stockOf(fleet)[MEMORY]!, sizeBytes, pool),
-    preference: preference?.[fleet.poolHost[pool]!] ?? 0,
+    bind: -bind(fleet, pools, resourceScalesOf(fleet)[MEMORY]!, sizeBytes, pool),
+    preference: preference?.[fleet.poolNode[pool]!] ?? 0,
   })
 }
 
 function scoreParts(
   weights: ChooseWeights | undefined,
-  values: Partial<Record<Part, number>>,
+  values: Partial<Record<CostTerm, number>>,
 ): ScorePart[] {
   const complete = completeWeights(weights)
   const parts = Object.entries(values).map(([name, value]) => ({
     name,
     value: value === 0 ? 0 : value,
-    weight: complete[name as Part],
+    weight: complete[name as CostTerm],
   }))
   // A part that is switched off says nothing.
   return parts.filter(({ weight }) => weight !== 0)

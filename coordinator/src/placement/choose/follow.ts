@@ -2,7 +2,7 @@
 import type { Fleet } from '../fleet/index.ts'
 
 /** A function that brings something up to date: `update` gets the nodes that changed meanwhile. */
-export function createFollower({ changes }: Fleet, update: (hosts: Int32Array) => void) {
+export function createIncrementalUpdater({ changes }: Fleet, update: (nodes: Int32Array) => void) {
   let seen = -1
   return (): void => {
     if (seen === changes.count) return
@@ -12,13 +12,13 @@ export function createFollower({ changes }: Fleet, update: (hosts: Int32Array) =
 }
 
 /** A cache of the most recently used entries. */
-export interface Recent<T> {
+export interface LruCache<T> {
   /** The thing of this key, made if there is none. */
   get(key: string, make: () => T): T
 }
 
 /** Keeps up to `capacity` things; none at 0. */
-export function createRecent<T>(capacity: number): Recent<T> {
+export function createLruCache<T>(capacity: number): LruCache<T> {
   const things = new Map<string, T>()
   let newest: { readonly key: string; readonly thing: T } | undefined
   return {

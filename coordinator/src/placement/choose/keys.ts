@@ -1,17 +1,17 @@
 /** Cache keys that are equal for requests with the same placement costs. */
-import type { MachineRequest, VolumeRequest } from '../fleet/index.ts'
+import type { VmRequest, VolumeRequest } from '../fleet/index.ts'
 
 /**
  * Texts that are equal for what is priced alike. Arrays are the same if they are the same object:
  * callers hand over masks, domains and preferences that they do not change afterwards.
  */
 export interface ShapeKeys {
-  machine(request: MachineRequest): string
+  vm(request: VmRequest): string
   /** Without spread rules and number of replicas, which do not matter for prices. */
   volume(request: VolumeRequest): string
   spread(request: VolumeRequest): string
   /** All of them. */
-  whole(request: MachineRequest): string
+  whole(request: VmRequest): string
 }
 
 /** Keys for the requests of one fleet. */
@@ -27,8 +27,8 @@ export function createShapeKeys(): ShapeKeys {
     }
     return number
   }
-  function machine({ amounts, hosts, preference, standby }: MachineRequest): string {
-    let key = `${standby},${numberOf(hosts)},${numberOf(preference)}`
+  function vm({ amounts, nodes, preference, standby }: VmRequest): string {
+    let key = `${standby},${numberOf(nodes)},${numberOf(preference)}`
     for (const { amount, column } of amounts) key += `,${column}:${amount}`
     return key
   }
@@ -41,10 +41,10 @@ export function createShapeKeys(): ShapeKeys {
       key += `,${mode}${maximumPerDomain}@${numberOf(domains)}`
     return key
   }
-  function whole(request: MachineRequest): string {
-    let key = machine(request)
+  function whole(request: VmRequest): string {
+    let key = vm(request)
     for (const one of request.volumes) key += `;${volume(one)}x${spread(one)}`
     return key
   }
-  return { machine, volume, spread, whole }
+  return { vm, volume, spread, whole }
 }

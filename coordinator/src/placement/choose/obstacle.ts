@@ -2,13 +2,13 @@
 import {
   type Amount,
   type Fleet,
-  type MachineRequest,
   MEMORY,
+  type VmRequest,
   type VolumeRequest,
 } from '../fleet/index.ts'
 
 /** An insufficient resource. */
-export interface Obstacle {
+export interface CapacityObstacle {
   /** Name of the column, "space", "locality" or "standby". */
   readonly rule: string
   /** What is needed, in the unit of the column, in bytes, or as a count of volumes. */
@@ -22,15 +22,15 @@ export interface Obstacle {
 }
 
 /** A node's capacity in a column, minus its VMs and its failover reservation. */
-export function remaining({ columns }: Fleet, host: number, column: number): number {
+export function remainingCapacity({ columns }: Fleet, node: number, column: number): number {
   const { capacity, standby, used } = columns[column]!
-  return capacity[host]! - used[host]! - (standby ? standby.reserve[host]! : 0)
+  return capacity[node]! - used[node]! - (standby ? standby.reserve[node]! : 0)
 }
 
 /** Index of the first amount that a node does not have; -1 if it has all. */
-export function firstShort(fleet: Fleet, amounts: readonly Amount[], host: number): number {
+export function firstShortage(fleet: Fleet, amounts: readonly Amount[], node: number): number {
   for (let i = 0; i < amounts.length; i++)
-    if (remaining(fleet, host, amounts[i]!.column) < amounts[i]!.amount) return i
+    if (remainingCapacity(fleet, node, amounts[i]!.column) < amounts[i]!.amount) return i
   return -1
 }
 
@@ -66,27 +66,27 @@ export function canStandBy(
 }
 
 /** The first number that keeps a VM from a node; null if nothing does. */
-export function machineObstacle(
+export function vmObstacle(
   fleet: Fleet,
-  request: MachineRequest,
-  host: number,
-): Obstacle | null {
-  const short = firstShort(fleet, request.amounts, host)
+  request: VmRequest,
+  node: number,
+): CapacityObstacle | null {
+  const short = firstShortage(fleet, request.amounts, node)
   if (short >= 0) {
     const { amount, column } = request.amounts[short]!
     const { name } = fleet.columns[column]!
-    return { rule: name, needs: amount, has: remaining(fleet, host, column) }
+    return { rule: name, needs: amount, has: remainingCapacity(fleet, node, column) }
   }
-  return localityObstacle(fleet, request, host) ?? standbyObstacle(fleet, request, host)
+  return localityObstacle(fleet, request, node) ?? standbyObstacle(fleet, request, node)
 }
 
-function localityObstacle(fleet: Fleet, request: MachineRequest, host: number): Obstacle | null {
+function localityObstacle(fleet: Fleet, request: VmRequest, node: number): CapacityObstacle | null {
   if (request.locality !== 'Required') return null
   const { attached } = request
-  const near = attached.filter((rows) => rows.includes(host)).length
+  const near = attached.filter((rows) => rows.includes(node)).length
   if (near < attached.length) return { rule: 'locality', needs: attached.length, has: near }
   for (const volume of request.volumes) {
-    const obstacles = fleet.poolsOf(host).map((pool) => volumeObstacle(fleet, volume, pool))
+    const obstacles = fleet.poolsOf(node).map((pool) => volumeObstacle(fleet, volume, pool))
     if (obstacles.includes(null)) continue
     const has = Math.max(0, ...obstacles.map((obstacle) => obstacle!.has))
     return { rule: 'space', needs: volume.sizeBytes, has, volume: volume.name }
@@ -94,13 +94,13 @@ function localityObstacle(fleet: Fleet, request: MachineRequest, host: number): 
   return null
 }
 
-function standbyObstacle(fleet: Fleet, request: MachineRequest, host: number): Obstacle | null {
+function standbyObstacle(fleet: Fleet, request: VmRequest, node: number): CapacityObstacle | null {
   if (request.standby === 'None') return null
-  const domain = fleet.lossDomains[host]!
+  const domain = fleet.lossDomains[node]!
   const { amounts } = request
   const most = amounts.map(() => 0)
-  for (let row = 0; row < fleet.hostCount; row++) {
-    if (request.hosts?.[row] === 0 || fleet.lossDomains[row] === domain) continue
+  for (let row = 0; row < fleet.nodeCount; row++) {
+    if (request.nodes?.[row] === 0 || fleet.lossDomains[row] === domain) continue
     if (canStandBy(fleet, amounts, row, domain)) return null
     for (let i = 0; i < amounts.length; i++)
       most[i] = Math.max(most[i]!, remainingAsStandby(fleet, row, domain, amounts[i]!.column))
@@ -118,7 +118,7 @@ export function volumeObstacle(
   { poolCapacity, poolPromised }: Fleet,
   request: VolumeRequest,
   pool: number,
-): Obstacle | null {
+): CapacityObstacle | null {
   if (request.pools?.[pool] === 0) return { rule: 'space', needs: request.sizeBytes, has: 0 }
   const has = Math.max(0, poolCapacity[pool]! - poolPromised[pool]!)
   return request.sizeBytes <= has ? null : { rule: 'space', needs: request.sizeBytes, has }

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { createFleet, type MachineRequest } from '../fleet/index.ts'
+import { createFleet, type VmRequest } from '../fleet/index.ts'
 import { applyChoice, createChooser } from './chooser.ts'
-import { chanceOf } from './fixture.ts'
+import { createTestRandom } from './fixture.ts'
 
 /** A host of a cluster of mirrored pairs, counted as its rules are usually written. */
-interface PairHost {
+interface PairNode {
   readonly disk: number
   readonly memory: number
   readonly cpu: number
@@ -15,16 +15,16 @@ interface PairHost {
   readonly mirrors: Map<number, number>
 }
 
-const kept = ({ mirrors }: PairHost) => Math.max(0, ...mirrors.values())
+const kept = ({ mirrors }: PairNode) => Math.max(0, ...mirrors.values())
 
 /** Strict inequalities throughout: a host is never used up to the last unit. */
 function allowed(
-  hosts: readonly PairHost[],
+  nodes: readonly PairNode[],
   [primary, mirror]: readonly [number, number],
   { cpu, disk, memory }: { memory: number; disk: number; cpu: number },
 ): boolean {
-  const p = hosts[primary]!
-  const s = hosts[mirror]!
+  const p = nodes[primary]!
+  const s = nodes[mirror]!
   const left = p.memory - p.usedMemory - memory
   const after = Math.max(kept(s), (s.mirrors.get(primary) ?? 0) + memory)
   return (
@@ -42,11 +42,11 @@ it('with capacities lowered by one, mirrored pairs are placed exactly when stric
   let placed = 0
   let refused = 0
   for (let seed = 1; seed <= 60; seed++) {
-    const chance = chanceOf(seed)
+    const chance = createTestRandom(seed)
     const below = (limit: number) => Math.floor(chance() * limit)
-    const hosts = Array.from(
+    const nodes = Array.from(
       { length: 2 + below(5) },
-      (): PairHost => ({
+      (): PairNode => ({
         disk: 20 + below(60),
         memory: 10 + below(30),
         cpu: 10 + below(30),
@@ -57,12 +57,12 @@ it('with capacities lowered by one, mirrored pairs are placed exactly when stric
       }),
     )
     const fleet = createFleet({
-      hosts: hosts.map(({ cpu, memory }, row) => ({
+      nodes: nodes.map(({ cpu, memory }, row) => ({
         name: `host-${row}`,
         labels: {},
         capacity: { memory: memory - 1, cpu },
       })),
-      pools: hosts.map(({ disk }, host) => ({ name: 'data', host, capacityBytes: disk - 1 })),
+      pools: nodes.map(({ disk }, node) => ({ name: 'data', node, capacityBytes: disk - 1 })),
       standbyColumns: ['memory'],
       lossLabel: '',
     })
@@ -73,25 +73,25 @@ it('with capacities lowered by one, mirrored pairs are placed exactly when stric
       const choice = chooser.choose(request)
       if (!choice) {
         refused++
-        const pairs = hosts.flatMap((_, p) => hosts.map((_, s) => [p, s] as const))
+        const pairs = nodes.flatMap((_, p) => nodes.map((_, s) => [p, s] as const))
         expect(
-          pairs.filter((pair) => allowed(hosts, pair, wanted)),
+          pairs.filter((pair) => allowed(nodes, pair, wanted)),
           `seed ${seed}`,
         ).toEqual([])
         continue
       }
       placed++
-      const { host, pools, standby } = choice
-      expect(allowed(hosts, [host, standby], wanted), `seed ${seed}, ${request.name}`).toBe(true)
-      expect(pools[0]!.toSorted(), `seed ${seed}`).toEqual([host, standby].toSorted())
+      const { node, pools, standby } = choice
+      expect(allowed(nodes, [node, standby], wanted), `seed ${seed}, ${request.name}`).toBe(true)
+      expect(pools[0]!.toSorted(), `seed ${seed}`).toEqual([node, standby].toSorted())
       applyChoice(fleet, request, choice)
-      const p = hosts[host]!
-      const s = hosts[standby]!
+      const p = nodes[node]!
+      const s = nodes[standby]!
       p.usedMemory += wanted.memory
       p.usedCpu += wanted.cpu
       p.usedDisk += wanted.disk
       s.usedDisk += wanted.disk
-      s.mirrors.set(host, (s.mirrors.get(host) ?? 0) + wanted.memory)
+      s.mirrors.set(node, (s.mirrors.get(node) ?? 0) + wanted.memory)
     }
   }
   expect(placed).toBeGreaterThan(500)
@@ -102,14 +102,14 @@ function pairRequest(
   name: string,
   { cpu, disk, memory }: { memory: number; disk: number; cpu: number },
   seed: number,
-): MachineRequest {
+): VmRequest {
   return {
     name,
     amounts: [
       { column: 0, amount: memory },
       { column: 1, amount: cpu },
     ],
-    hosts: undefined,
+    nodes: undefined,
     volumes: [
       {
         name: `${name}-disk`,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { chanceOf } from './fixture.ts'
+import { createTestRandom } from './fixture.ts'
 import { createRanking } from './ranking.ts'
 
 /** Every row that is possible, in the order the ranking gives. */
@@ -13,7 +13,7 @@ function orderOf(ranking: ReturnType<typeof createRanking>, seed: number): numbe
 describe('a ranking', () => {
   it('gives every possible row once, by cost, after any changes', () => {
     for (let seed = 1; seed <= 200; seed++) {
-      const chance = chanceOf(seed)
+      const chance = createTestRandom(seed)
       const count = Math.floor(chance() * 300)
       const ranking = createRanking(count)
       const some = () => (chance() < 0.1 ? Infinity : Math.floor(chance() * 8))

@@ -12,7 +12,7 @@ export interface VolumeView {
   readonly request: VolumeRequest
   readonly spread: SpreadRules
   /** Cost of a replica on each node, in its cheapest pool. */
-  readonly hosts: Ranking
+  readonly nodes: Ranking
   /** That pool. */
   readonly pools: Int32Array
   /** Pools left out, because they cannot hold this and other volumes of the request together. */
@@ -47,16 +47,16 @@ export interface SoftCosts {
 export function createVolumeView(
   request: VolumeRequest,
   spread: SpreadRules,
-  { hosts, pools }: Pick<VolumeView, 'hosts' | 'pools'>,
+  { nodes, pools }: Pick<VolumeView, 'nodes' | 'pools'>,
   soft: SoftCosts,
 ): VolumeView {
-  return viewOf({ request, spread, hosts, pools, soft, without: undefined })
+  return viewOf({ request, spread, nodes, pools, soft, without: undefined })
 }
 
 interface ViewContents {
   readonly request: VolumeRequest
   readonly spread: SpreadRules
-  readonly hosts: Ranking
+  readonly nodes: Ranking
   readonly pools: Int32Array
   readonly soft: SoftCosts
   readonly without: ReadonlySet<number> | undefined
@@ -70,10 +70,10 @@ interface Company {
 }
 
 function viewOf(contents: ViewContents): VolumeView {
-  const { hosts, pools, request, soft, spread } = contents
+  const { nodes, pools, request, soft, spread } = contents
   const { replicas } = request
   const { rules, sortCount, sorts } = spread
-  const shortlist = createShortlist(hosts, spread, replicas)
+  const shortlist = createShortlist(nodes, spread, replicas)
   const chosen = new Int32Array(replicas)
   const found = new Int32Array(replicas)
   const companies = new Map<number, Company>()
@@ -88,9 +88,9 @@ function viewOf(contents: ViewContents): VolumeView {
     }
     for (let next = place; ; next++) {
       const row = shortlist.at(next)
-      if (row < 0 || cost + (replicas - count) * hosts.costs[row]! >= best) return
+      if (row < 0 || cost + (replicas - count) * nodes.costs[row]! >= best) return
       if (chosen.lastIndexOf(row, apart - 1) >= 0 && apart > 0) continue
-      const added = hosts.costs[row]! + joining(rules, chosen, count, row, soft.spread)
+      const added = nodes.costs[row]! + joining(rules, chosen, count, row, soft.spread)
       if (cost + added >= best) continue
       chosen[count] = row
       search(next + 1, count + 1, cost + added, apart)
@@ -113,11 +113,11 @@ function viewOf(contents: ViewContents): VolumeView {
     found,
     copy(without) {
       const ranking = createRanking(pools.length)
-      ranking.fill((host) => hosts.costs[host]!)
-      return viewOf({ ...contents, hosts: ranking, pools: pools.slice(), without })
+      ranking.fill((node) => nodes.costs[node]!)
+      return viewOf({ ...contents, nodes: ranking, pools: pools.slice(), without })
     },
     begin(seed) {
-      hosts.begin(seed)
+      nodes.begin(seed)
       shortlist.begin()
       companies.clear()
     },
@@ -125,7 +125,7 @@ function viewOf(contents: ViewContents): VolumeView {
       let sum = 0
       for (let place = 0; place < count; place++) {
         const row = shortlist.at(place)
-        sum += row < 0 ? Infinity : hosts.costs[row]!
+        sum += row < 0 ? Infinity : nodes.costs[row]!
       }
       return sum
     },
@@ -136,7 +136,7 @@ function viewOf(contents: ViewContents): VolumeView {
       for (let count = 0; count < forced.length; count++) {
         const row = forced[count]!
         if (sorts[row]! < 0 || (count > 0 && row === forced[0])) return Infinity
-        cost += hosts.costs[row]! + joining(rules, chosen, count, row, soft.spread)
+        cost += nodes.costs[row]! + joining(rules, chosen, count, row, soft.spread)
         key = key * (sortCount + 1) + sorts[row]! + 1
         chosen[count] = row
       }
@@ -184,7 +184,7 @@ function joining(
 
 /** The rows worth looking at, cheapest first, found as they are asked for. */
 function createShortlist(
-  hosts: Ranking,
+  nodes: Ranking,
   { quota, sortCount, sorts }: SpreadRules,
   replicas: number,
 ): { begin(): void; at(place: number): number } {
@@ -202,7 +202,7 @@ function createShortlist(
     },
     at(wanted) {
       while (rows.length <= wanted) {
-        const row = open === 0 ? -1 : hosts.at(place++)
+        const row = open === 0 ? -1 : nodes.at(place++)
         if (row < 0) return -1
         const sort = sorts[row]!
         if (sort < 0 || taken[sort] === most) continue

@@ -2,25 +2,25 @@
  * Best-first branch-and-bound search over nodes, failover nodes and replica sets. Lower bounds
  * prune only what cannot beat the best choice so far, so the result is optimal.
  */
-import type { Choice, Fleet, MachineRequest } from '../fleet/index.ts'
+import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
 import type { Costs } from './cost.ts'
 import { createRanking, type Ranking } from './ranking.ts'
 import { poolsFound, type VolumeView } from './replicas.ts'
-import { type Shape, viewWithout } from './shape.ts'
+import { type PricedShape, viewWithout } from './shape.ts'
 
 /** What a search works on. */
 export interface SearchContext {
   readonly fleet: Fleet
   readonly costs: Costs
   /** Rankings for orders that hold for one request only. */
-  readonly scratch: { readonly hosts: Ranking; readonly standbys: Ranking }
+  readonly scratch: { readonly nodes: Ranking; readonly standbys: Ranking }
 }
 
 /** The means of searching a fleet. */
 export function createSearchContext(fleet: Fleet, costs: Costs): SearchContext {
   const scratch = {
-    hosts: createRanking(fleet.hostCount),
-    standbys: createRanking(fleet.hostCount),
+    nodes: createRanking(fleet.nodeCount),
+    standbys: createRanking(fleet.nodeCount),
   }
   return { fleet, costs, scratch }
 }
@@ -34,10 +34,10 @@ const MOST_SPLITS = 1000
 /** One search under way. */
 interface Search {
   readonly context: SearchContext
-  readonly request: MachineRequest
-  readonly shape: Shape
+  readonly request: VmRequest
+  readonly shape: PricedShape
   /** Nodes ranked by the lower bound on the cost of choosing them, excluding `floor`. */
-  readonly hosts: Ranking
+  readonly nodes: Ranking
   readonly standbys: Ranking
   /** Lower bound on the cost of replicas other than those on the VM's node and failover node. */
   readonly floor: number
@@ -47,11 +47,11 @@ interface Search {
 }
 
 /** The cheapest choice, null if there is none. The cost is in steps. */
-export function search(
+export function searchCheapestChoice(
   context: SearchContext,
-  request: MachineRequest,
-  shape: Shape,
-): Choice | null {
+  request: VmRequest,
+  shape: PricedShape,
+): PlacementChoice | null {
   for (const view of shape.volumes) view.begin(request.seed)
   const near = Number(request.locality === 'Required')
   const kept = Number(request.standby === 'Replica')
@@ -59,19 +59,19 @@ export function search(
   let floor = 0
   for (const view of shape.volumes) floor += view.floor(view.request.replicas - near - kept)
   if (floor === Infinity) return null
-  const hosts = hostOrder(context, request, shape)
+  const nodes = nodeOrder(context, request, shape)
   const standbys = standbyOrder(context, request, shape)
-  hosts.begin(request.seed)
+  nodes.begin(request.seed)
   standbys.begin(request.seed)
   const budget = { splits: MOST_SPLITS }
-  return bestHost({ context, request, shape, hosts, standbys, floor, budget, hopeless: new Set() })
+  return bestNode({ context, request, shape, nodes, standbys, floor, budget, hopeless: new Set() })
 }
 
 /** Nodes ordered by their lower bounds. */
-function hostOrder(
+function nodeOrder(
   { costs, scratch }: SearchContext,
-  { attached, locality, standby }: MachineRequest,
-  { machine, together, volumes }: Shape,
+  { attached, locality, standby }: VmRequest,
+  { vm, together, volumes }: PricedShape,
 ): Ranking {
   if (locality === 'Required' && attached.length === 0) return together
   const kept = Number(standby === 'Replica')
@@ -80,46 +80,46 @@ function hostOrder(
     // The failover node's replica may be the only one, leaving none for the VM's node.
     others: replicas > kept ? floor(replicas - kept - 1) : Infinity,
   }))
-  scratch.hosts.fill((host) => {
+  scratch.nodes.fill((node) => {
     let far = 0
-    for (const rows of attached) if (!rows.includes(host)) far++
-    if (locality === 'Required') return far > 0 ? Infinity : together.costs[host]!
-    if (locality === 'Ignored') return machine[host]!
-    let cost = machine[host]! + far * costs.locality
+    for (const rows of attached) if (!rows.includes(node)) far++
+    if (locality === 'Required') return far > 0 ? Infinity : together.costs[node]!
+    if (locality === 'Ignored') return vm[node]!
+    let cost = vm[node]! + far * costs.locality
     for (let i = 0; i < volumes.length; i++) {
       const { all, others } = margins[i]!
-      const near = volumes[i]!.hosts.costs[host]! + others - all
+      const near = volumes[i]!.nodes.costs[node]! + others - all
       cost += Math.max(0, Math.min(costs.locality, near))
     }
     return cost
   })
-  return scratch.hosts
+  return scratch.nodes
 }
 
 /** Standbys in the order of their floors. */
 function standbyOrder(
   { scratch }: SearchContext,
-  { attached, standby }: MachineRequest,
-  { standbys }: Shape,
+  { attached, standby }: VmRequest,
+  { standbys }: PricedShape,
 ): Ranking {
   if (standby !== 'Replica' || attached.length === 0) return standbys
-  scratch.standbys.fill((host) =>
-    attached.every((rows) => rows.includes(host)) ? standbys.costs[host]! : Infinity,
+  scratch.standbys.fill((node) =>
+    attached.every((rows) => rows.includes(node)) ? standbys.costs[node]! : Infinity,
   )
   return scratch.standbys
 }
 
-function bestHost(search: Search): Choice | null {
-  const { floor, hosts, request, standbys } = search
+function bestNode(search: Search): PlacementChoice | null {
+  const { floor, nodes, request, standbys } = search
   const first = request.standby === 'None' ? -1 : standbys.at(0)
   if (request.standby !== 'None' && first < 0) return null
   const least = floor + (first < 0 ? 0 : standbys.costs[first]!)
-  let best: Choice | null = null
+  let best: PlacementChoice | null = null
   for (let place = 0; ; place++) {
-    const host = hosts.at(place)
+    const node = nodes.at(place)
     const limit: number = best?.cost ?? Infinity
-    if (host < 0 || hosts.costs[host]! + least >= limit) return best
-    best = withHost(search, host, limit) ?? best
+    if (node < 0 || nodes.costs[node]! + least >= limit) return best
+    best = withNode(search, node, limit) ?? best
     if (place === 0 && !best && search.shape.volumes.some(hasNoPlace)) return null
   }
 }
@@ -130,23 +130,23 @@ function hasNoPlace(view: VolumeView): boolean {
 }
 
 /** The cheapest choice on a node, if it costs less than `limit`. */
-function withHost(search: Search, host: number, limit: number): Choice | null {
-  const { context, floor, hosts, request, shape, standbys } = search
+function withNode(search: Search, node: number, limit: number): PlacementChoice | null {
+  const { context, floor, nodes, request, shape, standbys } = search
   const { costs, fleet } = context
-  const far = request.attached.filter((rows) => !rows.includes(host)).length
-  const own = shape.machine[host]! + (request.locality === 'Preferred' ? far * costs.locality : 0)
-  if (request.standby === 'None') return withPlaces(search, host, -1, own, limit)
+  const far = request.attached.filter((rows) => !rows.includes(node)).length
+  const own = shape.vm[node]! + (request.locality === 'Preferred' ? far * costs.locality : 0)
+  if (request.standby === 'None') return withPlaces(search, node, -1, own, limit)
   if (request.standby === 'Any') {
-    const standby = standbyAnywhere(search, host)
-    return standby && withPlaces(search, host, standby.row, own + standby.cost, limit)
+    const standby = standbyAnywhere(search, node)
+    return standby && withPlaces(search, node, standby.row, own + standby.cost, limit)
   }
-  const near = nearCost(search, host, own)
+  const near = nearCost(search, node, own)
   if (near === Infinity) return null
-  const domain = fleet.lossDomains[host]!
-  const likes = `${domain},${shape.volumes.map(({ spread }) => spread.sorts[host])}`
+  const domain = fleet.lossDomains[node]!
+  const likes = `${domain},${shape.volumes.map(({ spread }) => spread.sorts[node])}`
   if (search.hopeless.has(likes)) return null
   const { splits } = search.budget
-  let best: Choice | null = null
+  let best: PlacementChoice | null = null
   for (let place = 0; ; place++) {
     const standby = standbys.at(place)
     const bound: number = best?.cost ?? limit
@@ -154,18 +154,18 @@ function withHost(search: Search, host: number, limit: number): Choice | null {
       if (bound === Infinity && search.budget.splits === splits) search.hopeless.add(likes)
       return best
     }
-    if (hosts.costs[host]! + floor + standbys.costs[standby]! >= bound) return best
+    if (nodes.costs[node]! + floor + standbys.costs[standby]! >= bound) return best
     if (fleet.lossDomains[standby] === domain) continue
     const kept = costs.standby(request.amounts, standby, domain)
     if (near + kept >= bound) continue
-    best = withPlaces(search, host, standby, own + kept, bound) ?? best
+    best = withPlaces(search, node, standby, own + kept, bound) ?? best
   }
 }
 
 /** Lower bound on the cost of the VM on its node and all volumes, for any failover node. */
-function nearCost({ request, shape }: Search, host: number, own: number): number {
+function nearCost({ request, shape }: Search, node: number, own: number): number {
   let sum = own
-  const forced = request.locality === 'Required' ? [host] : []
+  const forced = request.locality === 'Required' ? [node] : []
   for (const view of shape.volumes) sum += view.complete(forced, Infinity)
   return sum
 }
@@ -173,10 +173,10 @@ function nearCost({ request, shape }: Search, host: number, own: number): number
 /** The cheapest standby that needs no data. */
 function standbyAnywhere(
   { context, request, standbys }: Search,
-  host: number,
+  node: number,
 ): { readonly row: number; readonly cost: number } | null {
   const { costs, fleet } = context
-  const domain = fleet.lossDomains[host]!
+  const domain = fleet.lossDomains[node]!
   let best: { readonly row: number; readonly cost: number } | null = null
   for (let place = 0; ; place++) {
     const row = standbys.at(place)
@@ -190,15 +190,15 @@ function standbyAnywhere(
 /** The cheapest replicas for a VM on `host` with this failover node. */
 function withPlaces(
   search: Search,
-  host: number,
+  node: number,
   standby: number,
   own: number,
   limit: number,
-): Choice | null {
+): PlacementChoice | null {
   const { volumes } = search.shape
-  if (volumes.length === 0) return own < limit ? { host, standby, pools: [], cost: own } : null
-  const found = placeVolumes(search, volumes, host, standby, limit - own)
-  return found && { host, standby, pools: found.pools, cost: own + found.cost }
+  if (volumes.length === 0) return own < limit ? { node, standby, pools: [], cost: own } : null
+  const found = placeVolumes(search, volumes, node, standby, limit - own)
+  return found && { node, standby, pools: found.pools, cost: own + found.cost }
 }
 
 interface Replicas {
@@ -210,39 +210,39 @@ interface Replicas {
 function placeVolumes(
   search: Search,
   views: readonly VolumeView[],
-  host: number,
+  node: number,
   standby: number,
   limit: number,
 ): Replicas | null {
   const pools: number[][] = []
   let cost = 0
   for (const view of views) {
-    cost += placeVolume(search, view, host, standby, limit - cost)
+    cost += placeVolume(search, view, node, standby, limit - cost)
     if (cost >= limit) return null
     pools.push(poolsFound(view))
   }
   const overfull = views.length > 1 ? overfullPool(search.context.fleet, views, pools) : -1
   if (overfull < 0) return { pools, cost }
-  return splitVolumes(search, views, host, standby, limit, { overfull, pools })
+  return splitVolumes(search, views, node, standby, limit, { overfull, pools })
 }
 
 /** Cost of one volume under the requested locality. Its nodes are in `view.found`. */
 function placeVolume(
   { context, request }: Search,
   view: VolumeView,
-  host: number,
+  node: number,
   standby: number,
   limit: number,
 ): number {
   const forced = request.standby === 'Replica' ? [standby] : []
   if (request.locality === 'Ignored') return view.complete(forced, limit)
-  const near = view.complete([host, ...forced], limit)
+  const near = view.complete([node, ...forced], limit)
   if (request.locality === 'Required') return near
   const { locality } = context.costs
-  const hosts = near < Infinity ? view.found.slice() : undefined
+  const nodes = near < Infinity ? view.found.slice() : undefined
   const far = view.complete(forced, Math.min(near, limit) - locality) + locality
   if (far < near) return far
-  if (hosts) view.found.set(hosts)
+  if (nodes) view.found.set(nodes)
   return near
 }
 
@@ -266,7 +266,7 @@ function overfullPool(
 function splitVolumes(
   search: Search,
   views: readonly VolumeView[],
-  host: number,
+  node: number,
   standby: number,
   limit: number,
   { overfull, pools }: { overfull: number; pools: readonly (readonly number[])[] },
@@ -282,7 +282,7 @@ function splitVolumes(
         : view,
     )
     const bound: number = best?.cost ?? limit
-    best = placeVolumes(search, others, host, standby, bound) ?? best
+    best = placeVolumes(search, others, node, standby, bound) ?? best
   }
   return best
 }

@@ -21,11 +21,11 @@ export interface SpreadRules {
 export function createSpreadRules(
   spread: readonly DomainRule[],
   replicas: number,
-  hostCount: number,
+  nodeCount: number,
 ): SpreadRules {
   const wanted = replicas > 1 ? spread : []
-  const sorts = new Int32Array(hostCount)
-  let sortCount = hostCount > 0 ? 1 : 0
+  const sorts = new Int32Array(nodeCount)
+  let sortCount = nodeCount > 0 ? 1 : 0
   for (const rule of wanted) sortCount = refine(sorts, rule)
   const rules = wanted.filter((rule, index) => !isImplied(wanted, rule, index, sorts))
   let quota = 255

@@ -2,7 +2,7 @@
 import { type Fleet, LINK_COLUMN, MEMORY, UNLIMITED } from '../fleet/index.ts'
 
 /** One column of a fleet, ready for pricing. */
-export interface Stock {
+export interface ResourceScale {
   readonly capacity: Float64Array
   readonly used: Float64Array
   /** Zeros if no failover capacity is reserved. */
@@ -15,10 +15,10 @@ export interface Stock {
   readonly rarity: number
 }
 
-const stocks = new WeakMap<Fleet, readonly Stock[]>()
+const stocks = new WeakMap<Fleet, readonly ResourceScale[]>()
 
 /** The columns of a fleet, the same ones each time: what is in use is read where it is counted. */
-export function stockOf(fleet: Fleet): readonly Stock[] {
+export function resourceScalesOf(fleet: Fleet): readonly ResourceScale[] {
   let stock = stocks.get(fleet)
   if (stock === undefined) {
     stock = createStock(fleet)
@@ -27,62 +27,62 @@ export function stockOf(fleet: Fleet): readonly Stock[] {
   return stock
 }
 
-function createStock(fleet: Fleet): readonly Stock[] {
+function createStock(fleet: Fleet): readonly ResourceScale[] {
   const scales = scalesOf(fleet)
   return fleet.columns.map(({ capacity, standby, used }, column) => {
-    const reserve = standby?.reserve ?? new Float64Array(fleet.hostCount)
+    const reserve = standby?.reserve ?? new Float64Array(fleet.nodeCount)
     const { largest, rarity, usual } = scales[column]!
     return { capacity, used, reserve, usual, largest, rarity }
   })
 }
 
-type Scale = Pick<Stock, 'usual' | 'largest' | 'rarity'>
+type Scale = Pick<ResourceScale, 'usual' | 'largest' | 'rarity'>
 
-const knownScales = new WeakMap<Fleet['hosts'], Map<string, Scale>>()
+const knownScales = new WeakMap<Fleet['nodes'], Map<string, Scale>>()
 
 /**
  * Scales come from the nodes' declared capacities, and are computed once for a fleet and its
  * clones: a failure or cordon temporarily zeroes capacities, which must not change prices.
  */
-function scalesOf({ columns, hosts }: Fleet): readonly Scale[] {
-  const known = knownScales.get(hosts) ?? new Map<string, Scale>()
-  knownScales.set(hosts, known)
+function scalesOf({ columns, nodes }: Fleet): readonly Scale[] {
+  const known = knownScales.get(nodes) ?? new Map<string, Scale>()
+  knownScales.set(nodes, known)
   return columns.map(({ name }, column) => {
-    const scale = known.get(name) ?? scaleOf(hosts, name, column === MEMORY)
+    const scale = known.get(name) ?? scaleOf(nodes, name, column === MEMORY)
     known.set(name, scale)
     return scale
   })
 }
 
-function scaleOf(hosts: Fleet['hosts'], name: string, hasHoles: boolean): Scale {
-  const amounts = hosts
-    .map((host) => host.capacity[name] ?? 0)
+function scaleOf(nodes: Fleet['nodes'], name: string, hasHoles: boolean): Scale {
+  const amounts = nodes
+    .map((node) => node.capacity[name] ?? 0)
     .filter((one) => one > 0 && one < UNLIMITED)
   // Every node has a link: an unreported speed does not change the node's value.
-  const isRare = hosts.length > 0 && !name.startsWith(LINK_COLUMN)
+  const isRare = nodes.length > 0 && !name.startsWith(LINK_COLUMN)
   return {
     usual: meanOf(amounts),
     largest: hasHoles ? amounts.reduce((most, one) => Math.max(most, one), 0) : 0,
-    rarity: isRare ? 1 - amounts.length / hosts.length : 0,
+    rarity: isRare ? 1 - amounts.length / nodes.length : 0,
   }
 }
 
 /** The pools of a fleet, ready for pricing. */
-export interface PoolStock {
+export interface PoolScale {
   /** Capacity of a usual pool, bytes. */
   readonly usual: number
   /** Fraction of nodes without a pool of the same type, by pool row. */
   readonly rarity: Float64Array
 }
 
-const poolStocks = new WeakMap<Fleet['pools'], PoolStock>()
+const poolStocks = new WeakMap<Fleet['pools'], PoolScale>()
 
 /** The pools as they were described; counted once for a fleet and its clones. */
-export function poolStockOf({ hostCount, pools }: Fleet): PoolStock {
+export function poolScaleOf({ nodeCount, pools }: Fleet): PoolScale {
   let stock = poolStocks.get(pools)
   if (stock === undefined) {
     const bytes = pools.map(({ capacityBytes }) => capacityBytes).filter((one) => one > 0)
-    stock = { usual: meanOf(bytes), rarity: poolRarity(pools, hostCount) }
+    stock = { usual: meanOf(bytes), rarity: poolRarity(pools, nodeCount) }
     poolStocks.set(pools, stock)
   }
   return stock
@@ -92,19 +92,19 @@ export function poolStockOf({ hostCount, pools }: Fleet): PoolStock {
  * Pools with the same name are one type. All pools with unique names form one more type, so that
  * none is rare in clusters that name pools after their nodes.
  */
-function poolRarity(pools: Fleet['pools'], hostCount: number): Float64Array {
+function poolRarity(pools: Fleet['pools'], nodeCount: number): Float64Array {
   const named = new Map<string, Set<number>>()
-  for (const { host, name } of pools) {
-    const hosts = named.get(name)
-    if (hosts) hosts.add(host)
-    else named.set(name, new Set([host]))
+  for (const { node, name } of pools) {
+    const nodes = named.get(name)
+    if (nodes) nodes.add(node)
+    else named.set(name, new Set([node]))
   }
   const alone = new Set<number>()
-  for (const hosts of named.values())
-    if (hosts.size === 1) for (const host of hosts) alone.add(host)
+  for (const nodes of named.values())
+    if (nodes.size === 1) for (const node of nodes) alone.add(node)
   return Float64Array.from(pools, ({ name }) => {
     const { size } = named.get(name)!
-    return 1 - (size > 1 ? size : alone.size) / hostCount
+    return 1 - (size > 1 ? size : alone.size) / nodeCount
   })
 }
 
@@ -115,14 +115,18 @@ function meanOf(values: readonly number[]): number {
 }
 
 /** The share of a node that is used or reserved after adding `amount`. */
-export function filling({ capacity, reserve, used }: Stock, host: number, amount: number): number {
-  const taken = used[host]! + reserve[host]! + amount
-  return taken > 0 ? taken / capacity[host]! : 0
+export function utilizationWith(
+  { capacity, reserve, used }: ResourceScale,
+  node: number,
+  amount: number,
+): number {
+  const taken = used[node]! + reserve[node]! + amount
+  return taken > 0 ? taken / capacity[node]! : 0
 }
 
 /** A node's free capacity; negative if it is overcommitted. */
-export function free({ capacity, reserve, used }: Stock, host: number): number {
-  return capacity[host]! - used[host]! - reserve[host]!
+export function freeCapacity({ capacity, reserve, used }: ResourceScale, node: number): number {
+  return capacity[node]! - used[node]! - reserve[node]!
 }
 
 /**
@@ -132,10 +136,10 @@ export function free({ capacity, reserve, used }: Stock, host: number): number {
  * 90.5 GiB, one of 64 GiB, two of 45 GiB, three of 32 GiB; taking 12 GiB breaks the first, one of
  * 45 GiB, one of 32 GiB and so on. With halves alone, nodes that differ much would look alike.
  */
-export function brokenHoles(stock: Stock, host: number, amount: number): number {
+export function fragmentationCost(stock: ResourceScale, node: number, amount: number): number {
   const { largest } = stock
   if (amount <= 0 || largest === 0) return 0
-  const before = free(stock, host)
+  const before = freeCapacity(stock, node)
   const after = before - amount
   const between = largest * Math.SQRT1_2
   const halves = brokenOf(before / largest, after / largest, amount / largest)

@@ -6,7 +6,7 @@ export interface ChooseWeights {
 }
 
 /** The names of the cost terms. */
-export type Part =
+export type CostTerm =
   | 'headroom'
   | 'scarcity'
   | 'holes'
@@ -36,7 +36,7 @@ export type Part =
  * - `locality`: a volume without data on the machine's host, if that is only preferred
  * - `spread`: a replica too many in a failure domain, if another is only preferred
  */
-export const DEFAULT_WEIGHTS: Readonly<Record<Part, number>> = {
+export const DEFAULT_WEIGHTS: Readonly<Record<CostTerm, number>> = {
   headroom: 0.02,
   scarcity: 0.4,
   holes: 0.07,
@@ -55,11 +55,11 @@ export const DEFAULT_WEIGHTS: Readonly<Record<Part, number>> = {
  * The weights for a volume by itself. It comes with no VM whose memory it would have to lie beside;
  * small volumes would all go to the nodes with the least memory for their space.
  */
-export function weightsAlone(weights: ChooseWeights | undefined): ChooseWeights {
+export function standaloneVolumeWeights(weights: ChooseWeights | undefined): ChooseWeights {
   return { ...weights, bind: 0 }
 }
 
 /** The defaults with some of them replaced. */
-export function completeWeights(weights: ChooseWeights | undefined): Record<Part, number> {
+export function completeWeights(weights: ChooseWeights | undefined): Record<CostTerm, number> {
   return { ...DEFAULT_WEIGHTS, ...weights }
 }

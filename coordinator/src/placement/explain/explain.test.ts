@@ -2,31 +2,37 @@ import type { PlacementReport } from '@keelson/shared/model'
 import { RACK_LABEL } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { explainMachine, explainVolume } from '../explanation.ts'
-import { createScene, GIB, machineDemand, type Scene, volumeDemand } from '../fixture.ts'
-import { placeMachine, placeVolume } from '../place.ts'
+import { explainVm, explainVolume } from '../explanation.ts'
+import {
+  createPlacementFixture,
+  GIB,
+  type PlacementFixture,
+  vmDemand,
+  volumeDemand,
+} from '../fixture.ts'
+import { placeVm, placeVolume } from '../place.ts'
 
 const subject = { name: 'new', uid: 'new' }
 const BRIEF = { explain: false }
 const plain = { whyNotNode: '', full: false }
 
-function hosts(count: number, racks = 2): Scene {
-  const scene = createScene()
-  for (let i = 0; i < count; i++) scene.host(`n${i}`, `r${i % racks}`)
+function nodes(count: number, racks = 2): PlacementFixture {
+  const scene = createPlacementFixture()
+  for (let i = 0; i < count; i++) scene.node(`n${i}`, `r${i % racks}`)
   return scene
 }
 
 describe('a suggested fix is true when tried', () => {
-  const refused = (scene: Scene, demand = volumeDemand()): PlacementReport => {
+  const refused = (scene: PlacementFixture, demand = volumeDemand()): PlacementReport => {
     const { places, report } = placeVolume(scene.state, subject, demand, BRIEF)
     expect(places).toEqual([])
     return report
   }
-  const fits = (scene: Scene, demand = volumeDemand()) =>
+  const fits = (scene: PlacementFixture, demand = volumeDemand()) =>
     placeVolume(scene.state, subject, demand, BRIEF).places.length > 0
 
   it('moving a volume away', () => {
-    const scene = hosts(2)
+    const scene = nodes(2)
     scene.volume('old', 30, ['n0'])
     scene.volume('older', 50, ['n0'])
     scene.volume('there', 60, ['n1'])
@@ -40,7 +46,7 @@ describe('a suggested fix is true when tried', () => {
   })
 
   it('more room, where nothing can move', () => {
-    const scene = hosts(1)
+    const scene = nodes(1)
     scene.volume('old', 95, ['n0'], { pinned: true })
     expect(refused(scene).suggestedFix).toBe('add 5 GiB to pool n0/p')
     scene.pool('n0', 'p', 105)
@@ -48,47 +54,47 @@ describe('a suggested fix is true when tried', () => {
   })
 
   it('an uncordoned host', () => {
-    const scene = hosts(1)
-    scene.host('n0', 'r0', { spec: { schedulable: false } })
+    const scene = nodes(1)
+    scene.node('n0', 'r0', { spec: { schedulable: false } })
     expect(refused(scene).suggestedFix).toBe('keelson node uncordon n0')
-    scene.host('n0', 'r0')
+    scene.node('n0', 'r0')
     expect(fits(scene)).toBe(true)
   })
 
   it('a label', () => {
-    const scene = hosts(1)
-    scene.host('x', '')
+    const scene = nodes(1)
+    scene.node('x', '')
     const rule = { failureDomain: RACK_LABEL, mode: 'Different' as const, maximumPerDomain: 1 }
     const demand = volumeDemand({ replicas: 2, replicaRules: [rule] })
     expect(refused(scene, demand).suggestedFix).toBe(`keelson node label x ${RACK_LABEL}=…`)
-    scene.host('x', 'another')
+    scene.node('x', 'another')
     expect(fits(scene, demand)).toBe(true)
   })
 
   it('fewer replicas', () => {
-    const scene = hosts(2)
+    const scene = nodes(2)
     expect(refused(scene, volumeDemand({ replicas: 4 })).suggestedFix).toBe('2 replicas would fit')
     expect(fits(scene, volumeDemand({ replicas: 2 }))).toBe(true)
   })
 
   it('moving a machine away', () => {
-    const scene = hosts(2)
-    scene.machine('large', 'n0', { memoryBytes: 36 * GIB })
-    scene.machine('small', 'n0', { memoryBytes: 8 * GIB })
-    scene.machine('other', 'n1', { memoryBytes: 46 * GIB })
-    const demand = machineDemand({ compute: { memoryBytes: 20 * GIB } })
-    const { node, report } = placeMachine(scene.state, subject, demand, [], BRIEF)
+    const scene = nodes(2)
+    scene.vm('large', 'n0', { memoryBytes: 36 * GIB })
+    scene.vm('small', 'n0', { memoryBytes: 8 * GIB })
+    scene.vm('other', 'n1', { memoryBytes: 46 * GIB })
+    const demand = vmDemand({ compute: { memoryBytes: 20 * GIB } })
+    const { node, report } = placeVm(scene.state, subject, demand, [], BRIEF)
     expect(node).toBe('')
     expect(report.closestMiss).toMatch(/^n0 lacks .* of memory$/)
     expect(report.suggestedFix).toMatch(/^moving vm\/small away from n0 frees 8\.\d GiB$/)
-    scene.machine('small', 'n1', { memoryBytes: 8 * GIB })
-    expect(placeMachine(scene.state, subject, demand, [], BRIEF).node).toBe('n0')
+    scene.vm('small', 'n1', { memoryBytes: 8 * GIB })
+    expect(placeVm(scene.state, subject, demand, [], BRIEF).node).toBe('n0')
   })
 })
 
 describe('an explanation', () => {
   it('of a volume that exists leaves its own room out of account', () => {
-    const scene = hosts(3)
+    const scene = nodes(3)
     scene.volume('data', 80, ['n1'])
     const { report } = explainVolume(
       scene.state,
@@ -105,22 +111,22 @@ describe('an explanation', () => {
   })
 
   it('of a machine that exists leaves its own room out of account, and nothing behind', () => {
-    const scene = hosts(2)
-    scene.machine('web', 'n1', { memoryBytes: 50 * GIB })
-    const machine = scene.state.virtualMachines.get('web')!
-    const explain = () => explainMachine(scene.state, { machine }, plain).report
+    const scene = nodes(2)
+    scene.vm('web', 'n1', { memoryBytes: 50 * GIB })
+    const vm = scene.state.virtualMachines.get('web')!
+    const explain = () => explainVm(scene.state, { vm }, plain).report
     expect(explain().nodes.find(({ node }) => node === 'n1')).toMatchObject({
       chosen: true,
       rejectedBy: '',
     })
     expect(explain()).toEqual(explain())
-    const demand = machineDemand({ compute: { memoryBytes: 50 * GIB } })
-    expect(placeMachine(scene.state, subject, demand, [], BRIEF).node).toBe('n0')
+    const demand = vmDemand({ compute: { memoryBytes: 50 * GIB } })
+    expect(placeVm(scene.state, subject, demand, [], BRIEF).node).toBe('n0')
   })
 
   it('says why a host was not chosen: what it lacks, all of it', () => {
-    const scene = hosts(2)
-    scene.host('n1', 'r1', { spec: { schedulable: false } })
+    const scene = nodes(2)
+    scene.node('n1', 'r1', { spec: { schedulable: false } })
     scene.volume('old', 95, ['n1'])
     const { whyNot } = explainVolume(
       scene.state,
@@ -139,7 +145,7 @@ describe('an explanation', () => {
   })
 
   it('says why a host was not chosen: by how much it scored less', () => {
-    const scene = hosts(2)
+    const scene = nodes(2)
     scene.volume('old', 60, ['n1'])
     const { report, whyNot } = explainVolume(
       scene.state,
@@ -155,7 +161,7 @@ describe('an explanation', () => {
   })
 
   it('knows hosts without pools, and refuses hosts that do not exist', () => {
-    const scene = hosts(1)
+    const scene = nodes(1)
     scene.write({ kind: 'pool', id: 'n0/p', value: undefined })
     const explain = (whyNotNode: string) =>
       explainVolume(scene.state, { demand: volumeDemand() }, { whyNotNode, full: false })
@@ -169,14 +175,14 @@ describe('an explanation', () => {
       sizeBytes: fc.constantFrom(GIB, 20 * GIB, 60 * GIB, 300 * GIB),
     })
     const volumes = fc.array(
-      fc.record({ host: fc.integer({ min: 0, max: 4 }), sizeGib: fc.integer({ min: 1, max: 90 }) }),
+      fc.record({ node: fc.integer({ min: 0, max: 4 }), sizeGib: fc.integer({ min: 1, max: 90 }) }),
       { maxLength: 6 },
     )
     fc.assert(
       fc.property(demand, volumes, (changes, placed) => {
-        const scene = hosts(5)
-        for (const [index, { host, sizeGib }] of placed.entries())
-          scene.volume(`v${index}`, sizeGib, [`n${host}`])
+        const scene = nodes(5)
+        for (const [index, { node, sizeGib }] of placed.entries())
+          scene.volume(`v${index}`, sizeGib, [`n${node}`])
         const { report } = explainVolume(
           scene.state,
           { demand: volumeDemand(changes) },
@@ -198,7 +204,7 @@ describe('an explanation', () => {
 })
 
 describe('a report about 10,000 hosts', () => {
-  const scene = hosts(10_000, 400)
+  const scene = nodes(10_000, 400)
   scene.storageClass('wide', { replicas: 8, failureDomainMode: 'Different' })
   const serialised = (report: PlacementReport) => Buffer.byteLength(JSON.stringify(report))
   const full = { explain: true, full: true }
@@ -215,17 +221,17 @@ describe('a report about 10,000 hosts', () => {
     const nodes = Array.from({ length: 5_000 }, (_, index) => `n${2 * index}`)
     const odd = volumeDemand({ sizeBytes: 900 * GIB, rules: { nodes } })
     expect(serialised(placeVolume(scene.state, subject, odd, BRIEF).report)).toBeLessThan(64 * 1024)
-    const machine = machineDemand({
+    const vm = vmDemand({
       compute: { memoryBytes: 900 * GIB },
       newVolumes: [large, wanted, wanted],
     })
     const names = ['a', 'b', 'c']
-    const { report } = placeMachine(scene.state, subject, machine, names, { explain: true })
+    const { report } = placeVm(scene.state, subject, vm, names, { explain: true })
     expect(serialised(report)).toBeLessThan(64 * 1024)
     const many = Array.from({ length: 32 }, () => large)
     const disks = many.map((_, index) => `disk-${index}`)
-    const demand = machineDemand({ newVolumes: many })
-    const crowded = placeMachine(scene.state, subject, demand, disks, { explain: true }).report
+    const demand = vmDemand({ newVolumes: many })
+    const crowded = placeVm(scene.state, subject, demand, disks, { explain: true }).report
     expect(crowded.parts!.length).toBe(32)
     expect(serialised(crowded)).toBeLessThan(64 * 1024)
     expect(placeVolume(scene.state, subject, wanted, full).report.nodes.length).toBe(10_000)

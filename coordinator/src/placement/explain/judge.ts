@@ -4,38 +4,38 @@
 import { inOneUnit } from '@keelson/shared/bit-rate'
 import { formatSize, type ScorePart } from '@keelson/shared/model'
 import {
+  type CapacityObstacle,
   type ChooseWeights,
   type Costs,
   canStandBy,
   createCosts,
-  machineObstacle,
-  machineScoreParts,
-  type Obstacle,
+  standaloneVolumeWeights,
+  vmObstacle,
+  vmScoreParts,
   volumeObstacle,
   volumeScoreParts,
-  weightsAlone,
 } from '../choose/index.ts'
-import { type Fleet, LINK_COLUMN, type MachineRequest } from '../fleet/index.ts'
-import { amountOf } from '../guarantee/index.ts'
-import { type CompiledMachine, type CompiledVolume, preferencePart } from '../rules/index.ts'
+import { type Fleet, LINK_COLUMN, type VmRequest } from '../fleet/index.ts'
+import { formatColumnAmount } from '../guarantee/index.ts'
+import { type CompiledVm, type CompiledVolume, preferencePart } from '../rules/index.ts'
 import type { RawScores } from './scores.ts'
 
 /** Evaluates the candidates of one demand; rows are nodes or pools. */
-export interface Judge {
+export interface CandidateEvaluator {
   readonly rowCount: number
   /** Names of the rules and then of the numbers that can fail, in the order they are checked. */
   readonly steps: readonly string[]
   /** How many of them are rules. */
   readonly ruleCount: number
   /** A candidate's node row. */
-  hostOf(row: number): number
+  nodeOf(row: number): number
   node(row: number): string
   /** Empty if the candidates are nodes. */
   pool(row: number): string
   /** For each candidate the index of the step it fails first; -1 if it passes all. */
   stages(): Int32Array
   /** What a candidate that passes all rules lacks; null if nothing. */
-  obstacle(row: number): Obstacle | null
+  obstacle(row: number): CapacityObstacle | null
   /** How much of it is missing, in its unit; more than is needed where too much is promised. */
   missing(row: number): number
   /** Why a step rejects the candidate, with numbers; null if it does not. */
@@ -47,9 +47,9 @@ export interface Judge {
 }
 
 /** Evaluates the pools for a volume. */
-export function judgeVolume(fleet: Fleet, volume: CompiledVolume): Judge {
+export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): CandidateEvaluator {
   const { mask, policy, preferences, request, rules } = volume
-  const { poolCapacity, poolHost, poolPromised } = fleet
+  const { poolCapacity, poolNode, poolPromised } = fleet
   const unmasked = { ...request, pools: undefined }
   let costs: Costs | undefined
   const steps = [...rules.map(({ name }) => name), 'space']
@@ -57,8 +57,8 @@ export function judgeVolume(fleet: Fleet, volume: CompiledVolume): Judge {
     rowCount: fleet.poolCount,
     steps,
     ruleCount: rules.length,
-    hostOf: (row) => poolHost[row]!,
-    node: (row) => fleet.hosts[poolHost[row]!]!.name,
+    nodeOf: (row) => poolNode[row]!,
+    node: (row) => fleet.nodes[poolNode[row]!]!.name,
     pool: (row) => fleet.pools[row]!.name,
     stages() {
       const stages = new Int32Array(fleet.poolCount)
@@ -78,65 +78,65 @@ export function judgeVolume(fleet: Fleet, volume: CompiledVolume): Judge {
       return obstacle && spaceReason(obstacle)
     },
     cost(row) {
-      costs ??= createCosts(fleet, weightsAlone(policy.weights))
+      costs ??= createCosts(fleet, standaloneVolumeWeights(policy.weights))
       return costs.replica(unmasked, row)
     },
     scores: (row) => ({
       costs: withoutPreference(
-        volumeScoreParts(fleet, unmasked, row, weightsAlone(policy.weights)),
+        volumeScoreParts(fleet, unmasked, row, standaloneVolumeWeights(policy.weights)),
       ),
-      merits: preferencePart(preferences, policy.weights.preference ?? 1, poolHost[row]!),
+      merits: preferencePart(preferences, policy.weights.preference ?? 1, poolNode[row]!),
     }),
   }
 }
 
-function spaceReason({ has, needs }: Obstacle): string {
+function spaceReason({ has, needs }: CapacityObstacle): string {
   return `needs ${formatSize(needs)}, ${formatSize(has)} can be provisioned`
 }
 
 /** Evaluates the nodes for a VM. */
-export function judgeMachine(fleet: Fleet, machine: CompiledMachine): Judge {
-  const { mask, policy, preferences, request, rules } = machine
+export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEvaluator {
+  const { mask, policy, preferences, request, rules } = vm
   const { weights } = policy
   const numbers = numbersOf(fleet, request)
   const steps = [...rules.map(({ name }) => name), ...numbers.map(stepOf)]
   let costs: Costs | undefined
   return {
-    rowCount: fleet.hostCount,
+    rowCount: fleet.nodeCount,
     steps,
     ruleCount: rules.length,
-    hostOf: (row) => row,
-    node: (row) => fleet.hosts[row]!.name,
+    nodeOf: (row) => row,
+    node: (row) => fleet.nodes[row]!.name,
     pool: () => '',
     stages() {
-      const stages = new Int32Array(fleet.hostCount)
-      const alone: MachineRequest = { ...request, standby: 'None' }
+      const stages = new Int32Array(fleet.nodeCount)
+      const alone: VmRequest = { ...request, standby: 'None' }
       const covered = coverage(fleet, request)
       for (let row = 0; row < stages.length; row++) {
         stages[row] = mask.failed[row]! - 1
         if (stages[row]! >= 0) continue
-        const rule = machineObstacle(fleet, alone, row)?.rule ?? (covered(row) ? '' : 'standby')
+        const rule = vmObstacle(fleet, alone, row)?.rule ?? (covered(row) ? '' : 'standby')
         if (rule !== '') stages[row] = rules.length + numbers.indexOf(rule)
       }
       return stages
     },
-    obstacle: (row) => machineObstacle(fleet, request, row),
+    obstacle: (row) => vmObstacle(fleet, request, row),
     missing(row) {
-      const obstacle = machineObstacle(fleet, request, row)
+      const obstacle = vmObstacle(fleet, request, row)
       return obstacle ? obstacle.needs - obstacle.has : 0
     },
     reason(row, step) {
       if (step < rules.length) return rules[step]!.check(row)
       const obstacle = numberObstacle(fleet, request, row, numbers[step - rules.length]!)
-      return obstacle && (linkReason(fleet, row, obstacle) ?? machineReason(obstacle))
+      return obstacle && (linkReason(fleet, row, obstacle) ?? vmReason(obstacle))
     },
     cost(row) {
       costs ??= createCosts(fleet, weights)
       const far = request.attached.filter((rows) => !rows.includes(row)).length
-      return costs.machine(request, row) + far * costs.locality
+      return costs.vm(request, row) + far * costs.locality
     },
     scores: (row) => ({
-      costs: withoutPreference(machineScoreParts(fleet, request, row, weights)),
+      costs: withoutPreference(vmScoreParts(fleet, request, row, weights)),
       merits: [
         ...localityPart(request, weights, row),
         ...preferencePart(preferences, weights.preference ?? 1, row),
@@ -151,7 +151,7 @@ function stepOf(number: string): string {
 }
 
 /** Names of the quantities that can exclude a node for a VM, in the order they are checked. */
-function numbersOf({ columns }: Fleet, request: MachineRequest): string[] {
+function numbersOf({ columns }: Fleet, request: VmRequest): string[] {
   const { amounts, locality, standby, volumes } = request
   return [
     ...amounts.map(({ column }) => columns[column]!.name),
@@ -165,15 +165,15 @@ function numbersOf({ columns }: Fleet, request: MachineRequest): string[] {
  * Whether the VM would have a failover node if placed on a given node. Called for every node, so
  * nodes that could never be its failover node are filtered out first.
  */
-function coverage(fleet: Fleet, request: MachineRequest): (host: number) => boolean {
-  const { amounts, hosts, standby } = request
+function coverage(fleet: Fleet, request: VmRequest): (node: number) => boolean {
+  const { amounts, nodes, standby } = request
   if (standby === 'None') return () => true
   const { lossDomains } = fleet
   const able: number[] = []
-  for (let row = 0; row < fleet.hostCount; row++)
-    if (hosts?.[row] !== 0 && canStandBy(fleet, amounts, row, NO_DOMAIN)) able.push(row)
-  return (host) => {
-    const domain = lossDomains[host]!
+  for (let row = 0; row < fleet.nodeCount; row++)
+    if (nodes?.[row] !== 0 && canStandBy(fleet, amounts, row, NO_DOMAIN)) able.push(row)
+  return (node) => {
+    const domain = lossDomains[node]!
     return able.some((row) => canStandBy(fleet, amounts, row, domain))
   }
 }
@@ -184,12 +184,12 @@ const NO_DOMAIN = -1
 /** What one number says, whatever those before it say. */
 function numberObstacle(
   fleet: Fleet,
-  request: MachineRequest,
-  host: number,
+  request: VmRequest,
+  node: number,
   name: string,
-): Obstacle | null {
+): CapacityObstacle | null {
   const column = fleet.columnRow(name)
-  const only: MachineRequest = {
+  const only: VmRequest = {
     ...request,
     amounts: request.amounts.filter((amount) => name === 'standby' || amount.column === column),
     locality: name === 'locality' || name === 'space' ? request.locality : 'Ignored',
@@ -197,16 +197,16 @@ function numberObstacle(
     volumes: name === 'space' ? request.volumes : [],
     attached: name === 'locality' ? request.attached : [],
   }
-  const obstacle = machineObstacle(fleet, only, host)
+  const obstacle = vmObstacle(fleet, only, node)
   return obstacle?.rule === name ? obstacle : null
 }
 
-function machineReason({ column = 'memory', has, needs, rule, volume }: Obstacle): string {
+function vmReason({ column = 'memory', has, needs, rule, volume }: CapacityObstacle): string {
   if (rule === 'cpu') return `needs ${cpus(needs)} of CPU, ${cpus(Math.max(0, has))} are left`
   if (rule === 'locality') return `has local replicas of ${has} of the VM's ${needs} volumes`
   if (rule === 'standby') {
     const told = (amount: number) =>
-      column === 'memory' ? formatSize(amount) : amountOf(column, amount)
+      column === 'memory' ? formatSize(amount) : formatColumnAmount(column, amount)
     return (
       `a guarantee requires reserving ${told(needs)} in another failure domain; at most ` +
       `${told(has)} is available`
@@ -223,13 +223,13 @@ function machineReason({ column = 'memory', has, needs, rule, volume }: Obstacle
 /** What a link has left; undefined if it is about something else. */
 function linkReason(
   fleet: Fleet,
-  host: number,
-  { has, needs, rule }: Obstacle,
+  node: number,
+  { has, needs, rule }: CapacityObstacle,
 ): string | undefined {
-  const { links, name } = fleet.hosts[host]!
+  const { links, name } = fleet.nodes[node]!
   const link = links?.[rule]
   if (link === undefined) return undefined
-  const capacity = fleet.columns[fleet.columnRow(rule)]!.capacity[host]!
+  const capacity = fleet.columns[fleet.columnRow(rule)]!.capacity[node]!
   if (capacity === 0) return `link ${link} of ${name} is down`
   const { numbers, unit } = inOneUnit(Math.max(0, has), capacity, needs)
   const [left, all, asked] = numbers
@@ -246,12 +246,12 @@ function withoutPreference(parts: readonly ScorePart[]): ScorePart[] {
 }
 
 function localityPart(
-  { attached, locality }: MachineRequest,
+  { attached, locality }: VmRequest,
   weights: ChooseWeights,
-  host: number,
+  node: number,
 ): ScorePart[] {
   if (locality !== 'Preferred' || attached.length === 0) return []
-  const near = attached.filter((rows) => rows.includes(host)).length
+  const near = attached.filter((rows) => rows.includes(node)).length
   const weight = (weights.locality ?? 1) * attached.length
   return [{ name: 'locality', value: near / attached.length, weight }]
 }

@@ -2,39 +2,45 @@
 import { formatSize, type PlacementReport } from '@keelson/shared/model'
 import { createChooser } from '../choose/index.ts'
 import type { PlaceOptions } from '../contract.ts'
-import type { Choice, Fleet } from '../fleet/index.ts'
-import type { CompiledMachine } from '../rules/index.ts'
+import type { Fleet, PlacementChoice } from '../fleet/index.ts'
+import type { CompiledVm } from '../rules/index.ts'
 import type { FleetView } from '../view/index.ts'
-import { type Judge, judgeMachine } from './judge.ts'
-import { MOST_VERDICTS, nearby, nearest, type ReportFrame, reportOf } from './report.ts'
-import { machineFits, machineToMove, opened } from './trial.ts'
+import { type CandidateEvaluator, createNodeEvaluator } from './judge.ts'
+import {
+  buildPlacementReport,
+  closestRejected,
+  MAX_VERDICTS,
+  type ReportFrame,
+  similarlyRejected,
+} from './report.ts'
+import { maskWithRowAllowed, vmFits, vmToMove } from './trial.ts'
 import { volumeReport } from './volume-report.ts'
 
 /** What a VM asks for, in words: "4 vCPUs, 16 GiB". */
-export interface MachineWords {
+export interface VmDemandText {
   readonly vcpus: number
   readonly memoryBytes: number
 }
 
 /** What the report of a VM says besides. */
-export interface MachineExtra extends Pick<ReportFrame, 'also' | 'remark'> {
+export interface VmReportExtras extends Pick<ReportFrame, 'also' | 'remark'> {
   /** For each new volume a sentence after its summary. */
   readonly ofVolumes?: readonly string[]
 }
 
 /** The report of a VM with its new volumes that went to these places, or nowhere. */
-export function machineReport(
+export function vmReport(
   view: FleetView,
   fleet: Fleet,
-  machine: CompiledMachine,
-  { memoryBytes, vcpus }: MachineWords,
-  choice: Choice | null,
+  vm: CompiledVm,
+  { memoryBytes, vcpus }: VmDemandText,
+  choice: PlacementChoice | null,
   options: PlaceOptions,
-  { ofVolumes = [], ...extra }: MachineExtra = {},
+  { ofVolumes = [], ...extra }: VmReportExtras = {},
 ): PlacementReport {
-  const judge = judgeMachine(fleet, machine)
-  const { contradictions, subject, volumes, warnings } = machine
-  const most = Math.floor(MOST_VERDICTS / (1 + volumes.length))
+  const judge = createNodeEvaluator(fleet, vm)
+  const { contradictions, subject, volumes, warnings } = vm
+  const most = Math.floor(MAX_VERDICTS / (1 + volumes.length))
   const parts = volumes.map((volume, index) => {
     // For an unplaced VM, report where each volume would go on its own.
     const rows = choice
@@ -50,17 +56,17 @@ export function machineReport(
     candidates: 'nodes',
     replicasRequested: 0,
     resourceVersion: view.state.revision,
-    chosen: choice ? [choice.host] : [],
+    chosen: choice ? [choice.node] : [],
     contradictions: [...contradictions, ...homelessOf(parts)],
     warnings,
     shortage:
       volumes.length > 0
         ? 'but not together with its volumes'
         : 'but none with failover capacity elsewhere',
-    suggestedFix: choice || contradictions.length > 0 ? '' : fixOf(view, fleet, machine, judge),
+    suggestedFix: choice || contradictions.length > 0 ? '' : fixOf(view, fleet, vm, judge),
     parts,
   }
-  return reportOf(judge, frame, options)
+  return buildPlacementReport(judge, frame, options)
 }
 
 /** New volumes for which there is no place even alone, few of them in sentences. */
@@ -72,23 +78,23 @@ function homelessOf(parts: readonly PlacementReport[]): string[] {
 }
 
 /** A simple change that helps when tried; empty if there is none. */
-function fixOf(view: FleetView, fleet: Fleet, machine: CompiledMachine, judge: Judge): string {
+function fixOf(view: FleetView, fleet: Fleet, vm: CompiledVm, judge: CandidateEvaluator): string {
   const stages = judge.stages()
-  const row = nearest(judge, stages)
+  const row = closestRejected(judge, stages)
   if (row < 0) return ''
   const step = judge.steps[stages[row]!]!
   const node = judge.node(row)
   const short = stages[row]! < judge.ruleCount ? null : judge.obstacle(row)
   const column = short ? fleet.columnRow(short.rule) : -1
   if (column >= 0) {
-    for (const near of nearby(judge, stages, row)) {
-      const move = machineToMove(view, fleet, machine, near, column, judge.missing(near))
+    for (const near of similarlyRejected(judge, stages, row)) {
+      const move = vmToMove(view, fleet, vm, near, column, judge.missing(near))
       if (move !== '') return move
     }
     return ''
   }
-  const open = opened(machine.mask.open, judge, row, step)
-  if (!open || !machineFits(fleet, machine, open)) return ''
+  const open = maskWithRowAllowed(vm.mask.open, judge, row, step)
+  if (!open || !vmFits(fleet, vm, open)) return ''
   if (step === 'node-schedulable') return `keelson node uncordon ${node}`
   if (step === 'selected-node' || step === 'excluded-node') return `allow node ${node}`
   return step === 'taint' ? `tolerate the taint of node ${node}` : ''

@@ -7,11 +7,11 @@ import {
   type VerdictGroup,
 } from '@keelson/shared/model'
 import type { PlaceOptions } from '../contract.ts'
-import type { Judge } from './judge.ts'
-import { toldScores, totalOf } from './scores.ts'
+import type { CandidateEvaluator } from './judge.ts'
+import { normalizeScores, weightedTotal } from './scores.ts'
 
 /** The limit for a short report, which must fit in a gRPC error trailer. */
-export const MOST_VERDICTS = 50
+export const MAX_VERDICTS = 50
 /** Maximum nodes listed in a group of verdicts. */
 const MOST_NODES_OF_A_GROUP = 10
 /** Candidates in which a suggestion is looked for. */
@@ -48,12 +48,16 @@ export interface ReportFrame {
 }
 
 /** The report of one decision. */
-export function reportOf(judge: Judge, frame: ReportFrame, options: PlaceOptions): PlacementReport {
+export function buildPlacementReport(
+  judge: CandidateEvaluator,
+  frame: ReportFrame,
+  options: PlaceOptions,
+): PlacementReport {
   const { chosen, parts } = frame
   const placeable = chosen.length > 0
   const detailed = options.explain || !placeable
   const stages = judge.stages()
-  const near = detailed ? nearest(judge, stages) : -1
+  const near = detailed ? closestRejected(judge, stages) : -1
   return {
     subject: frame.subject,
     placeable,
@@ -69,12 +73,12 @@ export function reportOf(judge: Judge, frame: ReportFrame, options: PlaceOptions
   }
 }
 
-function mostOf({ most = MOST_VERDICTS }: ReportFrame): number {
+function mostOf({ most = MAX_VERDICTS }: ReportFrame): number {
   return most
 }
 
 /** How many candidates are left after each step; steps of one name count together. */
-function funnelOf({ rowCount, steps }: Judge, stages: Int32Array): FunnelStep[] {
+function funnelOf({ rowCount, steps }: CandidateEvaluator, stages: Int32Array): FunnelStep[] {
   const rejected = new Int32Array(steps.length)
   for (const stage of stages) if (stage >= 0) rejected[stage]!++
   const funnel: FunnelStep[] = [{ filter: 'candidates', remaining: rowCount }]
@@ -88,7 +92,7 @@ function funnelOf({ rowCount, steps }: Judge, stages: Int32Array): FunnelStep[] 
 }
 
 /** How far a candidate is from passing beside others of its step: the missing part of the need. */
-function lackOf(judge: Judge, row: number, stage: number): number {
+function lackOf(judge: CandidateEvaluator, row: number, stage: number): number {
   // What a standby lacks is lacking everywhere, and dear to find out.
   if (judge.steps[stage] === 'standby') return 0
   const obstacle = isNumber(judge, stage) ? judge.obstacle(row) : null
@@ -96,7 +100,7 @@ function lackOf(judge: Judge, row: number, stage: number): number {
 }
 
 /** The rejected candidate that came furthest; -1 if none was rejected. */
-export function nearest(judge: Judge, stages: Int32Array): number {
+export function closestRejected(judge: CandidateEvaluator, stages: Int32Array): number {
   let best = -1
   let bestLack = 0
   for (let row = 0; row < stages.length; row++) {
@@ -112,18 +116,22 @@ export function nearest(judge: Judge, stages: Int32Array): number {
 }
 
 /** Candidates that fail the step of `row` too, those that lack least first; few of them. */
-export function nearby(judge: Judge, stages: Int32Array, row: number): number[] {
+export function similarlyRejected(
+  judge: CandidateEvaluator,
+  stages: Int32Array,
+  row: number,
+): number[] {
   const rows = Array.from(stages.keys()).filter((other) => stages[other] === stages[row])
   const lacks = new Map(rows.map((other) => [other, lackOf(judge, other, stages[other]!)]))
   return rows.sort((a, b) => lacks.get(a)! - lacks.get(b)! || a - b).slice(0, MOST_NEARBY)
 }
 
 /** Steps about numbers come last, and each of them is the first that a candidate fails. */
-function isNumber(judge: Judge, step: number): boolean {
+function isNumber(judge: CandidateEvaluator, step: number): boolean {
   return step >= judge.ruleCount
 }
 
-function missOf(judge: Judge, row: number, stage: number): string {
+function missOf(judge: CandidateEvaluator, row: number, stage: number): string {
   const obstacle = isNumber(judge, stage) ? judge.obstacle(row) : null
   const pool = judge.pool(row)
   if (obstacle?.rule === 'space' && pool !== '')
@@ -137,12 +145,14 @@ function missOf(judge: Judge, row: number, stage: number): string {
 const NO_SCORES = { costs: [], merits: [] }
 
 function verdictsOf(
-  judge: Judge,
+  judge: CandidateEvaluator,
   stages: Int32Array,
   chosen: readonly number[],
   rows: readonly number[],
 ): NodeVerdict[] {
-  const scores = toldScores(rows.map((row) => (stages[row]! < 0 ? judge.scores(row) : NO_SCORES)))
+  const scores = normalizeScores(
+    rows.map((row) => (stages[row]! < 0 ? judge.scores(row) : NO_SCORES)),
+  )
   return rows.map((row, index) => {
     const stage = stages[row]!
     return {
@@ -152,7 +162,7 @@ function verdictsOf(
       rejectedBy: stage < 0 ? '' : judge.steps[stage]!,
       reason: stage < 0 ? '' : cut(judge.reason(row, stage) ?? ''),
       scores: scores[index]!,
-      totalScore: totalOf(scores[index]!),
+      totalScore: weightedTotal(scores[index]!),
     }
   })
 }
@@ -165,7 +175,7 @@ function cut(reason: string): string {
  * Rows whose verdicts are reported; if not all are, those that passed the most checks come first.
  */
 function shownRows(
-  judge: Judge,
+  judge: CandidateEvaluator,
   stages: Int32Array,
   frame: ReportFrame,
   { explain, full }: PlaceOptions,
@@ -191,7 +201,7 @@ function shownRows(
   return [...shown]
 }
 
-function groupsOf(judge: Judge, stages: Int32Array): VerdictGroup[] {
+function groupsOf(judge: CandidateEvaluator, stages: Int32Array): VerdictGroup[] {
   const rowsOf = new Map<string, number[]>()
   for (const [row, stage] of stages.entries()) {
     if (stage < 0) continue
@@ -213,7 +223,7 @@ function groupsOf(judge: Judge, stages: Int32Array): VerdictGroup[] {
   return groups.sort((a, b) => b.count - a.count)
 }
 
-function leastLack(judge: Judge, rows: readonly number[], stages: Int32Array): number {
+function leastLack(judge: CandidateEvaluator, rows: readonly number[], stages: Int32Array): number {
   let best = rows[0]!
   let least = Infinity
   for (const row of rows) {
@@ -225,7 +235,7 @@ function leastLack(judge: Judge, rows: readonly number[], stages: Int32Array): n
   return best
 }
 
-function summaryOf(judge: Judge, stages: Int32Array, frame: ReportFrame): string {
+function summaryOf(judge: CandidateEvaluator, stages: Int32Array, frame: ReportFrame): string {
   const { candidates, chosen, contradictions, shortage, want, warnings } = frame
   if (chosen.length > 0) {
     const where = chosen.map((row) =>
@@ -241,8 +251,8 @@ function summaryOf(judge: Judge, stages: Int32Array, frame: ReportFrame): string
   const fitting = new Set<number>()
   const every = new Set<number>()
   for (let row = 0; row < stages.length; row++) {
-    every.add(judge.hostOf(row))
-    if (stages[row]! < 0) fitting.add(judge.hostOf(row))
+    every.add(judge.nodeOf(row))
+    if (stages[row]! < 0) fitting.add(judge.nodeOf(row))
   }
   const rule = shortage === '' || fitting.size === 0 ? '' : `, ${shortage}`
   return `${want} cannot be placed: ${fitting.size} of ${every.size} ${candidates} fit${rule}`

@@ -13,7 +13,7 @@ export interface RawScores {
  * A score is 1 minus the cost, where 1 stands for a typical node or pool, or the power of two that
  * the largest cost needs. All totals shift equally, which preserves differences and order.
  */
-export function toldScores(all: readonly RawScores[]): ScorePart[][] {
+export function normalizeScores(all: readonly RawScores[]): ScorePart[][] {
   const scales = new Map<string, number>()
   for (const { costs } of all)
     for (const { name, value } of costs) {
@@ -30,6 +30,6 @@ export function toldScores(all: readonly RawScores[]): ScorePart[][] {
 }
 
 /** Sum of the parts by their weights. */
-export function totalOf(parts: readonly ScorePart[]): number {
+export function weightedTotal(parts: readonly ScorePart[]): number {
   return parts.reduce((sum, { value, weight }) => sum + value * weight, 0)
 }

@@ -5,18 +5,13 @@ import { createChooser } from '../choose/index.ts'
 import {
   type Fleet,
   LINK_COLUMN,
-  type PlacedMachine,
+  type PlacedVm,
   type PlacedVolume,
   type VolumeRequest,
 } from '../fleet/index.ts'
-import {
-  type CompiledMachine,
-  type CompiledVolume,
-  compileMachine,
-  compileVolume,
-} from '../rules/index.ts'
-import { demandOfMachine, demandOfVolume, type FleetView } from '../view/index.ts'
-import type { Judge } from './judge.ts'
+import { type CompiledVm, type CompiledVolume, compileVm, compileVolume } from '../rules/index.ts'
+import { demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
+import type { CandidateEvaluator } from './judge.ts'
 
 /** How many things are moved away on trial before giving up. */
 const MOST_TRIALS = 8
@@ -32,13 +27,18 @@ export function volumeFits(fleet: Fleet, volume: CompiledVolume, request: Volume
 }
 
 /** Whether a VM would find a place on nodes that are open. */
-export function machineFits(fleet: Fleet, machine: CompiledMachine, hosts: Uint8Array): boolean {
-  const { policy, request } = machine
-  return chooserOf(fleet, policy.weights).choose({ ...request, hosts }) !== null
+export function vmFits(fleet: Fleet, vm: CompiledVm, nodes: Uint8Array): boolean {
+  const { policy, request } = vm
+  return chooserOf(fleet, policy.weights).choose({ ...request, nodes }) !== null
 }
 
 /** A mask with one row opened if that row breaks no other rule; undefined if it does. */
-export function opened(mask: Uint8Array, judge: Judge, row: number, step: string) {
+export function maskWithRowAllowed(
+  mask: Uint8Array,
+  judge: CandidateEvaluator,
+  row: number,
+  step: string,
+) {
   for (let i = 0; i < judge.ruleCount; i++)
     if (judge.steps[i] !== step && judge.reason(row, i) !== null) return undefined
   const open = mask.slice()
@@ -69,7 +69,7 @@ export function volumeToMove(
     const fits = volumeFits(trial, volume, volume.request)
     trial.putVolume(placed)
     if (!fits) continue
-    const from = fleet.hosts[fleet.poolHost[pool]!]!.name
+    const from = fleet.nodes[fleet.poolNode[pool]!]!.name
     return `moving volume/${placed.name} away from ${from} frees ${formatSize(placed.sizeBytes)}`
   }
   return ''
@@ -80,22 +80,22 @@ function otherPool(view: FleetView, fleet: Fleet, placed: PlacedVolume, pool: nu
   const record = view.state.volumes.get(placed.name)
   if (!record) return -1
   const { request } = compileVolume(view, record.meta, demandOfVolume(record))
-  const { poolCapacity, poolHost, poolPromised } = fleet
-  const stay = placed.pools.filter((row) => row !== pool).map((row) => poolHost[row]!)
+  const { poolCapacity, poolNode, poolPromised } = fleet
+  const stay = placed.pools.filter((row) => row !== pool).map((row) => poolNode[row]!)
   for (let row = 0; row < fleet.poolCount; row++) {
-    const host = poolHost[row]!
-    if (row === pool || request.pools?.[row] === 0 || stay.includes(host)) continue
+    const node = poolNode[row]!
+    if (row === pool || request.pools?.[row] === 0 || stay.includes(node)) continue
     if (poolPromised[row]! + placed.sizeBytes > poolCapacity[row]!) continue
-    if (keepsSpread(request, [...stay, host])) return row
+    if (keepsSpread(request, [...stay, node])) return row
   }
   return -1
 }
 
-function keepsSpread({ spread }: VolumeRequest, hosts: readonly number[]): boolean {
+function keepsSpread({ spread }: VolumeRequest, nodes: readonly number[]): boolean {
   return spread.every(({ domains, maximumPerDomain, mode }) => {
-    if (mode === 'PreferDifferent' || hosts.length < 2) return true
+    if (mode === 'PreferDifferent' || nodes.length < 2) return true
     const counts = new Map<number, number>()
-    for (const host of hosts) counts.set(domains[host]!, (counts.get(domains[host]!) ?? 0) + 1)
+    for (const node of nodes) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
     if (counts.has(-1)) return false
     return mode === 'Same'
       ? counts.size === 1
@@ -104,26 +104,26 @@ function keepsSpread({ spread }: VolumeRequest, hosts: readonly number[]): boole
 }
 
 /** A sentence naming a VM that could leave the node to free capacity; empty if none would help. */
-export function machineToMove(
+export function vmToMove(
   view: FleetView,
   fleet: Fleet,
-  machine: CompiledMachine,
-  host: number,
+  vm: CompiledVm,
+  node: number,
   column: number,
   missing: number,
 ): string {
-  const takes = ({ amounts }: PlacedMachine) =>
+  const takes = ({ amounts }: PlacedVm) =>
     amounts.find((amount) => amount.column === column)?.amount ?? 0
-  const movable = fleet.machines
-    .byName((placed) => placed.host === host && !placed.pinned && takes(placed) >= missing)
+  const movable = fleet.vms
+    .byName((placed) => placed.node === node && !placed.pinned && takes(placed) >= missing)
     .sort((a, b) => takes(a) - takes(b))
   if (movable.length === 0) return ''
   const trial = fleet.clone()
   for (const placed of movable.slice(0, MOST_TRIALS)) {
-    const other = otherHost(view, trial, machine, placed)
+    const other = otherNode(view, trial, vm, placed)
     if (!other) continue
     const amount = amountText(fleet.columns[column]!.name, takes(placed))
-    return `moving vm/${placed.name} away from ${fleet.hosts[host]!.name} frees ${amount}`
+    return `moving vm/${placed.name} away from ${fleet.nodes[node]!.name} frees ${amount}`
   }
   return ''
 }
@@ -135,31 +135,26 @@ function amountText(column: string, amount: number): string {
 }
 
 /** Whether a VM fits on another node once the new VM has displaced it. */
-function otherHost(
-  view: FleetView,
-  trial: Fleet,
-  machine: CompiledMachine,
-  placed: PlacedMachine,
-): boolean {
+function otherNode(view: FleetView, trial: Fleet, vm: CompiledVm, placed: PlacedVm): boolean {
   const record = view.state.virtualMachines.get(placed.name)
   if (!record) return false
-  trial.removeMachine(placed.name)
-  const chooser = chooserOf(trial, machine.policy.weights)
-  const choice = chooser.choose(machine.request)
+  trial.removeVm(placed.name)
+  const chooser = chooserOf(trial, vm.policy.weights)
+  const choice = chooser.choose(vm.request)
   let moved = false
   if (choice) {
-    const { amounts, name, volumes } = machine.request
+    const { amounts, name, volumes } = vm.request
     for (const [index, { name: volume, sizeBytes }] of volumes.entries())
       trial.putVolume({ name: volume, sizeBytes, pools: choice.pools[index]!, pinned: false })
     const own = { name, amounts, volumes: [], pinned: false }
-    trial.putMachine({ ...own, host: choice.host, standby: choice.standby })
-    const again = compileMachine(view, record.meta, demandOfMachine(record), [])
-    const hosts = again.mask.open.slice()
-    hosts[placed.host] = 0
-    moved = chooser.choose({ ...again.request, hosts }) !== null
-    trial.removeMachine(name)
+    trial.putVm({ ...own, node: choice.node, standby: choice.standby })
+    const again = compileVm(view, record.meta, demandOfVm(record), [])
+    const nodes = again.mask.open.slice()
+    nodes[placed.node] = 0
+    moved = chooser.choose({ ...again.request, nodes }) !== null
+    trial.removeVm(name)
     for (const volume of volumes) trial.removeVolume(volume.name)
   }
-  trial.putMachine(placed)
+  trial.putVm(placed)
   return moved
 }

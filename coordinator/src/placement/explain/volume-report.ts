@@ -4,9 +4,14 @@ import type { PlaceOptions } from '../contract.ts'
 import type { Fleet, VolumeRequest } from '../fleet/index.ts'
 import { type CompiledVolume, volumeContradictions } from '../rules/index.ts'
 import type { FleetView } from '../view/index.ts'
-import { type Judge, judgeVolume } from './judge.ts'
-import { nearby, nearest, type ReportFrame, reportOf } from './report.ts'
-import { opened, volumeFits, volumeToMove } from './trial.ts'
+import { type CandidateEvaluator, createPoolEvaluator } from './judge.ts'
+import {
+  buildPlacementReport,
+  closestRejected,
+  type ReportFrame,
+  similarlyRejected,
+} from './report.ts'
+import { maskWithRowAllowed, volumeFits, volumeToMove } from './trial.ts'
 
 /** The report of a volume that went to these pool rows of the fleet, or nowhere. */
 export function volumeReport(
@@ -17,7 +22,7 @@ export function volumeReport(
   options: PlaceOptions,
   extra: Pick<ReportFrame, 'also' | 'most' | 'remark'> = {},
 ): PlacementReport {
-  const judge = judgeVolume(fleet, volume)
+  const judge = createPoolEvaluator(fleet, volume)
   const { replicas, request, subject, warnings } = volume
   const refused = chosen.length === 0
   const impossible = refused ? volumeContradictions(view, volume) : []
@@ -37,32 +42,32 @@ export function volumeReport(
       refused && volume.contradictions.length === 0 ? fixOf(view, fleet, volume, judge) : '',
     ...(refused && volume.guaranteed.length > 0 && { remark: guaranteeText(volume) }),
   }
-  return reportOf(judge, frame, options)
+  return buildPlacementReport(judge, frame, options)
 }
 
 /** Describes the requirement for which too few nodes fit. */
 function shortageOf(view: FleetView, fleet: Fleet, { replicas, request }: CompiledVolume): string {
   if (replicas < 2) return ''
-  const hosts = new Set<number>()
+  const nodes = new Set<number>()
   for (let row = 0; row < fleet.poolCount; row++) {
     const free = fleet.poolCapacity[row]! - fleet.poolPromised[row]!
-    if (request.pools?.[row] !== 0 && free >= request.sizeBytes) hosts.add(fleet.poolHost[row]!)
+    if (request.pools?.[row] !== 0 && free >= request.sizeBytes) nodes.add(fleet.poolNode[row]!)
   }
   for (const { domains, mode } of request.spread) {
     if (mode === 'PreferDifferent') continue
     const counts = new Map<number, number>()
-    for (const host of hosts) counts.set(domains[host]!, (counts.get(domains[host]!) ?? 0) + 1)
+    for (const node of nodes) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
     const label = labelOf(view, domains)
     if (mode === 'Different')
       return `in ${counts.size} of the ${replicas} domains of ${label} that are needed`
     return `at most ${Math.max(0, ...counts.values())} of them in one domain of ${label}`
   }
-  return hosts.size < replicas ? `${replicas} are needed` : ''
+  return nodes.size < replicas ? `${replicas} are needed` : ''
 }
 
 function labelOf(view: FleetView, domains: Int32Array): string {
   if (domains === view.modules()) return 'DRBD, whose versions 8 and 9 do not mix'
-  const labels = new Set(view.fleet.hosts.flatMap((host) => Object.keys(host.labels)))
+  const labels = new Set(view.fleet.nodes.flatMap((node) => Object.keys(node.labels)))
   for (const label of labels)
     if (view.domains(label, true) === domains || view.domains(label, false) === domains)
       return label
@@ -79,10 +84,15 @@ function guaranteeText({ guaranteed, replicas }: CompiledVolume): string {
 }
 
 /** The first simple change that helps when tried; empty if none does. */
-function fixOf(view: FleetView, fleet: Fleet, volume: CompiledVolume, judge: Judge): string {
+function fixOf(
+  view: FleetView,
+  fleet: Fleet,
+  volume: CompiledVolume,
+  judge: CandidateEvaluator,
+): string {
   if (judge.rowCount === 0) return 'create a pool: keelson pool create NAME --node NODE …'
   const stages = judge.stages()
-  const row = nearest(judge, stages)
+  const row = closestRejected(judge, stages)
   return (
     (row >= 0 && fixOfPool(view, fleet, volume, judge, row, stages[row]!)) ||
     fewerReplicas(fleet, volume)
@@ -93,7 +103,7 @@ function fixOfPool(
   view: FleetView,
   fleet: Fleet,
   volume: CompiledVolume,
-  judge: Judge,
+  judge: CandidateEvaluator,
   row: number,
   stage: number,
 ): string {
@@ -101,7 +111,7 @@ function fixOfPool(
   const node = judge.node(row)
   const step = judge.steps[stage]!
   if (step === 'space') return roomFix(view, fleet, volume, judge, row)
-  const open = opened(mask.open, judge, row, step)
+  const open = maskWithRowAllowed(mask.open, judge, row, step)
   if (!open) return ''
   if (step === 'failure-domain') return labelFix(fleet, volume, open, judge, row)
   if (!volumeFits(fleet, volume, { ...request, pools: open })) return ''
@@ -116,10 +126,10 @@ function roomFix(
   view: FleetView,
   fleet: Fleet,
   volume: CompiledVolume,
-  judge: Judge,
+  judge: CandidateEvaluator,
   row: number,
 ): string {
-  for (const near of nearby(judge, judge.stages(), row)) {
+  for (const near of similarlyRejected(judge, judge.stages(), row)) {
     const move = volumeToMove(view, fleet, volume, near, judge.missing(near))
     if (move !== '') return move
   }
@@ -135,15 +145,15 @@ function labelFix(
   fleet: Fleet,
   volume: CompiledVolume,
   open: Uint8Array,
-  judge: Judge,
+  judge: CandidateEvaluator,
   row: number,
 ): string {
   const { request, rules } = volume
-  const host = fleet.poolHost[row]!
+  const node = fleet.poolNode[row]!
   const spread = request.spread.map((rule) => {
-    if (rule.domains[host]! >= 0) return rule
+    if (rule.domains[node]! >= 0) return rule
     const domains = rule.domains.slice()
-    domains[host] = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
+    domains[node] = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
     return { ...rule, domains }
   })
   const labelled: VolumeRequest = { ...request, pools: open, spread }

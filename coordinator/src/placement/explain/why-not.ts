@@ -1,6 +1,6 @@
 /** Explains rule by rule why a node was not chosen. */
 import type { NodeVerdict, PlacementReport, ScorePart } from '@keelson/shared/model'
-import type { Judge } from './judge.ts'
+import type { CandidateEvaluator } from './judge.ts'
 
 /** What one filter says of one node. */
 export interface FilterResult {
@@ -24,7 +24,7 @@ export interface WhyNot {
  * that passed the most checks is reported. The report must include all their verdicts.
  */
 export function whyNot(
-  judge: Judge,
+  judge: CandidateEvaluator,
   report: PlacementReport,
   node: string,
   rows: readonly number[],

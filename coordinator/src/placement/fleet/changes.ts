@@ -1,7 +1,7 @@
 /** Tracks which node rows have changed, for per-node caches. */
 
 /** Rows whose values changed, for per-node caches. */
-export interface HostChanges {
+export interface NodeChanges {
   /** Changes so far. */
   readonly count: number
   /**
@@ -15,17 +15,17 @@ export interface HostChanges {
 const KEPT_CHANGES = 4096
 
 /** Changes of a fleet that nothing has happened to; its owner adds to them. */
-export function createChanges(hostCount: number): HostChanges & { add(host: number): void } {
+export function createChanges(nodeCount: number): NodeChanges & { add(node: number): void } {
   const kept = new Int32Array(KEPT_CHANGES)
   /** Where the last change of each row is kept. */
-  const places = new Uint16Array(hostCount)
+  const places = new Uint16Array(nodeCount)
   let rows: { readonly all: Int32Array; readonly some: Int32Array } | undefined
   const changes = {
     count: 0,
     since(first: number): Int32Array {
       rows ??= {
-        all: new Int32Array(hostCount).map((_, row) => row),
-        some: new Int32Array(hostCount),
+        all: new Int32Array(nodeCount).map((_, row) => row),
+        some: new Int32Array(nodeCount),
       }
       const { count } = changes
       if (first < 0 || count - first > KEPT_CHANGES) return rows.all
@@ -37,10 +37,10 @@ export function createChanges(hostCount: number): HostChanges & { add(host: numb
       }
       return some.subarray(0, length)
     },
-    add(host: number): void {
+    add(node: number): void {
       const place = changes.count++ % KEPT_CHANGES
-      kept[place] = host
-      places[host] = place
+      kept[place] = node
+      places[node] = place
     },
   }
   return changes

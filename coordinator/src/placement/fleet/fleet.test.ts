@@ -2,15 +2,15 @@ import { describe, expect, it } from 'vitest'
 import { createFleet, type Fleet } from './fleet.ts'
 
 const OPTIONS = {
-  hosts: ['a', 'b', 'c', 'd'].map((name, row) => ({
+  nodes: ['a', 'b', 'c', 'd'].map((name, row) => ({
     name,
     labels: row < 3 ? { rack: `r${row % 2}` } : ({} as Record<string, string>),
     capacity: { memory: 100, cpu: 10 },
   })),
   pools: [
-    { name: 'fast', host: 0, capacityBytes: 50 },
-    { name: 'slow', host: 0, capacityBytes: 500 },
-    { name: 'slow', host: 2, capacityBytes: 500 },
+    { name: 'fast', node: 0, capacityBytes: 50 },
+    { name: 'slow', node: 0, capacityBytes: 500 },
+    { name: 'slow', node: 2, capacityBytes: 500 },
   ],
   columns: ['gpu'],
   standbyColumns: ['memory'],
@@ -18,24 +18,24 @@ const OPTIONS = {
 }
 
 /** Everything that is counted, to compare. */
-function countsOf({ columns, hostCount, poolPromised }: Fleet) {
+function countsOf({ columns, nodeCount, poolPromised }: Fleet) {
   return {
     used: columns.map(({ used }) => [...used]),
     reserve: columns.map(({ standby }) => (standby ? [...standby.reserve] : [])),
-    inbound: Array.from({ length: hostCount }, (_, row) => [...columns[0]!.standby!.toHost(row)]),
+    inbound: Array.from({ length: nodeCount }, (_, row) => [...columns[0]!.standby!.toNode(row)]),
     poolPromised: [...poolPromised],
   }
 }
 
-function put(fleet: Fleet, name: string, host: number, standby: number, amount: number): void {
+function put(fleet: Fleet, name: string, node: number, standby: number, amount: number): void {
   const amounts = [{ column: 0, amount }]
-  fleet.putMachine({ name, host, standby, amounts, volumes: [], pinned: false })
+  fleet.putVm({ name, node, standby, amounts, volumes: [], pinned: false })
 }
 
 describe('a fleet', () => {
   it('numbers hosts, pools, columns and domains', () => {
     const fleet = createFleet(OPTIONS)
-    expect([fleet.hostRow('c'), fleet.hostRow('z')]).toEqual([2, -1])
+    expect([fleet.nodeRow('c'), fleet.nodeRow('z')]).toEqual([2, -1])
     expect([fleet.columnRow('cpu'), fleet.columnRow('gpu'), fleet.columnRow('z')]).toEqual([
       1, 2, -1,
     ])
@@ -56,7 +56,7 @@ describe('a fleet', () => {
     fleet.putVolume({ name: 'v', sizeBytes: 9, pools: [1, 2], pinned: false })
     expect(countsOf(fleet)).toMatchObject({ poolPromised: [0, 9, 9] })
     expect(fleet.columns[0]!.standby!.reserve[3]).toBe(25)
-    for (const name of ['m1', 'm2', 'nobody']) fleet.removeMachine(name)
+    for (const name of ['m1', 'm2', 'nobody']) fleet.removeVm(name)
     fleet.removeVolume('v')
     expect(countsOf(fleet)).toEqual(empty)
   })
@@ -73,7 +73,7 @@ describe('a fleet', () => {
     expect(countsOf(fleet)).toEqual(before)
     expect([fleet.columns[0]!.capacity[0], fleet.poolCapacity[0]]).toEqual([100, 50])
     const cloned = countsOf(clone)
-    fleet.removeMachine('m1')
+    fleet.removeVm('m1')
     expect(countsOf(clone)).toEqual(cloned)
   })
 
@@ -90,9 +90,9 @@ describe('a fleet', () => {
   ])('tells which rows %s changes', (_, change, rows) => {
     const fleet = createFleet(OPTIONS)
     change(fleet)
-    const { changes, hostVersion } = fleet
+    const { changes, nodeVersion } = fleet
     expect([...changes.since(0)]).toEqual(rows)
-    expect([...hostVersion.keys()].filter((row) => hostVersion[row]! > 0)).toEqual(rows)
+    expect([...nodeVersion.keys()].filter((row) => nodeVersion[row]! > 0)).toEqual(rows)
   })
 
   it('tells of a row once, and of all rows to who is far behind', () => {

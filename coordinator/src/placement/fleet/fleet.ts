@@ -1,10 +1,10 @@
 /** The fleet: the scheduler's model of node and pool capacity and usage, in typed arrays. */
 import { assert } from '@keelson/shared/errors'
-import { createChanges, type HostChanges } from './changes.ts'
+import { createChanges, type NodeChanges } from './changes.ts'
 import { layoutOf } from './layout.ts'
 import type { Amount } from './request.ts'
-import { createRoster, type Roll, type Roster } from './roster.ts'
-import { createStandbyBook, type StandbyBook } from './standby.ts'
+import { createNameMap, type NameMap, type ReadonlyNameMap } from './roster.ts'
+import { createFailoverReserve, type FailoverReserve } from './standby.ts'
 
 /** One countable resource of all nodes. */
 export interface Column {
@@ -18,11 +18,11 @@ export interface Column {
   /** Amount used by VMs, by node row. */
   readonly used: Float64Array
   /** Failover capacity reserved for the loss of a failure domain; undefined if none is reserved. */
-  readonly standby: StandbyBook | undefined
+  readonly standby: FailoverReserve | undefined
 }
 
 /** A node, described. */
-export interface HostInput {
+export interface NodeInput {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   /** Capacity by column name; columns left out have none. */
@@ -35,15 +35,15 @@ export interface HostInput {
 export interface PoolInput {
   readonly name: string
   /** Its node's row. */
-  readonly host: number
+  readonly node: number
   /** Most bytes it may promise; what is promised already is included. */
   readonly capacityBytes: number
 }
 
 /** A VM that has a place. */
-export interface PlacedMachine {
+export interface PlacedVm {
   readonly name: string
-  readonly host: number
+  readonly node: number
   /** -1 if it has no failover node. */
   readonly standby: number
   readonly amounts: readonly Amount[]
@@ -65,7 +65,7 @@ export interface PlacedVolume {
 
 /** How a fleet is made. */
 export interface FleetOptions {
-  readonly hosts: readonly HostInput[]
+  readonly nodes: readonly NodeInput[]
   readonly pools: readonly PoolInput[]
   /** Names of the columns; "memory" and "cpu" always come first. */
   readonly columns?: readonly string[]
@@ -76,8 +76,8 @@ export interface FleetOptions {
 }
 
 /** The row in another fleet of each row of one; -1 for those that are gone. */
-export interface NewRows {
-  readonly hosts: readonly number[]
+export interface RowMapping {
+  readonly nodes: readonly number[]
   readonly pools: readonly number[]
 }
 
@@ -96,23 +96,23 @@ export const CPU = 1
  * accounting and accepts any placement; the caller enforces the rules.
  */
 export interface Fleet {
-  readonly hostCount: number
-  readonly hosts: readonly HostInput[]
+  readonly nodeCount: number
+  readonly nodes: readonly NodeInput[]
   /** A node's row; -1 if there is none. */
-  hostRow(name: string): number
+  nodeRow(name: string): number
   readonly columns: readonly Column[]
   /** Index of a column; -1 if there is none. */
   columnRow(name: string): number
   readonly poolCount: number
   readonly pools: readonly PoolInput[]
   /** The node of each pool row. */
-  readonly poolHost: Int32Array
+  readonly poolNode: Int32Array
   /** Most bytes each pool may promise. */
   readonly poolCapacity: Float64Array
   /** Bytes it has promised. */
   readonly poolPromised: Float64Array
   /** The rows of a node's pools. */
-  poolsOf(host: number): readonly number[]
+  poolsOf(node: number): readonly number[]
   /**
    * The pool rows of all nodes in one array, for hot loops; `poolStarts` has each node's offset.
    */
@@ -126,45 +126,45 @@ export interface Fleet {
   readonly lossLabel: string
   /** Each node's failure domain; nodes without the label fail together. */
   readonly lossDomains: Int32Array
-  readonly machines: Roll<PlacedMachine>
-  readonly volumes: Roll<PlacedVolume>
+  readonly vms: ReadonlyNameMap<PlacedVm>
+  readonly volumes: ReadonlyNameMap<PlacedVolume>
   /** A change counter per node row: an equal version means an unchanged row. */
-  readonly hostVersion: Uint32Array
+  readonly nodeVersion: Uint32Array
   /** The log of changed rows, for per-node caches. */
-  readonly changes: HostChanges
+  readonly changes: NodeChanges
   /** Adds a VM, or replaces the one with that name. */
-  putMachine(machine: PlacedMachine): void
-  removeMachine(name: string): void
+  putVm(vm: PlacedVm): void
+  removeVm(name: string): void
   /** Adds a volume, or replaces the one of that name. */
   putVolume(volume: PlacedVolume): void
   removeVolume(name: string): void
   /** Sets a node's capacity; used for growth, failures (0) and cordons. */
-  setCapacity(host: number, column: number, capacity: number): void
+  setCapacity(node: number, column: number, capacity: number): void
   setPoolCapacity(pool: number, capacityBytes: number): void
   /**
    * Puts all that is placed in a fleet with the same columns into this one, which is empty. What
    * stands on rows that are gone is left out.
    */
-  adopt(from: Fleet, rows: NewRows): void
+  adopt(from: Fleet, rows: RowMapping): void
   /** A fleet of its own that begins as this one is. */
   clone(): Fleet
   /**
    * A fleet that replaces this one, with the same placements, rows and labels but different
    * declared sizes. A caller that changes a description must also set the capacity.
    */
-  describedAs(rows: Pick<FleetOptions, 'hosts' | 'pools'>): Fleet
+  describedAs(rows: Pick<FleetOptions, 'nodes' | 'pools'>): Fleet
 }
 
 /** A fleet with these nodes and pools and nothing placed. */
 export function createFleet(options: FleetOptions): Fleet {
   const names = ['memory', 'cpu', ...(options.columns ?? [])]
-  const hostCount = options.hosts.length
+  const nodeCount = options.nodes.length
   const columns = names.map(
     (name): Column => ({
       name,
-      capacity: new Float64Array(options.hosts.map(({ capacity }) => capacity[name] ?? 0)),
-      used: new Float64Array(hostCount),
-      standby: options.standbyColumns.includes(name) ? createStandbyBook(hostCount) : undefined,
+      capacity: new Float64Array(options.nodes.map(({ capacity }) => capacity[name] ?? 0)),
+      used: new Float64Array(nodeCount),
+      standby: options.standbyColumns.includes(name) ? createFailoverReserve(nodeCount) : undefined,
     }),
   )
   return fleetOf({
@@ -172,9 +172,9 @@ export function createFleet(options: FleetOptions): Fleet {
     columns,
     poolCapacity: new Float64Array(options.pools.map(({ capacityBytes }) => capacityBytes)),
     poolPromised: new Float64Array(options.pools.length),
-    machines: createRoster(),
-    volumes: createRoster(),
-    hostVersion: new Uint32Array(hostCount),
+    vms: createNameMap(),
+    volumes: createNameMap(),
+    nodeVersion: new Uint32Array(nodeCount),
   })
 }
 
@@ -184,70 +184,70 @@ interface Contents {
   readonly columns: readonly Column[]
   readonly poolCapacity: Float64Array
   readonly poolPromised: Float64Array
-  readonly machines: Roster<PlacedMachine>
-  readonly volumes: Roster<PlacedVolume>
-  readonly hostVersion: Uint32Array
+  readonly vms: NameMap<PlacedVm>
+  readonly volumes: NameMap<PlacedVolume>
+  readonly nodeVersion: Uint32Array
 }
 
 function fleetOf(contents: Contents, layout = layoutOf(contents.options)): Fleet {
-  const { options, columns, hostVersion, poolCapacity, poolPromised } = contents
-  let { machines, volumes } = contents
-  const { hosts, pools } = options
-  const { domains, hostRows, lossDomains, poolHost, poolRows, poolsByHost, poolStarts } = layout
-  const changes = createChanges(hosts.length)
+  const { options, columns, nodeVersion, poolCapacity, poolPromised } = contents
+  let { vms, volumes } = contents
+  const { nodes, pools } = options
+  const { domains, nodeRows, lossDomains, poolNode, poolRows, poolsByNode, poolStarts } = layout
+  const changes = createChanges(nodes.length)
 
-  function touch(host: number): void {
-    hostVersion[host]!++
-    changes.add(host)
+  function touch(node: number): void {
+    nodeVersion[node]!++
+    changes.add(node)
   }
-  function countMachine(machine: PlacedMachine, sign: 1 | -1): void {
-    const { amounts, host, standby } = machine
+  function countVm(vm: PlacedVm, sign: 1 | -1): void {
+    const { amounts, node, standby } = vm
     for (const { amount, column } of amounts) {
       const counted = columns[column]
-      assert(counted !== undefined, `machine ${machine.name} takes from column ${column}`)
-      counted.used[host]! += sign * amount
-      if (standby >= 0) counted.standby?.add(standby, lossDomains[host]!, sign * amount)
+      assert(counted !== undefined, `machine ${vm.name} takes from column ${column}`)
+      counted.used[node]! += sign * amount
+      if (standby >= 0) counted.standby?.add(standby, lossDomains[node]!, sign * amount)
     }
-    touch(host)
+    touch(node)
     if (standby >= 0) touch(standby)
   }
   function countVolume({ pools: rows, sizeBytes }: PlacedVolume, sign: 1 | -1): void {
     for (const row of rows) {
       poolPromised[row]! += sign * sizeBytes
-      touch(poolHost[row]!)
+      touch(poolNode[row]!)
     }
   }
 
   // No getters: V8 would keep the fleet as a dictionary, and every price reads it.
   const fleet: Fleet = {
-    hostCount: hosts.length,
-    hosts,
-    hostRow: (name) => hostRows.get(name) ?? -1,
+    nodeCount: nodes.length,
+    nodes,
+    nodeRow: (name) => nodeRows.get(name) ?? -1,
     columns,
     columnRow: (name) => columns.findIndex((column) => column.name === name),
     poolCount: pools.length,
     pools,
-    poolHost,
+    poolNode,
     poolCapacity,
     poolPromised,
-    poolsOf: (host) => poolsByHost[host]!,
+    poolsOf: (node) => poolsByNode[node]!,
     poolRows,
     poolStarts,
     domainsOf: domains,
     lossLabel: options.lossLabel,
     lossDomains,
-    machines,
+    vms,
     volumes,
-    hostVersion,
+    nodeVersion,
     changes,
-    putMachine(machine) {
-      const before = machines.put(machine)
-      if (before) countMachine(before, -1)
-      countMachine(machine, 1)
+    putVm(vm) {
+      const before = vms.put(vm)
+      if (before) countVm(before, -1)
+      countVm(vm, 1)
     },
-    removeMachine(name) {
-      const before = machines.remove(name)
-      if (before) countMachine(before, -1)
+    removeVm(name) {
+      const before = vms.remove(name)
+      if (before) countVm(before, -1)
     },
     putVolume(volume) {
       const before = volumes.put(volume)
@@ -258,28 +258,28 @@ function fleetOf(contents: Contents, layout = layoutOf(contents.options)): Fleet
       const before = volumes.remove(name)
       if (before) countVolume(before, -1)
     },
-    setCapacity(host, column, capacity) {
-      columns[column]!.capacity[host] = capacity
-      touch(host)
+    setCapacity(node, column, capacity) {
+      columns[column]!.capacity[node] = capacity
+      touch(node)
     },
     setPoolCapacity(pool, capacityBytes) {
       poolCapacity[pool] = capacityBytes
-      touch(poolHost[pool]!)
+      touch(poolNode[pool]!)
     },
     adopt(from, rows) {
-      machines = from.machines.copy((machine) => movedMachine(machine, rows))
+      vms = from.vms.copy((vm) => movedVm(vm, rows))
       volumes = from.volumes.copy((volume) => movedVolume(volume, rows))
-      Object.assign(fleet, { machines, volumes })
+      Object.assign(fleet, { vms, volumes })
       moveNumbers(from.poolPromised, poolPromised, rows.pools)
       for (const [column, { used }] of columns.entries())
-        moveNumbers(from.columns[column]!.used, used, rows.hosts)
+        moveNumbers(from.columns[column]!.used, used, rows.nodes)
       if (options.standbyColumns.length === 0) return
-      for (const { amounts, host, standby } of machines.values())
+      for (const { amounts, node, standby } of vms.values())
         for (const { amount, column } of standby < 0 ? [] : amounts)
-          columns[column]!.standby?.add(standby, lossDomains[host]!, amount)
+          columns[column]!.standby?.add(standby, lossDomains[node]!, amount)
     },
     describedAs: (rows) =>
-      fleetOf({ ...contents, machines, volumes, options: { ...options, ...rows } }, layout),
+      fleetOf({ ...contents, vms, volumes, options: { ...options, ...rows } }, layout),
     clone: () =>
       fleetOf(
         {
@@ -292,9 +292,9 @@ function fleetOf(contents: Contents, layout = layoutOf(contents.options)): Fleet
           })),
           poolCapacity: poolCapacity.slice(),
           poolPromised: poolPromised.slice(),
-          machines: machines.copy(),
+          vms: vms.copy(),
           volumes: volumes.copy(),
-          hostVersion: hostVersion.slice(),
+          nodeVersion: nodeVersion.slice(),
         },
         layout,
       ),
@@ -302,15 +302,15 @@ function fleetOf(contents: Contents, layout = layoutOf(contents.options)): Fleet
   return fleet
 }
 
-function movedMachine(machine: PlacedMachine, { hosts }: NewRows): PlacedMachine | undefined {
-  const { amounts, name, pinned, volumes } = machine
-  const host = hosts[machine.host]!
-  const standby = machine.standby < 0 ? -1 : hosts[machine.standby]!
-  if (host === machine.host && standby === machine.standby) return machine
-  return host < 0 ? undefined : { name, host, standby, amounts, volumes, pinned }
+function movedVm(vm: PlacedVm, { nodes }: RowMapping): PlacedVm | undefined {
+  const { amounts, name, pinned, volumes } = vm
+  const node = nodes[vm.node]!
+  const standby = vm.standby < 0 ? -1 : nodes[vm.standby]!
+  if (node === vm.node && standby === vm.standby) return vm
+  return node < 0 ? undefined : { name, node, standby, amounts, volumes, pinned }
 }
 
-function movedVolume(volume: PlacedVolume, rows: NewRows): PlacedVolume {
+function movedVolume(volume: PlacedVolume, rows: RowMapping): PlacedVolume {
   const { name, pinned, sizeBytes } = volume
   if (volume.pools.every((row) => rows.pools[row] === row)) return volume
   const pools = volume.pools.map((row) => rows.pools[row]!)

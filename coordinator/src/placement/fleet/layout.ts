@@ -1,41 +1,41 @@
 /** Indexes derived from a fleet's rows and labels, which its clones share. */
 
 /** The node fields that the layout reads. */
-interface Host {
+interface LabeledNode {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
 }
 
 /** What is read of a fleet. */
 interface Described {
-  readonly hosts: readonly Host[]
-  readonly pools: readonly { readonly host: number }[]
+  readonly nodes: readonly LabeledNode[]
+  readonly pools: readonly { readonly node: number }[]
   readonly lossLabel: string
 }
 
 /** Rows by name, pools by node, and domains; `Fleet` says what each is. */
-export function layoutOf({ hosts, lossLabel, pools }: Described) {
-  const hostRows = new Map(hosts.map(({ name }, row) => [name, row]))
-  const poolHost = new Int32Array(pools.map(({ host }) => host))
-  const poolsByHost: number[][] = hosts.map(() => [])
-  for (const [row, { host }] of pools.entries()) poolsByHost[host]!.push(row)
-  const poolStarts = new Int32Array(hosts.length + 1)
-  for (const [host, rows] of poolsByHost.entries())
-    poolStarts[host + 1] = poolStarts[host]! + rows.length
-  const poolRows = new Int32Array(poolsByHost.flat())
-  const domains = createDomains(hosts)
+export function layoutOf({ nodes, lossLabel, pools }: Described) {
+  const nodeRows = new Map(nodes.map(({ name }, row) => [name, row]))
+  const poolNode = new Int32Array(pools.map(({ node }) => node))
+  const poolsByNode: number[][] = nodes.map(() => [])
+  for (const [row, { node }] of pools.entries()) poolsByNode[node]!.push(row)
+  const poolStarts = new Int32Array(nodes.length + 1)
+  for (const [node, rows] of poolsByNode.entries())
+    poolStarts[node + 1] = poolStarts[node]! + rows.length
+  const poolRows = new Int32Array(poolsByNode.flat())
+  const domains = createDomains(nodes)
   const lossDomains = lossDomainsOf(domains(lossLabel))
-  return { hostRows, poolHost, poolsByHost, poolStarts, poolRows, domains, lossDomains }
+  return { nodeRows, poolNode, poolsByNode, poolStarts, poolRows, domains, lossDomains }
 }
 
 /** Numbers a label's values in node order, once per label. */
-function createDomains(hosts: readonly Host[]): (label: string) => Int32Array {
+function createDomains(nodes: readonly LabeledNode[]): (label: string) => Int32Array {
   const known = new Map<string, Int32Array>()
   return (label) => {
     let rows = known.get(label)
     if (rows) return rows
     const numbers = new Map<string, number>()
-    rows = Int32Array.from(hosts, ({ labels }, row) => {
+    rows = Int32Array.from(nodes, ({ labels }, row) => {
       if (label === '') return row
       const value = labels[label]
       if (value === undefined) return -1

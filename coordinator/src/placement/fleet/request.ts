@@ -56,13 +56,13 @@ export interface NumaRequest {
 }
 
 /** A VM that has no place, with the volumes to be made with it. */
-export interface MachineRequest {
+export interface VmRequest {
   /** Name, for reports. */
   readonly name: string
   /** The reservation on its node. Unlisted columns are not needed. */
   readonly amounts: readonly Amount[]
   /** 1 for every node row it may run on; undefined allows all. */
-  readonly hosts: Uint8Array | undefined
+  readonly nodes: Uint8Array | undefined
   /** Volumes made with it, in the same decision. */
   readonly volumes: readonly VolumeRequest[]
   /** For each existing volume it uses: rows of the nodes with an up-to-date diskful replica. */
@@ -77,9 +77,9 @@ export interface MachineRequest {
 }
 
 /** Where everything goes. */
-export interface Choice {
+export interface PlacementChoice {
   /** Node row. */
-  readonly host: number
+  readonly node: number
   /** Row of its failover node; -1 for none. */
   readonly standby: number
   /** For each new volume the pool rows of its replicas, in order. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { it } from 'vitest'
-import { createRoster, type Roster } from './roster.ts'
+import { createNameMap, type NameMap } from './roster.ts'
 
 interface Thing {
   readonly name: string
@@ -20,7 +20,7 @@ const steps = fc.array(
 
 it('a roster and its copies are what Maps would be, whatever happens to the others', () => {
   const isAsMaps = fc.property(steps, (all) => {
-    const pairs: [Roster<Thing>, Map<string, Thing>][] = [[createRoster(), new Map()]]
+    const pairs: [NameMap<Thing>, Map<string, Thing>][] = [[createNameMap(), new Map()]]
     for (const [step, { count, first, is, which }] of all.entries()) {
       const [roster, map] = pairs[which % pairs.length]!
       const stays = ({ name }: Thing) => Number(name) % 3 > 0

@@ -9,7 +9,7 @@ interface Named {
 }
 
 /** Read access to the map. */
-export interface Roll<T extends Named> {
+export interface ReadonlyNameMap<T extends Named> {
   readonly size: number
   get(name: string): T | undefined
   has(name: string): boolean
@@ -18,11 +18,11 @@ export interface Roll<T extends Named> {
   /** All, or those that pass a test, in the order of their names: the same however they came. */
   byName(test?: (thing: T) => boolean): T[]
   /** A roster of its own; `change` keeps names, and leaves a thing out by undefined. */
-  copy(change?: (thing: T) => T | undefined): Roster<T>
+  copy(change?: (thing: T) => T | undefined): NameMap<T>
 }
 
 /** The writable map. */
-export interface Roster<T extends Named> extends Roll<T> {
+export interface NameMap<T extends Named> extends ReadonlyNameMap<T> {
   /** Adds it, or replaces the one of its name where that stands; returns that one. */
   put(thing: T): T | undefined
   /** Returns what it has removed. */
@@ -36,7 +36,7 @@ type Places = Map<string, number>
 const SLACK = 1_024
 
 /** Creates an empty map. */
-export function createRoster<T extends Named>(): Roster<T> {
+export function createNameMap<T extends Named>(): NameMap<T> {
   return rosterOf<T>([], 0, new Map(), new Map())
 }
 
@@ -46,7 +46,7 @@ function rosterOf<T extends Named>(
   count: number,
   shared: Places,
   own: Places,
-): Roster<T> {
+): NameMap<T> {
   const placeOf = (name: string) => own.get(name) ?? shared.get(name) ?? -1
   const at = (place: number) => (place < 0 ? undefined : things[place])
   const values = () => things.filter((thing) => thing !== undefined)
@@ -59,7 +59,7 @@ function rosterOf<T extends Named>(
     for (let place = 0; place < all.length; place++) own.set(all[place]!.name, place)
   }
 
-  const roster: Roster<T> & { size: number } = {
+  const roster: NameMap<T> & { size: number } = {
     size: count,
     values,
     byName: (test = () => true) =>

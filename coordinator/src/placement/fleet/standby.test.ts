@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { createStandbyBook } from './standby.ts'
+import { createFailoverReserve } from './standby.ts'
 
-const HOSTS = 4
+const NODES = 4
 const entry = fc.record({
-  host: fc.nat(HOSTS - 1),
+  node: fc.nat(NODES - 1),
   domain: fc.nat(3),
   amount: fc.integer({ min: 1, max: 9 }),
 })
@@ -12,23 +12,23 @@ const entry = fc.record({
 it('a host keeps the largest sum that one domain would bring, after any additions and removals', () => {
   fc.assert(
     fc.property(fc.array(entry), fc.array(fc.nat()), (entries, removals) => {
-      const book = createStandbyBook(HOSTS)
-      for (const { amount, domain, host } of entries) book.add(host, domain, amount)
+      const book = createFailoverReserve(NODES)
+      for (const { amount, domain, node } of entries) book.add(node, domain, amount)
       const left = [...entries]
       for (const index of removals) {
         const [gone] = left.length > 0 ? left.splice(index % left.length, 1) : []
-        if (gone) book.add(gone.host, gone.domain, -gone.amount)
+        if (gone) book.add(gone.node, gone.domain, -gone.amount)
       }
-      for (let host = 0; host < HOSTS; host++) {
+      for (let node = 0; node < NODES; node++) {
         const sums = [0, 1, 2, 3].map((domain) =>
           left
-            .filter((one) => one.host === host && one.domain === domain)
+            .filter((one) => one.node === node && one.domain === domain)
             .reduce((sum, { amount }) => sum + amount, 0),
         )
-        expect(book.reserve[host]).toBe(Math.max(...sums))
-        expect(sums.map((_, domain) => book.inbound(host, domain))).toEqual(sums)
-        expect([...book.toHost(host).values()].every((sum) => sum > 0)).toBe(true)
-        expect(sums.map((_, domain) => book.fromDomain(domain).get(host) ?? 0)).toEqual(sums)
+        expect(book.reserve[node]).toBe(Math.max(...sums))
+        expect(sums.map((_, domain) => book.inbound(node, domain))).toEqual(sums)
+        expect([...book.toNode(node).values()].every((sum) => sum > 0)).toBe(true)
+        expect(sums.map((_, domain) => book.fromDomain(domain).get(node) ?? 0)).toEqual(sums)
       }
       expect([...book.clone().reserve]).toEqual([...book.reserve])
     }),

@@ -6,30 +6,30 @@
  */
 
 /** The failover capacity reserved in one column. */
-export interface StandbyBook {
+export interface FailoverReserve {
   /** The largest failover load from any one domain, by node row. */
   readonly reserve: Float64Array
   /** The failover load on `host` if `domain` is lost. */
-  inbound(host: number, domain: number): number
+  inbound(node: number, domain: number): number
   /** The failover load if `domain` is lost, by node row. */
   fromDomain(domain: number): ReadonlyMap<number, number>
   /** The failover load on `host`, by lost domain. */
-  toHost(host: number): ReadonlyMap<number, number>
+  toNode(node: number): ReadonlyMap<number, number>
   /** Adds `amount`, which may be negative, for VMs of `domain` whose failover node is `host`. */
-  add(host: number, domain: number, amount: number): void
-  clone(): StandbyBook
+  add(node: number, domain: number, amount: number): void
+  clone(): FailoverReserve
 }
 
 const NOTHING: ReadonlyMap<number, number> = new Map()
 
 /** Starts with nothing reserved on any node. */
-export function createStandbyBook(hostCount: number): StandbyBook {
-  return bookOf(new Float64Array(hostCount), new Map(), new Map())
+export function createFailoverReserve(nodeCount: number): FailoverReserve {
+  return bookOf(new Float64Array(nodeCount), new Map(), new Map())
 }
 
 type Sums = Map<number, Map<number, number>>
 
-function bookOf(reserve: Float64Array, byDomain: Sums, byHost: Sums): StandbyBook {
+function bookOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): FailoverReserve {
   function set(sums: Sums, outer: number, inner: number, amount: number): void {
     const row = sums.get(outer) ?? new Map<number, number>()
     if (amount === 0) row.delete(inner)
@@ -39,22 +39,22 @@ function bookOf(reserve: Float64Array, byDomain: Sums, byHost: Sums): StandbyBoo
   }
   return {
     reserve,
-    inbound: (host, domain) => byDomain.get(domain)?.get(host) ?? 0,
+    inbound: (node, domain) => byDomain.get(domain)?.get(node) ?? 0,
     fromDomain: (domain) => byDomain.get(domain) ?? NOTHING,
-    toHost: (host) => byHost.get(host) ?? NOTHING,
-    add(host, domain, amount) {
-      const before = byDomain.get(domain)?.get(host) ?? 0
+    toNode: (node) => byNode.get(node) ?? NOTHING,
+    add(node, domain, amount) {
+      const before = byDomain.get(domain)?.get(node) ?? 0
       const after = before + amount
-      set(byDomain, domain, host, after)
-      set(byHost, host, domain, after)
-      if (after >= reserve[host]!) reserve[host] = after
-      else if (before === reserve[host]) {
+      set(byDomain, domain, node, after)
+      set(byNode, node, domain, after)
+      if (after >= reserve[node]!) reserve[node] = after
+      else if (before === reserve[node]) {
         let largest = 0
-        for (const sum of byHost.get(host)?.values() ?? []) if (sum > largest) largest = sum
-        reserve[host] = largest
+        for (const sum of byNode.get(node)?.values() ?? []) if (sum > largest) largest = sum
+        reserve[node] = largest
       }
     },
-    clone: () => bookOf(reserve.slice(), copyOf(byDomain), copyOf(byHost)),
+    clone: () => bookOf(reserve.slice(), copyOf(byDomain), copyOf(byNode)),
   }
 }
 

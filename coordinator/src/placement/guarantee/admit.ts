@@ -1,9 +1,9 @@
 /** Checks whether a placement would violate a failure-domain guarantee. */
-import type { Choice, Fleet, MachineRequest } from '../fleet/index.ts'
-import { amountOf, domainName } from './words.ts'
+import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
+import { domainName, formatColumnAmount } from './words.ts'
 
 /** A violation that a choice would cause. */
-export interface Breach {
+export interface GuaranteeBreach {
   /** Label of the guarantee that would no longer hold; empty for single nodes. */
   readonly label: string
   /** Why, with numbers. */
@@ -17,60 +17,60 @@ export interface Breach {
  * it and are counted here. It breaks nothing that is broken already, either: only the choice's own
  * nodes are looked at.
  */
-export function wouldBreak(
+export function breachesOfChoice(
   fleet: Fleet,
-  request: Pick<MachineRequest, 'name' | 'amounts' | 'volumes'>,
-  choice: Pick<Choice, 'host' | 'standby' | 'pools'>,
+  request: Pick<VmRequest, 'name' | 'amounts' | 'volumes'>,
+  choice: Pick<PlacementChoice, 'node' | 'standby' | 'pools'>,
   labels: readonly string[],
-): Breach[] {
+): GuaranteeBreach[] {
   return labels.flatMap((label) => {
-    const machine = machineBreach(fleet, request, choice, label)
+    const vm = vmBreach(fleet, request, choice, label)
     const volumes = request.volumes.flatMap(
       ({ name }, index) =>
-        volumeBreach(fleet, name, hostsOf(fleet, choice.pools[index]), label) ?? [],
+        volumeBreach(fleet, name, nodesOf(fleet, choice.pools[index]), label) ?? [],
     )
-    return [...(machine ? [machine] : []), ...volumes].map((reason) => ({ label, reason }))
+    return [...(vm ? [vm] : []), ...volumes].map((reason) => ({ label, reason }))
   })
 }
 
-function machineBreach(
+function vmBreach(
   fleet: Fleet,
-  request: Pick<MachineRequest, 'amounts'>,
-  { host, standby }: Pick<Choice, 'host' | 'standby'>,
+  request: Pick<VmRequest, 'amounts'>,
+  { node, standby }: Pick<PlacementChoice, 'node' | 'standby'>,
   label: string,
 ): string | null {
-  const lost = nameOf(fleet, label, host)
+  const lost = nameOf(fleet, label, node)
   if (standby < 0) return `no node reserves failover capacity for the loss of ${lost}`
   const domains = fleet.domainsOf(label)
-  if (domains[host] === domains[standby])
-    return `its failover node ${fleet.hosts[standby]!.name} would be lost together with ${lost}`
-  const added = { amounts: request.amounts, host, standby }
-  return overfull(fleet, added, host, label) ?? overfull(fleet, added, standby, label)
+  if (domains[node] === domains[standby])
+    return `its failover node ${fleet.nodes[standby]!.name} would be lost together with ${lost}`
+  const added = { amounts: request.amounts, node, standby }
+  return overfull(fleet, added, node, label) ?? overfull(fleet, added, standby, label)
 }
 
-function hostsOf({ poolHost }: Fleet, pools: readonly number[] = []): number[] {
-  return pools.map((pool) => poolHost[pool]!)
+function nodesOf({ poolNode }: Fleet, pools: readonly number[] = []): number[] {
+  return pools.map((pool) => poolNode[pool]!)
 }
 
-function nameOf({ hosts }: Fleet, label: string, row: number): string {
-  const { labels, name } = hosts[row]!
+function nameOf({ nodes }: Fleet, label: string, row: number): string {
+  const { labels, name } = nodes[row]!
   return domainName(label, label === '' ? name : (labels[label] ?? ''))
 }
 
 /** How an uncovered VM would take capacity that is reserved for failover; null if it would not. */
-export function takesKeptRoom(
+export function failoverReserveBreach(
   fleet: Fleet,
-  { amounts }: Pick<MachineRequest, 'amounts'>,
-  { host }: Pick<Choice, 'host'>,
+  { amounts }: Pick<VmRequest, 'amounts'>,
+  { node }: Pick<PlacementChoice, 'node'>,
   label: string,
 ): string | null {
-  return overfull(fleet, { amounts, host, standby: -1 }, host, label)
+  return overfull(fleet, { amounts, node, standby: -1 }, node, label)
 }
 
 /** Describes any domain's failover load that would exceed a node's capacity once a VM is added. */
 function overfull(
   fleet: Fleet,
-  added: Pick<MachineRequest, 'amounts'> & Pick<Choice, 'host' | 'standby'>,
+  added: Pick<VmRequest, 'amounts'> & Pick<PlacementChoice, 'node' | 'standby'>,
   row: number,
   label: string,
 ): string | null {
@@ -79,26 +79,26 @@ function overfull(
     if (!book) continue
     const inbound = new Map<number, number>()
     let free = capacity[row]! - used[row]!
-    const count = (machine: typeof added) => {
-      if (machine.standby !== row) return
-      const domain = domains[machine.host]!
-      inbound.set(domain, (inbound.get(domain) ?? 0) + amountIn(machine, column))
+    const count = (vm: typeof added) => {
+      if (vm.standby !== row) return
+      const domain = domains[vm.node]!
+      inbound.set(domain, (inbound.get(domain) ?? 0) + amountIn(vm, column))
     }
-    for (const machine of fleet.machines.values()) count(machine)
+    for (const vm of fleet.vms.values()) count(vm)
     count(added)
-    if (added.host === row) free -= amountIn(added, column)
+    if (added.node === row) free -= amountIn(added, column)
     for (const [domain, amount] of inbound) {
       if (amount <= free) continue
       const lost = nameOf(fleet, label, domains.indexOf(domain))
-      const has = amountOf(name, Math.max(0, free))
-      const needs = amountOf(name, amount)
-      return `${fleet.hosts[row]!.name} has ${has}, but failover from ${lost} needs ${needs}`
+      const has = formatColumnAmount(name, Math.max(0, free))
+      const needs = formatColumnAmount(name, amount)
+      return `${fleet.nodes[row]!.name} has ${has}, but failover from ${lost} needs ${needs}`
     }
   }
   return null
 }
 
-function amountIn({ amounts }: Pick<MachineRequest, 'amounts'>, wanted: number): number {
+function amountIn({ amounts }: Pick<VmRequest, 'amounts'>, wanted: number): number {
   let sum = 0
   for (const { amount, column } of amounts) if (column === wanted) sum += amount
   return sum
@@ -111,16 +111,16 @@ function amountIn({ amounts }: Pick<MachineRequest, 'amounts'>, wanted: number):
 export function volumeBreach(
   fleet: Fleet,
   name: string,
-  hosts: readonly number[],
+  nodes: readonly number[],
   label: string,
 ): string | null {
-  if (hosts.length < 2) return null
+  if (nodes.length < 2) return null
   const domains = fleet.domainsOf(label)
-  for (const host of hosts) {
-    const lost = hosts.filter((other) => domains[other] === domains[host]).length
+  for (const node of nodes) {
+    const lost = nodes.filter((other) => domains[other] === domains[node]).length
     // The tiebreaker, which is placed elsewhere, decides a tie.
-    if (lost < hosts.length && lost * 2 <= hosts.length) continue
-    return `volume/${name} has ${lost} of its ${hosts.length} replicas in ${nameOf(fleet, label, host)}`
+    if (lost < nodes.length && lost * 2 <= nodes.length) continue
+    return `volume/${name} has ${lost} of its ${nodes.length} replicas in ${nameOf(fleet, label, node)}`
   }
   return null
 }

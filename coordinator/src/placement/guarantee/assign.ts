@@ -1,13 +1,13 @@
 /** Assigns failover nodes (standbys) to VMs that lack one, as after enabling a guarantee. */
 import { canStandBy } from '../choose/index.ts'
-import type { Fleet, PlacedMachine } from '../fleet/index.ts'
-import { judgeLoss, nearOf } from './loss.ts'
-import { allows, type PlacedRules } from './rules.ts'
-import { hostsWithData } from './survival.ts'
+import type { Fleet, PlacedVm } from '../fleet/index.ts'
+import { evaluateLoss, survivingDataNodes } from './loss.ts'
+import { maskAllows, type PlacedRules } from './rules.ts'
+import { nodesWithData } from './survival.ts'
 
 /** A VM and the node that is to reserve capacity for it. */
 export interface StandbyAssignment {
-  readonly machine: string
+  readonly vm: string
   /** Node row. */
   readonly standby: number
 }
@@ -32,43 +32,42 @@ const MOST_REARRANGED = 16
  */
 export function assignStandbys(fleet: Fleet, rules: PlacedRules): StandbyAssignments {
   const trial = fleet.clone()
-  const lost = rules.gone ?? new Uint8Array(fleet.hostCount)
-  const useless = uselessStandbys(trial, rules)
-  for (const machine of useless) trial.putMachine({ ...machine, standby: -1 })
+  const lost = rules.gone ?? new Uint8Array(fleet.nodeCount)
+  const useless = vmsLackingValidStandby(trial, rules)
+  for (const vm of useless) trial.putVm({ ...vm, standby: -1 })
   for (const { name } of bySize(fleet, useless)) {
-    const machine = trial.machines.get(name)!
-    const standby = bestStandby(trial, rules, machine, lost)
-    if (standby >= 0) trial.putMachine({ ...machine, standby })
+    const vm = trial.vms.get(name)!
+    const standby = bestStandby(trial, rules, vm, lost)
+    if (standby >= 0) trial.putVm({ ...vm, standby })
   }
-  const left = (all: Fleet) =>
-    all.machines.byName((machine) => machine.standby < 0 && covers(rules, machine))
-  const domains = new Set(left(trial).map(({ host }) => fleet.lossDomains[host]!))
+  const left = (all: Fleet) => all.vms.byName((vm) => vm.standby < 0 && guaranteeCovers(rules, vm))
+  const domains = new Set(left(trial).map(({ node }) => fleet.lossDomains[node]!))
   for (const domain of [...domains].slice(0, MOST_REARRANGED)) rearrange(trial, rules, domain)
-  const assigned = trial.machines
-    .byName(({ name, standby }) => standby >= 0 && standby !== fleet.machines.get(name)!.standby)
-    .map(({ name, standby }) => ({ machine: name, standby }))
+  const assigned = trial.vms
+    .byName(({ name, standby }) => standby >= 0 && standby !== fleet.vms.get(name)!.standby)
+    .map(({ name, standby }) => ({ vm: name, standby }))
   return { assigned, impossible: left(trial).map(({ name }) => name) }
 }
 
 /** Whether a guarantee covers a VM: one that stays where it is starts nowhere else. */
-export function covers(
+export function guaranteeCovers(
   rules: PlacedRules,
-  { name, pinned }: Pick<PlacedMachine, 'name' | 'pinned'>,
+  { name, pinned }: Pick<PlacedVm, 'name' | 'pinned'>,
 ) {
-  return !pinned && rules.machine(name).standby !== 'None'
+  return !pinned && rules.vm(name).standby !== 'None'
 }
 
 /**
  * The covered VMs whose standby would not do: there is none, it is lost with the VM, it is away,
  * may not be used, lacks the data, or has less capacity than it keeps.
  */
-export function uselessStandbys(fleet: Fleet, rules: PlacedRules): PlacedMachine[] {
+export function vmsLackingValidStandby(fleet: Fleet, rules: PlacedRules): PlacedVm[] {
   const short = new Map<string, boolean>()
-  return fleet.machines.byName((machine) => {
-    if (!covers(rules, machine)) return false
-    const { host, standby } = machine
-    if (standby < 0 || !mayStandBy(fleet, rules, machine, standby)) return true
-    const domain = fleet.lossDomains[host]!
+  return fleet.vms.byName((vm) => {
+    if (!guaranteeCovers(rules, vm)) return false
+    const { node, standby } = vm
+    if (standby < 0 || !mayStandBy(fleet, rules, vm, standby)) return true
+    const domain = fleet.lossDomains[node]!
     const key = `${standby}/${domain}`
     const lacks = short.get(key) ?? isShort(fleet, standby, domain)
     short.set(key, lacks)
@@ -77,57 +76,56 @@ export function uselessStandbys(fleet: Fleet, rules: PlacedRules): PlacedMachine
 }
 
 /** Whether a node lacks capacity for a domain's failover load. */
-function isShort({ columns }: Fleet, host: number, domain: number): boolean {
+function isShort({ columns }: Fleet, node: number, domain: number): boolean {
   return columns.some(
     ({ capacity, standby: book, used }) =>
       book !== undefined &&
-      book.inbound(host, domain) > 0 &&
-      used[host]! + book.inbound(host, domain) > capacity[host]!,
+      book.inbound(node, domain) > 0 &&
+      used[node]! + book.inbound(node, domain) > capacity[node]!,
   )
 }
 
 /** Whether a node may stand by for a VM, its capacity aside. Data that is on its way counts. */
 export function mayStandBy(
-  { lossDomains, poolHost, volumes }: Fleet,
+  { lossDomains, poolNode, volumes }: Fleet,
   rules: PlacedRules,
-  machine: PlacedMachine,
+  vm: PlacedVm,
   standby: number,
 ): boolean {
-  const { hosts, standby: mode } = rules.machine(machine.name)
-  if (lossDomains[standby] === lossDomains[machine.host]) return false
-  if (rules.gone?.[standby] === 1 || !allows(hosts, standby)) return false
+  const { nodes, standby: mode } = rules.vm(vm.name)
+  if (lossDomains[standby] === lossDomains[vm.node]) return false
+  if (rules.gone?.[standby] === 1 || !maskAllows(nodes, standby)) return false
   if (mode !== 'Replica') return true
-  return machine.volumes.every((name) => {
+  return vm.volumes.every((name) => {
     const pools = volumes.get(name)?.pools
-    return pools === undefined || pools.some((pool) => poolHost[pool] === standby)
+    return pools === undefined || pools.some((pool) => poolNode[pool] === standby)
   })
 }
 
 /** Reassigns a domain's failover nodes if that leaves fewer VMs without one. */
 function rearrange(trial: Fleet, rules: PlacedRules, domain: number): void {
   const { lossDomains } = trial
-  const hosts = [...lossDomains.keys()].filter((host) => lossDomains[host] === domain)
-  const machines = trial.machines.byName(
-    (machine) => lossDomains[machine.host] === domain && covers(rules, machine),
+  const nodes = [...lossDomains.keys()].filter((node) => lossDomains[node] === domain)
+  const vms = trial.vms.byName(
+    (vm) => lossDomains[vm.node] === domain && guaranteeCovers(rules, vm),
   )
-  const { restarts } = judgeLoss(trial, rules, { name: '', hosts, machines, volumes: [] })
-  const before = machines.filter(({ name, standby }) => standby >= 0 && restarts.has(name)).length
+  const { restarts } = evaluateLoss(trial, rules, { name: '', nodes, vms, volumes: [] })
+  const before = vms.filter(({ name, standby }) => standby >= 0 && restarts.has(name)).length
   if (restarts.size <= before) return
-  const moved = machines.filter(({ name }) => restarts.has(name))
-  for (const machine of moved) trial.putMachine({ ...machine, standby: -1 })
-  for (const { amounts, ...machine } of moved) {
-    const standby = restarts.get(machine.name)!
-    if (canStandBy(trial, amounts, standby, domain))
-      trial.putMachine({ ...machine, amounts, standby })
+  const moved = vms.filter(({ name }) => restarts.has(name))
+  for (const vm of moved) trial.putVm({ ...vm, standby: -1 })
+  for (const { amounts, ...vm } of moved) {
+    const standby = restarts.get(vm.name)!
+    if (canStandBy(trial, amounts, standby, domain)) trial.putVm({ ...vm, amounts, standby })
   }
 }
 
-function bySize({ columns }: Fleet, machines: PlacedMachine[]): PlacedMachine[] {
+function bySize({ columns }: Fleet, vms: PlacedVm[]): PlacedVm[] {
   const scale = columns.map(({ capacity }) => capacity.reduce((a, b) => Math.max(a, b), 1))
-  const size = ({ amounts }: PlacedMachine) =>
+  const size = ({ amounts }: PlacedVm) =>
     amounts.reduce((most, { amount, column }) => Math.max(most, amount / scale[column]!), 0)
-  const sizes = new Map(machines.map((machine) => [machine, size(machine)]))
-  return machines.sort((a, b) => sizes.get(b)! - sizes.get(a)! || (a.name < b.name ? -1 : 1))
+  const sizes = new Map(vms.map((vm) => [vm, size(vm)]))
+  return vms.sort((a, b) => sizes.get(b)! - sizes.get(a)! || (a.name < b.name ? -1 : 1))
 }
 
 /** Candidate failover nodes to compare; more would barely improve the result. */
@@ -141,27 +139,27 @@ const ENOUGH = 64
 export function bestStandby(
   fleet: Fleet,
   rules: PlacedRules,
-  machine: PlacedMachine,
+  vm: PlacedVm,
   lost: Uint8Array,
 ): number {
-  const { hostCount, lossDomains } = fleet
-  const { hosts: mask, standby } = rules.machine(machine.name)
-  const domain = lossDomains[machine.host]!
-  const find = standby === 'Replica' ? withAllData : nearOf
-  const near = find(fleet, rules, machine, lost)
-  const count = near ? near.length : hostCount
+  const { nodeCount, lossDomains } = fleet
+  const { nodes: mask, standby } = rules.vm(vm.name)
+  const domain = lossDomains[vm.node]!
+  const find = standby === 'Replica' ? withAllData : survivingDataNodes
+  const near = find(fleet, rules, vm, lost)
+  const count = near ? near.length : nodeCount
   let best = -1
   let least = Infinity
   let found = 0
   for (let turn = 0; turn < count && found < ENOUGH; turn++) {
     // Starting after the VM's own node spreads the failover nodes.
-    const host = near ? near[turn]! : (machine.host + 1 + turn) % hostCount
-    if (lossDomains[host] === domain || lost[host] === 1 || !allows(mask, host)) continue
-    if (!canStandBy(fleet, machine.amounts, host, domain)) continue
+    const node = near ? near[turn]! : (vm.node + 1 + turn) % nodeCount
+    if (lossDomains[node] === domain || lost[node] === 1 || !maskAllows(mask, node)) continue
+    if (!canStandBy(fleet, vm.amounts, node, domain)) continue
     found++
-    const growth = growthOf(fleet, machine, host, domain)
+    const growth = growthOf(fleet, vm, node, domain)
     if (growth >= least) continue
-    best = host
+    best = node
     least = growth
     if (growth === 0) break
   }
@@ -171,27 +169,22 @@ export function bestStandby(
 function withAllData(
   fleet: Fleet,
   rules: PlacedRules,
-  { volumes }: PlacedMachine,
+  { volumes }: PlacedVm,
   lost: Uint8Array,
 ): number[] | undefined {
   const [first, ...others] = volumes
     .flatMap((name) => fleet.volumes.get(name) ?? [])
-    .map((volume) => hostsWithData(fleet, volume, rules.votes(volume.name), lost))
-  return first?.filter((host) => others.every((rows) => rows.includes(host)))
+    .map((volume) => nodesWithData(fleet, volume, rules.votes(volume.name), lost))
+  return first?.filter((node) => others.every((rows) => rows.includes(node)))
 }
 
-function growthOf(
-  { columns }: Fleet,
-  { amounts }: PlacedMachine,
-  host: number,
-  domain: number,
-): number {
+function growthOf({ columns }: Fleet, { amounts }: PlacedVm, node: number, domain: number): number {
   let growth = 0
   for (const { amount, column } of amounts) {
     const { capacity, standby } = columns[column]!
     if (!standby) continue
-    const more = standby.inbound(host, domain) + amount - standby.reserve[host]!
-    if (more > 0) growth += more / Math.max(1, capacity[host]!)
+    const more = standby.inbound(node, domain) + amount - standby.reserve[node]!
+    if (more > 0) growth += more / Math.max(1, capacity[node]!)
   }
   return growth
 }

@@ -1,13 +1,13 @@
 /** Groups nodes and their workloads into the failure domains of a label. */
-import type { Fleet, PlacedMachine, PlacedVolume } from '../fleet/index.ts'
+import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
 import type { PlacedRules } from './rules.ts'
 
 /** One domain. */
 export interface Domain {
   /** The label's value, empty for nodes without it; the node's name if there is no label. */
   readonly value: string
-  readonly hosts: readonly number[]
-  readonly machines: readonly PlacedMachine[]
+  readonly nodes: readonly number[]
+  readonly vms: readonly PlacedVm[]
   /** Those with a replica or a vote here. */
   readonly volumes: readonly PlacedVolume[]
 }
@@ -22,7 +22,7 @@ export interface Domains {
 
 /** Finds the failure domains; nodes without the label are assumed to fail together. */
 export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): Domains {
-  const values = fleet.hosts.map(({ labels, name }) =>
+  const values = fleet.nodes.map(({ labels, name }) =>
     label === '' ? name : (labels[label] ?? ''),
   )
   const sorted = [...new Set(values)].sort(compareNatural)
@@ -30,29 +30,33 @@ export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): 
   const of = Int32Array.from(values, (value) => numbers.get(value)!)
   const list = sorted.map((value) => ({
     value,
-    hosts: [] as number[],
-    machines: [] as PlacedMachine[],
+    nodes: [] as number[],
+    vms: [] as PlacedVm[],
     volumes: [] as PlacedVolume[],
   }))
-  for (const [host, domain] of of.entries()) list[domain]!.hosts.push(host)
-  for (const machine of fleet.machines.byName()) list[of[machine.host]!]!.machines.push(machine)
+  for (const [node, domain] of of.entries()) list[domain]!.nodes.push(node)
+  for (const vm of fleet.vms.byName()) list[of[vm.node]!]!.vms.push(vm)
   const add = (volume: PlacedVolume, domain: number) => {
     const { volumes } = list[domain]!
     if (volumes.at(-1) !== volume) volumes.push(volume)
   }
   for (const volume of fleet.volumes.values())
-    for (const pool of volume.pools) add(volume, of[fleet.poolHost[pool]!]!)
-  for (const [host, domain] of of.entries())
-    for (const volume of witnessedOn(fleet, rules, host)) add(volume, domain)
+    for (const pool of volume.pools) add(volume, of[fleet.poolNode[pool]!]!)
+  for (const [node, domain] of of.entries())
+    for (const volume of tiebreakerVolumesOn(fleet, rules, node)) add(volume, domain)
   return { label, list, of }
 }
 
 /** Volumes that a node votes on without their data. */
-export function witnessedOn(fleet: Fleet, rules: PlacedRules, host: number): PlacedVolume[] {
+export function tiebreakerVolumesOn(
+  fleet: Fleet,
+  rules: PlacedRules,
+  node: number,
+): PlacedVolume[] {
   const found: PlacedVolume[] = []
-  for (const name of rules.votesOn(host)) {
+  for (const name of rules.votesOn(node)) {
     const volume = fleet.volumes.get(name)
-    if (volume && rules.votes(name).witnesses.includes(host)) found.push(volume)
+    if (volume && rules.votes(name).witnesses.includes(node)) found.push(volume)
   }
   return found
 }

@@ -1,31 +1,31 @@
 /** Test fixture: small readable clusters, and random ones that can be searched exhaustively. */
 import { type Amount, createFleet, type Fleet, MEMORY } from '../fleet/index.ts'
-import type { MachineRules, PlacedRules, VolumeRoom, VolumeVotes } from './rules.ts'
+import type { PlacedRules, ReplicaConstraints, VmRules, VolumeVotes } from './rules.ts'
 
-export type { MachineRules }
+export type { VmRules }
 
 /** What is said of a volume. */
-export type VolumeRules = VolumeRoom & VolumeVotes
+export type VolumeRules = ReplicaConstraints & VolumeVotes
 
 /** One GiB. */
 export const GIB = 2 ** 30
 
 /** A node: its memory in GiB and its rack. */
-export type HostLine = readonly [name: string, memoryGib: number, rack: string]
+export type NodeLine = readonly [name: string, memoryGib: number, rack: string]
 
 /** Nodes with a pool "p" of 1 TiB each; capacity is kept in memory for the loss of `lossLabel`. */
 export function fleetOf(
-  hosts: readonly HostLine[],
+  nodes: readonly NodeLine[],
   lossLabel = 'rack',
   poolBytes = 1024 * GIB,
 ): Fleet {
   return createFleet({
-    hosts: hosts.map(([name, memoryGib, rack]) => ({
+    nodes: nodes.map(([name, memoryGib, rack]) => ({
       name,
       labels: rack === '' ? {} : { rack },
       capacity: { memory: memoryGib * GIB, cpu: 64_000 },
     })),
-    pools: hosts.map((_, host) => ({ name: 'p', host, capacityBytes: poolBytes })),
+    pools: nodes.map((_, node) => ({ name: 'p', node, capacityBytes: poolBytes })),
     standbyColumns: ['memory'],
     lossLabel,
   })
@@ -37,17 +37,17 @@ export function memory(gib: number): readonly Amount[] {
 }
 
 /** Puts a VM on a node, with or without a standby. */
-export function putMachine(
+export function putVm(
   fleet: Fleet,
   name: string,
   gib: number,
-  host: string,
+  node: string,
   { standby, volumes = [] }: { standby?: string; volumes?: readonly string[] } = {},
 ): void {
-  fleet.putMachine({
+  fleet.putVm({
     name,
-    host: fleet.hostRow(host),
-    standby: standby === undefined ? -1 : fleet.hostRow(standby),
+    node: fleet.nodeRow(node),
+    standby: standby === undefined ? -1 : fleet.nodeRow(standby),
     amounts: memory(gib),
     volumes,
     pinned: false,
@@ -55,27 +55,27 @@ export function putMachine(
 }
 
 /** Puts the replicas of a volume into the first pools of these nodes. */
-export function putVolume(fleet: Fleet, name: string, gib: number, hosts: readonly string[]): void {
-  const pools = hosts.map((host) => fleet.poolsOf(fleet.hostRow(host))[0]!)
+export function putVolume(fleet: Fleet, name: string, gib: number, nodes: readonly string[]): void {
+  const pools = nodes.map((node) => fleet.poolsOf(fleet.nodeRow(node))[0]!)
   fleet.putVolume({ name, sizeBytes: gib * GIB, pools, pinned: false })
 }
 
 /** Rules by name; those that are left out bind to nothing. */
 export function rulesOf({
-  machines = {},
+  vms = {},
   volumes = {},
 }: {
-  machines?: Readonly<Record<string, Partial<MachineRules>>>
+  vms?: Readonly<Record<string, Partial<VmRules>>>
   volumes?: Readonly<Record<string, Partial<VolumeRules>>>
 } = {}): PlacedRules {
   return {
     gone: undefined,
-    machine: (name) => ({
-      hosts: undefined,
+    vm: (name) => ({
+      nodes: undefined,
       locality: 'Ignored',
       standby: 'Any',
       priority: 0,
-      ...machines[name],
+      ...vms[name],
     }),
     votes: (name) => ({ witnesses: [], stale: [], ...volumes[name] }),
     room: (name) => ({ pools: undefined, spread: [], ...volumes[name] }),

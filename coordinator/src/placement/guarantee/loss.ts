@@ -1,20 +1,20 @@
 /** Evaluates the effect on VMs and volumes of losing a set of nodes at once. */
 import { type Impact, plural, type Shortage } from '@keelson/shared/model'
-import type { Fleet, PlacedMachine, PlacedVolume } from '../fleet/index.ts'
-import { type FoundRoom, findRoom } from './find-room.ts'
-import { countedColumns, type Homeless, needsOf } from './refit.ts'
+import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
+import { type FailoverPlacement, findFailoverCapacity } from './find-room.ts'
+import { countedColumns, type DisplacedVm, needsOf } from './refit.ts'
 import type { PlacedRules } from './rules.ts'
 import { shortagesOf } from './short.ts'
-import { whyStopped } from './stopped.ts'
-import { hostsWithData, type Survival, survivalOf } from './survival.ts'
-import { amountOf } from './words.ts'
+import { whyCannotRestart } from './stopped.ts'
+import { nodesWithData, type Survival, survivalOf } from './survival.ts'
+import { formatColumnAmount } from './words.ts'
 
 /** Nodes that are lost together, with what stands on them. */
-export interface Loss {
+export interface NodeSetLoss {
   /** Such as "rack=a". */
   readonly name: string
-  readonly hosts: readonly number[]
-  readonly machines: readonly PlacedMachine[]
+  readonly nodes: readonly number[]
+  readonly vms: readonly PlacedVm[]
   /** Volumes with a replica or tiebreaker on one of the nodes. */
   readonly volumes: readonly PlacedVolume[]
 }
@@ -37,44 +37,44 @@ export interface LossVerdict {
  * Judges a loss. Only the losses of volumes with more than one replica count, and only what the
  * nodes that are gone already have not stopped before. `lost` is the mask of all of them.
  */
-export function judgeLoss(
+export function evaluateLoss(
   fleet: Fleet,
   rules: PlacedRules,
-  loss: Loss,
-  lost: Uint8Array = lostWith(fleet, rules, loss.hosts),
+  loss: NodeSetLoss,
+  lost: Uint8Array = lostNodeMask(fleet, rules, loss.nodes),
 ): LossVerdict {
   const volumes = judgeVolumes(fleet, rules, loss, lost)
-  const machines = sortMachines(fleet, rules, loss, lost)
-  const found = findRoom(fleet, machines.homeless, lost)
+  const vms = sortVms(fleet, rules, loss, lost)
+  const found = findFailoverCapacity(fleet, vms.homeless, lost)
   const stopped = found.refit.left.map(
     (one): Impact => ({
-      subject: `vm/${one.machine.name}`,
+      subject: `vm/${one.vm.name}`,
       kind: 'Stops',
-      reason: whyStopped(fleet, rules, one, lost),
+      reason: whyCannotRestart(fleet, rules, one, lost),
     }),
   )
-  const breaks = [...volumes.breaks, ...machines.cutOff, ...stopped]
+  const breaks = [...volumes.breaks, ...vms.cutOff, ...stopped]
   const shortages = found.room ? shortagesOf(fleet, found.room, found.refit.left, '') : []
-  const told = { fleet, loss, volumes, machines, found, breaks, shortages }
+  const told = { fleet, loss, volumes, vms, found, breaks, shortages }
   return {
     holds: breaks.length === 0,
     impossible: found.proof !== null || volumes.breaks.length > 0,
     summary: breaks.length === 0 ? proofText(told) : breakText(told),
     breaks,
     shortages,
-    restarts: found.refit.hosts,
+    restarts: found.refit.nodes,
   }
 }
 
 /** A mask of these nodes and those that are gone. */
-export function lostWith(
-  { hostCount }: Fleet,
+export function lostNodeMask(
+  { nodeCount }: Fleet,
   { gone }: PlacedRules,
-  hosts: readonly number[],
+  nodes: readonly number[],
 ): Uint8Array {
-  const lost = new Uint8Array(hostCount)
+  const lost = new Uint8Array(nodeCount)
   if (gone) lost.set(gone)
-  for (const host of hosts) lost[host] = 1
+  for (const node of nodes) lost[node] = 1
   return lost
 }
 
@@ -87,7 +87,7 @@ interface VolumeVerdicts {
 function judgeVolumes(
   fleet: Fleet,
   rules: PlacedRules,
-  { volumes }: Loss,
+  { volumes }: NodeSetLoss,
   lost: Uint8Array,
 ): VolumeVerdicts {
   const breaks: Impact[] = []
@@ -102,14 +102,14 @@ function judgeVolumes(
       breaks.push({
         subject: `volume/${volume.name}`,
         kind: 'Unavailable',
-        reason: lossText(volume, survival),
+        reason: describeVolumeLoss(volume, survival),
       })
   }
   return { breaks, reduced }
 }
 
 /** What is left of a volume that cannot be used. */
-export function lossText({ pools }: PlacedVolume, survival: Survival): string {
+export function describeVolumeLoss({ pools }: PlacedVolume, survival: Survival): string {
   const { allVotes, replicas, upToDate, votes } = survival
   if (replicas === 0)
     return pools.length === 1 ? 'its only replica is lost' : `all ${pools.length} replicas are lost`
@@ -118,45 +118,40 @@ export function lossText({ pools }: PlacedVolume, survival: Survival): string {
   return `${votes} of ${allVotes} votes are left, so quorum is lost`
 }
 
-interface Machines {
-  readonly homeless: readonly Homeless[]
+interface Vms {
+  readonly homeless: readonly DisplacedVm[]
   /** VMs that need a replicated volume that is also lost. */
   readonly cutOff: readonly Impact[]
   /** How many nothing is promised to: no guarantee covers them or their only replica is lost. */
   readonly uncovered: number
 }
 
-function sortMachines(
-  fleet: Fleet,
-  rules: PlacedRules,
-  { machines }: Loss,
-  lost: Uint8Array,
-): Machines {
+function sortVms(fleet: Fleet, rules: PlacedRules, { vms }: NodeSetLoss, lost: Uint8Array): Vms {
   const columns = countedColumns(fleet)
-  const homeless: Homeless[] = []
+  const homeless: DisplacedVm[] = []
   const cutOff: Impact[] = []
   let uncovered = 0
-  for (const machine of machines) {
-    if (rules.gone?.[machine.host] === 1) continue
-    const rule = rules.machine(machine.name)
-    const volumes = machine.volumes.flatMap((name) => fleet.volumes.get(name) ?? [])
+  for (const vm of vms) {
+    if (rules.gone?.[vm.node] === 1) continue
+    const rule = rules.vm(vm.name)
+    const volumes = vm.volumes.flatMap((name) => fleet.volumes.get(name) ?? [])
     const gone = volumes.filter(
       (volume) => !survivalOf(fleet, volume, rules.votes(volume.name), lost).usable,
     )
-    const free = rule.standby === 'None' || machine.pinned
+    const free = rule.standby === 'None' || vm.pinned
     if (free || gone.some(({ pools }) => pools.length < 2)) uncovered++
     else if (gone.length > 0)
       cutOff.push({
-        subject: `vm/${machine.name}`,
+        subject: `vm/${vm.name}`,
         kind: 'Stops',
         reason: `it needs volume/${gone[0]!.name}, which cannot be used`,
       })
     else
       homeless.push({
-        machine,
-        needs: needsOf(machine, columns),
-        near: nearOf(fleet, rules, machine, lost),
-        mask: rule.hosts,
+        vm,
+        needs: needsOf(vm, columns),
+        near: survivingDataNodes(fleet, rules, vm, lost),
+        mask: rule.nodes,
         priority: rule.priority,
       })
   }
@@ -164,86 +159,84 @@ function sortMachines(
 }
 
 /** The nodes left with the data of all its volumes, if it has to be there; else undefined. */
-export function nearOf(
+export function survivingDataNodes(
   fleet: Fleet,
   rules: PlacedRules,
-  { name, volumes }: PlacedMachine,
+  { name, volumes }: PlacedVm,
   lost: Uint8Array,
 ): number[] | undefined {
-  if (rules.machine(name).locality !== 'Required') return undefined
+  if (rules.vm(name).locality !== 'Required') return undefined
   const known = volumes.flatMap((volume) => fleet.volumes.get(volume) ?? [])
   if (known.length === 0) return undefined
   const [first, ...others] = known.map((volume) =>
-    hostsWithData(fleet, volume, rules.votes(volume.name), lost),
+    nodesWithData(fleet, volume, rules.votes(volume.name), lost),
   )
-  return first!.filter((host) => others.every((rows) => rows.includes(host)))
+  return first!.filter((node) => others.every((rows) => rows.includes(node)))
 }
 
 interface Told {
   readonly fleet: Fleet
-  readonly loss: Loss
+  readonly loss: NodeSetLoss
   readonly volumes: VolumeVerdicts
-  readonly machines: Machines
-  readonly found: FoundRoom
+  readonly vms: Vms
+  readonly found: FailoverPlacement
   readonly breaks: readonly Impact[]
   readonly shortages: readonly Shortage[]
 }
 
-function proofText({ fleet, found, loss, machines, volumes }: Told): string {
+function proofText({ fleet, found, loss, vms, volumes }: Told): string {
   const parts: string[] = []
-  const { size } = found.refit.hosts
+  const { size } = found.refit.nodes
   if (size > 0)
     parts.push(
       `${size === 1 ? '1 VM starts' : `all ${size} VMs start`} again, ${tightest(fleet, found)}`,
     )
   if (volumes.reduced > 0)
     parts.push(`${plural(volumes.reduced, 'volume')} keep data and quorum with fewer replicas`)
-  if (machines.uncovered > 0)
-    parts.push(`${plural(machines.uncovered, 'VM')} without a guarantee stop`)
+  if (vms.uncovered > 0) parts.push(`${plural(vms.uncovered, 'VM')} without a guarantee stop`)
   return `${loss.name}: ${parts.length === 0 ? 'no VM or volume is affected' : parts.join('; ')}`
 }
 
 /** Of the nodes that receive VMs, the one with the smallest free share. */
-function tightest(fleet: Fleet, { free, refit: { hosts } }: FoundRoom): string {
+function tightest(fleet: Fleet, { free, refit: { nodes } }: FailoverPlacement): string {
   const columns = countedColumns(fleet)
-  let best = { host: -1, index: 0, share: Infinity }
-  for (const host of new Set(hosts.values()))
+  let best = { node: -1, index: 0, share: Infinity }
+  for (const node of new Set(nodes.values()))
     for (const [index, column] of columns.entries()) {
-      const capacity = fleet.columns[column]!.capacity[host]!
-      const share = capacity > 0 ? free(host, index) / capacity : Infinity
-      if (share < best.share) best = { host, index, share }
+      const capacity = fleet.columns[column]!.capacity[node]!
+      const share = capacity > 0 ? free(node, index) / capacity : Infinity
+      if (share < best.share) best = { node, index, share }
     }
-  if (best.host < 0) return 'with capacity to spare'
+  if (best.node < 0) return 'with capacity to spare'
   const { name } = fleet.columns[columns[best.index]!]!
-  const spare = amountOf(name, Math.max(0, free(best.host, best.index)))
-  return `the fullest node ${fleet.hosts[best.host]!.name} with ${spare} to spare`
+  const spare = formatColumnAmount(name, Math.max(0, free(best.node, best.index)))
+  return `the fullest node ${fleet.nodes[best.node]!.name} with ${spare} to spare`
 }
 
-function breakText({ breaks, found, loss, machines, shortages, volumes }: Told): string {
+function breakText({ breaks, found, loss, vms, shortages, volumes }: Told): string {
   const parts: string[] = []
   const { left } = found.refit
   if (left.length > 0) {
-    const all = machines.homeless.length
-    const short = shortages.map(({ missing, resource }) => missingText(resource, missing))
+    const all = vms.homeless.length
+    const short = shortages.map(({ missing, resource }) => formatShortage(resource, missing))
     const lack = short.length > 0 ? `: ${short.join(' and ')} short` : ''
     const proof = found.proof ? `proven, ${found.proof}` : 'not proven, but no placement was found'
     const find = all === 1 ? 'finds' : 'find'
     const what = short.length > 0 ? 'room' : 'node'
     parts.push(`${left.length} of ${plural(all, 'VM')} ${find} no ${what}${lack} (${proof})`)
   }
-  if (machines.cutOff.length > 0)
-    parts.push(`${plural(machines.cutOff.length, 'VM')} lose their volumes`)
+  if (vms.cutOff.length > 0) parts.push(`${plural(vms.cutOff.length, 'VM')} lose their volumes`)
   if (volumes.breaks.length > 0)
     parts.push(`${plural(volumes.breaks.length, 'replicated volume')} cannot be used`)
   return `${loss.name}: ${parts.join('; ') || plural(breaks.length, 'break')}`
 }
 
 /** A shortage with its unit. */
-export function missingText(resource: string, missing: number): string {
-  if (resource === 'memory_bytes') return amountOf('memory', missing)
-  if (resource === 'cpu_millis') return amountOf('cpu', missing)
-  if (resource === 'hugepage_bytes') return amountOf('hugepages', missing)
+export function formatShortage(resource: string, missing: number): string {
+  if (resource === 'memory_bytes') return formatColumnAmount('memory', missing)
+  if (resource === 'cpu_millis') return formatColumnAmount('cpu', missing)
+  if (resource === 'hugepage_bytes') return formatColumnAmount('hugepages', missing)
   if (resource === 'storage_bytes')
-    return `${amountOf('memory', missing).replace('memory', 'space')}`
-  return amountOf(resource, missing)
+    return `${formatColumnAmount('memory', missing).replace('memory', 'space')}`
+  return formatColumnAmount(resource, missing)
 }

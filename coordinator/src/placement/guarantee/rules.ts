@@ -5,16 +5,16 @@
 import type { DomainRule, Locality, StandbyMode } from '../fleet/index.ts'
 
 /** Where a VM may go when it has to leave its node. */
-export interface MachineRules {
+export interface VmRules {
   /** 1 for every node row it may run on; undefined allows all. */
-  readonly hosts: Uint8Array | undefined
+  readonly nodes: Uint8Array | undefined
   readonly locality: Locality
   /** Where to reserve its failover capacity; 'None' if no guarantee covers it. */
   readonly standby: StandbyMode
   /** When capacity is short, VMs with a higher priority get it first. */
   readonly priority: number
   /** Describes the first rule that excludes a node; null if none does. Expensive to call. */
-  whyNot?(host: number): string | null
+  whyNot?(node: number): string | null
 }
 
 /** The quorum voters of a volume. */
@@ -26,7 +26,7 @@ export interface VolumeVotes {
 }
 
 /** Where replicas of a volume may be. */
-export interface VolumeRoom {
+export interface ReplicaConstraints {
   /** 1 for every pool row it may use; undefined allows all. */
   readonly pools: Uint8Array | undefined
   readonly spread: readonly DomainRule[]
@@ -36,12 +36,12 @@ export interface VolumeRoom {
 export interface PlacedRules {
   /** 1 for every node row that is offline; undefined if none is. */
   readonly gone: Uint8Array | undefined
-  machine(name: string): MachineRules
+  vm(name: string): VmRules
   votes(name: string): VolumeVotes
   /** Dearer to ask for than the votes. */
-  room(name: string): VolumeRoom
+  room(name: string): ReplicaConstraints
   /** Volume names that include every volume with a tiebreaker on the node. */
-  votesOn(host: number): Iterable<string>
+  votesOn(node: number): Iterable<string>
 }
 
 const ROWS = new WeakMap<Uint8Array, readonly number[]>()
@@ -63,6 +63,6 @@ export function rowsIn(mask: Uint8Array): number[] {
 }
 
 /** Whether a mask lets a row pass. */
-export function allows(mask: Uint8Array | undefined, row: number): boolean {
+export function maskAllows(mask: Uint8Array | undefined, row: number): boolean {
   return mask === undefined || mask[row] === 1
 }

@@ -3,8 +3,8 @@
  */
 import type { Shortage } from '@keelson/shared/model'
 import type { Fleet } from '../fleet/index.ts'
-import type { Homeless, Room } from './refit.ts'
-import { allowedRows, allows } from './rules.ts'
+import type { DisplacedVm, FreeCapacity } from './refit.ts'
+import { allowedRows, maskAllows } from './rules.ts'
 import { resourceOf } from './words.ts'
 
 /**
@@ -14,17 +14,17 @@ import { resourceOf } from './words.ts'
  */
 export function whyImpossible(
   fleet: Fleet,
-  room: Room,
-  machines: readonly Homeless[],
+  room: FreeCapacity,
+  vms: readonly DisplacedVm[],
 ): string | null {
-  const bigger = machines.find((one) => !someCandidate(room, one, (host) => fits(room, one, host)))
+  const bigger = vms.find((one) => !someCandidate(room, one, (node) => fits(room, one, node)))
   if (bigger) {
     const can = someCandidate(room, bigger, () => true) ? 'can' : 'may'
-    return `no remaining node ${can} take ${bigger.machine.name}`
+    return `no remaining node ${can} take ${bigger.vm.name}`
   }
   for (const [index, column] of room.columns.entries()) {
     const { name } = fleet.columns[column]!
-    const needs = machines.map((one) => one.needs[index]!).filter((need) => need > 0)
+    const needs = vms.map((one) => one.needs[index]!).filter((need) => need > 0)
     const wanted = needs.reduce((sum, need) => sum + need, 0)
     if (wanted > sumOf(room, index, 0)) return `the remaining nodes have too little ${name}`
     for (const size of new Set(needs)) {
@@ -41,10 +41,10 @@ function times(count: number): string {
 }
 
 /** A column's free capacity across all nodes; with a size, how many times that size fits. */
-function sumOf({ closed, free }: Room, index: number, size: number): number {
+function sumOf({ closed, free }: FreeCapacity, index: number, size: number): number {
   let sum = 0
-  for (let host = 0; host < closed.length; host++) {
-    const left = closed[host] === 1 ? 0 : Math.max(0, free[index]![host]!)
+  for (let node = 0; node < closed.length; node++) {
+    const left = closed[node] === 1 ? 0 : Math.max(0, free[index]![node]!)
     sum += size > 0 ? Math.floor(left / size) : left
   }
   return sum
@@ -52,21 +52,21 @@ function sumOf({ closed, free }: Room, index: number, size: number): number {
 
 /** Whether any of a VM's candidate nodes matches. Builds no list, since there may be very many. */
 function someCandidate(
-  { closed }: Room,
-  { mask, near }: Homeless,
-  isRight: (host: number) => boolean,
+  { closed }: FreeCapacity,
+  { mask, near }: DisplacedVm,
+  isRight: (node: number) => boolean,
 ): boolean {
   const rows = near ?? (mask && allowedRows(mask))
   const count = rows?.length ?? closed.length
   for (let at = 0; at < count; at++) {
-    const host = rows?.[at] ?? at
-    if (closed[host] !== 1 && allows(mask, host) && isRight(host)) return true
+    const node = rows?.[at] ?? at
+    if (closed[node] !== 1 && maskAllows(mask, node) && isRight(node)) return true
   }
   return false
 }
 
-function fits({ free }: Room, { needs }: Homeless, host: number): boolean {
-  return needs.every((need, index) => need === 0 || free[index]![host]! >= need)
+function fits({ free }: FreeCapacity, { needs }: DisplacedVm, node: number): boolean {
+  return needs.every((need, index) => need === 0 || free[index]![node]! >= need)
 }
 
 /**
@@ -75,17 +75,17 @@ function fits({ free }: Room, { needs }: Homeless, host: number): boolean {
  */
 export function shortagesOf(
   fleet: Fleet,
-  room: Room,
-  left: readonly Homeless[],
+  room: FreeCapacity,
+  left: readonly DisplacedVm[],
   where: string,
 ): Shortage[] {
   const missing = new Map<string, number>()
   for (const homeless of left) {
-    const host = nearest(fleet, room, homeless)
-    if (host < 0) continue
+    const node = nearest(fleet, room, homeless)
+    if (node < 0) continue
     for (const [index, need] of homeless.needs.entries()) {
-      const free = Math.max(0, room.free[index]![host]!)
-      room.free[index]![host] = Math.max(0, free - need)
+      const free = Math.max(0, room.free[index]![node]!)
+      room.free[index]![node] = Math.max(0, free - need)
       if (need <= free) continue
       const resource = resourceOf(fleet.columns[room.columns[index]!]!.name)
       missing.set(resource, (missing.get(resource) ?? 0) + need - free)
@@ -95,18 +95,18 @@ export function shortagesOf(
 }
 
 /** The node with the smallest shortfall relative to its capacity. */
-function nearest(fleet: Fleet, room: Room, homeless: Homeless): number {
+function nearest(fleet: Fleet, room: FreeCapacity, homeless: DisplacedVm): number {
   let best = -1
   let least = Infinity
-  someCandidate(room, homeless, (host) => {
+  someCandidate(room, homeless, (node) => {
     let lacks = 0
     for (const [index, need] of homeless.needs.entries()) {
       const { capacity } = fleet.columns[room.columns[index]!]!
-      const short = need - Math.max(0, room.free[index]![host]!)
-      if (short > 0) lacks += short / Math.max(1, capacity[host]!)
+      const short = need - Math.max(0, room.free[index]![node]!)
+      if (short > 0) lacks += short / Math.max(1, capacity[node]!)
     }
     if (lacks < least) {
-      best = host
+      best = node
       least = lacks
     }
     return false

@@ -1,25 +1,25 @@
 /** Explains why a VM cannot restart after a loss, whether for capacity or another constraint. */
 import { plural } from '@keelson/shared/model'
-import type { Fleet, PlacedMachine } from '../fleet/index.ts'
-import type { Homeless } from './refit.ts'
-import { allowedRows, allows, type PlacedRules, rowsIn } from './rules.ts'
-import { amountOf } from './words.ts'
+import type { Fleet, PlacedVm } from '../fleet/index.ts'
+import type { DisplacedVm } from './refit.ts'
+import { allowedRows, maskAllows, type PlacedRules, rowsIn } from './rules.ts'
+import { formatColumnAmount } from './words.ts'
 
 /** One clause about a VM for which no node was found among those that are not `lost`. */
-export function whyStopped(
+export function whyCannotRestart(
   fleet: Fleet,
   rules: PlacedRules,
-  { machine, mask, near }: Pick<Homeless, 'machine' | 'mask' | 'near'>,
+  { vm, mask, near }: Pick<DisplacedVm, 'vm' | 'mask' | 'near'>,
   lost: Uint8Array,
 ): string {
-  const isLeft = (host: number) => lost[host] !== 1
-  const leftCount = fleet.hostCount - rowsIn(lost).length
+  const isLeft = (node: number) => lost[node] !== 1
+  const leftCount = fleet.nodeCount - rowsIn(lost).length
   const allowed = mask ? allowedRows(mask).filter(isLeft).length : leftCount
-  const beside = near?.filter((host) => isLeft(host) && allows(mask, host)).length ?? allowed
+  const beside = near?.filter((node) => isLeft(node) && maskAllows(mask, node)).length ?? allowed
   // A forbidden node with free capacity is more informative than a full one.
-  const forbidden = mask && firstForbidden(fleet, machine, mask, lost)
-  const need = needText(fleet, machine)
-  const rule = forbidden === undefined ? null : rules.machine(machine.name).whyNot?.(forbidden)
+  const forbidden = mask && firstForbidden(fleet, vm, mask, lost)
+  const need = describeVmNeeds(fleet, vm)
+  const rule = forbidden === undefined ? null : rules.vm(vm.name).whyNot?.(forbidden)
   const because = rule ? `: ${rule}` : ''
   if (allowed === 0 && forbidden !== undefined)
     return `its rules allow none of the ${plural(leftCount, 'node')} left${because}`
@@ -32,26 +32,26 @@ export function whyStopped(
 
 function firstForbidden(
   fleet: Fleet,
-  machine: PlacedMachine,
+  vm: PlacedVm,
   mask: Uint8Array,
   lost: Uint8Array,
 ): number | undefined {
-  for (let host = 0; host < fleet.hostCount; host++)
-    if (lost[host] !== 1 && mask[host] !== 1 && hasRoom(fleet, machine, host)) return host
+  for (let node = 0; node < fleet.nodeCount; node++)
+    if (lost[node] !== 1 && mask[node] !== 1 && hasRoom(fleet, vm, node)) return node
   return undefined
 }
 
-function hasRoom({ columns }: Fleet, { amounts }: PlacedMachine, host: number): boolean {
+function hasRoom({ columns }: Fleet, { amounts }: PlacedVm, node: number): boolean {
   return amounts.every(({ amount, column }) => {
     const { capacity, used } = columns[column]!
-    return amount === 0 || capacity[host]! - used[host]! >= amount
+    return amount === 0 || capacity[node]! - used[node]! >= amount
   })
 }
 
 /** What a VM needs, in words. */
-export function needText({ columns }: Fleet, { amounts }: PlacedMachine): string {
+export function describeVmNeeds({ columns }: Fleet, { amounts }: PlacedVm): string {
   return amounts
     .filter(({ amount }) => amount > 0)
-    .map(({ amount, column }) => amountOf(columns[column]!.name, amount))
+    .map(({ amount, column }) => formatColumnAmount(columns[column]!.name, amount))
     .join(' and ')
 }

@@ -16,7 +16,7 @@ export interface Survival {
 
 /** Looks at a volume; `lost` has 1 for every node row that is lost. */
 export function survivalOf(
-  { poolHost }: Fleet,
+  { poolNode }: Fleet,
   volume: PlacedVolume,
   { stale, witnesses }: VolumeVotes,
   lost: Uint8Array,
@@ -24,12 +24,12 @@ export function survivalOf(
   let replicas = 0
   let upToDate = 0
   for (const pool of volume.pools) {
-    if (lost[poolHost[pool]!] === 1) continue
+    if (lost[poolNode[pool]!] === 1) continue
     replicas++
     if (!stale.includes(pool)) upToDate++
   }
   let votes = replicas
-  for (const host of witnesses) if (lost[host] !== 1) votes++
+  for (const node of witnesses) if (lost[node] !== 1) votes++
   const allVotes = volume.pools.length + witnesses.length
   // Two votes have no majority to lose: such a volume goes on with one.
   const majority = allVotes <= 2 || votes * 2 > allVotes
@@ -37,13 +37,13 @@ export function survivalOf(
 }
 
 /** Rows of the nodes left that have the newest data of a volume. */
-export function hostsWithData(
-  { poolHost }: Fleet,
+export function nodesWithData(
+  { poolNode }: Fleet,
   { pools }: PlacedVolume,
   { stale }: VolumeVotes,
   lost: Uint8Array,
 ): number[] {
   return pools
-    .filter((pool) => lost[poolHost[pool]!] !== 1 && !stale.includes(pool))
-    .map((pool) => poolHost[pool]!)
+    .filter((pool) => lost[poolNode[pool]!] !== 1 && !stale.includes(pool))
+    .map((pool) => poolNode[pool]!)
 }

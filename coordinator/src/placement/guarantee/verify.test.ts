@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { runs } from '../../testing/index.ts'
+import { walkRunOptions } from '../../testing/index.ts'
 import type { Fleet } from '../fleet/index.ts'
-import { fleetOf, GIB, type HostLine, memory, putMachine, putVolume, rulesOf } from './fixture.ts'
+import { fleetOf, GIB, memory, type NodeLine, putVm, putVolume, rulesOf } from './fixture.ts'
 import type { PlacedRules } from './rules.ts'
 import { survivalOf } from './survival.ts'
 import { verifyLoss } from './verify.ts'
 
-const FOUR: readonly HostLine[] = [
+const FOUR: readonly NodeLine[] = [
   ['n1', 16, 'a'],
   ['n2', 16, 'a'],
   ['n3', 16, 'b'],
@@ -25,9 +25,9 @@ function told(fleet: Fleet, label = 'rack', losses = 1, rules = rulesOf()): stri
 describe('the loss of each rack', () => {
   it('is survived by recorded standbys', () => {
     const fleet = fleetOf(FOUR)
-    putMachine(fleet, 'web', 8, 'n1', { standby: 'n3' })
-    putMachine(fleet, 'db', 6, 'n2', { standby: 'n3' })
-    putMachine(fleet, 'mail', 4, 'n4', { standby: 'n1' })
+    putVm(fleet, 'web', 8, 'n1', { standby: 'n3' })
+    putVm(fleet, 'db', 6, 'n2', { standby: 'n3' })
+    putVm(fleet, 'mail', 4, 'n4', { standby: 'n1' })
     expect(told(fleet)).toEqual([
       'holds: rack=a: all 2 VMs start again, the fullest node n3 with 2 GiB of memory to spare',
       'holds: rack=b: no VM or volume is affected',
@@ -37,8 +37,8 @@ describe('the loss of each rack', () => {
 
   it('is survived without standbys where there is room', () => {
     const fleet = fleetOf(FOUR)
-    putMachine(fleet, 'web', 10, 'n1')
-    putMachine(fleet, 'db', 12, 'n2')
+    putVm(fleet, 'web', 10, 'n1')
+    putVm(fleet, 'db', 12, 'n2')
     const [check] = verifyLoss(fleet, rulesOf(), 'rack').checks
     expect(check!.holds).toBe(true)
     expect([...check!.restarts].sort()).toEqual([
@@ -49,10 +49,10 @@ describe('the loss of each rack', () => {
 
   it('tells what is missing, and that it is proven', () => {
     const fleet = fleetOf(FOUR)
-    putMachine(fleet, 'web', 10, 'n1')
-    putMachine(fleet, 'db', 12, 'n2')
-    putMachine(fleet, 'mail', 6, 'n3')
-    putMachine(fleet, 'full', 16, 'n4')
+    putVm(fleet, 'web', 10, 'n1')
+    putVm(fleet, 'db', 12, 'n2')
+    putVm(fleet, 'mail', 6, 'n3')
+    putVm(fleet, 'full', 16, 'n4')
     const [check] = verifyLoss(fleet, rulesOf(), 'rack').checks
     expect(check).toMatchObject({
       domains: ['a'],
@@ -73,10 +73,9 @@ describe('the loss of each rack', () => {
       ['n3', 10, 'b'],
     ])
     // The biggest first makes 4+4 and 3+3+3 of them; all fit as 4+3+3 twice.
-    for (const [index, gib] of [4, 4, 3, 3, 3, 3].entries())
-      putMachine(fleet, `m${index}`, gib, 'n1')
+    for (const [index, gib] of [4, 4, 3, 3, 3, 3].entries()) putVm(fleet, `m${index}`, gib, 'n1')
     expect(verifyLoss(fleet, rulesOf(), 'rack').checks[0]!.holds).toBe(true)
-    putMachine(fleet, 'more', 1, 'n1')
+    putVm(fleet, 'more', 1, 'n1')
     expect(told(fleet)[0]).toContain('proven, the remaining nodes have too little memory')
   })
 
@@ -85,7 +84,7 @@ describe('the loss of each rack', () => {
     putVolume(fleet, 'two', 10, ['n1', 'n3'])
     putVolume(fleet, 'near', 10, ['n1', 'n2', 'n3'])
     putVolume(fleet, 'single', 10, ['n1'])
-    const witness = rulesOf({ volumes: { two: { witnesses: [fleet.hostRow('n2')] } } })
+    const witness = rulesOf({ volumes: { two: { witnesses: [fleet.nodeRow('n2')] } } })
     const [a, b] = verifyLoss(fleet, witness, 'rack').checks
     expect(a!.breaks).toEqual([
       {
@@ -114,18 +113,18 @@ describe('the loss of each rack', () => {
   it('promises nothing to machines no guarantee covers, and says so', () => {
     const fleet = fleetOf(FOUR)
     putVolume(fleet, 'local', 10, ['n1'])
-    putMachine(fleet, 'ci', 8, 'n1', { volumes: ['local'] })
-    putMachine(fleet, 'test', 8, 'n2')
-    const rules = rulesOf({ machines: { test: { standby: 'None' } } })
+    putVm(fleet, 'ci', 8, 'n1', { volumes: ['local'] })
+    putVm(fleet, 'test', 8, 'n2')
+    const rules = rulesOf({ vms: { test: { standby: 'None' } } })
     expect(told(fleet, 'rack', 1, rules)[0]).toBe('holds: rack=a: 2 VMs without a guarantee stop')
   })
 
   it('starts machines only beside their data, if they have to be there', () => {
     const fleet = fleetOf(FOUR)
     putVolume(fleet, 'data', 10, ['n1', 'n3'])
-    putMachine(fleet, 'db', 8, 'n1', { volumes: ['data'] })
-    putMachine(fleet, 'mail', 12, 'n3')
-    const rules = rulesOf({ machines: { db: { locality: 'Required' } } })
+    putVm(fleet, 'db', 8, 'n1', { volumes: ['data'] })
+    putVm(fleet, 'mail', 12, 'n3')
+    const rules = rulesOf({ vms: { db: { locality: 'Required' } } })
     expect(told(fleet, 'rack', 1, rules)[0]).toContain('4 GiB of memory short')
     expect(told(fleet)[0]).toContain('1 VM starts again')
   })
@@ -136,8 +135,8 @@ describe('the loss of each rack', () => {
       ['n2', 16, ''],
       ['n3', 16, 'a'],
     ])
-    putMachine(fleet, 'x', 10, 'n1')
-    putMachine(fleet, 'y', 10, 'n2')
+    putVm(fleet, 'x', 10, 'n1')
+    putVm(fleet, 'y', 10, 'n2')
     expect(told(fleet)[0]).toMatch(/^impossible: no rack: 1 of 2 VMs find no room/)
   })
 })
@@ -145,18 +144,18 @@ describe('the loss of each rack', () => {
 describe('several losses', () => {
   it('of single hosts follow from those of racks: a standby in another rack covers both', () => {
     const fleet = fleetOf(FOUR)
-    putMachine(fleet, 'web', 8, 'n1', { standby: 'n3' })
-    putMachine(fleet, 'db', 8, 'n2', { standby: 'n3' })
-    putMachine(fleet, 'mail', 8, 'n3', { standby: 'n4' })
-    fleet.removeMachine('db')
+    putVm(fleet, 'web', 8, 'n1', { standby: 'n3' })
+    putVm(fleet, 'db', 8, 'n2', { standby: 'n3' })
+    putVm(fleet, 'mail', 8, 'n3', { standby: 'n4' })
+    fleet.removeVm('db')
     for (const label of ['rack', ''])
       expect(verifyLoss(fleet, rulesOf(), label).checks.every(({ holds }) => holds)).toBe(true)
   })
 
   it('at once are every set of domains', () => {
     const fleet = fleetOf(FOUR)
-    putMachine(fleet, 'web', 8, 'n1', { standby: 'n2' })
-    putMachine(fleet, 'mail', 8, 'n3')
+    putVm(fleet, 'web', 8, 'n1', { standby: 'n2' })
+    putVm(fleet, 'mail', 8, 'n3')
     const { checks, sets } = verifyLoss(fleet, rulesOf(), '', 2)
     expect([checks.length, sets]).toEqual([6, 6])
     expect(checks.every(({ holds }) => holds)).toBe(true)
@@ -172,8 +171,8 @@ describe('several losses', () => {
 
   it('too many to judge all: those with the most on them', () => {
     const fleet = fleetOf(FOUR)
-    putMachine(fleet, 'web', 8, 'n2')
-    putMachine(fleet, 'mail', 8, 'n4')
+    putVm(fleet, 'web', 8, 'n2')
+    putVm(fleet, 'mail', 8, 'n4')
     const { checks, sets } = verifyLoss(fleet, rulesOf(), '', 2, { mostSets: 2 })
     expect(sets).toBe(6)
     expect(checks.map(({ domains }) => domains)).toEqual([['n2', 'n4']])
@@ -195,7 +194,7 @@ describe('what is left of a volume', () => {
     ]
   it.each(cases)('%s', (_name, replicas, witness, lost, usable) => {
     const rows = ['n1', 'n2', 'n3', 'n4', 'n5']
-    const fleet = fleetOf(rows.map((name): HostLine => [name, 16, name]))
+    const fleet = fleetOf(rows.map((name): NodeLine => [name, 16, name]))
     putVolume(fleet, 'v', 1, replicas.split(' '))
     const votes = { stale: [], witnesses: rows.flatMap((row, i) => (row === witness ? [i] : [])) }
     const mask = Uint8Array.from(rows, (row) => Number(lost.split(' ').includes(row)))
@@ -206,55 +205,55 @@ describe('what is left of a volume', () => {
 /** A tiny cluster as plain numbers. */
 const anyFleet = fc
   .record({
-    hosts: fc.array(fc.record({ gib: fc.integer({ min: 4, max: 20 }), rack: fc.nat(2) }), {
+    nodes: fc.array(fc.record({ gib: fc.integer({ min: 4, max: 20 }), rack: fc.nat(2) }), {
       minLength: 2,
       maxLength: 5,
     }),
-    machines: fc.array(
-      fc.record({ gib: fc.integer({ min: 1, max: 9 }), host: fc.nat(4), standby: fc.nat(9) }),
+    vms: fc.array(
+      fc.record({ gib: fc.integer({ min: 1, max: 9 }), node: fc.nat(4), standby: fc.nat(9) }),
       { maxLength: 7 },
     ),
     barred: fc.array(fc.tuple(fc.nat(6), fc.nat(4)), { maxLength: 4 }),
   })
-  .map(({ barred, hosts, machines }) => {
-    const fleet = fleetOf(hosts.map(({ gib, rack }, i) => [`n${i}`, gib, `r${rack}`]))
-    for (const [i, { gib, host, standby }] of machines.entries())
-      fleet.putMachine({
+  .map(({ barred, nodes, vms }) => {
+    const fleet = fleetOf(nodes.map(({ gib, rack }, i) => [`n${i}`, gib, `r${rack}`]))
+    for (const [i, { gib, node, standby }] of vms.entries())
+      fleet.putVm({
         name: `m${i}`,
-        host: host % hosts.length,
-        standby: standby < hosts.length ? standby : -1,
+        node: node % nodes.length,
+        standby: standby < nodes.length ? standby : -1,
         amounts: memory(gib),
         volumes: [],
         pinned: false,
       })
-    const masks = machines.map((_, m) =>
-      barred.some(([machine]) => machine === m)
-        ? Uint8Array.from(hosts, (_, h) => (barred.some(([a, b]) => a === m && b === h) ? 0 : 1))
+    const masks = vms.map((_, m) =>
+      barred.some(([vm]) => vm === m)
+        ? Uint8Array.from(nodes, (_, h) => (barred.some(([a, b]) => a === m && b === h) ? 0 : 1))
         : undefined,
     )
     const rules = rulesOf({
-      machines: Object.fromEntries(masks.map((mask, m) => [`m${m}`, { hosts: mask }])),
+      vms: Object.fromEntries(masks.map((mask, m) => [`m${m}`, { nodes: mask }])),
     })
     return { fleet, rules }
   })
 
 /** Tries every way to start the machines of a rack again. */
 function bruteForce(fleet: Fleet, rules: PlacedRules, rack: string): boolean {
-  const lost = fleet.hosts.map(({ labels }) => labels.rack === rack)
-  const free = fleet.hosts.map(
-    (_, host) => fleet.columns[0]!.capacity[host]! - fleet.columns[0]!.used[host]!,
+  const lost = fleet.nodes.map(({ labels }) => labels.rack === rack)
+  const free = fleet.nodes.map(
+    (_, node) => fleet.columns[0]!.capacity[node]! - fleet.columns[0]!.used[node]!,
   )
-  const homeless = fleet.machines.values().filter(({ host }) => lost[host])
+  const homeless = fleet.vms.values().filter(({ node }) => lost[node])
   const fits = (index: number): boolean => {
-    const machine = homeless[index]
-    if (!machine) return true
-    const { amount } = machine.amounts[0]!
-    const mask = rules.machine(machine.name).hosts
-    return free.some((_, host) => {
-      if (lost[host] || mask?.[host] === 0 || free[host]! < amount) return false
-      free[host]! -= amount
+    const vm = homeless[index]
+    if (!vm) return true
+    const { amount } = vm.amounts[0]!
+    const mask = rules.vm(vm.name).nodes
+    return free.some((_, node) => {
+      if (lost[node] || mask?.[node] === 0 || free[node]! < amount) return false
+      free[node]! -= amount
       const found = fits(index + 1)
-      free[host]! += amount
+      free[node]! += amount
       return found
     })
   }
@@ -262,9 +261,9 @@ function bruteForce(fleet: Fleet, rules: PlacedRules, rack: string): boolean {
 }
 
 describe('the loss of many domains at once', () => {
-  const racks = Array.from({ length: 40 }, (_, n): HostLine => [`n${n}`, 16, `r${n}`])
+  const racks = Array.from({ length: 40 }, (_, n): NodeLine => [`n${n}`, 16, `r${n}`])
   const fleet = fleetOf(racks)
-  putMachine(fleet, 'web', 8, 'n0')
+  putVm(fleet, 'web', 8, 'n0')
 
   const cases: [losses: number, judged: number, sets: number][] = [
     [1, 40, 40],
@@ -303,15 +302,15 @@ describe('properties', () => {
           if (!possible) broken++
           const { capacity, used } = fleet.columns[0]!
           const load = used.slice()
-          for (const [name, host] of check.restarts) {
-            expect(fleet.hosts[host]!.labels.rack).not.toBe(check.domains[0])
-            expect(rules.machine(name).hosts?.[host]).not.toBe(0)
-            load[host]! += fleet.machines.get(name)!.amounts[0]!.amount
-            expect(load[host]).toBeLessThanOrEqual(capacity[host]!)
+          for (const [name, node] of check.restarts) {
+            expect(fleet.nodes[node]!.labels.rack).not.toBe(check.domains[0])
+            expect(rules.vm(name).nodes?.[node]).not.toBe(0)
+            load[node]! += fleet.vms.get(name)!.amounts[0]!.amount
+            expect(load[node]).toBeLessThanOrEqual(capacity[node]!)
           }
         }
       }),
-      runs(600),
+      walkRunOptions(600),
     )
     expect(broken, 'losses that are not survived').toBeGreaterThan(50)
   })

@@ -1,7 +1,7 @@
 /** Proves for every failure domain, or every set of them, that its loss is survived. */
-import type { Fleet, PlacedMachine, PlacedVolume } from '../fleet/index.ts'
+import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
 import { createDomains, type Domain, type Domains } from './domains.ts'
-import { judgeLoss, type Loss, type LossVerdict, lostWith } from './loss.ts'
+import { evaluateLoss, type LossVerdict, lostNodeMask, type NodeSetLoss } from './loss.ts'
 import type { PlacedRules } from './rules.ts'
 import { domainName } from './words.ts'
 
@@ -45,13 +45,13 @@ export function verifyLoss(
   let among = list.length
   while (among > size && choose(among, size) > most) among--
   const heaviest = among < list.length ? heaviestOf(list, among) : [...list.keys()]
-  const mask = lostWith(fleet, rules, [])
+  const mask = lostNodeMask(fleet, rules, [])
   const checks = (size > 0 ? setsOf(heaviest, size) : []).map((set) => {
     const lost = set.map((index) => list[index]!)
     const loss = lossOf(domains, lost)
-    for (const host of loss.hosts) mask[host] = 1
-    const verdict = judgeLoss(fleet, rules, loss, mask)
-    for (const host of loss.hosts) mask[host] = rules.gone?.[host] ?? 0
+    for (const node of loss.nodes) mask[node] = 1
+    const verdict = evaluateLoss(fleet, rules, loss, mask)
+    for (const node of loss.nodes) mask[node] = rules.gone?.[node] ?? 0
     return { ...verdict, domains: lost.map(({ value }) => value) }
   })
   return { checks, sets }
@@ -61,31 +61,28 @@ export function verifyLoss(
 const MOST_SETS = 16_384
 const MOST_WORK = 750_000
 /** The work of checking a node, relative to that of one VM or volume. */
-const HOST_WORK = 1 / 8
+const NODE_WORK = 1 / 8
 
 /** How many sets can be judged; never less than every domain by itself. */
 function setsWorth({ list, of }: Domains, size: number, share: number): number {
-  const standing = list.reduce(
-    (sum, { machines, volumes }) => sum + machines.length + volumes.length,
-    0,
-  )
-  const workEach = (size * standing) / list.length + of.length * HOST_WORK
+  const standing = list.reduce((sum, { vms, volumes }) => sum + vms.length + volumes.length, 0)
+  const workEach = (size * standing) / list.length + of.length * NODE_WORK
   return Math.max(list.length, Math.min(MOST_SETS, Math.floor((share * MOST_WORK) / workEach)))
 }
 
 /** Domains lost together as one loss. */
-export function lossOf({ label }: Domains, lost: readonly Domain[]): Loss {
+export function lossOf({ label }: Domains, lost: readonly Domain[]): NodeSetLoss {
   return {
     name: lost.map(({ value }) => domainName(label, value)).join(' and '),
-    hosts: lost.flatMap(({ hosts }) => hosts),
-    machines: lost.flatMap(({ machines }): readonly PlacedMachine[] => machines),
+    nodes: lost.flatMap(({ nodes }) => nodes),
+    vms: lost.flatMap(({ vms }): readonly PlacedVm[] => vms),
     volumes: [...new Set(lost.flatMap(({ volumes }): readonly PlacedVolume[] => volumes))],
   }
 }
 
 /** The domains with the most VMs, with ties broken by volume count; in their original order. */
 function heaviestOf(list: readonly Domain[], count: number): number[] {
-  const weight = (index: number) => list[index]!.machines.length * 1e6 + list[index]!.volumes.length
+  const weight = (index: number) => list[index]!.vms.length * 1e6 + list[index]!.volumes.length
   return [...list.keys()]
     .sort((a, b) => weight(b) - weight(a))
     .slice(0, count)

@@ -19,7 +19,7 @@ export function isEnforced({ guarantees }: Guarantees): boolean {
  * Every guarantee that covers VMs, by tenant; the empty one stands for all VMs. Policies of classes
  * are about volumes and not among them.
  */
-export function machineGuarantees(state: StateView): ReadonlyMap<string, readonly Guarantee[]> {
+export function vmGuarantees(state: StateView): ReadonlyMap<string, readonly Guarantee[]> {
   const found = new Map([['', effectivePolicy(state).guarantees]])
   for (const { versions } of state.policies.values()) {
     const policy = versions.at(-1)
@@ -29,8 +29,8 @@ export function machineGuarantees(state: StateView): ReadonlyMap<string, readonl
 }
 
 /** Labels of the domains whose loss some policy enforces to be survived by VMs. */
-export function enforcedForMachines(state: StateView): string[] {
-  const guarantees = [...machineGuarantees(state).values()].flat()
+export function enforcedForVms(state: StateView): string[] {
+  const guarantees = [...vmGuarantees(state).values()].flat()
   return guaranteedLabels({ guarantees }, 'Enforce')
 }
 
@@ -38,7 +38,7 @@ export function enforcedForMachines(state: StateView): string[] {
  * Most replicas that one failure domain may hold so that what is left has the data and more than
  * half of the votes, whether a tiebreaker stands beside them or not.
  */
-export function mostPerDomain(replicas: number): number {
+export function maxReplicasPerDomain(replicas: number): number {
   return Math.max(1, Math.floor((replicas - 1) / 2))
 }
 
@@ -48,7 +48,7 @@ export function mostPerDomain(replicas: number): number {
  */
 export function guaranteeRules(policy: Guarantees, replicas: number): ReplicaRule[] {
   if (replicas < 2) return []
-  const maximumPerDomain = mostPerDomain(replicas)
+  const maximumPerDomain = maxReplicasPerDomain(replicas)
   return guaranteedLabels(policy, 'Enforce').flatMap((failureDomain) =>
     failureDomain === '' ? [] : { failureDomain, mode: 'Different' as const, maximumPerDomain },
   )

@@ -2,7 +2,7 @@ import type { KeelsonError } from '@keelson/shared/errors'
 import type { PlacementPolicy } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { DEFAULT_WEIGHTS } from '../choose/index.ts'
-import { createScene } from '../fixture.ts'
+import { createPlacementFixture } from '../fixture.ts'
 import { checkPolicy } from './check.ts'
 import { effectivePolicy } from './effective.ts'
 
@@ -86,7 +86,7 @@ describe('a policy', () => {
 
 describe('what holds', () => {
   it('is the defaults where nobody says anything', () => {
-    expect(effectivePolicy(createScene().state)).toMatchObject({
+    expect(effectivePolicy(createPlacementFixture().state)).toMatchObject({
       version: 0,
       weights: DEFAULT_WEIGHTS,
       guarantees: [],
@@ -99,7 +99,7 @@ describe('what holds', () => {
   })
 
   it('is what the narrower says, part by part', () => {
-    const { policy: set, state } = createScene()
+    const { policy: set, state } = createPlacementFixture()
     set({ weights: { space: 1, headroom: 2 }, cpuOvercommitPercent: 200, minFreeDataPercent: 10 })
     set({ scope: 'StorageClass', name: 'fast', weights: { space: 3 }, minFreeDataPercent: 0 })
     set({ scope: 'Tenant', name: 'blue', weights: { space: 4 }, missingLabelAction: 'Warn' })
@@ -116,7 +116,7 @@ describe('what holds', () => {
   })
 
   it('is the strictest of the guarantees about one failure domain', () => {
-    const { policy: set, state } = createScene()
+    const { policy: set, state } = createPlacementFixture()
     const rack = (losses: number, mode: 'Off' | 'Warn' | 'Enforce') => ({
       failureDomain: 'rack',
       losses,

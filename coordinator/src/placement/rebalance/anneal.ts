@@ -2,9 +2,16 @@
  * The second phase of the rebalance search: simulated annealing. Any single step unbalances even
  * counts, so swaps are tried too. Slightly worse steps are accepted with decreasing probability.
  */
-import type { Chance } from '../chance.ts'
-import { bytesTo, costTo, type Game, partnerOn, randomTargets, wayOf } from './targets.ts'
-import type { Place, Unit } from './units.ts'
+import type { SeededRandom } from '../chance.ts'
+import {
+  bytesTo,
+  costTo,
+  findSwapPartner,
+  moveDirectionOf,
+  type RebalanceSearch,
+  randomTargets,
+} from './targets.ts'
+import type { MoveUnit, UnitPlacement } from './units.ts'
 
 /** Part of the score at the beginning that a bad step may cost with chance 1/e: first, last. */
 const HOT = 0.0003
@@ -20,8 +27,8 @@ const NOTHING: Change = { bytes: 0, cost: 0 }
 
 /** A place that was probed. */
 interface Try {
-  readonly unit: Unit
-  readonly place: Place
+  readonly unit: MoveUnit
+  readonly place: UnitPlacement
   /** The score there. */
   readonly after: number
   readonly change: Change
@@ -33,7 +40,12 @@ interface Try {
 const PARTNERS = 6
 
 /** Tries steps until `probes` places have been looked at; leaves the best that was found. */
-export function anneal(game: Game, movable: readonly Unit[], probes: number, chance: Chance): void {
+export function anneal(
+  game: RebalanceSearch,
+  movable: readonly MoveUnit[],
+  probes: number,
+  chance: SeededRandom,
+): void {
   const { board, budgetBytes, price } = game
   const first = board.probes()
   let score = board.score()
@@ -43,7 +55,7 @@ export function anneal(game: Game, movable: readonly Unit[], probes: number, cha
   let leader = { total: score + price * cost, places: [...board.places] }
   let heat = 0
 
-  function changeOf(unit: Unit, place: Place): Change {
+  function changeOf(unit: MoveUnit, place: UnitPlacement): Change {
     const here = board.places[unit.row]!
     return {
       bytes: bytesTo(game, unit, place) - bytesTo(game, unit, here),
@@ -51,7 +63,7 @@ export function anneal(game: Game, movable: readonly Unit[], probes: number, cha
     }
   }
   /** The best of some places for a unit, which is lifted for it, when `so far` comes with it. */
-  function best(unit: Unit, places: readonly Place[], soFar: Change): Try | undefined {
+  function best(unit: MoveUnit, places: readonly UnitPlacement[], soFar: Change): Try | undefined {
     let found: Try | undefined
     for (const place of places) {
       const after = board.probe(place)
@@ -74,18 +86,18 @@ export function anneal(game: Game, movable: readonly Unit[], probes: number, cha
     bytes += change.bytes
     cost += change.cost
   }
-  function step(unit: Unit, targets: readonly Place[]): void {
+  function step(unit: MoveUnit, targets: readonly UnitPlacement[]): void {
     const from = board.places[unit.row]!
     board.lift(unit)
     const alone = best(unit, targets, NOTHING)
     if (!alone) return board.put(from)
     if (accepts(alone)) return take(alone)
-    const way = wayOf(game, alone.place, from)
+    const way = moveDirectionOf(game, alone.place, from)
     if (!way) return board.put(from)
     game.put(unit, alone.place)
     let chosen: Try | undefined
     for (let tries = 0; tries < PARTNERS; tries++) {
-      const partner = partnerOn(game, way, unit, movable, chance)
+      const partner = findSwapPartner(game, way, unit, movable, chance)
       if (!partner) break
       board.lift(partner.unit)
       const pair = best(partner.unit, partner.places, alone.change)
@@ -109,11 +121,14 @@ export function anneal(game: Game, movable: readonly Unit[], probes: number, cha
     const total = score + price * cost
     if (total < leader.total) leader = { total, places: [...board.places] }
   }
-  settle(game, leader.places)
+  applyUnitPlacements(game, leader.places)
 }
 
 /** Brings every unit to its place of a list. */
-export function settle({ board, put, units }: Game, places: readonly Place[]): void {
+export function applyUnitPlacements(
+  { board, put, units }: RebalanceSearch,
+  places: readonly UnitPlacement[],
+): void {
   for (const unit of units) {
     const place = places[unit.row]!
     if (board.places[unit.row] === place) continue

@@ -3,16 +3,16 @@
  * out; any placement can then be probed for fit and score.
  */
 import type { Fleet } from '../fleet/index.ts'
-import { type After, amountOf, createCounters } from './counters.ts'
-import { createGauge, SLOTS, type Touched } from './gauge.ts'
+import { amountOf, createCounters, type LoadsAfterChange } from './counters.ts'
+import { createIncrementalScore, MAX_TOUCHED_NODES, type TouchedNodeCounts } from './gauge.ts'
 import { createLoads } from './loads.ts'
 import type { Objective } from './objective.ts'
-import type { Place, Unit } from './units.ts'
+import type { MoveUnit, UnitPlacement } from './units.ts'
 
 /** The mutable state of the search. */
-export interface Board {
+export interface RebalanceState {
   /** Where each unit is, or was before it was lifted. */
-  readonly places: readonly Place[]
+  readonly places: readonly UnitPlacement[]
   /** Promised part of the capacity of a pool. */
   fullness(pool: number): number
   score(): number
@@ -21,77 +21,78 @@ export interface Board {
   /** Places probed so far. */
   probes(): number
   /** Takes a unit off; only one may be off at a time. */
-  lift(unit: Unit): void
+  lift(unit: MoveUnit): void
   /**
    * The score with the lifted unit at a place; Infinity if it does not fit there. What is too full
    * already may stay so, but not get fuller.
    */
-  probe(place: Place): number
+  probe(place: UnitPlacement): number
   /** Puts the lifted unit down. */
-  put(place: Place): void
+  put(place: UnitPlacement): void
 }
 
-const MACHINE = 1
+const VM = 1
 const STANDBY = 2
 
 /** Changes after which rounding errors are forgotten. */
 const REFRESH_AFTER = 4096
 
 /** Starts from the fleet's current placements. */
-export function createBoard(
+export function createRebalanceState(
   fleet: Fleet,
-  units: readonly Unit[],
-  initial: readonly Place[],
+  units: readonly MoveUnit[],
+  initial: readonly UnitPlacement[],
   objective: Objective,
-): Board {
+): RebalanceState {
   const places = [...initial]
   const loads = createLoads(fleet)
   const counters = createCounters(fleet, units, objective.terms)
   const { counts, totals } = counters
-  const gauge = createGauge(objective.terms, totals, counts, objective.excluded)
-  const touched: Touched = {
+  const gauge = createIncrementalScore(objective.terms, totals, counts, objective.excluded)
+  const touched: TouchedNodeCounts = {
     count: 0,
-    hosts: new Int32Array(SLOTS),
-    counts: new Float64Array(counts.length * SLOTS),
+    nodes: new Int32Array(MAX_TOUCHED_NODES),
+    counts: new Float64Array(counts.length * MAX_TOUCHED_NODES),
   }
-  const roles = new Uint8Array(SLOTS)
-  const bytes = new Float64Array(SLOTS)
-  let lifted: Unit
+  const roles = new Uint8Array(MAX_TOUCHED_NODES)
+  const bytes = new Float64Array(MAX_TOUCHED_NODES)
+  let lifted: MoveUnit
   /** Loss domain of the VM being probed. */
   let domain = -1
   let changes = 0
   let probes = 0
 
-  const after: After = {
+  const after: LoadsAfterChange = {
     used: (column, slot) =>
-      loads.used[column]![touched.hosts[slot]!]! +
-      (roles[slot]! & MACHINE ? amountOf(lifted, column) : 0),
+      loads.used[column]![touched.nodes[slot]!]! +
+      (roles[slot]! & VM ? amountOf(lifted, column) : 0),
     kept(column, slot) {
       const book = loads.books[column]
-      const host = touched.hosts[slot]!
+      const node = touched.nodes[slot]!
       if (!book) return 0
-      if (!(roles[slot]! & STANDBY)) return book.reserve[host]!
-      return book.reserveWith(host, domain, amountOf(lifted, column))
+      if (!(roles[slot]! & STANDBY)) return book.reserve[node]!
+      return book.reserveWith(node, domain, amountOf(lifted, column))
     },
-    bytes: (slot) => loads.bytes[touched.hosts[slot]!]! + bytes[slot]!,
+    bytes: (slot) => loads.bytes[touched.nodes[slot]!]! + bytes[slot]!,
   }
 
-  function slotOf(host: number): number {
-    for (let slot = 0; slot < touched.count; slot++) if (touched.hosts[slot] === host) return slot
+  function slotOf(node: number): number {
+    for (let slot = 0; slot < touched.count; slot++) if (touched.nodes[slot] === node) return slot
     const slot = touched.count++
-    touched.hosts[slot] = host
+    touched.nodes[slot] = node
     roles[slot] = 0
     bytes[slot] = 0
-    for (let t = 0; t < counts.length; t++) touched.counts[t * SLOTS + slot] = counts[t]![host]!
+    for (let t = 0; t < counts.length; t++)
+      touched.counts[t * MAX_TOUCHED_NODES + slot] = counts[t]![node]!
     return slot
   }
   /** Accounts for a placement on the nodes it affects. */
-  function touch({ host, pools, standby }: Place, sign: 1 | -1): void {
+  function touch({ node, pools, standby }: UnitPlacement, sign: 1 | -1): void {
     touched.count = 0
-    if (host >= 0) {
-      const slot = slotOf(host)
-      roles[slot]! |= MACHINE
-      counters.addMachine(touched, slot, lifted.row, sign)
+    if (node >= 0) {
+      const slot = slotOf(node)
+      roles[slot]! |= VM
+      counters.addVm(touched, slot, lifted.row, sign)
     }
     if (standby >= 0) {
       const slot = slotOf(standby)
@@ -102,13 +103,13 @@ export function createBoard(
       const size = sign * lifted.volumes[v]!.sizeBytes
       const rows = pools[v]!
       for (let i = 0; i < rows.length; i++) {
-        const slot = slotOf(fleet.poolHost[rows[i]!]!)
+        const slot = slotOf(fleet.poolNode[rows[i]!]!)
         bytes[slot]! += size
         counters.addBytes(touched, slot, size)
       }
     }
   }
-  function settle(place: Place, sign: 1 | -1): void {
+  function settle(place: UnitPlacement, sign: 1 | -1): void {
     touch(place, sign)
     loads.settle(lifted, place, sign)
     roles.fill(0, 0, touched.count)
@@ -116,7 +117,7 @@ export function createBoard(
     counters.finish(touched, after)
     for (let t = 0; t < counts.length; t++) {
       for (let slot = 0; slot < touched.count; slot++) {
-        counts[t]![touched.hosts[slot]!] = touched.counts[t * SLOTS + slot]!
+        counts[t]![touched.nodes[slot]!] = touched.counts[t * MAX_TOUCHED_NODES + slot]!
       }
     }
     gauge.apply(touched)
@@ -140,7 +141,7 @@ export function createBoard(
     probe(place) {
       probes++
       if (!loads.fits(lifted, place)) return Number.POSITIVE_INFINITY
-      domain = place.host < 0 ? -1 : fleet.lossDomains[place.host]!
+      domain = place.node < 0 ? -1 : fleet.lossDomains[place.node]!
       touch(place, 1)
       counters.finish(touched, after)
       return gauge.scoreWith(touched)

@@ -2,12 +2,12 @@
  * Per-node counters for the terms of a rebalance objective, and each unit's contribution to them.
  */
 import type { Fleet } from '../fleet/index.ts'
-import { SLOTS, type Touched } from './gauge.ts'
-import type { Measure, RoomNeeds, Term } from './objective.ts'
-import type { Unit } from './units.ts'
+import { MAX_TOUCHED_NODES, type TouchedNodeCounts } from './gauge.ts'
+import type { Measure, ObjectiveTerm, ReferenceVmSize } from './objective.ts'
+import type { MoveUnit } from './units.ts'
 
 /** How the nodes of a change are loaded after it, by slot. */
-export interface After {
+export interface LoadsAfterChange {
   used(column: number, slot: number): number
   /** What is kept for standbys. */
   kept(column: number, slot: number): number
@@ -20,11 +20,11 @@ export interface Counters {
   readonly counts: readonly Float64Array[]
   /** Each term's divisor, by node row. */
   readonly totals: readonly Float64Array[]
-  addMachine(touched: Touched, slot: number, unit: number, sign: number): void
-  addStandby(touched: Touched, slot: number, sign: number): void
-  addBytes(touched: Touched, slot: number, bytes: number): void
+  addVm(touched: TouchedNodeCounts, slot: number, unit: number, sign: number): void
+  addStandby(touched: TouchedNodeCounts, slot: number, sign: number): void
+  addBytes(touched: TouchedNodeCounts, slot: number, bytes: number): void
   /** Fills in the values that are not sums: failover reserves and remaining capacity. */
-  finish(touched: Touched, after: After): void
+  finish(touched: TouchedNodeCounts, after: LoadsAfterChange): void
 }
 
 interface Row {
@@ -32,19 +32,19 @@ interface Row {
   /** Column row of "column" and "reserve"; -1 otherwise. */
   readonly column: number
   /** The contribution of each unit's VM, by unit row. */
-  readonly byMachine: Float64Array | undefined
+  readonly byVm: Float64Array | undefined
   /** What a standby adds. */
   readonly byStandby: number
   /** What a byte adds. */
   readonly byByte: number
-  readonly room: ((slot: number, host: number, after: After) => number) | undefined
+  readonly room: ((slot: number, node: number, after: LoadsAfterChange) => number) | undefined
 }
 
 /** Counters that begin as the fleet is. */
 export function createCounters(
   fleet: Fleet,
-  units: readonly Unit[],
-  terms: readonly Term[],
+  units: readonly MoveUnit[],
+  terms: readonly ObjectiveTerm[],
 ): Counters {
   const rows = terms.map(({ measure }) => rowOf(fleet, units, measure))
   const special = rows.flatMap(({ of }, t) => (of === 'reserve' || of === 'room' ? [t] : []))
@@ -52,24 +52,26 @@ export function createCounters(
   return {
     counts: rows.map((row) => countsOf(fleet, units, row)),
     totals: terms.map((term) => term.totals ?? totalsOf(fleet, term.measure)),
-    addMachine({ counts }, slot, unit, sign) {
+    addVm({ counts }, slot, unit, sign) {
       for (let t = 0; t < rows.length; t++) {
-        const { byMachine } = rows[t]!
-        if (byMachine) counts[t * SLOTS + slot]! += sign * byMachine[unit]!
+        const { byVm } = rows[t]!
+        if (byVm) counts[t * MAX_TOUCHED_NODES + slot]! += sign * byVm[unit]!
       }
     },
     addStandby({ counts }, slot, sign) {
-      for (let t = 0; t < rows.length; t++) counts[t * SLOTS + slot]! += sign * rows[t]!.byStandby
+      for (let t = 0; t < rows.length; t++)
+        counts[t * MAX_TOUCHED_NODES + slot]! += sign * rows[t]!.byStandby
     },
     addBytes({ counts }, slot, bytes) {
-      for (let t = 0; t < rows.length; t++) counts[t * SLOTS + slot]! += bytes * rows[t]!.byByte
+      for (let t = 0; t < rows.length; t++)
+        counts[t * MAX_TOUCHED_NODES + slot]! += bytes * rows[t]!.byByte
     },
-    finish({ count, counts, hosts }, after) {
+    finish({ count, counts, nodes }, after) {
       for (const t of special) {
         const { column, room } = rows[t]!
         for (let slot = 0; slot < count; slot++) {
-          counts[t * SLOTS + slot] = room
-            ? room(slot, hosts[slot]!, after)
+          counts[t * MAX_TOUCHED_NODES + slot] = room
+            ? room(slot, nodes[slot]!, after)
             : after.kept(column, slot)
         }
       }
@@ -77,27 +79,27 @@ export function createCounters(
   }
 }
 
-function rowOf(fleet: Fleet, units: readonly Unit[], measure: Measure): Row {
-  const nothing = { column: -1, byMachine: undefined, byStandby: 0, byByte: 0 }
+function rowOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): Row {
+  const nothing = { column: -1, byVm: undefined, byStandby: 0, byByte: 0 }
   const row: Row = { of: measure.of, ...nothing, room: undefined }
-  const perMachine = (count: (unit: Unit) => number) =>
-    Float64Array.from(units, (unit) => (unit.machine ? count(unit) : 0))
+  const perVm = (count: (unit: MoveUnit) => number) =>
+    Float64Array.from(units, (unit) => (unit.vm ? count(unit) : 0))
   switch (measure.of) {
     case 'column': {
       const column = fleet.columnRow(measure.column)
-      return { ...row, column, byMachine: perMachine((unit) => amountOf(unit, column)) }
+      return { ...row, column, byVm: perVm((unit) => amountOf(unit, column)) }
     }
     case 'reserve':
       return { ...row, column: fleet.columnRow(measure.column) }
     case 'storage':
       return { ...row, byByte: 1 }
-    case 'machines':
-      return { ...row, byMachine: perMachine(() => 1) }
+    case 'vms':
+      return { ...row, byVm: perVm(() => 1) }
     case 'places':
-      return { ...row, byMachine: perMachine(() => 1), byStandby: 1 }
+      return { ...row, byVm: perVm(() => 1), byStandby: 1 }
     case 'load': {
-      const { byMachine } = measure
-      return { ...row, byMachine: perMachine(({ machine }) => byMachine.get(machine!.name) ?? 0) }
+      const { byVm } = measure
+      return { ...row, byVm: perVm(({ vm }) => byVm.get(vm!.name) ?? 0) }
     }
     case 'room':
       return { ...row, room: roomOf(fleet, measure.needs) }
@@ -105,22 +107,25 @@ function rowOf(fleet: Fleet, units: readonly Unit[], measure: Measure): Row {
 }
 
 /** What a unit's VM takes of a column. */
-export function amountOf({ machine }: Unit, column: number): number {
-  for (const taken of machine?.amounts ?? []) if (taken.column === column) return taken.amount
+export function amountOf({ vm }: MoveUnit, column: number): number {
+  for (const taken of vm?.amounts ?? []) if (taken.column === column) return taken.amount
   return 0
 }
 
 /** How many more VMs fit; rises more steeply toward each whole VM, to defragment free capacity. */
-function roomOf(fleet: Fleet, { amounts, storageBytes }: RoomNeeds): NonNullable<Row['room']> {
+function roomOf(
+  fleet: Fleet,
+  { amounts, storageBytes }: ReferenceVmSize,
+): NonNullable<Row['room']> {
   const needs = Object.entries(amounts).map(
     ([name, amount]) => [fleet.columnRow(name), amount] as const,
   )
   const storage = storageOf(fleet)
-  return (slot, host, after) => {
+  return (slot, node, after) => {
     let most = Number.POSITIVE_INFINITY
-    if (storageBytes > 0) most = (storage[host]! - after.bytes(slot)) / storageBytes
+    if (storageBytes > 0) most = (storage[node]! - after.bytes(slot)) / storageBytes
     for (const [column, amount] of needs) {
-      const capacity = fleet.columns[column]!.capacity[host]!
+      const capacity = fleet.columns[column]!.capacity[node]!
       const free = capacity - after.used(column, slot) - after.kept(column, slot)
       most = Math.min(most, free / amount)
     }
@@ -131,9 +136,9 @@ function roomOf(fleet: Fleet, { amounts, storageBytes }: RoomNeeds): NonNullable
 }
 
 /** Bytes that each node's pools may provision. */
-function storageOf({ hostCount, poolCapacity, poolHost }: Fleet): Float64Array {
-  const bytes = new Float64Array(hostCount)
-  for (const [pool, host] of poolHost.entries()) bytes[host]! += poolCapacity[pool]!
+function storageOf({ nodeCount, poolCapacity, poolNode }: Fleet): Float64Array {
+  const bytes = new Float64Array(nodeCount)
+  for (const [pool, node] of poolNode.entries()) bytes[node]! += poolCapacity[pool]!
   return bytes
 }
 
@@ -142,30 +147,30 @@ function totalsOf(fleet: Fleet, measure: Measure): Float64Array {
   if (measure.of === 'column' || measure.of === 'reserve') {
     return fleet.columns[fleet.columnRow(measure.column)]!.capacity
   }
-  return new Float64Array(fleet.hostCount).fill(1)
+  return new Float64Array(fleet.nodeCount).fill(1)
 }
 
-function countsOf(fleet: Fleet, units: readonly Unit[], row: Row): Float64Array {
-  const counts = new Float64Array(fleet.hostCount)
-  for (const { machine, row: unit } of units) {
-    if (!machine) continue
-    counts[machine.host]! += row.byMachine?.[unit] ?? 0
-    if (machine.standby >= 0) counts[machine.standby]! += row.byStandby
+function countsOf(fleet: Fleet, units: readonly MoveUnit[], row: Row): Float64Array {
+  const counts = new Float64Array(fleet.nodeCount)
+  for (const { vm, row: unit } of units) {
+    if (!vm) continue
+    counts[vm.node]! += row.byVm?.[unit] ?? 0
+    if (vm.standby >= 0) counts[vm.standby]! += row.byStandby
   }
   for (const { pools, sizeBytes } of fleet.volumes.values()) {
-    for (const pool of pools) counts[fleet.poolHost[pool]!]! += sizeBytes * row.byByte
+    for (const pool of pools) counts[fleet.poolNode[pool]!]! += sizeBytes * row.byByte
   }
-  const { columns, poolHost, poolPromised } = fleet
-  const bytes = new Float64Array(fleet.hostCount)
-  for (const [pool, host] of poolHost.entries()) bytes[host]! += poolPromised[pool]!
-  const after: After = {
-    used: (column, host) => columns[column]!.used[host]!,
-    kept: (column, host) => columns[column]!.standby?.reserve[host] ?? 0,
-    bytes: (host) => bytes[host]!,
+  const { columns, poolNode, poolPromised } = fleet
+  const bytes = new Float64Array(fleet.nodeCount)
+  for (const [pool, node] of poolNode.entries()) bytes[node]! += poolPromised[pool]!
+  const after: LoadsAfterChange = {
+    used: (column, node) => columns[column]!.used[node]!,
+    kept: (column, node) => columns[column]!.standby?.reserve[node] ?? 0,
+    bytes: (node) => bytes[node]!,
   }
-  for (let host = 0; host < counts.length; host++) {
-    if (row.room) counts[host] = row.room(host, host, after)
-    else if (row.of === 'reserve') counts[host] = after.kept(row.column, host)
+  for (let node = 0; node < counts.length; node++) {
+    if (row.room) counts[node] = row.room(node, node, after)
+    else if (row.of === 'reserve') counts[node] = after.kept(row.column, node)
   }
   return counts
 }

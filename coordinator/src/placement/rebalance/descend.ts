@@ -2,9 +2,9 @@
  * The first, fast phase of the rebalance search: greedily takes the step with the most gain per
  * copied byte.
  */
-import { createLazyQueue, type Offer } from './lazy-queue.ts'
-import { bytesTo, type Game, targetsOf } from './targets.ts'
-import type { Place, Unit } from './units.ts'
+import { createLazyQueue, type MoveCandidate } from './lazy-queue.ts'
+import { bytesTo, type RebalanceSearch, targetsOf } from './targets.ts'
+import type { MoveUnit, UnitPlacement } from './units.ts'
 
 /** Gains below this are rounding errors. */
 export const SMALLEST_GAIN = 1e-9
@@ -16,7 +16,7 @@ export function rankOf(gain: number, bytes: number): number {
 }
 
 /** Moves units until no single step is worth its bytes, or `probes` places have been looked at. */
-export function descend(game: Game, movable: readonly Unit[], probes: number): void {
+export function descend(game: RebalanceSearch, movable: readonly MoveUnit[], probes: number): void {
   const { board } = game
   const last = board.probes() + probes
   const queue = createLazyQueue((unit) => bestStep(game, unit))
@@ -41,14 +41,14 @@ export function descend(game: Game, movable: readonly Unit[], probes: number): v
   }
 }
 
-function bestStep(game: Game, unit: Unit): Offer | undefined {
+function bestStep(game: RebalanceSearch, unit: MoveUnit): MoveCandidate | undefined {
   const { board, price } = game
   const here = board.places[unit.row]!
   const targets = targetsOf(game, unit, here)
   if (targets.length === 0) return undefined
   const before = board.score()
   const bytesHere = bytesTo(game, unit, here)
-  let best: Place | undefined
+  let best: UnitPlacement | undefined
   let bestRank = 0
   board.lift(unit)
   for (const place of targets) {

@@ -1,13 +1,13 @@
 /** Test fixture: fleets to rebalance, and an independent check of the rules. */
 
-import { createChance } from '../chance.ts'
+import { createSeededRandom } from '../chance.ts'
 import { createFleet, type Fleet } from '../fleet/index.ts'
 import type { Objective } from './objective.ts'
 import type { MoveRules } from './units.ts'
 
 /** Rules that a test checks and a plan has to keep. */
 export const STRICT: MoveRules = {
-  machineHosts: () => undefined,
+  vmNodes: () => undefined,
   volumePools: () => undefined,
   volumeSpread: () => [],
   locality: () => 'Required',
@@ -18,8 +18,8 @@ export const STRICT: MoveRules = {
 /** How a random fleet is made. */
 export interface Shape {
   readonly seed: number
-  readonly hosts: number
-  readonly machines: number
+  readonly nodes: number
+  readonly vms: number
   /** Nodes per rack; 0 for no racks. */
   readonly rack?: number
   /** Replicas of each volume. */
@@ -32,24 +32,24 @@ export interface Shape {
 
 /** A fleet whose last fifth of nodes is empty, and that keeps `STRICT`. */
 export function randomFleet(shape: Shape): Fleet {
-  const { hosts, machines, pinEvery = 0, rack = 0, replicas = 2, seed, volumes = 1 } = shape
-  const chance = createChance(seed)
+  const { nodes, vms, pinEvery = 0, rack = 0, replicas = 2, seed, volumes = 1 } = shape
+  const chance = createSeededRandom(seed)
   const fleet = createFleet({
-    hosts: Array.from({ length: hosts }, (_, host) => ({
-      name: `host-${host}`,
-      labels: rack > 0 ? { rack: `r${host % rack}` } : {},
+    nodes: Array.from({ length: nodes }, (_, node) => ({
+      name: `host-${node}`,
+      labels: rack > 0 ? { rack: `r${node % rack}` } : {},
       capacity: { memory: 64 + 64 * chance.below(2), cpu: 32_000 },
     })),
-    pools: Array.from({ length: hosts }, (_, host) => ({
-      name: `pool-${host}`,
-      host,
+    pools: Array.from({ length: nodes }, (_, node) => ({
+      name: `pool-${node}`,
+      node,
       capacityBytes: 1000,
     })),
     standbyColumns: ['memory'],
     lossLabel: rack > 0 ? 'rack' : '',
   })
-  const usable = Math.max(replicas + 1, Math.ceil(hosts * 0.8))
-  for (let index = 0, tries = 0; index < machines && tries < 50 * machines; tries++) {
+  const usable = Math.max(replicas + 1, Math.ceil(nodes * 0.8))
+  for (let index = 0, tries = 0; index < vms && tries < 50 * vms; tries++) {
     const pools = [...new Set(Array.from({ length: replicas }, () => chance.below(usable)))]
     const standby = pools.find((pool) => fleet.lossDomains[pool] !== fleet.lossDomains[pools[0]!])
     if (pools.length < replicas || standby === undefined) continue
@@ -64,10 +64,10 @@ export function randomFleet(shape: Shape): Fleet {
       { column: 0, amount: size },
       { column: 1, amount: 1000 * Math.ceil(size / 4) },
     ]
-    fleet.putMachine({ name, host: pools[0]!, standby, amounts, volumes: own, pinned })
+    fleet.putVm({ name, node: pools[0]!, standby, amounts, volumes: own, pinned })
     if (brokenRules(fleet).length === 0) index++
     else {
-      fleet.removeMachine(name)
+      fleet.removeVm(name)
       for (const volume of own) fleet.removeVolume(volume)
     }
   }
@@ -77,16 +77,16 @@ export function randomFleet(shape: Shape): Fleet {
 /** Everything in a fleet that is against `STRICT` or does not fit, counted from nothing. */
 export function brokenRules(fleet: Fleet): string[] {
   const broken: string[] = []
-  const { lossDomains, poolHost } = fleet
-  const hostsOf = (volume: string) => fleet.volumes.get(volume)!.pools.map((row) => poolHost[row]!)
+  const { lossDomains, poolNode } = fleet
+  const nodesOf = (volume: string) => fleet.volumes.get(volume)!.pools.map((row) => poolNode[row]!)
   for (const { name, pools } of fleet.volumes.values()) {
-    if (new Set(hostsOf(name)).size < pools.length) broken.push(`${name} twice on one host`)
+    if (new Set(nodesOf(name)).size < pools.length) broken.push(`${name} twice on one host`)
   }
-  for (const { host, name, standby, volumes } of fleet.machines.values()) {
-    if (!volumes.every((volume) => hostsOf(volume).includes(host))) broken.push(`${name} is remote`)
-    if (standby < 0 || !volumes.every((volume) => hostsOf(volume).includes(standby))) {
+  for (const { node, name, standby, volumes } of fleet.vms.values()) {
+    if (!volumes.every((volume) => nodesOf(volume).includes(node))) broken.push(`${name} is remote`)
+    if (standby < 0 || !volumes.every((volume) => nodesOf(volume).includes(standby))) {
       broken.push(`${name} has its standby on ${standby}, without its data`)
-    } else if (lossDomains[standby] === lossDomains[host]) broken.push(`${name} lost with standby`)
+    } else if (lossDomains[standby] === lossDomains[node]) broken.push(`${name} lost with standby`)
   }
   for (let pool = 0; pool < fleet.poolCount; pool++) {
     let promised = 0
@@ -98,17 +98,17 @@ export function brokenRules(fleet: Fleet): string[] {
   for (const [column, { capacity, standby: kept }] of fleet.columns.entries()) {
     const amountOf = (amounts: readonly { column: number; amount: number }[]) =>
       amounts.reduce((sum, taken) => sum + (taken.column === column ? taken.amount : 0), 0)
-    for (let host = 0; host < fleet.hostCount; host++) {
+    for (let node = 0; node < fleet.nodeCount; node++) {
       let used = 0
       const inbound = new Map<number, number>()
-      for (const machine of fleet.machines.values()) {
-        if (machine.host === host) used += amountOf(machine.amounts)
-        if (machine.standby !== host || !kept) continue
-        const domain = lossDomains[machine.host]!
-        inbound.set(domain, (inbound.get(domain) ?? 0) + amountOf(machine.amounts))
+      for (const vm of fleet.vms.values()) {
+        if (vm.node === node) used += amountOf(vm.amounts)
+        if (vm.standby !== node || !kept) continue
+        const domain = lossDomains[vm.node]!
+        inbound.set(domain, (inbound.get(domain) ?? 0) + amountOf(vm.amounts))
       }
       const all = used + Math.max(0, ...inbound.values())
-      if (all > capacity[host]!) broken.push(`host ${host} needs ${all} of column ${column}`)
+      if (all > capacity[node]!) broken.push(`host ${node} needs ${all} of column ${column}`)
     }
   }
   return broken
@@ -143,7 +143,7 @@ export function ganetiObjective(totals: GanetiTotals): Objective {
       { measure: { of: 'storage' }, weight: 1, kind: 'sd', totals: totals.storageBytes },
       { measure: { of: 'reserve', column: 'memory' }, weight: 1, kind: 'sd', ...memory },
       { measure: { of: 'column', column: 'cpu' }, weight: 1, kind: 'sd', totals: totals.cpu },
-      { measure: { of: 'machines' }, weight: 3, kind: 'sd' },
+      { measure: { of: 'vms' }, weight: 3, kind: 'sd' },
       { measure: { of: 'places' }, weight: 1, kind: 'sd' },
       { measure: { of: 'places' }, weight: 1, kind: 'sd', totals: totals.places },
       { measure: { of: 'reserve', column: 'memory' }, weight: 0.25, kind: 'sum', ...memory },

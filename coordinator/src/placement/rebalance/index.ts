@@ -5,10 +5,10 @@
 export { applyMove, type PlannedMove } from './moves.ts'
 export * from './objective.ts'
 export {
-  type Appraisal,
+  type PlanCheckpoint,
   planRebalance,
   type RebalanceOptions,
   type RebalancePlan,
-  type Stop,
+  type ScoreBreakdown,
 } from './plan.ts'
 export type { MoveRules } from './units.ts'

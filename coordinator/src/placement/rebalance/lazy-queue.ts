@@ -2,12 +2,12 @@
  * A priority queue for lazy greedy search: a unit's gain is recomputed only when it reaches the
  * top. Gains mostly shrink as other units move, so few are recomputed per move.
  */
-import type { Place, Unit } from './units.ts'
+import type { MoveUnit, UnitPlacement } from './units.ts'
 
 /** A unit's best move. */
-export interface Offer {
-  readonly unit: Unit
-  readonly place: Place
+export interface MoveCandidate {
+  readonly unit: MoveUnit
+  readonly place: UnitPlacement
   /** The higher, the sooner. */
   readonly rank: number
 }
@@ -15,15 +15,15 @@ export interface Offer {
 /** A queue of offers. */
 export interface LazyQueue {
   /** Asks a unit and takes up its offer, if it has one, in the place of an earlier one. */
-  ask(unit: Unit): void
+  ask(unit: MoveUnit): void
   /** Says that something has moved: what was offered before has to be confirmed. */
   moved(): void
   /** Takes out the best offer; undefined if there is none. */
-  take(): Offer | undefined
+  take(): MoveCandidate | undefined
 }
 
 interface Entry {
-  readonly offer: Offer
+  readonly offer: MoveCandidate
   readonly version: number
 }
 
@@ -31,13 +31,13 @@ interface Entry {
 const MOST_STALE = 3
 
 /** An empty queue whose offers come from `offerOf`. */
-export function createLazyQueue(offerOf: (unit: Unit) => Offer | undefined): LazyQueue {
+export function createLazyQueue(offerOf: (unit: MoveUnit) => MoveCandidate | undefined): LazyQueue {
   /** In rising order of rank; offers that others have replaced since are among them. */
   let entries: Entry[] = []
-  const latest = new Map<Unit, Offer>()
+  const latest = new Map<MoveUnit, MoveCandidate>()
   let version = 0
 
-  function ask(unit: Unit): void {
+  function ask(unit: MoveUnit): void {
     const offer = offerOf(unit)
     latest.delete(unit)
     if (!offer) return

@@ -2,7 +2,7 @@
 import { assert } from '@keelson/shared/errors'
 import { type Fleet, MEMORY } from '../fleet/index.ts'
 import { amountOf } from './counters.ts'
-import type { Place, Unit } from './units.ts'
+import type { MoveUnit, UnitPlacement } from './units.ts'
 
 /** One move. */
 export interface PlannedMove {
@@ -18,13 +18,13 @@ export interface PlannedMove {
   /** Name of the VM (Migrate, Standby) or the volume (Replica). */
   readonly subject: string
   /** Node rows; those of the failover node (-1 for none) if only that changes. */
-  readonly fromHost: number
-  readonly toHost: number
+  readonly fromNode: number
+  readonly toNode: number
   /** Pool rows of a replica. */
   readonly fromPool?: number
   readonly toPool?: number
   /** A VM whose failover node changes when the move ends, and the new node row (-1 for none). */
-  readonly standby?: { readonly machine: string; readonly host: number }
+  readonly standby?: { readonly vm: string; readonly node: number }
   /** Bytes of volumes to copy. */
   readonly copiedBytes: number
   /** Memory to copy, in bytes. */
@@ -37,9 +37,9 @@ export interface PlannedMove {
 
 /** One step of a unit. */
 export interface Step {
-  readonly unit: Unit
-  readonly from: Place
-  readonly to: Place
+  readonly unit: MoveUnit
+  readonly from: UnitPlacement
+  readonly to: UnitPlacement
   readonly copiedBytes: number
   /** Moves it consists of. */
   readonly moves: number
@@ -52,19 +52,22 @@ export interface Step {
 type Move = Omit<PlannedMove, 'number' | 'step' | 'gain' | 'after'>
 
 /** The moves of one step of a unit. */
-export function movesOf(fleet: Fleet, unit: Unit, from: Place, to: Place): readonly Move[] {
-  const { machine } = unit
+export function movesOf(
+  fleet: Fleet,
+  unit: MoveUnit,
+  from: UnitPlacement,
+  to: UnitPlacement,
+): readonly Move[] {
+  const { vm } = unit
   const standby =
-    machine && from.standby !== to.standby
-      ? { standby: { machine: machine.name, host: to.standby } }
-      : {}
-  if (machine && from.host !== to.host) {
+    vm && from.standby !== to.standby ? { standby: { vm: vm.name, node: to.standby } } : {}
+  if (vm && from.node !== to.node) {
     return [
       {
         kind: 'Migrate',
-        subject: machine.name,
-        fromHost: from.host,
-        toHost: to.host,
+        subject: vm.name,
+        fromNode: from.node,
+        toNode: to.node,
         ...standby,
         copiedBytes: 0,
         memoryBytes: amountOf(unit, MEMORY),
@@ -74,13 +77,13 @@ export function movesOf(fleet: Fleet, unit: Unit, from: Place, to: Place): reado
   const replicas = replicaMoves(fleet, unit, from, to)
   const last = replicas.at(-1)
   if (last) return [...replicas.slice(0, -1), { ...last, ...standby }]
-  assert(machine !== undefined, 'a step without moves')
+  assert(vm !== undefined, 'a step without moves')
   return [
     {
       kind: 'Standby',
-      subject: machine.name,
-      fromHost: from.standby,
-      toHost: to.standby,
+      subject: vm.name,
+      fromNode: from.standby,
+      toNode: to.standby,
       ...standby,
       copiedBytes: 0,
       memoryBytes: 0,
@@ -88,7 +91,12 @@ export function movesOf(fleet: Fleet, unit: Unit, from: Place, to: Place): reado
   ]
 }
 
-function replicaMoves({ poolHost }: Fleet, unit: Unit, from: Place, to: Place): Move[] {
+function replicaMoves(
+  { poolNode }: Fleet,
+  unit: MoveUnit,
+  from: UnitPlacement,
+  to: UnitPlacement,
+): Move[] {
   return unit.volumes.flatMap(({ name, sizeBytes }, volume) =>
     from.pools[volume]!.flatMap((fromPool, index): Move[] => {
       const toPool = to.pools[volume]![index]!
@@ -97,8 +105,8 @@ function replicaMoves({ poolHost }: Fleet, unit: Unit, from: Place, to: Place): 
         {
           kind: 'Replica',
           subject: name,
-          fromHost: poolHost[fromPool]!,
-          toHost: poolHost[toPool]!,
+          fromNode: poolNode[fromPool]!,
+          toNode: poolNode[toPool]!,
           fromPool,
           toPool,
           copiedBytes: sizeBytes,
@@ -139,13 +147,13 @@ export function applyMove(fleet: Fleet, move: PlannedMove): void {
     fleet.putVolume({ ...volume, pools })
   }
   if (kind === 'Migrate') {
-    const machine = fleet.machines.get(subject)
-    const there = machine?.host === move.fromHost
-    assert(machine && there, `machine ${subject} is not on host ${move.fromHost}`)
-    fleet.putMachine({ ...machine, host: move.toHost, standby: standby?.host ?? machine.standby })
+    const vm = fleet.vms.get(subject)
+    const there = vm?.node === move.fromNode
+    assert(vm && there, `machine ${subject} is not on host ${move.fromNode}`)
+    fleet.putVm({ ...vm, node: move.toNode, standby: standby?.node ?? vm.standby })
   } else if (standby) {
-    const machine = fleet.machines.get(standby.machine)
-    assert(machine !== undefined, `machine ${standby.machine} is not in the fleet`)
-    fleet.putMachine({ ...machine, standby: standby.host })
+    const vm = fleet.vms.get(standby.vm)
+    assert(vm !== undefined, `machine ${standby.vm} is not in the fleet`)
+    fleet.putVm({ ...vm, standby: standby.node })
   }
 }

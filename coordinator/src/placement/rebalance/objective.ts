@@ -12,23 +12,23 @@ export type Measure =
   /** Bytes its pools have promised. */
   | { readonly of: 'storage' }
   /** The VMs it runs. */
-  | { readonly of: 'machines' }
+  | { readonly of: 'vms' }
   /** The VMs it runs plus those it is the failover node for. */
   | { readonly of: 'places' }
   /** Measured load of its VMs, by VM name; unlisted VMs have none. */
-  | { readonly of: 'load'; readonly byMachine: ReadonlyMap<string, number> }
+  | { readonly of: 'load'; readonly byVm: ReadonlyMap<string, number> }
   /** How many more VMs of this size fit, after its failover reserve. */
-  | { readonly of: 'room'; readonly needs: RoomNeeds }
+  | { readonly of: 'room'; readonly needs: ReferenceVmSize }
 
 /** A VM that is to fit as often as possible. */
-export interface RoomNeeds {
+export interface ReferenceVmSize {
   /** Amounts by column name. */
   readonly amounts: Readonly<Record<string, number>>
   readonly storageBytes: number
 }
 
 /** One part of an objective. */
-export interface Term {
+export interface ObjectiveTerm {
   readonly measure: Measure
   readonly weight: number
   /** Population standard deviation, mean or sum over the nodes. */
@@ -45,13 +45,13 @@ export interface Term {
 /** What a rebalance makes small. */
 export interface Objective {
   readonly name: string
-  readonly terms: readonly Term[]
+  readonly terms: readonly ObjectiveTerm[]
   /** 1 for excluded nodes, such as cordoned ones; by node row. */
   readonly excluded?: Uint8Array
 }
 
 /** Every node is used to the same part of what it has, and little is kept for standbys. */
-export const SPREAD: Objective = {
+export const SPREAD_OBJECTIVE: Objective = {
   name: 'spread',
   terms: [
     { measure: { of: 'column', column: 'memory' }, weight: 1, kind: 'sd' },
@@ -66,7 +66,7 @@ export const SPREAD: Objective = {
  * Capacity for as many more VMs of one size as possible. Nodes that are nearly empty become empty
  * and leftovers too small for a VM come together.
  */
-export function capacityObjective(needs: RoomNeeds): Objective {
+export function capacityObjective(needs: ReferenceVmSize): Objective {
   return {
     name: 'capacity',
     terms: [
@@ -78,13 +78,13 @@ export function capacityObjective(needs: RoomNeeds): Objective {
 
 /** Even measured load, by VM name, in parts of the cpu of a node (1000 = one core). */
 export function loadObjective(
-  byMachine: ReadonlyMap<string, number>,
+  byVm: ReadonlyMap<string, number>,
   cpuMillis: Float64Array,
 ): Objective {
   return {
     name: 'load',
     terms: [
-      { measure: { of: 'load', byMachine }, weight: 1, kind: 'sd', totals: cpuMillis },
+      { measure: { of: 'load', byVm }, weight: 1, kind: 'sd', totals: cpuMillis },
       { measure: { of: 'column', column: 'memory' }, weight: 0.2, kind: 'sd' },
     ],
   }

@@ -4,34 +4,40 @@
  */
 import type { Fleet } from '../fleet/index.ts'
 import { rankOf } from './descend.ts'
-import { createLazyQueue, type Offer } from './lazy-queue.ts'
+import { createLazyQueue, type MoveCandidate } from './lazy-queue.ts'
 import { movesOf, type Step } from './moves.ts'
 import { groupsOf, routeOf, withGroups } from './route.ts'
-import { bytesTo, type Game } from './targets.ts'
-import { copiedBytes, inPosition, type Place, samePlace, type Unit } from './units.ts'
+import { bytesTo, type RebalanceSearch } from './targets.ts'
+import {
+  alignReplicaOrder,
+  copiedBytes,
+  type MoveUnit,
+  samePlace,
+  type UnitPlacement,
+} from './units.ts'
 
 /**
  * Takes at most `maximumMoves` moves from the initial placement. Units whose target is unreachable
  * stay.
  */
 export function takeSteps(
-  game: Game,
-  targets: readonly Place[],
+  game: RebalanceSearch,
+  targets: readonly UnitPlacement[],
   fleet: Fleet,
   maximumMoves: number,
 ): Step[] {
   const { board, budgetBytes } = game
-  const { poolHost } = fleet
+  const { poolNode } = fleet
   const pending = pendingOf(game, targets)
   const neighbours = createNeighbours()
   for (const [unit, end] of pending) {
-    neighbours.add(unit, hostsOf(poolHost, board.places[unit.row]!))
-    neighbours.add(unit, hostsOf(poolHost, end))
+    neighbours.add(unit, nodesOf(poolNode, board.places[unit.row]!))
+    neighbours.add(unit, nodesOf(poolNode, end))
   }
-  const queue = createLazyQueue((unit) => bestStop(game, poolHost, unit, pending.get(unit)!))
+  const queue = createLazyQueue((unit) => bestStop(game, poolNode, unit, pending.get(unit)!))
   for (const unit of pending.keys()) queue.ask(unit)
   const steps: Step[] = []
-  const blocked = new Set<Unit>()
+  const blocked = new Set<MoveUnit>()
   let bytes = 0
   let moves = 0
   for (let offer = queue.take(); offer; offer = queue.take()) {
@@ -47,8 +53,8 @@ export function takeSteps(
     moves += more
     if (samePlace(place, pending.get(unit)!)) pending.delete(unit)
     queue.moved()
-    neighbours.add(unit, hostsOf(poolHost, place))
-    const touched = [...hostsOf(poolHost, here), ...hostsOf(poolHost, place)]
+    neighbours.add(unit, nodesOf(poolNode, place))
+    const touched = [...nodesOf(poolNode, here), ...nodesOf(poolNode, place)]
     for (const other of neighbours.of(touched, blocked)) if (pending.has(other)) queue.ask(other)
     blocked.clear()
   }
@@ -57,26 +63,29 @@ export function takeSteps(
 
 /** Indexes units by their source, target and intermediate nodes. */
 function createNeighbours() {
-  const byHost = new Map<number, Set<Unit>>()
+  const byNode = new Map<number, Set<MoveUnit>>()
   return {
-    add(unit: Unit, hosts: readonly number[]): void {
-      for (const host of hosts) byHost.set(host, (byHost.get(host) ?? new Set()).add(unit))
+    add(unit: MoveUnit, nodes: readonly number[]): void {
+      for (const node of nodes) byNode.set(node, (byNode.get(node) ?? new Set()).add(unit))
     },
     /** The units of these nodes plus the others given, deduplicated and in row order. */
-    of(hosts: readonly number[], others: Iterable<Unit>): readonly Unit[] {
+    of(nodes: readonly number[], others: Iterable<MoveUnit>): readonly MoveUnit[] {
       const found = new Set(others)
-      for (const host of new Set(hosts)) for (const unit of byHost.get(host) ?? []) found.add(unit)
+      for (const node of new Set(nodes)) for (const unit of byNode.get(node) ?? []) found.add(unit)
       return [...found].sort((one, other) => one.row - other.row)
     },
   }
 }
 
 /** Units that are not where they should be. */
-function pendingOf({ board, units }: Game, targets: readonly Place[]): Map<Unit, Place> {
-  const pending = new Map<Unit, Place>()
+function pendingOf(
+  { board, units }: RebalanceSearch,
+  targets: readonly UnitPlacement[],
+): Map<MoveUnit, UnitPlacement> {
+  const pending = new Map<MoveUnit, UnitPlacement>()
   for (const unit of units) {
     const here = board.places[unit.row]!
-    const target = inPosition(here, targets[unit.row]!)
+    const target = alignReplicaOrder(here, targets[unit.row]!)
     if (!samePlace(here, target)) pending.set(unit, target)
   }
   return pending
@@ -85,11 +94,16 @@ function pendingOf({ board, units }: Game, targets: readonly Place[]): Map<Unit,
 type Leg = Pick<Step, 'unit' | 'from' | 'to' | 'copiedBytes' | 'moves'>
 
 /** The steps of a unit to a place; undefined if every way would break a rule. */
-function stepsTo(game: Game, fleet: Fleet, unit: Unit, to: Place): readonly Leg[] | undefined {
+function stepsTo(
+  game: RebalanceSearch,
+  fleet: Fleet,
+  unit: MoveUnit,
+  to: UnitPlacement,
+): readonly Leg[] | undefined {
   const { board, reach } = game
   const here = board.places[unit.row]!
   board.lift(unit)
-  const groups = groupsOf(fleet.poolHost, here, to)
+  const groups = groupsOf(fleet.poolNode, here, to)
   const path = routeOf(board, reach, groups, { unit, from: here, to })
   board.put(here)
   return path?.map((place, index) => {
@@ -99,7 +113,7 @@ function stepsTo(game: Game, fleet: Fleet, unit: Unit, to: Place): readonly Leg[
   })
 }
 
-function walk({ board, put }: Game, leg: Leg): Step {
+function walk({ board, put }: RebalanceSearch, leg: Leg): Step {
   board.lift(leg.unit)
   put(leg.unit, leg.to)
   const parts = board.parts()
@@ -110,14 +124,19 @@ function walk({ board, put }: Game, leg: Leg): Step {
 const MOST_GROUPS = 4
 
 /** The best of the places on the way of a unit: its end, or some of its replicas gone. */
-function bestStop(game: Game, poolHost: Int32Array, unit: Unit, end: Place): Offer | undefined {
+function bestStop(
+  game: RebalanceSearch,
+  poolNode: Int32Array,
+  unit: MoveUnit,
+  end: UnitPlacement,
+): MoveCandidate | undefined {
   const { board, reach } = game
   const here = board.places[unit.row]!
   const before = board.score()
   const spent = bytesTo(game, unit, here)
-  const groups = groupsOf(poolHost, here, end)
-  let best: Offer | undefined
-  const look = (place: Place) => {
+  const groups = groupsOf(poolNode, here, end)
+  let best: MoveCandidate | undefined
+  const look = (place: UnitPlacement) => {
     const gain = before - board.probe(place)
     if (gain === Number.NEGATIVE_INFINITY) return
     const bytes = bytesTo(game, unit, place) - spent
@@ -136,7 +155,7 @@ function bestStop(game: Game, poolHost: Int32Array, unit: Unit, end: Place): Off
   return best
 }
 
-function hostsOf(poolHost: Int32Array, { host, pools, standby }: Place): number[] {
-  const data = pools.flatMap((rows) => rows.map((pool) => poolHost[pool]!))
-  return [host, standby, ...data].filter((host) => host >= 0)
+function nodesOf(poolNode: Int32Array, { node, pools, standby }: UnitPlacement): number[] {
+  const data = pools.flatMap((rows) => rows.map((pool) => poolNode[pool]!))
+  return [node, standby, ...data].filter((node) => node >= 0)
 }

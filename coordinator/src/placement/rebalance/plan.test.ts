@@ -1,46 +1,46 @@
 import { describe, expect, test } from 'vitest'
-import type { Fleet, PlacedMachine } from '../fleet/index.ts'
+import type { Fleet, PlacedVm } from '../fleet/index.ts'
 import { brokenRules, ganetiObjective, randomFleet, type Shape, STRICT } from './fixture.ts'
 import { applyMove, type Objective, planRebalance, type RebalancePlan } from './index.ts'
 
 /** Ganeti's score of a random fleet, with sums written out anew. */
 function ganetiScore(fleet: Fleet): number {
-  const hosts = Array.from({ length: fleet.hostCount }, (_, host) => host)
-  const machines = fleet.machines.values()
+  const nodes = Array.from({ length: fleet.nodeCount }, (_, node) => node)
+  const vms = fleet.vms.values()
   const sd = (values: readonly number[]) => {
     const mean = values.reduce((sum, value) => sum + value, 0) / values.length
     return Math.sqrt(values.reduce((sum, value) => sum + (value - mean) ** 2, 0) / values.length)
   }
-  const taken = ({ amounts }: PlacedMachine, column: number) =>
+  const taken = ({ amounts }: PlacedVm, column: number) =>
     amounts.reduce((sum, each) => sum + (each.column === column ? each.amount : 0), 0)
-  const on = (host: number) => machines.filter((machine) => machine.host === host)
-  const behind = (host: number) => machines.filter((machine) => machine.standby === host)
-  const memory = hosts.map((host) => fleet.columns[0]!.capacity[host]!)
+  const on = (node: number) => vms.filter((vm) => vm.node === node)
+  const behind = (node: number) => vms.filter((vm) => vm.standby === node)
+  const memory = nodes.map((node) => fleet.columns[0]!.capacity[node]!)
   const used = (column: number) =>
-    hosts.map((host) => on(host).reduce((sum, machine) => sum + taken(machine, column), 0))
-  const kept = hosts.map((host) =>
+    nodes.map((node) => on(node).reduce((sum, vm) => sum + taken(vm, column), 0))
+  const kept = nodes.map((node) =>
     Math.max(
       0,
       ...fleet.lossDomains.map((domain) =>
-        behind(host)
-          .filter((machine) => fleet.lossDomains[machine.host] === domain)
-          .reduce((sum, machine) => sum + taken(machine, 0), 0),
+        behind(node)
+          .filter((vm) => fleet.lossDomains[vm.node] === domain)
+          .reduce((sum, vm) => sum + taken(vm, 0), 0),
       ),
     ),
   )
-  const promised = hosts.map((host) =>
+  const promised = nodes.map((node) =>
     fleet.volumes
       .values()
-      .reduce((sum, { pools, sizeBytes }) => sum + (pools.includes(host) ? sizeBytes : 0), 0),
+      .reduce((sum, { pools, sizeBytes }) => sum + (pools.includes(node) ? sizeBytes : 0), 0),
   )
-  const places = hosts.map((host) => on(host).length + behind(host).length)
-  const reserve = kept.map((amount, host) => amount / memory[host]!)
+  const places = nodes.map((node) => on(node).length + behind(node).length)
+  const reserve = kept.map((amount, node) => amount / memory[node]!)
   return (
-    sd(used(0).map((amount, host) => 1 - amount / memory[host]!)) +
+    sd(used(0).map((amount, node) => 1 - amount / memory[node]!)) +
     sd(promised.map((bytes) => 1 - bytes / 1000)) +
     sd(reserve) +
     sd(used(1).map((amount) => amount / 8000)) +
-    3 * sd(hosts.map((host) => on(host).length)) +
+    3 * sd(nodes.map((node) => on(node).length)) +
     sd(places) +
     sd(places.map((count) => count / 32)) +
     0.25 * reserve.reduce((sum, part) => sum + part, 0)
@@ -48,7 +48,7 @@ function ganetiScore(fleet: Fleet): number {
 }
 
 function ganetiOf(fleet: Fleet): Objective {
-  const same = (value: number) => new Float64Array(fleet.hostCount).fill(value)
+  const same = (value: number) => new Float64Array(fleet.nodeCount).fill(value)
   return ganetiObjective({
     memory: fleet.columns[0]!.capacity,
     systemMemory: same(0),
@@ -59,14 +59,14 @@ function ganetiOf(fleet: Fleet): Objective {
 }
 
 const SHAPES: readonly Shape[] = [
-  { seed: 1, hosts: 6, machines: 20 },
-  { seed: 2, hosts: 10, machines: 60 },
-  { seed: 3, hosts: 10, machines: 60, pinEvery: 3 },
-  { seed: 4, hosts: 9, machines: 40, rack: 3 },
-  { seed: 5, hosts: 10, machines: 40, replicas: 3 },
-  { seed: 6, hosts: 8, machines: 30, volumes: 2 },
-  { seed: 7, hosts: 8, machines: 50, rack: 4, volumes: 2, pinEvery: 5 },
-  { seed: 8, hosts: 4, machines: 60 },
+  { seed: 1, nodes: 6, vms: 20 },
+  { seed: 2, nodes: 10, vms: 60 },
+  { seed: 3, nodes: 10, vms: 60, pinEvery: 3 },
+  { seed: 4, nodes: 9, vms: 40, rack: 3 },
+  { seed: 5, nodes: 10, vms: 40, replicas: 3 },
+  { seed: 6, nodes: 8, vms: 30, volumes: 2 },
+  { seed: 7, nodes: 8, vms: 50, rack: 4, volumes: 2, pinEvery: 5 },
+  { seed: 8, nodes: 4, vms: 60 },
 ]
 
 /** Calls back after every step, when all of its moves are done. */
@@ -86,7 +86,7 @@ describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
 
   test('begins with a fleet that keeps the rules and leaves it alone', () => {
     expect(brokenRules(fleet)).toEqual([])
-    expect(fleet.machines.values()).toEqual(randomFleet(shape).machines.values())
+    expect(fleet.vms.values()).toEqual(randomFleet(shape).vms.values())
   })
   test('makes the fleet better', () => {
     expect(plan.moves.length).toBeGreaterThan(0)
@@ -133,7 +133,7 @@ describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
   test('leaves what is pinned', () => {
     for (const { kind, subject } of plan.moves) {
       if (kind === 'Replica') expect(fleet.volumes.get(subject)!.pinned).toBe(false)
-      if (kind === 'Migrate') expect(fleet.machines.get(subject)!.pinned).toBe(false)
+      if (kind === 'Migrate') expect(fleet.vms.get(subject)!.pinned).toBe(false)
     }
   })
   test('is the same each time', () => {

@@ -4,16 +4,16 @@
  * moves therefore come first.
  */
 
-import { createChance } from '../chance.ts'
+import { createSeededRandom } from '../chance.ts'
 import type { Fleet } from '../fleet/index.ts'
-import { anneal, settle } from './anneal.ts'
-import { createBoard } from './board.ts'
+import { anneal, applyUnitPlacements } from './anneal.ts'
+import { createRebalanceState } from './board.ts'
 import { descend, SMALLEST_GAIN } from './descend.ts'
 import { numberMoves, type PlannedMove, type Step } from './moves.ts'
 import type { Objective } from './objective.ts'
 import { takeSteps } from './order.ts'
-import { createReach } from './reach.ts'
-import { costTo, type Game } from './targets.ts'
+import { createAllowedPlacements } from './reach.ts'
+import { costTo, type RebalanceSearch } from './targets.ts'
 import { type MoveRules, unitsOf, writePlace } from './units.ts'
 
 /** What a plan is to reach, and what it may cost. */
@@ -24,7 +24,7 @@ export interface RebalanceOptions {
   /** Most moves; left out: no limit. */
   readonly maximumMoves?: number
   /** 1 for nodes that VMs and replicas may move from or to; all by default. */
-  readonly hosts?: Uint8Array
+  readonly nodes?: Uint8Array
   /**
    * What copying has to be worth: copying all that the pools have promised would have to lower the
    * score by this many times the score that is left when no single move is of use any more.
@@ -41,13 +41,13 @@ export interface RebalanceOptions {
 }
 
 /** A score and the weighted share of each term in it. */
-export interface Appraisal {
+export interface ScoreBreakdown {
   readonly score: number
   readonly terms: readonly number[]
 }
 
 /** A point of a plan at which the fleet is better than at every point before. */
-export interface Stop {
+export interface PlanCheckpoint {
   /** Moves until then. */
   readonly moves: number
   /** Bytes of volumes copied until then. */
@@ -60,10 +60,10 @@ export interface RebalancePlan {
   readonly moves: readonly PlannedMove[]
   /** Bytes of volumes. */
   readonly copiedBytes: number
-  readonly before: Appraisal
-  readonly after: Appraisal
+  readonly before: ScoreBreakdown
+  readonly after: ScoreBreakdown
   /** Where it may well end early, each better than all before; between them workloads swap. */
-  readonly trajectory: readonly Stop[]
+  readonly trajectory: readonly PlanCheckpoint[]
   /** Places that were looked at. */
   readonly evaluations: number
 }
@@ -98,8 +98,8 @@ export function planRebalance(
   }
 }
 
-function stopsOf(steps: readonly Step[], before: number): readonly Stop[] {
-  const stops: Stop[] = []
+function stopsOf(steps: readonly Step[], before: number): readonly PlanCheckpoint[] {
+  const stops: PlanCheckpoint[] = []
   let best = before
   let copiedBytes = 0
   let moves = 0
@@ -113,7 +113,7 @@ function stopsOf(steps: readonly Step[], before: number): readonly Stop[] {
   return stops
 }
 
-function appraise(terms: readonly number[]): Appraisal {
+function appraise(terms: readonly number[]): ScoreBreakdown {
   return { score: terms.reduce((sum, term) => sum + term, 0), terms }
 }
 
@@ -122,13 +122,13 @@ type Desk = ReturnType<typeof createDesk>
 /** What all stages share. */
 function createDesk(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
   const { places, units } = unitsOf(fleet, rules)
-  const board = createBoard(fleet, units, places, options.objective)
-  const reach = createReach({
+  const board = createRebalanceState(fleet, units, places, options.objective)
+  const reach = createAllowedPlacements({
     fleet,
     rules,
     units,
     places: board.places,
-    hosts: options.hosts,
+    nodes: options.nodes,
     fullness: board.fullness,
   })
   const movable = units.filter(reach.movable)
@@ -140,12 +140,12 @@ function createDesk(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
     board,
     reach,
     movable,
-    chance: createChance(options.seed),
+    chance: createSeededRandom(options.seed),
     evaluations:
       options.evaluations ??
-      Math.min(EVALUATIONS_PER_PAIR * movable.length * fleet.hostCount, MAXIMUM_EVALUATIONS),
+      Math.min(EVALUATIONS_PER_PAIR * movable.length * fleet.nodeCount, MAXIMUM_EVALUATIONS),
     /** Keeps the fleet as the board is, if a rule looks at it. */
-    put(unit: Game['units'][number], place: Game['start'][number]): void {
+    put(unit: RebalanceSearch['units'][number], place: RebalanceSearch['start'][number]): void {
       board.put(place)
       if (shadowed) writePlace(fleet, unit, place)
     },
@@ -162,9 +162,9 @@ function runStage(
 ): void {
   const { board, chance, evaluations, fleet, movable, options } = desk
   const spent = steps.reduce((sum, step) => sum + step.copiedBytes, 0)
-  const free: Game = {
+  const free: RebalanceSearch = {
     ...desk,
-    hostCount: fleet.hostCount,
+    nodeCount: fleet.nodeCount,
     start: [...board.places],
     budgetBytes: (options.budgetBytes ?? Number.POSITIVE_INFINITY) - spent,
     price: 0,
@@ -177,7 +177,7 @@ function runStage(
   const game = { ...free, price: desk.unitPrice * thrift }
   anneal(game, movable, (evaluations - board.probes()) / stagesLeft, chance)
   const targets = [...board.places]
-  settle(game, game.start)
+  applyUnitPlacements(game, game.start)
   const moves = steps.reduce((sum, step) => sum + step.moves, 0)
   const maximumMoves = (options.maximumMoves ?? Number.POSITIVE_INFINITY) - moves
   const before = appraise(board.parts()).score
@@ -191,7 +191,7 @@ function runStage(
 }
 
 /** How many of the steps are worth what they cost: the rest only makes it worse. */
-function usefulSteps(game: Game, steps: readonly Step[], before: number): number {
+function usefulSteps(game: RebalanceSearch, steps: readonly Step[], before: number): number {
   const costs = new Map<Step['unit'], number>()
   let cost = 0
   let best = { total: before, steps: 0 }

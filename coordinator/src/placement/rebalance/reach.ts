@@ -1,10 +1,10 @@
 /** The placements that the rules allow a unit, regardless of free capacity. */
 import type { DomainRule, Fleet } from '../fleet/index.ts'
-import type { MoveRules, Place, Unit } from './units.ts'
+import type { MoveRules, MoveUnit, UnitPlacement } from './units.ts'
 
 /** Where the VM of a unit runs and has its standby. */
-export interface Seat {
-  readonly host: number
+export interface VmNodePair {
+  readonly node: number
   readonly standby: number
 }
 
@@ -12,29 +12,38 @@ export interface Seat {
  * The allowed placements of units. Masks that depend on other workloads come from the initial
  * fleet.
  */
-export interface Reach {
+export interface AllowedPlacements {
   /** Whether anything of a unit may move at all. */
-  movable(unit: Unit): boolean
+  movable(unit: MoveUnit): boolean
   /** Nodes with a replica. */
-  sources(place: Place): readonly number[]
+  sources(place: UnitPlacement): readonly number[]
   /** Whether a node has a replica. */
-  stands(place: Place, host: number): boolean
+  stands(place: UnitPlacement, node: number): boolean
   /**
    * The replicas after moving those on `from` to `to`: for all of a VM's volumes if they belong
    * together, otherwise only for the given volume. Undefined if a rule forbids it.
    */
-  switched(unit: Unit, pools: Place['pools'], move: Switch): Place['pools'] | undefined
+  switched(
+    unit: MoveUnit,
+    pools: UnitPlacement['pools'],
+    move: ReplicaRelocation,
+  ): UnitPlacement['pools'] | undefined
   /** Whether the replicas of a volume may go from some pools to others in one step. */
-  allows(unit: Unit, volume: number, before: readonly number[], after: readonly number[]): boolean
+  allows(
+    unit: MoveUnit,
+    volume: number,
+    before: readonly number[],
+    after: readonly number[],
+  ): boolean
   /**
    * The possible pairs of node and failover node for a VM now at `place`, with its replicas in
    * `pools`.
    */
-  seats(unit: Unit, place: Place, pools: Place['pools']): readonly Seat[]
+  seats(unit: MoveUnit, place: UnitPlacement, pools: UnitPlacement['pools']): readonly VmNodePair[]
 }
 
 /** Replicas that leave a node for another. */
-export interface Switch {
+export interface ReplicaRelocation {
   readonly from: number
   readonly to: number
   /** Only this volume; -1 moves all that have a replica on `from`. */
@@ -42,138 +51,146 @@ export interface Switch {
 }
 
 /** The inputs for computing allowed placements. */
-export interface ReachOptions {
+export interface AllowedPlacementOptions {
   /** The fleet as it is at any time. */
   readonly fleet: Fleet
   readonly rules: MoveRules
-  readonly units: readonly Unit[]
+  readonly units: readonly MoveUnit[]
   /** Where each unit is at any time. */
-  readonly places: readonly Place[]
+  readonly places: readonly UnitPlacement[]
   /** 1 for participating nodes; undefined for all. */
-  readonly hosts: Uint8Array | undefined
+  readonly nodes: Uint8Array | undefined
   /** Promised part of the capacity of a pool. */
   readonly fullness: (pool: number) => number
 }
 
-const NO_SEAT: readonly Seat[] = [{ host: -1, standby: -1 }]
+const NO_SEAT: readonly VmNodePair[] = [{ node: -1, standby: -1 }]
 
 /** Computes them for the units of a fleet. */
-export function createReach(options: ReachOptions): Reach {
-  const { fleet, fullness, hosts, places, rules, units } = options
-  const { hostCount, lossDomains, poolHost } = fleet
-  const everyHost = Array.from({ length: hostCount }, (_, host) => host)
-  const machineMasks = new Map<string, Uint8Array | undefined>()
+export function createAllowedPlacements(options: AllowedPlacementOptions): AllowedPlacements {
+  const { fleet, fullness, nodes, places, rules, units } = options
+  const { nodeCount, lossDomains, poolNode } = fleet
+  const everyNode = Array.from({ length: nodeCount }, (_, node) => node)
+  const vmMasks = new Map<string, Uint8Array | undefined>()
   const poolMasks = new Map<string, Uint8Array | undefined>()
 
-  function machineMask({ dynamic, machine }: Unit): Uint8Array | undefined {
-    const { name } = machine!
-    if (dynamic || !machineMasks.has(name)) machineMasks.set(name, rules.machineHosts(name, fleet))
-    return machineMasks.get(name)
+  function vmMask({ dynamic, vm }: MoveUnit): Uint8Array | undefined {
+    const { name } = vm!
+    if (dynamic || !vmMasks.has(name)) vmMasks.set(name, rules.vmNodes(name, fleet))
+    return vmMasks.get(name)
   }
-  function poolMask(unit: Unit, volume: number): Uint8Array | undefined {
+  function poolMask(unit: MoveUnit, volume: number): Uint8Array | undefined {
     const { dynamic, name } = unit.volumes[volume]!
     if (dynamic || !poolMasks.has(name)) poolMasks.set(name, rules.volumePools(name, fleet))
     return poolMasks.get(name)
   }
-  const takesPart = (host: number) => !hosts || hosts[host] === 1
+  const takesPart = (node: number) => !nodes || nodes[node] === 1
 
-  function poolsFor(unit: Unit, volume: number, host: number): readonly number[] {
+  function poolsFor(unit: MoveUnit, volume: number, node: number): readonly number[] {
     const mask = poolMask(unit, volume)
-    return fleet.poolsOf(host).filter((pool) => !mask || mask[pool] === 1)
+    return fleet.poolsOf(node).filter((pool) => !mask || mask[pool] === 1)
   }
 
   /** Nodes with a replica of each of the VM's volumes. */
-  function completeHosts(unit: Unit, pools: Place['pools']): readonly number[] {
+  function completeNodes(unit: MoveUnit, pools: UnitPlacement['pools']): readonly number[] {
     const all = [...pools, ...unit.shared.map((row) => places[row]!.pools[0]!)]
     const [first, ...others] = all
-    if (!first) return everyHost
+    if (!first) return everyNode
     return first
-      .map((pool) => poolHost[pool]!)
-      .filter((host) => others.every((rows) => rows.some((pool) => poolHost[pool] === host)))
+      .map((pool) => poolNode[pool]!)
+      .filter((node) => others.every((rows) => rows.some((pool) => poolNode[pool] === node)))
   }
 
-  function seats(unit: Unit, place: Place, pools: Place['pools']): readonly Seat[] {
-    if (!unit.machine) return usersStay(unit, pools) ? NO_SEAT : []
-    const complete = completeHosts(unit, pools)
-    const mask = machineMask(unit)
-    const allowed = (host: number) => takesPart(host) && (!mask || mask[host] === 1)
+  function seats(
+    unit: MoveUnit,
+    place: UnitPlacement,
+    pools: UnitPlacement['pools'],
+  ): readonly VmNodePair[] {
+    if (!unit.vm) return usersStay(unit, pools) ? NO_SEAT : []
+    const complete = completeNodes(unit, pools)
+    const mask = vmMask(unit)
+    const allowed = (node: number) => takesPart(node) && (!mask || mask[node] === 1)
     const still = pools === place.pools
-    const found: Seat[] = []
-    for (const host of hostsFor(unit, place, complete, still)) {
-      if (host !== place.host && !allowed(host)) continue
+    const found: VmNodePair[] = []
+    for (const node of nodesFor(unit, place, complete, still)) {
+      if (node !== place.node && !allowed(node)) continue
       for (const standby of standbysFor(
         unit,
         place,
         complete,
-        still && host === place.host,
-        host,
+        still && node === place.node,
+        node,
       )) {
-        const apart = standby < 0 || lossDomains[standby] !== lossDomains[host]
+        const apart = standby < 0 || lossDomains[standby] !== lossDomains[node]
         if (apart && (standby < 0 || standby === place.standby || allowed(standby))) {
-          found.push({ host, standby })
+          found.push({ node, standby })
         }
       }
     }
     return found
   }
 
-  function hostsFor(
-    { locality, machine }: Unit,
-    { host }: Place,
+  function nodesFor(
+    { locality, vm }: MoveUnit,
+    { node }: UnitPlacement,
     complete: readonly number[],
     still: boolean,
   ): readonly number[] {
-    if (machine!.pinned || !takesPart(host)) {
-      return locality !== 'Required' || complete.includes(host) || still ? [host] : []
+    if (vm!.pinned || !takesPart(node)) {
+      return locality !== 'Required' || complete.includes(node) || still ? [node] : []
     }
     if (locality === 'Required') return complete
-    if (locality === 'Ignored') return still ? everyHost : [host]
-    return complete.includes(host) ? complete : [...complete, host]
+    if (locality === 'Ignored') return still ? everyNode : [node]
+    return complete.includes(node) ? complete : [...complete, node]
   }
 
   function standbysFor(
-    { standbyMode }: Unit,
-    place: Place,
+    { standbyMode }: MoveUnit,
+    place: UnitPlacement,
     complete: readonly number[],
     still: boolean,
-    host: number,
+    node: number,
   ): readonly number[] {
     if (standbyMode === 'None') return [-1]
-    if (place.standby < 0) return [-1, ...(standbyMode === 'Replica' ? complete : everyHost)]
+    if (place.standby < 0) return [-1, ...(standbyMode === 'Replica' ? complete : everyNode)]
     if (standbyMode === 'Replica') return complete
-    if (still) return everyHost
-    return lossDomains[place.standby] === lossDomains[host] ? [place.host] : [place.standby]
+    if (still) return everyNode
+    return lossDomains[place.standby] === lossDomains[node] ? [place.node] : [place.standby]
   }
 
   /** VMs that share a volume need it on their nodes. */
-  function usersStay({ users }: Unit, pools: Place['pools']): boolean {
-    const has = (host: number) => pools[0]!.some((pool) => poolHost[pool] === host)
+  function usersStay({ users }: MoveUnit, pools: UnitPlacement['pools']): boolean {
+    const has = (node: number) => pools[0]!.some((pool) => poolNode[pool] === node)
     return users.every((row) => {
       const { locality, standbyMode } = units[row]!
-      const { host, standby } = places[row]!
-      if (locality === 'Required' && !has(host)) return false
+      const { node, standby } = places[row]!
+      if (locality === 'Required' && !has(node)) return false
       return standbyMode !== 'Replica' || standby < 0 || has(standby)
     })
   }
 
-  function sources({ pools }: Place): readonly number[] {
+  function sources({ pools }: UnitPlacement): readonly number[] {
     const found: number[] = []
     for (const rows of pools) {
       for (const pool of rows) {
-        const host = poolHost[pool]!
-        if (!found.includes(host)) found.push(host)
+        const node = poolNode[pool]!
+        if (!found.includes(node)) found.push(node)
       }
     }
     return found
   }
 
-  function switched(unit: Unit, pools: Place['pools'], { from, to, volume }: Switch) {
+  function switched(
+    unit: MoveUnit,
+    pools: UnitPlacement['pools'],
+    { from, to, volume }: ReplicaRelocation,
+  ) {
     if (from === to || !takesPart(from) || !takesPart(to)) return undefined
     const after = [...pools]
     for (let v = 0; v < pools.length; v++) {
       if (volume >= 0 && v !== volume) continue
       const rows = pools[v]!
-      const index = rows.findIndex((pool) => poolHost[pool] === from)
+      const index = rows.findIndex((pool) => poolNode[pool] === from)
       if (index < 0) continue
       const pool = emptiest(poolsFor(unit, v, to))
       if (pool < 0) return undefined
@@ -188,7 +205,7 @@ export function createReach(options: ReachOptions): Reach {
     return best
   }
   function allows(
-    unit: Unit,
+    unit: MoveUnit,
     volume: number,
     before: readonly number[],
     after: readonly number[],
@@ -199,7 +216,7 @@ export function createReach(options: ReachOptions): Reach {
     for (const [index, pool] of after.entries()) {
       if (mask && mask[pool] !== 1 && !before.includes(pool)) return false
       for (let other = 0; other < index; other++) {
-        if (poolHost[after[other]!] === poolHost[pool]) return false
+        if (poolNode[after[other]!] === poolNode[pool]) return false
       }
     }
     return spread.every((rule) => broken(rule, after) <= broken(rule, before))
@@ -208,7 +225,7 @@ export function createReach(options: ReachOptions): Reach {
   function broken({ domains, maximumPerDomain, mode }: DomainRule, pools: readonly number[]) {
     const replicas = new Map<number, number>()
     for (const pool of pools) {
-      const domain = domains[poolHost[pool]!]!
+      const domain = domains[poolNode[pool]!]!
       replicas.set(domain, (replicas.get(domain) ?? 0) + 1)
     }
     const unknown = replicas.get(-1) ?? 0
@@ -219,11 +236,11 @@ export function createReach(options: ReachOptions): Reach {
   }
 
   return {
-    movable: ({ machine, volumes }) =>
-      volumes.some(({ pinned }) => !pinned) || (machine !== undefined && !machine.pinned),
+    movable: ({ vm, volumes }) =>
+      volumes.some(({ pinned }) => !pinned) || (vm !== undefined && !vm.pinned),
     allows,
     sources,
-    stands: ({ pools }, host) => pools.some((rows) => rows.some((pool) => poolHost[pool] === host)),
+    stands: ({ pools }, node) => pools.some((rows) => rows.some((pool) => poolNode[pool] === node)),
     switched,
     seats,
   }

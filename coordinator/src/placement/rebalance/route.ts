@@ -2,9 +2,9 @@
  * Finds the steps that take a unit from one placement to another without breaking a rule: migrating
  * its VM, changing its failover node or moving replicas.
  */
-import type { Board } from './board.ts'
-import type { Reach } from './reach.ts'
-import { inPosition, type Place, samePlace, type Unit } from './units.ts'
+import type { RebalanceState } from './board.ts'
+import type { AllowedPlacements } from './reach.ts'
+import { alignReplicaOrder, type MoveUnit, samePlace, type UnitPlacement } from './units.ts'
 
 /** Replicas that move from one node to another, with their targets. */
 interface Group {
@@ -12,14 +12,18 @@ interface Group {
 }
 
 /** Differences between the replicas of two places, grouped by the nodes they leave and reach. */
-export function groupsOf(poolHost: Int32Array, from: Place, to: Place): readonly Group[] {
+export function groupsOf(
+  poolNode: Int32Array,
+  from: UnitPlacement,
+  to: UnitPlacement,
+): readonly Group[] {
   const groups = new Map<string, { volume: number; index: number; pool: number }[]>()
-  const target = inPosition(from, to)
+  const target = alignReplicaOrder(from, to)
   for (const [volume, rows] of from.pools.entries()) {
     for (const [index, before] of rows.entries()) {
       const pool = target.pools[volume]![index]!
       if (pool === before) continue
-      const key = `${poolHost[before]}>${poolHost[pool]}`
+      const key = `${poolNode[before]}>${poolNode[pool]}`
       const changes = groups.get(key) ?? []
       changes.push({ volume, index, pool })
       groups.set(key, changes)
@@ -29,7 +33,10 @@ export function groupsOf(poolHost: Int32Array, from: Place, to: Place): readonly
 }
 
 /** The replicas after some groups have gone. */
-export function withGroups(pools: Place['pools'], groups: readonly Group[]): Place['pools'] {
+export function withGroups(
+  pools: UnitPlacement['pools'],
+  groups: readonly Group[],
+): UnitPlacement['pools'] {
   if (groups.length === 0) return pools
   const after = [...pools]
   for (const { changes } of groups) {
@@ -39,7 +46,7 @@ export function withGroups(pools: Place['pools'], groups: readonly Group[]): Pla
 }
 
 interface Stop {
-  readonly place: Place
+  readonly place: UnitPlacement
   /** Bit mask of the groups that have gone. */
   readonly gone: number
   readonly before: Stop | undefined
@@ -50,30 +57,35 @@ interface Stop {
  * every way would break a rule.
  */
 export function routeOf(
-  board: Board,
-  reach: Reach,
+  board: RebalanceState,
+  reach: AllowedPlacements,
   groups: readonly Group[],
-  leg: { readonly unit: Unit; readonly from: Place; readonly to: Place },
-): readonly Place[] | undefined {
+  leg: { readonly unit: MoveUnit; readonly from: UnitPlacement; readonly to: UnitPlacement },
+): readonly UnitPlacement[] | undefined {
   const { from, to, unit } = leg
   /** The VM passes only through its initial and final nodes and failover nodes. */
-  const hosts = [from.host, from.standby, to.host, to.standby]
+  const nodes = [from.node, from.standby, to.node, to.standby]
   const seen = new Set<string>()
   const stops: Stop[] = [{ place: from, gone: 0, before: undefined }]
   for (const stop of stops) {
     if (samePlace(stop.place, to)) return pathTo(stop)
     for (const next of onward(reach, groups, unit, stop)) {
-      const key = `${next.place.host} ${next.place.standby} ${next.gone}`
+      const key = `${next.place.node} ${next.place.standby} ${next.gone}`
       if (seen.has(key)) continue
       seen.add(key)
-      if (hosts.includes(next.place.host) && board.probe(next.place) < Number.POSITIVE_INFINITY)
+      if (nodes.includes(next.place.node) && board.probe(next.place) < Number.POSITIVE_INFINITY)
         stops.push(next)
     }
   }
   return undefined
 }
 
-function* onward(reach: Reach, groups: readonly Group[], unit: Unit, stop: Stop): Generator<Stop> {
+function* onward(
+  reach: AllowedPlacements,
+  groups: readonly Group[],
+  unit: MoveUnit,
+  stop: Stop,
+): Generator<Stop> {
   const { gone, place } = stop
   for (const seat of reach.seats(unit, place, place.pools)) {
     yield { place: { ...seat, pools: place.pools }, gone, before: stop }
@@ -86,14 +98,14 @@ function* onward(reach: Reach, groups: readonly Group[], unit: Unit, stop: Stop)
     )
     if (!allowed) continue
     for (const seat of reach.seats(unit, place, pools)) {
-      if (seat.host !== place.host) continue
+      if (seat.node !== place.node) continue
       yield { place: { ...seat, pools }, gone: gone | (1 << index), before: stop }
     }
   }
 }
 
-function pathTo(stop: Stop): readonly Place[] {
-  const places: Place[] = []
+function pathTo(stop: Stop): readonly UnitPlacement[] {
+  const places: UnitPlacement[] = []
   for (let at: Stop | undefined = stop; at?.before; at = at.before) places.unshift(at.place)
   return places
 }

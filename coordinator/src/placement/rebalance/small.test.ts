@@ -9,20 +9,20 @@ import {
   type Objective,
   planRebalance,
   type RebalancePlan,
-  SPREAD,
+  SPREAD_OBJECTIVE,
 } from './index.ts'
 
 /** Machines of one unit of memory with a volume of 10 bytes, by host and standby. */
-function smallFleet(hosts: number, places: readonly (readonly [number, number])[]): Fleet {
+function smallFleet(nodes: number, places: readonly (readonly [number, number])[]): Fleet {
   const fleet = createFleet({
-    hosts: Array.from({ length: hosts }, (_, host) => ({
-      name: `h${host}`,
+    nodes: Array.from({ length: nodes }, (_, node) => ({
+      name: `h${node}`,
       labels: {},
       capacity: { memory: 10, cpu: 10 },
     })),
-    pools: Array.from({ length: hosts }, (_, host) => ({
-      name: `p${host}`,
-      host,
+    pools: Array.from({ length: nodes }, (_, node) => ({
+      name: `p${node}`,
+      node,
       capacityBytes: 100,
     })),
     standbyColumns: ['memory'],
@@ -31,9 +31,9 @@ function smallFleet(hosts: number, places: readonly (readonly [number, number])[
   for (const [index, pools] of places.entries()) {
     const name = String.fromCharCode(97 + index)
     fleet.putVolume({ name: `${name}-data`, sizeBytes: 10, pools, pinned: false })
-    fleet.putMachine({
+    fleet.putVm({
       name,
-      host: pools[0],
+      node: pools[0],
       standby: pools[1],
       amounts: [{ column: 0, amount: 1 }],
       volumes: [`${name}-data`],
@@ -44,15 +44,15 @@ function smallFleet(hosts: number, places: readonly (readonly [number, number])[
 }
 
 function told({ moves }: RebalancePlan): string[] {
-  return moves.map(({ fromHost, kind, standby, subject, toHost }) => {
-    const end = standby ? `, standby of ${standby.machine} ${standby.host}` : ''
-    return `${kind} ${subject} ${fromHost} > ${toHost}${end}`
+  return moves.map(({ fromNode, kind, standby, subject, toNode }) => {
+    const end = standby ? `, standby of ${standby.vm} ${standby.node}` : ''
+    return `${kind} ${subject} ${fromNode} > ${toNode}${end}`
   })
 }
 
-const EVEN_MACHINES: Objective = {
+const EVEN_VMS: Objective = {
   name: 'machines',
-  terms: [{ measure: { of: 'machines' }, weight: 1, kind: 'sd' }],
+  terms: [{ measure: { of: 'vms' }, weight: 1, kind: 'sd' }],
 }
 const EVEN_STORAGE: Objective = {
   name: 'storage',
@@ -64,7 +64,7 @@ interface Case {
   readonly fleet: Fleet
   readonly objective: Objective
   readonly rules?: Partial<MoveRules>
-  readonly hosts?: readonly number[]
+  readonly nodes?: readonly number[]
   readonly plan: readonly string[]
 }
 
@@ -75,7 +75,7 @@ const CASES: readonly Case[] = [
       [0, 1],
       [1, 0],
     ]),
-    objective: EVEN_MACHINES,
+    objective: EVEN_VMS,
     plan: [],
   },
   {
@@ -84,7 +84,7 @@ const CASES: readonly Case[] = [
       [0, 1],
       [0, 1],
     ]),
-    objective: EVEN_MACHINES,
+    objective: EVEN_VMS,
     plan: ['Migrate a 0 > 1, standby of a 0'],
   },
   {
@@ -105,7 +105,7 @@ const CASES: readonly Case[] = [
       [1, 0],
     ]),
     objective: EVEN_STORAGE,
-    hosts: [0, 1],
+    nodes: [0, 1],
     plan: [],
   },
   {
@@ -131,8 +131,8 @@ const CASES: readonly Case[] = [
       [0, 1],
       [0, 1],
     ]),
-    objective: EVEN_MACHINES,
-    rules: { dynamic: () => true, machineHosts: withoutTwin, standby: () => 'None' },
+    objective: EVEN_VMS,
+    rules: { dynamic: () => true, vmNodes: withoutTwin, standby: () => 'None' },
     plan: ['Migrate a 0 > 1, standby of a -1', 'Migrate c 0 > 1, standby of c -1'],
   },
   {
@@ -141,28 +141,28 @@ const CASES: readonly Case[] = [
       [0, 1],
       [0, 1],
     ]),
-    objective: EVEN_MACHINES,
-    rules: { machineHosts: () => Uint8Array.of(1, 0) },
+    objective: EVEN_VMS,
+    rules: { vmNodes: () => Uint8Array.of(1, 0) },
     plan: [],
   },
 ]
 
-test.each(CASES)('$title', ({ fleet, hosts, objective, plan, rules }) => {
+test.each(CASES)('$title', ({ fleet, nodes, objective, plan, rules }) => {
   const options = {
     objective,
     seed: 1,
     evaluations: 2000,
-    ...(hosts
-      ? { hosts: Uint8Array.from(fleet.hosts, (_, row) => Number(hosts.includes(row))) }
+    ...(nodes
+      ? { nodes: Uint8Array.from(fleet.nodes, (_, row) => Number(nodes.includes(row))) }
       : {}),
   }
   expect(told(planRebalance(fleet, { ...STRICT, ...rules }, options))).toEqual(plan)
 })
 
 /** Twins, a and b or c and d, want different hosts. */
-function withoutTwin(machine: string, fleet: Fleet): Uint8Array {
-  const twin = fleet.machines.get({ a: 'b', b: 'a', c: 'd', d: 'c' }[machine]!)!
-  return Uint8Array.from(fleet.hosts, (_, row) => Number(row !== twin.host))
+function withoutTwin(vm: string, fleet: Fleet): Uint8Array {
+  const twin = fleet.vms.get({ a: 'b', b: 'a', c: 'd', d: 'c' }[vm]!)!
+  return Uint8Array.from(fleet.nodes, (_, row) => Number(row !== twin.node))
 }
 
 /** The fleet after a plan for it. */
@@ -179,7 +179,7 @@ function after(fleet: Fleet, objective: Objective, rules: Partial<MoveRules> = {
 }
 
 test('the usual objective evens out memory, storage and what is kept', () => {
-  const end = after(smallFleet(4, Array(8).fill([0, 1])), SPREAD)
+  const end = after(smallFleet(4, Array(8).fill([0, 1])), SPREAD_OBJECTIVE)
   expect([...end.columns[0]!.used]).toEqual([2, 2, 2, 2])
   expect([...end.poolPromised]).toEqual([40, 40, 40, 40])
   expect([...end.columns[0]!.standby!.reserve].every((kept) => kept <= 2)).toBe(true)
@@ -192,12 +192,12 @@ test('the objective of capacity frees a large hole', () => {
     [1, 2],
     [2, 0],
   ])
-  for (const host of [0, 1, 2]) fleet.setCapacity(host, 0, 4)
+  for (const node of [0, 1, 2]) fleet.setCapacity(node, 0, 4)
   const needs = { amounts: { memory: 3 }, storageBytes: 0 }
   const holes = (at: Fleet) =>
-    at.hosts.filter((_, host) => {
+    at.nodes.filter((_, node) => {
       const { capacity, standby, used } = at.columns[0]!
-      return capacity[host]! - used[host]! - standby!.reserve[host]! >= 3
+      return capacity[node]! - used[node]! - standby!.reserve[node]! >= 3
     }).length
   expect(holes(fleet)).toBe(0)
   expect(holes(after(fleet, capacityObjective(needs)))).toBe(1)
@@ -216,8 +216,8 @@ test('the objective of load separates the busy', () => {
     ['c', 10],
     ['d', 10],
   ])
-  const { machines } = after(fleet, loadObjective(load, Float64Array.of(1000, 1000)))
-  expect(machines.get('a')!.host).not.toBe(machines.get('b')!.host)
+  const { vms } = after(fleet, loadObjective(load, Float64Array.of(1000, 1000)))
+  expect(vms.get('a')!.node).not.toBe(vms.get('b')!.node)
 })
 
 test('a volume without a machine moves by itself', () => {
@@ -235,8 +235,8 @@ test('a volume that machines share stays with all of them', () => {
   ])
   fleet.putVolume({ name: 'shared', sizeBytes: 40, pools: [0, 1], pinned: false })
   for (const name of ['a', 'b']) {
-    const machine = fleet.machines.get(name)!
-    fleet.putMachine({ ...machine, volumes: [...machine.volumes, 'shared'] })
+    const vm = fleet.vms.get(name)!
+    fleet.putVm({ ...vm, volumes: [...vm.volumes, 'shared'] })
   }
   const plan = planRebalance(fleet, STRICT, { objective: EVEN_STORAGE, seed: 1, evaluations: 5000 })
   for (const move of plan.moves) {
@@ -251,10 +251,10 @@ test('a machine that needs no data at hand goes anywhere, with its standby elsew
     [0, 1],
     [0, 1],
   ])
-  const end = after(fleet, EVEN_MACHINES, { locality: () => 'Ignored', standby: () => 'Any' })
-  const machines = [...end.machines.values()]
-  expect(machines.map(({ host }) => host).sort()).toEqual([0, 1, 2])
-  expect(machines.every(({ host, standby }) => standby >= 0 && standby !== host)).toBe(true)
+  const end = after(fleet, EVEN_VMS, { locality: () => 'Ignored', standby: () => 'Any' })
+  const vms = [...end.vms.values()]
+  expect(vms.map(({ node }) => node).sort()).toEqual([0, 1, 2])
+  expect(vms.every(({ node, standby }) => standby >= 0 && standby !== node)).toBe(true)
   expect([...end.poolPromised]).toEqual([30, 30, 0])
 })
 
@@ -266,12 +266,12 @@ test('what is too full already gets emptier, not fuller', () => {
     [0, 2],
   ])
   fleet.setCapacity(0, 0, 2)
-  const end = after(fleet, EVEN_MACHINES)
+  const end = after(fleet, EVEN_VMS)
   expect(end.columns[0]!.used[0]).toBeLessThanOrEqual(2)
 })
 
 test('an empty fleet has an empty plan', () => {
-  const plan = planRebalance(smallFleet(0, []), STRICT, { objective: SPREAD, seed: 1 })
+  const plan = planRebalance(smallFleet(0, []), STRICT, { objective: SPREAD_OBJECTIVE, seed: 1 })
   expect(plan.moves).toEqual([])
 })
 
@@ -280,24 +280,28 @@ test('a move that does not begin where its subject is, is a mistake', () => {
     [0, 1],
     [0, 1],
   ])
-  const options = { objective: EVEN_MACHINES, seed: 1, evaluations: 2000 }
+  const options = { objective: EVEN_VMS, seed: 1, evaluations: 2000 }
   const [move] = planRebalance(fleet, STRICT, options).moves
   applyMove(fleet, move!)
   expect(() => applyMove(fleet, move!)).toThrow('is not on host 0')
 })
 
 test.each([1, 2, 3])('replicas never share a rack on the way, seed %i', (seed) => {
-  const fleet = randomFleet({ seed, hosts: 12, machines: 40, rack: 4, replicas: 3 })
+  const fleet = randomFleet({ seed, nodes: 12, vms: 40, rack: 4, replicas: 3 })
   const racks = fleet.domainsOf('rack')
   const shared = (at: Fleet, volume: string) => {
     const { pools } = at.volumes.get(volume)!
-    return pools.length - new Set(pools.map((pool) => racks[at.poolHost[pool]!])).size
+    return pools.length - new Set(pools.map((pool) => racks[at.poolNode[pool]!])).size
   }
   const rules: MoveRules = {
     ...STRICT,
     volumeSpread: () => [{ domains: racks, mode: 'Different', maximumPerDomain: 1 }],
   }
-  const plan = planRebalance(fleet, rules, { objective: SPREAD, seed, evaluations: 20_000 })
+  const plan = planRebalance(fleet, rules, {
+    objective: SPREAD_OBJECTIVE,
+    seed,
+    evaluations: 20_000,
+  })
   expect(plan.moves.some(({ kind }) => kind === 'Replica')).toBe(true)
   for (const move of plan.moves) {
     const { kind, subject } = move

@@ -1,58 +1,62 @@
 /** Generates the placements that are one step from a unit's current one. */
 
-import type { Chance } from '../chance.ts'
+import type { SeededRandom } from '../chance.ts'
 import { MEMORY } from '../fleet/index.ts'
-import type { Board } from './board.ts'
+import type { RebalanceState } from './board.ts'
 import { amountOf } from './counters.ts'
-import type { Reach } from './reach.ts'
-import { copiedBytes, type Place, type Unit } from './units.ts'
+import type { AllowedPlacements } from './reach.ts'
+import { copiedBytes, type MoveUnit, type UnitPlacement } from './units.ts'
 
 /** Everything a search works with. */
-export interface Game {
-  readonly hostCount: number
-  readonly units: readonly Unit[]
-  readonly board: Board
-  readonly reach: Reach
+export interface RebalanceSearch {
+  readonly nodeCount: number
+  readonly units: readonly MoveUnit[]
+  readonly board: RebalanceState
+  readonly reach: AllowedPlacements
   /** Where everything was when the search began: what is back there needs no copy. */
-  readonly start: readonly Place[]
+  readonly start: readonly UnitPlacement[]
   /** Most bytes that may be copied. */
   readonly budgetBytes: number
   /** What a copied byte has to gain. */
   readonly price: number
   /** Puts the lifted unit down for good. */
-  put(unit: Unit, place: Place): void
+  put(unit: MoveUnit, place: UnitPlacement): void
 }
 
 /** Bytes that have to be copied to bring a unit from where it began to a place. */
-export function bytesTo({ start }: Game, unit: Unit, place: Place): number {
+export function bytesTo({ start }: RebalanceSearch, unit: MoveUnit, place: UnitPlacement): number {
   return copiedBytes(unit, start[unit.row]!, place)
 }
 
 /** Bytes that count for the price: those of volumes, and the memory of a VM that moves. */
-export function costTo(game: Game, unit: Unit, place: Place): number {
-  const moved = place.host !== game.start[unit.row]!.host
+export function costTo(game: RebalanceSearch, unit: MoveUnit, place: UnitPlacement): number {
+  const moved = place.node !== game.start[unit.row]!.node
   return bytesTo(game, unit, place) + (moved ? amountOf(unit, MEMORY) : 0)
 }
 
 /** Volumes whose replicas on one node move together or not at all; -1 means all. */
-function movingVolumes({ locality, standbyMode, volumes }: Unit): readonly number[] {
+function movingVolumes({ locality, standbyMode, volumes }: MoveUnit): readonly number[] {
   const together = volumes.length <= 1 || locality === 'Required' || standbyMode === 'Replica'
   return together ? [-1] : volumes.map((_, volume) => volume)
 }
 
 /** Every place that one switch of replicas, a change of seat, or both lead to. */
-export function targetsOf({ hostCount, reach }: Game, unit: Unit, place: Place): Place[] {
-  const found: Place[] = []
-  const add = (pools: Place['pools']) => {
-    for (const { host, standby } of reach.seats(unit, place, pools)) {
-      if (pools === place.pools && host === place.host && standby === place.standby) continue
-      found.push({ host, standby, pools })
+export function targetsOf(
+  { nodeCount, reach }: RebalanceSearch,
+  unit: MoveUnit,
+  place: UnitPlacement,
+): UnitPlacement[] {
+  const found: UnitPlacement[] = []
+  const add = (pools: UnitPlacement['pools']) => {
+    for (const { node, standby } of reach.seats(unit, place, pools)) {
+      if (pools === place.pools && node === place.node && standby === place.standby) continue
+      found.push({ node, standby, pools })
     }
   }
   add(place.pools)
   for (const volume of movingVolumes(unit)) {
     for (const from of reach.sources(place)) {
-      for (let to = 0; to < hostCount; to++) {
+      for (let to = 0; to < nodeCount; to++) {
         const pools = reach.switched(unit, place.pools, { from, to, volume })
         if (pools) add(pools)
       }
@@ -62,8 +66,12 @@ export function targetsOf({ hostCount, reach }: Game, unit: Unit, place: Place):
 }
 
 /** Places that a step at random leads to: some replicas moved, and any seat with them. */
-export function randomTargets(game: Game, unit: Unit, chance: Chance): readonly Place[] {
-  const { board, hostCount, reach } = game
+export function randomTargets(
+  game: RebalanceSearch,
+  unit: MoveUnit,
+  chance: SeededRandom,
+): readonly UnitPlacement[] {
+  const { board, nodeCount, reach } = game
   const place = board.places[unit.row]!
   if (unit.volumes.length === 0 || chance.next() < SEAT_ONLY) {
     return seated(game, unit, place, place.pools)
@@ -72,7 +80,7 @@ export function randomTargets(game: Game, unit: Unit, chance: Chance): readonly 
   const volumes = movingVolumes(unit)
   const pools = reach.switched(unit, place.pools, {
     from: sources[chance.below(sources.length)]!,
-    to: chance.below(hostCount),
+    to: chance.below(nodeCount),
     volume: volumes[chance.below(volumes.length)]!,
   })
   return pools ? seated(game, unit, place, pools) : []
@@ -85,29 +93,33 @@ const SEAT_ONLY = 0.1
 const LOOKS = 40
 
 /** Where replicas come from and go to. */
-export interface Way {
+export interface MoveDirection {
   readonly from: number
   readonly to: number
 }
 
 /** The nodes between which replicas go from one place to another; undefined if none do. */
-export function wayOf({ reach }: Game, before: Place, after: Place): Way | undefined {
+export function moveDirectionOf(
+  { reach }: RebalanceSearch,
+  before: UnitPlacement,
+  after: UnitPlacement,
+): MoveDirection | undefined {
   if (before.pools === after.pools) return undefined
   const old = reach.sources(before)
   const now = reach.sources(after)
-  const from = old.find((host) => !now.includes(host))
-  const to = now.find((host) => !old.includes(host))
+  const from = old.find((node) => !now.includes(node))
+  const to = now.find((node) => !old.includes(node))
   return from === undefined || to === undefined ? undefined : { from, to }
 }
 
 /** Another unit that can move in this direction, and its resulting placements. */
-export function partnerOn(
-  game: Game,
-  way: Way,
-  not: Unit,
-  movable: readonly Unit[],
-  chance: Chance,
-): { readonly unit: Unit; readonly places: readonly Place[] } | undefined {
+export function findSwapPartner(
+  game: RebalanceSearch,
+  way: MoveDirection,
+  not: MoveUnit,
+  movable: readonly MoveUnit[],
+  chance: SeededRandom,
+): { readonly unit: MoveUnit; readonly places: readonly UnitPlacement[] } | undefined {
   const { board, reach } = game
   for (let look = 0; look < LOOKS; look++) {
     const unit = movable[chance.below(movable.length)]!
@@ -121,6 +133,11 @@ export function partnerOn(
   return undefined
 }
 
-function seated({ reach }: Game, unit: Unit, place: Place, pools: Place['pools']): Place[] {
-  return reach.seats(unit, place, pools).map(({ host, standby }) => ({ host, standby, pools }))
+function seated(
+  { reach }: RebalanceSearch,
+  unit: MoveUnit,
+  place: UnitPlacement,
+  pools: UnitPlacement['pools'],
+): UnitPlacement[] {
+  return reach.seats(unit, place, pools).map(({ node, standby }) => ({ node, standby, pools }))
 }

@@ -7,7 +7,7 @@ import type {
   DomainRule,
   Fleet,
   Locality,
-  PlacedMachine,
+  PlacedVm,
   PlacedVolume,
   StandbyMode,
 } from '../fleet/index.ts'
@@ -15,12 +15,12 @@ import type {
 /** What the placement of workloads has to keep, asked by name. */
 export interface MoveRules {
   /** 1 for every node row that the VM may run on or fail over to; undefined allows all. */
-  machineHosts(machine: string, fleet: Fleet): Uint8Array | undefined
+  vmNodes(vm: string, fleet: Fleet): Uint8Array | undefined
   /** 1 for every pool row the volume may use; undefined allows all. */
   volumePools(volume: string, fleet: Fleet): Uint8Array | undefined
   volumeSpread(volume: string): readonly DomainRule[]
-  locality(machine: string): Locality
-  standby(machine: string): StandbyMode
+  locality(vm: string): Locality
+  standby(vm: string): StandbyMode
   /** Whether this VM's or volume's masks depend on other placements, and so cannot be cached. */
   dynamic(name: string): boolean
 }
@@ -35,9 +35,9 @@ export interface UnitVolume {
 }
 
 /** What moves as one. */
-export interface Unit {
+export interface MoveUnit {
   readonly row: number
-  readonly machine: PlacedMachine | undefined
+  readonly vm: PlacedVm | undefined
   readonly locality: Locality
   readonly standbyMode: StandbyMode
   readonly dynamic: boolean
@@ -49,9 +49,9 @@ export interface Unit {
 }
 
 /** Where a unit is. */
-export interface Place {
+export interface UnitPlacement {
   /** The VM's node row; -1 without a VM. */
-  readonly host: number
+  readonly node: number
   /** Row of its failover node; -1 without one. */
   readonly standby: number
   /** For each volume the pool rows of its replicas. */
@@ -59,28 +59,31 @@ export interface Place {
 }
 
 /** The units of a fleet, and where each is; the same order for the same names. */
-export function unitsOf(fleet: Fleet, rules: MoveRules): { units: Unit[]; places: Place[] } {
+export function unitsOf(
+  fleet: Fleet,
+  rules: MoveRules,
+): { units: MoveUnit[]; places: UnitPlacement[] } {
   const users = new Map<string, string[]>()
-  const machines = namesOf(fleet.machines)
-  for (const name of machines) {
-    for (const volume of fleet.machines.get(name)!.volumes) {
+  const vms = namesOf(fleet.vms)
+  for (const name of vms) {
+    for (const volume of fleet.vms.get(name)!.volumes) {
       if (fleet.volumes.has(volume)) users.set(volume, [...(users.get(volume) ?? []), name])
     }
   }
   const alone = namesOf(fleet.volumes).filter((name) => users.get(name)?.length !== 1)
-  const volumeRows = new Map(alone.map((name, index) => [name, machines.length + index]))
-  const machineRows = new Map(machines.map((name, row) => [name, row]))
-  const volumesOf = (machine: string, own: boolean) =>
-    fleet.machines
-      .get(machine)!
+  const volumeRows = new Map(alone.map((name, index) => [name, vms.length + index]))
+  const vmRows = new Map(vms.map((name, row) => [name, row]))
+  const volumesOf = (vm: string, own: boolean) =>
+    fleet.vms
+      .get(vm)!
       .volumes.filter(
         (volume) => fleet.volumes.has(volume) && (users.get(volume)!.length === 1) === own,
       )
-  const units: Unit[] = [
-    ...machines.map(
-      (name, row): Unit => ({
+  const units: MoveUnit[] = [
+    ...vms.map(
+      (name, row): MoveUnit => ({
         row,
-        machine: fleet.machines.get(name)!,
+        vm: fleet.vms.get(name)!,
         locality: rules.locality(name),
         standbyMode: rules.standby(name),
         dynamic: rules.dynamic(name),
@@ -90,15 +93,15 @@ export function unitsOf(fleet: Fleet, rules: MoveRules): { units: Unit[]; places
       }),
     ),
     ...alone.map(
-      (name): Unit => ({
+      (name): MoveUnit => ({
         row: volumeRows.get(name)!,
-        machine: undefined,
+        vm: undefined,
         locality: 'Ignored',
         standbyMode: 'None',
         dynamic: false,
         volumes: [unitVolume(fleet, name, rules)],
         shared: [],
-        users: (users.get(name) ?? []).map((machine) => machineRows.get(machine)!),
+        users: (users.get(name) ?? []).map((vm) => vmRows.get(vm)!),
       }),
     ),
   ]
@@ -117,29 +120,29 @@ function volumeOf(fleet: Fleet, name: string): PlacedVolume {
   return volume
 }
 
-function placeOf(fleet: Fleet, { machine, volumes }: Unit): Place {
+function placeOf(fleet: Fleet, { vm, volumes }: MoveUnit): UnitPlacement {
   return {
-    host: machine?.host ?? -1,
-    standby: machine?.standby ?? -1,
+    node: vm?.node ?? -1,
+    standby: vm?.standby ?? -1,
     pools: volumes.map(({ name }) => volumeOf(fleet, name).pools),
   }
 }
 
 /** Writes a place into a fleet. */
-export function writePlace(fleet: Fleet, { machine, volumes }: Unit, place: Place): void {
+export function writePlace(fleet: Fleet, { vm, volumes }: MoveUnit, place: UnitPlacement): void {
   for (const [index, { name }] of volumes.entries()) {
     const volume = volumeOf(fleet, name)
     const pools = place.pools[index]!
     if (volume.pools !== pools) fleet.putVolume({ ...volume, pools })
   }
-  if (!machine) return
-  const now = fleet.machines.get(machine.name)!
-  const { host, standby } = place
-  if (now.host !== host || now.standby !== standby) fleet.putMachine({ ...now, host, standby })
+  if (!vm) return
+  const now = fleet.vms.get(vm.name)!
+  const { node, standby } = place
+  if (now.node !== node || now.standby !== standby) fleet.putVm({ ...now, node, standby })
 }
 
 /** Bytes copied to bring a unit from one place to another. */
-export function copiedBytes({ volumes }: Unit, from: Place, to: Place): number {
+export function copiedBytes({ volumes }: MoveUnit, from: UnitPlacement, to: UnitPlacement): number {
   let bytes = 0
   for (let volume = 0; volume < volumes.length; volume++) {
     const before = from.pools[volume]!
@@ -153,8 +156,8 @@ export function copiedBytes({ volumes }: Unit, from: Place, to: Place): number {
 }
 
 /** Whether two places are the same. */
-export function samePlace(a: Place, b: Place): boolean {
-  if (a.host !== b.host || a.standby !== b.standby) return false
+export function samePlace(a: UnitPlacement, b: UnitPlacement): boolean {
+  if (a.node !== b.node || a.standby !== b.standby) return false
   return a.pools.every((rows, volume) => {
     const others = b.pools[volume]!
     return rows === others || rows.every((row, index) => row === others[index])
@@ -162,7 +165,7 @@ export function samePlace(a: Place, b: Place): boolean {
 }
 
 /** The same place with every replica that stays in its old position. */
-export function inPosition(from: Place, to: Place): Place {
+export function alignReplicaOrder(from: UnitPlacement, to: UnitPlacement): UnitPlacement {
   const pools = to.pools.map((rows, volume) => {
     const before = from.pools[volume]!
     const added = rows.filter((row) => !before.includes(row))
@@ -171,6 +174,6 @@ export function inPosition(from: Place, to: Place): Place {
   return { ...to, pools }
 }
 
-function namesOf(things: Fleet['machines' | 'volumes']): string[] {
+function namesOf(things: Fleet['vms' | 'volumes']): string[] {
   return things.byName().map(({ name }) => name)
 }

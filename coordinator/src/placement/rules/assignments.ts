@@ -8,7 +8,7 @@ import type {
 } from '@keelson/shared/model'
 import type { VmRecord } from '../../state/index.ts'
 import { dedicatedCpus, deviceColumn, type FleetView } from '../view/index.ts'
-import type { PlacedThing } from './neighbours.ts'
+import type { PlacedAffinitySubject } from './neighbours.ts'
 
 /** What is assigned on a node, from the view of one VM. */
 export interface Assignments {
@@ -25,18 +25,18 @@ export function assignmentsOn(
   { fleet, state }: FleetView,
   host: number,
   vm: string,
-  planned: readonly PlacedThing[],
+  planned: readonly PlacedAffinitySubject[],
 ): Assignments {
-  const node = fleet.hosts[host]!.name
+  const node = fleet.nodes[host]!.name
   const reservedBy = ({ status }: VmRecord): HostReservation | undefined => {
     if (status.node === node) return status.reserved
     return status.targetNode === node ? status.targetReserved : undefined
   }
-  const neighbours = [...state.hosts.machinesOn(node)]
+  const neighbours = [...state.nodeIndex.vmsOn(node)]
     .filter((name) => name !== vm)
     .map((name): VmRecord => state.virtualMachines.get(name)!)
   const others = planned
-    .filter(({ hosts }) => hosts.includes(host))
+    .filter(({ nodes }) => nodes.includes(host))
     .map(({ reserved }) => reserved)
     .concat(neighbours.map(reservedBy))
     .filter((reserved) => reserved !== undefined)
@@ -69,11 +69,11 @@ export function freeCpus(all: readonly number[], { cpuIds, own }: Assignments): 
 /** CPUs for a VM without a NUMA policy, on one NUMA node if possible; none if too few are free. */
 export function assignCpus(
   { facts }: FleetView,
-  host: number,
+  node: number,
   compute: ComputeDemand,
   assigned: Assignments,
 ): readonly NumaReservation[] {
-  const { cells } = facts(host)
+  const { cells } = facts(node)
   const count = dedicatedCpus(compute)
   const roomy = cells.find(({ cpuIds }) => freeCpus(cpuIds, assigned).length >= count)
   const all = (roomy ? [roomy, ...cells] : cells).flatMap(({ cpuIds }) => cpuIds)
@@ -91,17 +91,17 @@ export function assignCpus(
 /** A device that is requested by resource name gets no address, because KubeVirt chooses it. */
 export function assignDevices(
   { facts }: FleetView,
-  host: number,
+  node: number,
   { devices }: ComputeDemand,
   { own, pciAddresses }: Assignments,
 ): readonly DeviceReservation[] {
   const taken = new Set(pciAddresses)
-  const { iommuGroups } = facts(host)
+  const { iommuGroups } = facts(node)
   for (const [address, group] of iommuGroups)
     if (whyGroupUnusable(group, pciAddresses)) taken.add(address)
   const preferred = own ? [...addressesOf(own)] : []
   return devices.flatMap((demand, demandIndex) => {
-    const all = facts(host).devices.get(deviceColumn(demand)) ?? []
+    const all = facts(node).devices.get(deviceColumn(demand)) ?? []
     return Array.from({ length: demand.count }, () => {
       const [pciAddress = ''] = ownFirst(all, preferred, taken)
       // No other VM can have the rest of the group, so this one uses it first.
@@ -115,12 +115,12 @@ export function assignDevices(
 /** Why IOMMU groups keep the VM from getting its devices; null if they do not. */
 export function iommuObstacle(
   view: FleetView,
-  host: number,
+  node: number,
   compute: ComputeDemand,
   assigned: Assignments,
 ): string | null {
-  const { devices, iommuGroups } = view.facts(host)
-  const reasons = assignDevices(view, host, compute, assigned)
+  const { devices, iommuGroups } = view.facts(node)
+  const reasons = assignDevices(view, node, compute, assigned)
     .filter(({ pciAddress }) => pciAddress === '')
     .flatMap(({ demandIndex }) => devices.get(deviceColumn(compute.devices[demandIndex]!)) ?? [])
     .filter((address) => !assigned.pciAddresses.has(address))

@@ -1,8 +1,8 @@
 /** Compiles a VM's demand to node masks and resource amounts. */
 import type { GuaranteeMode, VirtualMachineDemand } from '@keelson/shared/model'
-import { replicationOf } from '../../state/index.ts'
-import type { Subject } from '../contract.ts'
-import type { MachineRequest, NumaRequest } from '../fleet/index.ts'
+import { replicationProfileOf } from '../../state/index.ts'
+import type { PlacementSubject } from '../contract.ts'
+import type { NumaRequest, VmRequest } from '../fleet/index.ts'
 import { guaranteedLabels } from '../policy/index.ts'
 import {
   amountsOf,
@@ -15,7 +15,7 @@ import {
 } from '../view/index.ts'
 import { compileVolume } from './compile-volume.ts'
 import {
-  type CompiledMachine,
+  type CompiledVm,
   type CompiledVolume,
   type CompileOptions,
   maskOf,
@@ -25,14 +25,14 @@ import {
 import { ruleContradictions } from './contradictions.ts'
 import { type Preference, taintPreferences } from './host-rules.ts'
 import { usesLibvirt } from './hypervisor.ts'
-import { movingMachineRules, standingMachineRules } from './machine-rules.ts'
-import { neighbourRules, type PlacedThing } from './neighbours.ts'
-import { versionsOf } from './networks.ts'
+import { dynamicVmRules, staticVmRules } from './machine-rules.ts'
+import { compileAffinityRules, type PlacedAffinitySubject } from './neighbours.ts'
+import { networkMaskVersions } from './networks.ts'
 import { sharedVolumeRule, sharesVolume } from './shared-volumes.ts'
-import { machineIsolation, onItsHosts } from './tenant-rules.ts'
+import { restrictToTenantNodes, vmIsolation } from './tenant-rules.ts'
 
 /** The rules about nodes for a VM, in the order they are checked. */
-export interface MachineRules {
+export interface VmRules {
   /** The rules that depend only on the node. */
   readonly standing: readonly Rule[]
   /** Those that depend on what stands where. */
@@ -41,25 +41,25 @@ export interface MachineRules {
 }
 
 /** The rules of a VM without looking at any node. Raises what `compileVolume` raises. */
-export function machineRules(
+export function vmRules(
   view: FleetView,
-  subject: Subject,
+  subject: PlacementSubject,
   asked: VirtualMachineDemand,
-  others: readonly PlacedThing[] = [],
-): MachineRules {
-  const demand = onItsHosts(view.state, asked)
+  others: readonly PlacedAffinitySubject[] = [],
+): VmRules {
+  const demand = restrictToTenantNodes(view.state, asked)
   const { cpuOvercommitPercent, missingLabelAction } = view.policy(demand)
   const { labels = {}, name } = subject
   const { rules: own, tenant } = demand
   const newcomer = { kind: 'VirtualMachine', name, tenant, labels, rules: own } as const
-  const neighbours = neighbourRules(view, newcomer, missingLabelAction === 'Warn', others)
+  const neighbours = compileAffinityRules(view, newcomer, missingLabelAction === 'Warn', others)
   return {
-    standing: standingMachineRules(view, demand, usesLibvirt(view.state, subject)),
+    standing: staticVmRules(view, demand, usesLibvirt(view.state, subject)),
     moving: [
-      ...movingMachineRules(view, name, demand, cpuOvercommitPercent, others),
+      ...dynamicVmRules(view, name, demand, cpuOvercommitPercent, others),
       ...demand.volumes.flatMap((volume) => sharedVolumeRule(view, name, volume) ?? []),
       ...neighbours.rules,
-      ...machineIsolation(view, newcomer, others),
+      ...vmIsolation(view, newcomer, others),
     ],
     preferences: [...taintPreferences(view, own.tolerations), ...neighbours.preferences],
   }
@@ -69,20 +69,20 @@ export function machineRules(
  * Turns a demand into masks and numbers. `newVolumes` are names in the order of
  * `demand.newVolumes`. Raises what `compileVolume` raises.
  */
-export function compileMachine(
+export function compileVm(
   view: FleetView,
-  subject: Subject,
+  subject: PlacementSubject,
   asked: VirtualMachineDemand,
   newVolumes: readonly string[],
   options: CompileOptions = {},
-): CompiledMachine {
-  const demand = onItsHosts(view.state, asked)
+): CompiledVm {
+  const demand = restrictToTenantNodes(view.state, asked)
   const { others = [] } = options
   const { fleet } = view
   const policy = view.policy(demand)
   const { name, uid } = subject
   const { compute, networkReservations: parts = [], rules: own } = demand
-  const rules = machineRules(view, subject, demand, others)
+  const rules = vmRules(view, subject, demand, others)
   const { cpuOvercommitPercent } = policy
   const { amounts, missing } = amountsOf(
     fleet,
@@ -101,28 +101,28 @@ export function compileMachine(
   const key = JSON.stringify([
     compute,
     own,
-    versionsOf(view.state, demand.networks),
+    networkMaskVersions(view.state, demand.networks),
     replicated,
     usesLibvirt(view.state, subject),
     ...parts.flatMap(({ bitsPerSecond, network }) => (bitsPerSecond > 0 ? network : [])),
   ])
-  const mask = maskOf(view.hostMasks, key, standing, rules.moving, fleet.hostCount)
+  const mask = maskOf(view.nodeMasks, key, standing, rules.moving, fleet.nodeCount)
   const data = dataRules(view, demand, volumes, policy.weights.locality ?? 1)
-  const preferences = weighPreferences([...rules.preferences, ...data.preferences], fleet.hostCount)
-  const seed = seedOf(uid) % Math.max(1, fleet.hostCount)
-  const request: MachineRequest = {
+  const preferences = weighPreferences([...rules.preferences, ...data.preferences], fleet.nodeCount)
+  const seed = seedOf(uid) % Math.max(1, fleet.nodeCount)
+  const request: VmRequest = {
     name,
     amounts:
       parts.length === 0
         ? amounts
         : [...amounts, ...linkAmounts(view.state, fleet, view.links, parts)],
-    hosts: mask.open,
+    nodes: mask.open,
     volumes: volumes.map((volume) => volume.request),
     attached: data.attached,
     locality: data.locality,
     standby: sharesVolume(view.state, name) ? 'None' : standbyMode(view, demand, volumes),
     numa: numaRequest(compute, cpuOvercommitPercent),
-    preference: preferences?.byHost,
+    preference: preferences?.byNode,
     seed,
   }
   return {
@@ -146,8 +146,8 @@ export function compileMachine(
 function reachesReplicated({ nodes }: FleetView): Rule {
   return {
     name: 'volume-reach',
-    check: (host) =>
-      replicationOf(nodes[host]) ? null : 'node cannot reach replicated volumes (no DRBD)',
+    check: (node) =>
+      replicationProfileOf(nodes[node]) ? null : 'node cannot reach replicated volumes (no DRBD)',
   }
 }
 
@@ -160,7 +160,7 @@ function unknownResource(column: string): Rule {
 /** A VM's data locality rules. */
 interface DataRules {
   readonly attached: readonly (readonly number[])[]
-  readonly locality: MachineRequest['locality']
+  readonly locality: VmRequest['locality']
   readonly preferences: readonly Preference[]
 }
 
@@ -175,8 +175,8 @@ function dataRules(
   newVolumes: readonly CompiledVolume[],
   weight: number,
 ): DataRules {
-  const attached = names.map((volume) => upToDateHosts(view, volume))
-  const isNear = () => view.nodes.some((node) => replicationOf(node)?.quorum === false)
+  const attached = names.map((volume) => upToDateNodes(view, volume))
+  const isNear = () => view.nodes.some((node) => replicationProfileOf(node)?.quorum === false)
   const single =
     newVolumes.some(({ replicas }) => replicas === 1) || (newVolumes.length > 0 && isNear())
   if (!single || volumeLocality === 'Required')
@@ -184,16 +184,16 @@ function dataRules(
   const near = volumeLocality === 'Preferred' ? attached : []
   const preferences = near.map((rows) => ({
     weight,
-    keeps: (host: number) => Number(rows.includes(host)),
+    keeps: (node: number) => Number(rows.includes(node)),
   }))
   return { attached: [], locality: 'Required', preferences }
 }
 
 /** Rows of the nodes with an up-to-date replica of a volume. */
-function upToDateHosts({ fleet, state }: FleetView, volume: string): number[] {
+function upToDateNodes({ fleet, state }: FleetView, volume: string): number[] {
   const replicas = state.volumes.get(volume)?.status.replicas ?? []
   return replicas.flatMap(({ node, phase, role }) => {
-    const host = fleet.hostRow(node)
+    const host = fleet.nodeRow(node)
     return role === 'Diskful' && phase === 'Ready' && host >= 0 ? [host] : []
   })
 }
@@ -208,7 +208,7 @@ export function standbyMode(
   demand: VirtualMachineDemand,
   newVolumes: readonly Pick<CompiledVolume, 'replicas'>[],
   mode: GuaranteeMode = 'Enforce',
-): MachineRequest['standby'] {
+): VmRequest['standby'] {
   const asked = guaranteedLabels(view.policy(demand), mode).length > 0
   if (demand.rules.pinned || !asked) return 'None'
   const lone = (volume: string) => (view.fleet.volumes.get(volume)?.pools.length ?? 2) < 2

@@ -1,18 +1,18 @@
 /** Compiles a volume's demand and storage class to pool masks and sizes. */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
-  closureOf,
   formatSize,
   parseSelector,
   RACK_LABEL,
   type ReplicaRule,
   type ReplicationPolicy,
-  SOUND,
+  SOUND_CONDITION,
   type StorageClassSpec,
   type VolumeDemand,
+  whyPoolClosed,
 } from '@keelson/shared/model'
 import { replicationProblem } from '../../state/index.ts'
-import type { Subject } from '../contract.ts'
+import type { PlacementSubject } from '../contract.ts'
 import type { DomainRule } from '../fleet/index.ts'
 import { type EffectivePolicy, guaranteeRules, isEnforced } from '../policy/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
@@ -24,12 +24,12 @@ import {
   weighPreferences,
 } from './compiled.ts'
 import { ruleContradictions } from './contradictions.ts'
-import { hostRules, selectionRules, taintPreferences } from './host-rules.ts'
-import { neighbourRules, shortLabel } from './neighbours.ts'
-import { onItsHosts, volumeIsolation } from './tenant-rules.ts'
+import { nodeRules, selectionRules, taintPreferences } from './host-rules.ts'
+import { compileAffinityRules, shortLabel } from './neighbours.ts'
+import { restrictToTenantNodes, volumeIsolation } from './tenant-rules.ts'
 
 /** A demand with the rules of its class where it leaves a choice. */
-export interface Wanted extends VolumeDemand {
+export interface ResolvedVolumeDemand extends VolumeDemand {
   readonly poolSelector: string
   readonly encrypted: boolean
   /** Those of the class, its own, and those of enforced guarantees. */
@@ -45,7 +45,7 @@ export interface Wanted extends VolumeDemand {
  */
 export function compileVolume(
   view: FleetView,
-  subject: Subject,
+  subject: PlacementSubject,
   asked: VolumeDemand,
   options: CompileOptions = {},
 ): CompiledVolume {
@@ -54,7 +54,7 @@ export function compileVolume(
   const { demand, moving, neighbours, policy, shared, standing, wanted } = ruled
   const { name, uid } = subject
   const own = demand.rules
-  const { hostCount, poolCount, poolHost } = view.fleet
+  const { nodeCount, poolCount, poolNode } = view.fleet
   const storageClass = classOf(view, demand)
   const classKey = storageClass
     ? `${storageClass.meta.uid}@${storageClass.meta.resourceVersion}`
@@ -63,7 +63,7 @@ export function compileVolume(
   const mask = maskOf(view.poolMasks, key, standing, moving, poolCount)
   const preferences = weighPreferences(
     [...taintPreferences(view, own.tolerations), ...neighbours.preferences],
-    hostCount,
+    nodeCount,
   )
   const spread = [
     ...wanted.replicaRules.map((rule) => domainRule(view, rule, shared)),
@@ -76,7 +76,7 @@ export function compileVolume(
     mask,
     contradictions: ruleContradictions(own, wanted.replicaRules),
     warnings: [
-      ...(shared ? labelWarnings(view, wanted.replicaRules, mask.open, poolHost) : []),
+      ...(shared ? labelWarnings(view, wanted.replicaRules, mask.open, poolNode) : []),
       ...(wanted.replicas === 1 && !replicated && isEnforced(policy)
         ? [`volume/${name} has 1 replica: no guarantee covers it`]
         : []),
@@ -84,14 +84,14 @@ export function compileVolume(
     guaranteed: guaranteeRules(policy, wanted.replicas),
     preferences,
     replicas: wanted.replicas,
-    seed: seedOf(uid) % Math.max(1, hostCount),
+    seed: seedOf(uid) % Math.max(1, nodeCount),
     request: {
       name,
       sizeBytes: demand.sizeBytes,
       replicas: wanted.replicas,
       pools: mask.open,
       spread,
-      preference: preferences?.byHost,
+      preference: preferences?.byNode,
     },
   }
 }
@@ -99,17 +99,17 @@ export function compileVolume(
 /** The rules of a demand, which have not looked at any pool yet. Raises as `compileVolume` does. */
 export function volumeRules(
   view: FleetView,
-  { name, labels = {} }: Subject,
+  { name, labels = {} }: PlacementSubject,
   asked: VolumeDemand,
   { others, replicated = false }: CompileOptions = {},
 ) {
-  const demand = onItsHosts(view.state, asked)
+  const demand = restrictToTenantNodes(view.state, asked)
   const wanted = withClass(view, demand)
   const policy = view.policy(demand)
   const shared = policy.missingLabelAction === 'Warn'
   const { rules, tenant } = demand
   const newcomer = { kind: 'Volume', name, tenant, labels, rules } as const
-  const neighbours = neighbourRules(view, newcomer, shared, others)
+  const neighbours = compileAffinityRules(view, newcomer, shared, others)
   const standing = standingRules(view, wanted, policy, replicated)
   const moving = [
     ...neighbours.rules.map((rule) => onPools(view, rule)),
@@ -135,7 +135,7 @@ const NO_CLASS: StorageClassSpec = {
 }
 
 /** A demand with what its class says. Raises NOT_FOUND for a class that does not exist. */
-export function withClass(view: FleetView, demand: VolumeDemand): Wanted {
+export function withClass(view: FleetView, demand: VolumeDemand): ResolvedVolumeDemand {
   const { failureDomain, failureDomainMode, poolKinds, poolSelector, replication, ...rest } =
     classOf(view, demand)?.spec ?? NO_CLASS
   const ofClass = { failureDomain, mode: failureDomainMode, maximumPerDomain: 1 }
@@ -165,31 +165,31 @@ function packedRules({ rules }: VolumeDemand): ReplicaRule[] {
 
 /** Converts a node rule to a rule on the nodes' pools. */
 function onPools({ fleet }: FleetView, { check, name }: Rule): Rule {
-  const { poolHost } = fleet
-  return { name, check: (pool) => check(poolHost[pool]!) }
+  const { poolNode } = fleet
+  return { name, check: (pool) => check(poolNode[pool]!) }
 }
 
 /** Every rule except capacity and affinity, in the order they are checked: simplest first. */
 function standingRules(
   view: FleetView,
-  wanted: Wanted,
+  wanted: ResolvedVolumeDemand,
   policy: EffectivePolicy,
   replicated: boolean,
 ): Rule[] {
   const { rules } = wanted
   const isReplicated = replicated || wanted.replicas > 1 || wanted.replication?.always === true
-  const about = (hostRule: Rule) => onPools(view, hostRule)
+  const about = (nodeRule: Rule) => onPools(view, nodeRule)
   return [
     ...selectionRules(view, rules).map(about),
     ...poolSelectionRules(view, wanted),
-    ...hostRules(view, rules.tolerations).map(about),
+    ...nodeRules(view, rules.tolerations).map(about),
     ...poolConditionRules(view, policy),
     ...(isReplicated ? [replicationRule(view, wanted)] : []).map(about),
     ...labelRules(view, wanted, policy).map(about),
   ]
 }
 
-function poolSelectionRules({ pools }: FleetView, wanted: Wanted): Rule[] {
+function poolSelectionRules({ pools }: FleetView, wanted: ResolvedVolumeDemand): Rule[] {
   const { pool: name, poolKinds, poolSelector } = wanted
   const found: Rule[] = []
   if (name !== '')
@@ -244,13 +244,13 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
       name: 'pool-sound',
       check(row) {
         const { conditions } = pools[row]!.pool.status
-        const sound = conditions.find(({ type }) => type === SOUND)
+        const sound = conditions.find(({ type }) => type === SOUND_CONDITION)
         return sound?.status === 'False' ? sound.message : null
       },
     },
     {
       name: 'pool-open',
-      check: (row) => closureOf(pools[row]!.pool) ?? null,
+      check: (row) => whyPoolClosed(pools[row]!.pool) ?? null,
     },
     {
       name: 'data-floor',
@@ -276,7 +276,7 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
 /** The node replicates, as replicas beside others have to, with as many as there are to be. */
 export function replicationRule(
   { nodes }: FleetView,
-  { replicas, replication = {} }: Pick<Wanted, 'replicas' | 'replication'>,
+  { replicas, replication = {} }: Pick<ResolvedVolumeDemand, 'replicas' | 'replication'>,
 ): Rule {
   const { always = false, quorum } = replication
   const alone = always ? 'its class always replicates' : 'its replica joins others'
@@ -285,8 +285,8 @@ export function replicationRule(
   const reason = replicas > 1 && !majority ? `${replicas} replicas are requested` : why
   return {
     name: 'replication',
-    check(host) {
-      const problem = replicationProblem(nodes[host], { hosts: replicas, quorum: majority })
+    check(node) {
+      const problem = replicationProblem(nodes[node], { hosts: replicas, quorum: majority })
       return problem === undefined ? null : `${problem}, and ${reason}`
     },
   }
@@ -301,17 +301,21 @@ function moduleRule(view: FleetView, replicas: number): DomainRule[] {
 }
 
 /** Nodes must have the labels that required failure domain rules name. */
-function labelRules(view: FleetView, wanted: Wanted, policy: EffectivePolicy): Rule[] {
+function labelRules(
+  view: FleetView,
+  wanted: ResolvedVolumeDemand,
+  policy: EffectivePolicy,
+): Rule[] {
   if (wanted.replicas <= 1 || policy.missingLabelAction === 'Warn') return []
   const labels = wanted.replicaRules
     .filter(({ mode }) => mode !== 'PreferDifferent')
     .map(({ failureDomain }) => failureDomain)
   if (labels.length === 0) return []
-  const { hosts } = view.fleet
+  const { nodes } = view.fleet
   const domain: Rule = {
     name: 'failure-domain',
-    check(host) {
-      const missing = labels.find((label) => label !== '' && !(label in hosts[host]!.labels))
+    check(node) {
+      const missing = labels.find((label) => label !== '' && !(label in nodes[node]!.labels))
       return missing === undefined ? null : `node has no label ${missing}`
     },
   }
@@ -329,14 +333,14 @@ function labelWarnings(
   { fleet }: FleetView,
   rules: readonly ReplicaRule[],
   open: Uint8Array,
-  poolHost: Int32Array,
+  poolNode: Int32Array,
 ): string[] {
   return rules.flatMap(({ failureDomain: label, mode }) => {
     if (label === '' || mode === 'PreferDifferent') return []
     const domains = fleet.domainsOf(label)
     const without = new Set<number>()
-    for (const [row, host] of poolHost.entries())
-      if (open[row] === 1 && domains[host]! < 0) without.add(host)
+    for (const [row, node] of poolNode.entries())
+      if (open[row] === 1 && domains[node]! < 0) without.add(node)
     if (without.size === 0) return []
     const count = `${without.size} node${without.size > 1 ? 's' : ''}`
     return [`${count} without label ${label} count as one ${shortLabel(label)}`]

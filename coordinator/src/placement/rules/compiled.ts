@@ -1,15 +1,15 @@
 /** Types and helpers for compiled demands: their rules, and the candidates that pass them. */
 import type { ReplicaRule, ScorePart } from '@keelson/shared/model'
-import type { MachineRequest, VolumeRequest } from '../fleet/index.ts'
+import type { VmRequest, VolumeRequest } from '../fleet/index.ts'
 import type { EffectivePolicy } from '../policy/index.ts'
-import { judgeRows, type Mask, type MaskCache, type Rule } from '../view/index.ts'
+import { computeMask, type Mask, type MaskCache, type Rule } from '../view/index.ts'
 import type { Preference } from './host-rules.ts'
-import type { PlacedThing } from './neighbours.ts'
+import type { PlacedAffinitySubject } from './neighbours.ts'
 
 /** What a demand is compiled beside. */
 export interface CompileOptions {
   /** Things that are not in the state yet. */
-  readonly others?: readonly PlacedThing[]
+  readonly others?: readonly PlacedAffinitySubject[]
   /**
    * Its replicas join existing ones, so their nodes must support replication even if only one is
    * placed.
@@ -18,7 +18,7 @@ export interface CompileOptions {
 }
 
 /** What is common to compiled volumes and VMs. */
-export interface Compiled {
+export interface CompiledDemand {
   /** Such as "volume/data". */
   readonly subject: string
   readonly policy: EffectivePolicy
@@ -34,7 +34,7 @@ export interface Compiled {
 }
 
 /** A volume against a view; rows are pools. */
-export interface CompiledVolume extends Compiled {
+export interface CompiledVolume extends CompiledDemand {
   readonly request: VolumeRequest
   readonly replicas: number
   /** What enforced guarantees ask of its replicas; among the spread of the request already. */
@@ -44,8 +44,8 @@ export interface CompiledVolume extends Compiled {
 }
 
 /** A VM against a view; rows are nodes. */
-export interface CompiledMachine extends Compiled {
-  readonly request: MachineRequest
+export interface CompiledVm extends CompiledDemand {
+  readonly request: VmRequest
   readonly volumes: readonly CompiledVolume[]
   /** Existing volumes it uses, in the order of `request.attached`. */
   readonly attached: readonly string[]
@@ -54,7 +54,7 @@ export interface CompiledMachine extends Compiled {
 /** Preferred rules as numbers. */
 export interface Preferences {
   /** Sum of the rule weights, scaled by how well each node satisfies them. */
-  readonly byHost: Float64Array
+  readonly byNode: Float64Array
   /** Sum of all weights. */
   readonly total: number
 }
@@ -62,27 +62,27 @@ export interface Preferences {
 /** Adds up preferred rules. */
 export function weighPreferences(
   preferences: readonly Preference[],
-  hostCount: number,
+  nodeCount: number,
 ): Preferences | undefined {
   if (preferences.length === 0) return undefined
-  const byHost = new Float64Array(hostCount)
+  const byNode = new Float64Array(nodeCount)
   let total = 0
   for (const { keeps, weight } of preferences) {
     total += weight
-    for (let host = 0; host < hostCount; host++) byHost[host]! += weight * keeps(host)
+    for (let node = 0; node < nodeCount; node++) byNode[node]! += weight * keeps(node)
   }
-  return { byHost, total }
+  return { byNode, total }
 }
 
 /** Score part of preferred rules for a node. */
 export function preferencePart(
   preferences: Preferences | undefined,
   weight: number,
-  host: number,
+  node: number,
 ): ScorePart[] {
   if (!preferences || preferences.total === 0) return []
-  const { byHost, total } = preferences
-  return [{ name: 'preference', value: byHost[host]! / total, weight: weight * total }]
+  const { byNode, total } = preferences
+  return [{ name: 'preference', value: byNode[node]! / total, weight: weight * total }]
 }
 
 /** The mask of standing rules from the cache, with the rules that depend on neighbours on top. */
@@ -95,7 +95,7 @@ export function maskOf(
 ): Mask {
   const base = cache.get(key, standing)
   if (moving.length === 0) return base
-  const own = judgeRows(moving, rowCount)
+  const own = computeMask(moving, rowCount)
   for (let row = 0; row < rowCount; row++) {
     if (base.open[row] === 0) own.failed[row] = base.failed[row]!
     else if (own.open[row] === 0) own.failed[row]! += standing.length

@@ -2,7 +2,7 @@
 import { formatSize, type PlacementRules, type ReplicaRule } from '@keelson/shared/model'
 import type { FleetView } from '../view/index.ts'
 import type { CompiledVolume } from './compiled.ts'
-import { listed } from './host-rules.ts'
+import { abbreviateNames } from './host-rules.ts'
 import { shortLabel } from './neighbours.ts'
 
 /** What the rules of one demand say against each other. */
@@ -24,7 +24,7 @@ export function ruleContradictions(
 
 function nodeContradictions({ excludedNodes, nodes }: PlacementRules): string[] {
   if (nodes.length === 0 || !nodes.every((node) => excludedNodes.includes(node))) return []
-  return [`node ${listed(nodes)} is both required and excluded`]
+  return [`node ${abbreviateNames(nodes)} is both required and excluded`]
 }
 
 function affinityContradictions({ affinities }: PlacementRules): string[] {
@@ -57,14 +57,14 @@ function replicaContradictions(rules: readonly ReplicaRule[]): string[] {
 export function volumeContradictions(view: FleetView, volume: CompiledVolume): string[] {
   const { fleet } = view
   const { replicas, request } = volume
-  const hosts = new Set(fleet.poolHost)
-  if (hosts.size === 0) return []
+  const nodes = new Set(fleet.poolNode)
+  if (nodes.size === 0) return []
   const found: string[] = []
-  if (replicas > hosts.size)
-    found.push(`${replicas} replicas need ${replicas} nodes with pools, there are ${hosts.size}`)
+  if (replicas > nodes.size)
+    found.push(`${replicas} replicas need ${replicas} nodes with pools, there are ${nodes.size}`)
   return [
     ...found,
-    ...domainContradictions(view, volume, hosts),
+    ...domainContradictions(view, volume, nodes),
     ...sizeContradictions(view, request),
   ]
 }
@@ -72,13 +72,13 @@ export function volumeContradictions(view: FleetView, volume: CompiledVolume): s
 function domainContradictions(
   view: FleetView,
   { replicas, request }: CompiledVolume,
-  hosts: ReadonlySet<number>,
+  nodes: ReadonlySet<number>,
 ): string[] {
   if (replicas < 2) return []
   return request.spread.flatMap(({ domains, maximumPerDomain, mode }) => {
     const counts = new Map<number, number>()
-    for (const host of hosts)
-      if (domains[host]! >= 0) counts.set(domains[host]!, (counts.get(domains[host]!) ?? 0) + 1)
+    for (const node of nodes)
+      if (domains[node]! >= 0) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
     const label = labelOf(view, domains)
     if (mode === 'Different') {
       const places = [...counts.values()].reduce((sum, n) => sum + Math.min(n, maximumPerDomain), 0)
@@ -101,7 +101,7 @@ function domainContradictions(
 /** Name of the label that gave these domains. */
 function labelOf(view: FleetView, domains: Int32Array): string {
   if (domains === view.modules()) return 'version of DRBD'
-  const labels = new Set(view.fleet.hosts.flatMap(({ labels }) => Object.keys(labels)))
+  const labels = new Set(view.fleet.nodes.flatMap(({ labels }) => Object.keys(labels)))
   for (const label of labels)
     if (view.domains(label, true) === domains || view.domains(label, false) === domains)
       return shortLabel(label)
@@ -119,8 +119,8 @@ function sizeContradictions(
   const capacityOf = (row: number) => Math.max(0, fleet.poolCapacity[row]!)
   const [largest] = rows.toSorted((a, b) => capacityOf(b) - capacityOf(a))
   if (largest === undefined || sizeBytes <= capacityOf(largest)) return []
-  const { host, name } = fleet.pools[largest]!
-  const where = `${fleet.hosts[host]!.name}/${name} with ${formatSize(capacityOf(largest))}`
+  const { node, name } = fleet.pools[largest]!
+  const where = `${fleet.nodes[node]!.name}/${name} with ${formatSize(capacityOf(largest))}`
   const isAny = rows.length === all.length
   const sum = rows.reduce((bytes, row) => bytes + capacityOf(row), 0)
   const together =

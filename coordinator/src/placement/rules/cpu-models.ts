@@ -32,7 +32,7 @@ const MODELS: Readonly<Record<string, CpuModel>> = {
 }
 
 /** What is known of a node's CPUs. */
-export interface CpuKnowledge {
+export interface NodeCpuInfo {
   readonly labels: Readonly<Record<string, string>>
   readonly vendor: string | undefined
   readonly flags: ReadonlySet<string> | undefined
@@ -41,27 +41,27 @@ export interface CpuKnowledge {
 }
 
 /** The CPU of a node, for a VM on libvirt or on KubeVirt. */
-export function cpuOf(view: FleetView, host: number, isLibvirt: boolean): CpuKnowledge {
-  const { cpuFlags: flags, cpuVendor: vendor } = view.facts(host)
-  const cpu = { labels: view.fleet.hosts[host]!.labels, vendor, flags }
-  const usableModels = view.nodes[host]?.status.hypervisor?.cpuModels ?? []
+export function cpuOf(view: FleetView, node: number, isLibvirt: boolean): NodeCpuInfo {
+  const { cpuFlags: flags, cpuVendor: vendor } = view.facts(node)
+  const cpu = { labels: view.fleet.nodes[node]!.labels, vendor, flags }
+  const usableModels = view.nodes[node]?.status.hypervisor?.cpuModels ?? []
   return isLibvirt && usableModels.length > 0 ? { ...cpu, usableModels } : cpu
 }
 
 /** Why a node cannot be the model; null if it can. */
-export function modelObstacle(model: string, host: CpuKnowledge): string | null {
+export function modelObstacle(model: string, node: NodeCpuInfo): string | null {
   if (model === '' || model === 'host-model' || model === 'host-passthrough') return null
-  if (host.usableModels)
-    return host.usableModels.includes(model)
+  if (node.usableModels)
+    return node.usableModels.includes(model)
       ? null
       : `libvirt does not list CPU model ${model} as usable`
-  if (host.labels[`cpu-model.node.kubevirt.io/${model}`] === 'true') return null
+  if (node.labels[`cpu-model.node.kubevirt.io/${model}`] === 'true') return null
   const known = MODELS[model.replace(/-(noTSX|IBRS|v\d+)/g, '')]
   if (!known) return `node has no label cpu-model.node.kubevirt.io/${model}`
-  if (!host.flags) return 'CPU features of the node are not known'
-  if (host.vendor !== undefined && host.vendor !== known.vendor)
-    return `CPU is from ${host.vendor}, ${model} is from ${known.vendor}`
-  const missing = known.flags.filter((flag) => !host.flags?.has(flag))
+  if (!node.flags) return 'CPU features of the node are not known'
+  if (node.vendor !== undefined && node.vendor !== known.vendor)
+    return `CPU is from ${node.vendor}, ${model} is from ${known.vendor}`
+  const missing = known.flags.filter((flag) => !node.flags?.has(flag))
   return missing.length > 0 ? `CPU lacks ${missing.join(', ')} of ${model}` : null
 }
 
@@ -93,16 +93,16 @@ const BASELINES = [
 ]
 
 /** The best model that all nodes support; none for mixed vendors, where migration is unsafe. */
-export function commonModel(hosts: readonly CpuKnowledge[]): string | undefined {
-  const vendors = new Set(hosts.flatMap(({ vendor }) => vendor ?? []))
-  if (hosts.length === 0 || vendors.size > 1) return undefined
-  return BASELINES.find((model) => hosts.every((host) => modelObstacle(model, host) === null))
+export function commonModel(nodes: readonly NodeCpuInfo[]): string | undefined {
+  const vendors = new Set(nodes.flatMap(({ vendor }) => vendor ?? []))
+  if (nodes.length === 0 || vendors.size > 1) return undefined
+  return BASELINES.find((model) => nodes.every((node) => modelObstacle(model, node) === null))
 }
 
 /** Features of `wanted` the node lacks; undefined if its features are not known. */
 export function missingFeatures(
   wanted: readonly string[],
-  { flags, labels }: CpuKnowledge,
+  { flags, labels }: NodeCpuInfo,
 ): readonly string[] | undefined {
   const open = wanted.filter((flag) => labels[`cpu-feature.node.kubevirt.io/${flag}`] !== 'true')
   if (open.length > 0 && !flags) return undefined

@@ -4,7 +4,7 @@ import {
   CONFORMANT,
   type PlacementRules,
   parseSelector,
-  SOUND,
+  SOUND_CONDITION,
   type Taint,
   type Toleration,
 } from '@keelson/shared/model'
@@ -14,27 +14,27 @@ import type { FleetView, Rule } from '../view/index.ts'
 export interface Preference {
   readonly weight: number
   /** How well the node satisfies it: 1 fully, 0 not at all. */
-  readonly keeps: (host: number) => number
+  readonly keeps: (node: number) => number
 }
 
 /** Names and labels the demand asks for. */
 export function selectionRules(view: FleetView, rules: PlacementRules): Rule[] {
   const { excludedNodes, nodeSelector, nodes } = rules
-  const { hosts } = view.fleet
+  const { nodes: hosts } = view.fleet
   const found: Rule[] = []
   if (nodes.length > 0) {
     const wanted = new Set(nodes)
-    const reason = `only ${listed(nodes)} may be used`
+    const reason = `only ${abbreviateNames(nodes)} may be used`
     found.push({
       name: 'selected-node',
-      check: (host) => (wanted.has(hosts[host]!.name) ? null : reason),
+      check: (node) => (wanted.has(hosts[node]!.name) ? null : reason),
     })
   }
   if (excludedNodes.length > 0) {
     const excluded = new Set(excludedNodes)
     found.push({
       name: 'excluded-node',
-      check: (host) => (excluded.has(hosts[host]!.name) ? 'node is excluded by the request' : null),
+      check: (node) => (excluded.has(hosts[node]!.name) ? 'node is excluded by the request' : null),
     })
   }
   if (nodeSelector !== '') {
@@ -42,14 +42,14 @@ export function selectionRules(view: FleetView, rules: PlacementRules): Rule[] {
     const reason = `node labels do not match "${nodeSelector}"`
     found.push({
       name: 'node-labels',
-      check: (host) => (selects(hosts[host]!.labels) ? null : reason),
+      check: (node) => (selects(hosts[node]!.labels) ? null : reason),
     })
   }
   return found
 }
 
 /** Whether nodes take anything new at all. */
-export function hostRules({ nodes }: FleetView, tolerations: readonly Toleration[]): Rule[] {
+export function nodeRules({ nodes }: FleetView, tolerations: readonly Toleration[]): Rule[] {
   return [
     {
       name: 'node-online',
@@ -61,13 +61,13 @@ export function hostRules({ nodes }: FleetView, tolerations: readonly Toleration
     },
     {
       name: 'node-schedulable',
-      check: (host) =>
-        nodes[host]?.spec.schedulable === false ? 'node is not schedulable (cordoned)' : null,
+      check: (node) =>
+        nodes[node]?.spec.schedulable === false ? 'node is not schedulable (cordoned)' : null,
     },
     {
       name: 'taint',
-      check(host) {
-        const taints = nodes[host]?.spec.taints
+      check(node) {
+        const taints = nodes[node]?.spec.taints
         const taint = taints?.find(
           (one) => one.effect !== 'PreferNoSchedule' && !isTolerated(one, tolerations),
         )
@@ -76,17 +76,17 @@ export function hostRules({ nodes }: FleetView, tolerations: readonly Toleration
     },
     {
       name: 'hardware',
-      check(host) {
-        const conditions = nodes[host]?.status.conditions
+      check(node) {
+        const conditions = nodes[node]?.status.conditions
         const conformance = conditions?.find(({ type }) => type === CONFORMANT)
         return conformance?.reason === BLOCKED ? `hardware is ${conformance.message}` : null
       },
     },
     {
       name: 'memory-sound',
-      check(host) {
-        const conditions = nodes[host]?.status.conditions
-        const sound = conditions?.find(({ type }) => type === SOUND)
+      check(node) {
+        const conditions = nodes[node]?.status.conditions
+        const sound = conditions?.find(({ type }) => type === SOUND_CONDITION)
         return sound?.status === 'False' ? sound.message : null
       },
     },
@@ -99,11 +99,11 @@ export function taintPreferences(
   tolerations: readonly Toleration[],
 ): Preference[] {
   const disliked = new Set<number>()
-  for (const host of tainted)
-    for (const taint of nodes[host]?.spec.taints ?? [])
+  for (const node of tainted)
+    for (const taint of nodes[node]?.spec.taints ?? [])
       if (taint.effect === 'PreferNoSchedule' && !isTolerated(taint, tolerations))
-        disliked.add(host)
-  return disliked.size === 0 ? [] : [{ weight: 1, keeps: (host) => Number(!disliked.has(host)) }]
+        disliked.add(node)
+  return disliked.size === 0 ? [] : [{ weight: 1, keeps: (node) => Number(!disliked.has(node)) }]
 }
 
 function isTolerated(taint: Taint, tolerations: readonly Toleration[]): boolean {
@@ -120,7 +120,7 @@ function shown({ effect, key, value }: Taint): string {
 }
 
 /** Some names: "a, b, c and 7 more". */
-export function listed(names: readonly string[], most = 5): string {
+export function abbreviateNames(names: readonly string[], most = 5): string {
   const more = names.length - most
   return more > 0 ? `${names.slice(0, most).join(', ')} and ${more} more` : names.join(', ')
 }

@@ -1,21 +1,21 @@
 /** Whether a node has a working hypervisor for the engine that runs a VM. */
 import { engineOf, type StateView, vmEngineStatus } from '../../state/index.ts'
-import type { Subject } from '../contract.ts'
+import type { PlacementSubject } from '../contract.ts'
 import type { FleetView } from '../view/index.ts'
 
 /** Label of nodes that may emulate guests, which is ten times slower than KVM. */
 export const EMULATION_LABEL = 'machine.keelson.io/emulation'
 
 /** Whether the node's own libvirt would run the VM. KubeVirt brings another one. */
-export function usesLibvirt(state: StateView, { kubernetes, name }: Subject): boolean {
+export function usesLibvirt(state: StateView, { kubernetes, name }: PlacementSubject): boolean {
   const vm = state.virtualMachines.get(name)
   if (vm) return engineOf(state, vm) === 'libvirt'
   return !kubernetes && vmEngineStatus(state).engine === 'libvirt'
 }
 
 /** What the node lacks; null if it can run the VM. */
-export function whyNoHypervisor(view: FleetView, host: number, isLibvirt: boolean): string | null {
-  const { meta, status } = view.nodes[host] ?? {}
+export function whyNoHypervisor(view: FleetView, node: number, isLibvirt: boolean): string | null {
+  const { meta, status } = view.nodes[node] ?? {}
   const { capabilities = [], hypervisor } = status ?? {}
   const mayEmulate = meta?.labels[EMULATION_LABEL] === 'true'
   if (isLibvirt && hypervisor) {
@@ -28,7 +28,7 @@ export function whyNoHypervisor(view: FleetView, host: number, isLibvirt: boolea
   const hasLibvirt = capabilities.includes('machine')
   if (isLibvirt && !hasLibvirt && capabilities.includes('machine-move'))
     return 'libvirt does not respond; install libvirt-daemon-system and qemu-system-x86'
-  if (view.facts(host).kvm || (mayEmulate && (hasLibvirt || !isLibvirt))) return null
+  if (view.facts(node).kvm || (mayEmulate && (hasLibvirt || !isLibvirt))) return null
   if (!hasLibvirt) return 'node cannot run VMs (no KVM)'
   return `node has no KVM, and emulates guests only with the label ${EMULATION_LABEL}=true`
 }

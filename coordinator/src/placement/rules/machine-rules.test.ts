@@ -1,21 +1,27 @@
 import type { CpuFacts, NumaFacts, OsFacts, PciFacts } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { createScene, GIB, machineDemand, type Scene, volumeDemand } from '../fixture.ts'
-import { placeMachine, placeMachines } from '../place.ts'
+import {
+  createPlacementFixture,
+  GIB,
+  type PlacementFixture,
+  vmDemand,
+  volumeDemand,
+} from '../fixture.ts'
+import { placeVm, placeVms } from '../place.ts'
 import { overheadBytes } from '../view/index.ts'
 
 const MIB = 2 ** 20
 const subject = { name: 'new', uid: 'new' }
 
-function twoHosts(): Scene {
-  const scene = createScene()
-  scene.host('n1', 'a')
-  scene.host('n2', 'b')
+function twoNodes(): PlacementFixture {
+  const scene = createPlacementFixture()
+  scene.node('n1', 'a')
+  scene.node('n2', 'b')
   return scene
 }
 
-const place = (scene: Scene, demand = machineDemand()) =>
-  placeMachine(
+const place = (scene: PlacementFixture, demand = vmDemand()) =>
+  placeVm(
     scene.state,
     subject,
     demand,
@@ -24,7 +30,7 @@ const place = (scene: Scene, demand = machineDemand()) =>
   )
 
 /** What n1 is told. */
-function verdict(scene: Scene, demand: ReturnType<typeof machineDemand>): string {
+function verdict(scene: PlacementFixture, demand: ReturnType<typeof vmDemand>): string {
   const { report } = place(scene, demand)
   const { reason, rejectedBy } = report.nodes.find(({ node }) => node === 'n1')!
   return rejectedBy === '' ? '' : `${rejectedBy}: ${reason}`
@@ -60,25 +66,25 @@ const gpus = (count: number, driver: string): PciFacts => ({
   gpus: [],
 })
 
-type Demand = Parameters<typeof machineDemand>[0]
+type Demand = Parameters<typeof vmDemand>[0]
 const device = { resource: '', pciId: '10de:1eb8', count: 2 }
 
 const cases: readonly [
   name: string,
-  prepare: (scene: Scene) => void,
+  prepare: (scene: PlacementFixture) => void,
   demand: Demand,
   verdict: string,
 ][] = [
   ['nothing special', () => undefined, {}, ''],
   [
     'a host without KVM',
-    (scene) => scene.host('n1', 'a', { status: { capabilities: ['drbd'] } }),
+    (scene) => scene.node('n1', 'a', { status: { capabilities: ['drbd'] } }),
     {},
     'hypervisor: node cannot run VMs (no KVM)',
   ],
   [
     'a host with libvirt and without KVM',
-    (scene) => scene.host('n1', 'a', { status: { capabilities: ['machine'] } }),
+    (scene) => scene.node('n1', 'a', { status: { capabilities: ['machine'] } }),
     {},
     'hypervisor: node has no KVM, and emulates guests only with the label machine.keelson.io/emulation=true',
   ],
@@ -86,7 +92,7 @@ const cases: readonly [
     'a host that may emulate',
     (scene) => {
       const labels = { 'machine.keelson.io/emulation': 'true' }
-      scene.host('n1', 'a', { labels, status: { capabilities: ['machine'] } })
+      scene.node('n1', 'a', { labels, status: { capabilities: ['machine'] } })
     },
     {},
     '',
@@ -94,7 +100,7 @@ const cases: readonly [
   [
     'KVM seen in the inventory',
     (scene) => {
-      scene.host('n1', 'a', { status: { capabilities: [] } })
+      scene.node('n1', 'a', { status: { capabilities: [] } })
       scene.facts('n1', 'os', {
         taints: [],
         modules: [],
@@ -109,7 +115,7 @@ const cases: readonly [
     'a host that never said what it has',
     (scene) => {
       const capacity = { cpuMillis: 0, memoryBytes: 0, storageBytes: 0 }
-      scene.host('n1', 'a', { status: { capacity } })
+      scene.node('n1', 'a', { status: { capacity } })
     },
     {},
     'capacity-known: node has not reported its CPU and memory capacity',
@@ -134,7 +140,7 @@ const cases: readonly [
   ],
   [
     'a CPU model that a label promises',
-    (scene) => scene.host('n1', 'a', { labels: { 'cpu-model.node.kubevirt.io/Odd': 'true' } }),
+    (scene) => scene.node('n1', 'a', { labels: { 'cpu-model.node.kubevirt.io/Odd': 'true' } }),
     { compute: { cpuModel: 'Odd' } },
     '',
   ],
@@ -165,7 +171,7 @@ const cases: readonly [
   ],
   [
     'a network that a label promises',
-    (scene) => scene.host('n1', 'a', { labels: { 'network.keelson.io/lan': '' } }),
+    (scene) => scene.node('n1', 'a', { labels: { 'network.keelson.io/lan': '' } }),
     { networks: ['lan'] },
     '',
   ],
@@ -217,7 +223,7 @@ const cases: readonly [
   ],
   [
     'devices that a label promises',
-    (scene) => scene.host('n1', 'a', { labels: { 'device.keelson.io/nvidia.com.T4': '2' } }),
+    (scene) => scene.node('n1', 'a', { labels: { 'device.keelson.io/nvidia.com.T4': '2' } }),
     { compute: { devices: [{ resource: 'nvidia.com/T4', pciId: '', count: 2 }] } },
     '',
   ],
@@ -269,7 +275,7 @@ const cases: readonly [
   [
     'data that must be local',
     (scene) => {
-      scene.host('n3', 'c')
+      scene.node('n3', 'c')
       scene.volume('db', 1, ['n2', 'n3'])
     },
     { volumes: ['db'], volumeLocality: 'Required' },
@@ -279,13 +285,13 @@ const cases: readonly [
 
 describe('a machine', () => {
   it.each(cases)('%s', (_name, prepare, demand, expected) => {
-    const scene = twoHosts()
+    const scene = twoNodes()
     prepare(scene)
-    expect(verdict(scene, machineDemand(demand))).toBe(expected)
+    expect(verdict(scene, vmDemand(demand))).toBe(expected)
   })
 
   it('needs what KubeVirt adds to the memory of its guest', () => {
-    const demand = (compute: Demand) => machineDemand(compute).compute
+    const demand = (compute: Demand) => vmDemand(compute).compute
     const base = 8 * MIB + 248 * MIB + 4 * 8 * MIB + 32 * MIB
     expect(overheadBytes(demand({}))).toBe(base)
     expect(overheadBytes(demand({ compute: { headless: true } }))).toBe(base - 32 * MIB)
@@ -297,17 +303,17 @@ describe('a machine', () => {
   })
 
   it('prefers the host of its data', () => {
-    const scene = twoHosts()
-    scene.host('n3', 'c')
+    const scene = twoNodes()
+    scene.node('n3', 'c')
     scene.volume('db', 1, ['n2', 'n3'])
-    const { node } = place(scene, machineDemand({ volumes: ['db'] }))
+    const { node } = place(scene, vmDemand({ volumes: ['db'] }))
     expect(['n2', 'n3']).toContain(node)
   })
 
   it('gets its new volumes in the same decision, or none of it', () => {
-    const scene = twoHosts()
+    const scene = twoNodes()
     const volumes = [volumeDemand({ replicas: 2 }), volumeDemand()]
-    const fits = place(scene, machineDemand({ newVolumes: volumes }))
+    const fits = place(scene, vmDemand({ newVolumes: volumes }))
     expect(fits.volumes.map((places) => places.length)).toEqual([2, 1])
     expect(fits.volumes[1]![0]!.node).toBe(fits.node)
     expect(fits.report.parts!.map(({ placeable, subject: name }) => [name, placeable])).toEqual([
@@ -315,32 +321,32 @@ describe('a machine', () => {
       ['volume/new-1', true],
     ])
     const large = [...volumes, volumeDemand({ sizeBytes: 200 * GIB })]
-    const refused = place(scene, machineDemand({ newVolumes: large }))
+    const refused = place(scene, vmDemand({ newVolumes: large }))
     expect(refused).toMatchObject({ node: '', volumes: [], reserved: undefined })
     expect(refused.report.summary).toContain('volume/new-2: 1 × 200 GiB cannot be placed')
   })
 
   it('runs beside a new volume in one copy, and near its other data if it can', () => {
-    const scene = twoHosts()
-    scene.host('n3', 'c')
+    const scene = twoNodes()
+    scene.node('n3', 'c')
     scene.volume('db', 1, ['n2', 'n3'])
     const newVolumes = [volumeDemand()]
-    const near = place(scene, machineDemand({ volumes: ['db'], newVolumes }))
+    const near = place(scene, vmDemand({ volumes: ['db'], newVolumes }))
     expect(['n2', 'n3']).toContain(near.node)
     expect(near.volumes).toEqual([[{ node: near.node, pool: 'p' }]])
     for (const node of ['n2', 'n3']) scene.volume(`full-${node}`, 95, [node])
-    const far = place(scene, machineDemand({ volumes: ['db'], newVolumes }))
+    const far = place(scene, vmDemand({ volumes: ['db'], newVolumes }))
     expect([far.node, far.volumes]).toEqual(['n1', [[{ node: 'n1', pool: 'p' }]]])
   })
 
   it('has a standby in another domain where a guarantee is enforced, or is refused', () => {
-    const scene = twoHosts()
+    const scene = twoNodes()
     const label = 'topology.kubernetes.io/rack'
     scene.policy({ guarantees: [{ failureDomain: label, losses: 1, mode: 'Enforce' }] })
-    const demand = machineDemand({ compute: { memoryBytes: 30 * GIB } })
+    const demand = vmDemand({ compute: { memoryBytes: 30 * GIB } })
     const found = place(scene, demand)
     expect([found.node, found.standbyNode].sort()).toEqual(['n1', 'n2'])
-    scene.machine('large', 'n2', { memoryBytes: 40 * GIB })
+    scene.vm('large', 'n2', { memoryBytes: 40 * GIB })
     const { node, report } = place(scene, demand)
     expect(node).toBe('')
     expect(report.nodes.map(({ node: name, rejectedBy }) => [name, rejectedBy])).toEqual([
@@ -353,14 +359,11 @@ describe('a machine', () => {
   })
 
   it('has no standby where its data is in one copy, which is told', () => {
-    const scene = twoHosts()
+    const scene = twoNodes()
     scene.policy({ guarantees: [{ failureDomain: '', losses: 1, mode: 'Enforce' }] })
     const newVolumes = [volumeDemand()]
     for (const volumeLocality of ['Required', 'Preferred'] as const) {
-      const { node, report, standbyNode } = place(
-        scene,
-        machineDemand({ newVolumes, volumeLocality }),
-      )
+      const { node, report, standbyNode } = place(scene, vmDemand({ newVolumes, volumeLocality }))
       expect(standbyNode).toBe('')
       expect(report.summary).toBe(
         `4 vCPUs, 4 GiB on ${node}; volume/new-0 has 1 replica: no guarantee covers it`,
@@ -369,17 +372,17 @@ describe('a machine', () => {
   })
 
   it('is told the NUMA nodes and CPUs that are its own, and they are not given twice', () => {
-    const scene = createScene()
-    scene.host('n1', 'a')
+    const scene = createPlacementFixture()
+    scene.node('n1', 'a')
     scene.facts('n1', 'numa', numa([32, 32]))
     const compute = { numaPolicy: 'Single', cpuPolicy: 'Dedicated', vcpus: 5 } as const
-    const demand = machineDemand({ compute })
+    const demand = vmDemand({ compute })
     const wanted = ['m1', 'm2', 'm3'].map((name) => ({
       subject: { name, uid: name },
       demand,
       newVolumes: [],
     }))
-    const placed = placeMachines(scene.state, wanted)
+    const placed = placeVms(scene.state, wanted)
     expect(placed.map(({ reserved }) => reserved?.numaNodes.map((cell) => cell.cpuIds))).toEqual([
       [[0, 1, 2, 3, 4]],
       [[8, 9, 10, 11, 12]],
@@ -391,12 +394,12 @@ describe('a machine', () => {
 describe('machines placed together', () => {
   const wanted = (name: string, changes: Demand = {}) => ({
     subject: { name, uid: name },
-    demand: machineDemand(changes),
+    demand: vmDemand(changes),
     newVolumes: [],
   })
 
   it('do not fail for one that is impossible, or whose rules cannot be read', () => {
-    const placed = placeMachines(twoHosts().state, [
+    const placed = placeVms(twoNodes().state, [
       wanted('m1'),
       wanted('huge', { compute: { memoryBytes: 900 * GIB } }),
       wanted('odd', { rules: { nodeSelector: 'a b c' } }),
@@ -416,8 +419,8 @@ describe('machines placed together', () => {
       maximumPerDomain: 1,
     } as const
     const rules = { groups: [rule] }
-    const placed = placeMachines(
-      twoHosts().state,
+    const placed = placeVms(
+      twoNodes().state,
       ['m1', 'm2', 'm3'].map((name) => wanted(name, { rules })),
     )
     expect(

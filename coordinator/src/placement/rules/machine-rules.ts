@@ -1,18 +1,18 @@
 /** Node filters for VMs, other than affinity and countable resources. */
 import type { ComputeDemand, ConfidentialMode, VirtualMachineDemand } from '@keelson/shared/model'
 import { addressBitsFor } from '@keelson/shared/node-items'
-import { replicationOf } from '../../state/index.ts'
+import { replicationProfileOf } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
 import { assignmentsOn, iommuObstacle } from './assignments.ts'
-import { type CpuKnowledge, cpuOf, missingFeatures, modelObstacle } from './cpu-models.ts'
-import { hostRules, selectionRules } from './host-rules.ts'
+import { cpuOf, missingFeatures, modelObstacle, type NodeCpuInfo } from './cpu-models.ts'
+import { nodeRules, selectionRules } from './host-rules.ts'
 import { whyNoHypervisor } from './hypervisor.ts'
-import type { PlacedThing } from './neighbours.ts'
+import type { PlacedAffinitySubject } from './neighbours.ts'
 import { linkRule, networkRule } from './networks.ts'
 import { fitNuma } from './numa.ts'
 
 /** Rules that depend on the record and inventory of the node alone. */
-export function standingMachineRules(
+export function staticVmRules(
   view: FleetView,
   demand: VirtualMachineDemand,
   isLibvirt: boolean,
@@ -20,13 +20,13 @@ export function standingMachineRules(
   const { compute, networkReservations = [], networks, rules } = demand
   return [
     ...selectionRules(view, rules),
-    ...hostRules(view, rules.tolerations),
+    ...nodeRules(view, rules.tolerations),
     {
       name: 'capacity-known',
-      check: (host) =>
-        view.capacityKnown(host) ? null : 'node has not reported its CPU and memory capacity',
+      check: (node) =>
+        view.capacityKnown(node) ? null : 'node has not reported its CPU and memory capacity',
     },
-    { name: 'hypervisor', check: (host) => whyNoHypervisor(view, host, isLibvirt) },
+    { name: 'hypervisor', check: (node) => whyNoHypervisor(view, node, isLibvirt) },
     ...processorRules(view, compute, isLibvirt),
     ...extraRules(view, compute),
     ...networks.map((network) => networkRule(view, network)),
@@ -36,26 +36,26 @@ export function standingMachineRules(
 
 function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): Rule[] {
   const { architecture: wanted, cpuFeatures, cpuModel } = compute
-  const known = (host: number): CpuKnowledge => cpuOf(view, host, isLibvirt)
+  const known = (node: number): NodeCpuInfo => cpuOf(view, node, isLibvirt)
   const found: Rule[] = [
     {
       name: 'architecture',
-      check(host) {
+      check(node) {
         // A node that has not reported yet is assumed to have the most common architecture.
-        const { architecture = 'amd64' } = view.facts(host)
+        const { architecture = 'amd64' } = view.facts(node)
         const needed = wanted || 'amd64'
         return architecture === needed ? null : `node is ${architecture}, needs ${needed}`
       },
     },
   ]
   if (!['', 'host-model', 'host-passthrough'].includes(cpuModel))
-    found.push({ name: 'cpu-model', check: (host) => modelObstacle(cpuModel, known(host)) })
+    found.push({ name: 'cpu-model', check: (node) => modelObstacle(cpuModel, known(node)) })
   const neededBits = addressBitsFor(compute.memoryBytes)
   if (neededBits !== undefined && isLibvirt)
     found.push({
       name: 'address-width',
-      check(host) {
-        const { physicalAddressBits: bits = neededBits } = view.facts(host)
+      check(node) {
+        const { physicalAddressBits: bits = neededBits } = view.facts(node)
         if (bits >= neededBits) return null
         return `CPU has ${bits} physical address bits, and the VM's memory needs ${neededBits}`
       },
@@ -63,8 +63,8 @@ function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: bool
   if (cpuFeatures.length > 0)
     found.push({
       name: 'cpu-features',
-      check(host) {
-        const missing = missingFeatures(cpuFeatures, known(host))
+      check(node) {
+        const missing = missingFeatures(cpuFeatures, known(node))
         if (!missing) return 'CPU features of the node are not known'
         return missing.length > 0 ? `CPU lacks ${missing.join(', ')}` : null
       },
@@ -84,14 +84,14 @@ function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): 
   if (tpm)
     found.push({
       name: 'tpm',
-      check: (host) => (view.facts(host).tpm ? null : 'node does not report a TPM'),
+      check: (node) => (view.facts(node).tpm ? null : 'node does not report a TPM'),
     })
   if (confidentialMode !== undefined) {
     const flag = CONFIDENTIAL_FLAGS[confidentialMode]
     found.push({
       name: 'confidential',
-      check: (host) =>
-        view.facts(host).cpuFlags?.has(flag)
+      check: (node) =>
+        view.facts(node).cpuFlags?.has(flag)
           ? null
           : `node does not report ${confidentialMode} support (CPU feature ${flag})`,
     })
@@ -100,25 +100,25 @@ function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): 
 }
 
 /** Rules that depend on what stands on the node. */
-export function movingMachineRules(
+export function dynamicVmRules(
   view: FleetView,
   name: string,
   demand: VirtualMachineDemand,
   overcommitPercent: number,
-  others: readonly PlacedThing[],
+  others: readonly PlacedAffinitySubject[],
 ): Rule[] {
   const { compute } = demand
   const found = demand.volumes.flatMap((volume) => reachRule(view, volume) ?? [])
   if (compute.devices.some(({ pciId }) => pciId !== ''))
     found.push({
       name: 'iommu-group',
-      check: (host) => iommuObstacle(view, host, compute, assignmentsOn(view, host, name, others)),
+      check: (node) => iommuObstacle(view, node, compute, assignmentsOn(view, node, name, others)),
     })
   if (compute.numaPolicy !== 'Any')
     found.push({
       name: 'numa',
-      check(host) {
-        const fit = fitNuma(view, host, compute, overcommitPercent, name, others)
+      check(node) {
+        const fit = fitNuma(view, node, compute, overcommitPercent, name, others)
         return 'reason' in fit ? fit.reason : null
       },
     })
@@ -137,18 +137,22 @@ function reachRule({ fleet, nodes, state }: FleetView, name: string): Rule | und
     return { name: 'volume-reach', check: () => why }
   }
   const replicated = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
-  const near = replicas.some(({ node }) => replicationOf(state.nodes.get(node))?.quorum === false)
+  const near = replicas.some(
+    ({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum === false,
+  )
   const kept = replicas.filter(({ phase }) => replicated || phase !== 'Deleting')
   const with_ = new Set(kept.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])))
   return {
     name: 'volume-reach',
-    check(host) {
-      if (with_.has(fleet.hosts[host]!.name)) return null
+    check(node) {
+      if (with_.has(fleet.nodes[node]!.name)) return null
       if (!replicated) return `volume "${name}" is only on ${[...with_].join(', ')}`
-      const profile = replicationOf(nodes[host])
+      const profile = replicationProfileOf(nodes[node])
       if (!profile) return `node cannot reach volume "${name}" (no DRBD)`
       if (profile.quorum && !near) return null
-      const { moduleVersion } = near ? replicationOf(state.nodes.get(replicas[0]!.node))! : profile
+      const { moduleVersion } = near
+        ? replicationProfileOf(state.nodes.get(replicas[0]!.node))!
+        : profile
       return (
         `volume "${name}" is only on ${[...with_].join(', ')}, and DRBD ${moduleVersion} does ` +
         'not support diskless clients'

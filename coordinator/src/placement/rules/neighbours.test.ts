@@ -2,11 +2,11 @@ import type { AffinityRule, GroupRule, PlacementRules } from '@keelson/shared/mo
 import { NO_RULES, RACK_LABEL } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { createScene, machineDemand, type Scene } from '../fixture.ts'
+import { createPlacementFixture, type PlacementFixture, vmDemand } from '../fixture.ts'
 import { fleetView } from '../view/index.ts'
-import { compileMachine } from './compile-machine.ts'
+import { compileVm } from './compile-machine.ts'
 
-const HOSTS = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5']
+const NODES = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5']
 /** "" is a host without the label. */
 const RACKS = ['a', 'a', 'b', 'b', 'c', '']
 const NEWCOMER = 'new'
@@ -14,7 +14,7 @@ const NEWCOMER = 'new'
 /** A machine that is there already. */
 interface Neighbour {
   readonly name: string
-  readonly host: number
+  readonly node: number
   readonly rules: PlacementRules
 }
 
@@ -47,34 +47,34 @@ const situation = group.chain((rule) => {
     })
   const neighbour = (name: string) =>
     fc
-      .record({ host: fc.nat({ max: 5 }), rules: rules([NEWCOMER, 'other']) })
-      .map((one): Neighbour => ({ name, host: one.host, rules: { ...NO_RULES, ...one.rules } }))
+      .record({ node: fc.nat({ max: 5 }), rules: rules([NEWCOMER, 'other']) })
+      .map((one): Neighbour => ({ name, node: one.node, rules: { ...NO_RULES, ...one.rules } }))
   return fc.record({
     neighbours: fc.tuple(...['m0', 'm1', 'm2'].map(neighbour)),
     own: rules(['m0', 'm1', 'm2', 'absent']).map((own) => ({ ...NO_RULES, ...own })),
   })
 })
 
-function sceneOf(neighbours: readonly Neighbour[]): Scene {
-  const scene = createScene()
-  for (const [index, name] of HOSTS.entries()) scene.host(name, RACKS[index]!)
-  for (const { host, name, rules } of neighbours) scene.machine(name, HOSTS[host]!, {}, rules)
+function sceneOf(neighbours: readonly Neighbour[]): PlacementFixture {
+  const scene = createPlacementFixture()
+  for (const [index, name] of NODES.entries()) scene.node(name, RACKS[index]!)
+  for (const { node, name, rules } of neighbours) scene.vm(name, NODES[node]!, {}, rules)
   return scene
 }
 
 /** Undefined for a host without the label. */
-function domainOf(failureDomain: string, host: number): string | undefined {
-  return failureDomain === '' ? HOSTS[host] : RACKS[host] || undefined
+function domainOf(failureDomain: string, node: number): string | undefined {
+  return failureDomain === '' ? NODES[node] : RACKS[node] || undefined
 }
 
 /** The rules once more, as the contract words them. */
-function allows(host: number, own: PlacementRules, neighbours: readonly Neighbour[]): boolean {
+function allows(node: number, own: PlacementRules, neighbours: readonly Neighbour[]): boolean {
   const near = (failureDomain: string, one: Neighbour) =>
-    domainOf(failureDomain, one.host) === domainOf(failureDomain, host)
+    domainOf(failureDomain, one.node) === domainOf(failureDomain, node)
   const keepsAffinities = own.affinities.every(({ failureDomain, names, relation: how }) => {
     const others = neighbours.filter(({ name }) => names.includes(name))
     if (others.length === 0) return true
-    if (domainOf(failureDomain, host) === undefined) return false
+    if (domainOf(failureDomain, node) === undefined) return false
     return how === 'Apart'
       ? others.every((one) => !near(failureDomain, one))
       : others.every((one) => near(failureDomain, one))
@@ -88,7 +88,7 @@ function allows(host: number, own: PlacementRules, neighbours: readonly Neighbou
   const keepsGroups = own.groups.every(({ failureDomain, maximumPerDomain, relation: how }) => {
     const members = neighbours.filter(({ rules }) => rules.groups.length > 0)
     if (how === 'Together' && members.length === 0) return true
-    if (domainOf(failureDomain, host) === undefined) return false
+    if (domainOf(failureDomain, node) === undefined) return false
     const there = members.filter((one) => near(failureDomain, one)).length
     return how === 'Together' ? there > 0 : there < maximumPerDomain
   })
@@ -100,13 +100,13 @@ describe('neighbours', () => {
     fc.assert(
       fc.property(situation, ({ neighbours, own }) => {
         const view = fleetView(sceneOf(neighbours).state)
-        const demand = machineDemand({ rules: own })
-        const { mask, rules } = compileMachine(view, { name: NEWCOMER, uid: 'u' }, demand, [])
-        for (const [host, open] of mask.open.entries()) {
-          expect(open === 1, HOSTS[host]!).toBe(allows(host, own, neighbours))
-          expect(rules.every(({ check }) => check(host) === null)).toBe(open === 1)
-          const failed = rules.findIndex(({ check }) => check(host) !== null)
-          expect(mask.failed[host]).toBe(failed + 1)
+        const demand = vmDemand({ rules: own })
+        const { mask, rules } = compileVm(view, { name: NEWCOMER, uid: 'u' }, demand, [])
+        for (const [node, open] of mask.open.entries()) {
+          expect(open === 1, NODES[node]!).toBe(allows(node, own, neighbours))
+          expect(rules.every(({ check }) => check(node) === null)).toBe(open === 1)
+          const failed = rules.findIndex(({ check }) => check(node) !== null)
+          expect(mask.failed[node]).toBe(failed + 1)
         }
       }),
       { numRuns: 300, seed: 1 },

@@ -10,11 +10,11 @@ import {
   parseSelector,
 } from '@keelson/shared/model'
 import type { ReadonlyTable } from '../../state/index.ts'
-import { bindsOthers, type FleetView, type Rule } from '../view/index.ts'
-import { listed, type Preference } from './host-rules.ts'
+import { constrainsOthers, type FleetView, type Rule } from '../view/index.ts'
+import { abbreviateNames, type Preference } from './host-rules.ts'
 
 /** A volume or VM, as affinity rules match it. */
-export interface Thing {
+export interface AffinitySubject {
   readonly kind: 'Volume' | 'VirtualMachine'
   readonly name: string
   /** Empty for the operator. */
@@ -24,14 +24,14 @@ export interface Thing {
 }
 
 /** A subject with the rows of its nodes. */
-export interface PlacedThing extends Thing {
-  readonly hosts: readonly number[]
+export interface PlacedAffinitySubject extends AffinitySubject {
+  readonly nodes: readonly number[]
   /** The reservation of a VM that is not in the state yet. */
   readonly reserved?: HostReservation
 }
 
 /** The node rules that follow from affinities. */
-export interface NeighbourRules {
+export interface AffinityRules {
   readonly rules: readonly Rule[]
   readonly preferences: readonly Preference[]
 }
@@ -39,20 +39,20 @@ export interface NeighbourRules {
 /** A rule that can be broken more and less. */
 interface NeighbourRule extends Rule {
   /** How many stand there too many; absent for a rule that is kept or broken. */
-  readonly surplus?: (host: number) => number
+  readonly surplus?: (node: number) => number
 }
 
 /** Falls fast, and goes on falling: where others are everywhere, a place with fewer is better. */
-function keptBy({ check, surplus }: NeighbourRule, host: number): number {
-  if (check(host) === null) return 1
-  const count = surplus?.(host) ?? Infinity
+function keptBy({ check, surplus }: NeighbourRule, node: number): number {
+  if (check(node) === null) return 1
+  const count = surplus?.(node) ?? Infinity
   return 1 / (1 + count) ** 2
 }
 
-const NONE: NeighbourRules = { rules: [], preferences: [] }
+const NONE: AffinityRules = { rules: [], preferences: [] }
 
 /** "volume/data" or "vm/web". */
-export function idOf({ kind, name }: Pick<Thing, 'kind' | 'name'>): string {
+export function idOf({ kind, name }: Pick<AffinitySubject, 'kind' | 'name'>): string {
   return `${kind === 'Volume' ? 'volume' : 'vm'}/${name}`
 }
 
@@ -60,22 +60,22 @@ export function idOf({ kind, name }: Pick<Thing, 'kind' | 'name'>): string {
  * The node rules for a new workload. `others` are workloads that the view does not have yet. Raises
  * FAILED_PRECONDITION if members of a group have a different rule.
  */
-export function neighbourRules(
+export function compileAffinityRules(
   view: FleetView,
-  newcomer: Thing,
+  newcomer: AffinitySubject,
   shared: boolean,
-  others: readonly PlacedThing[] = [],
-): NeighbourRules {
+  others: readonly PlacedAffinitySubject[] = [],
+): AffinityRules {
   const { affinities, groups } = newcomer.rules
-  const boundOthers = others.filter(({ rules }) => bindsOthers(rules))
+  const boundOthers = others.filter(({ rules }) => constrainsOthers(rules))
   if (affinities.length + groups.length + view.bound.size + boundOthers.length === 0) return NONE
   const rules: Rule[] = []
   const preferences: Preference[] = []
   const add = (rule: NeighbourRule, strength: AffinityRule['strength'], weight: number) => {
     if (strength === 'Required') rules.push(rule)
-    else preferences.push({ weight, keeps: (host) => keptBy(rule, host) })
+    else preferences.push({ weight, keeps: (node) => keptBy(rule, node) })
   }
-  const notItself = (thing: Thing) => idOf(thing) !== idOf(newcomer)
+  const notItself = (thing: AffinitySubject) => idOf(thing) !== idOf(newcomer)
   const bound = [...placedBound(view), ...boundOthers].filter(notItself)
   for (const affinity of affinities) {
     const targets = targetsOf(view, affinity, others).filter(notItself)
@@ -94,10 +94,10 @@ export function neighbourRules(
   return { rules, preferences }
 }
 
-function* placedBound(view: FleetView): Generator<PlacedThing> {
+function* placedBound(view: FleetView): Generator<PlacedAffinitySubject> {
   for (const id of view.bound) {
     const slash = id.indexOf('/')
-    const thing = findThing(
+    const thing = findAffinitySubject(
       view,
       id.slice(0, slash) === 'vm' ? 'VirtualMachine' : 'Volume',
       id.slice(slash + 1),
@@ -107,24 +107,24 @@ function* placedBound(view: FleetView): Generator<PlacedThing> {
 }
 
 /** A volume or VM of the view. */
-export function findThing(
+export function findAffinitySubject(
   { fleet, state }: FleetView,
-  kind: Thing['kind'],
+  kind: AffinitySubject['kind'],
   name: string,
-): PlacedThing | undefined {
+): PlacedAffinitySubject | undefined {
   if (kind === 'Volume') {
     const record = state.volumes.get(name)
     if (!record) return undefined
-    const hosts = (fleet.volumes.get(name)?.pools ?? []).map((pool) => fleet.poolHost[pool]!)
-    return { kind, ...identityOf(record.meta), rules: record.spec.rules ?? NO_RULES, hosts }
+    const nodes = (fleet.volumes.get(name)?.pools ?? []).map((pool) => fleet.poolNode[pool]!)
+    return { kind, ...identityOf(record.meta), rules: record.spec.rules ?? NO_RULES, nodes }
   }
   const record = state.virtualMachines.get(name)
   if (!record) return undefined
   // One that migrates is in both places until it has arrived.
-  const hosts = [record.status.node, record.status.targetNode]
-    .map((node) => fleet.hostRow(node))
-    .filter((host) => host >= 0)
-  return { kind, ...identityOf(record.meta), rules: record.spec.rules, hosts }
+  const nodes = [record.status.node, record.status.targetNode]
+    .map((node) => fleet.nodeRow(node))
+    .filter((node) => node >= 0)
+  return { kind, ...identityOf(record.meta), rules: record.spec.rules, nodes }
 }
 
 function identityOf({ labels, name, tenant = '' }: ObjectMeta) {
@@ -132,7 +132,7 @@ function identityOf({ labels, name, tenant = '' }: ObjectMeta) {
 }
 
 /** Whether a rule speaks of a thing. */
-function isTarget({ labelSelector, names, target }: AffinityRule, thing: Thing): boolean {
+function isTarget({ labelSelector, names, target }: AffinityRule, thing: AffinitySubject): boolean {
   if (target === 'Tenant') return names.includes(thing.tenant)
   if (target !== thing.kind) return false
   if (names.length > 0 && !names.includes(thing.name)) return false
@@ -153,12 +153,12 @@ function* selected(
 function targetsOf(
   view: FleetView,
   rule: AffinityRule,
-  others: readonly PlacedThing[],
-): PlacedThing[] {
+  others: readonly PlacedAffinitySubject[],
+): PlacedAffinitySubject[] {
   const { labelSelector, names, target } = rule
   const more = others.filter((thing) => isTarget(rule, thing))
-  const find = (kind: Thing['kind'], ids: Iterable<string>) =>
-    [...ids].flatMap((name) => findThing(view, kind, name) ?? [])
+  const find = (kind: AffinitySubject['kind'], ids: Iterable<string>) =>
+    [...ids].flatMap((name) => findAffinitySubject(view, kind, name) ?? [])
   const { virtualMachines, volumes } = view.state
   const found =
     target === 'Tenant'
@@ -176,8 +176,8 @@ function targetsOf(
 }
 
 /** "rack=b", or the node's name. */
-function domainName(view: FleetView, label: string, host: number): string {
-  const { labels, name } = view.fleet.hosts[host]!
+function domainName(view: FleetView, label: string, node: number): string {
+  const { labels, name } = view.fleet.nodes[node]!
   return label === '' ? name : `${shortLabel(label)}=${labels[label] ?? ''}`
 }
 
@@ -189,31 +189,31 @@ export function shortLabel(label: string): string {
 function affinityRule(
   view: FleetView,
   affinity: AffinityRule,
-  targets: readonly PlacedThing[],
+  targets: readonly PlacedAffinitySubject[],
   shared: boolean,
 ): NeighbourRule | undefined {
   const { failureDomain: label, names, relation, target } = affinity
-  const placed = targets.filter(({ hosts }) => hosts.length > 0)
+  const placed = targets.filter(({ nodes }) => nodes.length > 0)
   if (placed.length === 0) return undefined
   const domains = view.domains(label, shared)
-  const domainsOf = (things: readonly PlacedThing[]) =>
-    new Set(things.flatMap(({ hosts }) => hosts.map((host) => domains[host]!)))
+  const domainsOf = (things: readonly PlacedAffinitySubject[]) =>
+    new Set(things.flatMap(({ nodes }) => nodes.map((node) => domains[node]!)))
   if (relation === 'Apart') {
     const taken = domainsOf(placed)
     const countIn = (domain: number) =>
-      placed.filter(({ hosts }) => hosts.some((host) => domains[host] === domain)).length
+      placed.filter(({ nodes }) => nodes.some((node) => domains[node] === domain)).length
     return {
       name: 'affinity',
-      surplus: (host) => (domains[host]! < 0 ? Infinity : countIn(domains[host]!)),
-      check(host) {
-        if (domains[host]! < 0)
+      surplus: (node) => (domains[node]! < 0 ? Infinity : countIn(domains[node]!)),
+      check(node) {
+        if (domains[node]! < 0)
           return `node has no label ${label}, which an anti-affinity rule needs`
-        if (!taken.has(domains[host]!)) return null
+        if (!taken.has(domains[node]!)) return null
         const there = placed.filter((thing) =>
-          thing.hosts.some((one) => domains[one] === domains[host]),
+          thing.nodes.some((one) => domains[one] === domains[node]),
         )
-        const who = listed(there.map(idOf), 3)
-        return `anti-affinity with ${who}, which is on ${domainName(view, label, host)}`
+        const who = abbreviateNames(there.map(idOf), 3)
+        return `anti-affinity with ${who}, which is on ${domainName(view, label, node)}`
       },
     }
   }
@@ -222,18 +222,18 @@ function affinityRule(
   const wanted = each.map((things) => ({ things, domains: domainsOf(things) }))
   return {
     name: 'affinity',
-    check(host) {
-      const missing = wanted.find((one) => domains[host]! < 0 || !one.domains.has(domains[host]!))
+    check(node) {
+      const missing = wanted.find((one) => domains[node]! < 0 || !one.domains.has(domains[node]!))
       if (!missing) return null
-      const where = listed(
+      const where = abbreviateNames(
         [
           ...new Set(
-            missing.things.flatMap(({ hosts }) => hosts.map((one) => domainName(view, label, one))),
+            missing.things.flatMap(({ nodes }) => nodes.map((one) => domainName(view, label, one))),
           ),
         ],
         3,
       )
-      return `affinity with ${listed(missing.things.map(idOf), 3)}, which is on ${where}`
+      return `affinity with ${abbreviateNames(missing.things.map(idOf), 3)}, which is on ${where}`
     },
   }
 }
@@ -241,28 +241,28 @@ function affinityRule(
 /** Keeps the newcomer away from a thing that wants to be apart from it. */
 function repelledBy(
   view: FleetView,
-  thing: PlacedThing,
+  thing: PlacedAffinitySubject,
   { failureDomain: label }: AffinityRule,
   shared: boolean,
 ): Rule {
   const domains = view.domains(label, shared)
-  const taken = new Set(thing.hosts.map((host) => domains[host]!))
+  const taken = new Set(thing.nodes.map((node) => domains[node]!))
   return {
     name: 'affinity',
-    check: (host) =>
-      taken.has(domains[host]!)
-        ? `${idOf(thing)} on ${domainName(view, label, host)} has anti-affinity with it`
+    check: (node) =>
+      taken.has(domains[node]!)
+        ? `${idOf(thing)} on ${domainName(view, label, node)} has anti-affinity with it`
         : null,
   }
 }
 
 /** Members of a group; FAILED_PRECONDITION if one of them states another rule. */
 function membersOf(
-  bound: readonly PlacedThing[],
-  newcomer: Thing,
+  bound: readonly PlacedAffinitySubject[],
+  newcomer: AffinitySubject,
   group: GroupRule,
-): PlacedThing[] {
-  const members: PlacedThing[] = []
+): PlacedAffinitySubject[] {
+  const members: PlacedAffinitySubject[] = []
   for (const thing of bound) {
     if (thing.tenant !== newcomer.tenant) continue
     const other = thing.rules.groups.find(({ name }) => name === group.name)
@@ -287,25 +287,25 @@ function differenceOf(a: GroupRule, b: GroupRule): string | undefined {
 function groupRule(
   view: FleetView,
   group: GroupRule,
-  members: readonly PlacedThing[],
+  members: readonly PlacedAffinitySubject[],
   shared: boolean,
 ): NeighbourRule | undefined {
   const { failureDomain: label, maximumPerDomain, name, relation } = group
   const domains = view.domains(label, shared)
   const counts = new Map<number, number>()
-  for (const { hosts } of members)
-    for (const domain of new Set(hosts.map((host) => domains[host]!)))
+  for (const { nodes } of members)
+    for (const domain of new Set(nodes.map((node) => domains[node]!)))
       counts.set(domain, (counts.get(domain) ?? 0) + 1)
   if (relation === 'Together' && counts.size === 0) return undefined
-  const surplus = (host: number) =>
-    domains[host]! < 0 ? Infinity : (counts.get(domains[host]!) ?? 0) - maximumPerDomain + 1
+  const surplus = (node: number) =>
+    domains[node]! < 0 ? Infinity : (counts.get(domains[node]!) ?? 0) - maximumPerDomain + 1
   return {
     name: 'group',
     ...(relation === 'Apart' && { surplus }),
-    check(host) {
-      if (domains[host]! < 0) return `node has no label ${label}, which group "${name}" needs`
-      const there = counts.get(domains[host]!) ?? 0
-      const where = domainName(view, label, host)
+    check(node) {
+      if (domains[node]! < 0) return `node has no label ${label}, which group "${name}" needs`
+      const there = counts.get(domains[node]!) ?? 0
+      const where = domainName(view, label, node)
       if (relation === 'Together')
         return there > 0 ? null : `affinity group "${name}" has no member on ${where}`
       if (there < maximumPerDomain) return null

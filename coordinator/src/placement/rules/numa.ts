@@ -3,7 +3,7 @@
 import { type ComputeDemand, formatSize, type NumaReservation } from '@keelson/shared/model'
 import { cpuMillis, dedicatedCpus, type FleetView, overheadBytes } from '../view/index.ts'
 import { assignmentsOn, freeCpus } from './assignments.ts'
-import type { PlacedThing } from './neighbours.ts'
+import type { PlacedAffinitySubject } from './neighbours.ts'
 
 /** What a NUMA node has left. */
 interface FreeCell {
@@ -25,13 +25,13 @@ export type NumaFit = { readonly cells: readonly NumaReservation[] } | { readonl
  */
 export function fitNuma(
   view: FleetView,
-  host: number,
+  node: number,
   compute: ComputeDemand,
   overcommitPercent: number,
   except: string,
-  others: readonly PlacedThing[] = [],
+  others: readonly PlacedAffinitySubject[] = [],
 ): NumaFit {
-  const cells = freeCells(view, host, compute.hugepageSizeBytes, except, others)
+  const cells = freeCells(view, node, compute.hugepageSizeBytes, except, others)
   if (cells.length === 0) return { reason: "the node's NUMA topology is not known" }
   const memoryBytes =
     compute.memoryBytes + (compute.hugepageSizeBytes > 0 ? 0 : overheadBytes(compute))
@@ -63,16 +63,16 @@ export function fitNuma(
 
 function freeCells(
   view: FleetView,
-  host: number,
+  node: number,
   pageBytes: number,
   except: string,
-  others: readonly PlacedThing[],
+  others: readonly PlacedAffinitySubject[],
 ): FreeCell[] {
-  const assigned = assignmentsOn(view, host, except, others)
+  const assigned = assignmentsOn(view, node, except, others)
   const taken = assigned.others
     .filter(({ hugepageSizeBytes }) => hugepageSizeBytes === pageBytes)
     .flatMap(({ numaNodes }) => numaNodes)
-  return view.facts(host).cells.map(({ cpuIds, hugepages, id, memoryBytes }) => {
+  return view.facts(node).cells.map(({ cpuIds, hugepages, id, memoryBytes }) => {
     const isHere = ({ numaNode }: NumaReservation): boolean => numaNode === id
     const all = pageBytes > 0 ? (hugepages.get(pageBytes) ?? 0) : memoryBytes
     return {

@@ -10,7 +10,7 @@ import type { FleetView, Rule } from '../view/index.ts'
 function vmsSharing(state: StateView, vm: string, volume: string): VirtualMachine[] {
   const replicas = state.volumes.get(volume)?.status.replicas ?? []
   if (replicas.every(({ drbdMinor }) => drbdMinor === undefined)) return []
-  return [...state.hosts.machinesOf(volume)]
+  return [...state.nodeIndex.vmsOf(volume)]
     .filter((name) => name !== vm)
     .sort()
     .map((name) => state.virtualMachines.get(name)!)
@@ -43,7 +43,7 @@ export function sharedVolumeRule(
   volume: string,
 ): Rule | undefined {
   const check = sharedVolumeCheck(state, vm, volume)
-  return check && { name: 'shared-volume', check: (row) => check(fleet.hosts[row]!.name) ?? null }
+  return check && { name: 'shared-volume', check: (row) => check(fleet.nodes[row]!.name) ?? null }
 }
 
 /** Whether an existing VM is tied to another one, so that no node can be reserved for it alone. */

@@ -1,8 +1,8 @@
 /** The node restrictions and isolation that a tenant imposes on all its VMs and volumes. */
-import { type IsolationLevel, lineOfTenant, type PlacementRules } from '@keelson/shared/model'
+import { type IsolationLevel, type PlacementRules, tenantAncestry } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
-import type { PlacedThing } from './neighbours.ts'
+import type { PlacedAffinitySubject } from './neighbours.ts'
 
 /** A demand that some tenant makes. */
 interface Owned {
@@ -11,9 +11,9 @@ interface Owned {
 }
 
 /** The demand, only for nodes that its tenant and all above it may use. */
-export function onItsHosts<T extends Owned>(state: StateView, demand: T): T {
+export function restrictToTenantNodes<T extends Owned>(state: StateView, demand: T): T {
   const { rules, tenant } = demand
-  const selectors = lineOfTenant(tenant).flatMap(
+  const selectors = tenantAncestry(tenant).flatMap(
     (name) => state.table('tenant').get(name)?.spec.nodeSelector || [],
   )
   // A demand may come here twice.
@@ -24,28 +24,32 @@ export function onItsHosts<T extends Owned>(state: StateView, demand: T): T {
 }
 
 /** Levels at which things of a kind share nothing with those of others. */
-const APART: Readonly<Record<PlacedThing['kind'], readonly IsolationLevel[]>> = {
+const APART: Readonly<Record<PlacedAffinitySubject['kind'], readonly IsolationLevel[]>> = {
   VirtualMachine: ['Host', 'Storage'],
   Volume: ['Storage'],
 }
 
 /** Tenants from a tenant upwards whose boundary things of the kind do not cross, as one text. */
-function boundariesOf(state: StateView, tenant: string, kind: PlacedThing['kind']): string {
+function boundariesOf(
+  state: StateView,
+  tenant: string,
+  kind: PlacedAffinitySubject['kind'],
+): string {
   const isApart = (name: string) => {
     const level = state.table('tenant').get(name)?.spec.isolationLevel
     return level !== undefined && APART[kind].includes(level)
   }
-  return lineOfTenant(tenant).filter(isApart).join()
+  return tenantAncestry(tenant).filter(isApart).join()
 }
 
 /**
  * Keeps VMs apart from those of other tenants on the same node, where one of them wants that.
  * `others` are VMs that the state does not have yet.
  */
-export function machineIsolation(
+export function vmIsolation(
   { fleet, state }: FleetView,
   { name, tenant }: { readonly name: string; readonly tenant: string },
-  others: readonly PlacedThing[],
+  others: readonly PlacedAffinitySubject[],
 ): Rule[] {
   if (state.tenancy.isolated.size === 0) return []
   const own = boundariesOf(state, tenant, 'VirtualMachine')
@@ -53,14 +57,13 @@ export function machineIsolation(
   return [
     {
       name: 'tenant-isolation',
-      check(host) {
-        const there = [...state.hosts.machinesOn(fleet.hosts[host]!.name)].filter(
-          (machine) =>
-            machine !== name && isStranger(state.virtualMachines.get(machine)?.meta.tenant ?? ''),
+      check(node) {
+        const there = [...state.nodeIndex.vmsOn(fleet.nodes[node]!.name)].filter(
+          (vm) => vm !== name && isStranger(state.virtualMachines.get(vm)?.meta.tenant ?? ''),
         ).length
         const coming = others.filter(
           (one) =>
-            one.kind === 'VirtualMachine' && one.hosts.includes(host) && isStranger(one.tenant),
+            one.kind === 'VirtualMachine' && one.nodes.includes(node) && isStranger(one.tenant),
         ).length
         return refusal(there + coming, 'node', 'VM')
       },
@@ -80,7 +83,7 @@ export function volumeIsolation(
       name: 'tenant-isolation',
       check(row) {
         const { meta, spec } = pools[row]!.pool
-        const strangers = [...state.hosts.volumesOn(spec.node)].filter((volume) => {
+        const strangers = [...state.nodeIndex.volumesOn(spec.node)].filter((volume) => {
           const record = state.volumes.get(volume)
           return (
             volume !== name &&

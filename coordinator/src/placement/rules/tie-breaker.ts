@@ -4,17 +4,17 @@ import { replicationProblem } from '../../state/index.ts'
 import type { DomainRule } from '../fleet/index.ts'
 import type { FleetView, Mask, Rule } from '../view/index.ts'
 import { domainRule, withClass } from './compile-volume.ts'
-import { hostRules, selectionRules, taintPreferences } from './host-rules.ts'
+import { nodeRules, selectionRules, taintPreferences } from './host-rules.ts'
 
 /** A tiebreaker against a view; rows are nodes. */
-export interface TieBreakerRequest {
+export interface TiebreakerRequest {
   /**
    * Eligible tiebreaker nodes: allowed by the volume's own rules, schedulable and able to
    * replicate.
    */
   readonly mask: Mask
   /** Nodes to avoid if possible. */
-  readonly dislikes: (host: number) => boolean
+  readonly dislikes: (node: number) => boolean
   /** How the volume stands to failure domains. */
   readonly spread: readonly (DomainRule & { readonly label: string })[]
   /** Domains whose loss must be survived, by node row; -1 if unknown. */
@@ -25,7 +25,7 @@ export interface TieBreakerRequest {
 function votingRule({ nodes }: FleetView): Rule {
   return {
     name: 'replication',
-    check: (host) => replicationProblem(nodes[host], { hosts: 1, quorum: true }) ?? null,
+    check: (node) => replicationProblem(nodes[node], { hosts: 1, quorum: true }) ?? null,
   }
 }
 
@@ -34,18 +34,18 @@ function votingRule({ nodes }: FleetView): Rule {
  * number, or it wants to go without. Affinities say nothing of it, for it has no data. Raises
  * NOT_FOUND for a class that does not exist.
  */
-export function compileTieBreaker(
+export function compileTiebreaker(
   view: FleetView,
   demand: VolumeDemand,
-): TieBreakerRequest | undefined {
+): TiebreakerRequest | undefined {
   const wanted = withClass(view, demand)
   const { replicaRules, replicas, rules, tieBreakerMode } = wanted
   if (tieBreakerMode === 'Never' || replicas < 2 || replicas % 2 === 1) return undefined
   const { nodeSelector, nodes, excludedNodes, tolerations } = rules
   const key = JSON.stringify(['tie-breaker', nodeSelector, nodes, excludedNodes, tolerations])
-  const mask = view.hostMasks.get(key, [
+  const mask = view.nodeMasks.get(key, [
     ...selectionRules(view, rules),
-    ...hostRules(view, tolerations),
+    ...nodeRules(view, tolerations),
     votingRule(view),
   ])
   const preferences = taintPreferences(view, tolerations)
@@ -53,7 +53,7 @@ export function compileTieBreaker(
   const shared = missingLabelAction === 'Warn'
   return {
     mask,
-    dislikes: (host) => preferences.some(({ keeps }) => keeps(host) < 1),
+    dislikes: (node) => preferences.some(({ keeps }) => keeps(node) < 1),
     spread: replicaRules.map((rule: ReplicaRule) => ({
       ...domainRule(view, rule, shared),
       label: rule.failureDomain,

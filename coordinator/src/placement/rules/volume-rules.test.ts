@@ -1,25 +1,25 @@
 import { type AffinityRule, type GroupRule, RACK_LABEL } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { createScene, GIB, type Scene, volumeDemand } from '../fixture.ts'
+import { createPlacementFixture, GIB, type PlacementFixture, volumeDemand } from '../fixture.ts'
 import { placeVolume } from '../place.ts'
 
 /** Hosts a1, a2 in rack a, b1 in rack b, x1 in none. */
-function fourHosts(): Scene {
-  const scene = createScene()
+function fourNodes(): PlacementFixture {
+  const scene = createPlacementFixture()
   for (const [name, rack] of [
     ['a1', 'a'],
     ['a2', 'a'],
     ['b1', 'b'],
     ['x1', ''],
   ] as const)
-    scene.host(name, rack)
+    scene.node(name, rack)
   return scene
 }
 
 const subject = { name: 'new', uid: 'new' }
 
 /** What each host's pool "p" is told: "" if it passes. */
-function verdicts(scene: Scene, demand = volumeDemand()): Record<string, string> {
+function verdicts(scene: PlacementFixture, demand = volumeDemand()): Record<string, string> {
   const { report } = placeVolume(scene.state, subject, demand, { explain: true, full: true })
   const own = report.nodes.filter(({ pool }) => pool === 'p')
   return Object.fromEntries(
@@ -52,7 +52,7 @@ const group = (changes: Partial<GroupRule> = {}): GroupRule => ({
 
 type Case = readonly [
   name: string,
-  prepare: (scene: Scene) => void,
+  prepare: (scene: PlacementFixture) => void,
   demand: ReturnType<typeof volumeDemand>,
   rejected: Readonly<Record<string, string>>,
 ]
@@ -94,9 +94,9 @@ const cases: readonly Case[] = [
   [
     'taints',
     (scene) => {
-      scene.host('a1', 'a', taint('NoSchedule'))
-      scene.host('a2', 'a', taint('NoExecute'))
-      scene.host('b1', 'b', taint('PreferNoSchedule'))
+      scene.node('a1', 'a', taint('NoSchedule'))
+      scene.node('a2', 'a', taint('NoExecute'))
+      scene.node('b1', 'b', taint('PreferNoSchedule'))
     },
     volumeDemand(),
     {
@@ -107,8 +107,8 @@ const cases: readonly Case[] = [
   [
     'taints that are put up with',
     (scene) => {
-      scene.host('a1', 'a', taint('NoSchedule'))
-      scene.host('a2', 'a', taint('NoExecute'))
+      scene.node('a1', 'a', taint('NoSchedule'))
+      scene.node('a2', 'a', taint('NoExecute'))
     },
     volumeDemand({ rules: { tolerations: [{ key: 'gpu', effect: 'NoSchedule' }] } }),
     { a2: 'taint: taint gpu=yes:NoExecute is not tolerated' },
@@ -116,8 +116,8 @@ const cases: readonly Case[] = [
   [
     'hosts that are not there',
     (scene) => {
-      scene.host('a1', 'a', { status: { phase: 'Offline' } })
-      scene.host('a2', 'a', { spec: { schedulable: false } })
+      scene.node('a1', 'a', { status: { phase: 'Offline' } })
+      scene.node('a2', 'a', { spec: { schedulable: false } })
     },
     volumeDemand(),
     {
@@ -127,7 +127,7 @@ const cases: readonly Case[] = [
   ],
   [
     'hosts that cannot replicate',
-    (scene) => scene.host('a1', 'a', { status: { capabilities: [] } }),
+    (scene) => scene.node('a1', 'a', { status: { capabilities: [] } }),
     volumeDemand({ replicas: 2 }),
     { a1: 'replication: node cannot replicate (no DRBD), and 2 replicas are requested' },
   ],
@@ -190,7 +190,7 @@ const cases: readonly Case[] = [
   ],
   [
     'together with a machine, on its host',
-    (scene) => scene.machine('web', 'b1'),
+    (scene) => scene.vm('web', 'b1'),
     volumeDemand({
       rules: {
         affinities: [
@@ -271,14 +271,14 @@ const cases: readonly Case[] = [
 
 describe('a volume', () => {
   it.each(cases)('%s', (_name, prepare, demand, rejected) => {
-    const scene = fourHosts()
+    const scene = fourNodes()
     prepare(scene)
     expect(verdicts(scene, demand)).toEqual({ a1: '', a2: '', b1: '', x1: '', ...rejected })
   })
 
   it('goes where preferred rules are kept, if there is room', () => {
-    const scene = fourHosts()
-    for (const node of ['a1', 'a2', 'x1']) scene.host(node, 'a', taint('PreferNoSchedule'))
+    const scene = fourNodes()
+    for (const node of ['a1', 'a2', 'x1']) scene.node(node, 'a', taint('PreferNoSchedule'))
     scene.volume('db', 50, ['b1'])
     const { places, report } = placeVolume(scene.state, subject, volumeDemand(), { explain: true })
     expect(places.map(({ node }) => node)).toEqual(['b1'])
@@ -290,8 +290,8 @@ describe('a volume', () => {
   })
 
   it('shares one domain over all hosts without a label, with a warning, if the policy says so', () => {
-    const scene = fourHosts()
-    scene.host('x2', '')
+    const scene = fourNodes()
+    scene.node('x2', '')
     scene.policy({ missingLabelAction: 'Warn' })
     const rule = { failureDomain: RACK_LABEL, mode: 'Different' as const, maximumPerDomain: 1 }
     const place = (replicas: number) =>
@@ -306,7 +306,7 @@ describe('a volume', () => {
   })
 
   it('puts at most so many replicas into a domain as its rule says', () => {
-    const scene = fourHosts()
+    const scene = fourNodes()
     const rule = { failureDomain: RACK_LABEL, mode: 'Different' as const, maximumPerDomain: 2 }
     const demand = volumeDemand({ replicas: 3, replicaRules: [rule] })
     const { places } = placeVolume(scene.state, subject, demand, { explain: false })
@@ -314,7 +314,7 @@ describe('a volume', () => {
   })
 
   it('is refused in a group whose members state another rule, naming both', () => {
-    const scene = fourHosts()
+    const scene = fourNodes()
     scene.volume('db', 1, ['a1'], { groups: [group()] })
     const demand = volumeDemand({ rules: { groups: [group({ maximumPerDomain: 2 })] } })
     expect(() => placeVolume(scene.state, subject, demand, { explain: false })).toThrow(
@@ -373,7 +373,7 @@ describe('a contradiction is named', () => {
     ],
   ]
   it.each(contradictions)('%s', (_name, demand, sentence) => {
-    const { places, report } = placeVolume(fourHosts().state, subject, demand, { explain: false })
+    const { places, report } = placeVolume(fourNodes().state, subject, demand, { explain: false })
     expect(places).toEqual([])
     expect(report.summary).toContain(sentence)
   })

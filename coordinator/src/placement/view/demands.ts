@@ -55,7 +55,7 @@ export function networkReservations(
 }
 
 /** The demand behind a VM; its volumes exist, so all of them are attached. */
-export function demandOfMachine({ meta, spec, status }: VirtualMachine): VirtualMachineDemand {
+export function demandOfVm({ meta, spec, status }: VirtualMachine): VirtualMachineDemand {
   return {
     compute: spec.compute,
     rules: spec.rules,

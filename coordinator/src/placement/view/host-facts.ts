@@ -20,7 +20,7 @@ export interface NumaCell {
 }
 
 /** What is known of a node beside its record. Absent means not known. */
-export interface HostFacts {
+export interface NodeFacts {
   /** As in kubernetes.io/arch. */
   readonly architecture: string | undefined
   readonly cpuVendor: string | undefined
@@ -61,7 +61,7 @@ export function deviceColumn({ resource, pciId }: { resource: string; pciId: str
 }
 
 /** Reads everything about one node. */
-export function readHostFacts(state: StateView, name: string): HostFacts {
+export function readNodeFacts(state: StateView, name: string): NodeFacts {
   const node = state.nodes.get(name)
   const cpu = facts(state, name, 'cpu')
   const os = facts(state, name, 'os')
@@ -90,7 +90,7 @@ const NO_DEVICES: readonly PciDevice[] = []
 const NO_LINKS: FactsBySection['nics'] = { links: [] }
 
 /** Sections stay as they are for months, so what is read out of one is kept with it. */
-export function kept<K extends object, V>(read: (facts: K) => V): (facts: K) => V {
+export function memoizeBySection<K extends object, V>(read: (facts: K) => V): (facts: K) => V {
   const known = new WeakMap<K, V>()
   return (section) => {
     let value = known.get(section)
@@ -102,15 +102,21 @@ export function kept<K extends object, V>(read: (facts: K) => V): (facts: K) => 
   }
 }
 
-const flagsOf = kept((cpu: FactsBySection['cpu']): ReadonlySet<string> => new Set(cpu.flags))
-const cellsOf = kept((numa: FactsBySection['numa']): readonly NumaCell[] => numa.nodes.map(cellOf))
-const iommuGroupsOf = kept((devices: readonly PciDevice[]): HostFacts['iommuGroups'] => {
-  const keyOf = ({ address, iommuGroup }: PciDevice): number | string => iommuGroup ?? address
-  const groups = Map.groupBy(devices, keyOf)
-  const offered = devices.filter(({ driver }) => driver === PASSTHROUGH_DRIVER)
-  return new Map(offered.map((device) => [device.address, groups.get(keyOf(device))!]))
-})
-const linksOf = kept(
+const flagsOf = memoizeBySection(
+  (cpu: FactsBySection['cpu']): ReadonlySet<string> => new Set(cpu.flags),
+)
+const cellsOf = memoizeBySection((numa: FactsBySection['numa']): readonly NumaCell[] =>
+  numa.nodes.map(cellOf),
+)
+const iommuGroupsOf = memoizeBySection(
+  (devices: readonly PciDevice[]): NodeFacts['iommuGroups'] => {
+    const keyOf = ({ address, iommuGroup }: PciDevice): number | string => iommuGroup ?? address
+    const groups = Map.groupBy(devices, keyOf)
+    const offered = devices.filter(({ driver }) => driver === PASSTHROUGH_DRIVER)
+    return new Map(offered.map((device) => [device.address, groups.get(keyOf(device))!]))
+  },
+)
+const linksOf = memoizeBySection(
   (nics: FactsBySection['nics']): ReadonlySet<string> =>
     new Set(nics.links.map((link) => link.name)),
 )
@@ -171,9 +177,9 @@ const NO_PODS = { cpuMillis: 0, memoryBytes: 0 }
  * it is; of a bare total the node keeps 1 GiB or 5 % of the memory, the larger, and the time of one
  * logical CPU. What pods have there is not free for VMs.
  */
-export function machineCapacity(
+export function vmCapacity(
   node: Node | undefined,
-  { devices, hugepages }: HostFacts,
+  { devices, hugepages }: NodeFacts,
 ): Readonly<Record<string, number>> | undefined {
   const columns: Record<string, number> = {}
   for (const [column, addresses] of devices) columns[column] = addresses.length

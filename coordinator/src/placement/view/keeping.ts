@@ -2,22 +2,22 @@
 import { type Node, sameData, type VirtualMachine } from '@keelson/shared/model'
 import type { Change, StateView } from '../../state/index.ts'
 import { poolId } from '../../state/index.ts'
-import type { Fleet, PlacedMachine } from '../fleet/index.ts'
+import type { Fleet, PlacedVm } from '../fleet/index.ts'
 import { effectivePolicy } from '../policy/index.ts'
-import { bindsOthers } from './binding.ts'
+import { constrainsOthers } from './binding.ts'
 import { networkReservations } from './demands.ts'
-import { readHostFacts } from './host-facts.ts'
+import { readNodeFacts } from './host-facts.ts'
 import { linkAmounts } from './link-columns.ts'
 import { createRowChanges, type RowChanges } from './masks.ts'
-import { wayOf } from './networks.ts'
-import { promisableBytes } from './pool-space.ts'
+import { egressPathOf } from './networks.ts'
+import { provisionableBytes } from './pool-space.ts'
 import { amountsOf, reservationFor } from './reservation.ts'
-import { hostOfSection, type Structure } from './structure.ts'
+import { nodeOfSection, type ViewStructure } from './structure.ts'
 
 /** The derived data of a view. */
-export interface Kept extends Structure {
+export interface ViewData extends ViewStructure {
   readonly nodes: (Node | undefined)[]
-  readonly hostChanges: RowChanges
+  readonly nodeChanges: RowChanges
   readonly poolChanges: RowChanges
   /** Pool rows of every snapshot. */
   readonly snapshotPools: Map<string, readonly number[]>
@@ -29,35 +29,35 @@ export interface Kept extends Structure {
 const AT_ONCE = 2_000
 
 /** The data for a structure with nothing placed. */
-export function keepNothing(structure: Structure): Kept {
-  const { hostNames, state } = structure
-  const kept: Kept = {
+export function createEmptyViewData(structure: ViewStructure): ViewData {
+  const { nodeNames, state } = structure
+  const kept: ViewData = {
     ...structure,
-    nodes: hostNames.map((name) => state.nodes.get(name)),
-    hostChanges: createRowChanges(),
+    nodes: nodeNames.map((name) => state.nodes.get(name)),
+    nodeChanges: createRowChanges(),
     poolChanges: createRowChanges(),
     snapshotPools: new Map(),
     tainted: new Set(),
     bound: new Set(),
   }
-  for (let row = 0; row < hostNames.length; row++) takeTaints(kept, row)
+  for (let row = 0; row < nodeNames.length; row++) takeTaints(kept, row)
   return kept
 }
 
 /** A copy for a trial, which has yet to take in all that the trial has changed. */
-export function keptFor(trial: StateView, kept: Kept): Kept {
+export function cloneViewDataForTrial(trial: StateView, kept: ViewData): ViewData {
   const { links, poolRows, pools } = kept
   return {
     state: trial,
     fleet: kept.fleet.clone(),
-    hostNames: kept.hostNames,
+    nodeNames: kept.nodeNames,
     poolRows,
-    pools: Array.from(poolRows, ([id, row]) => trial.hosts.candidate(id) ?? pools[row]!),
+    pools: Array.from(poolRows, ([id, row]) => trial.nodeIndex.candidate(id) ?? pools[row]!),
     nodes: [...kept.nodes],
     facts: [...kept.facts],
     capacities: [...kept.capacities],
     links: { ...links, ofNetwork: new Map(links.ofNetwork) },
-    hostChanges: createRowChanges(),
+    nodeChanges: createRowChanges(),
     poolChanges: createRowChanges(),
     snapshotPools: new Map(kept.snapshotPools),
     tainted: new Set(kept.tainted),
@@ -66,10 +66,10 @@ export function keptFor(trial: StateView, kept: Kept): Kept {
 }
 
 /** Takes in every record of the state, in steps between which the state must not change. */
-export function* takeEverything(structure: Structure): Generator<undefined, Kept> {
+export function* loadAllRecords(structure: ViewStructure): Generator<undefined, ViewData> {
   const { state } = structure
-  const kept = keepNothing(structure)
-  function* takeAll(names: readonly string[], takeOne: (kept: Kept, name: string) => void) {
+  const kept = createEmptyViewData(structure)
+  function* takeAll(names: readonly string[], takeOne: (kept: ViewData, name: string) => void) {
     for (let index = 0; index < names.length; index++) {
       if (index % AT_ONCE === 0) yield
       takeOne(kept, names[index]!)
@@ -77,18 +77,18 @@ export function* takeEverything(structure: Structure): Generator<undefined, Kept
   }
   yield* takeAll(state.volumes.sortedIds(), takeVolume)
   yield* takeAll(state.snapshots.sortedIds(), takeSnapshot)
-  takePools(kept)
-  yield* takeAll(state.virtualMachines.sortedIds(), takeMachine)
+  updatePoolCapacities(kept)
+  yield* takeAll(state.virtualMachines.sortedIds(), takeVm)
   return kept
 }
 
 /** Takes in one record that changed and left the structure as it is. */
-export function take(kept: Kept, { kind, id }: Change): void {
+export function applyRecordChange(kept: ViewData, { kind, id }: Change): void {
   switch (kind) {
     case 'node':
       return takeNode(kept, id)
     case 'inventory':
-      return takeNode(kept, hostOfSection(id))
+      return takeNode(kept, nodeOfSection(id))
     case 'pool': {
       const row = kept.poolRows.get(id)!
       kept.poolChanges.note(row)
@@ -99,51 +99,51 @@ export function take(kept: Kept, { kind, id }: Change): void {
     case 'snapshot':
       return takeSnapshot(kept, id)
     case 'virtualMachine':
-      return takeMachine(kept, id)
+      return takeVm(kept, id)
     case 'network':
       return takeNetwork(kept, id)
     default:
   }
 }
 
-function takeNetwork({ links, state }: Kept, name: string): void {
-  if (state.table('network').has(name)) links.ofNetwork.set(name, wayOf(state, name))
+function takeNetwork({ links, state }: ViewData, name: string): void {
+  if (state.table('network').has(name)) links.ofNetwork.set(name, egressPathOf(state, name))
   else links.ofNetwork.delete(name)
 }
 
-function takeNode(kept: Kept, name: string): void {
+function takeNode(kept: ViewData, name: string): void {
   const { facts, fleet, nodes, state } = kept
-  const row = fleet.hostRow(name)
+  const row = fleet.nodeRow(name)
   if (row < 0) return
   nodes[row] = state.nodes.get(name)
-  facts[row] = readHostFacts(state, name)
+  facts[row] = readNodeFacts(state, name)
   takeTaints(kept, row)
-  kept.hostChanges.note(row)
+  kept.nodeChanges.note(row)
   for (const pool of fleet.poolsOf(row)) kept.poolChanges.note(pool)
 }
 
-function takeTaints({ nodes, tainted }: Kept, row: number): void {
+function takeTaints({ nodes, tainted }: ViewData, row: number): void {
   if ((nodes[row]?.spec.taints ?? []).length > 0) tainted.add(row)
   else tainted.delete(row)
 }
 
 /** Sets each pool's capacity, after its contents are loaded. */
-export function takePools(kept: Kept): void {
+export function updatePoolCapacities(kept: ViewData): void {
   for (let row = 0; row < kept.pools.length; row++) takePool(kept, row)
 }
 
 /** Sets the pool's capacity so that the part not used by volumes equals its provisionable space. */
-function takePool({ fleet, pools }: Kept, row: number): void {
-  const capacityBytes = promisableBytes(pools[row]!) + fleet.poolPromised[row]!
+function takePool({ fleet, pools }: ViewData, row: number): void {
+  const capacityBytes = provisionableBytes(pools[row]!) + fleet.poolPromised[row]!
   if (fleet.poolCapacity[row] !== capacityBytes) fleet.setPoolCapacity(row, capacityBytes)
 }
 
-function takeVolume(kept: Kept, name: string): void {
+function takeVolume(kept: ViewData, name: string): void {
   const { bound, fleet, poolRows, state } = kept
   const volume = state.volumes.get(name)
   const before = fleet.volumes.get(name)
   const rules = volume?.spec.rules
-  if (rules && bindsOthers(rules)) bound.add(`volume/${name}`)
+  if (rules && constrainsOthers(rules)) bound.add(`volume/${name}`)
   else if (bound.size > 0) bound.delete(`volume/${name}`)
   const pools: number[] = []
   for (const { node, pool, role } of volume?.status.replicas ?? []) {
@@ -160,7 +160,7 @@ function takeVolume(kept: Kept, name: string): void {
   for (const row of pools) takePool(kept, row)
 }
 
-function takeSnapshot(kept: Kept, name: string): void {
+function takeSnapshot(kept: ViewData, name: string): void {
   const { poolRows, snapshotPools, state } = kept
   const before = snapshotPools.get(name) ?? []
   const replicas = state.snapshots.get(name)?.status.replicas ?? []
@@ -171,61 +171,60 @@ function takeSnapshot(kept: Kept, name: string): void {
 }
 
 /** Name in the fleet of the capacity a migrating VM has on the node it goes to. */
-export function migrationName(machine: string): string {
-  return `${machine}/migration`
+export function migrationName(vm: string): string {
+  return `${vm}/migration`
 }
 
 /** Takes a VM out of a fleet, with the capacity it has where it goes. */
-export function withoutMachine(fleet: Fleet, machine: string): void {
-  for (const name of [machine, migrationName(machine)])
-    if (fleet.machines.has(name)) fleet.removeMachine(name)
+export function withoutVm(fleet: Fleet, vm: string): void {
+  for (const name of [vm, migrationName(vm)]) if (fleet.vms.has(name)) fleet.removeVm(name)
 }
 
-function takeMachine(kept: Kept, name: string): void {
+function takeVm(kept: ViewData, name: string): void {
   const { bound, fleet, state } = kept
-  const machine = state.virtualMachines.get(name)
-  const rules = machine?.spec.rules
-  if (rules && bindsOthers(rules)) bound.add(`vm/${name}`)
+  const vm = state.virtualMachines.get(name)
+  const rules = vm?.spec.rules
+  if (rules && constrainsOthers(rules)) bound.add(`vm/${name}`)
   else if (bound.size > 0) bound.delete(`vm/${name}`)
-  put(fleet, name, machine && placedMachine(kept, machine))
-  put(fleet, migrationName(name), machine && placedMigration(kept, machine))
+  put(fleet, name, vm && placedVm(kept, vm))
+  put(fleet, migrationName(name), vm && placedMigration(kept, vm))
 }
 
-function put(fleet: Fleet, name: string, placed: PlacedMachine | undefined): void {
-  if (placed) fleet.putMachine(placed)
-  else if (fleet.machines.has(name)) fleet.removeMachine(name)
+function put(fleet: Fleet, name: string, placed: PlacedVm | undefined): void {
+  if (placed) fleet.putVm(placed)
+  else if (fleet.vms.has(name)) fleet.removeVm(name)
 }
 
-function placedMachine(kept: Kept, machine: VirtualMachine): PlacedMachine | undefined {
+function placedVm(kept: ViewData, vm: VirtualMachine): PlacedVm | undefined {
   const { fleet } = kept
-  const { meta, spec, status } = machine
-  const host = fleet.hostRow(status.node)
-  if (host < 0) return undefined
+  const { meta, spec, status } = vm
+  const node = fleet.nodeRow(status.node)
+  if (node < 0) return undefined
   return {
     name: meta.name,
-    host,
-    standby: fleet.hostRow(status.standbyNode),
-    amounts: amountsTaken(kept, machine, status.reserved),
+    node,
+    standby: fleet.nodeRow(status.standbyNode),
+    amounts: amountsTaken(kept, vm, status.reserved),
     volumes: status.disks.map(({ volume }) => volume),
     pinned: spec.rules.pinned || status.targetNode !== '' || status.phase === 'Deleting',
   }
 }
 
 /** The reservation on a migration's target node. It has no volumes and never moves on its own. */
-function placedMigration(kept: Kept, machine: VirtualMachine): PlacedMachine | undefined {
-  const { meta, status } = machine
-  const host = kept.fleet.hostRow(status.targetNode)
-  if (host < 0) return undefined
-  const amounts = amountsTaken(kept, machine, status.targetReserved ?? status.reserved)
+function placedMigration(kept: ViewData, vm: VirtualMachine): PlacedVm | undefined {
+  const { meta, status } = vm
+  const node = kept.fleet.nodeRow(status.targetNode)
+  if (node < 0) return undefined
+  const amounts = amountsTaken(kept, vm, status.targetReserved ?? status.reserved)
   const name = migrationName(meta.name)
-  return { name, host, standby: -1, amounts, volumes: [], pinned: true }
+  return { name, node, standby: -1, amounts, volumes: [], pinned: true }
 }
 
 function amountsTaken(
-  { fleet, links, state }: Kept,
+  { fleet, links, state }: ViewData,
   { meta, spec }: VirtualMachine,
   reserved: VirtualMachine['status']['reserved'],
-): PlacedMachine['amounts'] {
+): PlacedVm['amounts'] {
   const sets = reserved ?? wouldReserve(state, meta, spec)
   const { amounts } = amountsOf(fleet, spec.compute, sets)
   const parts = networkReservations(spec.interfaces)

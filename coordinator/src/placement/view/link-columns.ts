@@ -10,36 +10,43 @@ import type {
   NicFacts,
 } from '@keelson/shared/model'
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'
-import type { Amount, Fleet, HostInput } from '../fleet/index.ts'
+import type { Amount, Fleet, NodeInput } from '../fleet/index.ts'
 import { LINK_COLUMN, UNLIMITED } from '../fleet/index.ts'
-import { kept, NETWORK_LABEL_PREFIX } from './host-facts.ts'
-import { bridgeTo, type Labels, type mappedWays, TUNNELS, type Way, wayOf } from './networks.ts'
+import { memoizeBySection, NETWORK_LABEL_PREFIX } from './host-facts.ts'
+import {
+  bridgeTo,
+  type EgressPath,
+  egressPathOf,
+  type Labels,
+  type mappedEgressPaths,
+  TUNNEL_PATH,
+} from './networks.ts'
 import { onlyUplink, type Uplink, uplinksOf, type Wiring } from './uplinks.ts'
 
 /** Node label that says which device tunnels use, for nodes with several links. */
 export const TUNNEL_LABEL = 'link.keelson.io/tunnels'
 
 /** The links of each egress path of a node. Paths without a known link are omitted. */
-export type HostWays = ReadonlyMap<Way, readonly Uplink[]>
+export type NodeEgressPaths = ReadonlyMap<EgressPath, readonly Uplink[]>
 
 /** How the links of all nodes are counted. */
 export interface LinkColumns {
   /** By node row. */
-  readonly hosts: readonly HostWays[]
+  readonly nodes: readonly NodeEgressPaths[]
   /** Names of the columns that a way takes from. */
-  readonly ofWay: ReadonlyMap<Way, readonly string[]>
+  readonly ofWay: ReadonlyMap<EgressPath, readonly string[]>
   /** Ways that mappings describe. */
-  readonly mapped: ReturnType<typeof mappedWays>
+  readonly mapped: ReturnType<typeof mappedEgressPaths>
   /** Ways of the networks that the cluster has records of. */
-  readonly ofNetwork: Map<string, Way>
+  readonly ofNetwork: Map<string, EgressPath>
 }
 
 /** Reads by which links what runs on a node reaches others. */
-export function readHostWays(
+export function readNodeEgressPaths(
   state: StateView,
   node: string,
   mapped: LinkColumns['mapped'],
-): HostWays {
+): NodeEgressPaths {
   const section: HardwareSection | undefined = state.inventory.get(`${node}/nics`)
   const facts = section?.facts as NicFacts | undefined
   if (!facts) return NO_WAYS
@@ -53,14 +60,14 @@ export function readHostWays(
   return waysOf(facts, { labels, address }, ownBridges, mapped)
 }
 
-const NO_WAYS: HostWays = new Map()
+const NO_WAYS: NodeEgressPaths = new Map()
 const NO_LABELS: Labels = {}
 const NOTHING: ReadonlyMap<string, never> = new Map<string, never>()
 
 /** For nodes without Keelson bridges; cached until the report or labels change. */
-const plainWays = kept((facts: NicFacts) =>
-  kept((labels: Labels) => {
-    const known = new Map<string, HostWays>()
+const plainWays = memoizeBySection((facts: NicFacts) =>
+  memoizeBySection((labels: Labels) => {
+    const known = new Map<string, NodeEgressPaths>()
     return (address: string) => {
       const ways = known.get(address) ?? waysOf(facts, { labels, address }, NOTHING, NOTHING)
       known.set(address, ways)
@@ -74,9 +81,9 @@ function waysOf(
   { address, labels }: { readonly labels: Labels; readonly address: string },
   bridges: ReadonlyMap<string, BridgeSpec>,
   mapped: LinkColumns['mapped'],
-): HostWays {
+): NodeEgressPaths {
   const wiring: Wiring = { links: new Map(links.map((link) => [link.name, link])), bridges }
-  const devices = new Map<Way, string | undefined>()
+  const devices = new Map<EgressPath, string | undefined>()
   for (const { bridge, name, ovs } of links) {
     if (bridge) devices.set(name, name)
     if (ovs?.bridge) devices.set(ovs.bridge, ovs.bridge)
@@ -88,8 +95,8 @@ function waysOf(
   }
   for (const [way, spec] of mapped) devices.set(way, bridgeTo(spec, labels))
   const tunnels = links.find(({ ipAddresses }) => ipAddresses?.includes(address))
-  devices.set(TUNNELS, labels[TUNNEL_LABEL] || (tunnels?.name ?? onlyUplink(wiring)))
-  const ways = new Map<Way, readonly Uplink[]>()
+  devices.set(TUNNEL_PATH, labels[TUNNEL_LABEL] || (tunnels?.name ?? onlyUplink(wiring)))
+  const ways = new Map<EgressPath, readonly Uplink[]>()
   for (const [way, device] of devices) {
     const uplinks = device === undefined ? [] : uplinksOf(wiring, device)
     if (uplinks.length > 0) ways.set(way, uplinks)
@@ -101,26 +108,26 @@ function waysOf(
 interface CountedLinks {
   readonly links: LinkColumns
   /** A node's capacity, with a column for each link. */
-  withLinks(row: number, own: HostInput['capacity']): Pick<HostInput, 'capacity' | 'links'>
+  withLinks(row: number, own: NodeInput['capacity']): Pick<NodeInput, 'capacity' | 'links'>
 }
 
 /** Finds the columns for the egress paths of all nodes, by row. */
-export function countLinks(
+export function buildLinkColumns(
   state: StateView,
-  ways: readonly HostWays[],
+  ways: readonly NodeEgressPaths[],
   mapped: LinkColumns['mapped'],
 ): CountedLinks {
   const names = state.table('network').sortedIds()
-  const ofNetwork = new Map(names.map((name) => [name, wayOf(state, name)]))
+  const ofNetwork = new Map(names.map((name) => [name, egressPathOf(state, name)]))
   const counted = countedWays(ways)
-  const columns = new Map<string, readonly Way[]>()
+  const columns = new Map<string, readonly EgressPath[]>()
   for (const one of counted)
     for (const [column, { together }] of columnsOf(one)) columns.set(column, together)
-  const ofWay = new Map<Way, string[]>()
+  const ofWay = new Map<EgressPath, string[]>()
   for (const [column, together] of columns)
     for (const way of together) ofWay.set(way, [...(ofWay.get(way) ?? []), column])
   return {
-    links: { hosts: ways, ofWay, mapped, ofNetwork },
+    links: { nodes: ways, ofWay, mapped, ofNetwork },
     withLinks(row, own) {
       const capacity: Record<string, number> = { ...own }
       const links: Record<string, string> = {}
@@ -141,24 +148,24 @@ const MOST_WAYS = 64
  * The nodes' egress paths, or only the most common: if each node names its bridges after itself,
  * there would be a column per node. An uncounted path accepts no VM that reserves bandwidth.
  */
-function countedWays(hosts: readonly HostWays[]): readonly HostWays[] {
-  const counts = new Map<Way, number>()
-  for (const ways of hosts)
+function countedWays(nodes: readonly NodeEgressPaths[]): readonly NodeEgressPaths[] {
+  const counts = new Map<EgressPath, number>()
+  for (const ways of nodes)
     for (const way of ways.keys()) counts.set(way, (counts.get(way) ?? 0) + 1)
-  if (counts.size <= MOST_WAYS) return hosts
+  if (counts.size <= MOST_WAYS) return nodes
   const common = [...counts].sort(([a, m], [b, n]) => n - m || (a < b ? -1 : 1)).slice(0, MOST_WAYS)
   const kept = new Set(common.map(([way]) => way))
-  return hosts.map((ways) => new Map([...ways].filter(([way]) => kept.has(way))))
+  return nodes.map((ways) => new Map([...ways].filter(([way]) => kept.has(way))))
 }
 
 /** A link, and the node's egress paths that use it. */
 interface SharedLink {
   readonly uplink: Uplink
-  readonly together: Way[]
+  readonly together: EgressPath[]
 }
 
 /** The link behind each of a node's columns; the slowest, if several carry the same paths. */
-const columnsOf = kept((ways: HostWays): ReadonlyMap<string, SharedLink> => {
+const columnsOf = memoizeBySection((ways: NodeEgressPaths): ReadonlyMap<string, SharedLink> => {
   const links = new Map<string, SharedLink>()
   for (const [way, uplinks] of ways)
     for (const uplink of uplinks) {
@@ -185,7 +192,7 @@ export function linkAmounts(
 ): Amount[] {
   const sums = new Map<string, number>()
   for (const { bitsPerSecond, network } of reservations)
-    for (const column of ofWay.get(wayOf(state, network)) ?? [])
+    for (const column of ofWay.get(egressPathOf(state, network)) ?? [])
       sums.set(column, (sums.get(column) ?? 0) + bitsPerSecond)
   return [...sums].map(([name, amount]) => ({ column: fleet.columnRow(name), amount }))
 }

@@ -33,7 +33,7 @@ export interface MaskCache {
 }
 
 /** Evaluates the rules on every row. */
-export function judgeRows(rules: readonly Rule[], rowCount: number): Mask {
+export function computeMask(rules: readonly Rule[], rowCount: number): Mask {
   const failed = new Uint8Array(rowCount)
   const open = new Uint8Array(rowCount)
   for (let row = 0; row < rowCount; row++) {
@@ -78,7 +78,7 @@ export function createMaskCache(rowCount: number, changes: RowChanges): MaskCach
       const known = masks.get(key)
       if (known?.position === position) return known.mask
       const changed = known && changes.since(known.position)
-      const mask = changed ? judgeAgain(known.mask, rules, changed) : judgeRows(rules, rowCount)
+      const mask = changed ? judgeAgain(known.mask, rules, changed) : computeMask(rules, rowCount)
       masks.delete(key)
       masks.set(key, { mask, position })
       if (masks.size > KEPT_MASKS) masks.delete(masks.keys().next().value!)

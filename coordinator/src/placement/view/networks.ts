@@ -26,31 +26,33 @@ export function bridgeNamed(state: StateView, node: string, network: string): st
 }
 
 /** One name for all networks that leave every node by the same bridge. */
-export type Way = string
+export type EgressPath = string
 
 /** The egress path of all overlay networks. */
-export const TUNNELS: Way = '(tunnels)'
+export const TUNNEL_PATH: EgressPath = '(tunnels)'
 
 /** The egress path of a network, with or without a record. */
-export function wayOf(state: StateView, network: string): Way {
+export function egressPathOf(state: StateView, network: string): EgressPath {
   const spec = state.table('network').get(network)?.spec
   if (!spec) return network
-  if (spec.kind === 'Geneve') return TUNNELS
+  if (spec.kind === 'Geneve') return TUNNEL_PATH
   return spec.bridgeMappings.length > 0 ? mappedWay(spec) : spec.physicalNetwork
 }
 
-function mappedWay({ bridgeMappings }: RecordTypes['network']['spec']): Way {
+function mappedWay({ bridgeMappings }: RecordTypes['network']['spec']): EgressPath {
   return bridgeMappings.map(({ bridge, nodeSelector }) => `${bridge}@${nodeSelector}`).join('|')
 }
 
 /** Whether bridge mappings choose the path's bridge by node labels. */
-export function isMapped(way: Way | undefined): boolean {
+export function isMappedPath(way: EgressPath | undefined): boolean {
   return way?.includes('@') === true
 }
 
 /** The paths that bridge mappings define, each with one of its networks. */
-export function mappedWays(state: StateView): ReadonlyMap<Way, RecordTypes['network']['spec']> {
-  const ways = new Map<Way, RecordTypes['network']['spec']>()
+export function mappedEgressPaths(
+  state: StateView,
+): ReadonlyMap<EgressPath, RecordTypes['network']['spec']> {
+  const ways = new Map<EgressPath, RecordTypes['network']['spec']>()
   for (const { spec } of state.table('network').values())
     if (spec.kind !== 'Geneve' && spec.bridgeMappings.length > 0) ways.set(mappedWay(spec), spec)
   return ways

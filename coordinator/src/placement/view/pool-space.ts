@@ -1,9 +1,9 @@
 /** Computes how much space can still be provisioned in a pool. */
-import type { Candidate } from '../../state/index.ts'
+import type { PoolCandidate } from '../../state/index.ts'
 
 /** The pool fields that the computation reads. */
 export type PoolSpace = Pick<
-  Candidate,
+  PoolCandidate,
   | 'thin'
   | 'totalBytes'
   | 'freeBytes'
@@ -18,7 +18,7 @@ export type PoolSpace = Pick<
  * free space plus its own usage. Thick pools are also limited to the free space minus pending
  * allocations; thin pools apply their overcommit ratio.
  */
-export function promisableBytes(pool: PoolSpace): number {
+export function provisionableBytes(pool: PoolSpace): number {
   const { allocatedBytes, freeBytes, overcommitPercent, promisedBytes, thin } = pool
   const capacityBytes = Math.min(pool.totalBytes, freeBytes + allocatedBytes)
   if (!thin) return Math.min(capacityBytes - promisedBytes, freeBytes - pool.unmadeBytes)

@@ -1,9 +1,9 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { createTrial, type StateView } from '../../state/index.ts'
-import { commandsOf, createPopulatedWorld, runs, walks } from '../../testing/index.ts'
-import { createScene, GIB, volumeDemand } from '../fixture.ts'
+import { createTrialState, type StateView } from '../../state/index.ts'
+import { commandsOf, createPopulatedWorld, walkRunOptions, walks } from '../../testing/index.ts'
+import { createPlacementFixture, GIB, volumeDemand } from '../fixture.ts'
 import { compileVolume } from '../rules/index.ts'
 import { createFleetView, type FleetView, fleetView } from './view.ts'
 
@@ -12,12 +12,12 @@ const RACK = 'topology.kubernetes.io/rack'
 /** Everything a view says, in a form that can be compared. */
 function contentOf(view: FleetView) {
   const { fleet } = view
-  const rows = Array.from({ length: fleet.hostCount }, (_, row) => row)
+  const rows = Array.from({ length: fleet.nodeCount }, (_, row) => row)
   return {
-    hosts: fleet.hosts,
+    nodes: fleet.nodes,
     pools: fleet.pools,
     poolRecords: view.pools.map(({ pool }) => pool),
-    nodes: view.nodes,
+    nodeRecords: view.nodes,
     columns: fleet.columns.map(({ capacity, name, standby, used }) => ({
       name,
       capacity: [...capacity],
@@ -26,7 +26,7 @@ function contentOf(view: FleetView) {
     })),
     poolCapacity: [...fleet.poolCapacity],
     poolPromised: [...fleet.poolPromised],
-    machines: fleet.machines.byName(),
+    vms: fleet.vms.byName(),
     volumes: fleet.volumes.byName(),
     facts: rows.map(view.facts),
     known: rows.map(view.capacityKnown),
@@ -54,7 +54,7 @@ describe('a view', () => {
             expectSame(world.state)
           }
       }),
-      runs(20),
+      walkRunOptions(20),
     )
   })
 
@@ -72,14 +72,14 @@ describe('a view', () => {
               }
         }
         for (const world of [origin, ahead]) Array.from(walk(world, first))
-        const trial = createTrial(origin.state)
+        const trial = createTrialState(origin.state)
         for (const writes of walk(ahead, then)) {
           trial.apply(writes, ahead.state.revision)
           expectSame(trial)
         }
         expectSame(origin.state)
       }),
-      runs(20),
+      walkRunOptions(20),
     )
   })
 
@@ -109,64 +109,64 @@ describe('a view', () => {
             }
           }
       }),
-      runs(10),
+      walkRunOptions(10),
     )
   })
 
   it('is the same as long as the structure is, and another after a label has changed', () => {
-    const scene = createScene()
-    scene.host('n1', 'a')
+    const scene = createPlacementFixture()
+    scene.node('n1', 'a')
     const view = fleetView(scene.state)
     scene.volume('v', 10, ['n1'])
     expect(fleetView(scene.state)).toBe(view)
     expect([...view.fleet.poolPromised]).toEqual([10 * GIB])
-    scene.host('n1', 'b')
+    scene.node('n1', 'b')
     expect(fleetView(scene.state)).not.toBe(view)
     expectSame(scene.state)
   })
 
   it('takes in a host that joins without reading again what is placed on others', () => {
-    const scene = createScene()
-    scene.host('n1', 'a')
+    const scene = createPlacementFixture()
+    scene.node('n1', 'a')
     scene.volume('v', 10, ['n1'])
-    scene.machine('m', 'n1')
+    scene.vm('m', 'n1')
     const { fleet } = fleetView(scene.state)
-    scene.host('n2', 'b')
+    scene.node('n2', 'b')
     expect(fleetView(scene.state).fleet.volumes.get('v')).toBe(fleet.volumes.get('v'))
-    expect(fleetView(scene.state).fleet.machines.get('m')).toBe(fleet.machines.get('m'))
+    expect(fleetView(scene.state).fleet.vms.get('m')).toBe(fleet.vms.get('m'))
     expectSame(scene.state)
   })
 
   it('equals one built anew however hosts and pools come and go below what is placed', () => {
-    const [host, name] = [fc.constantFrom('n1', 'n2', 'n3', 'n4'), fc.constantFrom('x', 'y', 'z')]
-    const step = fc.record({ act: fc.nat(10), host, other: host, name, looks: fc.boolean() })
+    const [node, name] = [fc.constantFrom('n1', 'n2', 'n3', 'n4'), fc.constantFrom('x', 'y', 'z')]
+    const step = fc.record({ act: fc.nat(10), node, other: node, name, looks: fc.boolean() })
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
-        const scene = createScene()
+        const scene = createPlacementFixture()
         const guarantee = { failureDomain: RACK, losses: 1, mode: 'Enforce' } as const
         scene.policy({ guarantees: [guarantee] })
         fleetView(scene.state)
-        for (const { act, host, looks, name, other } of steps) {
-          const placeMachine = (field: 'standbyNode' | 'targetNode') => {
-            scene.machine(name, host)
-            const machine = scene.state.virtualMachines.get(name)!
-            const status = { ...machine.status, [field]: other === host ? '' : other }
-            scene.write({ kind: 'virtualMachine', id: name, value: { ...machine, status } })
+        for (const { act, node, looks, name, other } of steps) {
+          const placeVm = (field: 'standbyNode' | 'targetNode') => {
+            scene.vm(name, node)
+            const vm = scene.state.virtualMachines.get(name)!
+            const status = { ...vm.status, [field]: other === node ? '' : other }
+            scene.write({ kind: 'virtualMachine', id: name, value: { ...vm, status } })
           }
           const acts = [
-            () => scene.host(host, name),
-            () => scene.pool(host, 'other', 50),
-            () => scene.write({ kind: 'node', id: host, value: undefined }),
-            () => scene.write({ kind: 'pool', id: `${host}/p`, value: undefined }),
-            () => scene.volume(name, 10, [...new Set([host, other])]),
+            () => scene.node(node, name),
+            () => scene.pool(node, 'other', 50),
+            () => scene.write({ kind: 'node', id: node, value: undefined }),
+            () => scene.write({ kind: 'pool', id: `${node}/p`, value: undefined }),
+            () => scene.volume(name, 10, [...new Set([node, other])]),
             () => scene.write({ kind: 'volume', id: name, value: undefined }),
-            () => placeMachine('standbyNode'),
-            () => placeMachine('targetNode'),
+            () => placeVm('standbyNode'),
+            () => placeVm('targetNode'),
             () => {
-              placeMachine('targetNode')
-              const machine = scene.state.virtualMachines.get(name)!
-              const { reserved: _, ...status } = machine.status
-              scene.write({ kind: 'virtualMachine', id: name, value: { ...machine, status } })
+              placeVm('targetNode')
+              const vm = scene.state.virtualMachines.get(name)!
+              const { reserved: _, ...status } = vm.status
+              scene.write({ kind: 'virtualMachine', id: name, value: { ...vm, status } })
             },
             () => scene.policy({ guarantees: [], cpuOvercommitPercent: 200 }),
             () => scene.policy({ guarantees: [{ ...guarantee, failureDomain: '' }] }),
@@ -175,13 +175,13 @@ describe('a view', () => {
           if (looks) expectSame(scene.state)
         }
       }),
-      runs(200),
+      walkRunOptions(200),
     )
   })
 
   it('stays when the total of a pool wavers, and keeps what is placed when it has grown', () => {
-    const scene = createScene()
-    scene.host('n1', 'a')
+    const scene = createPlacementFixture()
+    scene.node('n1', 'a')
     const view = fleetView(scene.state)
     scene.pool('n1', 'p', 100.5)
     expect(fleetView(scene.state)).toBe(view)
@@ -193,25 +193,25 @@ describe('a view', () => {
   })
 
   it('counts machines with what their host set aside, and room where they migrate to', () => {
-    const scene = createScene()
-    for (const name of ['n1', 'n2']) scene.host(name, 'a')
-    scene.machine('m', 'n1')
-    const machine = scene.state.virtualMachines.get('m')!
-    const status = { ...machine.status, targetNode: 'n2' }
-    scene.write({ kind: 'virtualMachine', id: 'm', value: { ...machine, status } })
+    const scene = createPlacementFixture()
+    for (const name of ['n1', 'n2']) scene.node(name, 'a')
+    scene.vm('m', 'n1')
+    const vm = scene.state.virtualMachines.get('m')!
+    const status = { ...vm.status, targetNode: 'n2' }
+    scene.write({ kind: 'virtualMachine', id: 'm', value: { ...vm, status } })
     const [memory] = fleetView(scene.state).fleet.columns
-    expect(memory!.used[0]).toBe(machine.status.reserved!.memoryBytes)
+    expect(memory!.used[0]).toBe(vm.status.reserved!.memoryBytes)
     expect(memory!.used[1]).toBe(memory!.used[0])
     scene.write({ kind: 'virtualMachine', id: 'm', value: undefined })
     expect([...fleetView(scene.state).fleet.columns[0]!.used]).toEqual([0, 0])
   })
 
   it('keeps memory and a CPU for the host itself, and takes what a host says as it is', () => {
-    const scene = createScene()
+    const scene = createPlacementFixture()
     const allocatable = { cpuMillis: 12_000, memoryBytes: 60 * GIB, storageBytes: 0 }
-    scene.host('bare', 'a')
-    scene.host('said', 'a', { status: { allocatable } })
-    scene.host('silent', 'a', {
+    scene.node('bare', 'a')
+    scene.node('said', 'a', { status: { allocatable } })
+    scene.node('silent', 'a', {
       status: { capacity: { cpuMillis: 0, memoryBytes: 0, storageBytes: 0 } },
     })
     const view = fleetView(scene.state)
@@ -222,8 +222,8 @@ describe('a view', () => {
   })
 
   it('keeps room for standbys only where a guarantee is enforced, by the coarsest', () => {
-    const scene = createScene()
-    for (const name of ['n1', 'n2', 'n3']) scene.host(name, name === 'n3' ? 'b' : 'a')
+    const scene = createPlacementFixture()
+    for (const name of ['n1', 'n2', 'n3']) scene.node(name, name === 'n3' ? 'b' : 'a')
     expect(fleetView(scene.state).fleet.columns[0]!.standby).toBeUndefined()
     scene.policy({
       guarantees: [

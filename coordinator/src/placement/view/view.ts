@@ -1,15 +1,25 @@
 /** Builds and caches the fleet view: the scheduler's model of a cluster state. */
 import type { Node } from '@keelson/shared/model'
-import { type Candidate, originOf, replicationOf, type StateView } from '../../state/index.ts'
+import {
+  type PoolCandidate,
+  replicationProfileOf,
+  type StateView,
+  trialOriginOf,
+} from '../../state/index.ts'
 import { type Chooser, createChooser } from '../choose/index.ts'
 import type { Fleet } from '../fleet/index.ts'
 import { type EffectivePolicy, effectivePolicy, type PolicySubject } from '../policy/index.ts'
-import type { HostFacts } from './host-facts.ts'
-import { type Kept, keptFor, take, takeEverything } from './keeping.ts'
+import type { NodeFacts } from './host-facts.ts'
+import {
+  applyRecordChange,
+  cloneViewDataForTrial,
+  loadAllRecords,
+  type ViewData,
+} from './keeping.ts'
 import type { LinkColumns } from './link-columns.ts'
 import { createMaskCache, type MaskCache } from './masks.ts'
-import { isMovedBy, moved } from './moving.ts'
-import { keepsStructure, readStructure, resized } from './structure.ts'
+import { canRemapAfter, remapViewData } from './moving.ts'
+import { keepsStructure, readStructure, resizeFleet } from './structure.ts'
 
 /** The cluster as placement sees it. It follows its state; ask `fleetView` for it each time. */
 export interface FleetView {
@@ -19,13 +29,13 @@ export interface FleetView {
   /** The record of each node row; undefined for an unknown node that pools refer to. */
   readonly nodes: readonly (Node | undefined)[]
   /** Pool of each pool row, always up to date. */
-  readonly pools: readonly Candidate[]
+  readonly pools: readonly PoolCandidate[]
   /** Row of a pool by id; -1 if there is none. */
   poolRow(id: string): number
-  facts(host: number): HostFacts
+  facts(node: number): NodeFacts
   readonly links: LinkColumns
   /** Whether a node has reported its capacity for VMs. */
-  capacityKnown(host: number): boolean
+  capacityKnown(node: number): boolean
   policy(subject: PolicySubject): EffectivePolicy
   /** Domains by label; nodes without it share one if `shared`. Always returns the same array. */
   domains(label: string, shared: boolean): Int32Array
@@ -36,7 +46,7 @@ export interface FleetView {
   modules(): Int32Array | undefined
   /** Chooses in the fleet with these weights. */
   chooser(weights: EffectivePolicy['weights']): Chooser
-  readonly hostMasks: MaskCache
+  readonly nodeMasks: MaskCache
   readonly poolMasks: MaskCache
   /** Rows of the nodes that have taints. */
   readonly tainted: ReadonlySet<number>
@@ -46,7 +56,7 @@ export interface FleetView {
 
 /** A view with what keeps it. */
 interface KeptView extends FleetView {
-  readonly kept: Kept
+  readonly kept: ViewData
   /** Changes of the state that it has not taken in. */
   behind(): number
   /**
@@ -73,10 +83,10 @@ export function fleetView(state: StateView): FleetView {
 
 /** That of a trial begins as the view of its origin. */
 function viewOfTrial(trial: StateView): KeptView | undefined {
-  const origin = originOf(trial)
+  const origin = trialOriginOf(trial)
   if (!origin) return undefined
   fleetView(origin)
-  return viewOf(keptFor(trial, views.get(origin)!.kept), 0)
+  return viewOf(cloneViewDataForTrial(trial, views.get(origin)!.kept), 0)
 }
 
 /** A view made from nothing. */
@@ -86,11 +96,11 @@ export function createFleetView(state: StateView): FleetView {
 
 /** Builds the view of a state that stays as it is meanwhile, in steps of some milliseconds. */
 export function* prepareView(state: StateView): Generator<undefined, void> {
-  views.set(state, viewOf(yield* takeEverything(readStructure(state))))
+  views.set(state, viewOf(yield* loadAllRecords(readStructure(state))))
 }
 
 /** Keeps an existing view within the journal's range, which avoids a rebuild. Builds none. */
-export function followState(state: StateView): void {
+export function catchUpFleetView(state: StateView): void {
   const known = views.get(state)
   if (!known || known.behind() < MOST_BEHIND) return
   const view = known.catchUp()
@@ -99,7 +109,7 @@ export function followState(state: StateView): void {
 }
 
 function createView(state: StateView): KeptView {
-  const steps = takeEverything(readStructure(state))
+  const steps = loadAllRecords(readStructure(state))
   for (;;) {
     const { done, value } = steps.next()
     if (done) return viewOf(value)
@@ -107,8 +117,8 @@ function createView(state: StateView): KeptView {
 }
 
 /** `since` is the position in the journal up to which `kept` has taken in the changes. */
-function viewOf(kept: Kept, since = kept.state.journal.position): KeptView {
-  const { bound, capacities, facts, fleet, hostChanges, links, nodes, poolChanges, poolRows } = kept
+function viewOf(kept: ViewData, since = kept.state.journal.position): KeptView {
+  const { bound, capacities, facts, fleet, nodeChanges, links, nodes, poolChanges, poolRows } = kept
   const { pools, state, tainted } = kept
   let position = since
   const policies = new Map<string, EffectivePolicy>()
@@ -127,8 +137,8 @@ function viewOf(kept: Kept, since = kept.state.journal.position): KeptView {
     bound,
     links,
     poolRow: (id) => poolRows.get(id) ?? -1,
-    facts: (host) => facts[host]!,
-    capacityKnown: (host) => capacities[host] !== undefined,
+    facts: (node) => facts[node]!,
+    capacityKnown: (node) => capacities[node] !== undefined,
     policy(subject) {
       const key = `${subject.storageClass ?? ''}/${subject.tenant ?? ''}`
       const policy = policies.get(key) ?? effectivePolicy(state, subject)
@@ -155,7 +165,7 @@ function viewOf(kept: Kept, since = kept.state.journal.position): KeptView {
       newest = { weights, chooser }
       return chooser
     },
-    hostMasks: createMaskCache(fleet.hostCount, hostChanges),
+    nodeMasks: createMaskCache(fleet.nodeCount, nodeChanges),
     poolMasks: createMaskCache(fleet.poolCount, poolChanges),
     behind: () => state.journal.position - position,
     catchUp() {
@@ -163,15 +173,15 @@ function viewOf(kept: Kept, since = kept.state.journal.position): KeptView {
       if (journal.position === position) return view
       const changes = journal.since(position)
       const others = changes?.filter((change) => !keepsStructure(kept, change))
-      if (!changes || !others?.every(isMovedBy)) return undefined
+      if (!changes || !others?.every(canRemapAfter)) return undefined
       if (others.length > 0) {
-        const next = moved(kept, changes)
+        const next = remapViewData(kept, changes)
         return next && viewOf(next)
       }
       position = journal.position
-      for (const change of changes) take(kept, change)
+      for (const change of changes) applyRecordChange(kept, change)
       if (changes.some(({ kind }) => kind === 'node')) areModulesKnown = false
-      const next = resized(kept, changes)
+      const next = resizeFleet(kept, changes)
       return next === fleet ? view : viewOf({ ...kept, fleet: next })
     },
   }
@@ -183,10 +193,10 @@ function modulesOf(
   known: Int32Array | undefined,
 ): Int32Array {
   const now = Int32Array.from(nodes, (node) => {
-    const profile = replicationOf(node)
+    const profile = replicationProfileOf(node)
     return profile ? Number(profile.quorum) : -1
   })
-  return known?.every((module, host) => module === now[host]) ? known : now
+  return known?.every((module, node) => module === now[node]) ? known : now
 }
 
 function withSharedDomain(domains: Int32Array): Int32Array {

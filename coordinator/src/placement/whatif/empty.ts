@@ -1,51 +1,66 @@
 /** Simulates draining a node: VMs migrate, and replicas are copied before they are removed. */
 import { type Chooser, createChooser } from '../choose/index.ts'
-import type { MachineRequest, PlacedMachine, PlacedVolume, VolumeRequest } from '../fleet/index.ts'
-import { hostsWithData, needText } from '../guarantee/index.ts'
-import { protect, requestFor } from './heal.ts'
-import { addMove, addShortages, close, type Notes, type Play } from './play.ts'
+import type { PlacedVm, PlacedVolume, VmRequest, VolumeRequest } from '../fleet/index.ts'
+import { describeVmNeeds, nodesWithData } from '../guarantee/index.ts'
+import { reassignStandbys, requestFor } from './heal.ts'
+import {
+  addMove,
+  addShortages,
+  markNodeCordoned,
+  type StepEffects,
+  type WhatIfSimulation,
+} from './play.ts'
 import { createPoolFinder } from './replicas.ts'
 import { memoryOf } from './return.ts'
 
 /** What could not leave. */
-export interface Remains {
-  readonly machines: readonly PlacedMachine[]
+export interface DrainLeftovers {
+  readonly vms: readonly PlacedVm[]
   readonly volumes: readonly PlacedVolume[]
 }
 
 /** Moves every workload that fits elsewhere, and reports the rest. */
-export function emptyHost(play: Play, host: number, notes: Notes): Remains {
+export function simulateNodeDrain(
+  play: WhatIfSimulation,
+  node: number,
+  notes: StepEffects,
+): DrainLeftovers {
   const { fleet } = play
-  close(play, host)
+  markNodeCordoned(play, node)
   const chooser = createChooser(fleet)
-  const machines = fleet.machines
-    .byName((machine) => machine.host === host)
-    .filter((machine) => machine.pinned || !migrate(play, chooser, machine, notes))
-  const volumes = moveReplicas(play, host, notes)
-  protect(play)
-  return { machines, volumes }
+  const vms = fleet.vms
+    .byName((vm) => vm.node === node)
+    .filter((vm) => vm.pinned || !migrate(play, chooser, vm, notes))
+  const volumes = moveReplicas(play, node, notes)
+  reassignStandbys(play)
+  return { vms, volumes }
 }
 
 /**
  * With a failover node if a guarantee requires one and there is capacity for both; otherwise
  * without.
  */
-function migrate(play: Play, chooser: Chooser, machine: PlacedMachine, notes: Notes): boolean {
+function migrate(
+  play: WhatIfSimulation,
+  chooser: Chooser,
+  vm: PlacedVm,
+  notes: StepEffects,
+): boolean {
   const { fleet, rules } = play
-  const bare = { ...machine, standby: -1 }
-  fleet.putMachine(bare)
-  const rule = rules.machine(machine.name)
-  const alone = loneVolumes(play, machine)
-  const request: MachineRequest = {
-    ...requestFor(play, bare, rule.hosts),
+  const bare = { ...vm, standby: -1 }
+  fleet.putVm(bare)
+  const rule = rules.vm(vm.name)
+  const alone = loneVolumes(play, vm)
+  const request: VmRequest = {
+    ...requestFor(play, bare, rule.nodes),
     volumes: alone.map((volume) => requestOf(play, volume)),
-    attached: requestFor(play, withoutVolumes(bare, alone), rule.hosts).attached,
+    attached: requestFor(play, withoutVolumes(bare, alone), rule.nodes).attached,
   }
   const choice =
     chooser.choose({ ...request, standby: rule.standby === 'Replica' ? 'Any' : rule.standby }) ??
     chooser.choose(request)
   if (!choice) {
-    fleet.putMachine(machine)
+    fleet.putVm(vm)
     return false
   }
   const after = alone.map((volume, index) => {
@@ -60,15 +75,15 @@ function migrate(play: Play, chooser: Chooser, machine: PlacedMachine, notes: No
       notes,
     )
   })
-  fleet.putMachine({ ...bare, host: choice.host, standby: choice.standby })
-  const { name: toNode } = fleet.hosts[choice.host]!
+  fleet.putVm({ ...bare, node: choice.node, standby: choice.standby })
+  const { name: toNode } = fleet.nodes[choice.node]!
   addMove(notes, {
     kind: 'Migrate',
-    subject: `vm/${machine.name}`,
-    fromNode: fleet.hosts[machine.host]!.name,
+    subject: `vm/${vm.name}`,
+    fromNode: fleet.nodes[vm.node]!.name,
     toNode,
-    copiedBytes: memoryOf(machine),
-    reason: `${toNode} takes ${needText(fleet, machine)}`,
+    copiedBytes: memoryOf(vm),
+    reason: `${toNode} takes ${describeVmNeeds(fleet, vm)}`,
     after,
   })
   return true
@@ -76,37 +91,37 @@ function migrate(play: Play, chooser: Chooser, machine: PlacedMachine, notes: No
 
 /** Volumes that must move too: their only replica is on the node that their VM leaves. */
 function loneVolumes(
-  { fleet, rules }: Play,
-  { host, name, volumes }: PlacedMachine,
+  { fleet, rules }: WhatIfSimulation,
+  { node, name, volumes }: PlacedVm,
 ): PlacedVolume[] {
-  if (rules.machine(name).locality !== 'Required') return []
+  if (rules.vm(name).locality !== 'Required') return []
   return volumes
     .flatMap((volume) => fleet.volumes.get(volume) ?? [])
-    .filter(({ pools }) => pools.length === 1 && fleet.poolHost[pools[0]!] === host)
+    .filter(({ pools }) => pools.length === 1 && fleet.poolNode[pools[0]!] === node)
 }
 
-function withoutVolumes(machine: PlacedMachine, left: readonly PlacedVolume[]): PlacedMachine {
+function withoutVolumes(vm: PlacedVm, left: readonly PlacedVolume[]): PlacedVm {
   const names = new Set(left.map(({ name }) => name))
-  return { ...machine, volumes: machine.volumes.filter((name) => !names.has(name)) }
+  return { ...vm, volumes: vm.volumes.filter((name) => !names.has(name)) }
 }
 
-function requestOf({ rules }: Play, { name, sizeBytes }: PlacedVolume): VolumeRequest {
+function requestOf({ rules }: WhatIfSimulation, { name, sizeBytes }: PlacedVolume): VolumeRequest {
   const { pools, spread } = rules.room(name)
   return { name, sizeBytes, replicas: 1, pools, spread, preference: undefined }
 }
 
-function moveReplicas(play: Play, host: number, notes: Notes): PlacedVolume[] {
+function moveReplicas(play: WhatIfSimulation, node: number, notes: StepEffects): PlacedVolume[] {
   const { down, fleet, rules } = play
   const finder = createPoolFinder(fleet)
   const remaining: PlacedVolume[] = []
   let missingBytes = 0
-  const isHere = (pool: number) => fleet.poolHost[pool] === host
+  const isHere = (pool: number) => fleet.poolNode[pool] === node
   for (const volume of fleet.volumes.byName(({ pools }) => pools.some(isHere))) {
     const index = volume.pools.findIndex(isHere)
     const rule = rules.votes(volume.name)
     const from = volume.pools[index]!
-    const others = volume.pools.filter((pool) => pool !== from).map((pool) => fleet.poolHost[pool]!)
-    const readable = hostsWithData(fleet, volume, rule, down).length > 0
+    const others = volume.pools.filter((pool) => pool !== from).map((pool) => fleet.poolNode[pool]!)
+    const readable = nodesWithData(fleet, volume, rule, down).length > 0
     const found =
       volume.pinned || !readable
         ? -1
@@ -126,19 +141,19 @@ function moveReplicas(play: Play, host: number, notes: Notes): PlacedVolume[] {
 }
 
 function addReplicaMove(
-  { fleet }: Play,
+  { fleet }: WhatIfSimulation,
   { name, sizeBytes }: PlacedVolume,
   from: number,
   to: number,
   reason: string,
-  notes: Notes,
+  notes: StepEffects,
 ): number {
   return addMove(notes, {
     kind: 'Replica',
     subject: `volume/${name}`,
-    fromNode: fleet.hosts[fleet.poolHost[from]!]!.name,
+    fromNode: fleet.nodes[fleet.poolNode[from]!]!.name,
     fromPool: fleet.pools[from]!.name,
-    toNode: fleet.hosts[fleet.poolHost[to]!]!.name,
+    toNode: fleet.nodes[fleet.poolNode[to]!]!.name,
     toPool: fleet.pools[to]!.name,
     copiedBytes: sizeBytes,
     reason,

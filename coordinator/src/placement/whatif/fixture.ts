@@ -15,12 +15,12 @@ import {
 } from '@keelson/shared/model'
 import { type ClusterState, createClusterState, type Write } from '../../state/index.ts'
 import { createFleet, type Fleet, MEMORY } from '../fleet/index.ts'
-import { type MachineRules, rulesOf, type VolumeRules } from '../guarantee/fixture.ts'
-import type { Wanted, World } from './world.ts'
+import { rulesOf, type VmRules, type VolumeRules } from '../guarantee/fixture.ts'
+import type { ClusterModel, CompiledFlavor } from './world.ts'
 
 /** The settings of a model besides its fleet. */
-export interface WorldOptions {
-  readonly machines?: Readonly<Record<string, Partial<MachineRules>>>
+export interface ClusterModelOptions {
+  readonly vms?: Readonly<Record<string, Partial<VmRules>>>
   readonly volumes?: Readonly<Record<string, Partial<VolumeRules>>>
   readonly guarantees?: readonly Guarantee[]
   /** Names of offline nodes. */
@@ -33,8 +33,11 @@ export function lossOfOne(failureDomain: string): Guarantee {
 }
 
 /** Added nodes are copies of the first. */
-export function worldOf(fleet: Fleet, options: WorldOptions = {}): World {
-  const gone = Uint8Array.from(fleet.hosts, ({ name }) => Number(options.gone?.includes(name)))
+export function createTestClusterModel(
+  fleet: Fleet,
+  options: ClusterModelOptions = {},
+): ClusterModel {
+  const gone = Uint8Array.from(fleet.nodes, ({ name }) => Number(options.gone?.includes(name)))
   return {
     fleet,
     rules: { ...rulesOf(options), gone },
@@ -43,40 +46,40 @@ export function worldOf(fleet: Fleet, options: WorldOptions = {}): World {
     change(change) {
       switch (change.type) {
         case 'ReturnNode':
-          return worldOf(fleet, {
+          return createTestClusterModel(fleet, {
             ...options,
             gone: options.gone?.filter((name) => name !== change.node) ?? [],
           })
         case 'SetPolicy':
-          return worldOf(fleet, { ...options, guarantees: change.policy.guarantees })
+          return createTestClusterModel(fleet, { ...options, guarantees: change.policy.guarantees })
         case 'AddNodes':
-          return worldOf(withHosts(fleet, change.names, change.labels), options)
+          return createTestClusterModel(withNodes(fleet, change.names, change.labels), options)
       }
     },
   }
 }
 
-function withHosts(
+function withNodes(
   fleet: Fleet,
   names: readonly string[],
   labels: Readonly<Record<string, string>>,
 ) {
-  const [first] = fleet.hosts
+  const [first] = fleet.nodes
   const [pool] = fleet.pools
-  const { length } = fleet.hosts
+  const { length } = fleet.nodes
   // In front, so that every row moves.
-  const hosts = [...names.map((name) => ({ ...first!, name, labels })), ...fleet.hosts]
+  const nodes = [...names.map((name) => ({ ...first!, name, labels })), ...fleet.nodes]
   const pools = [
-    ...names.map((_, host) => ({ ...pool!, host })),
-    ...fleet.pools.map((one) => ({ ...one, host: one.host + hosts.length - length })),
+    ...names.map((_, node) => ({ ...pool!, node })),
+    ...fleet.pools.map((one) => ({ ...one, node: one.node + nodes.length - length })),
   ]
-  const bigger = createFleet({ hosts, pools, standbyColumns: ['memory'], lossLabel: 'rack' })
+  const bigger = createFleet({ nodes, pools, standbyColumns: ['memory'], lossLabel: 'rack' })
   const shift = names.length
-  for (const machine of fleet.machines.values())
-    bigger.putMachine({
-      ...machine,
-      host: machine.host + shift,
-      standby: machine.standby < 0 ? -1 : machine.standby + shift,
+  for (const vm of fleet.vms.values())
+    bigger.putVm({
+      ...vm,
+      node: vm.node + shift,
+      standby: vm.standby < 0 ? -1 : vm.standby + shift,
     })
   for (const volume of fleet.volumes.values())
     bigger.putVolume({ ...volume, pools: volume.pools.map((row) => row + shift) })
@@ -110,7 +113,7 @@ export function flavorOf(name: string, memoryGib: number): Flavor {
   return { name, demand: { type: 'VirtualMachine', virtualMachine: demand } }
 }
 
-function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): Wanted {
+function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): CompiledFlavor {
   if (demand.type === 'Volume') throw new KeelsonError('UNIMPLEMENTED', 'machines only')
   const { memoryBytes } = demand.virtualMachine.compute
   return {
@@ -119,7 +122,7 @@ function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): Wanted {
     request: {
       name,
       amounts: [{ column: MEMORY, amount: memoryBytes }],
-      hosts: undefined,
+      nodes: undefined,
       volumes: [],
       attached: [],
       locality: 'Ignored',
@@ -132,7 +135,7 @@ function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): Wanted {
       subject: `vm/${name}`,
       placeable: choice !== null,
       replicasRequested: 0,
-      summary: choice ? `on ${fleet.hosts[choice.host]!.name}` : 'no room',
+      summary: choice ? `on ${fleet.nodes[choice.node]!.name}` : 'no room',
       nodes: [],
       funnel: [],
       closestMiss: '',
@@ -146,23 +149,23 @@ function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): Wanted {
 export type NodeLine = readonly [name: string, rack: string, memoryGib: number, phase?: NodePhase]
 
 /** The workloads in `stateOf`. */
-export interface Standing {
+export interface TestWorkloads {
   /** Replica nodes by volume name; a node in brackets is a tiebreaker. */
   readonly volumes?: Readonly<Record<string, readonly string[]>>
   /** Node, memory in GiB, volumes and failover node, by VM name. */
-  readonly machines?: Readonly<
+  readonly vms?: Readonly<
     Record<
       string,
-      readonly [host: string, gib: number, volumes?: readonly string[], standby?: string]
+      readonly [node: string, gib: number, volumes?: readonly string[], standby?: string]
     >
   >
   readonly guarantees?: readonly Guarantee[]
 }
 
 /** Records of a small cluster: each node has a pool "p" of 1 TiB, each volume 10 GiB. */
-export function stateOf(nodes: readonly NodeLine[], standing: Standing = {}): ClusterState {
+export function stateOf(nodes: readonly NodeLine[], standing: TestWorkloads = {}): ClusterState {
   const state = createClusterState()
-  const { guarantees, machines = {}, volumes = {} } = standing
+  const { guarantees, vms = {}, volumes = {} } = standing
   state.apply(
     [
       ...nodes.map((line): Write => ({ kind: 'node', id: line[0], value: nodeOf(line) })),
@@ -170,11 +173,11 @@ export function stateOf(nodes: readonly NodeLine[], standing: Standing = {}): Cl
       ...Object.entries(volumes).map(
         ([id, hosts]): Write => ({ kind: 'volume', id, value: volumeOf(id, hosts) }),
       ),
-      ...Object.entries(machines).map(
-        ([id, [host, gib, uses = [], standby = '']]): Write => ({
+      ...Object.entries(vms).map(
+        ([id, [node, gib, uses = [], standby = '']]): Write => ({
           kind: 'virtualMachine',
           id,
-          value: machineOf(id, host, gib, uses, standby),
+          value: vmOf(id, node, gib, uses, standby),
         }),
       ),
     ],
@@ -231,12 +234,12 @@ function poolOf(node: string): StoragePool {
   }
 }
 
-function volumeOf(name: string, hosts: readonly string[]): Volume {
+function volumeOf(name: string, nodes: readonly string[]): Volume {
   const sizeBytes = 10 * 2 ** 30
-  const replicas = hosts.map((host) => {
-    const witness = host.startsWith('(')
+  const replicas = nodes.map((node) => {
+    const witness = node.startsWith('(')
     return {
-      node: host.replace(/[()]/g, ''),
+      node: node.replace(/[()]/g, ''),
       pool: witness ? '' : 'p',
       phase: 'Ready' as const,
       role: witness ? ('TieBreaker' as const) : ('Diskful' as const),
@@ -245,7 +248,7 @@ function volumeOf(name: string, hosts: readonly string[]): Volume {
       kernelDevice: '',
       allocatedBytes: 0,
       sizeBytes,
-      ...(hosts.length > 1 && { drbdMinor: 1000 }),
+      ...(nodes.length > 1 && { drbdMinor: 1000 }),
     }
   })
   const diskful = replicas.filter(({ role }) => role === 'Diskful').length
@@ -263,7 +266,7 @@ function volumeOf(name: string, hosts: readonly string[]): Volume {
   }
 }
 
-function machineOf(
+function vmOf(
   name: string,
   node: string,
   gib: number,

@@ -20,15 +20,15 @@ import {
   createFleet,
   type Fleet,
   LINK_COLUMN,
-  type MachineRequest,
   type StandbyMode,
+  type VmRequest,
 } from '../fleet/index.ts'
 import { assignStandbys, compareNatural, domainName } from '../guarantee/index.ts'
 import type { FleetView } from '../view/index.ts'
 import { compileFlavor, placedRules } from './state-world.ts'
 
 /** What is counted where. */
-export interface CapacityQuestion {
+export interface CapacityQuery {
   /** Node label of the domains. */
   readonly failureDomain: string
   /** Only nodes with matching labels; empty counts all. */
@@ -43,9 +43,9 @@ export interface CapacityQuestion {
  */
 export function createFlavorCounter(
   view: FleetView,
-  { effort = 1, failureDomain, labelSelector }: CapacityQuestion,
+  { effort = 1, failureDomain, labelSelector }: CapacityQuery,
 ): (flavor: Flavor) => FlavorCapacity {
-  const selected = labelSelector === '' ? undefined : selectedHosts(view, labelSelector)
+  const selected = labelSelector === '' ? undefined : selectedNodes(view, labelSelector)
   const byNode = lossFleet(view, '')
   const byDomain = lossFleet(view, failureDomain)
   const options = { seed: 0, effort }
@@ -67,21 +67,21 @@ function atMost(now: CapacityCount, count: CapacityCount): CapacityCount {
   return count.count > now.upperBound ? now : count
 }
 
-function selectedHosts({ fleet }: FleetView, labelSelector: string): Uint8Array {
+function selectedNodes({ fleet }: FleetView, labelSelector: string): Uint8Array {
   const selects = parseSelector(labelSelector)
-  return Uint8Array.from(fleet.hosts, ({ labels }) => Number(selects(labels)))
+  return Uint8Array.from(fleet.nodes, ({ labels }) => Number(selects(labels)))
 }
 
 /** A standalone volume is modeled as a VM that needs only data locality. */
-function requestOf(view: FleetView, flavor: Flavor): MachineRequest {
+function requestOf(view: FleetView, flavor: Flavor): VmRequest {
   const wanted = compileFlavor(view, flavor, flavor.name)
-  const request: MachineRequest =
+  const request: VmRequest =
     wanted.type === 'Machine'
       ? wanted.request
       : {
           name: flavor.name,
           amounts: [],
-          hosts: undefined,
+          nodes: undefined,
           volumes: [wanted.request],
           attached: [],
           locality: 'Required',
@@ -90,25 +90,25 @@ function requestOf(view: FleetView, flavor: Flavor): MachineRequest {
           preference: undefined,
           seed: wanted.seed,
         }
-  return wanted.possible ? request : { ...request, hosts: new Uint8Array(view.fleet.hostCount) }
+  return wanted.possible ? request : { ...request, nodes: new Uint8Array(view.fleet.nodeCount) }
 }
 
 function restrict(
-  { poolHost }: Fleet,
-  request: MachineRequest,
+  { poolNode }: Fleet,
+  request: VmRequest,
   selected: Uint8Array | undefined,
-): MachineRequest {
+): VmRequest {
   if (!selected) return request
   const both = (mask: Uint8Array | undefined) =>
-    mask ? mask.map((open, host) => open & selected[host]!) : selected
+    mask ? mask.map((open, node) => open & selected[node]!) : selected
   return {
     ...request,
-    hosts: both(request.hosts),
+    nodes: both(request.nodes),
     volumes: request.volumes.map((volume) => ({
       ...volume,
       pools: Uint8Array.from(
-        poolHost,
-        (host, pool) => (volume.pools?.[pool] ?? 1) & selected[host]!,
+        poolNode,
+        (node, pool) => (volume.pools?.[pool] ?? 1) & selected[node]!,
       ),
     })),
   }
@@ -122,11 +122,11 @@ interface LossFleet {
 }
 
 function lossFleet(view: FleetView, lossLabel: string): LossFleet {
-  const { columns, hosts, machines, poolCapacity, pools, volumes } = view.fleet
+  const { columns, nodes, vms, poolCapacity, pools, volumes } = view.fleet
   const names = columns.map(({ name }) => name)
   const fleet = createFleet({
-    hosts: hosts.map((host, row) => ({
-      ...host,
+    nodes: nodes.map((node, row) => ({
+      ...node,
       capacity: Object.fromEntries(columns.map(({ capacity, name }) => [name, capacity[row]!])),
     })),
     pools: pools.map((pool, row) => ({ ...pool, capacityBytes: poolCapacity[row]! })),
@@ -135,16 +135,15 @@ function lossFleet(view: FleetView, lossLabel: string): LossFleet {
     lossLabel,
   })
   for (const volume of volumes.values()) fleet.putVolume(volume)
-  for (const machine of machines.values()) fleet.putMachine(machine)
+  for (const vm of vms.values()) fleet.putVm(vm)
   const { assigned, impossible } = assignStandbys(fleet, placedRules(view))
-  for (const { machine, standby } of assigned)
-    fleet.putMachine({ ...fleet.machines.get(machine)!, standby })
+  for (const { vm, standby } of assigned) fleet.putVm({ ...fleet.vms.get(vm)!, standby })
   return { fleet, unprotected: impossible.length }
 }
 
 function withLoss(
   { fleet, unprotected }: LossFleet,
-  request: MachineRequest,
+  request: VmRequest,
   label: string,
   options: CapacityOptions,
 ): CapacityCount {
@@ -172,7 +171,7 @@ function nothing(summary: string): CapacityCount {
 
 function countIn(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   options: CapacityOptions,
   remark: string,
 ): CapacityCount {
@@ -218,20 +217,20 @@ function bindingOf(resources: readonly { readonly name: string }[]): string {
 /** Each domain separately, by name; nodes without the label form the unnamed domain. */
 function domainsOf(
   fleet: Fleet,
-  request: MachineRequest,
+  request: VmRequest,
   label: string,
   options: CapacityOptions,
 ): DomainCapacity[] {
   const domains = fleet.domainsOf(label)
   const within = (domain: string) =>
-    Uint8Array.from(fleet.hosts, ({ labels, name }, host) => {
+    Uint8Array.from(fleet.nodes, ({ labels, name }, node) => {
       const own = label === '' ? name : (labels[label] ?? '')
-      return own === domain ? (request.hosts?.[host] ?? 1) : 0
+      return own === domain ? (request.nodes?.[node] ?? 1) : 0
     })
   const effort = (options.effort ?? 1) / Math.max(1, new Set(domains).size)
   const found = countByDomain(fleet, request, label, options).map(
     ({ count, domain, upperBound }): DomainCapacity => {
-      const inside = { ...request, hosts: within(domain) }
+      const inside = { ...request, nodes: within(domain) }
       const binding = bindingOf(bindingResources(fleet, inside, upperBound, effort))
       return { domain, capacity: toCount(count, upperBound, binding, '') }
     },
@@ -239,7 +238,7 @@ function domainsOf(
   if (domains.includes(-1))
     found.push({
       domain: '',
-      capacity: countIn(fleet, { ...request, hosts: within('') }, options, ''),
+      capacity: countIn(fleet, { ...request, nodes: within('') }, options, ''),
     })
   return found.sort((a, b) => compareNatural(a.domain, b.domain))
 }

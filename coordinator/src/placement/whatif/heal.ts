@@ -1,66 +1,79 @@
 /** Simulates recovery from a failure: restarts VMs elsewhere and rebuilds replicas. */
 import type { Impact, Shortage } from '@keelson/shared/model'
 import { type Chooser, createChooser } from '../choose/index.ts'
-import type { MachineRequest, PlacedMachine, PlacedVolume } from '../fleet/index.ts'
+import type { PlacedVm, PlacedVolume, VmRequest } from '../fleet/index.ts'
 import {
-  allows,
   bestStandby,
+  capacityAfterLoss,
   countedColumns,
-  findRoom,
-  type Homeless,
-  hostsWithData,
-  lossText,
-  nearOf,
+  type DisplacedVm,
+  describeVmNeeds,
+  describeVolumeLoss,
+  findFailoverCapacity,
+  maskAllows,
   needsOf,
-  needText,
-  refit,
-  roomWithout,
+  nodesWithData,
+  repackVms,
   shortagesOf,
   survivalOf,
-  whyStopped,
-  witnessedOn,
+  survivingDataNodes,
+  tiebreakerVolumesOn,
+  whyCannotRestart,
 } from '../guarantee/index.ts'
-import { addMove, addShortages, type Notes, type Play, remember } from './play.ts'
-import { makeReplicas } from './remake.ts'
+import {
+  addMove,
+  addShortages,
+  rememberOriginalPlacement,
+  type StepEffects,
+  type WhatIfSimulation,
+} from './play.ts'
+import { rebuildReplicas } from './remake.ts'
 
 /** What a change concerns. */
-export interface Affected {
+export interface AffectedWorkloads {
   /** VMs that need a node. */
-  readonly machines: readonly PlacedMachine[]
+  readonly vms: readonly PlacedVm[]
   /** Volumes with a replica or tiebreaker on a node that is down. */
   readonly volumes: readonly PlacedVolume[]
 }
 
 /** Everything that stands on nodes of the mask. */
-export function affectedBy({ fleet, rules }: Play, hosts: Uint8Array): Affected {
-  const machines: PlacedMachine[] = []
+export function affectedBy(
+  { fleet, rules }: WhatIfSimulation,
+  nodes: Uint8Array,
+): AffectedWorkloads {
+  const vms: PlacedVm[] = []
   const volumes: PlacedVolume[] = []
-  for (const machine of fleet.machines.values())
-    if (hosts[machine.host] === 1) machines.push(machine)
+  for (const vm of fleet.vms.values()) if (nodes[vm.node] === 1) vms.push(vm)
   const witnessed = new Set<PlacedVolume>()
-  for (const [host, wanted] of hosts.entries())
-    if (wanted === 1) for (const volume of witnessedOn(fleet, rules, host)) witnessed.add(volume)
+  for (const [node, wanted] of nodes.entries())
+    if (wanted === 1)
+      for (const volume of tiebreakerVolumesOn(fleet, rules, node)) witnessed.add(volume)
   for (const volume of fleet.volumes.values()) {
-    const data = volume.pools.some((pool) => hosts[fleet.poolHost[pool]!] === 1)
+    const data = volume.pools.some((pool) => nodes[fleet.poolNode[pool]!] === 1)
     if (data || witnessed.has(volume)) volumes.push(volume)
   }
-  return { machines, volumes }
+  return { vms, volumes }
 }
 
 /** Restarts VMs and rebuilds replicas, as far as capacity allows. */
-export function heal(play: Play, affected: Affected, notes: Notes): void {
+export function simulateHealing(
+  play: WhatIfSimulation,
+  affected: AffectedWorkloads,
+  notes: StepEffects,
+): void {
   const lost = unusableOf(play, affected.volumes)
   for (const { impact } of lost.values()) notes.impacts.push(impact)
-  restartAll(play, affected.machines, lost, notes)
+  restartAll(play, affected.vms, lost, notes)
   stopUsersOf(play, lost, notes)
-  protect(play)
-  makeReplicas(play, affected.volumes, lost, notes)
+  reassignStandbys(play)
+  rebuildReplicas(play, affected.volumes, lost, notes)
 }
 
 type Unusable = ReadonlyMap<string, { readonly volume: PlacedVolume; readonly impact: Impact }>
 
 function unusableOf(
-  { down, fleet, removed, revoted, rules }: Play,
+  { down, fleet, removed, revoted, rules }: WhatIfSimulation,
   volumes: readonly PlacedVolume[],
 ) {
   const lost = new Map<string, { readonly volume: PlacedVolume; readonly impact: Impact }>()
@@ -68,14 +81,14 @@ function unusableOf(
     const rule = rules.votes(volume.name)
     const survival = survivalOf(fleet, volume, rule, down)
     if (survival.usable) {
-      if (rule.witnesses.some((host) => down[host] === 1)) revoted.add(volume.name)
+      if (rule.witnesses.some((node) => down[node] === 1)) revoted.add(volume.name)
       continue
     }
     const forGood = survivalOf(fleet, volume, rule, removed).upToDate === 0
     const impact: Impact = {
       subject: `volume/${volume.name}`,
       kind: forGood ? 'DataLost' : 'Unavailable',
-      reason: lossText(volume, survival),
+      reason: describeVolumeLoss(volume, survival),
     }
     lost.set(volume.name, { volume, impact })
   }
@@ -84,36 +97,36 @@ function unusableOf(
 
 /** Starts the VMs that fit somewhere, high-priority and large ones first. */
 function restartAll(
-  play: Play,
-  machines: readonly PlacedMachine[],
+  play: WhatIfSimulation,
+  vms: readonly PlacedVm[],
   lost: Unusable,
-  notes: Notes,
+  notes: StepEffects,
 ): void {
-  const able: Homeless[] = []
-  for (const homeless of inOrder(play, machines, countedColumns(play.fleet))) {
-    const { machine } = homeless
-    const volume = machine.volumes.find((name) => lost.has(name))
+  const able: DisplacedVm[] = []
+  for (const homeless of inOrder(play, vms, countedColumns(play.fleet))) {
+    const { vm } = homeless
+    const volume = vm.volumes.find((name) => lost.has(name))
     if (volume !== undefined)
-      stop(play, machine, `it needs volume/${volume}, which is not usable`, notes)
-    else if (machine.pinned) stop(play, machine, 'it is pinned to its node', notes)
+      stop(play, vm, `it needs volume/${volume}, which is not usable`, notes)
+    else if (vm.pinned) stop(play, vm, 'it is pinned to its node', notes)
     else able.push(homeless)
   }
   const { left, places, shortages } = planRestarts(play, able)
-  for (const { host, machine, why } of places) restart(play, machine, host, why, notes)
+  for (const { node, vm, why } of places) restart(play, vm, node, why, notes)
   for (const one of left)
-    stop(play, one.machine, whyStopped(play.fleet, play.rules, one, play.down), notes)
+    stop(play, one.vm, whyCannotRestart(play.fleet, play.rules, one, play.down), notes)
   addShortages(notes, shortages)
 }
 
 interface Restart {
-  readonly machine: PlacedMachine
-  readonly host: number
+  readonly vm: PlacedVm
+  readonly node: number
   readonly why: string
 }
 
 interface RestartPlan {
   readonly places: readonly Restart[]
-  readonly left: readonly Homeless[]
+  readonly left: readonly DisplacedVm[]
   readonly shortages: readonly Shortage[]
 }
 
@@ -122,39 +135,39 @@ interface RestartPlan {
  * because running matters more than reserving for another failure. If a VM is left over, all are
  * repacked as tightly as possible. The fleet is restored afterward.
  */
-function planRestarts(play: Play, able: readonly Homeless[]): RestartPlan {
+function planRestarts(play: WhatIfSimulation, able: readonly DisplacedVm[]): RestartPlan {
   const { down, fleet } = play
   const columns = countedColumns(fleet)
   const places: Restart[] = []
-  const go = ({ machine }: Homeless, host: number, why: string) => {
-    places.push({ machine, host, why })
-    fleet.putMachine({ ...machine, host, standby: -1 })
+  const go = ({ vm }: DisplacedVm, node: number, why: string) => {
+    places.push({ vm, node, why })
+    fleet.putVm({ ...vm, node, standby: -1 })
   }
   const waiting = able.filter((one) => {
     const fits = standbyFits(play, one, columns)
-    if (fits) go(one, one.machine.standby, 'its reserved failover node')
+    if (fits) go(one, one.vm.standby, 'its reserved failover node')
     return !fits
   })
   const chooser = createChooser(fleet)
   const without = waiting.filter((one) => {
-    const host = chooseHost(play, chooser, one)
-    if (host >= 0) go(one, host, 'which has the most free capacity')
-    return host < 0
+    const node = chooseNode(play, chooser, one)
+    if (node >= 0) go(one, node, 'which has the most free capacity')
+    return node < 0
   })
-  const room = roomWithout(fleet, down, columns)
-  const { hosts, left } = refit(room, without)
+  const room = capacityAfterLoss(fleet, down, columns)
+  const { nodes, left } = repackVms(room, without)
   for (const one of without) {
-    const host = hosts.get(one.machine.name)
-    if (host !== undefined) go(one, host, KEPT_FOR_OTHERS)
+    const node = nodes.get(one.vm.name)
+    if (node !== undefined) go(one, node, KEPT_FOR_OTHERS)
   }
-  for (const { machine } of places) fleet.putMachine(machine)
+  for (const { vm } of places) fleet.putVm(vm)
   if (left.length === 0) return { places, left, shortages: [] }
-  const tight = findRoom(fleet, able, down)
+  const tight = findFailoverCapacity(fleet, able, down)
   if (tight.refit.left.length >= left.length)
     return { places, left, shortages: shortagesOf(fleet, room, left, '') }
-  const anew = able.flatMap(({ machine }): Restart[] => {
-    const host = tight.refit.hosts.get(machine.name)
-    return host === undefined ? [] : [{ machine, host, why: KEPT_FOR_OTHERS }]
+  const anew = able.flatMap(({ vm }): Restart[] => {
+    const node = tight.refit.nodes.get(vm.name)
+    return node === undefined ? [] : [{ vm, node, why: KEPT_FOR_OTHERS }]
   })
   const shortages = tight.room ? shortagesOf(fleet, tight.room, tight.refit.left, '') : []
   return { places: anew, left: tight.refit.left, shortages }
@@ -163,25 +176,25 @@ function planRestarts(play: Play, able: readonly Homeless[]): RestartPlan {
 const KEPT_FOR_OTHERS = 'using capacity reserved for other VMs'
 
 function inOrder(
-  { down, fleet, rules }: Play,
-  machines: readonly PlacedMachine[],
+  { down, fleet, rules }: WhatIfSimulation,
+  vms: readonly PlacedVm[],
   columns: readonly number[],
-): Homeless[] {
-  return machines
-    .map((machine) => {
-      const { hosts: mask, priority } = rules.machine(machine.name)
-      const near = nearOf(fleet, rules, machine, down)
-      return { machine, needs: needsOf(machine, columns), near, mask, priority }
+): DisplacedVm[] {
+  return vms
+    .map((vm) => {
+      const { nodes: mask, priority } = rules.vm(vm.name)
+      const near = survivingDataNodes(fleet, rules, vm, down)
+      return { vm, needs: needsOf(vm, columns), near, mask, priority }
     })
     .sort((a, b) => b.priority - a.priority || b.needs[0]! - a.needs[0]!)
 }
 
 function standbyFits(
-  { down, fleet }: Play,
-  { machine: { standby }, mask, near, needs }: Homeless,
+  { down, fleet }: WhatIfSimulation,
+  { vm: { standby }, mask, near, needs }: DisplacedVm,
   columns: readonly number[],
 ): boolean {
-  if (standby < 0 || down[standby] === 1 || !allows(mask, standby)) return false
+  if (standby < 0 || down[standby] === 1 || !maskAllows(mask, standby)) return false
   if (near && !near.includes(standby)) return false
   return needs.every((need, index) => {
     const { capacity, used } = fleet.columns[columns[index]!]!
@@ -190,26 +203,30 @@ function standbyFits(
 }
 
 /** A node that satisfies every rule without using other VMs' failover capacity. */
-function chooseHost(play: Play, chooser: Chooser, { machine, mask, near }: Homeless): number {
-  const choice = chooser.choose(requestFor(play, machine, near ? maskOf(play, near, mask) : mask))
-  return choice ? choice.host : -1
+function chooseNode(
+  play: WhatIfSimulation,
+  chooser: Chooser,
+  { vm, mask, near }: DisplacedVm,
+): number {
+  const choice = chooser.choose(requestFor(play, vm, near ? maskOf(play, near, mask) : mask))
+  return choice ? choice.node : -1
 }
 
 /** A VM that has its volumes already, as a request for a node. */
 export function requestFor(
-  { down, fleet, rules }: Play,
-  { amounts, name, volumes }: PlacedMachine,
-  hosts: Uint8Array | undefined,
-): MachineRequest {
-  const { locality } = rules.machine(name)
+  { down, fleet, rules }: WhatIfSimulation,
+  { amounts, name, volumes }: PlacedVm,
+  nodes: Uint8Array | undefined,
+): VmRequest {
+  const { locality } = rules.vm(name)
   const attached = volumes.flatMap((volume) => {
     const placed = fleet.volumes.get(volume)
-    return placed ? [hostsWithData(fleet, placed, rules.votes(volume), down)] : []
+    return placed ? [nodesWithData(fleet, placed, rules.votes(volume), down)] : []
   })
   return {
     name,
     amounts,
-    hosts,
+    nodes,
     volumes: [],
     attached,
     locality,
@@ -220,65 +237,69 @@ export function requestFor(
   }
 }
 
-function maskOf({ fleet }: Play, rows: readonly number[], mask: Uint8Array | undefined) {
-  const near = new Uint8Array(fleet.hostCount)
-  for (const row of rows) if (allows(mask, row)) near[row] = 1
+function maskOf(
+  { fleet }: WhatIfSimulation,
+  rows: readonly number[],
+  mask: Uint8Array | undefined,
+) {
+  const near = new Uint8Array(fleet.nodeCount)
+  for (const row of rows) if (maskAllows(mask, row)) near[row] = 1
   return near
 }
 
 function restart(
-  play: Play,
-  machine: PlacedMachine,
-  host: number,
+  play: WhatIfSimulation,
+  vm: PlacedVm,
+  node: number,
   why: string,
-  notes: Notes,
+  notes: StepEffects,
 ): void {
-  const { fleet, machinesBefore, stopped } = play
-  const { name: from } = fleet.hosts[machine.host]!
-  const { name: to } = fleet.hosts[host]!
-  remember(machinesBefore, machine)
-  stopped.delete(machine.name)
-  fleet.putMachine({ ...machine, host, standby: -1 })
-  const subject = `vm/${machine.name}`
+  const { fleet, vmsBefore, stopped } = play
+  const { name: from } = fleet.nodes[vm.node]!
+  const { name: to } = fleet.nodes[node]!
+  rememberOriginalPlacement(vmsBefore, vm)
+  stopped.delete(vm.name)
+  fleet.putVm({ ...vm, node, standby: -1 })
+  const subject = `vm/${vm.name}`
   notes.impacts.push({ subject, kind: 'Restarts', reason: `it restarts on ${to}, ${why}` })
   addMove(notes, {
     kind: 'Restart',
     subject,
     fromNode: from,
     toNode: to,
-    reason: `${from} is lost; ${to} takes ${needText(fleet, machine)}`,
+    reason: `${from} is lost; ${to} takes ${describeVmNeeds(fleet, vm)}`,
   })
 }
 
-function stop(play: Play, machine: PlacedMachine, reason: string, notes: Notes): void {
-  if (play.stopped.has(machine.name)) return
-  play.stopped.add(machine.name)
-  notes.impacts.push({ subject: `vm/${machine.name}`, kind: 'Stops', reason })
+function stop(play: WhatIfSimulation, vm: PlacedVm, reason: string, notes: StepEffects): void {
+  if (play.stopped.has(vm.name)) return
+  play.stopped.add(vm.name)
+  notes.impacts.push({ subject: `vm/${vm.name}`, kind: 'Stops', reason })
 }
 
 /** VMs on other nodes also stop when one of their volumes is unusable. */
-function stopUsersOf(play: Play, lost: Unusable, notes: Notes): void {
+function stopUsersOf(play: WhatIfSimulation, lost: Unusable, notes: StepEffects): void {
   if (lost.size === 0) return
-  for (const machine of play.fleet.machines.values()) {
-    const volume = machine.volumes.find((name) => lost.has(name))
+  for (const vm of play.fleet.vms.values()) {
+    const volume = vm.volumes.find((name) => lost.has(name))
     if (volume !== undefined)
-      stop(play, machine, `it needs volume/${volume}, which is not usable`, notes)
+      stop(play, vm, `it needs volume/${volume}, which is not usable`, notes)
   }
 }
 
 /** Finds standbys for VMs that lost theirs, or used them up. */
-export function protect(play: Play): void {
-  const { closed, down, fleet, machinesBefore, rules } = play
+export function reassignStandbys(play: WhatIfSimulation): void {
+  const { closed, down, fleet, vmsBefore, rules } = play
   if (!fleet.columns.some(({ standby }) => standby)) return
-  const hasLost = ({ name, standby }: PlacedMachine) =>
-    standby >= 0 ? closed[standby] === 1 : machinesBefore.has(name)
-  for (const machine of fleet.machines.byName(hasLost)) {
-    const { host, name, pinned } = machine
-    if (pinned || down[host] === 1 || rules.machine(name).standby === 'None') continue
-    remember(machinesBefore, machine)
-    const bare = { ...machine, standby: -1 }
-    fleet.putMachine(bare)
+  const hasLost = ({ name, standby }: PlacedVm) =>
+    standby >= 0 ? closed[standby] === 1 : vmsBefore.has(name)
+  for (const vm of fleet.vms.byName(hasLost)) {
+    const { node, name, pinned } = vm
+    if (pinned || down[node] === 1 || rules.vm(name).standby === 'None') continue
+    rememberOriginalPlacement(vmsBefore, vm)
+    const bare = { ...vm, standby: -1 }
+    fleet.putVm(bare)
     const found = bestStandby(fleet, rules, bare, closed)
-    if (found >= 0) fleet.putMachine({ ...bare, standby: found })
+    if (found >= 0) fleet.putVm({ ...bare, standby: found })
   }
 }

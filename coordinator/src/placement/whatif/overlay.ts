@@ -2,9 +2,9 @@
 import type { HardwareSection, Node, StoragePool } from '@keelson/shared/model'
 import { isThin } from '@keelson/shared/model'
 import {
-  type Candidate,
   createTable,
   type PolicyHistory,
+  type PoolCandidate,
   poolId,
   type ReadonlyTable,
   type StateView,
@@ -22,13 +22,13 @@ export interface Overlay {
 /** The state with the records put over it, as it is at this moment. */
 export function overlayState(state: StateView, overlay: Overlay): StateView {
   const { inventory, nodes, policies, pools } = overlay
-  const known = state.hosts.candidates().map((candidate) => withNode(candidate, nodes))
+  const known = state.nodeIndex.candidates().map((candidate) => withNode(candidate, nodes))
   const added = [...(pools?.values() ?? [])].map((pool) => candidateOf(pool, nodes))
   const candidates = [...known, ...added]
   const byId = new Map(candidates.map((candidate) => [idOf(candidate.pool), candidate]))
   const poolsOn = new Map<string, Set<string>>()
   for (const [id, { spec }] of pools ?? []) {
-    const ids = poolsOn.get(spec.node) ?? new Set(state.hosts.poolsOn(spec.node))
+    const ids = poolsOn.get(spec.node) ?? new Set(state.nodeIndex.poolsOn(spec.node))
     poolsOn.set(spec.node, ids.add(id))
   }
   return {
@@ -37,11 +37,11 @@ export function overlayState(state: StateView, overlay: Overlay): StateView {
     pools: overlayTable(state.pools, pools),
     inventory: overlayTable(state.inventory, inventory),
     policies: overlayTable(state.policies, policies),
-    hosts: {
-      ...state.hosts,
+    nodeIndex: {
+      ...state.nodeIndex,
       candidates: () => candidates,
       candidate: (id) => byId.get(id),
-      poolsOn: (node) => poolsOn.get(node) ?? state.hosts.poolsOn(node),
+      poolsOn: (node) => poolsOn.get(node) ?? state.nodeIndex.poolsOn(node),
     },
   }
 }
@@ -50,7 +50,7 @@ function idOf({ meta, spec }: StoragePool): string {
   return poolId(spec.node, meta.name)
 }
 
-function withNode(candidate: Candidate, nodes: Overlay['nodes']): Candidate {
+function withNode(candidate: PoolCandidate, nodes: Overlay['nodes']): PoolCandidate {
   const node = nodes?.get(candidate.pool.spec.node)
   return node ? { ...candidate, node, open: isOpen(candidate.pool, node) } : candidate
 }
@@ -61,7 +61,7 @@ function isOpen(pool: StoragePool, node: Node | undefined): boolean {
 }
 
 /** A pool in which nothing is placed. */
-function candidateOf(pool: StoragePool, nodes: Overlay['nodes']): Candidate {
+function candidateOf(pool: StoragePool, nodes: Overlay['nodes']): PoolCandidate {
   const node = nodes?.get(pool.spec.node)
   return {
     pool,

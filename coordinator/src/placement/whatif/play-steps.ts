@@ -14,24 +14,30 @@ import {
 } from '@keelson/shared/model'
 import type { Fleet } from '../fleet/index.ts'
 import { type PlacedRules, verifyLoss } from '../guarantee/index.ts'
-import { createNotes, createPlay, type Notes, type Play } from './play.ts'
-import { playStep } from './steps.ts'
-import type { World } from './world.ts'
+import {
+  createStepEffects,
+  createWhatIfSimulation,
+  type StepEffects,
+  type WhatIfSimulation,
+} from './play.ts'
+import { simulateStep } from './steps.ts'
+import type { ClusterModel } from './world.ts'
 
 /**
  * Runs the steps cumulatively on a copy of the model. The error for an invalid step includes its
  * number.
  */
-export function playSteps(world: World, steps: readonly WhatIfStep[]): WhatIfResult[] {
-  const play = createPlay(world)
+export function simulateSteps(world: ClusterModel, steps: readonly WhatIfStep[]): WhatIfResult[] {
+  const play = createWhatIfSimulation(world)
   // What was broken at the beginning matters only once something is broken at all.
   let broken: ReadonlySet<string> | undefined
   return steps.map((step, index) => {
-    const notes = createNotes()
+    const notes = createStepEffects()
     try {
-      const { headline, report } = playStep(play, step, notes)
+      const { headline, report } = simulateStep(play, step, notes)
       const failing = checksOf(play, steps.length)
-      if (failing.length > 0) broken ??= brokenKeys(checksOf(createPlay(world), steps.length))
+      if (failing.length > 0)
+        broken ??= brokenKeys(checksOf(createWhatIfSimulation(world), steps.length))
       const newly = failing.filter((check) => !broken?.has(keyOf(check)))
       broken = brokenKeys(failing)
       return resultOf(headline, notes, newly, report)
@@ -47,7 +53,7 @@ export function playSteps(world: World, steps: readonly WhatIfStep[]): WhatIfRes
 }
 
 /** The checks of the guarantees in force that do not hold. */
-function checksOf({ fleet, rules, world }: Play, stepCount: number): GuaranteeCheck[] {
+function checksOf({ fleet, rules, world }: WhatIfSimulation, stepCount: number): GuaranteeCheck[] {
   const inForce = world.guarantees.filter(({ mode }) => mode !== 'Off')
   const share = 1 / (inForce.length * stepCount)
   return inForce.flatMap((guarantee) =>
@@ -89,7 +95,7 @@ function keyOf({ domains, guarantee }: GuaranteeCheck): string {
 
 function resultOf(
   headline: string,
-  notes: Notes,
+  notes: StepEffects,
   brokenGuarantees: readonly GuaranteeCheck[],
   report: WhatIfResult['report'],
 ): WhatIfResult {
@@ -140,7 +146,7 @@ function countText({ count, kind }: ImpactCount): string {
   return plural(count, ...SENTENCES[kind])
 }
 
-function movesText({ copiedBytes, moves }: Notes): string[] {
+function movesText({ copiedBytes, moves }: StepEffects): string[] {
   if (copiedBytes > 0)
     return [`${plural(moves.length, 'move')}, ${formatSize(copiedBytes)} to copy`]
   return moves.length > 0 ? [plural(moves.length, 'move')] : []

@@ -1,12 +1,12 @@
 /** The mutable state of a what-if simulation: a copy of the fleet, and the unavailable nodes. */
 import type { Impact, Move, Shortage } from '@keelson/shared/model'
-import type { Fleet, PlacedMachine, PlacedVolume } from '../fleet/index.ts'
+import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
 import type { PlacedRules } from '../guarantee/index.ts'
-import type { World } from './world.ts'
+import type { ClusterModel } from './world.ts'
 
 /** A running simulation, which steps modify. */
-export interface Play {
-  world: World
+export interface WhatIfSimulation {
+  world: ClusterModel
   /** The simulation's own copy, in which down, drained and removed nodes have no capacity. */
   fleet: Fleet
   /** The world's rules, with the nodes that are now down. */
@@ -18,7 +18,7 @@ export interface Play {
   /** 1 for every node row that was removed. */
   removed: Uint8Array
   /** Where what failures moved was before, by name. */
-  readonly machinesBefore: Map<string, PlacedMachine>
+  readonly vmsBefore: Map<string, PlacedVm>
   readonly volumesBefore: Map<string, PlacedVolume>
   /** Volumes whose tiebreaker was on a failed node and has been recreated elsewhere. */
   readonly revoted: Set<string>
@@ -29,7 +29,7 @@ export interface Play {
 }
 
 /** The recorded effects of a step. */
-export interface Notes {
+export interface StepEffects {
   readonly impacts: Impact[]
   readonly shortages: Shortage[]
   readonly moves: Move[]
@@ -38,74 +38,78 @@ export interface Notes {
 }
 
 /** Starts from the model, whose own fleet is never changed. */
-export function createPlay(world: World): Play {
+export function createWhatIfSimulation(world: ClusterModel): WhatIfSimulation {
   const fleet = world.fleet.clone()
-  const down = new Uint8Array(fleet.hostCount)
-  const play: Play = {
+  const down = new Uint8Array(fleet.nodeCount)
+  const play: WhatIfSimulation = {
     world,
     fleet,
     rules: world.rules,
     down,
-    closed: new Uint8Array(fleet.hostCount),
-    removed: new Uint8Array(fleet.hostCount),
-    machinesBefore: new Map(),
+    closed: new Uint8Array(fleet.nodeCount),
+    removed: new Uint8Array(fleet.nodeCount),
+    vmsBefore: new Map(),
     volumesBefore: new Map(),
     revoted: new Set(),
     stopped: new Set(),
     counts: new Map(),
   }
   play.rules = rulesOf(play)
-  for (const [host, gone] of (world.rules.gone ?? []).entries()) if (gone === 1) fail(play, host)
-  for (const { host, name } of fleet.machines.values()) if (down[host] === 1) play.stopped.add(name)
+  for (const [node, gone] of (world.rules.gone ?? []).entries())
+    if (gone === 1) markNodeFailed(play, node)
+  for (const { node, name } of fleet.vms.values()) if (down[node] === 1) play.stopped.add(name)
   return play
 }
 
 /**
  * The world's rules with the nodes that are now down, and without the tiebreakers lost with them.
  */
-function rulesOf({ down, revoted, world }: Play): PlacedRules {
+function rulesOf({ down, revoted, world }: WhatIfSimulation): PlacedRules {
   return {
     ...world.rules,
     gone: down,
     votes(name) {
       const votes = world.rules.votes(name)
       if (!revoted.has(name)) return votes
-      return { ...votes, witnesses: votes.witnesses.filter((host) => down[host] !== 1) }
+      return { ...votes, witnesses: votes.witnesses.filter((node) => down[node] !== 1) }
     },
   }
 }
 
 /** Starts with no effects. */
-export function createNotes(): Notes {
+export function createStepEffects(): StepEffects {
   return { impacts: [], shortages: [], moves: [], copiedBytes: 0 }
 }
 
 /** Takes all capacity from a node, so that nothing goes there. */
-export function close({ closed, fleet }: Play, host: number): void {
-  closed[host] = 1
-  for (const column of fleet.columns.keys()) fleet.setCapacity(host, column, 0)
-  for (const pool of fleet.poolsOf(host)) fleet.setPoolCapacity(pool, 0)
+export function markNodeCordoned({ closed, fleet }: WhatIfSimulation, node: number): void {
+  closed[node] = 1
+  for (const column of fleet.columns.keys()) fleet.setCapacity(node, column, 0)
+  for (const pool of fleet.poolsOf(node)) fleet.setPoolCapacity(pool, 0)
 }
 
 /** The same for a node that is not there any more. */
-export function fail(play: Play, host: number): void {
-  close(play, host)
-  play.down[host] = 1
+export function markNodeFailed(play: WhatIfSimulation, node: number): void {
+  markNodeCordoned(play, node)
+  play.down[node] = 1
 }
 
 /** Restores a node's capacity from the model. */
-export function open({ closed, down, fleet, world }: Play, host: number): void {
-  closed[host] = 0
-  down[host] = 0
+export function restoreNodeCapacity(
+  { closed, down, fleet, world }: WhatIfSimulation,
+  node: number,
+): void {
+  closed[node] = 0
+  down[node] = 0
   for (const [column, { capacity }] of world.fleet.columns.entries())
-    fleet.setCapacity(host, column, capacity[host]!)
-  for (const pool of fleet.poolsOf(host))
+    fleet.setCapacity(node, column, capacity[node]!)
+  for (const pool of fleet.poolsOf(node))
     fleet.setPoolCapacity(pool, world.fleet.poolCapacity[pool]!)
 }
 
 /** Writes a move down. */
 export function addMove(
-  notes: Notes,
+  notes: StepEffects,
   move: Pick<Move, 'kind' | 'subject' | 'reason'> & Partial<Move>,
 ): number {
   const number = notes.moves.length + 1
@@ -116,19 +120,19 @@ export function addMove(
 }
 
 /** Continues with another model. Placements carry over by name. */
-export function moveTo(play: Play, world: World): void {
+export function switchClusterModel(play: WhatIfSimulation, world: ClusterModel): void {
   const { fleet: from } = play
   const to = world.fleet.clone()
-  const hostRows = from.hosts.map(({ name }) => to.hostRow(name))
-  const poolRows = from.pools.map(({ host, name }) => {
-    const row = hostRows[host]!
+  const nodeRows = from.nodes.map(({ name }) => to.nodeRow(name))
+  const poolRows = from.pools.map(({ node, name }) => {
+    const row = nodeRows[node]!
     return row < 0 ? -1 : to.poolsOf(row).find((pool) => to.pools[pool]!.name === name)!
   })
   const columns = from.columns.map(({ name }) => to.columnRow(name))
-  const machine = (placed: PlacedMachine): PlacedMachine => ({
+  const vm = (placed: PlacedVm): PlacedVm => ({
     ...placed,
-    host: hostRows[placed.host]!,
-    standby: placed.standby < 0 ? -1 : hostRows[placed.standby]!,
+    node: nodeRows[placed.node]!,
+    standby: placed.standby < 0 ? -1 : nodeRows[placed.standby]!,
     amounts: placed.amounts.flatMap(({ amount, column }) => {
       // With different nodes, links may be shared by different networks.
       const row = columns[column]!
@@ -139,13 +143,13 @@ export function moveTo(play: Play, world: World): void {
     ...placed,
     pools: placed.pools.map((pool) => poolRows[pool]!),
   })
-  for (const placed of from.machines.values()) to.putMachine(machine(placed))
+  for (const placed of from.vms.values()) to.putVm(vm(placed))
   for (const placed of from.volumes.values()) to.putVolume(volume(placed))
-  for (const [name, placed] of play.machinesBefore) play.machinesBefore.set(name, machine(placed))
+  for (const [name, placed] of play.vmsBefore) play.vmsBefore.set(name, vm(placed))
   for (const [name, placed] of play.volumesBefore) play.volumesBefore.set(name, volume(placed))
   const carry = (mask: Uint8Array) => {
-    const carried = new Uint8Array(to.hostCount)
-    for (const [row, value] of mask.entries()) carried[hostRows[row]!] = value
+    const carried = new Uint8Array(to.nodeCount)
+    for (const [row, value] of mask.entries()) carried[nodeRows[row]!] = value
     return carried
   }
   play.down = carry(play.down)
@@ -154,11 +158,11 @@ export function moveTo(play: Play, world: World): void {
   play.world = world
   play.fleet = to
   play.rules = rulesOf(play)
-  for (const [row, shut] of play.closed.entries()) if (shut === 1) close(play, row)
+  for (const [row, shut] of play.closed.entries()) if (shut === 1) markNodeCordoned(play, row)
 }
 
 /** Keeps where something was when it was first moved away. */
-export function remember<T extends { readonly name: string }>(
+export function rememberOriginalPlacement<T extends { readonly name: string }>(
   before: Map<string, T>,
   placed: T,
 ): void {
@@ -166,7 +170,7 @@ export function remember<T extends { readonly name: string }>(
 }
 
 /** Adds what is missing to what is already known to be. */
-export function addShortages(notes: Notes, more: readonly Shortage[]): void {
+export function addShortages(notes: StepEffects, more: readonly Shortage[]): void {
   for (const { missing, resource, where } of more) {
     const index = notes.shortages.findIndex(
       (one) => one.resource === resource && one.where === where,

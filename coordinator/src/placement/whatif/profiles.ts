@@ -48,10 +48,10 @@ export const PROFILES: Readonly<Record<string, Profile>> = {
 }
 
 /** What in place of a profile's name means "like this node". */
-export const LIKE = 'like:'
+export const LIKE_NODE_PREFIX = 'like:'
 
 /** What new nodes are. */
-export interface NewHosts {
+export interface NewNodes {
   readonly names: readonly string[]
   /** A name from `PROFILES`, or "like:" and a node name. */
   readonly profile: string
@@ -62,9 +62,9 @@ export interface NewHosts {
  * The records of new nodes, ready and empty. Raises INVALID_ARGUMENT for an unknown profile and
  * NOT_FOUND for an unknown node.
  */
-export function newHosts(state: StateView, { labels, names, profile }: NewHosts): Overlay {
-  const model = profile.startsWith(LIKE)
-    ? likeHost(state, profile.slice(LIKE.length))
+export function newNodes(state: StateView, { labels, names, profile }: NewNodes): Overlay {
+  const model = profile.startsWith(LIKE_NODE_PREFIX)
+    ? likeNode(state, profile.slice(LIKE_NODE_PREFIX.length))
     : ofProfile(profile)
   const nodes = new Map<string, Node>()
   const pools = new Map<string, StoragePool>()
@@ -86,10 +86,10 @@ interface Model {
   readonly sections: readonly HardwareSection[]
 }
 
-function likeHost(state: StateView, name: string): Model {
+function likeNode(state: StateView, name: string): Model {
   const node = state.nodes.get(name)
   if (!node) throw new KeelsonError('NOT_FOUND', `node "${name}" not found`)
-  const pools = [...state.hosts.poolsOn(name)].map((id) => state.pools.get(id)!)
+  const pools = [...state.nodeIndex.poolsOn(name)].map((id) => state.pools.get(id)!)
   const sections = state.inventory.idsWithPrefix(`${name}/`).map((id) => state.inventory.get(id)!)
   return {
     node: {

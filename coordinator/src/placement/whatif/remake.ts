@@ -2,18 +2,24 @@
 import type { Impact } from '@keelson/shared/model'
 import { formatSize } from '@keelson/shared/model'
 import type { Fleet, PlacedVolume } from '../fleet/index.ts'
-import { addMove, addShortages, type Notes, type Play, remember } from './play.ts'
+import {
+  addMove,
+  addShortages,
+  rememberOriginalPlacement,
+  type StepEffects,
+  type WhatIfSimulation,
+} from './play.ts'
 import { createPoolFinder } from './replicas.ts'
 
 /**
  * Makes up for every replica that is not there, in the least full pool its rules allow; not for
  * those of volumes that are `lost`.
  */
-export function makeReplicas(
-  play: Play,
+export function rebuildReplicas(
+  play: WhatIfSimulation,
   volumes: readonly PlacedVolume[],
   lost: ReadonlyMap<string, unknown>,
-  notes: Notes,
+  notes: StepEffects,
 ): void {
   const { down, fleet, rules, volumesBefore } = play
   const finder = createPoolFinder(fleet)
@@ -23,37 +29,37 @@ export function makeReplicas(
     const room = rules.room(volume.name)
     const { witnesses } = rules.votes(volume.name)
     const pools = [...volume.pools]
-    const hosts = pools.map((pool) => fleet.poolHost[pool]!).filter((host) => down[host] !== 1)
+    const nodes = pools.map((pool) => fleet.poolNode[pool]!).filter((node) => down[node] !== 1)
     const made: string[] = []
     let unmade = 0
     for (const [index, pool] of volume.pools.entries()) {
-      const from = fleet.poolHost[pool]!
+      const from = fleet.poolNode[pool]!
       if (down[from] !== 1) continue
-      const found = finder.find(volume, room, hosts, witnesses)
+      const found = finder.find(volume, room, nodes, witnesses)
       if (found < 0) {
         unmade++
         missingBytes += volume.sizeBytes
         continue
       }
       pools[index] = found
-      hosts.push(fleet.poolHost[found]!)
+      nodes.push(fleet.poolNode[found]!)
       made.push(
         addReplica(
           fleet,
           volume,
           found,
-          `the replica on ${fleet.hosts[from]!.name} is lost`,
+          `the replica on ${fleet.nodes[from]!.name} is lost`,
           notes,
         ),
       )
     }
     if (made.length > 0) {
-      remember(volumesBefore, volume)
+      rememberOriginalPlacement(volumesBefore, volume)
       fleet.putVolume({ ...volume, pools })
       for (const pool of [...pools, ...volume.pools]) finder.changed(pool)
     }
     if (made.length + unmade > 0)
-      notes.impacts.push(reducedImpact(volume, hosts.length, made, unmade))
+      notes.impacts.push(reducedImpact(volume, nodes.length, made, unmade))
   }
   if (missingBytes > 0)
     addShortages(notes, [{ resource: 'storage_bytes', where: '', missing: missingBytes }])
@@ -64,9 +70,9 @@ function addReplica(
   { name, sizeBytes }: PlacedVolume,
   pool: number,
   why: string,
-  notes: Notes,
+  notes: StepEffects,
 ): string {
-  const toNode = fleet.hosts[fleet.poolHost[pool]!]!.name
+  const toNode = fleet.nodes[fleet.poolNode[pool]!]!.name
   const toPool = fleet.pools[pool]!.name
   const fullness = Math.round(
     (100 * (fleet.poolPromised[pool]! + sizeBytes)) / fleet.poolCapacity[pool]!,

@@ -4,7 +4,7 @@
  */
 import { createRanking, type Ranking } from '../choose/ranking.ts'
 import type { DomainRule, Fleet, PlacedVolume } from '../fleet/index.ts'
-import { allows, type VolumeRoom } from '../guarantee/index.ts'
+import { maskAllows, type ReplicaConstraints } from '../guarantee/index.ts'
 
 /** Finds pools in a fleet that only this finder's user changes. */
 export interface PoolFinder {
@@ -13,8 +13,8 @@ export interface PoolFinder {
    */
   find(
     volume: PlacedVolume,
-    room: VolumeRoom,
-    hosts: readonly number[],
+    room: ReplicaConstraints,
+    nodes: readonly number[],
     witnesses: readonly number[],
   ): number
   /** Signals that a pool's provisioned size changed. */
@@ -29,7 +29,7 @@ interface Order {
 
 /** A finder over all pools. */
 export function createPoolFinder(fleet: Fleet): PoolFinder {
-  const { poolCapacity, poolCount, poolHost, poolPromised } = fleet
+  const { poolCapacity, poolCount, poolNode, poolPromised } = fleet
   // If failover capacity is reserved for the loss of a domain, data should survive that loss too.
   const kept = fleet.columns.some(({ standby }) => standby)
   const apart: DomainRule = {
@@ -39,7 +39,7 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   }
   const orders = new Map<Uint8Array | undefined, Order>()
   const fullness = (mask: Uint8Array | undefined, pool: number) =>
-    poolCapacity[pool]! > 0 && allows(mask, pool)
+    poolCapacity[pool]! > 0 && maskAllows(mask, pool)
       ? poolPromised[pool]! / poolCapacity[pool]!
       : Infinity
 
@@ -54,8 +54,8 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   }
 
   return {
-    find({ sizeBytes }, { pools: mask, spread }, hosts, witnesses) {
-      const voters = kept || witnesses.length > 0 ? [...hosts, ...witnesses] : []
+    find({ sizeBytes }, { pools: mask, spread }, nodes, witnesses) {
+      const voters = kept || witnesses.length > 0 ? [...nodes, ...witnesses] : []
       const order = orderOf(mask)
       if (sizeBytes >= order.tooLargeBytes) return -1
       order.ranking.begin(0)
@@ -66,9 +66,9 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
         if (pool < 0) break
         if (poolPromised[pool]! + sizeBytes > poolCapacity[pool]!) continue
         room = true
-        const host = poolHost[pool]!
-        const fit = hosts.includes(host) ? 'No' : fitOf(spread, hosts, host)
-        if (fit === 'Well' && fitOf([apart], voters, host) === 'Well') return pool
+        const node = poolNode[pool]!
+        const fit = nodes.includes(node) ? 'No' : fitOf(spread, nodes, node)
+        if (fit === 'Well' && fitOf([apart], voters, node) === 'Well') return pool
         if (fit !== 'No' && second < 0) second = pool
       }
       if (!room) order.tooLargeBytes = sizeBytes
@@ -83,16 +83,16 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
 /** How well a node satisfies the failure domain rules, given the other replicas. */
 function fitOf(
   spread: readonly DomainRule[],
-  hosts: readonly number[],
-  host: number,
+  nodes: readonly number[],
+  node: number,
 ): 'Well' | 'Poorly' | 'No' {
   let fit: 'Well' | 'Poorly' = 'Well'
   for (const { domains, maximumPerDomain, mode } of spread) {
-    const domain = domains[host]!
+    const domain = domains[node]!
     let there = 0
-    for (const other of hosts) if (domains[other] === domain) there++
+    for (const other of nodes) if (domains[other] === domain) there++
     if (mode === 'Same') {
-      if (domain < 0 || there < hosts.length) return 'No'
+      if (domain < 0 || there < nodes.length) return 'No'
     } else if (domain < 0 || there >= maximumPerDomain) {
       if (mode === 'Different') return 'No'
       fit = 'Poorly'

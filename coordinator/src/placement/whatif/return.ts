@@ -1,31 +1,38 @@
 /** Simulates the return of a failed node: the workloads that its failure displaced move back. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { MEMORY, type PlacedMachine } from '../fleet/index.ts'
+import { MEMORY, type PlacedVm } from '../fleet/index.ts'
 import { survivalOf } from '../guarantee/index.ts'
-import { affectedBy, heal } from './heal.ts'
-import { addMove, createNotes, moveTo, type Notes, open, type Play } from './play.ts'
+import { affectedBy, simulateHealing } from './heal.ts'
+import {
+  addMove,
+  createStepEffects,
+  restoreNodeCapacity,
+  type StepEffects,
+  switchClusterModel,
+  type WhatIfSimulation,
+} from './play.ts'
 
 /** FAILED_PRECONDITION if the node has not failed. */
-export function returnHost(play: Play, node: string, notes: Notes): void {
-  if (play.world.rules.gone?.[play.world.fleet.hostRow(node)] === 1)
-    moveTo(play, play.world.change({ type: 'ReturnNode', node }))
-  const host = play.fleet.hostRow(node)
+export function simulateNodeReturn(play: WhatIfSimulation, node: string, notes: StepEffects): void {
+  if (play.world.rules.gone?.[play.world.fleet.nodeRow(node)] === 1)
+    switchClusterModel(play, play.world.change({ type: 'ReturnNode', node }))
+  const host = play.fleet.nodeRow(node)
   if (play.down[host] !== 1 || play.removed[host] === 1)
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has not failed`)
-  open(play, host)
+  restoreNodeCapacity(play, host)
   bringBack(play, notes)
   resume(play, notes)
-  retry(play, notes)
+  retryUnplaced(play, notes)
 }
 
 /** Where everything a failure moved was before, all of it is there again. */
-function bringBack(play: Play, notes: Notes): void {
-  const { closed, down, fleet, machinesBefore, revoted, volumesBefore, world } = play
+function bringBack(play: WhatIfSimulation, notes: StepEffects): void {
+  const { closed, down, fleet, vmsBefore, revoted, volumesBefore, world } = play
   for (const name of revoted)
-    if (world.rules.votes(name).witnesses.every((host) => down[host] !== 1)) revoted.delete(name)
+    if (world.rules.votes(name).witnesses.every((node) => down[node] !== 1)) revoted.delete(name)
   for (const [name, before] of volumesBefore) {
     const now = fleet.volumes.get(name)
-    if (!now || before.pools.some((pool) => closed[fleet.poolHost[pool]!] === 1)) continue
+    if (!now || before.pools.some((pool) => closed[fleet.poolNode[pool]!] === 1)) continue
     fleet.putVolume(before)
     volumesBefore.delete(name)
     for (const [index, pool] of before.pools.entries()) {
@@ -34,35 +41,35 @@ function bringBack(play: Play, notes: Notes): void {
       addMove(notes, {
         kind: 'Replica',
         subject: `volume/${name}`,
-        fromNode: fleet.hosts[fleet.poolHost[from]!]!.name,
+        fromNode: fleet.nodes[fleet.poolNode[from]!]!.name,
         fromPool: fleet.pools[from]!.name,
-        toNode: fleet.hosts[fleet.poolHost[pool]!]!.name,
+        toNode: fleet.nodes[fleet.poolNode[pool]!]!.name,
         toPool: fleet.pools[pool]!.name,
         reason: 'the replica is back; only what changed since has to be copied',
       })
     }
   }
-  for (const [name, before] of machinesBefore) {
-    const now = fleet.machines.get(name)
-    const away = closed[before.host] === 1 || (before.standby >= 0 && closed[before.standby] === 1)
+  for (const [name, before] of vmsBefore) {
+    const now = fleet.vms.get(name)
+    const away = closed[before.node] === 1 || (before.standby >= 0 && closed[before.standby] === 1)
     if (!now || away) continue
-    fleet.putMachine(before)
-    machinesBefore.delete(name)
-    if (now.host !== before.host) migrateBack(play, now, before, notes)
+    fleet.putVm(before)
+    vmsBefore.delete(name)
+    if (now.node !== before.node) migrateBack(play, now, before, notes)
   }
 }
 
 function migrateBack(
-  { fleet }: Play,
-  now: PlacedMachine,
-  before: PlacedMachine,
-  notes: Notes,
+  { fleet }: WhatIfSimulation,
+  now: PlacedVm,
+  before: PlacedVm,
+  notes: StepEffects,
 ): void {
-  const { name: toNode } = fleet.hosts[before.host]!
+  const { name: toNode } = fleet.nodes[before.node]!
   addMove(notes, {
     kind: 'Migrate',
     subject: `vm/${now.name}`,
-    fromNode: fleet.hosts[now.host]!.name,
+    fromNode: fleet.nodes[now.node]!.name,
     toNode,
     copiedBytes: memoryOf(now),
     reason: `${toNode} is back`,
@@ -70,36 +77,36 @@ function migrateBack(
 }
 
 /** Bytes that are copied when a VM migrates. */
-export function memoryOf({ amounts }: PlacedMachine): number {
+export function memoryOf({ amounts }: PlacedVm): number {
   return amounts.reduce((sum, { amount, column }) => (column === MEMORY ? sum + amount : sum), 0)
 }
 
 /** Resumes VMs that stopped only because their node or a volume was unavailable. */
-function resume(play: Play, notes: Notes): void {
+function resume(play: WhatIfSimulation, notes: StepEffects): void {
   const { down, fleet, rules, stopped } = play
   for (const name of [...stopped]) {
-    const machine = fleet.machines.get(name)
-    if (!machine || down[machine.host] === 1) continue
-    const usable = machine.volumes.every((volume) => {
+    const vm = fleet.vms.get(name)
+    if (!vm || down[vm.node] === 1) continue
+    const usable = vm.volumes.every((volume) => {
       const placed = fleet.volumes.get(volume)
       return !placed || survivalOf(fleet, placed, rules.votes(volume), down).usable
     })
     if (!usable) continue
     stopped.delete(name)
-    const { name: host } = fleet.hosts[machine.host]!
+    const { name: node } = fleet.nodes[vm.node]!
     notes.impacts.push({
       subject: `vm/${name}`,
       kind: 'Restarts',
-      reason: `it restarts on ${host}`,
+      reason: `it restarts on ${node}`,
     })
   }
 }
 
 /** Retries the workloads that did not fit, and reports only improvements. */
-export function retry(play: Play, notes: Notes): void {
-  const again = createNotes()
+export function retryUnplaced(play: WhatIfSimulation, notes: StepEffects): void {
+  const again = createStepEffects()
   const offset = notes.moves.length
-  heal(play, affectedBy(play, play.down), again)
+  simulateHealing(play, affectedBy(play, play.down), again)
   for (const impact of again.impacts)
     if (impact.kind === 'Restarts' || impact.kind === 'RedundancyReduced')
       notes.impacts.push(impact)

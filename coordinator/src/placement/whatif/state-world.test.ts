@@ -11,9 +11,9 @@ import { describe, expect, it } from 'vitest'
 import { createFleetView, fleetView } from '../view/index.ts'
 import { flavorOf, lossOfOne, type NodeLine, stateOf } from './fixture.ts'
 import { createFlavorCounter } from './flavor-capacity.ts'
-import { playSteps } from './play-steps.ts'
-import { newHosts, PROFILES } from './profiles.ts'
-import { placedRules, worldOfView } from './state-world.ts'
+import { simulateSteps } from './play-steps.ts'
+import { newNodes, PROFILES } from './profiles.ts'
+import { clusterModelOf, placedRules } from './state-world.ts'
 
 const FOUR: readonly NodeLine[] = [
   ['n1', 'a', 16],
@@ -24,14 +24,14 @@ const FOUR: readonly NodeLine[] = [
 
 const STANDING = {
   volumes: { data: ['n1', 'n3', '(n4)'], logs: ['n2'] },
-  machines: {
+  vms: {
     db: ['n1', 8, ['data'], 'n3'],
     ci: ['n2', 4, ['logs']],
   },
 } as const
 
 function play(state: ReturnType<typeof stateOf>, ...steps: WhatIfStep[]) {
-  return playSteps(worldOfView(fleetView(state)), steps)
+  return simulateSteps(clusterModelOf(fleetView(state)), steps)
 }
 
 const failRack: WhatIfStep = { type: 'FailDomain', domain: { label: RACK_LABEL, value: 'a' } }
@@ -87,10 +87,10 @@ describe('a play on the records of a cluster', () => {
   })
 
   it('refuses a profile nobody knows with those that are known', () => {
-    const hosts = { names: ['x'], profile: 'ax999', labels: {} }
+    const nodes = { names: ['x'], profile: 'ax999', labels: {} }
     const refused = (() => {
       try {
-        newHosts(stateOf(FOUR), hosts)
+        newNodes(stateOf(FOUR), nodes)
       } catch (error) {
         return KeelsonError.from(error)
       }
@@ -99,7 +99,7 @@ describe('a play on the records of a cluster', () => {
     expect(refused).toMatchObject({ code: 'INVALID_ARGUMENT' })
     expect(refused!.details.join('\n')).toContain('ax162: AMD EPYC 9454P, 48 cores, 256 GiB')
     expect(refused!.details).toHaveLength(Object.keys(PROFILES).length)
-    expect(() => newHosts(stateOf(FOUR), { ...hosts, profile: 'like:nx' })).toThrow(
+    expect(() => newNodes(stateOf(FOUR), { ...nodes, profile: 'like:nx' })).toThrow(
       '"nx" not found',
     )
   })
@@ -113,7 +113,7 @@ describe('a play on the records of a cluster', () => {
       weights: {},
       guarantees,
     }
-    const state = stateOf(FOUR, { machines: { web: ['n1', 8] } })
+    const state = stateOf(FOUR, { vms: { web: ['n1', 8] } })
     const before = JSON.stringify([...state.nodes.values(), ...state.policies.values()])
     const [result] = play(state, { type: 'SetPolicy', policy })
     expect(result!.summary).toBe('policy of the cluster replaced, 1 VM gets a standby')
@@ -132,7 +132,7 @@ describe('a play on the records of a cluster', () => {
       fresh.poolCapacity,
       fresh.poolPromised,
     ])
-    expect(fleet.machines.values()).toEqual(fresh.machines.values())
+    expect(fleet.vms.values()).toEqual(fresh.vms.values())
   })
 })
 
@@ -143,9 +143,9 @@ describe('the rules of what stands', () => {
     const rules = placedRules(view)
     expect(rules.votes('data')).toEqual({ witnesses: [3], stale: [] })
     expect([...rules.gone!]).toEqual([0, 1, 0, 0])
-    expect(rules.machine('db').standby).toBe('Any')
-    expect(rules.machine('ci').standby, 'its volume has one replica').toBe('None')
-    expect([...rules.machine('db').hosts!]).toEqual([1, 0, 1, 1])
+    expect(rules.vm('db').standby).toBe('Any')
+    expect(rules.vm('ci').standby, 'its volume has one replica').toBe('None')
+    expect([...rules.vm('db').nodes!]).toEqual([1, 0, 1, 1])
     expect(rules.room('data').pools).toBe(rules.room('data').pools)
   })
 })

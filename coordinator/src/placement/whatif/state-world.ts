@@ -1,30 +1,30 @@
 /** Builds the cluster model for simulations from the stored records. */
 import type { Flavor, Node, PlacementPolicy, VirtualMachine, Volume } from '@keelson/shared/model'
 import { engineOf, policyId, poolId, type StateView } from '../../state/index.ts'
-import { machineReport, volumeReport } from '../explain/index.ts'
-import type { MachineRules, PlacedRules, VolumeRoom, VolumeVotes } from '../guarantee/index.ts'
+import { vmReport, volumeReport } from '../explain/index.ts'
+import type { PlacedRules, ReplicaConstraints, VmRules, VolumeVotes } from '../guarantee/index.ts'
 import { newestPolicy } from '../policy/index.ts'
-import { compileMachine, compileVolume, sharesVolume } from '../rules/index.ts'
-import { createFleetView, demandOfMachine, demandOfVolume, type FleetView } from '../view/index.ts'
+import { compileVm, compileVolume, sharesVolume } from '../rules/index.ts'
+import { createFleetView, demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
 import { type Overlay, overlayState } from './overlay.ts'
-import { newHosts } from './profiles.ts'
-import type { Wanted, World, WorldChange } from './world.ts'
+import { newNodes } from './profiles.ts'
+import type { ClusterModel, ClusterModelChange, CompiledFlavor } from './world.ts'
 
 /** The model of a view. Workload rules are read lazily and cached. */
-export function worldOfView(view: FleetView): World {
+export function clusterModelOf(view: FleetView): ClusterModel {
   return {
     fleet: view.fleet,
     rules: placedRules(view),
     guarantees: view.policy({}).guarantees,
     compile: (flavor, name) => compileFlavor(view, flavor, name),
-    change: (change) => worldOfView(createFleetView(changed(view.state, change))),
+    change: (change) => clusterModelOf(createFleetView(changed(view.state, change))),
   }
 }
 
-function changed(state: StateView, change: WorldChange): StateView {
+function changed(state: StateView, change: ClusterModelChange): StateView {
   switch (change.type) {
     case 'AddNodes':
-      return overlayState(state, newHosts(state, change))
+      return overlayState(state, newNodes(state, change))
     case 'ReturnNode': {
       const node = state.nodes.get(change.node)!
       const online: Node = { ...node, status: { ...node.status, phase: 'Online' } }
@@ -44,16 +44,16 @@ function policyOverlay(state: StateView, policy: PlacementPolicy): Overlay {
 /** The rules of everything that stands; what depends on neighbours is as it is in the state. */
 export function placedRules(view: FleetView): PlacedRules {
   const { fleet, nodes, state } = view
-  const machines = new Map<string, MachineRules>()
+  const vms = new Map<string, VmRules>()
   const votes = new Map<string, VolumeVotes>()
-  const machineMasks = createMaskShare()
+  const vmMasks = createMaskShare()
   const volumeMasks = createMaskShare()
   return {
-    gone: Uint8Array.from(fleet.hosts, (_, row) => Number(nodes[row]?.status.phase !== 'Online')),
-    machine(name) {
+    gone: Uint8Array.from(fleet.nodes, (_, row) => Number(nodes[row]?.status.phase !== 'Online')),
+    vm(name) {
       const record = state.virtualMachines.get(name)
-      const rules = machines.get(name) ?? (record ? machineRules(view, record, machineMasks) : NONE)
-      machines.set(name, rules)
+      const rules = vms.get(name) ?? (record ? vmRules(view, record, vmMasks) : NONE)
+      vms.set(name, rules)
       return rules
     },
     votes(name) {
@@ -62,12 +62,12 @@ export function placedRules(view: FleetView): PlacedRules {
       return known
     },
     room: (name) => roomOf(view, state.volumes.get(name), volumeMasks),
-    votesOn: (host) => state.hosts.volumesOn(fleet.hosts[host]!.name),
+    votesOn: (node) => state.nodeIndex.volumesOn(fleet.nodes[node]!.name),
   }
 }
 
 /** For capacity held on a node by an arriving or departing workload, which has no guarantee. */
-const NONE: MachineRules = { hosts: undefined, locality: 'Ignored', standby: 'None', priority: 0 }
+const NONE: VmRules = { nodes: undefined, locality: 'Ignored', standby: 'None', priority: 0 }
 
 /** Compiles once for all that ask for the same. */
 type MaskShare = <T>(key: string, compile: () => T) => T
@@ -80,7 +80,7 @@ function createMaskShare(): MaskShare {
   }
 }
 
-function machineRules(view: FleetView, record: VirtualMachine, share: MaskShare): MachineRules {
+function vmRules(view: FleetView, record: VirtualMachine, share: MaskShare): VmRules {
   const { fleet, state } = view
   const { meta, spec, status } = record
   const { labels, name, uid } = meta
@@ -102,20 +102,15 @@ function machineRules(view: FleetView, record: VirtualMachine, share: MaskShare)
   const engine = engineOf(state, record)
   const alike = [engine, spec.compute, spec.rules, networks, meta.tenant, reached.length > 0]
   const compiled = () =>
-    compileMachine(
-      view,
-      { name, uid, labels },
-      { ...demandOfMachine(record), volumes: reached },
-      [],
-    )
+    compileVm(view, { name, uid, labels }, { ...demandOfVm(record), volumes: reached }, [])
   const kept = fleet.columns.some(({ standby }) => standby !== undefined)
   return {
-    get hosts() {
-      return share(own ? name : JSON.stringify(alike), () => compiled().request.hosts)
+    get nodes() {
+      return share(own ? name : JSON.stringify(alike), () => compiled().request.nodes)
     },
-    whyNot(host) {
+    whyNot(node) {
       const { mask, rules } = compiled()
-      return rules[mask.failed[host]! - 1]?.check(host) ?? null
+      return rules[mask.failed[node]! - 1]?.check(node) ?? null
     },
     locality: lone ? 'Required' : spec.volumeLocality,
     // A VM on a single-replica volume stops with it, regardless of failover capacity.
@@ -130,7 +125,7 @@ function votesOf(view: FleetView, record: Volume | undefined): VolumeVotes {
   let witnesses = NO_VOTES
   let stale = NO_VOTES
   for (const { node, phase, pool, role } of record?.status.replicas ?? []) {
-    const host = view.fleet.hostRow(node)
+    const host = view.fleet.nodeRow(node)
     if (role === 'TieBreaker' && host >= 0) witnesses = [...witnesses, host]
     // The replica state on an offline node is unknown; offline nodes are checked elsewhere.
     if (role !== 'Diskful' || phase === 'Ready' || phase === 'Unknown') continue
@@ -140,7 +135,7 @@ function votesOf(view: FleetView, record: Volume | undefined): VolumeVotes {
   return { witnesses, stale }
 }
 
-function roomOf(view: FleetView, record: Volume | undefined, share: MaskShare): VolumeRoom {
+function roomOf(view: FleetView, record: Volume | undefined, share: MaskShare): ReplicaConstraints {
   if (!record) return { pools: undefined, spread: [] }
   const { labels, name, uid } = record.meta
   const demand = demandOfVolume(record)
@@ -151,8 +146,8 @@ function roomOf(view: FleetView, record: Volume | undefined, share: MaskShare): 
 
 const BRIEF = { explain: false }
 
-/** One thing of a flavor under this name. Raises what `compileMachine` raises. */
-export function compileFlavor(view: FleetView, { demand }: Flavor, name: string): Wanted {
+/** One thing of a flavor under this name. Raises what `compileVm` raises. */
+export function compileFlavor(view: FleetView, { demand }: Flavor, name: string): CompiledFlavor {
   const subject = { name, uid: name }
   if (demand.type === 'Volume') {
     const volume = compileVolume(view, subject, demand.volume)
@@ -166,11 +161,11 @@ export function compileFlavor(view: FleetView, { demand }: Flavor, name: string)
   }
   const { compute, newVolumes } = demand.virtualMachine
   const names = newVolumes.map((_, index) => `${name}-${index}`)
-  const machine = compileMachine(view, subject, demand.virtualMachine, names)
+  const vm = compileVm(view, subject, demand.virtualMachine, names)
   return {
     type: 'Machine',
-    possible: machine.contradictions.length === 0,
-    request: machine.request,
-    report: (fleet, choice) => machineReport(view, fleet, machine, compute, choice, BRIEF),
+    possible: vm.contradictions.length === 0,
+    request: vm.request,
+    report: (fleet, choice) => vmReport(view, fleet, vm, compute, choice, BRIEF),
   }
 }

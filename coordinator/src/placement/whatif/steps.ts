@@ -8,30 +8,46 @@ import {
   type WhatIfStep,
 } from '@keelson/shared/model'
 import { applyChoice, type Chooser, createChooser } from '../choose/index.ts'
-import type { Choice, PlacedMachine, PlacedVolume } from '../fleet/index.ts'
-import { assignStandbys, domainName, nearOf, survivalOf, whyStopped } from '../guarantee/index.ts'
-import { emptyHost, type Remains } from './empty.ts'
-import { affectedBy, heal } from './heal.ts'
-import { close, fail, moveTo, type Notes, type Play } from './play.ts'
-import { retry, returnHost } from './return.ts'
-import type { Wanted } from './world.ts'
+import type { PlacedVm, PlacedVolume, PlacementChoice } from '../fleet/index.ts'
+import {
+  assignStandbys,
+  domainName,
+  survivalOf,
+  survivingDataNodes,
+  whyCannotRestart,
+} from '../guarantee/index.ts'
+import { type DrainLeftovers, simulateNodeDrain } from './empty.ts'
+import { affectedBy, simulateHealing } from './heal.ts'
+import {
+  markNodeCordoned,
+  markNodeFailed,
+  type StepEffects,
+  switchClusterModel,
+  type WhatIfSimulation,
+} from './play.ts'
+import { retryUnplaced, simulateNodeReturn } from './return.ts'
+import type { CompiledFlavor } from './world.ts'
 
 /** A step's result besides its recorded effects. */
-export interface Outcome {
+export interface StepOutcome {
   /** What happened, without what follows from the notes; empty says nothing more. */
   readonly headline: string
   readonly report?: PlacementReport
 }
 
 /** Simulates one step; raises if it is invalid. */
-export function playStep(play: Play, step: WhatIfStep, notes: Notes): Outcome {
+export function simulateStep(
+  play: WhatIfSimulation,
+  step: WhatIfStep,
+  notes: StepEffects,
+): StepOutcome {
   switch (step.type) {
     case 'FailNode':
-      return failHosts(play, [rowOf(play, step.node)], step.node, notes)
+      return failNodes(play, [rowOf(play, step.node)], step.node, notes)
     case 'FailDomain': {
       const { label, value } = step.domain
       const rows = rowsWith(play, label, value)
-      return failHosts(
+      return failNodes(
         play,
         rows,
         `${domainName(label, value)} (${plural(rows.length, 'node')})`,
@@ -40,7 +56,7 @@ export function playStep(play: Play, step: WhatIfStep, notes: Notes): Outcome {
     }
     case 'ReturnNode':
       rowOf(play, step.node)
-      returnHost(play, step.node, notes)
+      simulateNodeReturn(play, step.node, notes)
       return { headline: `${step.node} comes back` }
     case 'DrainNode':
       return drain(play, step.node, notes)
@@ -56,95 +72,100 @@ export function playStep(play: Play, step: WhatIfStep, notes: Notes): Outcome {
 }
 
 /** A node's row; NOT_FOUND if there is none. */
-function rowOf({ fleet, removed }: Play, node: string): number {
-  const row = fleet.hostRow(node)
+function rowOf({ fleet, removed }: WhatIfSimulation, node: string): number {
+  const row = fleet.nodeRow(node)
   if (row < 0 || removed[row] === 1) throw new KeelsonError('NOT_FOUND', `node "${node}" not found`)
   return row
 }
 
-function rowsWith({ fleet, removed }: Play, label: string, value: string): number[] {
-  const rows = fleet.hosts.flatMap(({ labels }, row) =>
+function rowsWith({ fleet, removed }: WhatIfSimulation, label: string, value: string): number[] {
+  const rows = fleet.nodes.flatMap(({ labels }, row) =>
     removed[row] !== 1 && labels[label] === value ? [row] : [],
   )
   if (rows.length > 0) return rows
   throw new KeelsonError('NOT_FOUND', `no node has the label ${label}=${value}`)
 }
 
-function failHosts(play: Play, rows: readonly number[], name: string, notes: Notes): Outcome {
+function failNodes(
+  play: WhatIfSimulation,
+  rows: readonly number[],
+  name: string,
+  notes: StepEffects,
+): StepOutcome {
   const failing = rows.filter((row) => play.down[row] !== 1)
   if (failing.length === 0)
     throw new KeelsonError('FAILED_PRECONDITION', `${name} has already failed`)
-  const mask = new Uint8Array(play.fleet.hostCount)
+  const mask = new Uint8Array(play.fleet.nodeCount)
   for (const row of failing) {
     mask[row] = 1
-    fail(play, row)
+    markNodeFailed(play, row)
   }
-  heal(play, affectedBy(play, mask), notes)
+  simulateHealing(play, affectedBy(play, mask), notes)
   return { headline: `${name} fails` }
 }
 
-function drain(play: Play, node: string, notes: Notes): Outcome {
+function drain(play: WhatIfSimulation, node: string, notes: StepEffects): StepOutcome {
   const host = rowOf(play, node)
   if (play.down[host] === 1)
     throw new KeelsonError('FAILED_PRECONDITION', `node "${node}" has failed: remove or return it`)
-  const remains = emptyHost(play, host, notes)
+  const remains = simulateNodeDrain(play, host, notes)
   return { headline: `${node} is drained${staysText(play, remains)}` }
 }
 
-function staysText(play: Play, { machines, volumes }: Remains): string {
+function staysText(play: WhatIfSimulation, { vms, volumes }: DrainLeftovers): string {
   const parts = [
-    ...(machines.length > 0 ? [plural(machines.length, 'VM')] : []),
+    ...(vms.length > 0 ? [plural(vms.length, 'VM')] : []),
     ...(volumes.length > 0 ? [plural(volumes.length, 'replica')] : []),
   ]
   if (parts.length === 0) return ''
-  const [first] = machines
+  const [first] = vms
   const why = first ? `; vm/${first.name}: ${whyStays(play, first)}` : ''
-  const find = machines.length + volumes.length === 1 ? 'finds' : 'find'
+  const find = vms.length + volumes.length === 1 ? 'finds' : 'find'
   return `, but ${parts.join(' and ')} ${find} no other place${why}`
 }
 
 /** Why a VM stays on a draining node. */
-function whyStays({ closed, down, fleet, rules }: Play, machine: PlacedMachine): string {
-  if (machine.pinned) return 'it is pinned to the node'
-  const mask = rules.machine(machine.name).hosts
-  return whyStopped(
+function whyStays({ closed, down, fleet, rules }: WhatIfSimulation, vm: PlacedVm): string {
+  if (vm.pinned) return 'it is pinned to the node'
+  const mask = rules.vm(vm.name).nodes
+  return whyCannotRestart(
     fleet,
     rules,
-    { machine, mask, near: nearOf(fleet, rules, machine, down) },
+    { vm, mask, near: survivingDataNodes(fleet, rules, vm, down) },
     closed,
   )
 }
 
-function remove(play: Play, node: string, notes: Notes): Outcome {
+function remove(play: WhatIfSimulation, node: string, notes: StepEffects): StepOutcome {
   const host = rowOf(play, node)
   const failed = play.down[host] === 1
-  const remains = failed ? standingOn(play, host) : emptyHost(play, host, notes)
-  close(play, host)
-  fail(play, host)
+  const remains = failed ? standingOn(play, host) : simulateNodeDrain(play, host, notes)
+  markNodeCordoned(play, host)
+  markNodeFailed(play, host)
   play.removed[host] = 1
   for (const volume of remains.volumes) leaveBehind(play, volume, notes)
-  for (const machine of remains.machines) {
-    if (play.stopped.has(machine.name)) continue
-    play.stopped.add(machine.name)
-    const reason = whyStays(play, machine)
-    notes.impacts.push({ subject: `vm/${machine.name}`, kind: 'Stops', reason })
+  for (const vm of remains.vms) {
+    if (play.stopped.has(vm.name)) continue
+    play.stopped.add(vm.name)
+    const reason = whyStays(play, vm)
+    notes.impacts.push({ subject: `vm/${vm.name}`, kind: 'Stops', reason })
   }
   return { headline: `${node} is removed${failed ? ' after it failed' : ''}` }
 }
 
-function standingOn(play: Play, host: number): Remains {
-  const mask = new Uint8Array(play.fleet.hostCount)
-  mask[host] = 1
-  const { machines, volumes } = affectedBy(play, mask)
+function standingOn(play: WhatIfSimulation, node: number): DrainLeftovers {
+  const mask = new Uint8Array(play.fleet.nodeCount)
+  mask[node] = 1
+  const { vms, volumes } = affectedBy(play, mask)
   const { fleet } = play
   return {
-    machines,
-    volumes: volumes.filter(({ pools }) => pools.some((pool) => fleet.poolHost[pool] === host)),
+    vms,
+    volumes: volumes.filter(({ pools }) => pools.some((pool) => fleet.poolNode[pool] === node)),
   }
 }
 
 /** The effect on a volume when a replica is permanently removed with its node. */
-function leaveBehind(play: Play, volume: PlacedVolume, notes: Notes): void {
+function leaveBehind(play: WhatIfSimulation, volume: PlacedVolume, notes: StepEffects): void {
   const { down, fleet, removed, rules } = play
   const rule = rules.votes(volume.name)
   const subject = `volume/${volume.name}`
@@ -161,32 +182,32 @@ function leaveBehind(play: Play, volume: PlacedVolume, notes: Notes): void {
 }
 
 function addNodes(
-  play: Play,
+  play: WhatIfSimulation,
   { count, labels, profile }: Extract<WhatIfStep, { type: 'AddNodes' }>,
-  notes: Notes,
-): Outcome {
+  notes: StepEffects,
+): StepOutcome {
   const stem = profile.replace(/^like:/, '')
   const names = Array.from({ length: count }, () => {
     let name: string
     do name = nextName(play, `${stem}-new`)
-    while (play.fleet.hostRow(name) >= 0)
+    while (play.fleet.nodeRow(name) >= 0)
     return name
   })
-  moveTo(play, play.world.change({ type: 'AddNodes', names, profile, labels }))
-  retry(play, notes)
+  switchClusterModel(play, play.world.change({ type: 'AddNodes', names, profile, labels }))
+  retryUnplaced(play, notes)
   const what = profile.startsWith('like:') ? `like ${stem}` : stem
   const more = count > 4 ? ', …' : ''
   const headline = `${plural(count, 'node')} ${what} added: ${names.slice(0, 4).join(', ')}${more}`
   return { headline }
 }
 
-function nextName({ counts }: Play, stem: string): string {
+function nextName({ counts }: WhatIfSimulation, stem: string): string {
   const number = (counts.get(stem) ?? 0) + 1
   counts.set(stem, number)
   return `${stem}-${number}`
 }
 
-function place(play: Play, flavor: Flavor, count: number): Outcome {
+function place(play: WhatIfSimulation, flavor: Flavor, count: number): StepOutcome {
   const { fleet, world } = play
   const chooser = createChooser(fleet)
   let placed = 0
@@ -208,23 +229,22 @@ function place(play: Play, flavor: Flavor, count: number): Outcome {
   return { headline: `${all} × ${flavor.name} placed${why}`, ...(report && { report }) }
 }
 
-function choose(chooser: Chooser, wanted: Wanted): Choice | null {
+function choose(chooser: Chooser, wanted: CompiledFlavor): PlacementChoice | null {
   if (!wanted.possible) return null
   if (wanted.type === 'Machine') return chooser.choose(wanted.request)
   const pools = chooser.chooseVolume(wanted.request, wanted.seed)
-  return pools && { host: -1, standby: -1, pools: [pools], cost: 0 }
+  return pools && { node: -1, standby: -1, pools: [pools], cost: 0 }
 }
 
-function setPolicy(play: Play, policy: PlacementPolicy): Outcome {
-  moveTo(play, play.world.change({ type: 'SetPolicy', policy }))
+function setPolicy(play: WhatIfSimulation, policy: PlacementPolicy): StepOutcome {
+  switchClusterModel(play, play.world.change({ type: 'SetPolicy', policy }))
   const { fleet, rules } = play
   const scope = policy.scope === 'Cluster' ? 'the cluster' : policy.name
   const kept = fleet.columns.some(({ standby }) => standby)
   const { assigned, impossible } = kept
     ? assignStandbys(fleet, rules)
     : { assigned: [], impossible: [] }
-  for (const { machine, standby } of assigned)
-    fleet.putMachine({ ...fleet.machines.get(machine)!, standby })
+  for (const { vm, standby } of assigned) fleet.putVm({ ...fleet.vms.get(vm)!, standby })
   const parts = [`policy of ${scope} replaced`]
   if (assigned.length > 0) parts.push(`${plural(assigned.length, 'VM gets', 'VMs get')} a standby`)
   if (impossible.length > 0) parts.push(`${plural(impossible.length, 'VM finds', 'VMs find')} none`)

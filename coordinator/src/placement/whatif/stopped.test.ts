@@ -1,9 +1,9 @@
 import { type PlacementRules, RACK_LABEL } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { createScene, GIB, type Scene } from '../fixture.ts'
+import { createPlacementFixture, GIB, type PlacementFixture } from '../fixture.ts'
 import { createFleetView } from '../view/index.ts'
-import { checkGuarantee, playSteps } from './play-steps.ts'
-import { placedRules, worldOfView } from './state-world.ts'
+import { checkGuarantee, simulateSteps } from './play-steps.ts'
+import { clusterModelOf, placedRules } from './state-world.ts'
 
 const SPREAD: Partial<PlacementRules> = {
   groups: [
@@ -18,20 +18,20 @@ const SPREAD: Partial<PlacementRules> = {
 }
 
 /** Two racks with two hosts each. */
-function sceneOf(fill: (scene: Scene) => void): Scene {
-  const scene = createScene()
-  for (const host of ['a1', 'a2', 'b1', 'b2']) scene.host(host, host[0]!)
+function sceneOf(fill: (scene: PlacementFixture) => void): PlacementFixture {
+  const scene = createPlacementFixture()
+  for (const node of ['a1', 'a2', 'b1', 'b2']) scene.node(node, node[0]!)
   fill(scene)
   return scene
 }
 
 /** Why machines stop for good when rack a is lost, as a proof and as a play have it. */
-function reasonsIn({ state }: Scene) {
+function reasonsIn({ state }: PlacementFixture) {
   const view = createFleetView(state)
   const guarantee = { failureDomain: RACK_LABEL, losses: 1, mode: 'Warn' } as const
   const checks = checkGuarantee(view.fleet, placedRules(view), guarantee, 1)
   const proof = checks.find(({ domains }) => domains.includes('a'))!
-  const [played] = playSteps(worldOfView(view), [
+  const [played] = simulateSteps(clusterModelOf(view), [
     { type: 'FailDomain', domain: { label: RACK_LABEL, value: 'a' } },
   ])
   const why = (impacts: typeof proof.breaks) =>
@@ -42,9 +42,9 @@ function reasonsIn({ state }: Scene) {
 
 describe('a machine that finds no other host', () => {
   it('is kept from those left by its rule, whatever room they have', () => {
-    const scene = sceneOf(({ machine }) => {
-      machine('web-1', 'a1', {}, SPREAD)
-      machine('web-2', 'b1', {}, SPREAD)
+    const scene = sceneOf(({ vm }) => {
+      vm('web-1', 'a1', {}, SPREAD)
+      vm('web-2', 'b1', {}, SPREAD)
     })
     const { reasons, summary } = reasonsIn(scene)
     expect(reasons).toEqual([
@@ -56,9 +56,9 @@ describe('a machine that finds no other host', () => {
   })
 
   it('finds no room where its rules allow it, though there is some elsewhere', () => {
-    const scene = sceneOf(({ machine }) => {
-      machine('db', 'a1', { memoryBytes: 40 * GIB }, { nodes: ['a1', 'b1'] })
-      machine('full', 'b1', { memoryBytes: 40 * GIB })
+    const scene = sceneOf(({ vm }) => {
+      vm('db', 'a1', { memoryBytes: 40 * GIB }, { nodes: ['a1', 'b1'] })
+      vm('full', 'b1', { memoryBytes: 40 * GIB })
     })
     expect(reasonsIn(scene).reasons).toEqual([
       expect.stringMatching(
@@ -68,9 +68,9 @@ describe('a machine that finds no other host', () => {
   })
 
   it('finds no room at all', () => {
-    const scene = sceneOf(({ machine }) => {
-      machine('db', 'a1', { memoryBytes: 40 * GIB })
-      for (const host of ['b1', 'b2']) machine(`full-${host}`, host, { memoryBytes: 40 * GIB })
+    const scene = sceneOf(({ vm }) => {
+      vm('db', 'a1', { memoryBytes: 40 * GIB })
+      for (const node of ['b1', 'b2']) vm(`full-${node}`, node, { memoryBytes: 40 * GIB })
     })
     expect(reasonsIn(scene).reasons).toEqual([
       expect.stringMatching(/^no remaining node has capacity for/),
@@ -78,8 +78,8 @@ describe('a machine that finds no other host', () => {
   })
 
   it('stays on a host that is emptied, for the same reasons', () => {
-    const { state } = sceneOf(({ machine }) => machine('db', 'a1', {}, { nodes: ['a1'] }))
-    const [result] = playSteps(worldOfView(createFleetView(state)), [
+    const { state } = sceneOf(({ vm }) => vm('db', 'a1', {}, { nodes: ['a1'] }))
+    const [result] = simulateSteps(clusterModelOf(createFleetView(state)), [
       { type: 'DrainNode', node: 'a1' },
     ])
     expect(result!.summary).toBe(

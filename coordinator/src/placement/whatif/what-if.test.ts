@@ -2,16 +2,16 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Move, PlacementPolicy, WhatIfResult, WhatIfStep } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { runs } from '../../testing/index.ts'
+import { walkRunOptions } from '../../testing/index.ts'
 import { createFleet, type Fleet } from '../fleet/index.ts'
-import { fleetOf, GIB, type HostLine, putMachine, putVolume } from '../guarantee/fixture.ts'
+import { fleetOf, GIB, type NodeLine, putVm, putVolume } from '../guarantee/fixture.ts'
 import { verifyLoss } from '../guarantee/index.ts'
-import { flavorOf, lossOfOne, type WorldOptions, worldOf } from './fixture.ts'
-import { createNotes, createPlay } from './play.ts'
-import { playSteps } from './play-steps.ts'
-import { playStep } from './steps.ts'
+import { type ClusterModelOptions, createTestClusterModel, flavorOf, lossOfOne } from './fixture.ts'
+import { createStepEffects, createWhatIfSimulation } from './play.ts'
+import { simulateSteps } from './play-steps.ts'
+import { simulateStep } from './steps.ts'
 
-const SIX: readonly HostLine[] = [
+const SIX: readonly NodeLine[] = [
   ['n1', 16, 'a'],
   ['n2', 16, 'a'],
   ['n3', 16, 'b'],
@@ -26,10 +26,10 @@ function smallCluster(): Fleet {
   putVolume(fleet, 'data', 100, ['n1', 'n3'])
   putVolume(fleet, 'logs', 50, ['n2', 'n5', 'n4'])
   putVolume(fleet, 'scratch', 10, ['n1'])
-  putMachine(fleet, 'db', 8, 'n1', { standby: 'n3', volumes: ['data'] })
-  putMachine(fleet, 'web', 6, 'n2', { standby: 'n5', volumes: ['logs'] })
-  putMachine(fleet, 'ci', 4, 'n1', { volumes: ['scratch'] })
-  putMachine(fleet, 'mail', 12, 'n6', { standby: 'n4' })
+  putVm(fleet, 'db', 8, 'n1', { standby: 'n3', volumes: ['data'] })
+  putVm(fleet, 'web', 6, 'n2', { standby: 'n5', volumes: ['logs'] })
+  putVm(fleet, 'ci', 4, 'n1', { volumes: ['scratch'] })
+  putVm(fleet, 'mail', 12, 'n6', { standby: 'n4' })
   return fleet
 }
 
@@ -58,8 +58,12 @@ function moveText({
   return `${kind} ${subject}${from} -> ${place(toNode, toPool)}, ${copiedBytes / GIB} GiB`
 }
 
-function play(fleet: Fleet, steps: readonly WhatIfStep[], options: WorldOptions = {}): string {
-  return playSteps(worldOf(fleet, options), steps).flatMap(linesOf).join('\n')
+function play(
+  fleet: Fleet,
+  steps: readonly WhatIfStep[],
+  options: ClusterModelOptions = {},
+): string {
+  return simulateSteps(createTestClusterModel(fleet, options), steps).flatMap(linesOf).join('\n')
 }
 
 const failRack = (value: string): WhatIfStep => ({
@@ -170,9 +174,9 @@ describe('a step', () => {
   })
 
   it('takes a host along with the volume a machine needs near', () => {
-    const machines = { ci: { locality: 'Required' as const } }
+    const vms = { ci: { locality: 'Required' as const } }
     const steps: WhatIfStep[] = [{ type: 'DrainNode', node: 'n1' }]
-    const [result] = playSteps(worldOf(smallCluster(), { machines }), steps)
+    const [result] = simulateSteps(createTestClusterModel(smallCluster(), { vms }), steps)
     const [copy, migration] = result!.moves.filter(({ subject }) => /scratch|ci/.test(subject))
     expect(copy!.kind).toBe('Replica')
     expect(migration).toMatchObject({ kind: 'Migrate', toNode: copy!.toNode })
@@ -183,8 +187,8 @@ describe('a step', () => {
     const fleet = fleetOf(SIX.slice(0, 2), 'rack', 64 * GIB)
     putVolume(fleet, 'big', 60, ['n1'])
     putVolume(fleet, 'full', 60, ['n2'])
-    putMachine(fleet, 'fits', 8, 'n1')
-    putMachine(fleet, 'not', 12, 'n1')
+    putVm(fleet, 'fits', 8, 'n1')
+    putVm(fleet, 'not', 12, 'n1')
     expect(play(fleet, [{ type: 'RemoveNode', node: 'n1' }])).toMatchInlineSnapshot(`
       "n1 is removed: 1 volume loses its data; 1 VM stops; 1 move, 8 GiB to copy
         DataLost volume/big: its only replica is removed
@@ -196,8 +200,8 @@ describe('a step', () => {
 
   it('adds hosts, and what had stopped starts there', () => {
     const fleet = fleetOf(SIX.slice(0, 2))
-    putMachine(fleet, 'a', 12, 'n1')
-    putMachine(fleet, 'b', 12, 'n2')
+    putVm(fleet, 'a', 12, 'n1')
+    putVm(fleet, 'b', 12, 'n2')
     const steps: WhatIfStep[] = [
       { type: 'FailNode', node: 'n1' },
       { type: 'AddNodes', profile: 'like:n1', count: 2, labels: { rack: 'z' } },
@@ -219,7 +223,7 @@ describe('a step', () => {
       { type: 'Place', flavor, count: 3 },
       { type: 'Place', flavor, count: 9 },
     ]
-    const results = playSteps(worldOf(fleet), steps)
+    const results = simulateSteps(createTestClusterModel(fleet), steps)
     expect(results.map(({ summary }) => summary)).toEqual([
       '3 × small placed',
       '5 of 9 × small placed: no room',
@@ -229,7 +233,7 @@ describe('a step', () => {
 
   it('sets a policy, and machines get the standbys its guarantee asks for', () => {
     const fleet = smallCluster()
-    putMachine(fleet, 'huge', 16, 'n4')
+    putVm(fleet, 'huge', 16, 'n4')
     const guarantees = [lossOfOne('rack')]
     const policy: PlacementPolicy = {
       scope: 'Cluster',
@@ -280,7 +284,7 @@ describe('a step that cannot be played', () => {
     ],
   ]
   it.each(cases)('%s', (_name, steps, code, message) => {
-    const run = () => playSteps(worldOf(smallCluster()), steps)
+    const run = () => simulateSteps(createTestClusterModel(smallCluster()), steps)
     expect(run).toThrow(expect.objectContaining({ code }))
     expect(run).toThrow(message)
   })
@@ -288,21 +292,21 @@ describe('a step that cannot be played', () => {
 
 const anyCluster = fc
   .record({
-    hosts: fc.array(fc.record({ gib: fc.integer({ min: 8, max: 32 }), rack: fc.nat(3) }), {
+    nodes: fc.array(fc.record({ gib: fc.integer({ min: 8, max: 32 }), rack: fc.nat(3) }), {
       minLength: 3,
       maxLength: 7,
     }),
     volumes: fc.array(
       fc.record({
         gib: fc.integer({ min: 1, max: 30 }),
-        hosts: fc.uniqueArray(fc.nat(6), { minLength: 1, maxLength: 3 }),
+        nodes: fc.uniqueArray(fc.nat(6), { minLength: 1, maxLength: 3 }),
       }),
       { maxLength: 8 },
     ),
-    machines: fc.array(
+    vms: fc.array(
       fc.record({
         gib: fc.integer({ min: 1, max: 10 }),
-        host: fc.nat(6),
+        node: fc.nat(6),
         standby: fc.nat(20),
         volume: fc.nat(12),
       }),
@@ -310,17 +314,17 @@ const anyCluster = fc
     ),
     poolGib: fc.integer({ min: 40, max: 120 }),
   })
-  .map(({ hosts, machines, poolGib, volumes }) => {
-    const lines = hosts.map(({ gib, rack }, i): HostLine => [`n${i}`, gib, `r${rack}`])
+  .map(({ nodes, vms, poolGib, volumes }) => {
+    const lines = nodes.map(({ gib, rack }, i): NodeLine => [`n${i}`, gib, `r${rack}`])
     const fleet = fleetOf(lines, 'rack', poolGib * GIB)
-    const at = (row: number) => `n${row % hosts.length}`
+    const at = (row: number) => `n${row % nodes.length}`
     for (const [i, volume] of volumes.entries())
-      putVolume(fleet, `v${i}`, volume.gib, [...new Set(volume.hosts.map(at))])
-    for (const [i, { gib, host, standby, volume }] of machines.entries()) {
+      putVolume(fleet, `v${i}`, volume.gib, [...new Set(volume.nodes.map(at))])
+    for (const [i, { gib, node, standby, volume }] of vms.entries()) {
       const racks = fleet.lossDomains
-      const row = standby < hosts.length ? standby : -1
-      const apart = row >= 0 && racks[row] !== racks[host % hosts.length]
-      putMachine(fleet, `m${i}`, gib, at(host), {
+      const row = standby < nodes.length ? standby : -1
+      const apart = row >= 0 && racks[row] !== racks[node % nodes.length]
+      putVm(fleet, `m${i}`, gib, at(node), {
         ...(apart && { standby: `n${row}` }),
         volumes: volume < volumes.length ? [`v${volume}`] : [],
       })
@@ -352,18 +356,22 @@ function contentsOf(fleet: Fleet) {
       reserve: [...(standby?.reserve ?? [])],
     })),
     pools: [[...fleet.poolCapacity], [...fleet.poolPromised]],
-    machines: fleet.machines.byName(),
+    vms: fleet.vms.byName(),
     volumes: fleet.volumes.byName(),
   }
 }
 
 /** Plays as many of the steps as can be played. */
-function playPossible(fleet: Fleet, steps: readonly WhatIfStep[], options: WorldOptions = {}) {
+function playPossible(
+  fleet: Fleet,
+  steps: readonly WhatIfStep[],
+  options: ClusterModelOptions = {},
+) {
   const possible: WhatIfStep[] = []
   let results: readonly WhatIfResult[] = []
   for (const step of steps)
     try {
-      results = playSteps(worldOf(fleet, options), [...possible, step])
+      results = simulateSteps(createTestClusterModel(fleet, options), [...possible, step])
       possible.push(step)
     } catch (error) {
       expect(error).toHaveProperty('code', expect.stringMatching(/NOT_FOUND|FAILED_PRECONDITION/))
@@ -376,12 +384,12 @@ describe('properties', () => {
     fc.assert(
       fc.property(anyCluster, fc.array(anyStep, { maxLength: 6 }), (fleet, steps) => {
         const before = contentsOf(fleet)
-        const versions = [...fleet.hostVersion]
+        const versions = [...fleet.nodeVersion]
         playPossible(fleet, steps, { guarantees: [lossOfOne('rack')] })
         expect(contentsOf(fleet)).toEqual(before)
-        expect([...fleet.hostVersion]).toEqual(versions)
+        expect([...fleet.nodeVersion]).toEqual(versions)
       }),
-      runs(200),
+      walkRunOptions(200),
     )
   })
 
@@ -389,9 +397,9 @@ describe('properties', () => {
     let moved = 0
     fc.assert(
       fc.property(anyCluster, fc.nat(6), (fleet, row) => {
-        const node = `n${row % fleet.hostCount}`
+        const node = `n${row % fleet.nodeCount}`
         const fail: WhatIfStep = { type: 'FailNode', node }
-        const [first, back, second] = playSteps(worldOf(fleet), [
+        const [first, back, second] = simulateSteps(createTestClusterModel(fleet), [
           fail,
           { type: 'ReturnNode', node },
           fail,
@@ -401,7 +409,7 @@ describe('properties', () => {
         expect(back!.shortages).toEqual([])
         expect(back!.impacts.filter(({ kind }) => kind !== 'Restarts')).toEqual([])
       }),
-      runs(300),
+      walkRunOptions(300),
     )
     expect(moved).toBeGreaterThan(300)
   })
@@ -409,16 +417,16 @@ describe('properties', () => {
   it('what fails and returns leaves every number as it was', () => {
     fc.assert(
       fc.property(anyCluster, fc.nat(3), (fleet, rack) => {
-        const hosts = fleet.hosts.filter(({ labels }) => labels.rack === `r${rack}`)
-        if (hosts.length === 0) return
-        const play = createPlay(worldOf(fleet))
-        playStep(play, failRack(`r${rack}`), createNotes())
-        for (const { name: node } of hosts)
-          playStep(play, { type: 'ReturnNode', node }, createNotes())
+        const nodes = fleet.nodes.filter(({ labels }) => labels.rack === `r${rack}`)
+        if (nodes.length === 0) return
+        const play = createWhatIfSimulation(createTestClusterModel(fleet))
+        simulateStep(play, failRack(`r${rack}`), createStepEffects())
+        for (const { name: node } of nodes)
+          simulateStep(play, { type: 'ReturnNode', node }, createStepEffects())
         expect(contentsOf(play.fleet)).toEqual(contentsOf(fleet))
         expect(play.stopped.size).toBe(0)
       }),
-      runs(300),
+      walkRunOptions(300),
     )
   })
 
@@ -426,22 +434,22 @@ describe('properties', () => {
     let held = 0
     fc.assert(
       fc.property(anyCluster, fc.nat(3), (fleet, rack) => {
-        const world = worldOf(fleet)
+        const world = createTestClusterModel(fleet)
         const check = verifyLoss(fleet, world.rules, 'rack').checks.find(
           ({ domains }) => domains[0] === `r${rack}`,
         )
         if (!check?.holds) return
         held++
-        const [result] = playSteps(world, [failRack(`r${rack}`)])
+        const [result] = simulateSteps(world, [failRack(`r${rack}`)])
         const single = (name: string) => fleet.volumes.get(name)!.pools.length === 1
         const stops = result!.impacts.filter(({ kind, subject }) => {
           const name = subject.slice(subject.indexOf('/') + 1)
           if (kind === 'Unavailable') return !single(name)
-          return kind === 'Stops' && !fleet.machines.get(name)!.volumes.some(single)
+          return kind === 'Stops' && !fleet.vms.get(name)!.volumes.some(single)
         })
         expect(stops).toEqual([])
       }),
-      runs(400),
+      walkRunOptions(400),
     )
     expect(held, 'losses that are survived').toBeGreaterThan(100)
   })
@@ -451,26 +459,26 @@ describe('properties', () => {
       fc.property(anyCluster, anyStep, (fleet, step) => {
         if (step.type === 'AddNodes' || step.type === 'Place') return
         const { results } = playPossible(fleet, [step])
-        const machines = fleet.machines.copy()
+        const vms = fleet.vms.copy()
         const copy = createFleet({
-          hosts: fleet.hosts,
+          nodes: fleet.nodes,
           pools: fleet.pools,
           standbyColumns: [],
           lossLabel: '',
         })
-        for (const machine of machines.values()) copy.putMachine(machine)
+        for (const vm of vms.values()) copy.putVm(vm)
         for (const { kind, subject, toNode } of results.flatMap(({ moves }) => moves)) {
           if (kind !== 'Restart' && kind !== 'Migrate') continue
-          const host = copy.hostRow(toNode)
-          const before = copy.columns[0]!.used[host]!
-          copy.putMachine({ ...machines.get(subject.slice(3))!, host })
+          const node = copy.nodeRow(toNode)
+          const before = copy.columns[0]!.used[node]!
+          copy.putVm({ ...vms.get(subject.slice(3))!, node })
           const { capacity, used } = copy.columns[0]!
-          expect(used[host], `${subject} to ${toNode}`).toBeLessThanOrEqual(
-            Math.max(capacity[host]!, before),
+          expect(used[node], `${subject} to ${toNode}`).toBeLessThanOrEqual(
+            Math.max(capacity[node]!, before),
           )
         }
       }),
-      runs(300),
+      walkRunOptions(300),
     )
   })
 })

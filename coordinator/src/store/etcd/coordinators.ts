@@ -3,7 +3,7 @@ import { KVService, LeaseService } from '@keelson/shared/etcd-api'
 import type { CoordinatorMember } from '@keelson/shared/model'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { EtcdClient } from './client.ts'
-import { endOf, putStep, rangeRequest } from './transactions.ts'
+import { prefixRangeEnd, putStep, rangeRequest } from './transactions.ts'
 
 const INTERVAL_MS = 3_000
 const LEASE_SECONDS = 10n
@@ -11,7 +11,7 @@ const LEASE_SECONDS = 10n
 const prefixOf = ({ prefix }: EtcdClient) => `${prefix}/coordinators/`
 
 /** Keeps a coordinator registered until `signal` aborts, retrying failures. */
-export async function announce(
+export async function registerCoordinator(
   client: EtcdClient,
   clock: Clock,
   describe: () => CoordinatorMember,
@@ -39,7 +39,7 @@ export async function announce(
 /** All coordinators that are there, by address. */
 export async function listCoordinators(client: EtcdClient): Promise<readonly CoordinatorMember[]> {
   const prefix = prefixOf(client)
-  const range = rangeRequest(prefix, { rangeEnd: endOf(prefix) })
+  const range = rangeRequest(prefix, { rangeEnd: prefixRangeEnd(prefix) })
   const { kvs } = await client.call(KVService.range, range)
   return kvs.map(({ value }) => JSON.parse(value.toString('utf8')) as CoordinatorMember)
 }

@@ -7,8 +7,8 @@
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { KVService, LeaseService, WatchService } from '@keelson/shared/etcd-api'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
-import { type EtcdClient, type EtcdOptions, isPassing } from './client.ts'
-import { isRenewed, startLeaseThread, untilRead } from './lease.ts'
+import { type EtcdClient, type EtcdOptions, isTransientEtcdError } from './client.ts'
+import { startLeaseThread, tryRenewLease, waitForPendingInput } from './lease.ts'
 import { createLeaseLength, type LeaseLength } from './lease-length.ts'
 import { compareVersion, putStep, rangeRequest, readStep, recordRead } from './transactions.ts'
 
@@ -69,7 +69,7 @@ export async function campaign(
       signal.throwIfAborted()
       // etcd answers NOT_FOUND if the lease expired before the leader key was written.
       if (isCode(error, 'NOT_FOUND')) length.expired()
-      else if (!isPassing(error)) throw error
+      else if (!isTransientEtcdError(error)) throw error
       if (failures === 0) onTrouble?.(error)
       await sleep(clock, backoffMs(++failures, RETRY, rng), signal)
     }
@@ -135,12 +135,13 @@ function hold(
       await sleep(clock, leaseMs / 4, ended.signal)
       thread?.beat()
       const sentAt = clock.now()
-      if (await isRenewed(client, lease, leaseMs / 4, ended.signal)) validUntil = sentAt + leaseMs
+      if (await tryRenewLease(client, lease, leaseMs / 4, ended.signal))
+        validUntil = sentAt + leaseMs
     }
   }
   const watch = async () => {
     while (!ended.signal.aborted) {
-      if (leftMs() <= 0) await untilRead()
+      if (leftMs() <= 0) await waitForPendingInput()
       const left = leftMs()
       if (left <= 0) {
         lost.abort(new KeelsonError('UNAVAILABLE', `the leader lease was lost after ${leaseMs} ms`))

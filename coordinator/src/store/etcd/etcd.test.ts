@@ -8,10 +8,10 @@ import { createEtcdClient, type EtcdClient } from './client.ts'
 import { campaign, findLeader } from './election.ts'
 import { openEtcdStore } from './etcd.ts'
 import { openEtcdFixture, startEtcd, type TestEtcd } from './fixture.ts'
-import { shareStore } from './leader-store.ts'
+import { createSharedStore } from './leader-store.ts'
 import { startLeaseThread } from './lease.ts'
 import { createLeaseLength } from './lease-length.ts'
-import type { Copier } from './replica.ts'
+import type { RecordCopier } from './replica.ts'
 
 let etcd: TestEtcd
 let clients: EtcdClient[] = []
@@ -70,7 +70,7 @@ describe('a cluster that two coordinators write to', () => {
 
 describe('a coordinator that stands by', () => {
   const { signal } = new AbortController()
-  const copier: Copier<Map<string, string | undefined>> = {
+  const copier: RecordCopier<Map<string, string | undefined>> = {
     async load(pages) {
       const copy = new Map<string, string>()
       for await (const { records } of pages)
@@ -82,7 +82,7 @@ describe('a coordinator that stands by', () => {
     },
   }
   const lead = (client: EtcdClient, name: string) =>
-    shareStore(client, { ...parts, copier, name, version: '1.0.0' }).lead(signal)
+    createSharedStore(client, { ...parts, copier, name, version: '1.0.0' }).lead(signal)
 
   it('has all records at hand when it takes over', async () => {
     const client = await connect()

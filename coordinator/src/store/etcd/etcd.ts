@@ -7,22 +7,22 @@ import { KVService, type RangeResponse, type TxnRequest } from '@keelson/shared/
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import { createGroupCommit, type Outcome } from '../group-commit.ts'
 import { checkKey, checkPrefix, type Page, type Store, type Transaction } from '../store.ts'
-import { type EtcdClient, isPassing } from './client.ts'
+import { type EtcdClient, isTransientEtcdError } from './client.ts'
 import { readMembership } from './members.ts'
-import { FIRST_ON_A_PAGE, firstSpan, MOST_ON_A_PAGE, type Span, spanAfter } from './pages.ts'
-import { compacted, findMoment, readWriter } from './revisions.ts'
+import { firstSpan, INITIAL_PAGE_RECORDS, MAX_PAGE_RECORDS, type Span, spanAfter } from './pages.ts'
+import { etcdCompactedError, findEtcdRevision, readWriter } from './revisions.ts'
 import {
-  countJoined,
-  endOf,
-  fenced,
+  countBatchable,
+  fencedRequest,
   layoutOf,
-  needsLook,
+  needsReadFirst,
+  prefixRangeEnd,
   rangeRequest,
   readStep,
   recordOf,
   recordRead,
   requestOf,
-  type Writer,
+  type WriterRecord,
   writerOf,
 } from './transactions.ts'
 import { watchEtcd } from './watch.ts'
@@ -44,7 +44,7 @@ const RETRY = { initialMs: 20, maximumMs: 500 }
 
 /** Opens the store that is there, or an empty one. Raises what etcd says if it cannot be read. */
 export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOptions): Promise<Store> {
-  const { clock, rng, patienceMs = 15_000, pageRecords = MOST_ON_A_PAGE } = options
+  const { clock, rng, patienceMs = 15_000, pageRecords = MAX_PAGE_RECORDS } = options
   const layout = layoutOf(client.prefix)
   const ended = new AbortController()
   const own = rng.hex(16)
@@ -54,7 +54,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
   let { writer } = await insist(() => readWriter(client, layout))
   while (options.takeOver && writer.mark !== own) {
     const next = { ...writer, version: writer.version + 1, mark: own, removed: {} }
-    const found = await send(fenced(layout, writer, next, []))
+    const found = await send(fencedRequest(layout, writer, next, []))
     writer = found ?? next
   }
 
@@ -63,12 +63,12 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     history: { append: () => undefined, end: (error) => ended.abort(error) },
     revision: writer.revision,
     gather: () => new Promise((resolve) => setImmediate(resolve)),
-    fitting: countJoined,
+    fitting: countBatchable,
     write,
   })
 
   async function write(group: readonly Transaction[]): Promise<readonly Outcome[]> {
-    const known = needsLook(group[0]!) ? await look(group[0]!) : undefined
+    const known = needsReadFirst(group[0]!) ? await look(group[0]!) : undefined
     if (known) return [known]
     const first = writer.revision + 1
     const { next, request } = requestOf(layout, group, writer, `${own}/${++requests}`)
@@ -98,7 +98,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
   }
 
   /** Sends until etcd has answered; resolves to the writer it found if that is another one. */
-  async function send(request: TxnRequest): Promise<Writer | undefined> {
+  async function send(request: TxnRequest): Promise<WriterRecord | undefined> {
     const { responses, succeeded } = await insist(() => client.call(KVService.txn, request))
     return succeeded ? undefined : writerOf(recordRead(responses[0]))
   }
@@ -109,7 +109,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
       try {
         return await call()
       } catch (error) {
-        if (!isPassing(error) || clock.now() >= giveUpAt) throw error
+        if (!isTransientEtcdError(error) || clock.now() >= giveUpAt) throw error
         await sleep(clock, backoffMs(++failures, RETRY, rng))
       }
     }
@@ -142,9 +142,9 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
         rangeOf(
           span.key,
           { rangeEnd: Buffer.from(span.end), limit: BigInt(span.limit), revision: BigInt(at) },
-          span.limit > FIRST_ON_A_PAGE ? LARGE_PAGE : {},
+          span.limit > INITIAL_PAGE_RECORDS ? LARGE_PAGE : {},
         ).catch((error) => {
-          if (isCode(error, 'OUT_OF_RANGE')) throw compacted(revision, error)
+          if (isCode(error, 'OUT_OF_RANGE')) throw etcdCompactedError(revision, error)
           // Records are small, but for a few; a page of those alone is too large for one answer.
           if (span.limit === 1 || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
           return read({ ...span, limit: Math.ceil(span.limit / 8) })
@@ -161,8 +161,8 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
         if (span) next = read(span)
         next.catch(() => undefined)
         // In parts: texts that wait long for their turn are moved about by the garbage collector.
-        for (let from = 0; from < kvs.length; from += FIRST_ON_A_PAGE) {
-          const part = kvs.slice(from, from + FIRST_ON_A_PAGE)
+        for (let from = 0; from < kvs.length; from += INITIAL_PAGE_RECORDS) {
+          const part = kvs.slice(from, from + INITIAL_PAGE_RECORDS)
           yield { revision, records: part.map((record) => recordOf(record, layout)) }
         }
       }
@@ -178,7 +178,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
       if (revision > queue.revision)
         throw new KeelsonError('OUT_OF_RANGE', `revision ${revision} is in the future`)
       // What travelled with the next revision has to stay.
-      const at = (await insist(() => findMoment(client, layout, revision + 1))) - 1
+      const at = (await insist(() => findEtcdRevision(client, layout, revision + 1))) - 1
       await insist(() => client.call(KVService.compact, { revision: BigInt(at) })).catch(
         (error) => {
           // An earlier try whose answer was lost had its effect.
@@ -191,7 +191,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
       // A failed store still reports the cause.
       if (isClosed) assertOpen()
       const [{ count }, membership] = await Promise.all([
-        rangeOf(layout.records, { rangeEnd: endOf(layout.records), countOnly: true }),
+        rangeOf(layout.records, { rangeEnd: prefixRangeEnd(layout.records), countOnly: true }),
         readMembership(client),
       ])
       return {

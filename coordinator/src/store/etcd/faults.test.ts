@@ -9,7 +9,7 @@ import type { Store, Transaction } from '../store.ts'
 import { createEtcdClient, type EtcdClient } from './client.ts'
 import { openEtcdStore } from './etcd.ts'
 import { startEtcd, type TestEtcd } from './fixture.ts'
-import { shareStore } from './leader-store.ts'
+import { createSharedStore } from './leader-store.ts'
 import { rangeRequest } from './transactions.ts'
 
 const parts = { clock: systemClock, rng: systemRng }
@@ -65,7 +65,7 @@ describe('an etcd with users', () => {
 
   it('serves one that may use nothing but what is below the prefix', async () => {
     const client = await connect(await userWith('secret'))
-    const shared = shareStore(client, { ...parts, name: 'one', version: '' })
+    const shared = createSharedStore(client, { ...parts, name: 'one', version: '' })
     const { store } = await shared.lead(new AbortController().signal)
     const revision = await store.commit(put('a'))
     await store.commit(put('a'))
@@ -126,7 +126,7 @@ describe('an etcd without space', () => {
 describe('a lease that is lost during a commit', () => {
   it('ends the right to write, and the commit happens once or not at all', async () => {
     etcd = await startEtcd()
-    const shared = shareStore(await connect(), { ...parts, name: 'one', version: '' })
+    const shared = createSharedStore(await connect(), { ...parts, name: 'one', version: '' })
     const { signal } = new AbortController()
     const first = await shared.lead(signal)
     await first.store.commit(put('a', 'before'))
@@ -138,9 +138,11 @@ describe('a lease that is lost during a commit', () => {
     await new Promise((resolve) => first.lost.addEventListener('abort', resolve, { once: true }))
     expect(first.isHeld()).toBe(false)
     etcd.signal('SIGCONT')
-    const second = await shareStore(await connect(), { ...parts, name: 'two', version: '' }).lead(
-      signal,
-    )
+    const second = await createSharedStore(await connect(), {
+      ...parts,
+      name: 'two',
+      version: '',
+    }).lead(signal)
     const value = (await second.store.get('a'))?.value
     const revision = second.store.revision
     expect(['done', 'UNAVAILABLE']).toContain(await outcome)

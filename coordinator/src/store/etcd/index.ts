@@ -1,7 +1,7 @@
 /** The etcd store and leader election, for highly available coordinators. */
 export { createEtcdClient, type EtcdOptions } from './client.ts'
 export { findLeader } from './election.ts'
-export { type OwnedStore, type SharedStore, shareStore } from './leader-store.ts'
+export { createSharedStore, type OwnedStore, type SharedStore } from './leader-store.ts'
 export { checkOneCluster } from './members.ts'
 export { register } from './registry.ts'
-export type { Copier } from './replica.ts'
+export type { RecordCopier } from './replica.ts'

@@ -5,13 +5,13 @@ import type { StoreMember } from '@keelson/shared/model'
 import type { Timer } from '@keelson/shared/runtime'
 import { checkRestored } from '../backup.ts'
 import type { Store, StoreStatus } from '../store.ts'
-import { type EtcdClient, letAlone } from './client.ts'
-import { announce, listCoordinators } from './coordinators.ts'
+import { type EtcdClient, withLocalReads } from './client.ts'
+import { listCoordinators, registerCoordinator } from './coordinators.ts'
 import { campaign, type ElectionOptions, type Leadership } from './election.ts'
 import { openEtcdStore } from './etcd.ts'
 import { createLeaseLength } from './lease-length.ts'
 import { listRegistered, unregister } from './registry.ts'
-import { type Copier, type Replica, startReplica } from './replica.ts'
+import { type RecordCopier, type StandbyCopy, startStandbyCopy } from './replica.ts'
 
 /** A store that its owner may lose. */
 export interface OwnedStore<T = unknown> {
@@ -27,7 +27,7 @@ export interface OwnedStore<T = unknown> {
 /** How a coordinator stands for election, and takes over. */
 export type LeadingOptions<T = unknown> = ElectionOptions & {
   /** Keeps a copy while another one leads; without it there is none. */
-  readonly copier?: Copier<T>
+  readonly copier?: RecordCopier<T>
   readonly version: string
   /** The newest schema version that it can read and write; the first by default. */
   readonly recordForm?: number
@@ -56,12 +56,15 @@ export interface SharedStore<T = unknown> {
 }
 
 /** Takes part in leading a store; nothing happens before `lead`. */
-export function shareStore<T>(client: EtcdClient, options: LeadingOptions<T>): SharedStore<T> {
+export function createSharedStore<T>(
+  client: EtcdClient,
+  options: LeadingOptions<T>,
+): SharedStore<T> {
   const { clock, copier, name: address, recordForm = 1, version } = options
   const leaseLength = createLeaseLength(clock, options.leaseMs)
-  let replica: Replica<T> | undefined
+  let replica: StandbyCopy<T> | undefined
   const keepCopy = () => {
-    replica ??= copier && startReplica(client, copier, options)
+    replica ??= copier && startStandbyCopy(client, copier, options)
   }
 
   async function takeOver(
@@ -86,9 +89,9 @@ export function shareStore<T>(client: EtcdClient, options: LeadingOptions<T>): S
   const shared: SharedStore<T> = {
     recall: () => replica?.read(),
     async status() {
-      const store = await openEtcdStore(letAlone(client), options)
+      const store = await openEtcdStore(withLocalReads(client), options)
       try {
-        return await statusOf(store.status, letAlone(client))
+        return await statusOf(store.status, withLocalReads(client))
       } finally {
         await store.close()
       }
@@ -98,7 +101,7 @@ export function shareStore<T>(client: EtcdClient, options: LeadingOptions<T>): S
       let owned: OwnedStore<T> | undefined
       let leadership: Leadership | undefined
       const revision = () => owned?.store.revision ?? replica?.revision ?? 0
-      announce(
+      registerCoordinator(
         client,
         clock,
         () => ({ address, version, revision: revision(), recordForm }),

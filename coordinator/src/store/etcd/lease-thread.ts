@@ -4,12 +4,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { workerData } from 'node:worker_threads'
 import { createEtcdClient } from './client.ts'
-import { isRenewed, type LeaseOrder, moment } from './lease.ts'
+import { dualClockNow, type LeaseThreadOptions, tryRenewLease } from './lease.ts'
 
 /** A coordinator that is silent for so many leases is not busy: it hangs. */
 const PATIENCE = 3
 
-const { etcd, lease, leaseMs, port } = workerData as LeaseOrder
+const { etcd, lease, leaseMs, port } = workerData as LeaseThreadOptions
 let heardAt = performance.now()
 port.on('message', () => {
   heardAt = performance.now()
@@ -17,9 +17,9 @@ port.on('message', () => {
 const client = await createEtcdClient(etcd)
 const { signal } = new AbortController()
 for (;;) {
-  const sent = moment()
+  const sent = dualClockNow()
   const isAlive = performance.now() - heardAt < PATIENCE * leaseMs
   // It waits longer for an answer than the coordinator, which turns to another member meanwhile.
-  if (isAlive && (await isRenewed(client, lease, leaseMs / 2, signal))) port.postMessage(sent)
+  if (isAlive && (await tryRenewLease(client, lease, leaseMs / 2, signal))) port.postMessage(sent)
   await delay(leaseMs / 8)
 }

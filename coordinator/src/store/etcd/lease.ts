@@ -6,14 +6,14 @@ import { LeaseService } from '@keelson/shared/etcd-api'
 import type { EtcdClient, EtcdOptions } from './client.ts'
 
 /** Whether etcd has renewed a lease; false also if it has not answered in time. */
-export async function isRenewed(
+export async function tryRenewLease(
   client: EtcdClient,
   ID: bigint,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<boolean> {
   const late = new AbortController()
-  const timer = setTimeout(() => untilRead().then(() => late.abort()), timeoutMs)
+  const timer = setTimeout(() => waitForPendingInput().then(() => late.abort()), timeoutMs)
   const either = AbortSignal.any([signal, late.signal])
   try {
     for await (const { TTL } of client.follow(LeaseService.leaseKeepAlive, { ID }, either))
@@ -30,12 +30,12 @@ export async function isRenewed(
  * After a busy time, as when thousands of nodes come back at once, timers fire before what has
  * arrived meanwhile is read. An answer that is there must not count as late.
  */
-export async function untilRead(): Promise<void> {
+export async function waitForPendingInput(): Promise<void> {
   for (let turn = 0; turn < 3; turn++) await new Promise<void>((resolve) => setImmediate(resolve))
 }
 
 /** What the thread is started with. */
-export interface LeaseOrder {
+export interface LeaseThreadOptions {
   readonly etcd: EtcdOptions
   readonly lease: bigint
   readonly leaseMs: number
@@ -47,10 +47,10 @@ export interface LeaseOrder {
  * Milliseconds on two clocks: the wall clock can be set back, and the monotonic one stops during
  * suspend.
  */
-export type Moment = readonly [wall: number, steady: number]
+export type DualClockTime = readonly [wall: number, steady: number]
 
 /** Now. */
-export const moment = (): Moment => [Date.now(), Number(process.hrtime.bigint()) / 1e6]
+export const dualClockNow = (): DualClockTime => [Date.now(), Number(process.hrtime.bigint()) / 1e6]
 
 /** A thread that renews a lease while the coordinator is busy. */
 export interface LeaseThread {
@@ -62,20 +62,20 @@ export interface LeaseThread {
 }
 
 /** Starts it. Should it fail, the lease stands on the renewals of the coordinator's own thread. */
-export function startLeaseThread(order: Omit<LeaseOrder, 'port'>): LeaseThread {
+export function startLeaseThread(order: Omit<LeaseThreadOptions, 'port'>): LeaseThread {
   const { port1: own, port2: port } = new MessageChannel()
   const worker = new Worker(new URL('./lease-thread.ts', import.meta.url), {
     workerData: { ...order, port },
     transferList: [port],
   })
   worker.on('error', () => undefined).unref()
-  let sent: Moment | undefined
+  let sent: DualClockTime | undefined
   return {
     beat: () => own.postMessage(true),
     ageMs() {
       for (let told = receiveMessageOnPort(own); told; told = receiveMessageOnPort(own))
         sent = told.message
-      const [wall, steady] = moment()
+      const [wall, steady] = dualClockNow()
       return sent ? Math.max(wall - sent[0], steady - sent[1]) : Number.POSITIVE_INFINITY
     },
     async stop() {

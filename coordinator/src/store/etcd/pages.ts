@@ -2,7 +2,7 @@
  * Plans paginated range requests to etcd. Pure. For every page etcd counts all keys up to the
  * range's end, so within a record kind the range ends with that kind.
  */
-import { endOf, type Layout } from './transactions.ts'
+import { type EtcdKeyLayout, prefixRangeEnd } from './transactions.ts'
 
 /** At most `limit` records from `key` on and before `end`. */
 export interface Span {
@@ -18,20 +18,24 @@ interface Answer {
 }
 
 /** Records on a page while nothing is known of their size. */
-export const FIRST_ON_A_PAGE = 1_000
+export const INITIAL_PAGE_RECORDS = 1_000
 /** Records on a page, however small they are. */
-export const MOST_ON_A_PAGE = 16_000
+export const MAX_PAGE_RECORDS = 16_000
 const PAGE_BYTES = 4 * 2 ** 20
 
 /** The first page of all records with a prefix; no page has more than `most`. */
-export function firstSpan({ records }: Layout, prefix: string, most: number): Span {
+export function firstSpan({ records }: EtcdKeyLayout, prefix: string, most: number): Span {
   const key = records + prefix
-  return { key, end: endOf(key).toString('latin1'), limit: Math.min(most, FIRST_ON_A_PAGE) }
+  return {
+    key,
+    end: prefixRangeEnd(key).toString('latin1'),
+    limit: Math.min(most, INITIAL_PAGE_RECORDS),
+  }
 }
 
 /** What follows the page that `span` brought; undefined at the end of the first span. */
 export function spanAfter(
-  { records }: Layout,
+  { records }: EtcdKeyLayout,
   first: Span,
   span: Span,
   { kvs, more }: Answer,
@@ -45,7 +49,7 @@ export function spanAfter(
   return {
     // The shortest key that comes after it.
     key: `${last}\0`,
-    end: hasOthers ? endOf(kind).toString('latin1') : first.end,
+    end: hasOthers ? prefixRangeEnd(kind).toString('latin1') : first.end,
     limit: Math.min(most, Math.ceil((PAGE_BYTES * kvs.length) / sizeBytes)),
   }
 }

@@ -6,7 +6,7 @@ import { KVService } from '@keelson/shared/etcd-api'
 import { sameData } from '@keelson/shared/model'
 import type { RegisteredCoordinator } from '../store.ts'
 import type { EtcdClient } from './client.ts'
-import { endOf, putStep, rangeRequest } from './transactions.ts'
+import { prefixRangeEnd, putStep, rangeRequest } from './transactions.ts'
 
 const prefixOf = ({ prefix }: EtcdClient): string => `${prefix}/registry/`
 
@@ -17,7 +17,7 @@ export async function listRegistered(
   const prefix = prefixOf(client)
   const { kvs } = await client.call(
     KVService.range,
-    rangeRequest(prefix, { rangeEnd: endOf(prefix) }),
+    rangeRequest(prefix, { rangeEnd: prefixRangeEnd(prefix) }),
   )
   return kvs.map(({ value }) => JSON.parse(value.toString('utf8')) as RegisteredCoordinator)
 }

@@ -4,20 +4,20 @@
  */
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import type { Change, Page } from '../store.ts'
-import { type EtcdClient, letAlone } from './client.ts'
+import { type EtcdClient, withLocalReads } from './client.ts'
 import { openEtcdStore } from './etcd.ts'
 import { layoutOf } from './transactions.ts'
 import { followEtcd } from './watch.ts'
 
 /** Builds a copy of the records in the representation that its owner uses. */
-export interface Copier<T> {
+export interface RecordCopier<T> {
   load(pages: AsyncIterable<Page>): Promise<T>
   /** Applies the changes that led to `revision`. If it raises, the copy is rebuilt. */
   follow(copy: T, changes: readonly Change[], revision: number): void
 }
 
 /** A copy that is being kept up to date. */
-export interface Replica<T> {
+export interface StandbyCopy<T> {
   /** Revision it shows; 0 while all of it is being read. */
   readonly revision: number
   /** The copy, which goes on changing; undefined while it is being read. */
@@ -38,12 +38,12 @@ const CATCH_UP_MS = 1_000
  * Begins to copy. What fails is tried again until the copy is closed. A single member of etcd is
  * enough, so that the copy is there when the others are not.
  */
-export function startReplica<T>(
+export function startStandbyCopy<T>(
   etcd: EtcdClient,
-  copier: Copier<T>,
+  copier: RecordCopier<T>,
   { clock, rng }: { readonly clock: Clock; readonly rng: Rng },
-): Replica<T> {
-  const client = letAlone(etcd)
+): StandbyCopy<T> {
+  const client = withLocalReads(etcd)
   const ended = new AbortController()
   const { signal } = ended
   let known: T | undefined

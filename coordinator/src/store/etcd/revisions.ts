@@ -2,17 +2,21 @@
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { KVService } from '@keelson/shared/etcd-api'
 import type { EtcdClient } from './client.ts'
-import { type Layout, rangeRequest, type Writer, writerOf } from './transactions.ts'
+import { type EtcdKeyLayout, rangeRequest, type WriterRecord, writerOf } from './transactions.ts'
 
 /** The writer's record as of one revision of etcd. */
-export interface Moment {
+export interface WriterAtRevision {
   /** Etcd's revision. */
   readonly at: number
-  readonly writer: Writer
+  readonly writer: WriterRecord
 }
 
 /** Reads the writer's record, the newest or an older one. Raises OUT_OF_RANGE if that is gone. */
-export async function readWriter(client: EtcdClient, layout: Layout, at = 0): Promise<Moment> {
+export async function readWriter(
+  client: EtcdClient,
+  layout: EtcdKeyLayout,
+  at = 0,
+): Promise<WriterAtRevision> {
   const request = rangeRequest(layout.writer, { revision: BigInt(at) })
   const { header, kvs } = await client.call(KVService.range, request)
   return { at: at || Number(header?.revision ?? 0n), writer: writerOf(kvs[0]) }
@@ -20,11 +24,11 @@ export async function readWriter(client: EtcdClient, layout: Layout, at = 0): Pr
 
 /**
  * Etcd's revision that made `revision` of the store, or the next one if that is still to come.
- * Raises OUT_OF_RANGE (reason `compacted`) when it is not kept any more.
+ * Raises OUT_OF_RANGE (reason `etcdCompactedError`) when it is not kept any more.
  */
-export async function findMoment(
+export async function findEtcdRevision(
   client: EtcdClient,
-  layout: Layout,
+  layout: EtcdKeyLayout,
   revision: number,
 ): Promise<number> {
   const newest = await readWriter(client, layout)
@@ -44,15 +48,15 @@ export async function findMoment(
   if (from > 0) {
     const before = await readWriter(client, layout, from).catch((cause) => {
       if (!isCode(cause, 'OUT_OF_RANGE')) throw cause
-      throw compacted(revision, cause)
+      throw etcdCompactedError(revision, cause)
     })
-    if (before.writer.revision >= revision) throw compacted(revision)
+    if (before.writer.revision >= revision) throw etcdCompactedError(revision)
   }
   return to
 }
 
 /** The error for changes that are not kept any more. */
-export function compacted(revision: number, cause?: unknown): KeelsonError {
+export function etcdCompactedError(revision: number, cause?: unknown): KeelsonError {
   const message = `changes from revision ${revision} have been compacted`
   return new KeelsonError('OUT_OF_RANGE', message, { reason: 'compacted', cause })
 }

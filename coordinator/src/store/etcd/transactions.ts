@@ -25,7 +25,7 @@ import {
 } from '../store.ts'
 
 /** The record that every request writes. */
-export interface Writer {
+export interface WriterRecord {
   /** How often it was written; 0 if it is not there. */
   readonly version: number
   /** Revision of the newest transaction. */
@@ -37,7 +37,7 @@ export interface Writer {
 }
 
 /** Where the store's keys are in etcd. */
-export interface Layout {
+export interface EtcdKeyLayout {
   /** What comes before the key of every record. */
   readonly records: string
   /** The writer's key; it comes after all records. */
@@ -45,12 +45,12 @@ export interface Layout {
 }
 
 /** The keys of a store below a prefix. */
-export function layoutOf(prefix: string): Layout {
+export function layoutOf(prefix: string): EtcdKeyLayout {
   return { records: `${prefix}/records/`, writer: `${prefix}/writer` }
 }
 
 /** The first key after all that begin with a text. */
-export function endOf(prefix: string): Buffer {
+export function prefixRangeEnd(prefix: string): Buffer {
   const end = Buffer.from(prefix)
   // Prefixes are printable ASCII, so the last byte can always be raised.
   end[end.length - 1]! += 1
@@ -61,13 +61,13 @@ export function endOf(prefix: string): Buffer {
  * Whether something has to be read before the transaction: a record that it guards, or whether what
  * it removes is there, since a transaction that changes nothing has no revision.
  */
-export function needsLook({ guards, operations }: Transaction): boolean {
+export function needsReadFirst({ guards, operations }: Transaction): boolean {
   return guards.length > 0 || !operations.some(({ type }) => type === 'put')
 }
 
 /** How many of the transactions can share one request. */
-export function countJoined(transactions: readonly Transaction[]): number {
-  if (transactions.slice(0, 1).some(needsLook)) return 1
+export function countBatchable(transactions: readonly Transaction[]): number {
+  if (transactions.slice(0, 1).some(needsReadFirst)) return 1
   const bytes = new Map<string, number>()
   let total = 0
   for (const [index, transaction] of transactions.entries()) {
@@ -77,7 +77,7 @@ export function countJoined(transactions: readonly Transaction[]): number {
       bytes.set(operation.key, size)
     }
     const isLarge = bytes.size > MAX_TRANSACTION_ITEMS || total > MAX_TRANSACTION_BYTES
-    if (index > 0 && (isLarge || needsLook(transaction))) return index
+    if (index > 0 && (isLarge || needsReadFirst(transaction))) return index
   }
   return transactions.length
 }
@@ -92,11 +92,11 @@ function bytesOf(operation: Operation): number {
  * written once, as the last one leaves it: etcd refuses a request that writes a record twice.
  */
 export function requestOf(
-  layout: Layout,
+  layout: EtcdKeyLayout,
   transactions: readonly Transaction[],
-  writer: Writer,
+  writer: WriterRecord,
   mark: string,
-): { readonly request: TxnRequest; readonly next: Writer } {
+): { readonly request: TxnRequest; readonly next: WriterRecord } {
   const last = new Map<string, { readonly operation: Operation; readonly revision: number }>()
   let { revision } = writer
   for (const { operations } of transactions) {
@@ -118,14 +118,14 @@ export function requestOf(
     return { request: { $case: 'requestDeleteRange', value: { key, rangeEnd: NOTHING } } }
   })
   const next = { version: writer.version + 1, revision, mark, removed }
-  return { request: fenced(layout, writer, next, steps), next }
+  return { request: fencedRequest(layout, writer, next, steps), next }
 }
 
 /** Runs the steps and updates the writer record, unless another writer has changed it. */
-export function fenced(
-  layout: Layout,
-  writer: Writer,
-  { mark, removed, revision }: Writer,
+export function fencedRequest(
+  layout: EtcdKeyLayout,
+  writer: WriterRecord,
+  { mark, removed, revision }: WriterRecord,
   steps: readonly RequestOp[],
 ): TxnRequest {
   const key = Buffer.from(layout.writer)
@@ -172,14 +172,14 @@ export function compareVersion(key: string, version: number): Compare {
 }
 
 /** The writer's record as etcd has it; one that was never written if there is none. */
-export function writerOf(record: EtcdRecord | undefined): Writer {
+export function writerOf(record: EtcdRecord | undefined): WriterRecord {
   if (record === undefined) return { version: 0, revision: 0, mark: '', removed: {} }
   const { mark, removed, revision } = JSON.parse(record.value.toString('utf8'))
   return { version: Number(record.version), revision, mark, removed }
 }
 
 /** A record as etcd has it. */
-export function recordOf({ key, value }: EtcdRecord, { records }: Layout): KeyValue {
+export function recordOf({ key, value }: EtcdRecord, { records }: EtcdKeyLayout): KeyValue {
   const text = value.toString('utf8')
   const end = text.indexOf(' ')
   return {

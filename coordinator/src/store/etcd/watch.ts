@@ -4,15 +4,15 @@ import { type Event, WatchService } from '@keelson/shared/etcd-api'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import type { Change } from '../store.ts'
 import type { EtcdClient } from './client.ts'
-import { compacted, findMoment } from './revisions.ts'
-import { endOf, type Layout, recordOf, writerOf } from './transactions.ts'
+import { etcdCompactedError, findEtcdRevision } from './revisions.ts'
+import { type EtcdKeyLayout, prefixRangeEnd, recordOf, writerOf } from './transactions.ts'
 
 /** What to follow. */
 export interface FollowOptions {
   readonly fromRevision: number
   /** Ends it. */
   readonly signal: AbortSignal
-  readonly layout: Layout
+  readonly layout: EtcdKeyLayout
   readonly clock: Clock
   readonly rng: Rng
 }
@@ -43,7 +43,7 @@ export async function* watchEtcd(
 
 /**
  * Everything that happens from a revision on, also requests without any change that is left. Raises
- * OUT_OF_RANGE (reason `compacted`) when that is not kept any more.
+ * OUT_OF_RANGE (reason `etcdCompactedError`) when that is not kept any more.
  */
 export async function* followEtcd(
   client: EtcdClient,
@@ -52,14 +52,14 @@ export async function* followEtcd(
   let next = fromRevision
   for (let failures = 0; !signal.aborted; ) {
     try {
-      const startRevision = BigInt(await findMoment(client, layout, next))
+      const startRevision = BigInt(await findEtcdRevision(client, layout, next))
       // The writer's record comes along: it knows at which revision records were removed.
-      const range = { key: Buffer.from(layout.records), rangeEnd: endOf(layout.writer) }
+      const range = { key: Buffer.from(layout.records), rangeEnd: prefixRangeEnd(layout.writer) }
       const value = { ...range, startRevision }
       const request = { requestUnion: { $case: 'createRequest', value } } as const
       for await (const answer of client.follow(WatchService.watch, request, signal)) {
         failures = 0
-        if (answer.compactRevision > 0n) throw compacted(next)
+        if (answer.compactRevision > 0n) throw etcdCompactedError(next)
         if (answer.canceled) throw new KeelsonError('UNAVAILABLE', answer.cancelReason)
         for (const events of Map.groupBy(answer.events, ({ kv }) => kv!.modRevision).values()) {
           const { changes, revision } = commitOf(events, layout)
@@ -76,7 +76,7 @@ export async function* followEtcd(
   }
 }
 
-function commitOf(events: readonly Event[], layout: Layout): Commit {
+function commitOf(events: readonly Event[], layout: EtcdKeyLayout): Commit {
   const isWriter = ({ kv }: Event) => kv!.key.toString('latin1') === layout.writer
   const { removed, revision } = writerOf(events.find(isWriter)?.kv)
   const changes = events.flatMap((event): Change[] => {

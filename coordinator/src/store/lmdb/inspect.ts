@@ -12,7 +12,6 @@ import {
   BRANCH,
   createPages,
   Damage,
-  damaged,
   INTEGER_KEY,
   LEAF,
   META_PAGES,
@@ -25,6 +24,7 @@ import {
   readNewestMeta,
   readNumber,
   type Tree,
+  throwDamage,
 } from './pages.ts'
 
 /** What is in a data file. */
@@ -83,7 +83,8 @@ function inspect(file: number, sizeBytes: number, visit: RecordVisitor): Inspect
     })
     recordPages = pages.used() - freeListPages
     for (const page of free)
-      if (pages.isUsed(page)) attempt(() => damaged(`page ${page} is in use and listed as free`))
+      if (pages.isUsed(page))
+        attempt(() => throwDamage(`page ${page} is in use and listed as free`))
     freePages = free.length
   })
   return { damages, recordPages, freeListPages, freePages }
@@ -109,7 +110,7 @@ function walk(
         entries++
         const key = nodeKey(page, bytes, node)
         if ((previous && compare(previous, key) >= 0) || (floor && compare(floor, key) > 0))
-          damaged(`page ${page} has keys out of order`)
+          throwDamage(`page ${page} has keys out of order`)
         previous = key
         visit(key, nodeValue(pages, page, bytes, node, key.length))
       })
@@ -127,25 +128,26 @@ function walk(
         const key = nodeKey(page, bytes, node)
         // The first key of a branch stands for "everything before the second" and is not compared.
         if (index > 0) {
-          if (previous && compare(previous, key) >= 0) damaged(`page ${page} has keys out of order`)
+          if (previous && compare(previous, key) >= 0)
+            throwDamage(`page ${page} has keys out of order`)
           floor = key
         }
         const child = bytes.readUInt32LE(node) + bytes.readUInt16LE(node + 4) * 2 ** 32
         const before = entries
         walkPage(child, depth + 1)
-        if (index > 0 && before === entries) damaged(`page ${child} is empty`)
+        if (index > 0 && before === entries) throwDamage(`page ${child} is empty`)
       })
     }
   }
 
   attempt(() => {
     if (tree.root === NO_PAGE && tree.depth === 0) return
-    if (tree.depth < 1 || tree.depth > MAX_DEPTH) damaged(`${tree.name}: depth ${tree.depth}`)
+    if (tree.depth < 1 || tree.depth > MAX_DEPTH) throwDamage(`${tree.name}: depth ${tree.depth}`)
     walkPage(tree.root, 1)
   })
   attempt(() => {
     if (entries !== tree.entries)
-      damaged(`${tree.name}: ${entries} entries were found, ${tree.entries} should be there`)
+      throwDamage(`${tree.name}: ${entries} entries were found, ${tree.entries} should be there`)
   })
 }
 
@@ -154,12 +156,13 @@ function nodesOf(page: number, bytes: Buffer): number[] {
   const body = bytes.length - PAGE_HEADER_BYTES
   const lower = bytes.readUInt16LE(20)
   const upper = bytes.readUInt16LE(22)
-  if (lower % 2 !== 0 || lower > upper || upper > body) damaged(`page ${page} has a wrong layout`)
+  if (lower % 2 !== 0 || lower > upper || upper > body)
+    throwDamage(`page ${page} has a wrong layout`)
   const nodes: number[] = []
   for (let at = PAGE_HEADER_BYTES; at < PAGE_HEADER_BYTES + lower; at += 2) {
     const node = bytes.readUInt16LE(at)
     if (node < upper || node % 2 !== 0 || node + NODE_HEADER_BYTES > body)
-      damaged(`page ${page} has a node at ${node}`)
+      throwDamage(`page ${page} has a node at ${node}`)
     nodes.push(PAGE_HEADER_BYTES + node)
   }
   return nodes
@@ -168,7 +171,7 @@ function nodesOf(page: number, bytes: Buffer): number[] {
 function nodeKey(page: number, bytes: Buffer, node: number): Buffer {
   const start = node + NODE_HEADER_BYTES
   const end = start + bytes.readUInt16LE(node + 6)
-  if (end > bytes.length) damaged(`page ${page} has a key past its end`)
+  if (end > bytes.length) throwDamage(`page ${page} has a key past its end`)
   return bytes.subarray(start, end)
 }
 
@@ -184,20 +187,21 @@ function nodeValue(
   const start = node + NODE_HEADER_BYTES + keyBytes
   const end = start + (flags === BIG_DATA ? 24 : size)
   if ((flags !== 0 && flags !== BIG_DATA) || end > bytes.length)
-    damaged(`page ${page} has a value past its end`)
+    throwDamage(`page ${page} has a value past its end`)
   if (flags === 0) return bytes.subarray(start, end)
   // A large value is on pages of its own; the node says which and how many. They can be more than
   // it needs, because a smaller value that takes the place of a larger one keeps its pages.
   const count = readNumber(bytes, start + 16)
   if (PAGE_HEADER_BYTES + size > count * pages.pageBytes)
-    damaged(`page ${page} has a value of ${size} bytes on ${count} pages`)
+    throwDamage(`page ${page} has a value of ${size} bytes on ${count} pages`)
   const large = pages.read(readNumber(bytes, start), count, OVERFLOW)
-  if (large.readUInt32LE(20) !== count) damaged(`page ${page} has an inconsistent overflow value`)
+  if (large.readUInt32LE(20) !== count)
+    throwDamage(`page ${page} has an inconsistent overflow value`)
   return large.subarray(PAGE_HEADER_BYTES, PAGE_HEADER_BYTES + size)
 }
 
 function compareIntegers(a: Buffer, b: Buffer): number {
-  if (a.length !== 8 || b.length !== 8) damaged('free list: a key is not a transaction number')
+  if (a.length !== 8 || b.length !== 8) throwDamage('free list: a key is not a transaction number')
   return readNumber(a, 0) - readNumber(b, 0)
 }
 
@@ -208,7 +212,7 @@ function compareIntegers(a: Buffer, b: Buffer): number {
 function collectFree(key: Buffer, value: Buffer, meta: Meta, free: number[]): void {
   const name = `free list entry ${key.toString('hex')}`
   const length = value.length >= 8 ? readNumber(value, 0) : NO_PAGE
-  if (key.length !== 8 || length * 8 + 8 > value.length) damaged(`${name} has a wrong length`)
+  if (key.length !== 8 || length * 8 + 8 > value.length) throwDamage(`${name} has a wrong length`)
   for (let index = 1; index <= length; index++) {
     let page = Number(value.readBigInt64LE(index * 8))
     let count = 1
@@ -219,7 +223,7 @@ function collectFree(key: Buffer, value: Buffer, meta: Meta, free: number[]): vo
       page = index <= length ? Number(value.readBigInt64LE(index * 8)) : 0
     }
     if (page < META_PAGES || page + count - 1 > meta.lastPage)
-      damaged(`${name} lists pages outside 2..${meta.lastPage}`)
+      throwDamage(`${name} lists pages outside 2..${meta.lastPage}`)
     for (let at = page; at < page + count; at++) free.push(at)
   }
 }

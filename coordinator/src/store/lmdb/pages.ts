@@ -6,7 +6,7 @@ import { errorChain } from '@keelson/shared/errors'
 export class Damage extends Error {}
 
 /** Ends the part being read: `message` says what is wrong with it. */
-export function damaged(message: string): never {
+export function throwDamage(message: string): never {
   throw new Damage(message)
 }
 
@@ -72,17 +72,21 @@ export function createPages(file: number, sizeBytes: number, meta: Meta): Pages 
   const { pageBytes, lastPage, transaction } = meta
   const pagesInFile = Math.floor(sizeBytes / pageBytes)
   if (lastPage > pagesInFile + MAX_UNWRITTEN_PAGES)
-    damaged(`page ${lastPage} is said to be the last, the file ends after page ${pagesInFile - 1}`)
+    throwDamage(
+      `page ${lastPage} is said to be the last, the file ends after page ${pagesInFile - 1}`,
+    )
   const seen = new Uint8Array(pagesInFile)
   let used = 0
 
   function claim(page: number, count: number): void {
     if (page < META_PAGES || page + count - 1 > lastPage)
-      damaged(`page ${page} is referred to but outside 2..${lastPage}`)
+      throwDamage(`page ${page} is referred to but outside 2..${lastPage}`)
     if (page + count > pagesInFile)
-      damaged(`page ${page + count - 1} is missing: the file ends after page ${pagesInFile - 1}`)
+      throwDamage(
+        `page ${page + count - 1} is missing: the file ends after page ${pagesInFile - 1}`,
+      )
     for (let at = page; at < page + count; at++) {
-      if (seen[at]) damaged(`page ${at} is used twice`)
+      if (seen[at]) throwDamage(`page ${at} is used twice`)
       seen[at] = 1
     }
     used += count
@@ -95,8 +99,9 @@ export function createPages(file: number, sizeBytes: number, meta: Meta): Pages 
       const bytes = readAt(file, page * pageBytes, count * pageBytes)
       const kind = bytes.readUInt16LE(18) & KIND_MASK
       if (readNumber(bytes, 0) !== page || (kind & kinds) === 0 || (kind & (kind - 1)) !== 0)
-        damaged(`page ${page} has an unexpected header`)
-      if (readNumber(bytes, 8) > transaction) damaged(`page ${page} is from a later transaction`)
+        throwDamage(`page ${page} has an unexpected header`)
+      if (readNumber(bytes, 8) > transaction)
+        throwDamage(`page ${page} is from a later transaction`)
       return bytes
     },
     used: () => used,
@@ -108,10 +113,12 @@ function readAt(file: number, position: number, length: number): Buffer {
   const bytes = Buffer.allocUnsafe(length)
   try {
     const count = readSync(file, bytes, 0, length, position)
-    if (count !== length) damaged(`file ends at byte ${position + count}`)
+    if (count !== length) throwDamage(`file ends at byte ${position + count}`)
   } catch (error) {
     if (error instanceof Damage) throw error
-    damaged(`bytes ${position} to ${position + length - 1} cannot be read: ${errorChain(error)}`)
+    throwDamage(
+      `bytes ${position} to ${position + length - 1} cannot be read: ${errorChain(error)}`,
+    )
   }
   return bytes
 }
@@ -132,7 +139,7 @@ export function readNewestMeta(file: number, sizeBytes: number): Meta {
   const distance = first.transaction - second.transaction
   const untouched = distance === 0 && first.transaction === 0
   if (Math.abs(distance) !== 1 && !untouched)
-    damaged(`meta pages are of transactions ${first.transaction} and ${second.transaction}`)
+    throwDamage(`meta pages are of transactions ${first.transaction} and ${second.transaction}`)
   for (const meta of [first, second]) checkRoot(file, sizeBytes, meta)
   return distance > 0 ? first : second
 }
@@ -142,30 +149,32 @@ function checkRoot(file: number, sizeBytes: number, { records, ...meta }: Meta):
   if (meta.transaction === 0) return
   const at = records.root * meta.pageBytes
   if (at + meta.pageBytes > sizeBytes)
-    damaged(`page ${records.root} is missing: it is the root of transaction ${meta.transaction}`)
+    throwDamage(
+      `page ${records.root} is missing: it is the root of transaction ${meta.transaction}`,
+    )
   const transaction = readNumber(readAt(file, at, PAGE_HEADER_BYTES), 8)
   if (transaction !== meta.transaction)
-    damaged(`the root of transaction ${meta.transaction} is of transaction ${transaction}`)
+    throwDamage(`the root of transaction ${meta.transaction} is of transaction ${transaction}`)
 }
 
 function readMeta(file: number, sizeBytes: number, page: number, pageBytes: number): Meta {
   const at = page * pageBytes
-  if (sizeBytes < at + 4096) damaged(`file has ${sizeBytes} bytes, too few for its meta pages`)
+  if (sizeBytes < at + 4096) throwDamage(`file has ${sizeBytes} bytes, too few for its meta pages`)
   const bytes = readAt(file, at, PAGE_HEADER_BYTES + META_BYTES)
   const meta = bytes.subarray(PAGE_HEADER_BYTES)
   if ((bytes.readUInt16LE(18) & META) === 0 || meta.readUInt32LE(0) !== MAGIC)
-    damaged(`meta page ${page} has no LMDB signature`)
+    throwDamage(`meta page ${page} has no LMDB signature`)
   if (meta.readUInt32LE(4) !== DATA_VERSION)
-    damaged(
+    throwDamage(
       `meta page ${page} is of data version ${meta.readUInt32LE(4)}, known is ${DATA_VERSION}`,
     )
   const size = meta.readUInt32LE(24)
   if (size < 4096 || size > 65_536 || (size & (size - 1)) !== 0 || (page > 0 && size !== pageBytes))
-    damaged(`meta page ${page} declares a page size of ${size} bytes`)
+    throwDamage(`meta page ${page} declares a page size of ${size} bytes`)
   const free = readTree('free list', meta.subarray(24))
   const records = readTree('records', meta.subarray(72))
   if (free.flags !== INTEGER_KEY || records.flags !== 0)
-    damaged(`meta page ${page} has unknown flags ${free.flags} and ${records.flags}`)
+    throwDamage(`meta page ${page} has unknown flags ${free.flags} and ${records.flags}`)
   const lastPage = readNumber(meta, 120)
   return { pageBytes: size, free, records, lastPage, transaction: readNumber(meta, 128) }
 }

@@ -1,4 +1,4 @@
-/** Model agents. Unlike `faithfulReport`, a replica syncs only from a reachable, current peer. */
+/** Model agents. Unlike `convergedReport`, a replica syncs only from a reachable, current peer. */
 import {
   type DesiredItem,
   type DesiredReplica,
@@ -6,18 +6,18 @@ import {
   type ObservedReplica,
   type ObservedState,
   type Replica,
-  wasMade,
+  wasProvisioned,
 } from '@keelson/shared/model'
 import { deriveDesiredState } from '../../dispatch/index.ts'
 import { isOnline } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { replicationState } from '../replicated.ts'
-import { faithfulReport } from '../report.ts'
+import { convergedReport } from '../report.ts'
 
 /** The next report of a node. It depends only on the state, so it survives a leader change. */
 export function nextReport(state: StateView, node: string): ObservedState {
   const desired = deriveDesiredState(state, node)
-  const report = faithfulReport(state, node, desired)
+  const report = convergedReport(state, node, desired)
   return {
     ...report,
     replicas: report.replicas.map((item, index) =>
@@ -32,7 +32,7 @@ export function nextReport(state: StateView, node: string): ObservedState {
 
 /** Whether a replica last reported that it has all data. */
 export function isUpToDate(replica: Replica): boolean {
-  return replica.replication ? replica.replication.disk === 'UpToDate' : wasMade(replica)
+  return replica.replication ? replica.replication.disk === 'UpToDate' : wasProvisioned(replica)
 }
 
 function withDrbdState(
@@ -49,11 +49,11 @@ function withDrbdState(
   const dataPeers = peers
     .filter(({ role }) => role === 'Diskful')
     .map((peer) => replicaOn(peer.node))
-  const reachable = dataPeers.filter((peer) => isOnline(state, peer.node) && wasMade(peer))
+  const reachable = dataPeers.filter((peer) => isOnline(state, peer.node) && wasProvisioned(peer))
   const reachesAll = reachable.length === dataPeers.length
   const hasData =
     isUpToDate({ ...own, ...own.lastWords }) ||
-    (wasMade(own) && (reachable.some(isUpToDate) || (firstSync && reachesAll)))
+    (wasProvisioned(own) && (reachable.some(isUpToDate) || (firstSync && reachesAll)))
   const apart = new Map(
     peers.filter((peer) => !isOnline(state, peer.node)).map((peer) => [peer.node, 0]),
   )

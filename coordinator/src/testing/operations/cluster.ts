@@ -4,31 +4,31 @@ import { replay } from '@keelson/shared/testing'
 import {
   activeBackups,
   type Command,
+  createTransitionCheck,
+  DUAL_PRIMARY_MS,
   decide,
   isOnline,
   needsRefresh,
-  outvotedMachines,
-  SHARED_MS,
   steppedOperations,
-  strandedMachines,
+  vmsNeedingFailover,
+  vmsWithoutQuorum,
+  volumesNeedingDualPrimary,
   volumesToAttach,
-  volumesToShare,
-  watchOperations,
 } from '../../kinds/index.ts'
 import {
   checkInvariants,
   createClusterState,
   parseRecordKey,
-  RECORD_FORMS,
   RECORD_KINDS,
+  RECORD_SCHEMAS,
   type StateView,
-  storedForms,
+  storedSchemaVersions,
   type Write,
 } from '../../state/index.ts'
-import { untoldCarriers } from '../carriers.ts'
+import { pendingAssignments } from '../carriers.ts'
 import { createDecideScript } from '../script-verbs.ts'
-import { healing } from '../walk-commands.ts'
-import { createStamps, type Fields, made, type World } from '../world.ts'
+import { healingCommands } from '../walk-commands.ts'
+import { createStamps, type Fields, stampedCommand, type World } from '../world.ts'
 import { nextReport } from './agents.ts'
 
 /** What a leader leaves behind: the encoded records by store key, and the time. */
@@ -58,11 +58,11 @@ const MAX_ROUNDS = 40
 
 /** Encodes a world's records as the store has them. */
 export function saveCluster({ now, state }: Pick<World, 'now' | 'state'>): StoredCluster {
-  const { written } = storedForms(state.cluster.get('info'))
+  const { written } = storedSchemaVersions(state.cluster.get('info'))
   const records = RECORD_KINDS.filter((kind) => kind !== 'event').flatMap((kind) =>
     [...state.table(kind).entries()].map(([id, value]) => [
       `${kind}/${id}`,
-      RECORD_FORMS.encode({ kind, value }, written),
+      RECORD_SCHEMAS.encode({ kind, value }, written),
     ]),
   )
   return { now: now(), records: Object.fromEntries(records) }
@@ -72,7 +72,7 @@ function loadWorld({ now, records }: StoredCluster, check?: CommandCheck): World
   const state = createClusterState()
   const writes = Object.entries(records).map(([key, text]) => {
     const { id, kind } = parseRecordKey(key)
-    return { kind, id, value: RECORD_FORMS.decode(kind, id, text) } as Write
+    return { kind, id, value: RECORD_SCHEMAS.decode(kind, id, text) } as Write
   })
   state.apply(writes, 1)
   const stamps = createStamps()
@@ -85,7 +85,7 @@ function loadWorld({ now, records }: StoredCluster, check?: CommandCheck): World
     decide(command) {
       const decision = decide(state, command)
       if (decision.writes.length === 0 || command.dryRun) return decision
-      const strayed = watchOperations(state, command)
+      const strayed = createTransitionCheck(state, command)
       const verify = check?.(state, command)
       state.apply(decision.writes, state.revision + 1)
       stamps.advance(10)
@@ -94,7 +94,8 @@ function loadWorld({ now, records }: StoredCluster, check?: CommandCheck): World
       verify?.()
       return decision
     },
-    run: (type, subject, fields) => world.decide(made(world, type, subject, fields)).outcome,
+    run: (type, subject, fields) =>
+      world.decide(stampedCommand(world, type, subject, fields)).outcome,
   }
   return world
 }
@@ -118,7 +119,7 @@ export function loadCluster(stored: StoredCluster, check?: CommandCheck): ModelC
       const output = await replay(`${lines.join('\n')}\n----\n`, createDecideScript(world))
       assert(!/^error/m.test(output), output)
     },
-    attempt: (type, fields) => refusalOf(made(world, type, '', fields)),
+    attempt: (type, fields) => refusalOf(stampedCommand(world, type, '', fields)),
     *steps() {
       for (let round = 0, start = 0; start < state.revision; round++) {
         assert(round < MAX_ROUNDS, 'the cluster settles')
@@ -153,7 +154,7 @@ const RETRIED: ReadonlySet<Command['type']> = new Set([
 function* oneRound(world: World): Generator<Command> {
   const { state } = world
   const command = <T extends Command['type']>(type: T, fields: Fields<T>): Command =>
-    made(world, type, '', fields)
+    stampedCommand(world, type, '', fields)
   yield command('RefreshVolumes', {
     volumes: state.volumes.sortedIds().filter((name) => needsRefresh(state, name)),
   })
@@ -168,20 +169,20 @@ function* oneRound(world: World): Generator<Command> {
   for (const name of state.table('dataBackupTarget').sortedIds())
     yield command('AdvanceBackupTarget', { name })
   for (const name of activeBackups(state).endedRestores) yield command('CleanUpRestore', { name })
-  yield* healing(world)
+  yield* healingCommands(world)
   if (state.virtualMachines.size === 0) return
   yield command('RefreshVirtualMachines', { machines: state.virtualMachines.sortedIds() })
   yield command('FinishDetaches', { volumes: state.volumes.sortedIds() })
   for (const name of state.table('vmSnapshot').sortedIds())
     yield command('RefreshVmSnapshot', { name })
-  for (const name of [...strandedMachines(state), ...outvotedMachines(state)])
+  for (const name of [...vmsNeedingFailover(state), ...vmsWithoutQuorum(state)])
     yield command('MoveVirtualMachine', { name, toNode: '', isOutvoted: true })
-  yield command('TellCarriers', { carriers: untoldCarriers(state) })
+  yield command('TellCarriers', { carriers: pendingAssignments(state) })
   for (const item of [...state.table('hostItem').values()]) {
     const { node } = item
     for (const volume of volumesToAttach(state, item))
       yield command('AttachVolume', { volume, node, sharedMs: 0, force: false })
-    for (const volume of volumesToShare(state, item, world.now()))
-      yield command('AttachVolume', { volume, node, sharedMs: SHARED_MS, force: false })
+    for (const volume of volumesNeedingDualPrimary(state, item, world.now()))
+      yield command('AttachVolume', { volume, node, sharedMs: DUAL_PRIMARY_MS, force: false })
   }
 }

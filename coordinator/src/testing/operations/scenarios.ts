@@ -1,6 +1,6 @@
 /** How to start each kind of operation. The compiler demands a scenario for a new kind. */
 import { EVICTS_LABEL, type OperationKind } from '@keelson/shared/model'
-import { RECORD_FORMS } from '../../state/index.ts'
+import { RECORD_SCHEMAS } from '../../state/index.ts'
 import { createWorld } from '../world.ts'
 import { loadCluster, type ModelCluster, saveCluster } from './cluster.ts'
 
@@ -227,7 +227,7 @@ export async function prepareCluster({
   prepare = [],
 }: Omit<Scenario, 'start'>): Promise<ModelCluster> {
   const cluster = loadCluster(saveCluster(createWorld()))
-  cluster.run('SetRecordForms', '', { forms: { oldest: 1, written: RECORD_FORMS.newest } })
+  cluster.run('SetRecordForms', '', { forms: { oldest: 1, written: RECORD_SCHEMAS.newest } })
   const join = (node: string): string[] => [
     `node ${node} --transfers --capabilities ${CAPABILITIES}`,
     `drbd ${node} ${layout === 'DRBD 8.4' ? 8 : 9}`,

@@ -1,16 +1,16 @@
 /** Deletes the objects of a deleted app that Kubernetes' garbage collector does not find. */
 import type { Selection } from '@keelson/shared/apps'
 import type { KubeObject } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
-import { keyIn, type Live } from './live.ts'
+import type { ControllerContext } from '../world.ts'
+import { appObjectKey, type LiveObjects } from './live.ts'
 import { isOwnedBy, type Owner, prune } from './parts.ts'
 
 const NOTHING = { objects: new Map(), waiting: new Map() } as const
 
 /** Whether the app was deleted with `--cascade=orphan`, which keeps its servers and data. */
 export async function isOrphaning(
-  { api }: World,
-  live: Live,
+  { api }: ControllerContext,
+  live: LiveObjects,
   owner: Owner,
   { metadata }: KubeObject,
 ): Promise<boolean> {
@@ -20,7 +20,7 @@ export async function isOrphaning(
   for (const named of owner.recorded.filter(({ hash }) => hash !== undefined)) {
     const kind = await live.kindOf(named)
     const object =
-      kind?.namespaced && (await api.get(kind, keyIn(kind, owner.namespace, named.name)))
+      kind?.namespaced && (await api.get(kind, appObjectKey(kind, owner.namespace, named.name)))
     if (object && isOwnedBy(owner, object)) return false
     if (object) hasOrphans = true
   }
@@ -29,8 +29,8 @@ export async function isOrphaning(
 
 /** Deletes the app's own objects, then the selected ones. Returns those selected that it found. */
 export async function cleanUp(
-  world: World,
-  live: Live,
+  world: ControllerContext,
+  live: LiveObjects,
   owner: Owner,
   selections: readonly Selection[],
 ): Promise<string[]> {

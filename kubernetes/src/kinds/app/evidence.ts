@@ -2,10 +2,10 @@
 import { APP_KIND, APP_NAME } from '@keelson/shared/apps'
 import { isCode } from '@keelson/shared/errors'
 import { EVENTS, type KubeObject, type ObjectKind, PODS } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import type { Claim, Evidence, Pod, Quota, Warning } from './causes.ts'
-import type { Live } from './live.ts'
-import { askedOnce } from './once.ts'
+import type { LiveObjects } from './live.ts'
+import { cachedRequest } from './once.ts'
 import type { Owner } from './parts.ts'
 
 const CLAIMS = { ...PODS, kind: 'PersistentVolumeClaim', plural: 'persistentvolumeclaims' }
@@ -15,13 +15,13 @@ const CREATORS: Readonly<Record<string, string>> = { StatefulSet: 'apps/v1', Job
 
 /** The apps of a namespace share the requests. */
 export async function collectEvidence(
-  world: World,
-  live: Live,
+  world: ControllerContext,
+  live: LiveObjects,
   { namespace, reference }: Owner,
   { desired, objects }: Pick<Evidence, 'desired' | 'objects'>,
 ): Promise<Evidence> {
   const list = <T extends KubeObject>(kind: ObjectKind, query = {}): Promise<readonly T[]> =>
-    askedOnce(world, `${kind.plural} in ${namespace}`, () =>
+    cachedRequest(world, `${kind.plural} in ${namespace}`, () =>
       world.api.list<T>(kind, { namespace, query }).catch((error) => {
         // The RBAC manifests of earlier releases do not allow listing events.
         if (isCode(error, 'PERMISSION_DENIED')) return []

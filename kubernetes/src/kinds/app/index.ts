@@ -2,11 +2,17 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { loadApp, type App as ManagedApp } from '@keelson/shared/apps'
 import { decodeText } from '@keelson/shared/text'
-import { type App, appDefinition, appKind, readyPath, type Schema } from '../apps-group/index.ts'
-import { keepApp } from './keep.ts'
+import {
+  appDefinition,
+  appKind,
+  type GroupKindModule,
+  readyPath,
+  type Schema,
+} from '../apps-group/index.ts'
+import { createAppController } from './keep.ts'
 
-export { askedOnce, kindsIn } from './once.ts'
-export { keepOwnApps, MANAGED_APPS } from './own.ts'
+export { cachedRequest, discoverKinds } from './once.ts'
+export { createCustomAppController, MANAGED_APPS } from './own.ts'
 
 /** The apps whose files are in a directory. Raises INVALID_ARGUMENT for one with mistakes. */
 export async function readApps(directory: URL): Promise<readonly ManagedApp[]> {
@@ -16,7 +22,7 @@ export async function readApps(directory: URL): Promise<readonly ManagedApp[]> {
 }
 
 /** The kind of an app, with its controller. */
-export function managedApp(app: ManagedApp): App {
+export function managedApp(app: ManagedApp): GroupKindModule {
   const { description, kind, plural, schema, shortNames } = app
   const { default: whole, properties, 'x-kubernetes-validations': rules } = schema
   const names = (what: string): Schema => ({
@@ -68,6 +74,6 @@ export function managedApp(app: ManagedApp): App {
         },
       },
     }),
-    controllers: (world) => [keepApp(app, world)],
+    controllers: (world) => [createAppController(app, world)],
   }
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { patienceMs } from './keep.ts'
+import { requeueDelayMs } from './keep.ts'
 
 const BEGAN = Date.UTC(2026, 0, 1)
 const since = new Date(BEGAN).toISOString()
@@ -15,9 +15,9 @@ it.each([
   [86_400_000, 60_000],
   [-5_000, 10_000],
 ])('looks at an app that waits for %i ms again after %i', (waitedMs, nextMs) => {
-  expect(patienceMs(order, BEGAN + waitedMs)).toBe(nextMs)
+  expect(requeueDelayMs(order, BEGAN + waitedMs)).toBe(nextMs)
 })
 
 it('looks soon at an app of which nothing is known', () => {
-  expect(patienceMs({ metadata: { name: 'a' } }, BEGAN)).toBe(10_000)
+  expect(requeueDelayMs({ metadata: { name: 'a' } }, BEGAN)).toBe(10_000)
 })

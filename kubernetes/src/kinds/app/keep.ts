@@ -3,27 +3,32 @@
  */
 import {
   type App,
+  findIgnoredFields,
   type Instance,
-  idleFields,
   type Rendered,
   unknownFields,
 } from '@keelson/shared/apps'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { finalizerNamed, ownerReference } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { type AppObject, appKind, type Fact, report } from '../apps-group/index.ts'
-import type { World } from '../world.ts'
+import {
+  type AppObject,
+  appKind,
+  type ConditionInput,
+  updateObjectStatus,
+} from '../apps-group/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { findCause } from './causes.ts'
 import { cleanUp, isOrphaning } from './cleanup.ts'
 import { collectEvidence } from './evidence.ts'
-import { liveIn } from './live.ts'
+import { liveObjectsOf } from './live.ts'
 import {
   applyAll,
   type Cause,
-  type Found,
-  hasWide,
+  type FoundObjects,
+  hasClusterScopedObjects,
   isOptional,
-  type Named,
+  type NamedObject,
   type Owner,
   observe,
   prune,
@@ -37,7 +42,7 @@ import { tenantsOf } from './tenants.ts'
 /** An order of an app. */
 type Order = AppObject & {
   readonly spec?: Instance['spec']
-  readonly status?: { readonly objects?: readonly Named[] }
+  readonly status?: { readonly objects?: readonly NamedObject[] }
 }
 
 /** What an operator does is watched; this is for Secrets that it makes. */
@@ -50,11 +55,11 @@ const MESSAGE_CHARACTERS = 2_000
 const { hold, isHeld, letGo } = finalizerNamed('keelson.io/app')
 
 /** Creates the controller; its keys are those of the app's objects. */
-export function keepApp(app: App, world: World): Controller {
+export function createAppController(app: App, world: ControllerContext): Controller {
   const kind = appKind(app.kind, app.plural)
   const { objects } = world
   const orders = objects<Order>(kind)
-  const live = liveIn(world)
+  const live = liveObjectsOf(world)
 
   const ownerOf = (order: Order): Owner => ({
     namespace: order.metadata.namespace ?? '',
@@ -82,7 +87,8 @@ export function keepApp(app: App, world: World): Controller {
     const { own, read } = await observe(live, app, instance)
     const desired = app.render({ ...instance, live: { ...own, ...read } })
     await kept.keep(desired, owner.reference)
-    const needsHold = app.cleanup(instance).length > 0 || (await hasWide(live, desired))
+    const needsHold =
+      app.cleanup(instance).length > 0 || (await hasClusterScopedObjects(live, desired))
     if (needsHold !== isHeld(order)) await (needsHold ? hold : letGo)(world.api, kind, order)
     const { deleting, spare, waiting } = await prune(world, live, owner, desired)
     const { current, failures, named, warnings } = await applyAll(world, live, owner, desired, own)
@@ -101,7 +107,7 @@ export function keepApp(app: App, world: World): Controller {
       cause = findCause(evidence) ?? cause
       if (cause.reason !== 'QuotaExceeded') await retryStalledJobs(world, evidence)
     }
-    const ready: Fact = cause
+    const ready: ConditionInput = cause
       ? notReady(cause)
       : { type: 'Ready', status: 'True', reason: 'Ready', message: rendered.progress }
     const facts = [
@@ -110,7 +116,7 @@ export function keepApp(app: App, world: World): Controller {
       ...spareFacts(spare),
       ...warningFacts([...rendered.warnings, ...warnings]),
     ]
-    await report(world, kind, order, facts, {
+    await updateObjectStatus(world, kind, order, facts, {
       objects: [...named, ...waiting, ...deleting, ...spare],
       progress: ready.message,
       secrets: rendered.secrets,
@@ -119,7 +125,7 @@ export function keepApp(app: App, world: World): Controller {
         Object.entries(rendered.glance).map(([field, text]) => [field, text || null]),
       ),
     })
-    return cause ? patienceMs(order, world.now()) : PERIOD_MS
+    return cause ? requeueDelayMs(order, world.now()) : PERIOD_MS
   }
 
   async function finalize(order: Order): Promise<number | undefined> {
@@ -139,7 +145,7 @@ export function keepApp(app: App, world: World): Controller {
 
   function reportOnly(order: Order, cause: Cause): Promise<void> {
     const ready = notReady(cause)
-    return report(world, kind, order, [ready], { progress: ready.message })
+    return updateObjectStatus(world, kind, order, [ready], { progress: ready.message })
   }
 
   return {
@@ -161,7 +167,7 @@ export function keepApp(app: App, world: World): Controller {
       } catch (error) {
         if (!isCode(error, 'INVALID_ARGUMENT') && !isCode(error, 'PERMISSION_DENIED')) throw error
         await reportOnly(order, { reason: 'Refused', message: KeelsonError.from(error).message })
-        return patienceMs(order, world.now())
+        return requeueDelayMs(order, world.now())
       }
     },
   }
@@ -171,7 +177,10 @@ export function keepApp(app: App, world: World): Controller {
  * The delay before a waiting app is reconciled again. It grows with the wait, which favours new
  * apps.
  */
-export function patienceMs({ metadata, status }: Pick<Order, 'metadata' | 'status'>, now: number) {
+export function requeueDelayMs(
+  { metadata, status }: Pick<Order, 'metadata' | 'status'>,
+  now: number,
+) {
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')
   const since = Date.parse(ready?.lastTransitionTime ?? metadata.creationTimestamp ?? '')
   return Math.min(LATE_MS, Math.max(SOON_MS, now - since || 0))
@@ -180,9 +189,9 @@ export function patienceMs({ metadata, status }: Pick<Order, 'metadata' | 'statu
 /** What is left to do before the current generation serves clients. */
 function unfinished(
   { isReady, objects, progress, waiting }: Rendered,
-  current: Found,
-  read: Found,
-  deleting: readonly Named[],
+  current: FoundObjects,
+  read: FoundObjects,
+  deleting: readonly NamedObject[],
 ): Cause | undefined {
   if (!isReady && progress !== '') return { reason: 'Progressing', message: progress }
   if (!isReady) {
@@ -198,19 +207,19 @@ function unfinished(
   return message ? { reason: 'Progressing', message } : undefined
 }
 
-function notReady({ message, reason }: Cause): Fact {
+function notReady({ message, reason }: Cause): ConditionInput {
   const line = message.replaceAll(/\s+/g, ' ').slice(0, MESSAGE_CHARACTERS)
   return { type: 'Ready', status: 'False', reason, message: line }
 }
 
-function warningFacts(warnings: readonly string[]): readonly Fact[] {
+function warningFacts(warnings: readonly string[]): readonly ConditionInput[] {
   if (warnings.length === 0) return []
   return [
     { type: 'Warning', status: 'True', reason: 'NeedsAttention', message: warnings.join('; ') },
   ]
 }
 
-function spareFacts(spare: readonly Named[]): readonly Fact[] {
+function spareFacts(spare: readonly NamedObject[]): readonly ConditionInput[] {
   if (spare.length === 0) return []
   const names = spare.map(({ name }) => name).join(', ')
   const message = `no server uses ${names} now; delete unneeded claims with kubectl delete pvc`
@@ -218,8 +227,8 @@ function spareFacts(spare: readonly Named[]): readonly Fact[] {
 }
 
 /** Reports fields that have no effect, so that users do not assume they work. */
-function notesOn({ schema }: App, { spec }: Order): readonly Fact[] {
-  const notes = [...unknownFields(spec, schema), ...idleFields(spec, schema)]
+function notesOn({ schema }: App, { spec }: Order): readonly ConditionInput[] {
+  const notes = [...unknownFields(spec, schema), ...findIgnoredFields(spec, schema)]
   if (notes.length === 0) return []
   return [{ type: 'FieldsIgnored', status: 'True', reason: 'NoEffect', message: notes.join('; ') }]
 }

@@ -2,8 +2,8 @@
 import { APP_KIND, APP_NAME, type AppObject } from '@keelson/shared/apps'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { Mirror } from '../../mirror/index.ts'
-import type { World } from '../world.ts'
-import { kindsIn } from './once.ts'
+import type { ControllerContext } from '../world.ts'
+import { discoverKinds } from './once.ts'
 
 /** Kinds whose contents are read when they are needed, and not kept: Secrets are among them. */
 const READ: Readonly<Record<string, ObjectKind>> = Object.fromEntries(
@@ -21,10 +21,10 @@ const READ: Readonly<Record<string, ObjectKind>> = Object.fromEntries(
 )
 
 /** Annotation with the namespace of the app, on objects of the whole cluster. */
-export const TENANT = 'apps.keelson.io/tenant'
+export const TENANT_ANNOTATION = 'apps.keelson.io/tenant'
 
 /** Access to the objects that apps render. */
-export interface Live {
+export interface LiveObjects {
   /** Resolves a kind's API location; undefined if it is not installed. */
   kindOf(object: Pick<AppObject, 'apiVersion' | 'kind'>): Promise<ObjectKind | undefined>
   /** The object as it is; of kinds that are watched only its metadata and status. */
@@ -36,14 +36,14 @@ export interface Live {
 }
 
 /** Key of an object of an app: some belong to the whole cluster. */
-export function keyIn({ namespaced }: ObjectKind, namespace: string, name: string): string {
+export function appObjectKey({ namespaced }: ObjectKind, namespace: string, name: string): string {
   return namespaced ? `${namespace}/${name}` : name
 }
 
-const lives = new WeakMap<World, Live>()
+const lives = new WeakMap<ControllerContext, LiveObjects>()
 
 /** One instance for all apps of a controller context. */
-export function liveIn(world: World): Live {
+export function liveObjectsOf(world: ControllerContext): LiveObjects {
   const known = lives.get(world)
   if (known) return known
   const fresh = createLive(world)
@@ -51,7 +51,7 @@ export function liveIn(world: World): Live {
   return fresh
 }
 
-function createLive(world: World): Live {
+function createLive(world: ControllerContext): LiveObjects {
   const { api, objects } = world
   const kinds = new Map<string, ObjectKind>()
   const mirrors = new Map<ObjectKind, Mirror<KubeObject>>()
@@ -69,7 +69,7 @@ function createLive(world: World): Live {
     mirror.onChange((key) => {
       const metadata = mirror.all().get(key)?.metadata
       const { labels = {} } = metadata ?? {}
-      const namespace = metadata?.namespace ?? metadata?.annotations?.[TENANT]
+      const namespace = metadata?.namespace ?? metadata?.annotations?.[TENANT_ANNOTATION]
       const { [APP_KIND]: owner, [APP_NAME]: name } = labels
       const app = owner && name ? `${owner} ${namespace}/${name}` : owners.get(key)
       if (app === undefined) return
@@ -83,14 +83,15 @@ function createLive(world: World): Live {
     const id = `${apiVersion} ${kind}`
     const known = READ[id] ?? kinds.get(id)
     if (known) return known
-    for (const one of await kindsIn(world, apiVersion)) kinds.set(`${apiVersion} ${one.kind}`, one)
+    for (const one of await discoverKinds(world, apiVersion))
+      kinds.set(`${apiVersion} ${one.kind}`, one)
     return kinds.get(id)
   }
 
   async function get(object: AppObject, namespace: string): Promise<KubeObject | undefined> {
     const kind = await kindOf(object)
     if (!kind) return undefined
-    const key = keyIn(kind, namespace, object.metadata.name)
+    const key = appObjectKey(kind, namespace, object.metadata.name)
     if (READ[`${object.apiVersion} ${object.kind}`]) return api.get(kind, key)
     const mirror = watched(kind)
     await mirror.listed
@@ -105,7 +106,7 @@ function createLive(world: World): Live {
       if (!kind) return undefined
       // What belongs to the whole cluster is not watched: no change of it is about one app.
       if (kind.namespaced && !(await get(object, namespace))) return undefined
-      return api.get(kind, keyIn(kind, namespace, object.metadata.name))
+      return api.get(kind, appObjectKey(kind, namespace, object.metadata.name))
     },
     onChange: (listen) => void listeners.push(listen),
   }

@@ -1,5 +1,5 @@
 /** Briefly caches the API server responses that thousands of apps share. */
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 
 /** For so long an answer counts as new. */
 const FRESH_MS = 5_000
@@ -9,11 +9,11 @@ interface Round {
   readonly answers: Map<string, Promise<unknown>>
 }
 
-const rounds = new WeakMap<World['api'], Round>()
+const rounds = new WeakMap<ControllerContext['api'], Round>()
 
 /** The result of `ask`, or a recent result of the same request. */
-export function askedOnce<T>(
-  { api, now }: Pick<World, 'api' | 'now'>,
+export function cachedRequest<T>(
+  { api, now }: Pick<ControllerContext, 'api' | 'now'>,
   question: string,
   ask: () => Promise<T>,
 ): Promise<T> {
@@ -33,6 +33,6 @@ export function askedOnce<T>(
 }
 
 /** The kinds of a "group/version"; empty if none are installed. */
-export function kindsIn(world: Pick<World, 'api' | 'now'>, apiVersion: string) {
-  return askedOnce(world, `kinds ${apiVersion}`, () => world.api.kindsIn(apiVersion))
+export function discoverKinds(world: Pick<ControllerContext, 'api' | 'now'>, apiVersion: string) {
+  return cachedRequest(world, `kinds ${apiVersion}`, () => world.api.kindsIn(apiVersion))
 }

@@ -6,14 +6,14 @@ import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import {
   type AppObject,
-  type Fact,
-  installedFor,
-  type App as Kept,
-  report,
+  type ConditionInput,
+  type GroupKindModule as Kept,
+  manifestsForKind,
+  updateObjectStatus,
 } from '../apps-group/index.ts'
 import { install } from '../installed/index.ts'
-import { kindOf, OURS } from '../published/index.ts'
-import type { World } from '../world.ts'
+import { kindOf, MANAGED_BY_LABEL } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 
 const KIND = kindOf('ManagedApp', 'managedapps')
 
@@ -21,7 +21,7 @@ type ManagedApp = AppObject & { readonly spec: { readonly file: string } }
 
 /** The CustomResourceDefinition. */
 export const MANAGED_APPS: KubeObject & { readonly spec: object } = {
-  metadata: { name: 'managedapps.keelson.io', labels: OURS },
+  metadata: { name: 'managedapps.keelson.io', labels: MANAGED_BY_LABEL },
   spec: {
     group: 'keelson.io',
     scope: 'Cluster',
@@ -80,7 +80,7 @@ interface Running {
 }
 
 /** What is known of apps besides. */
-export interface Known {
+export interface CustomAppDeps {
   /** Plurals of kinds that are taken. */
   readonly builtIn: ReadonlySet<string>
   /** All that can be ordered, by their plurals. */
@@ -90,16 +90,16 @@ export interface Known {
 }
 
 /** Creates the controller, which adds the apps to the catalogue. */
-export function keepOwnApps(
-  world: World,
+export function createCustomAppController(
+  world: ControllerContext,
   version: string,
-  { builtIn, catalogue, keptBy }: Known,
+  { builtIn, catalogue, keptBy }: CustomAppDeps,
 ): Controller {
   const { api, objects, run } = world
   const there = objects<ManagedApp>(KIND)
   const running = new Map<string, Running>()
 
-  async function begin(name: string, file: string): Promise<Fact> {
+  async function begin(name: string, file: string): Promise<ConditionInput> {
     const hash = createHash('sha256').update(file).digest('hex')
     const before = running.get(name)
     const app = loadApp(file, name)
@@ -113,7 +113,7 @@ export function keepOwnApps(
       )
     if (before?.hash !== hash) {
       const kept = keptBy(app)
-      for (const one of installedFor(kept)) await install(api, one, version)
+      for (const one of manifestsForKind(kept)) await install(api, one, version)
       before?.stop()
       running.set(name, { hash, plural: app.plural, stop: run(kept.controllers(world)) })
       if (before) catalogue.delete(before.plural)
@@ -137,13 +137,13 @@ export function keepOwnApps(
         running.delete(name)
         return undefined
       }
-      const fact = await begin(name, object.spec.file).catch((error): Fact => {
+      const fact = await begin(name, object.spec.file).catch((error): ConditionInput => {
         const { code, details, message } = KeelsonError.from(error)
         if (code !== 'INVALID_ARGUMENT' && code !== 'ALREADY_EXISTS') throw error
         const told = [message, ...details].join('; ')
         return { type: 'Ready', status: 'False', reason: 'Refused', message: told }
       })
-      await report(world, KIND, object, [fact])
+      await updateObjectStatus(world, KIND, object, [fact])
       return undefined
     },
   }

@@ -16,8 +16,8 @@ import {
   type ObjectKind,
   type OwnerReference,
 } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
-import { keyIn, type Live, TENANT } from './live.ts'
+import type { ControllerContext } from '../world.ts'
+import { appObjectKey, type LiveObjects, TENANT_ANNOTATION } from './live.ts'
 
 /** Where earlier versions kept the hash. It stays as it is: operators copy it to their pods. */
 const OLD_HASH = 'apps.keelson.io/hash'
@@ -27,7 +27,7 @@ const CLAIM = 'PersistentVolumeClaim'
 const WATCH_TIMEOUT_MS = 30_000
 
 /** `id` is the name that the app's file gives it. */
-export type Named = Pick<Part, 'apiVersion' | 'kind'> & {
+export type NamedObject = Pick<Part, 'apiVersion' | 'kind'> & {
   readonly id: string
   readonly name: string
   /** Shows whether the object matches its last rendering. */
@@ -44,25 +44,31 @@ export interface Cause {
 export interface Owner {
   readonly namespace: string
   readonly reference: OwnerReference
-  readonly recorded: readonly Named[]
+  readonly recorded: readonly NamedObject[]
 }
 
 /** Objects in the cluster by their ID in the app definition. */
-export type Found = Readonly<Record<string, KubeObject>>
+export type FoundObjects = Readonly<Record<string, KubeObject>>
 
 /** Whether the app has a cluster-scoped object. */
-export async function hasWide(live: Live, { objects }: Rendered): Promise<boolean> {
+export async function hasClusterScopedObjects(
+  live: LiveObjects,
+  { objects }: Rendered,
+): Promise<boolean> {
   const kinds = await Promise.all([...objects.values()].map(live.kindOf))
   return kinds.some((kind) => kind && !kind.namespaced)
 }
 
 /** The objects that an app reads, and its own. Their names depend only on the former. */
 export async function observe(
-  live: Live,
+  live: LiveObjects,
   app: App,
   instance: Instance,
-): Promise<{ readonly read: Found; readonly own: Found }> {
-  async function find(parts: Iterable<[string, Part]>, get: Live['get']): Promise<Found> {
+): Promise<{ readonly read: FoundObjects; readonly own: FoundObjects }> {
+  async function find(
+    parts: Iterable<[string, Part]>,
+    get: LiveObjects['get'],
+  ): Promise<FoundObjects> {
     const found = await Promise.all(
       [...parts].map(async ([id, part]) => [id, await get(part, instance.namespace)]),
     )
@@ -85,7 +91,7 @@ export function isOptional({ metadata }: Part): boolean {
 /** The result of applying an app's objects. */
 export interface Applied {
   /** For the status. An object that failed has no hash, so it is tried again. */
-  readonly named: Named[]
+  readonly named: NamedObject[]
   /** The objects as they are now. */
   readonly current: Record<string, KubeObject>
   readonly failures: Cause[]
@@ -95,11 +101,11 @@ export interface Applied {
 
 /** Creates or updates the objects that differ from the record. A failure stops no other object. */
 export async function applyAll(
-  world: World,
-  live: Live,
+  world: ControllerContext,
+  live: LiveObjects,
   owner: Owner,
   { objects }: Rendered,
-  own: Found,
+  own: FoundObjects,
 ): Promise<Applied> {
   const hashes = new Map(owner.recorded.map(({ hash, id, name }) => [`${id} ${name}`, hash]))
   const result: Applied = { named: [], current: {}, failures: [], warnings: [] }
@@ -140,7 +146,7 @@ export async function applyAll(
 }
 
 /** Otherwise the next pass could take the status of the previous generation for the current one. */
-async function untilCached({ objects }: World, kind: ObjectKind, object: KubeObject) {
+async function untilCached({ objects }: ControllerContext, kind: ObjectKind, object: KubeObject) {
   // Core kinds are read from the API server.
   if (kind.apiVersion === 'v1') return
   const version = BigInt(object.metadata.resourceVersion ?? 0)
@@ -154,7 +160,7 @@ function owned(part: Part, kind: ObjectKind, owner: Owner, before?: KubeObject):
   const { annotations, ...named } = part.metadata
   // An object of the whole cluster cannot belong to one in a namespace.
   const place = kind.namespaced ? { namespace, ownerReferences: [reference] } : {}
-  const tenant = kind.namespaced ? {} : { [TENANT]: namespace }
+  const tenant = kind.namespaced ? {} : { [TENANT_ANNOTATION]: namespace }
   const metadata = {
     ...named,
     namespace: undefined,
@@ -165,7 +171,7 @@ function owned(part: Part, kind: ObjectKind, owner: Owner, before?: KubeObject):
 }
 
 async function applyOne(
-  { api }: World,
+  { api }: ControllerContext,
   kind: ObjectKind,
   object: KubeObject,
   before: KubeObject | undefined,
@@ -181,7 +187,7 @@ async function applyOne(
   }
 }
 
-function failureOf({ kind, name }: Named, error: unknown): Cause {
+function failureOf({ kind, name }: NamedObject, error: unknown): Cause {
   const { code, message: cause } = KeelsonError.from(error)
   const message = `cannot apply ${kind} ${name}: ${cause}`
   if (cause.includes('exceeded quota')) return { reason: 'QuotaExceeded', message }
@@ -192,17 +198,17 @@ function failureOf({ kind, name }: Named, error: unknown): Cause {
 /** Recorded objects that are no longer rendered but still exist. */
 export interface Pruned {
   /** Claims stay as long as their app does, whatever its spec says. */
-  readonly spare: Named[]
+  readonly spare: NamedObject[]
   /** Held by a finalizer, such as a user that the operator has not dropped yet. */
-  readonly deleting: Named[]
+  readonly deleting: NamedObject[]
   /** Their templates wait for a value. */
-  readonly waiting: Named[]
+  readonly waiting: NamedObject[]
 }
 
 /** Deletes the recorded objects that are no longer rendered. */
 export async function prune(
-  { api }: World,
-  live: Live,
+  { api }: ControllerContext,
+  live: LiveObjects,
   owner: Owner,
   { objects, waiting }: Pick<Rendered, 'objects' | 'waiting'>,
 ): Promise<Pruned> {
@@ -212,7 +218,7 @@ export async function prune(
     if (waiting.has(id)) result.waiting.push(named)
     if (waiting.has(id) || objects.get(id)?.metadata.name === name) continue
     const kind = await live.kindOf(named)
-    const object = kind && (await api.get(kind, keyIn(kind, owner.namespace, name)))
+    const object = kind && (await api.get(kind, appObjectKey(kind, owner.namespace, name)))
     if (!kind || !object || !isOwnedBy(owner, object)) continue
     const { annotations, deletionTimestamp, finalizers = [] } = object.metadata
     // Another object of the app may have taken the name. The annotation alone does not prove it,
@@ -234,6 +240,7 @@ export async function prune(
 export function isOwnedBy({ namespace, reference }: Owner, { metadata }: KubeObject): boolean {
   const { annotations, ownerReferences = [] } = metadata
   return (
-    ownerReferences.some(({ uid }) => uid === reference.uid) || annotations?.[TENANT] === namespace
+    ownerReferences.some(({ uid }) => uid === reference.uid) ||
+    annotations?.[TENANT_ANNOTATION] === namespace
   )
 }

@@ -4,7 +4,7 @@
  */
 import type { Rendered } from '@keelson/shared/apps'
 import { type KubeObject, type OwnerReference, SECRETS } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 
 /** Annotation with the app's users as a JSON list, to notice when one is removed. */
 const USERS = 'apps.keelson.io/users'
@@ -13,7 +13,7 @@ type Passwords = Rendered['passwords']
 type Secret = KubeObject & { readonly data?: Readonly<Record<string, string>> }
 
 /** Passwords of one app, and where they are kept. */
-export interface Keepsake {
+export interface AppPasswords {
   readonly known: Passwords
   readonly users: readonly string[]
   /** Stores the changes. ABORTED on a concurrent change. */
@@ -22,10 +22,10 @@ export interface Keepsake {
 
 /** Reads what was made for an app; raises whatever keeps the API server from answering. */
 export async function passwordsOf(
-  { api }: Pick<World, 'api'>,
+  { api }: Pick<ControllerContext, 'api'>,
   namespace: string,
   app: string,
-): Promise<Keepsake> {
+): Promise<AppPasswords> {
   const name = `${app}.passwords`
   const [kept, credentials] = await Promise.all(
     [name, `${app}-credentials`].map((one) => api.get<Secret>(SECRETS, `${namespace}/${one}`)),

@@ -1,8 +1,8 @@
 /** The values that all app templates get: cluster settings and the tenant's services. */
 import { NAMESPACES } from '../../api-server/index.ts'
 import { readSettings } from '../settings/index.ts'
-import type { World } from '../world.ts'
-import { askedOnce, kindsIn } from './once.ts'
+import type { ControllerContext } from '../world.ts'
+import { cachedRequest, discoverKinds } from './once.ts'
 
 /** Namespace labels that give the location of its tenant's services, and its DNS domain. */
 const SERVICE = 'namespace.cozystack.io/'
@@ -12,12 +12,12 @@ const METRICS = 'operator.victoriametrics.com/v1beta1'
 type Platform = Readonly<Record<string, unknown>>
 
 /** The variable `platform` of templates, for an app in a namespace. */
-export async function platformOf(world: World, namespace: string): Promise<Platform> {
+export async function platformOf(world: ControllerContext, namespace: string): Promise<Platform> {
   const { api } = world
   const [space, settings, metrics] = await Promise.all([
-    askedOnce(world, `namespace ${namespace}`, () => api.get(NAMESPACES, namespace)),
-    askedOnce(world, 'settings', () => readSettings(api)),
-    kindsIn(world, METRICS),
+    cachedRequest(world, `namespace ${namespace}`, () => api.get(NAMESPACES, namespace)),
+    cachedRequest(world, 'settings', () => readSettings(api)),
+    discoverKinds(world, METRICS),
   ])
   const services = Object.entries(space?.metadata.labels ?? {}).flatMap(([label, value]) =>
     label.startsWith(SERVICE) ? [[label.slice(SERVICE.length), value] as const] : [],

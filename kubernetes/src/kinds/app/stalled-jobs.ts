@@ -2,7 +2,7 @@
  * CloudNativePG creates the Job of a new replica before its claim. If a quota refuses the claim,
  * the operator waits for that Job forever, even after the quota is raised.
  */
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import { type Evidence, hasClaims } from './causes.ts'
 
 const JOBS = { apiVersion: 'batch/v1', kind: 'Job', plural: 'jobs', namespaced: true }
@@ -10,7 +10,10 @@ const JOBS = { apiVersion: 'batch/v1', kind: 'Job', plural: 'jobs', namespaced: 
 const GRACE_MS = 60_000
 
 /** Deletes such Jobs, which have never run, so that the operator tries again. */
-export async function retryStalledJobs({ api, now }: World, evidence: Evidence): Promise<void> {
+export async function retryStalledJobs(
+  { api, now }: ControllerContext,
+  evidence: Evidence,
+): Promise<void> {
   for (const pod of evidence.pods) {
     const { creationTimestamp = '', labels, namespace = '', ownerReferences } = pod.metadata
     const job = ownerReferences?.find(({ kind }) => kind === JOBS.kind)

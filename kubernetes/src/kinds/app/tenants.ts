@@ -1,13 +1,13 @@
 /** The tenants that have rights in a namespace. */
 import { NAMESPACES } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
-import { askedOnce } from './once.ts'
+import type { ControllerContext } from '../world.ts'
+import { cachedRequest } from './once.ts'
 
 const LABEL_PREFIX = 'tenant.cozystack.io/'
 
 /** The namespaces of the tenant that owns `namespace` and of its ancestors. */
-export async function tenantsOf(world: World, namespace: string): Promise<string[]> {
-  const object = await askedOnce(world, `namespace ${namespace}`, () =>
+export async function tenantsOf(world: ControllerContext, namespace: string): Promise<string[]> {
+  const object = await cachedRequest(world, `namespace ${namespace}`, () =>
     world.api.get(NAMESPACES, namespace),
   )
   return Object.keys(object?.metadata.labels ?? {})

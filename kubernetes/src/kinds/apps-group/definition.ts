@@ -1,6 +1,6 @@
 /** Builds the CustomResourceDefinitions of the Cozystack-compatible API groups. */
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
-import { OURS } from '../published/index.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
 
 /** The API group of tenants' apps. */
 export const APPS_GROUP = 'apps.cozystack.io'
@@ -155,7 +155,7 @@ export function appDefinition(app: AppDefinition): KubeObject & { readonly spec:
   }
   const names = { kind: kind.kind, plural: kind.plural, singular: kind.kind.toLowerCase() }
   return {
-    metadata: { name: `${kind.plural}.${group}`, labels: OURS },
+    metadata: { name: `${kind.plural}.${group}`, labels: MANAGED_BY_LABEL },
     spec: {
       group,
       scope: 'Namespaced',

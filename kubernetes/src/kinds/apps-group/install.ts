@@ -4,24 +4,27 @@
  */
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { type Installed, install } from '../installed/index.ts'
+import { type InstallManifest, install } from '../installed/index.ts'
 import { DEFINITIONS } from '../published/index.ts'
-import type { World } from '../world.ts'
-import { type Serving, servingOf } from './served.ts'
+import type { ControllerContext } from '../world.ts'
+import { type GroupOwnerWatch, watchGroupOwner } from './served.ts'
 import { fieldWarnings } from './warnings.ts'
 
 /** A kind of one of the groups, with all that belongs to it. */
-export interface App {
+export interface GroupKindModule {
   /** Its CustomResourceDefinition. */
   readonly definition: KubeObject
   /** What else has to be there for it, such as roles and policies. */
-  readonly objects?: readonly Installed[]
+  readonly objects?: readonly InstallManifest[]
   /** Who keeps its objects. */
-  controllers(world: World): readonly Controller[]
+  controllers(world: ControllerContext): readonly Controller[]
 }
 
 /** The objects to install for a kind. */
-export function installedFor({ definition, objects = [] }: App): readonly Installed[] {
+export function manifestsForKind({
+  definition,
+  objects = [],
+}: GroupKindModule): readonly InstallManifest[] {
   return [{ kind: DEFINITIONS, object: definition }, ...objects, ...fieldWarnings(definition)]
 }
 
@@ -29,13 +32,13 @@ export function installedFor({ definition, objects = [] }: App): readonly Instal
 const PERIOD_MS = 60_000
 
 /** All controllers for kinds of a group; `version` is the layer's own. */
-export function keepApps(
+export function createGroupControllers(
   group: string,
-  apps: readonly App[],
+  apps: readonly GroupKindModule[],
   version: string,
-  world: World,
+  world: ControllerContext,
 ): readonly Controller[] {
-  const serving = servingOf(world, group)
+  const serving = watchGroupOwner(world, group)
   return [
     installApps(group, apps, version, world, serving),
     ...apps
@@ -47,12 +50,12 @@ export function keepApps(
 /** Its keys are "kind name". */
 function installApps(
   group: string,
-  apps: readonly App[],
+  apps: readonly GroupKindModule[],
   version: string,
-  { api, log, tell }: World,
-  serving: Serving,
+  { api, log, tell }: ControllerContext,
+  serving: GroupOwnerWatch,
 ): Controller {
-  const parts = apps.flatMap(installedFor)
+  const parts = apps.flatMap(manifestsForKind)
   // Without the CRDs, no app can be created.
   const kinds = parts.filter(({ kind }) => kind === DEFINITIONS)
   const all = new Map(
@@ -84,7 +87,7 @@ function installApps(
   }
 }
 
-function unlessServed(controller: Controller, serving: Serving): Controller {
+function unlessServed(controller: Controller, serving: GroupOwnerWatch): Controller {
   return {
     ...controller,
     reconcile: async (key) => ((await serving.other()) ? PERIOD_MS : controller.reconcile(key)),

@@ -2,8 +2,8 @@
  * Builds ValidatingAdmissionPolicies, which the API server enforces even while the layer is down.
  */
 import type { ObjectKind } from '../../api-server/index.ts'
-import type { Installed } from '../installed/index.ts'
-import { OURS } from '../published/index.ts'
+import type { InstallManifest } from '../installed/index.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
 
 const GROUP = 'admissionregistration.k8s.io/v1'
 const POLICIES: ObjectKind = {
@@ -22,8 +22,8 @@ export function admissionPolicy(
   name: string,
   action: 'Deny' | 'Warn',
   spec: object,
-): readonly Installed[] {
-  const metadata = { name, labels: OURS }
+): readonly InstallManifest[] {
+  const metadata = { name, labels: MANAGED_BY_LABEL }
   const binding = { policyName: name, validationActions: [action] }
   return [
     { kind: POLICIES, object: { metadata, spec } },

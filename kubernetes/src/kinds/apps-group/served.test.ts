@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { otherServer } from './served.ts'
+import { findForeignServer } from './served.ts'
 
 const service = { name: 'cozystack-api', namespace: 'cozy-system' }
 const object = (group: string, by?: typeof service) => ({
@@ -9,8 +9,10 @@ const object = (group: string, by?: typeof service) => ({
 
 it('leaves the group to an API server that has it already', () => {
   const group = 'apps.cozystack.io'
-  expect(otherServer([object(group), object('core.cozystack.io', service)], group)).toBe(undefined)
-  expect(otherServer([object(group, service)], group)).toMatchObject({
+  expect(findForeignServer([object(group), object('core.cozystack.io', service)], group)).toBe(
+    undefined,
+  )
+  expect(findForeignServer([object(group, service)], group)).toMatchObject({
     object: { kind: 'APIService', metadata: { name: 'v1alpha1.apps.cozystack.io' } },
     service: 'cozy-system/cozystack-api',
   })

@@ -3,7 +3,7 @@
  * over CRDs, and its objects must not be touched. Removing it switches the group to Keelson.
  */
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 
 /** Who serves which group. */
 const API_SERVICES: ObjectKind = {
@@ -22,7 +22,7 @@ export interface ApiService extends KubeObject {
 }
 
 /** Another server of the group, and its location. */
-export interface Server {
+export interface ForeignGroupServer {
   /** The object that says so. */
   readonly object: KubeObject
   /** "namespace/name" of its service. */
@@ -30,7 +30,10 @@ export interface Server {
 }
 
 /** Finds another server of a group among all APIServices. */
-export function otherServer(services: Iterable<ApiService>, group: string): Server | undefined {
+export function findForeignServer(
+  services: Iterable<ApiService>,
+  group: string,
+): ForeignGroupServer | undefined {
   for (const { metadata, spec } of services)
     if (spec.group === group && spec.service)
       return {
@@ -41,19 +44,22 @@ export function otherServer(services: Iterable<ApiService>, group: string): Serv
 }
 
 /** The current server of a group. */
-export interface Serving {
+export interface GroupOwnerWatch {
   /** Undefined if the group is Keelson's. */
-  other(): Promise<Server | undefined>
+  other(): Promise<ForeignGroupServer | undefined>
   onChange(listen: () => void): void
 }
 
 /** Watches which server provides a group. */
-export function servingOf({ objects }: Pick<World, 'objects'>, group: string): Serving {
+export function watchGroupOwner(
+  { objects }: Pick<ControllerContext, 'objects'>,
+  group: string,
+): GroupOwnerWatch {
   const services = objects<ApiService>(API_SERVICES)
   return {
     async other() {
       await services.listed
-      return otherServer(services.all().values(), group)
+      return findForeignServer(services.all().values(), group)
     },
     onChange: (listen) =>
       services.onChange((name) => {

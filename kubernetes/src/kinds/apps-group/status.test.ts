@@ -1,14 +1,19 @@
 import { expect, it } from 'vitest'
-import { type Fact, statusOf } from './status.ts'
+import { type ConditionInput, statusOf } from './status.ts'
 
 const NOW = Date.UTC(2026, 0, 2)
 const EARLIER = '2026-01-01T00:00:00Z'
 
 it('keeps the time of a fact until it changes', () => {
-  const fact = (status: Fact['status']) => ({ type: 'Ready', status, reason: 'A', message: 'a' })
+  const fact = (status: ConditionInput['status']) => ({
+    type: 'Ready',
+    status,
+    reason: 'A',
+    message: 'a',
+  })
   const conditions = [{ ...fact('True'), lastTransitionTime: EARLIER }]
   const object = { metadata: { name: 'x', generation: 3 }, status: { conditions } }
-  const timeOf = (status: Fact['status']) =>
+  const timeOf = (status: ConditionInput['status']) =>
     statusOf(object, [fact(status)], {}, NOW).conditions?.[0]?.lastTransitionTime
   expect(timeOf('True')).toBe(EARLIER)
   expect(timeOf('False')).toBe('2026-01-02T00:00:00Z')

@@ -1,10 +1,10 @@
 /** Writes the status and conditions of Cozystack-compatible objects. */
 import { sameData } from '@keelson/shared/model'
 import { type KubeObject, keyOf, type ObjectKind } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 
 /** A condition without its transition time. */
-export interface Fact {
+export interface ConditionInput {
   /** Name in CamelCase, such as "Ready". */
   readonly type: string
   readonly status: 'False' | 'True' | 'Unknown'
@@ -15,7 +15,7 @@ export interface Fact {
 }
 
 /** A condition as stored on an object. */
-export interface Condition extends Fact {
+export interface Condition extends ConditionInput {
   readonly lastTransitionTime: string
   readonly observedGeneration?: number
 }
@@ -32,7 +32,7 @@ export interface AppObject extends KubeObject {
 /** The status that an object should have. Unchanged conditions keep their transition time. */
 export function statusOf(
   { metadata, status = {} }: AppObject,
-  facts: readonly Fact[],
+  facts: readonly ConditionInput[],
   fields: Readonly<Record<string, unknown>>,
   now: number,
 ): NonNullable<AppObject['status']> {
@@ -48,11 +48,11 @@ export function statusOf(
 }
 
 /** Replaces all conditions and sets other status fields. A null field is removed. */
-export async function report(
-  { api, now }: Pick<World, 'api' | 'now'>,
+export async function updateObjectStatus(
+  { api, now }: Pick<ControllerContext, 'api' | 'now'>,
   kind: ObjectKind,
   object: AppObject,
-  facts: readonly Fact[],
+  facts: readonly ConditionInput[],
   fields: Readonly<Record<string, unknown>> = {},
 ): Promise<void> {
   const status = statusOf(object, facts, fields, now())

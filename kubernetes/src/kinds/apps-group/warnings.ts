@@ -4,7 +4,7 @@
  * refuses; a rule that cannot be evaluated is skipped.
  */
 import type { KubeObject } from '../../api-server/index.ts'
-import type { Installed } from '../installed/index.ts'
+import type { InstallManifest } from '../installed/index.ts'
 import type { Schema } from './definition.ts'
 import { admissionPolicy } from './policy.ts'
 
@@ -22,7 +22,7 @@ type Definition = KubeObject & {
 }
 
 /** What warns of fields, for the kind with this definition. */
-export function fieldWarnings(definition: KubeObject): readonly Installed[] {
+export function fieldWarnings(definition: KubeObject): readonly InstallManifest[] {
   const { group, names, versions } = (definition as Definition).spec
   const spec = versions[0]!.schema.openAPIV3Schema.properties?.spec ?? {}
   const resource = { apiGroups: [group], apiVersions: ['*'], resources: [names.plural] }

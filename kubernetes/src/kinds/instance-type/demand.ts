@@ -1,6 +1,6 @@
 /** Converts a KubeVirt instance type to a VM's compute demand. */
 import { type ComputeDemand, CpuPolicy, type DeepPartial, NumaPolicy } from '@keelson/shared/api'
-import { amountOf } from '../../api-server/index.ts'
+import { quantityOrZero } from '../../api-server/index.ts'
 
 /** A type as KubeVirt's objects describe it, as far as it decides where a VM can live. */
 export interface TypeSpec {
@@ -21,7 +21,7 @@ const MIB = 2 ** 20
 
 /** What the coordinator has to find a place for. Every field is set, so that it can be compared. */
 export function demandOf({ cpu, gpus = [], hostDevices = [], memory }: TypeSpec) {
-  const pageBytes = amountOf(memory.hugepages?.pageSize)
+  const pageBytes = quantityOrZero(memory.hugepages?.pageSize)
   const unitBytes = Math.max(MIB, pageBytes)
   return {
     vcpus: cpu.guest,
@@ -29,7 +29,7 @@ export function demandOf({ cpu, gpus = [], hostDevices = [], memory }: TypeSpec)
       ? CpuPolicy.CPU_POLICY_DEDICATED
       : CpuPolicy.CPU_POLICY_SHARED,
     isolateEmulatorThread: cpu.isolateEmulatorThread === true,
-    memoryBytes: BigInt(Math.ceil(amountOf(memory.guest) / unitBytes) * unitBytes),
+    memoryBytes: BigInt(Math.ceil(quantityOrZero(memory.guest) / unitBytes) * unitBytes),
     hugepageSizeBytes: BigInt(pageBytes),
     // The guest sees the nodes that it lies on: on one alone, nothing of it is far away.
     numaPolicy: cpu.numa ? NumaPolicy.NUMA_POLICY_SINGLE : NumaPolicy.NUMA_POLICY_ANY,

@@ -6,16 +6,16 @@
 import { type DeepPartial, VirtualMachineSpec } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
-import { MACHINE, recordName, tenantOf } from '../../cluster/index.ts'
+import { recordName, tenantOf, VM_NAME_LABEL } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { demandOf, findType } from '../instance-type/index.ts'
-import { type Claimed, claimedIn, handleOf } from '../persistent-volume/index.ts'
-import type { World } from '../world.ts'
-import { engineIn } from './engine.ts'
-import { isTheirs } from './names.ts'
-import { type EngineMachine, VIRTUAL_MACHINES } from './objects.ts'
+import { type ClaimLookup, createClaimLookup, handleOf } from '../persistent-volume/index.ts'
+import type { ControllerContext } from '../world.ts'
+import { watchKubeVirt } from './engine.ts'
+import { isAdoptedVm } from './names.ts'
+import { type KubeVirtVm, VIRTUAL_MACHINES } from './objects.ts'
 import { runPolicyOf } from './strategy.ts'
-import { claimsOf, typeName, writtenSize } from './template.ts'
+import { claimsOf, explicitSize, typeName } from './template.ts'
 
 /** The key for which it is looked whether there is an engine. */
 const FIND = 'engine'
@@ -23,16 +23,16 @@ const FIND = 'engine'
 const AGAIN_MS = 60_000
 
 /** Creates the controller; its keys are "namespace/name". */
-export function adoptMachines(world: World): Controller {
+export function createVmAdoptionController(world: ControllerContext): Controller {
   const { api, cluster, tell } = world
   const { virtualMachines } = cluster
   const calls = cluster.api.virtualMachines
-  const engine = engineIn(world)
-  const claimed = claimedIn(world)
+  const engine = watchKubeVirt(world)
+  const claimed = createClaimLookup(world)
 
-  async function specOf(theirs: EngineMachine, isPlaced: boolean) {
+  async function specOf(theirs: KubeVirtVm, isPlaced: boolean) {
     const type = typeName(theirs)
-    const size = type ? (await findType(api, type))?.spec : writtenSize(theirs)
+    const size = type ? (await findType(api, type))?.spec : explicitSize(theirs)
     if (!size) return undefined
     return {
       compute: demandOf(size),
@@ -49,7 +49,7 @@ export function adoptMachines(world: World): Controller {
       look(FIND)
       virtualMachines.onChange((name) => {
         const object = virtualMachines.all().get(name)?.meta?.kubernetes
-        if (object && isTheirs(object)) look(`${object.namespace}/${object.name}`)
+        if (object && isAdoptedVm(object)) look(`${object.namespace}/${object.name}`)
       })
     },
     async reconcile(key) {
@@ -66,7 +66,8 @@ export function adoptMachines(world: World): Controller {
           await calls.deleteVirtualMachine({ name, keepVolumes: true })
         return undefined
       }
-      if (theirs.metadata.labels?.[MACHINE] || theirs.metadata.deletionTimestamp) return undefined
+      if (theirs.metadata.labels?.[VM_NAME_LABEL] || theirs.metadata.deletionTimestamp)
+        return undefined
       const { engine: told, node = '' } = record?.status ?? {}
       const spec = await specOf(theirs, node !== '' && told?.node === node)
       if (!spec) return undefined
@@ -99,7 +100,7 @@ export function adoptMachines(world: World): Controller {
   }
 }
 
-function disksOf(theirs: EngineMachine, { claims, persistentVolumes, volumes }: Claimed) {
+function disksOf(theirs: KubeVirtVm, { claims, persistentVolumes, volumes }: ClaimLookup) {
   return claimsOf(theirs).flatMap(([name, claim]) => {
     const { volumeName = '' } = claims.get(`${theirs.metadata.namespace}/${claim}`)?.spec ?? {}
     const volume = handleOf(persistentVolumes.get(volumeName))

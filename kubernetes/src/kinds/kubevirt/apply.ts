@@ -1,6 +1,6 @@
 /** Applies a Kubernetes object only if its desired or live version has changed. */
 import { digestOf, type KubeObject, keyOf, type ObjectKind } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 
 /** Even objects that seem unchanged are reapplied after this time. */
 const TRUSTED_MS = 600_000
@@ -17,7 +17,7 @@ interface Written {
 }
 
 /** Makes the function that applies: it writes what differs from what it last wrote. */
-export function createApplier({ api, now }: Pick<World, 'api' | 'now'>) {
+export function createApplier({ api, now }: Pick<ControllerContext, 'api' | 'now'>) {
   const written = new Map<string, Written>()
 
   /** What a process before this one has written. */

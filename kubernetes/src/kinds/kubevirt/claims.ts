@@ -7,12 +7,12 @@ import { ifFound, isCode } from '@keelson/shared/errors'
 import type { KubeMeta, KubeObject } from '../../api-server/index.ts'
 import { claimOf, isReplicated } from '../../cluster/index.ts'
 import { CLAIMS, type Claim, labelsOfClaimed } from '../persistent-volume/index.ts'
-import { OURS } from '../published/index.ts'
-import type { World } from '../world.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { DATA_VOLUMES } from './objects.ts'
 
 /** A claim for a volume. */
-export interface Claiming {
+export interface ClaimRequest {
   readonly namespace: string
   readonly name: string
   /** Class of Kubernetes; one that allows it is needed to grow. */
@@ -23,12 +23,12 @@ export interface Claiming {
 }
 
 /** The object that makes the claim: the claim itself, or a DataVolume that makes and fills it. */
-export function claimObject(volume: Volume, claiming: Claiming): KubeObject & { spec: object } {
+export function claimObject(volume: Volume, claiming: ClaimRequest): KubeObject & { spec: object } {
   const { fill, name, namespace, owner, storageClass } = claiming
   const metadata = {
     name,
     namespace,
-    labels: OURS,
+    labels: MANAGED_BY_LABEL,
     ...(owner && { ownerReferences: owner }),
   }
   const claim = {
@@ -50,9 +50,9 @@ export function claimObject(volume: Volume, claiming: Claiming): KubeObject & { 
 }
 
 /** Creates the function that gives a volume its claim and returns the obstacle, if any. */
-export function createClaimer({ api, cluster, objects }: World) {
+export function createClaimer({ api, cluster, objects }: ControllerContext) {
   const claims = objects<Claim>(CLAIMS)
-  return async (volume: Volume, claiming: Claiming): Promise<string | undefined> => {
+  return async (volume: Volume, claiming: ClaimRequest): Promise<string | undefined> => {
     await claims.listed
     const { fill, name, namespace, storageClass } = claiming
     const key = `${namespace}/${name}`

@@ -40,7 +40,7 @@ export const WINDOWS = {
 } as const
 
 /** CPUs and memory, for a VM whose type KubeVirt does not know. */
-export function sizeOf(compute: ComputeDemand, sockets = 1) {
+export function domainResources(compute: ComputeDemand, sockets = 1) {
   const { cpuFeatures, cpuModel, hugepageSizeBytes, memoryBytes, vcpus } = compute
   const isDedicated = compute.cpuPolicy === CpuPolicy.CPU_POLICY_DEDICATED
   const hasPages = hugepageSizeBytes > 0n
@@ -79,7 +79,10 @@ const NOT_ASKED_FOR: ReadonlySet<ConfidentialMode> = new Set([
 ])
 
 /** Why KubeVirt cannot be asked for such a VM; undefined if it can. */
-export function askingProblem({ confidentialMode, devices }: ComputeDemand): string | undefined {
+export function whyUnsupportedByKubeVirt({
+  confidentialMode,
+  devices,
+}: ComputeDemand): string | undefined {
   if (NOT_ASKED_FOR.has(confidentialMode))
     return 'memory encryption with SEV-SNP or TDX is not supported with KubeVirt yet'
   const nameless = devices.find(({ resource }) => resource === '')

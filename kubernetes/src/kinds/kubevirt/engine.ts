@@ -1,22 +1,22 @@
 /** Detects whether KubeVirt is installed, and watches its VMs. */
-import { MACHINE, recordName } from '../../cluster/index.ts'
+import { recordName, VM_NAME_LABEL } from '../../cluster/index.ts'
 import type { Mirror } from '../../mirror/index.ts'
 import { DEFINITIONS } from '../published/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import {
-  type EngineMachine,
   hasEnded,
   INSTANCES,
-  type Instance,
+  type KubeVirtVm,
+  type KubeVirtVmi,
   MIGRATIONS,
   type Migration,
   VIRTUAL_MACHINES,
 } from './objects.ts'
 
 /** VMs of KubeVirt, by "namespace/name". */
-export interface Engine {
-  readonly machines: Mirror<EngineMachine>
-  readonly instances: Mirror<Instance>
+export interface KubeVirtMirrors {
+  readonly machines: Mirror<KubeVirtVm>
+  readonly instances: Mirror<KubeVirtVmi>
   /** Whether an instance has a migration that has not ended. */
   hasOpenMigration(key: string): boolean
 }
@@ -25,7 +25,10 @@ export interface Engine {
 const FRESH_MS = 30_000
 
 /** Finds out whether the definition of a kind is installed; asks again after a while. */
-export function isInstalled({ api, now }: Pick<World, 'api' | 'now'>, definition: string) {
+export function isInstalled(
+  { api, now }: Pick<ControllerContext, 'api' | 'now'>,
+  definition: string,
+) {
   let isThere = false
   let askedAt = Number.NEGATIVE_INFINITY
   return async (): Promise<boolean> => {
@@ -37,12 +40,12 @@ export function isInstalled({ api, now }: Pick<World, 'api' | 'now'>, definition
 }
 
 /** Called for each changed object, with its key and its VM's name in Keelson. */
-type Listener = (key: string, machine: string) => void
+type Listener = (key: string, vm: string) => void
 
 /** Starts watching once KubeVirt is installed, because a watch on a missing kind fails forever. */
-export function engineIn(world: World) {
+export function watchKubeVirt(world: ControllerContext) {
   const isThere = isInstalled(world, `${VIRTUAL_MACHINES.plural}.kubevirt.io`)
-  let engine: Engine | undefined
+  let engine: KubeVirtMirrors | undefined
   let listen: Listener = () => undefined
   /** VM names by object key, because an object is already gone when its deletion is reported. */
   const names = new Map<string, string>()
@@ -54,10 +57,10 @@ export function engineIn(world: World) {
     listen(key, names.get(key) ?? recordName(VIRTUAL_MACHINES.kind, namespace, object))
   }
 
-  function watch({ instances, machines }: Engine): void {
+  function watch({ instances, machines }: KubeVirtMirrors): void {
     for (const mirror of [machines, instances] as const)
       mirror.onChange((key) => {
-        const name = mirror.all().get(key)?.metadata.labels?.[MACHINE]
+        const name = mirror.all().get(key)?.metadata.labels?.[VM_NAME_LABEL]
         if (name) names.set(key, name)
         notify(key)
       })
@@ -79,12 +82,12 @@ export function engineIn(world: World) {
       listen = listener
     },
     /** Undefined if the cluster has no KubeVirt. */
-    async find(): Promise<Engine | undefined> {
+    async find(): Promise<KubeVirtMirrors | undefined> {
       if (!(await isThere())) return undefined
       if (!engine) {
-        const machines = world.objects<EngineMachine>(VIRTUAL_MACHINES)
+        const machines = world.objects<KubeVirtVm>(VIRTUAL_MACHINES)
         const hasOpenMigration = (key: string) => [...open.values()].includes(key)
-        engine = { hasOpenMigration, machines, instances: world.objects<Instance>(INSTANCES) }
+        engine = { hasOpenMigration, machines, instances: world.objects<KubeVirtVmi>(INSTANCES) }
         watch(engine)
         watchMigrations(world.objects<Migration>(MIGRATIONS))
       }

@@ -1,5 +1,5 @@
 /** Migrations that KubeVirt begins after an upgrade or for hotplug, or a user with virtctl. */
-import { isOurs } from '../published/index.ts'
+import { isManagedByKeelson } from '../published/index.ts'
 import type { Migration } from './objects.ts'
 
 /** The node label by which a migration names its target. */
@@ -16,7 +16,7 @@ const WITHOUT_TARGET = ['', 'Pending', 'Scheduling']
 export function isReplaceable(migration: Migration): boolean {
   const { metadata, spec, status } = migration
   return (
-    !isOurs(migration) &&
+    !isManagedByKeelson(migration) &&
     !metadata.deletionTimestamp &&
     WITHOUT_TARGET.includes(status?.phase ?? '') &&
     metadata.annotations?.[EVACUATION] === undefined &&

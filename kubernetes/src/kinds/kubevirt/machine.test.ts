@@ -7,13 +7,13 @@ import {
   VirtualMachine,
 } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { askingProblem } from './domain.ts'
+import { whyUnsupportedByKubeVirt } from './domain.ts'
 import type { Guest } from './guest.ts'
-import { engineMachine } from './machine.ts'
-import { engineKey } from './names.ts'
-import { admits } from './places.ts'
+import { buildKubeVirtVm } from './machine.ts'
+import { kubeVirtVmKey } from './names.ts'
+import { affinityAdmits } from './places.ts'
 
-const machine = VirtualMachine.fromPartial({
+const vm = VirtualMachine.fromPartial({
   meta: { name: 'shop-web-1', uid: 'u' },
   spec: { runPolicy: RunPolicy.RUN_POLICY_ALWAYS, compute: { vcpus: 4, memoryBytes: 2n ** 33n } },
   status: {},
@@ -34,7 +34,7 @@ const guest: Guest = {
 }
 
 it('binds a machine to its hosts, its own first', () => {
-  const made = engineMachine(machine, guest, ['n1', 'n2'])
+  const made = buildKubeVirtVm(vm, guest, ['n1', 'n2'])
   expect(made.spec.runStrategy).toBe('Always')
   const rules = made.spec.template.spec.affinity?.nodeAffinity
   const at = (node: string) => ({
@@ -45,18 +45,18 @@ it('binds a machine to its hosts, its own first', () => {
     preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference: at('n1') }],
   })
   expect(
-    ['n1', 'n3'].map((node) => admits({ ...made, spec: made.spec.template.spec }, node)),
+    ['n1', 'n3'].map((node) => affinityAdmits({ ...made, spec: made.spec.template.spec }, node)),
   ).toEqual([true, false])
 })
 
 it('does not run what has no place', () => {
-  const { spec } = engineMachine(machine, guest, [])
+  const { spec } = buildKubeVirtVm(vm, guest, [])
   expect([spec.runStrategy, spec.template.spec.affinity]).toEqual(['Halted', undefined])
 })
 
 it('writes the size out unless KubeVirt has the type', () => {
   const domain = (more: Partial<Guest>) =>
-    engineMachine(machine, { ...guest, ...more }, ['n1']).spec.template.spec.domain
+    buildKubeVirtVm(vm, { ...guest, ...more }, ['n1']).spec.template.spec.domain
   expect(domain({ sockets: 2 })).toMatchObject({
     cpu: { sockets: 2, cores: 2, threads: 1 },
     memory: { guest: '8192Mi' },
@@ -75,8 +75,8 @@ it('asks for CPUs, pages and NUMA nodes of its own', () => {
     cpuPolicy: CpuPolicy.CPU_POLICY_DEDICATED,
     numaPolicy: NumaPolicy.NUMA_POLICY_SINGLE,
   }
-  const large = VirtualMachine.fromPartial({ ...machine, spec: { compute } })
-  expect(engineMachine(large, guest, ['n1']).spec.template.spec.domain).toMatchObject({
+  const large = VirtualMachine.fromPartial({ ...vm, spec: { compute } })
+  expect(buildKubeVirtVm(large, guest, ['n1']).spec.template.spec.domain).toMatchObject({
     cpu: {
       dedicatedCpuPlacement: true,
       isolateEmulatorThread: true,
@@ -87,8 +87,8 @@ it('asks for CPUs, pages and NUMA nodes of its own', () => {
 })
 
 it('gives the guest its disks, networks and secrets', () => {
-  const { domain, volumes, networks, accessCredentials } = engineMachine(machine, guest, ['n1'])
-    .spec.template.spec as Record<string, { devices: unknown }>
+  const { domain, volumes, networks, accessCredentials } = buildKubeVirtVm(vm, guest, ['n1']).spec
+    .template.spec as Record<string, { devices: unknown }>
   expect(domain!.devices).toEqual({
     disks: [
       { name: 'disk-root', bootOrder: 1, disk: { bus: 'virtio' }, serial: 'root' },
@@ -111,7 +111,7 @@ it('gives the guest its disks, networks and secrets', () => {
 
 it('plugs a guest into another network than that of pods', () => {
   const networks = [{ name: 'default', network: 'lan', macAddress: '52:54:00:00:00:01' }]
-  const { spec } = engineMachine(machine, { ...guest, networks }, ['n1']).spec.template
+  const { spec } = buildKubeVirtVm(vm, { ...guest, networks }, ['n1']).spec.template
   expect(spec.networks).toEqual([{ name: 'default', multus: { networkName: 'tenant-shop/lan' } }])
   const interfaces = [{ name: 'default', bridge: {}, macAddress: '52:54:00:00:00:01' }]
   expect(spec.domain).toMatchObject({ devices: { interfaces } })
@@ -121,27 +121,29 @@ it('says what KubeVirt cannot be asked for', () => {
   const { compute } = VirtualMachine.fromPartial({
     spec: { compute: { devices: [{ pciId: '10de:1eb8' }] } },
   }).spec!
-  expect(askingProblem(compute!)).toMatch(/10de:1eb8 has none;/)
-  expect(askingProblem({ ...compute!, devices: [] })).toBeUndefined()
+  expect(whyUnsupportedByKubeVirt(compute!)).toMatch(/10de:1eb8 has none;/)
+  expect(whyUnsupportedByKubeVirt({ ...compute!, devices: [] })).toBeUndefined()
 })
 
 it('finds the object of a machine', () => {
   const of = (kubernetes: object) =>
-    engineKey(VirtualMachine.fromPartial({ meta: { name: 'x', kubernetes } }))
-  expect(engineKey(machine)).toBe('tenant-root/shop-web-1')
+    kubeVirtVmKey(VirtualMachine.fromPartial({ meta: { name: 'x', kubernetes } }))
+  expect(kubeVirtVmKey(vm)).toBe('tenant-root/shop-web-1')
   expect(of({ kind: 'VMInstance', namespace: 'shop', name: 'web' })).toBe('shop/vm-instance-web')
   expect(of({ kind: 'VirtualMachine', namespace: 'shop', name: 'node' })).toBe('shop/node')
 })
 
 it('passes Windows settings and the interface model to KubeVirt', () => {
-  const compute = { ...machine.spec!.compute!, guestOs: GuestOs.GUEST_OS_WINDOWS }
-  const windows = { ...machine, spec: { ...machine.spec!, compute } }
+  const compute = { ...vm.spec!.compute!, guestOs: GuestOs.GUEST_OS_WINDOWS }
+  const windows = { ...vm, spec: { ...vm.spec!, compute } }
   const networks = [{ name: 'lan', network: 'lan', model: InterfaceModel.INTERFACE_MODEL_E1000E }]
-  expect(engineMachine(windows, { ...guest, networks }, ['n1']).spec.template.spec).toMatchObject({
-    domain: {
-      features: { hyperv: { synictimer: {} } },
-      clock: { timer: { hyperv: {} } },
-      devices: { interfaces: [{ name: 'default' }, { name: 'lan', model: 'e1000e' }] },
+  expect(buildKubeVirtVm(windows, { ...guest, networks }, ['n1']).spec.template.spec).toMatchObject(
+    {
+      domain: {
+        features: { hyperv: { synictimer: {} } },
+        clock: { timer: { hyperv: {} } },
+        devices: { interfaces: [{ name: 'default' }, { name: 'lan', model: 'e1000e' }] },
+      },
     },
-  })
+  )
 })

@@ -3,18 +3,18 @@
  * for it.
  */
 import { GuestOs, type VirtualMachine } from '@keelson/shared/api'
-import { MACHINE } from '../../cluster/index.ts'
-import { OURS } from '../published/index.ts'
-import { devicesOf, podNetwork, sizeOf, WINDOWS } from './domain.ts'
+import { VM_NAME_LABEL } from '../../cluster/index.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
+import { devicesOf, domainResources, podNetwork, WINDOWS } from './domain.ts'
 import type { Guest } from './guest.ts'
-import type { EngineMachine, Instance } from './objects.ts'
+import type { KubeVirtVm, KubeVirtVmi } from './objects.ts'
 import { runStrategyOf } from './strategy.ts'
 
 /** Annotation that an instance inherits from its VM: the start that it belongs to. */
 const STARTS = 'keelson.io/starts'
 
 /** Whether a restart was requested after the instance was created. */
-export function isOfEarlierStart({ metadata }: Instance, { spec }: EngineMachine): boolean {
+export function predatesRestart({ metadata }: KubeVirtVmi, { spec }: KubeVirtVm): boolean {
   const startsOf = (annotations?: Readonly<Record<string, string>>) =>
     Number(annotations?.[STARTS] ?? 0)
   return startsOf(metadata.annotations) < startsOf(spec.template.metadata?.annotations)
@@ -24,13 +24,13 @@ export function isOfEarlierStart({ metadata }: Instance, { spec }: EngineMachine
  * The object for KubeVirt. `nodes` are those of Kubernetes where it may run, the one where it
  * belongs first; without any it does not run.
  */
-export function engineMachine(
+export function buildKubeVirtVm(
   { meta, spec, status }: VirtualMachine,
   guest: Guest,
   nodes: readonly string[],
-): EngineMachine {
+): KubeVirtVm {
   const { cpuModel, instanceType, name, namespace, owner, preference } = guest
-  const labels = { ...guest.labels, ...OURS, [MACHINE]: meta!.name }
+  const labels = { ...guest.labels, ...MANAGED_BY_LABEL, [VM_NAME_LABEL]: meta!.name }
   const compute = spec!.compute!
   const { architecture } = compute
   // The VM "shop/web" is "shop--web" here, and its guest is "web".
@@ -64,7 +64,7 @@ export function engineMachine(
           domain: {
             ...(instanceType
               ? cpuModel && { cpu: { model: cpuModel } }
-              : sizeOf(compute, guest.sockets)),
+              : domainResources(compute, guest.sockets)),
             ...(compute.guestOs === GuestOs.GUEST_OS_WINDOWS && WINDOWS),
             ...firmwareOf(guest),
             devices: devicesOf(compute, guest),

@@ -1,20 +1,20 @@
 import { expect, it } from 'vitest'
-import { OURS } from '../published/index.ts'
-import { planMove } from './move.ts'
-import type { Instance, Migration } from './objects.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
+import { planMigration } from './move.ts'
+import type { KubeVirtVmi, Migration } from './objects.ts'
 
 const target = { node: 'n2', hostname: 'n2.example' }
-const instance: Instance = {
+const instance: KubeVirtVmi = {
   metadata: { name: 'web', namespace: 'shop' },
   spec: {},
   status: { nodeName: 'n1' },
 }
 const way = (hostname: string, phase: string): Migration => ({
-  metadata: { name: `${hostname}-${phase}`, labels: OURS },
+  metadata: { name: `${hostname}-${phase}`, labels: MANAGED_BY_LABEL },
   spec: { vmiName: 'web', addedNodeSelector: { 'kubernetes.io/hostname': hostname } },
   status: { phase, migrationState: { failureReason: 'the network is slow' } },
 })
-const plan = (...there: Migration[]) => planMove(instance, there, target, 1_000)
+const plan = (...there: Migration[]) => planMigration(instance, there, target, 1_000)
 
 it('begins a way, once', () => {
   expect(plan().begin).toMatchObject({
@@ -28,9 +28,9 @@ it('begins a way, once', () => {
 it('ends the ways that lead elsewhere, and those of machines that stay', () => {
   const wrong = way('n3.example', 'Pending')
   expect(plan(wrong)).toEqual({ end: [wrong], trouble: '' })
-  expect(planMove(instance, [wrong], undefined, 1_000)).toEqual({ end: [wrong], trouble: '' })
+  expect(planMigration(instance, [wrong], undefined, 1_000)).toEqual({ end: [wrong], trouble: '' })
   const there = { ...instance, status: { nodeName: 'n2' } }
-  expect(planMove(there, [], target, 1_000)).toEqual({ end: [], trouble: '' })
+  expect(planMigration(there, [], target, 1_000)).toEqual({ end: [], trouble: '' })
 })
 
 it('tells why a way has failed, and forgets it: the coordinator says what comes next', () => {
@@ -47,7 +47,7 @@ const foreign = (phase: string, spec = {}, annotations = {}): Migration => ({
 
 it("replaces KubeVirt's migration only once the coordinator has chosen a target", () => {
   const waiting = foreign('Scheduling')
-  expect(planMove(instance, [waiting], undefined, 1_000).end).toEqual([])
+  expect(planMigration(instance, [waiting], undefined, 1_000).end).toEqual([])
   expect(plan(waiting)).toEqual({ end: [waiting], trouble: '' })
 })
 
@@ -58,7 +58,7 @@ it.each([
   ['leads to another cluster', foreign('Pending', { sendTo: {} })],
 ])('leaves a migration to KubeVirt that %s', (_, migration) => {
   for (const to of [target, undefined])
-    expect(planMove(instance, [migration], to, 1_000)).toEqual({ end: [], trouble: '' })
+    expect(planMigration(instance, [migration], to, 1_000)).toEqual({ end: [], trouble: '' })
 })
 
 it('gives up a migration that a quota keeps rejecting, and names the cause', () => {
@@ -70,7 +70,7 @@ it('gives up a migration that a quota keeps rejecting, and names the cause', () 
     status: { phase: 'Pending', conditions },
   }
   expect(plan(rejected)).toEqual({ end: [], trouble: '' })
-  expect(planMove(instance, [rejected], target, 120_000)).toEqual({
+  expect(planMigration(instance, [rejected], target, 120_000)).toEqual({
     end: [rejected],
     trouble: expect.stringContaining('a ResourceQuota in shop rejects'),
   })

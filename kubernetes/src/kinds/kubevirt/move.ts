@@ -1,11 +1,11 @@
 /** Drives the KubeVirt live migrations that the coordinator requests. */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { isOurs, OURS } from '../published/index.ts'
-import type { World } from '../world.ts'
+import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { HOSTNAME, isReplaceable } from './foreign-migration.ts'
-import { hasEnded, type Instance, MIGRATIONS, type Migration } from './objects.ts'
-import { admits, type Places, type Target } from './places.ts'
+import { hasEnded, type KubeVirtVmi, MIGRATIONS, type Migration } from './objects.ts'
+import { affinityAdmits, type MigrationTarget, type VmNodeMapping } from './places.ts'
 
 /** Label by which KubeVirt finds a VM's migrations. */
 const OF_INSTANCE = 'kubevirt.io/vmi-name'
@@ -13,7 +13,7 @@ const OF_INSTANCE = 'kubevirt.io/vmi-name'
 const QUOTA_WAIT_MS = 120_000
 
 /** The next action for a VM's migration. */
-export interface Move {
+export interface MigrationAction {
   readonly begin?: Migration
   /** Ways that lead where it does not go any more, and those that have failed. */
   readonly end: readonly Migration[]
@@ -22,19 +22,19 @@ export interface Move {
 }
 
 /** Plans the migration to a node. Without a target, the VM stays. */
-export function planMove(
-  { metadata, status }: Instance,
+export function planMigration(
+  { metadata, status }: KubeVirtVmi,
   there: readonly Migration[],
-  target: Target | undefined,
+  target: MigrationTarget | undefined,
   now: number,
-): Move {
+): MigrationAction {
   const { name, namespace } = metadata
   const open = there.filter((one) => !hasEnded(one))
   const leadsThere = (one: Migration) =>
-    isOurs(one) &&
+    isManagedByKeelson(one) &&
     target !== undefined &&
     one.spec.addedNodeSelector?.[HOSTNAME] === target.hostname
-  const wrong = open.filter((one) => isOurs(one) && !leadsThere(one))
+  const wrong = open.filter((one) => isManagedByKeelson(one) && !leadsThere(one))
   if (!target || status?.nodeName === target.node) return { end: wrong, trouble: '' }
   const failed = there.filter((one) => leadsThere(one) && failureOf(one, now))
   if (failed.length > 0) {
@@ -46,7 +46,7 @@ export function planMove(
     metadata: {
       name: `${name}-${now.toString(36)}`,
       ...(namespace && { namespace }),
-      labels: { ...OURS, [OF_INSTANCE]: name },
+      labels: { ...MANAGED_BY_LABEL, [OF_INSTANCE]: name },
     },
     spec: { vmiName: name, addedNodeSelector: { [HOSTNAME]: target.hostname } },
   }
@@ -67,7 +67,7 @@ function failureOf({ metadata, status }: Migration, now: number): string | undef
 }
 
 /** Whether the instance's node is being drained, and KubeVirt leaves the migration to Keelson. */
-function isEvicted({ spec, status }: Instance): boolean {
+function isEvicted({ spec, status }: KubeVirtVmi): boolean {
   const isLeaving = status?.nodeName !== undefined && status.evacuationNodeName === status.nodeName
   return isLeaving && !String(spec.evictionStrategy).startsWith('LiveMigrate')
 }
@@ -79,15 +79,15 @@ const TAKEN_OVER_MS = 30_000
  * Returns a function that carries out a migration requested by the coordinator or a node drain.
  * That returns any obstacle; reporting one ends the migration.
  */
-export function createMover(
-  { api, cluster, now }: Pick<World, 'api' | 'cluster' | 'now'>,
-  places: Pick<Places, 'hostNamed' | 'target'>,
+export function createMigrationReconciler(
+  { api, cluster, now }: Pick<ControllerContext, 'api' | 'cluster' | 'now'>,
+  places: Pick<VmNodeMapping, 'hostNamed' | 'target'>,
 ) {
   /** When each VM began waiting for KubeVirt to pick up its new placement. */
   const waiting = new Map<string, number>()
 
   /** Asks the coordinator for the move that Kubernetes wants, if any; returns its refusal. */
-  async function requestMove(name: string, instance: Instance, there: readonly Migration[]) {
+  async function requestMove(name: string, instance: KubeVirtVmi, there: readonly Migration[]) {
     const foreign = there.find(isReplaceable)
     if (!foreign && !isEvicted(instance)) return ''
     const hostname = foreign?.spec.addedNodeSelector?.[HOSTNAME]
@@ -103,7 +103,7 @@ export function createMover(
     }
   }
 
-  function awaitAffinity(name: string, { node }: Target): string {
+  function awaitAffinity(name: string, { node }: MigrationTarget): string {
     const since = waiting.get(name) ?? now()
     waiting.set(name, since)
     if (now() - since < TAKEN_OVER_MS) return ''
@@ -111,18 +111,22 @@ export function createMover(
     return `KubeVirt cannot migrate the VM to ${node}: set vmRolloutStrategy LiveUpdate in its configuration`
   }
 
-  async function migrationsOf({ metadata: { name, namespace } }: Instance) {
+  async function migrationsOf({ metadata: { name, namespace } }: KubeVirtVmi) {
     const all = await api.list<Migration>(MIGRATIONS, { ...(namespace && { namespace }) })
     return all.filter(({ spec }) => spec.vmiName === name)
   }
 
-  return async (vm: VirtualMachine, instance: Instance, isMigrating: boolean): Promise<string> => {
+  return async (
+    vm: VirtualMachine,
+    instance: KubeVirtVmi,
+    isMigrating: boolean,
+  ): Promise<string> => {
     const { name } = vm.meta!
     const target = places.target(vm)
-    if (target && !admits(instance, target.node)) return awaitAffinity(name, target)
+    if (target && !affinityAdmits(instance, target.node)) return awaitAffinity(name, target)
     waiting.delete(name)
     const there = target || isMigrating ? await migrationsOf(instance) : []
-    const { begin, end, trouble } = planMove(instance, there, target, now())
+    const { begin, end, trouble } = planMigration(instance, there, target, now())
     for (const one of end) await api.remove(MIGRATIONS, one)
     if (begin) await api.create(MIGRATIONS, begin)
     return vm.status!.targetNode ? trouble : requestMove(name, instance, there)

@@ -1,20 +1,20 @@
 /** Maps Keelson VMs to their KubeVirt objects. */
 import type { KubernetesObject, VirtualMachine } from '@keelson/shared/api'
-import { machineNamespace } from '../../cluster/index.ts'
+import { vmNamespace } from '../../cluster/index.ts'
 import { VIRTUAL_MACHINES } from './objects.ts'
 
 /** What stands before the names of objects that are made for a VMInstance, as in Cozystack. */
 export const INSTANCE_PREFIX = 'vm-instance-'
 
 /** Key of the VirtualMachine of KubeVirt that runs a VM: "namespace/name". */
-export function engineKey({ meta }: VirtualMachine): string {
+export function kubeVirtVmKey({ meta }: VirtualMachine): string {
   const { kubernetes, name, tenant } = meta!
-  if (!kubernetes) return `${machineNamespace(tenant)}/${name}`
-  const prefix = isTheirs(kubernetes) ? '' : INSTANCE_PREFIX
+  if (!kubernetes) return `${vmNamespace(tenant)}/${name}`
+  const prefix = isAdoptedVm(kubernetes) ? '' : INSTANCE_PREFIX
   return `${kubernetes.namespace}/${prefix}${kubernetes.name}`
 }
 
 /** Whether a VM is run by a KubeVirt object that Keelson did not create. */
-export function isTheirs(object: KubernetesObject | undefined): boolean {
+export function isAdoptedVm(object: KubernetesObject | undefined): boolean {
   return object?.kind === VIRTUAL_MACHINES.kind
 }

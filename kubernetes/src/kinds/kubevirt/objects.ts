@@ -26,7 +26,7 @@ export const DATA_VOLUMES: ObjectKind = {
 }
 
 /** A condition as KubeVirt writes it. */
-export interface EngineCondition {
+export interface KubeVirtCondition {
   readonly type: string
   readonly status: string
   readonly reason?: string
@@ -34,7 +34,7 @@ export interface EngineCondition {
 }
 
 /** A KubeVirt VirtualMachine. */
-export interface EngineMachine extends KubeObject {
+export interface KubeVirtVm extends KubeObject {
   readonly spec: {
     readonly runStrategy?: string
     readonly template: {
@@ -45,7 +45,7 @@ export interface EngineMachine extends KubeObject {
   }
   readonly status?: {
     readonly printableStatus?: string
-    readonly conditions?: readonly EngineCondition[]
+    readonly conditions?: readonly KubeVirtCondition[]
   }
 }
 
@@ -64,14 +64,14 @@ interface InstanceSpec {
 }
 
 /** A VirtualMachineInstance: a running VM. */
-export interface Instance extends KubeObject {
+export interface KubeVirtVmi extends KubeObject {
   readonly spec: InstanceSpec
   readonly status?: {
     readonly phase?: string
     readonly nodeName?: string
     /** The node that it must leave because of a drain. */
     readonly evacuationNodeName?: string
-    readonly conditions?: readonly EngineCondition[]
+    readonly conditions?: readonly KubeVirtCondition[]
     readonly interfaces?: readonly {
       readonly name?: string
       readonly ipAddress?: string
@@ -100,7 +100,7 @@ export interface Migration extends KubeObject {
   }
   readonly status?: {
     readonly phase?: string
-    readonly conditions?: readonly EngineCondition[]
+    readonly conditions?: readonly KubeVirtCondition[]
     readonly migrationState?: { readonly failureReason?: string }
   }
 }
@@ -115,6 +115,6 @@ export interface DataVolume extends KubeObject {
   readonly status?: {
     readonly phase?: string
     readonly progress?: string
-    readonly conditions?: readonly EngineCondition[]
+    readonly conditions?: readonly KubeVirtCondition[]
   }
 }

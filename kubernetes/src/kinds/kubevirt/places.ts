@@ -1,19 +1,19 @@
 /** Translates the Keelson nodes of a VM to Kubernetes nodes. */
 import { ConditionStatus, type VirtualMachine } from '@keelson/shared/api'
-import { nodesIn } from '../node/index.ts'
-import type { World } from '../world.ts'
+import { watchNodeMapping } from '../node/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { HOSTNAME } from './foreign-migration.ts'
-import type { Instance } from './objects.ts'
+import type { KubeVirtVmi } from './objects.ts'
 
 /** A node that a VM is to go to. */
-export interface Target {
+export interface MigrationTarget {
   readonly node: string
   /** What its label `kubernetes.io/hostname` says. */
   readonly hostname: string
 }
 
 /** Where VMs may run. */
-export interface Places {
+export interface VmNodeMapping {
   readonly listed: Promise<void>
   hostOf(node: string): string
   /** The Keelson node with this label `kubernetes.io/hostname`. */
@@ -22,18 +22,18 @@ export interface Places {
    * The nodes where a VM may run, its own first. Empty if it is unplaced, or stopped to restart
    * elsewhere.
    */
-  of(machine: VirtualMachine): readonly string[]
+  of(vm: VirtualMachine): readonly string[]
   /** Whether it is to be stopped, and to start elsewhere. */
-  mustStop(machine: VirtualMachine): boolean
+  mustStop(vm: VirtualMachine): boolean
   /** Where it is to be migrated; undefined if it is not. */
-  target(machine: VirtualMachine): Target | undefined
+  target(vm: VirtualMachine): MigrationTarget | undefined
   /** Why none of them can run it; undefined if they can, and if it has no place. */
-  problem(machine: VirtualMachine): string | undefined
+  problem(vm: VirtualMachine): string | undefined
 }
 
 /** Watches the mapping between Kubernetes and Keelson nodes. */
-export function placesIn(world: World): Places {
-  const { all, hostOf, listed } = nodesIn(world)
+export function watchVmNodeMapping(world: ControllerContext): VmNodeMapping {
+  const { all, hostOf, listed } = watchNodeMapping(world)
   const nodesOf = (host: string) => [...all().keys()].filter((node) => hostOf(node) === host)
   return {
     hostOf,
@@ -45,16 +45,16 @@ export function placesIn(world: World): Places {
     },
     listed,
     mustStop,
-    of(machine) {
-      const { node, standbyNode, targetNode } = machine.status!
-      if (node === '' || mustStop(machine)) return []
+    of(vm) {
+      const { node, standbyNode, targetNode } = vm.status!
+      if (node === '' || mustStop(vm)) return []
       return [...new Set([node, targetNode, standbyNode])].flatMap((host) =>
         host === '' ? [] : nodesOf(host),
       )
     },
-    target(machine) {
-      const { targetNode } = machine.status!
-      const [node] = targetNode && !mustStop(machine) ? nodesOf(targetNode) : []
+    target(vm) {
+      const { targetNode } = vm.status!
+      const [node] = targetNode && !mustStop(vm) ? nodesOf(targetNode) : []
       if (node === undefined) return undefined
       const { labels } = all().get(node)!.metadata
       return { node, hostname: labels?.[HOSTNAME] ?? node }
@@ -74,7 +74,7 @@ function mustStop({ status }: VirtualMachine): boolean {
 }
 
 /** Whether a running VM is allowed on a node: its affinity is what it was started with. */
-export function admits({ spec }: Instance, node: string): boolean {
+export function affinityAdmits({ spec }: KubeVirtVmi, node: string): boolean {
   const rule = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution
   const terms = rule?.nodeSelectorTerms ?? []
   return (

@@ -3,19 +3,19 @@
  */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
-import { claimOf, machineNamespace } from '../../cluster/index.ts'
-import type { World } from '../world.ts'
+import { claimOf, vmNamespace } from '../../cluster/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { createClaimer } from './claims.ts'
 import type { Guest, GuestDisk } from './guest.ts'
 
 /** Makes the function that finds them; it claims the volumes in the namespace of the tenant. */
-export function plainGuests(world: World) {
+export function createNativeGuestResolver(world: ControllerContext) {
   const claim = createClaimer(world)
   const { volumes } = world.cluster
 
   return async ({ meta, spec, status }: VirtualMachine): Promise<Guest | string> => {
     const { name, tenant, uid } = meta!
-    const namespace = machineNamespace(tenant)
+    const namespace = vmNamespace(tenant)
     const disks: GuestDisk[] = []
     for (const [index, disk] of spec!.disks.entries()) {
       const volume = volumes.all().get(status!.disks[index]!.volume)

@@ -3,12 +3,12 @@ import { expect, it } from 'vitest'
 import { attachmentFor, portsOf } from './plugs.ts'
 
 const port = { name: 'eth0', network: 'lan', portKey: 3 }
-const machine = VirtualMachine.fromPartial({
+const vm = VirtualMachine.fromPartial({
   status: { interfaces: [port, { name: 'old', network: 'vlan-7' }] },
 })
 
 it('knows which interfaces are in networks of Keelson', () => {
-  expect(portsOf(machine)).toMatchObject([{ name: 'eth0' }])
+  expect(portsOf(vm)).toMatchObject([{ name: 'eth0' }])
 })
 
 it('tells Multus which port a device is', () => {

@@ -5,15 +5,15 @@
  */
 import type { VirtualMachine, VirtualMachineInterfaceStatus } from '@keelson/shared/api'
 import { type KubeObject, keyOf, type ObjectKind } from '../../api-server/index.ts'
-import { MACHINE } from '../../cluster/index.ts'
-import { isOurs, OURS } from '../published/index.ts'
-import type { World } from '../world.ts'
+import { VM_NAME_LABEL } from '../../cluster/index.ts'
+import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { createApplier } from './apply.ts'
 import { isInstalled } from './engine.ts'
 import type { Guest, GuestNetwork } from './guest.ts'
 
 /** Multus's NetworkAttachmentDefinitions. */
-export const ATTACHMENTS: ObjectKind = {
+export const NETWORK_ATTACHMENTS: ObjectKind = {
   apiVersion: 'k8s.cni.cncf.io/v1',
   kind: 'NetworkAttachmentDefinition',
   plural: 'network-attachment-definitions',
@@ -29,7 +29,7 @@ export function portsOf({ status }: VirtualMachine): readonly VirtualMachineInte
 
 /** What Multus is to do for one interface. */
 export function attachmentFor(
-  machine: string,
+  vm: string,
   { name, namespace, owner }: Pick<Guest, 'name' | 'namespace' | 'owner'>,
   { name: nic, network }: Pick<VirtualMachineInterfaceStatus, 'name' | 'network'>,
   port: string,
@@ -39,7 +39,7 @@ export function attachmentFor(
     metadata: {
       name: `${name}-${nic}`,
       namespace,
-      labels: { ...OURS, [MACHINE]: machine },
+      labels: { ...MANAGED_BY_LABEL, [VM_NAME_LABEL]: vm },
       ...(owner && { ownerReferences: [owner] }),
     },
     spec: { config: JSON.stringify({ ...plugin, args: { cni: { ovnPort: port } } }) },
@@ -47,10 +47,10 @@ export function attachmentFor(
 }
 
 /** Plugs guests into their networks. */
-export function createPlugs(world: World) {
+export function createNetworkAttacher(world: ControllerContext) {
   const { api, cluster } = world
   const apply = createApplier(world)
-  const hasMultus = isInstalled(world, `${ATTACHMENTS.plural}.k8s.cni.cncf.io`)
+  const hasMultus = isInstalled(world, `${NETWORK_ATTACHMENTS.plural}.k8s.cni.cncf.io`)
   /** Port names, which never change, by VM and interface. */
   const known = new Map<string, string>()
 
@@ -68,39 +68,42 @@ export function createPlugs(world: World) {
 
   return {
     /** The guest with its networks as KubeVirt knows them, or what is in the way. */
-    async plug(machine: VirtualMachine, guest: Guest): Promise<Guest | string> {
-      const ports = new Map(portsOf(machine).map((port) => [port.name, port]))
+    async plug(vm: VirtualMachine, guest: Guest): Promise<Guest | string> {
+      const ports = new Map(portsOf(vm).map((port) => [port.name, port]))
       if (ports.size === 0) return guest
       if (!(await hasMultus()))
-        return `network "${portsOf(machine)[0]!.network}" needs Multus and its plugin ovs-cni here`
+        return `network "${portsOf(vm)[0]!.network}" needs Multus and its plugin ovs-cni here`
       const networks: GuestNetwork[] = []
       for (const network of guest.networks) {
         const port = ports.get(network.name)
         // A user may have their own attachment definition for a network of this name.
-        const theirs = port && (await api.get(ATTACHMENTS, `${guest.namespace}/${network.network}`))
+        const theirs =
+          port && (await api.get(NETWORK_ATTACHMENTS, `${guest.namespace}/${network.network}`))
         if (!port || theirs) {
           networks.push(network)
           continue
         }
-        const id = await portId(machine, port.name, port.network)
+        const id = await portId(vm, port.name, port.network)
         if (!id) return `interface "${port.name}" has no port in network "${port.network}" yet`
-        const wanted: KubeObject = attachmentFor(machine.meta!.name, guest, port, id)
-        const seen = await api.get<KubeObject>(ATTACHMENTS, keyOf(wanted))
-        if (seen && !isOurs(seen))
-          return `${ATTACHMENTS.kind} ${keyOf(wanted)} is not managed by Keelson: delete or rename it`
-        await (seen ? apply(ATTACHMENTS, wanted, seen) : api.apply(ATTACHMENTS, wanted))
+        const wanted: KubeObject = attachmentFor(vm.meta!.name, guest, port, id)
+        const seen = await api.get<KubeObject>(NETWORK_ATTACHMENTS, keyOf(wanted))
+        if (seen && !isManagedByKeelson(seen))
+          return `${NETWORK_ATTACHMENTS.kind} ${keyOf(wanted)} is not managed by Keelson: delete or rename it`
+        await (seen
+          ? apply(NETWORK_ATTACHMENTS, wanted, seen)
+          : api.apply(NETWORK_ATTACHMENTS, wanted))
         const { name } = wanted.metadata
         networks.push({ ...network, network: name, macAddress: port.macAddress })
       }
       return { ...guest, networks }
     },
     /** Removes the objects created for a VM in a namespace. */
-    async unplug(machine: VirtualMachine, namespace: string): Promise<void> {
-      if (portsOf(machine).length === 0 || !(await hasMultus())) return
-      const query = { labelSelector: `${MACHINE}=${machine.meta!.name}` }
-      for (const one of await api.list<KubeObject>(ATTACHMENTS, { namespace, query }))
-        if (isOurs(one)) await api.remove(ATTACHMENTS, one)
-      for (const key of known.keys()) if (key.startsWith(machine.meta!.uid)) known.delete(key)
+    async unplug(vm: VirtualMachine, namespace: string): Promise<void> {
+      if (portsOf(vm).length === 0 || !(await hasMultus())) return
+      const query = { labelSelector: `${VM_NAME_LABEL}=${vm.meta!.name}` }
+      for (const one of await api.list<KubeObject>(NETWORK_ATTACHMENTS, { namespace, query }))
+        if (isManagedByKeelson(one)) await api.remove(NETWORK_ATTACHMENTS, one)
+      for (const key of known.keys()) if (key.startsWith(vm.meta!.uid)) known.delete(key)
     },
   }
 }

@@ -1,29 +1,29 @@
 import { VirtualMachinePhase as Phase } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import type { EngineMachine, Instance } from './objects.ts'
+import type { KubeVirtVm, KubeVirtVmi } from './objects.ts'
 import { engineReport } from './report.ts'
 
-const machine = (printableStatus: string, runStrategy = 'Always') =>
+const vm = (printableStatus: string, runStrategy = 'Always') =>
   ({
     metadata: { name: 'web' },
     spec: { runStrategy, template: { spec: {} } },
     status: { printableStatus },
-  }) satisfies EngineMachine
-const instance = (status: Instance['status'], metadata = {}): Instance => ({
+  }) satisfies KubeVirtVm
+const instance = (status: KubeVirtVmi['status'], metadata = {}): KubeVirtVmi => ({
   metadata: { name: 'web', ...metadata },
   spec: {},
   status: { nodeName: 'ip-1', ...status },
 })
-const report = (one: EngineMachine | undefined, running?: Instance) =>
+const report = (one: KubeVirtVm | undefined, running?: KubeVirtVmi) =>
   engineReport(one, running, (node) => `host-of-${node}`)
 
 const moving = { startTimestamp: '2026-01-02T03:04:05Z' }
 
 it.each([
-  ['waits for a node', machine('Starting'), undefined, Phase.VIRTUAL_MACHINE_PHASE_STARTING],
-  ['is off', machine('', 'Halted'), undefined, Phase.VIRTUAL_MACHINE_PHASE_STOPPED],
-  ['was shut down', machine('Stopped'), undefined, Phase.VIRTUAL_MACHINE_PHASE_STOPPED],
-  ['fails', machine('CrashLoopBackOff'), undefined, Phase.VIRTUAL_MACHINE_PHASE_FAILED],
+  ['waits for a node', vm('Starting'), undefined, Phase.VIRTUAL_MACHINE_PHASE_STARTING],
+  ['is off', vm('', 'Halted'), undefined, Phase.VIRTUAL_MACHINE_PHASE_STOPPED],
+  ['was shut down', vm('Stopped'), undefined, Phase.VIRTUAL_MACHINE_PHASE_STOPPED],
+  ['fails', vm('CrashLoopBackOff'), undefined, Phase.VIRTUAL_MACHINE_PHASE_FAILED],
   ['is scheduled', undefined, { phase: 'Scheduled' }, Phase.VIRTUAL_MACHINE_PHASE_STARTING],
   ['runs', undefined, { phase: 'Running' }, Phase.VIRTUAL_MACHINE_PHASE_RUNNING],
   [
@@ -56,7 +56,7 @@ it('tells where it runs, since when, with which addresses, and what hinders it',
       { type: 'Synchronized', status: 'False', message: 'the disk is gone' },
     ],
   })
-  expect(report(machine('Running'), running)).toEqual({
+  expect(report(vm('Running'), running)).toEqual({
     name: 'KubeVirt',
     phase: Phase.VIRTUAL_MACHINE_PHASE_RUNNING,
     node: 'host-of-ip-1',

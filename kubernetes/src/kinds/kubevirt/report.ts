@@ -1,7 +1,7 @@
 /** Converts a VM's KubeVirt status to an engine report for the coordinator. */
 import { type EngineReport, VirtualMachinePhase as Phase } from '@keelson/shared/api'
 import { sameData } from '@keelson/shared/model'
-import type { EngineCondition, EngineMachine, Instance } from './objects.ts'
+import type { KubeVirtCondition, KubeVirtVm, KubeVirtVmi } from './objects.ts'
 
 /** Name of the engine in reports. */
 export const ENGINE = 'KubeVirt'
@@ -16,11 +16,11 @@ const BROKEN = ['CrashLoopBackOff']
  * last word stays.
  */
 export function engineReport(
-  machine: EngineMachine | undefined,
-  instance: Instance | undefined,
+  vm: KubeVirtVm | undefined,
+  instance: KubeVirtVmi | undefined,
   hostOf: (node: string) => string,
 ): EngineReport | undefined {
-  const phase = phaseOf(machine, instance)
+  const phase = phaseOf(vm, instance)
   if (phase === undefined) return undefined
   const { interfaces = [], nodeName, phaseTransitionTimestamps = [] } = instance?.status ?? {}
   const running = phaseTransitionTimestamps.find((one) => one.phase === 'Running')
@@ -31,7 +31,7 @@ export function engineReport(
     node: nodeName ? hostOf(nodeName) : '',
     message: troubleOf([
       ...(instance?.status?.conditions ?? []),
-      ...(machine?.status?.conditions ?? []),
+      ...(vm?.status?.conditions ?? []),
     ]),
     startedAt: startedAt ? new Date(startedAt) : undefined,
     addresses: interfaces.flatMap(({ ipAddress, ipAddresses = [], name }) => {
@@ -41,14 +41,11 @@ export function engineReport(
   }
 }
 
-function phaseOf(
-  machine: EngineMachine | undefined,
-  instance: Instance | undefined,
-): Phase | undefined {
-  const { printableStatus = '' } = machine?.status ?? {}
+function phaseOf(vm: KubeVirtVm | undefined, instance: KubeVirtVmi | undefined): Phase | undefined {
+  const { printableStatus = '' } = vm?.status ?? {}
   if (!instance) {
     if (BROKEN.includes(printableStatus)) return Phase.VIRTUAL_MACHINE_PHASE_FAILED
-    const isOff = machine?.spec.runStrategy === 'Halted' || printableStatus === 'Stopped'
+    const isOff = vm?.spec.runStrategy === 'Halted' || printableStatus === 'Stopped'
     return isOff ? Phase.VIRTUAL_MACHINE_PHASE_STOPPED : Phase.VIRTUAL_MACHINE_PHASE_STARTING
   }
   const { migrationState, phase } = instance.status ?? {}
@@ -66,7 +63,7 @@ function phaseOf(
 /** Conditions that block a VM while they do not hold. */
 const NEEDED = ['PodScheduled', 'Synchronized', 'DataVolumesReady']
 
-function troubleOf(conditions: readonly EngineCondition[]): string {
+function troubleOf(conditions: readonly KubeVirtCondition[]): string {
   const trouble = conditions.find(
     ({ message, status, type }) =>
       message &&
@@ -76,6 +73,6 @@ function troubleOf(conditions: readonly EngineCondition[]): string {
 }
 
 /** Whether the coordinator knows all that a report says. */
-export function isKnown(report: EngineReport, known: EngineReport | undefined): boolean {
+export function isReportRecorded(report: EngineReport, known: EngineReport | undefined): boolean {
   return sameData({ ...report }, { ...known })
 }

@@ -3,24 +3,27 @@
 import type { KubernetesObject, VirtualMachine } from '@keelson/shared/api'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { isOurs } from '../published/index.ts'
-import type { World } from '../world.ts'
+import { isManagedByKeelson } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { createApplier } from './apply.ts'
-import { askingProblem } from './domain.ts'
-import { engineIn } from './engine.ts'
+import { whyUnsupportedByKubeVirt } from './domain.ts'
+import { watchKubeVirt } from './engine.ts'
 import type { Guest } from './guest.ts'
-import { engineMachine, isOfEarlierStart } from './machine.ts'
-import { createMover } from './move.ts'
-import { engineKey, isTheirs } from './names.ts'
-import { type EngineMachine, INSTANCES, type Instance, VIRTUAL_MACHINES } from './objects.ts'
-import { placesIn } from './places.ts'
-import { plainGuests } from './plain.ts'
-import { createPlugs } from './plugs.ts'
-import { ENGINE, engineReport, isKnown } from './report.ts'
+import { buildKubeVirtVm, predatesRestart } from './machine.ts'
+import { createMigrationReconciler } from './move.ts'
+import { isAdoptedVm, kubeVirtVmKey } from './names.ts'
+import { INSTANCES, type KubeVirtVm, type KubeVirtVmi, VIRTUAL_MACHINES } from './objects.ts'
+import { watchVmNodeMapping } from './places.ts'
+import { createNativeGuestResolver } from './plain.ts'
+import { createNetworkAttacher } from './plugs.ts'
+import { ENGINE, engineReport, isReportRecorded } from './report.ts'
 import { isForKubeVirt } from './selection.ts'
 
 /** What an object says of its VM's guest, or what it waits for as a sentence. */
-export type GuestOf = (machine: VirtualMachine, object: KubernetesObject) => Promise<Guest | string>
+export type GuestResolver = (
+  vm: VirtualMachine,
+  object: KubernetesObject,
+) => Promise<Guest | string>
 
 /** How often it is looked whether what was missing is there. */
 const AGAIN_MS = 15_000
@@ -30,36 +33,37 @@ const SOON_MS = 5_000
 /** A VM with its current objects. */
 interface Scene {
   readonly machine: VirtualMachine
-  readonly seen: EngineMachine | undefined
-  readonly instance: Instance | undefined
+  readonly seen: KubeVirtVm | undefined
+  readonly instance: KubeVirtVmi | undefined
 }
 
 /**
  * Creates the controller; its keys are VM names. `guests` says how to find the guest for each kind
  * of object that VMs are created for.
  */
-export function runMachines(world: World, guests: Readonly<Record<string, GuestOf>>): Controller {
+export function createKubeVirtController(
+  world: ControllerContext,
+  guests: Readonly<Record<string, GuestResolver>>,
+): Controller {
   const { virtualMachines } = world.cluster
   const calls = world.cluster.api.virtualMachines
-  const engine = engineIn(world)
-  const places = placesIn(world)
-  const plainGuest = plainGuests(world)
+  const engine = watchKubeVirt(world)
+  const places = watchVmNodeMapping(world)
+  const plainGuest = createNativeGuestResolver(world)
   const apply = createApplier(world)
-  const move = createMover(world, places)
-  const { plug, unplug } = createPlugs(world)
+  const move = createMigrationReconciler(world, places)
+  const { plug, unplug } = createNetworkAttacher(world)
 
-  async function guestOf(machine: VirtualMachine): Promise<Guest | string> {
-    const { kubernetes } = machine.meta!
-    if (!kubernetes) return plainGuest(machine)
+  async function guestOf(vm: VirtualMachine): Promise<Guest | string> {
+    const { kubernetes } = vm.meta!
+    if (!kubernetes) return plainGuest(vm)
     const find = guests[kubernetes.kind]
-    return find
-      ? find(machine, kubernetes)
-      : `no controller handles objects of kind ${kubernetes.kind}`
+    return find ? find(vm, kubernetes) : `no controller handles objects of kind ${kubernetes.kind}`
   }
 
   /** Steers a VM to its assigned node, and reports its status. */
   async function lead({ instance, machine, seen }: Scene): Promise<number | undefined> {
-    const isMigrating = (await engine.find())?.hasOpenMigration(engineKey(machine)) ?? false
+    const isMigrating = (await engine.find())?.hasOpenMigration(kubeVirtVmKey(machine)) ?? false
     const trouble = instance ? await move(machine, instance, isMigrating) : ''
     await tell({ machine, seen, instance }, trouble)
     return trouble || machine.status!.targetNode ? SOON_MS : undefined
@@ -73,7 +77,7 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
     const isMoving = status!.targetNode !== ''
     const message = (isMoving && trouble) || found.message || trouble
     const report = { ...found, message }
-    if (isKnown(report, status!.engine)) return
+    if (isReportRecorded(report, status!.engine)) return
     await calls.reportVirtualMachine({ name: meta!.name, report })
   }
 
@@ -81,8 +85,8 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
   async function run(scene: Scene): Promise<number | undefined> {
     const { machine, seen } = scene
     const problem =
-      (seen && !isOurs(seen) && takenBy(seen)) ||
-      askingProblem(machine.spec!.compute!) ||
+      (seen && !isManagedByKeelson(seen) && takenBy(seen)) ||
+      whyUnsupportedByKubeVirt(machine.spec!.compute!) ||
       places.problem(machine)
     const found = problem || (await guestOf(machine))
     const guest = typeof found === 'string' ? found : await plug(machine, found)
@@ -91,28 +95,23 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
       if (machine.status!.node) await tell(scene, guest)
       return AGAIN_MS
     }
-    const wanted = engineMachine(machine, guest, places.of(machine))
+    const wanted = buildKubeVirtVm(machine, guest, places.of(machine))
     // Reported in advance, so that the VM's record stays until KubeVirt releases it.
     if (!machine.status!.engine) await tell({ ...scene, seen: wanted }, '')
     await apply(VIRTUAL_MACHINES, wanted, seen)
     const { instance } = scene
     // KubeVirt shuts it down, and makes another one.
-    if (
-      seen &&
-      instance &&
-      !instance.metadata.deletionTimestamp &&
-      isOfEarlierStart(instance, seen)
-    )
+    if (seen && instance && !instance.metadata.deletionTimestamp && predatesRestart(instance, seen))
       await world.api.remove(INSTANCES, instance)
     return machine.status!.engine && lead({ ...scene, seen: seen ?? wanted })
   }
 
   /** Removes the VM from KubeVirt, and reports when nothing is left of it. */
   async function end({ instance, machine, seen }: Scene): Promise<undefined> {
-    if (seen && isOurs(seen)) {
+    if (seen && isManagedByKeelson(seen)) {
       if (!seen.metadata.deletionTimestamp) await world.api.remove(VIRTUAL_MACHINES, seen)
     } else if (!instance) {
-      await unplug(machine, engineKey(machine).split('/')[0]!)
+      await unplug(machine, kubeVirtVmKey(machine).split('/')[0]!)
       await calls.reportVirtualMachine({ name: machine.meta!.name, gone: true })
     }
     return undefined
@@ -121,14 +120,14 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
   return {
     name: 'machines',
     follow(look) {
-      engine.follow((_, machine) => look(machine))
+      engine.follow((_, vm) => look(vm))
       virtualMachines.onChange(look)
     },
     async reconcile(name) {
       const machine = virtualMachines.all().get(name)
       if (!machine || isRunElsewhere(machine)) return undefined
       const found = await engine.find()
-      const key = engineKey(machine)
+      const key = kubeVirtVmKey(machine)
       const seen = found?.machines.all().get(key)
       const scene = { machine, seen, instance: found?.instances.all().get(key) }
       const { deletionRequestedAt, kubernetes } = machine.meta!
@@ -136,7 +135,7 @@ export function runMachines(world: World, guests: Readonly<Record<string, GuestO
       if (deletionRequestedAt) return end(scene)
       if (!found || !(await isForKubeVirt(world, machine))) return AGAIN_MS
       await places.listed
-      if (!isTheirs(kubernetes)) return run(scene)
+      if (!isAdoptedVm(kubernetes)) return run(scene)
       if (!scene.instance || !places.mustStop(machine)) return seen && lead(scene)
       await tell(scene, 'the VM cannot be migrated live; its owner has to stop it')
       return AGAIN_MS

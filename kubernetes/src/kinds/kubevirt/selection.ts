@@ -3,14 +3,14 @@ import type { VirtualMachine } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import type { Controller } from '../../controllers/index.ts'
 import { DEFINITIONS } from '../published/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import { VIRTUAL_MACHINES } from './objects.ts'
 import { ENGINE } from './report.ts'
 
 const REPORT_INTERVAL_MS = 10_000
 
 /** Creates the controller that tells the coordinator whether KubeVirt is installed. */
-export function reportKubeVirt({ api, cluster }: World): Controller {
+export function reportKubeVirt({ api, cluster }: ControllerContext): Controller {
   return {
     name: 'kubevirt',
     follow: (look) => look(`${VIRTUAL_MACHINES.plural}.kubevirt.io`),
@@ -24,7 +24,7 @@ export function reportKubeVirt({ api, cluster }: World): Controller {
 
 /** Whether KubeVirt is to run a VM. */
 export async function isForKubeVirt(
-  { cluster }: World,
+  { cluster }: ControllerContext,
   { meta, status }: VirtualMachine,
 ): Promise<boolean> {
   if (status?.engine) return status.engine.name === ENGINE

@@ -7,11 +7,15 @@ import {
   PERSISTENT_VOLUMES,
   type PersistentVolume,
 } from '../persistent-volume/index.ts'
-import { isOurs } from '../published/index.ts'
-import type { World } from '../world.ts'
+import { isManagedByKeelson } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 
 /** Creates the controller; its keys are names of volumes, which their objects share. */
-export function sweepClaims({ api, cluster, objects }: World): Controller {
+export function createClaimCleanupController({
+  api,
+  cluster,
+  objects,
+}: ControllerContext): Controller {
   const claims = objects<Claim>(CLAIMS)
   const there = objects<PersistentVolume>(PERSISTENT_VOLUMES)
   return {
@@ -26,7 +30,7 @@ export function sweepClaims({ api, cluster, objects }: World): Controller {
       await claims.listed
       const { claimRef } = volume.spec
       const claim = claims.all().get(`${claimRef?.namespace}/${claimRef?.name}`)
-      if (!claim || !isOurs(claim) || claim.spec.volumeName !== name) return undefined
+      if (!claim || !isManagedByKeelson(claim) || claim.spec.volumeName !== name) return undefined
       // It stays until the claim is gone, so that a crash between the two is made good.
       if (!volume.metadata.deletionTimestamp) await api.remove(PERSISTENT_VOLUMES, volume)
       if (!claim.metadata.deletionTimestamp) await api.remove(CLAIMS, claim)

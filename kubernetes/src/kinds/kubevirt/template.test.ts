@@ -1,10 +1,10 @@
 import { RunPolicy } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import type { EngineMachine } from './objects.ts'
+import type { KubeVirtVm } from './objects.ts'
 import { runPolicyOf } from './strategy.ts'
-import { claimsOf, typeName, writtenSize } from './template.ts'
+import { claimsOf, explicitSize, typeName } from './template.ts'
 
-const machine = (spec: object, more: object = {}): EngineMachine => ({
+const vm = (spec: object, more: object = {}): KubeVirtVm => ({
   metadata: { name: 'node-1' },
   spec: { template: { spec: { ...spec } }, ...more },
 })
@@ -21,13 +21,13 @@ it.each([
     { guest: '1Gi', hugepages: { pageSize: '2Mi' } },
   ],
 ])('reads the size in %o', (domain, cpu, memory) => {
-  expect(writtenSize(machine({ domain }))).toEqual({ cpu, memory })
+  expect(explicitSize(vm({ domain }))).toEqual({ cpu, memory })
 })
 
 it('knows machines whose size is a type', () => {
-  const typed = machine({ domain: { devices: {} } }, { instancetype: { name: 'u1.small' } })
-  expect([typeName(typed), writtenSize(typed)]).toEqual(['u1.small', undefined])
-  expect(typeName(machine({}))).toBeUndefined()
+  const typed = vm({ domain: { devices: {} } }, { instancetype: { name: 'u1.small' } })
+  expect([typeName(typed), explicitSize(typed)]).toEqual(['u1.small', undefined])
+  expect(typeName(vm({}))).toBeUndefined()
 })
 
 it('finds its claims, and when it runs', () => {
@@ -36,14 +36,12 @@ it('finds its claims, and when it runs', () => {
     { name: 'data', persistentVolumeClaim: { claimName: 'data' } },
     { name: 'seed', cloudInitNoCloud: {} },
   ]
-  expect(claimsOf(machine({ volumes }))).toEqual([
+  expect(claimsOf(vm({ volumes }))).toEqual([
     ['root', 'node-1-root'],
     ['data', 'data'],
   ])
   const { RUN_POLICY_ALWAYS, RUN_POLICY_HALTED, RUN_POLICY_ONCE } = RunPolicy
   expect(
-    [{}, { running: false }, { runStrategy: 'Once' }].map((more) =>
-      runPolicyOf(machine({}, more).spec),
-    ),
+    [{}, { running: false }, { runStrategy: 'Once' }].map((more) => runPolicyOf(vm({}, more).spec)),
   ).toEqual([RUN_POLICY_ALWAYS, RUN_POLICY_HALTED, RUN_POLICY_ONCE])
 })

@@ -1,6 +1,6 @@
 import { VirtualMachine } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { type Attachment, hasToLeave, leavingFirst, type RunningPod } from './evict.ts'
+import { type Attachment, needsEviction, podsToEvictFirst, type RunningPod } from './evict.ts'
 
 const owner = (kind: string) => [{ apiVersion: 'apps/v1', kind, name: 'x', uid: '1' }]
 const pod = (metadata: object, phase = 'Running') =>
@@ -13,21 +13,21 @@ it.each([
   ['is the host’s own', pod({ annotations: { 'kubernetes.io/config.mirror': 'x' } }), false],
   ['has ended', pod({}, 'Succeeded'), false],
 ])('knows whether a pod that %s has to leave', (_, one, expected) => {
-  expect(hasToLeave(one)).toBe(expected)
+  expect(needsEviction(one)).toBe(expected)
 })
 
 it('leaves machines and their volumes to the coordinator, which moves them', () => {
-  const machine = VirtualMachine.fromPartial({ status: { disks: [{ volume: 'root' }] } })
+  const vm = VirtualMachine.fromPartial({ status: { disks: [{ volume: 'root' }] } })
   const launcher = pod({ labels: { 'keelson.io/machine': 'web' } })
   const attachment = (persistentVolumeName: string): Attachment => ({
     metadata: { name: persistentVolumeName },
     spec: { attacher: 'csi.keelson.io', nodeName: 'n1', source: { persistentVolumeName } },
   })
   const all = [[pod({}), launcher], ['data', 'root'].map(attachment)] as const
-  expect(leavingFirst(...all, new Map([['web', machine]]))).toEqual({
+  expect(podsToEvictFirst(...all, new Map([['web', vm]]))).toEqual({
     pods: [pod({})],
     attached: [attachment('data')],
   })
   // Nobody else would move one that has no record.
-  expect(leavingFirst(...all, new Map())).toEqual({ pods: all[0], attached: all[1] })
+  expect(podsToEvictFirst(...all, new Map())).toEqual({ pods: all[0], attached: all[1] })
 })

@@ -6,10 +6,10 @@ import type { VirtualMachine, VirtualMachineDiskStatus } from '@keelson/shared/a
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { EVICTS_LABEL } from '@keelson/shared/model'
 import { type ApiServer, type KubeObject, type ObjectKind, PODS } from '../../api-server/index.ts'
-import { machineOfPod } from '../../cluster/index.ts'
+import { vmOfPod } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import type { World } from '../world.ts'
-import { NODES, nodesIn } from './hosts.ts'
+import type { ControllerContext } from '../world.ts'
+import { NODES, watchNodeMapping } from './hosts.ts'
 
 const ATTACHMENTS: ObjectKind = {
   apiVersion: 'storage.k8s.io/v1',
@@ -35,7 +35,7 @@ export interface Attachment extends KubeObject {
 }
 
 /** Whether a pod must leave a draining node; pods that belong to the node itself stay. */
-export function hasToLeave({ metadata, status }: RunningPod): boolean {
+export function needsEviction({ metadata, status }: RunningPod): boolean {
   const isOfHost =
     (metadata.ownerReferences ?? []).some(({ kind }) => kind === 'DaemonSet') ||
     metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined
@@ -46,14 +46,14 @@ export function hasToLeave({ metadata, status }: RunningPod): boolean {
  * What has to leave before the rest is moved. VMs that the coordinator knows are a part of the
  * rest: it migrates them, or has them stopped, as their eviction policies say.
  */
-export function leavingFirst(
+export function podsToEvictFirst(
   pods: readonly RunningPod[],
   attachments: readonly Attachment[],
-  machines: ReadonlyMap<string, VirtualMachine>,
+  vms: ReadonlyMap<string, VirtualMachine>,
 ) {
-  const known = new Set([...machines.values()].flatMap(({ status }) => status!.disks.map(volumeOf)))
+  const known = new Set([...vms.values()].flatMap(({ status }) => status!.disks.map(volumeOf)))
   return {
-    pods: pods.filter((pod) => hasToLeave(pod) && !machines.has(machineOfPod(pod.metadata) ?? '')),
+    pods: pods.filter((pod) => needsEviction(pod) && !vms.has(vmOfPod(pod.metadata) ?? '')),
     // Objects of volumes that were made for claims are called like these.
     attached: attachments.filter(({ spec }) => !known.has(spec.source?.persistentVolumeName ?? '')),
   }
@@ -62,9 +62,9 @@ export function leavingFirst(
 const volumeOf = ({ volume }: VirtualMachineDiskStatus) => volume
 
 /** Creates the controller; its keys are names of nodes. */
-export function evictPods(world: World): Controller {
+export function createEvictionController(world: ControllerContext): Controller {
   const { api, cluster } = world
-  const nodes = nodesIn(world)
+  const nodes = watchNodeMapping(world)
   return {
     name: 'evictions',
     follow: nodes.follow,
@@ -88,7 +88,7 @@ export function evictPods(world: World): Controller {
       const used = (await api.list<Attachment>(ATTACHMENTS)).filter(
         ({ spec }) => spec.nodeName === name,
       )
-      const { attached, pods } = leavingFirst(there, used, cluster.virtualMachines.all())
+      const { attached, pods } = podsToEvictFirst(there, used, cluster.virtualMachines.all())
       // Without a drain that waits for them, pods stay.
       const report = { name: hostName, podsLeft: Math.max(pods.length, attached.length) }
       const { waiting } = await cluster.api.nodes.reportEviction(report)

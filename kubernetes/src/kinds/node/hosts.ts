@@ -4,7 +4,7 @@
  */
 import { DRIVER } from '@keelson/shared/csi'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import type { KubeNode } from './plan.ts'
 
 /** Nodes of Kubernetes. */
@@ -32,7 +32,7 @@ export function hostOf(node: string, csiNodes: ReadonlyMap<string, CsiNode>): st
 }
 
 /** The Kubernetes nodes and their Keelson nodes. */
-export interface Nodes {
+export interface NodeMapping {
   all(): ReadonlyMap<string, KubeNode>
   hostOf(node: string): string
   /** Calls `look` for every Kubernetes node, and again whenever it or its Keelson node changes. */
@@ -42,7 +42,7 @@ export interface Nodes {
 }
 
 /** Watches the mapping of Kubernetes nodes to Keelson nodes. */
-export function nodesIn({ cluster, objects }: World): Nodes {
+export function watchNodeMapping({ cluster, objects }: ControllerContext): NodeMapping {
   const nodes = objects<KubeNode>(NODES, ({ metadata, spec: { taints }, status }) => ({
     metadata,
     spec: taints ? { taints } : {},
@@ -59,18 +59,18 @@ export function nodesIn({ cluster, objects }: World): Nodes {
     follow(look) {
       const hosts = new Map<string, string>()
       /** Kubernetes nodes by Keelson node: a full scan for each is slow with thousands of nodes. */
-      const byHost = new Map<string, Set<string>>()
+      const byNode = new Map<string, Set<string>>()
       const change = (node: string) => {
         const host = hostNow(node)
-        byHost.get(hosts.get(node) ?? '')?.delete(node)
+        byNode.get(hosts.get(node) ?? '')?.delete(node)
         hosts.set(node, host)
-        byHost.set(host, (byHost.get(host) ?? new Set()).add(node))
+        byNode.set(host, (byNode.get(host) ?? new Set()).add(node))
         look(node)
       }
       nodes.onChange(change)
       drivers.onChange(change)
       cluster.nodes.onChange((host) => {
-        for (const node of byHost.get(host) ?? []) look(node)
+        for (const node of byNode.get(host) ?? []) look(node)
       })
     },
     listed: drivers.listed,

@@ -1,14 +1,14 @@
 /** Decides whether an unreachable node is safely fenced, and explains the wait in pod events. */
 import { type Node, NodePhase, ReplicaRole, type Volume } from '@keelson/shared/api'
-import { type Cluster, usersOf } from '../../cluster/index.ts'
+import { type Cluster, writerNodesOf } from '../../cluster/index.ts'
 
 /** Volumes that a node may still write to. */
-export function usedOn(volumes: Iterable<Volume>, host: string): readonly Volume[] {
-  return [...volumes].filter((volume) => usersOf(volume).includes(host))
+export function volumesWritableOn(volumes: Iterable<Volume>, host: string): readonly Volume[] {
+  return [...volumes].filter((volume) => writerNodesOf(volume).includes(host))
 }
 
 /** Whether the Keelson node is unreachable. */
-export function isSilent(host: Node | undefined): boolean {
+export function isUnreachable(host: Node | undefined): boolean {
   return host?.status?.phase === NodePhase.NODE_PHASE_OFFLINE
 }
 
@@ -16,7 +16,7 @@ export function isSilent(host: Node | undefined): boolean {
  * Whether an unreachable node has stopped writing to shared data: it is confirmed off, or DRBD
  * quorum proves it for each volume used there.
  */
-export async function isDead(
+export async function isFenced(
   { api }: Cluster,
   host: Node,
   used: readonly Volume[],
@@ -42,7 +42,7 @@ async function isFree(attached: Promise<unknown>): Promise<boolean> {
 }
 
 /** The event message for a pod that waits for an unreachable node. */
-export function waitingFor(host: Node, volumes: readonly string[]): string {
+export function fencingWaitMessage(host: Node, volumes: readonly string[]): string {
   const { name } = host.meta!
   const since = host.status?.offlineSince?.toISOString().slice(0, 19)
   return (

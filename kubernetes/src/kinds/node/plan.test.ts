@@ -1,7 +1,7 @@
 import { ConditionStatus, Node } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import { hostOf } from './hosts.ts'
-import { type KubeNode, nodeChange } from './plan.ts'
+import { type KubeNode, planNodePatch } from './plan.ts'
 
 const RACK = 'topology.kubernetes.io/rack'
 const host = (isSound: boolean) =>
@@ -26,15 +26,15 @@ const node = (labels: Record<string, string>, taints?: KubeNode['spec']['taints'
 const SAID = { 'keelson.io/host': 'n1', 'keelson.io/hardware-profile': 'storage', [RACK]: 'r1' }
 
 it('says what is known, and nothing twice', () => {
-  expect(nodeChange(node({}), host(true))).toEqual({ metadata: { labels: SAID } })
-  expect(nodeChange(node({ ...SAID, other: 'y' }), host(true))).toBeUndefined()
+  expect(planNodePatch(node({}), host(true))).toEqual({ metadata: { labels: SAID } })
+  expect(planNodePatch(node({ ...SAID, other: 'y' }), host(true))).toBeUndefined()
   // Where a cloud has said which rack it is, that counts.
-  expect(nodeChange(node({ ...SAID, [RACK]: 'b' }), host(true))).toBeUndefined()
+  expect(planNodePatch(node({ ...SAID, [RACK]: 'b' }), host(true))).toBeUndefined()
 })
 
 it('takes back what it said of a host that is gone', () => {
   const labels = { 'keelson.io/host': null, 'keelson.io/hardware-profile': null }
-  expect(nodeChange(node(SAID), undefined)).toEqual({ metadata: { labels } })
+  expect(planNodePatch(node(SAID), undefined)).toEqual({ metadata: { labels } })
 })
 
 it('keeps pods away from unsound hosts, and leaves other taints alone', () => {
@@ -44,21 +44,21 @@ it('keeps pods away from unsound hosts, and leaves other taints alone', () => {
     metadata: { labels: {}, resourceVersion: '7' },
     spec: { taints },
   })
-  expect(nodeChange(node(SAID, [other]), host(false))).toEqual(change([other, unsound]))
-  expect(nodeChange(node(SAID, [other, unsound]), host(false))).toBeUndefined()
-  expect(nodeChange(node(SAID, [unsound, other]), host(true))).toEqual(change([other]))
+  expect(planNodePatch(node(SAID, [other]), host(false))).toEqual(change([other, unsound]))
+  expect(planNodePatch(node(SAID, [other, unsound]), host(false))).toBeUndefined()
+  expect(planNodePatch(node(SAID, [unsound, other]), host(true))).toEqual(change([other]))
 })
 
 it('gives up the pods of a dead host, until it is heard again', () => {
   const ours = { key: 'node.kubernetes.io/out-of-service', value: 'keelson', effect: 'NoExecute' }
   const taints = (node: object | undefined) => (node as KubeNode | undefined)?.spec.taints
-  expect(taints(nodeChange(node(SAID), host(true), true))).toEqual([ours])
-  expect(nodeChange(node(SAID, [ours]), host(true), true)).toBeUndefined()
-  expect(taints(nodeChange(node(SAID, [ours]), host(true), false))).toEqual([])
+  expect(taints(planNodePatch(node(SAID), host(true), true))).toEqual([ours])
+  expect(planNodePatch(node(SAID, [ours]), host(true), true)).toBeUndefined()
+  expect(taints(planNodePatch(node(SAID, [ours]), host(true), false))).toEqual([])
   // What a person said is theirs to take back.
   const theirs = { ...ours, value: 'nodeshutdown' }
   for (const isOut of [true, false])
-    expect(nodeChange(node(SAID, [theirs]), host(true), isOut)).toBeUndefined()
+    expect(planNodePatch(node(SAID, [theirs]), host(true), isOut)).toBeUndefined()
 })
 
 it('finds the host of a node by what its agent said, or by its name', () => {

@@ -1,6 +1,6 @@
 /** Computes the labels and taints of a Kubernetes node from its Keelson node (host). */
 import { ConditionStatus, type Node } from '@keelson/shared/api'
-import { RACK_LABEL, SOUND } from '@keelson/shared/model'
+import { RACK_LABEL, SOUND_CONDITION } from '@keelson/shared/model'
 import type { KubeObject } from '../../api-server/index.ts'
 
 /** A node, as far as it is changed here. */
@@ -37,7 +37,7 @@ export function isReady({ status }: KubeNode): boolean {
  * The merge patch that syncs a Kubernetes node with its Keelson node; undefined if it is in sync.
  * Failure domain labels set by others stay. `isOut`: the Keelson node is dead.
  */
-export function nodeChange(
+export function planNodePatch(
   node: KubeNode,
   host: Node | undefined,
   isOut = false,
@@ -91,6 +91,7 @@ function taintChange(
 
 function isUnsound(host: Node | undefined): boolean {
   return (host?.status?.conditions ?? []).some(
-    ({ status, type }) => type === SOUND && status === ConditionStatus.CONDITION_STATUS_FALSE,
+    ({ status, type }) =>
+      type === SOUND_CONDITION && status === ConditionStatus.CONDITION_STATUS_FALSE,
   )
 }

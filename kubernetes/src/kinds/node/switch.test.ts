@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { switchChange } from './switch.ts'
+import { planSwitchLabel } from './switch.ts'
 
 const KUBE_OVN = { 'ovn.kubernetes.io/allocated': 'true' }
 const OVN_KUBERNETES = { 'k8s.ovn.org/node-subnets': '{}' }
@@ -14,11 +14,11 @@ it.each([
   ['Kube-OVN after another', KUBE_OVN, 'ovn-kubernetes', 'kube-ovn'],
   ['nothing, and what somebody wrote', {}, 'shared', undefined],
 ])('knows whose the switch is: %s', (_, annotations, label, change) => {
-  expect(switchChange({ metadata: { name: 'n', annotations } }, label, () => false)).toBe(change)
+  expect(planSwitchLabel({ metadata: { name: 'n', annotations } }, label, () => false)).toBe(change)
 })
 
 it('lets hosts go on that have networks of Keelson already', () => {
   const node = { metadata: { name: 'n', annotations: KUBE_OVN } }
-  expect(switchChange(node, undefined, () => true)).toBe('shared')
-  expect(switchChange(node, 'kube-ovn', () => true)).toBeUndefined()
+  expect(planSwitchLabel(node, undefined, () => true)).toBe('shared')
+  expect(planSwitchLabel(node, 'kube-ovn', () => true)).toBeUndefined()
 })

@@ -5,8 +5,8 @@
 import type { VirtualMachine } from '@keelson/shared/api'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import type { World } from '../world.ts'
-import { nodesIn } from './hosts.ts'
+import type { ControllerContext } from '../world.ts'
+import { watchNodeMapping } from './hosts.ts'
 
 /** Keelson node label: the CNI plugin that owns the node's Open vSwitch, or SHARED. */
 export const SWITCH_LABEL = 'csi.keelson.io/open-vswitch'
@@ -23,7 +23,7 @@ const OWNERS: Readonly<Record<string, string>> = {
  * The label to set on a Keelson node: null for none, undefined for no change. A node that already
  * has Keelson networks keeps running both.
  */
-export function switchChange(
+export function planSwitchLabel(
   { metadata }: KubeObject,
   label: string | undefined,
   isUsed: () => boolean,
@@ -37,9 +37,9 @@ export function switchChange(
 }
 
 /** Creates the controller; its keys are names of nodes. */
-export function markSwitches(world: World): Controller {
+export function createOvsOwnerController(world: ControllerContext): Controller {
   const { nodes: hosts, virtualMachines } = world.cluster
-  const nodes = nodesIn(world)
+  const nodes = watchNodeMapping(world)
   const hasPorts =
     (host: string) =>
     ({ status }: VirtualMachine) =>
@@ -55,7 +55,7 @@ export function markSwitches(world: World): Controller {
       if (!node || !host) return undefined
       const { labels, name: hostName } = host.meta!
       const isUsed = () => [...virtualMachines.all().values()].some(hasPorts(hostName))
-      const label = switchChange(node, labels[SWITCH_LABEL], isUsed)
+      const label = planSwitchLabel(node, labels[SWITCH_LABEL], isUsed)
       if (label === undefined) return undefined
       await world.cluster.api.resources.updateLabels({
         kind: 'node',

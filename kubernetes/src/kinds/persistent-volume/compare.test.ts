@@ -1,6 +1,6 @@
 import { Volume } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { disagreements } from './compare.ts'
+import { findVolumeMismatches } from './compare.ts'
 import type { PersistentVolume } from './objects.ts'
 
 const labels = { 'csi.keelson.io/claim-namespace': 'acme', 'csi.keelson.io/claim-name': 'data' }
@@ -21,7 +21,9 @@ it('names what only one side has, and volumes with two objects', () => {
     object('pv-x', 'x'),
     object('other', 'y', 'z'),
   ])
-  expect(disagreements(volumes, objects).map((one) => `${one.subject}: ${one.message}`)).toEqual([
+  expect(
+    findVolumeMismatches(volumes, objects).map((one) => `${one.subject}: ${one.message}`),
+  ).toEqual([
     'persistentvolume/pv-a2: volume "a" is also used by pv-a',
     'persistentvolume/pv-x: Keelson has no volume "x"',
     'volume/b: Kubernetes has no PersistentVolume for this volume of claim acme/data',

@@ -7,7 +7,7 @@ import { handleOf, type PersistentVolume } from './objects.ts'
 const RULE = 'kubernetes-agrees'
 
 /** What one side has and the other does not, and what two objects claim for themselves. */
-export function disagreements(
+export function findVolumeMismatches(
   volumes: ReadonlyMap<string, Volume>,
   objects: ReadonlyMap<string, PersistentVolume>,
 ): readonly Violation[] {

@@ -1,7 +1,7 @@
 import { Volume } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import type { Claim, PersistentVolume } from './objects.ts'
-import { labelChange, lostObject } from './plan.ts'
+import { labelChange, planMissingPersistentVolume } from './plan.ts'
 
 const LABELS = {
   'csi.keelson.io/claim-namespace': 'acme',
@@ -50,7 +50,11 @@ it('frees a volume from its claim when somebody deletes the object', () => {
 })
 
 it('makes a lost object for the claim that had it, and for no other', () => {
-  const lost = lostObject(volume(), claim('1', 'pvc-1'), CREATED) as PersistentVolume
+  const lost = planMissingPersistentVolume(
+    volume(),
+    claim('1', 'pvc-1'),
+    CREATED,
+  ) as PersistentVolume
   expect(lost.spec).toMatchObject({
     capacity: { storage: '1048576Ki' },
     persistentVolumeReclaimPolicy: 'Retain',
@@ -60,7 +64,7 @@ it('makes a lost object for the claim that had it, and for no other', () => {
   })
   expect(JSON.stringify(lost.spec.nodeAffinity)).toContain('"values":["n1"]')
   // A claim made anew under the old name gets its data back.
-  const anew = lostObject(volume(), claim('2'), CREATED) as PersistentVolume
+  const anew = planMissingPersistentVolume(volume(), claim('2'), CREATED) as PersistentVolume
   expect(anew.spec.claimRef).toEqual({ namespace: 'acme', name: 'data' })
 })
 
@@ -69,5 +73,5 @@ it.each([
   ['the claim is gone, and it is soon', volume(), undefined, 20_000, 100_000],
   ['no claim ever had it', volume({}), undefined, 1e9, undefined],
 ])('makes none if %s', (_, one, its, afterMs, expected) => {
-  expect(lostObject(one, its, CREATED + afterMs)).toBe(expected)
+  expect(planMissingPersistentVolume(one, its, CREATED + afterMs)).toBe(expected)
 })

@@ -81,7 +81,7 @@ const PROVISIONING_MS = 120_000
  * is bound to the volume's original claim, so that no other claim gets the data, and the volume is
  * retained when that claim is deleted. Undefined if the volume never had a claim.
  */
-export function lostObject(
+export function planMissingPersistentVolume(
   volume: Volume,
   claim: Claim | undefined,
   now: number,
@@ -93,9 +93,9 @@ export function lostObject(
   const isBeingMade = !claim?.spec.volumeName && (!claim || handle === `pvc-${claim.metadata.uid}`)
   const earlyMs = (createdAt?.getTime() ?? 0) + PROVISIONING_MS - now
   if (isBeingMade && earlyMs > 0) return earlyMs
-  const hosts = volume.status!.replicas
+  const nodes = volume.status!.replicas
   const isBound = claim?.spec.volumeName === handle
-  const place = { key: NODE_SEGMENT, operator: 'In', values: hosts.map(({ node }) => node) }
+  const place = { key: NODE_SEGMENT, operator: 'In', values: nodes.map(({ node }) => node) }
   const filesystem = labels[FILESYSTEM]
   return {
     metadata: {

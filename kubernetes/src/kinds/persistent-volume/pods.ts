@@ -1,7 +1,7 @@
 /** Finds the Keelson volumes that a pod uses. */
 import type { Volume } from '@keelson/shared/api'
 import type { KubeObject } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import {
   CLAIMS,
   type Claim,
@@ -23,14 +23,14 @@ export interface Pod extends KubeObject {
 }
 
 /** What is there, by key. */
-export interface Claimed {
+export interface ClaimLookup {
   readonly claims: ReadonlyMap<string, Claim>
   readonly persistentVolumes: ReadonlyMap<string, PersistentVolume>
   readonly volumes: ReadonlyMap<string, Volume>
 }
 
 /** What there is now, whenever it is asked. */
-export function claimedIn({ cluster, objects }: World): () => Claimed {
+export function createClaimLookup({ cluster, objects }: ControllerContext): () => ClaimLookup {
   const claims = objects<Claim>(CLAIMS)
   const persistentVolumes = objects<PersistentVolume>(PERSISTENT_VOLUMES)
   return () => ({
@@ -41,7 +41,7 @@ export function claimedIn({ cluster, objects }: World): () => Claimed {
 }
 
 /** The volumes of a pod that are made and ours. */
-export function volumesOf({ metadata, spec }: Pod, known: Claimed): readonly Volume[] {
+export function volumesOf({ metadata, spec }: Pod, known: ClaimLookup): readonly Volume[] {
   return (spec.volumes ?? []).flatMap(({ ephemeral, name, persistentVolumeClaim }) => {
     // The claim of an ephemeral volume is called after pod and volume.
     const claimName = ephemeral ? `${metadata.name}-${name}` : persistentVolumeClaim?.claimName

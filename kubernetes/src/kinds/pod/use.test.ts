@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type FullPod, placedPod, sumOf } from './use.ts'
+import { type FullPod, placedPod, sumPodRequests } from './use.ts'
 
 const GIB = 2 ** 30
 const container = (cpu: string, memory: string, restartPolicy?: string) => ({
@@ -33,7 +33,10 @@ it('leaves out what has ended', () => {
 })
 
 it('adds up in steps, so that small changes are none', () => {
-  expect(sumOf([])).toBeUndefined()
+  expect(sumPodRequests([])).toBeUndefined()
   const use = { cpuMillis: 130, memoryBytes: GIB + 1 }
-  expect(sumOf([use, use])).toEqual({ cpuMillis: 300, memoryBytes: 2 * GIB + 64 * 2 ** 20 })
+  expect(sumPodRequests([use, use])).toEqual({
+    cpuMillis: 300,
+    memoryBytes: 2 * GIB + 64 * 2 ** 20,
+  })
 })

@@ -1,9 +1,9 @@
 /** Computes the resource requests of pods as kube-scheduler does. */
-import { amountOf, type KubeObject } from '../../api-server/index.ts'
-import { machineOfPod } from '../../cluster/index.ts'
+import { type KubeObject, quantityOrZero } from '../../api-server/index.ts'
+import { vmOfPod } from '../../cluster/index.ts'
 
 /** The requests of a pod, or of all pods on a node. */
-export interface Use {
+export interface PodRequests {
   readonly cpuMillis: number
   readonly memoryBytes: number
 }
@@ -13,7 +13,7 @@ export interface PlacedPod extends KubeObject {
   readonly node: string | undefined
   /** The Keelson name of the pod's VM; undefined if it runs none. */
   readonly machine: string | undefined
-  readonly use: Use
+  readonly use: PodRequests
 }
 
 interface Container {
@@ -45,7 +45,7 @@ export function placedPod({ metadata, spec, status }: FullPod): PlacedPod {
       ...(resourceVersion && { resourceVersion }),
     },
     node: isOver ? undefined : spec.nodeName,
-    machine: machineOfPod(metadata),
+    machine: vmOfPod(metadata),
     use: {
       cpuMillis: Math.ceil(requested(spec, 'cpu') * 1_000),
       memoryBytes: Math.ceil(requested(spec, 'memory')),
@@ -61,7 +61,7 @@ function requested(
   { containers, initContainers = [], overhead, resources }: FullPod['spec'],
   what: string,
 ) {
-  const of = ({ resources: own }: Container) => amountOf(own?.requests?.[what])
+  const of = ({ resources: own }: Container) => quantityOrZero(own?.requests?.[what])
   let lasting = 0
   let most = 0
   for (const one of initContainers) {
@@ -70,17 +70,19 @@ function requested(
   }
   const together = containers.reduce((sum, one) => sum + of(one), lasting)
   const whole = resources?.requests?.[what]
-  return (whole ? amountOf(whole) : Math.max(most, together)) + amountOf(overhead?.[what])
+  return (
+    (whole ? quantityOrZero(whole) : Math.max(most, together)) + quantityOrZero(overhead?.[what])
+  )
 }
 
 /** Reporting granularity: every change in a node's capacity is work for the coordinator. */
 const STEPS = { cpuMillis: 100, memoryBytes: 64 * 2 ** 20 }
 
 /** All of them together, in whole steps; undefined for no pods. */
-export function sumOf(uses: Iterable<Use>): Use | undefined {
+export function sumPodRequests(uses: Iterable<PodRequests>): PodRequests | undefined {
   const all = [...uses]
   if (all.length === 0) return undefined
-  const sum = (key: keyof Use) =>
+  const sum = (key: keyof PodRequests) =>
     Math.ceil(all.reduce((total, use) => total + use[key], 0) / STEPS[key]) * STEPS[key]
   return { cpuMillis: sum('cpuMillis'), memoryBytes: sum('memoryBytes') }
 }

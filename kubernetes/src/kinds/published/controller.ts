@@ -3,27 +3,32 @@ import { sameData } from '@keelson/shared/model'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { Resource } from '../../mirror/index.ts'
-import type { World } from '../world.ts'
-import { definitionOf, OURS, objectOf, type View } from './view.ts'
+import type { ControllerContext } from '../world.ts'
+import { definitionOf, MANAGED_BY_LABEL, objectOf, type View } from './view.ts'
 
 interface Shown extends KubeObject {
   readonly status?: unknown
 }
 
 /** A kind of record as Kubernetes shows it. */
-export interface Published {
+export interface PublishedKind {
   /** What makes the API server know the kind. */
   readonly definition: KubeObject
-  controller(world: World): Controller
+  controller(world: ControllerContext): Controller
 }
 
 /** Shows the records of a kind. */
-export function published<T extends Resource, Name extends string>(view: View<T, Name>): Published {
+export function publishKind<T extends Resource, Name extends string>(
+  view: View<T, Name>,
+): PublishedKind {
   return { definition: definitionOf(view), controller: (world) => publish(view, world) }
 }
 
 /** Its keys are names of objects. */
-function publish<T extends Resource>(view: View<T>, { api, cluster, objects }: World): Controller {
+function publish<T extends Resource>(
+  view: View<T>,
+  { api, cluster, objects }: ControllerContext,
+): Controller {
   const records = view.recordsOf(cluster)
   const shown = objects<Shown>(view.kind)
   /** Keys of the records by the names of their objects. */
@@ -44,7 +49,7 @@ function publish<T extends Resource>(view: View<T>, { api, cluster, objects }: W
       const seen = shown.all().get(name)
       const wanted = record && objectOf(view, key, record)
       if (wanted && !isShown(wanted, seen)) await api.apply(view.kind, wanted)
-      if (!wanted && seen && isOurs(seen)) await api.remove(view.kind, seen)
+      if (!wanted && seen && isManagedByKeelson(seen)) await api.remove(view.kind, seen)
       if (!wanted) keys.delete(name)
       return undefined
     },
@@ -52,8 +57,8 @@ function publish<T extends Resource>(view: View<T>, { api, cluster, objects }: W
 }
 
 /** Whether an object was made by us. */
-export function isOurs({ metadata: { labels = {} } }: KubeObject): boolean {
-  return Object.entries(OURS).every(([name, value]) => labels[name] === value)
+export function isManagedByKeelson({ metadata: { labels = {} } }: KubeObject): boolean {
+  return Object.entries(MANAGED_BY_LABEL).every(([name, value]) => labels[name] === value)
 }
 
 function isShown(wanted: Shown, seen: Shown | undefined): boolean {

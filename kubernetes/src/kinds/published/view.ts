@@ -47,7 +47,7 @@ export const DEFINITIONS: ObjectKind = {
 }
 
 /** The label that says an object is ours to change and to remove. */
-export const OURS = { 'app.kubernetes.io/managed-by': 'keelson' }
+export const MANAGED_BY_LABEL = { 'app.kubernetes.io/managed-by': 'keelson' }
 
 /** The kind's CustomResourceDefinition. */
 export function definitionOf<T extends Resource, Name extends string>(
@@ -80,7 +80,7 @@ export function definitionOf<T extends Resource, Name extends string>(
   const singular = kind.kind.toLowerCase()
   const names = { kind: kind.kind, plural: kind.plural, singular, shortNames }
   return {
-    metadata: { name: `${kind.plural}.${GROUP}`, labels: OURS },
+    metadata: { name: `${kind.plural}.${GROUP}`, labels: MANAGED_BY_LABEL },
     spec: {
       group: GROUP,
       scope: 'Cluster',
@@ -94,7 +94,7 @@ export function definitionOf<T extends Resource, Name extends string>(
 export function objectOf<T extends Resource>(view: View<T>, key: string, record: T) {
   const told = Object.entries(view.show(record)).filter(([, value]) => value !== '')
   return {
-    metadata: { name: view.nameFor(key), labels: { ...record.meta?.labels, ...OURS } },
+    metadata: { name: view.nameFor(key), labels: { ...record.meta?.labels, ...MANAGED_BY_LABEL } },
     status: Object.fromEntries(told),
   }
 }

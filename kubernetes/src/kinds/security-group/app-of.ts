@@ -1,9 +1,9 @@
 /** Finds the app that a pod belongs to, from its labels or owner references. */
 import { ifFound, isCode } from '@keelson/shared/errors'
 import type { KubeObject, OwnerReference } from '../../api-server/index.ts'
-import { kindsIn } from '../app/index.ts'
+import { discoverKinds } from '../app/index.ts'
 import { APPS_GROUP } from '../apps-group/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import type { AppReference } from './definition.ts'
 import { appIn } from './labels.ts'
 
@@ -13,7 +13,7 @@ const LONGEST = 10
 const MOST = 10_000
 
 /** Makes the function that finds it; undefined for pods that are no app's. */
-export function appFinder(world: World) {
+export function appFinder(world: ControllerContext) {
   const { api } = world
   /** By owner UID. An object's owner never changes. */
   const known = new Map<string, AppReference | undefined>()
@@ -23,7 +23,7 @@ export function appFinder(world: World) {
     const [group = ''] = apiVersion.split('/')
     if (group === APPS_GROUP) return { apiGroup: group, kind, name }
     if (known.has(uid) || way === LONGEST) return known.get(uid)
-    const where = (await kindsIn(world, apiVersion)).find((one) => one.kind === kind)
+    const where = (await discoverKinds(world, apiVersion)).find((one) => one.kind === kind)
     const key = where?.namespaced ? `${namespace}/${name}` : name
     // Kinds that the layer may not read are none that apps become.
     const seen = where && (await readable(ifFound(api.get<KubeObject>(where, key))))

@@ -4,13 +4,13 @@ import { type Direction, TO_API_SERVER } from '../tenant/index.ts'
 import type { SecurityGroup } from './definition.ts'
 import { metaFor } from './meta.ts'
 import {
-  type Allowed,
-  allowedIn,
-  allowedOut,
+  type AllowedTraffic,
+  allowedEgress,
+  allowedIngress,
   appLabels,
   type Labels,
-  limitsOf,
   memberLabel,
+  restrictedDirections,
 } from './rules.ts'
 
 /** Where they are. */
@@ -30,7 +30,7 @@ const SIDES = {
 
 /** The policy of a group; none for one without rules, which others name. */
 export function ciliumPolicies(group: SecurityGroup): readonly KubeObject[] {
-  const limits = limitsOf(group)
+  const limits = restrictedDirections(group)
   if (limits.length === 0) return []
   const { attachments = [], egress = [], ingress = [] } = group.spec
   const member = memberLabel(group.metadata.name)
@@ -46,10 +46,13 @@ export function ciliumPolicies(group: SecurityGroup): readonly KubeObject[] {
   const spec = {
     endpointSelector: select(member),
     ...(limits.includes('ingress') && {
-      ingress: ingress.map(allowedIn).flatMap((one) => rulesFor('ingress', one)),
+      ingress: ingress.map(allowedIngress).flatMap((one) => rulesFor('ingress', one)),
     }),
     ...(isOut && {
-      egress: [...egress.map(allowedOut).flatMap((one) => rulesFor('egress', one)), dnsFor(group)],
+      egress: [
+        ...egress.map(allowedEgress).flatMap((one) => rulesFor('egress', one)),
+        dnsFor(group),
+      ],
     }),
   }
   const policy = {
@@ -61,7 +64,7 @@ export function ciliumPolicies(group: SecurityGroup): readonly KubeObject[] {
 }
 
 /** Cilium refuses a rule that names pods and addresses together. */
-function rulesFor(direction: Direction, { cidrs, domains, pods, ports }: Allowed) {
+function rulesFor(direction: Direction, { cidrs, domains, pods, ports }: AllowedTraffic) {
   const side = SIDES[direction]
   const toPorts = ports.length > 0 ? { toPorts: ports.map((some) => ({ ports: some })) } : {}
   const rules = [

@@ -1,15 +1,15 @@
 /** The status conditions of a SecurityGroup. */
-import type { Fact } from '../apps-group/index.ts'
+import type { ConditionInput } from '../apps-group/index.ts'
 import type { AppReference, SecurityGroup } from './definition.ts'
-import { limitsOf } from './rules.ts'
+import { restrictedDirections } from './rules.ts'
 
-function not(type: string, reason: string, message: string): Fact {
+function not(type: string, reason: string, message: string): ConditionInput {
   return { type, status: 'False', reason, message }
 }
 
 /** The group applies to some pods. */
-export function held(group: SecurityGroup, members: number): Fact {
-  const limits = limitsOf(group)
+export function appliedCondition(group: SecurityGroup, members: number): ConditionInput {
+  const limits = restrictedDirections(group)
   const does = limits.length > 0 ? `limits ${limits.join(' and ')}` : 'limits nothing itself'
   const whose = members === 1 ? 'has 1 pod' : `has ${members || 'no'} pods`
   const message = `${does}, ${whose}`
@@ -17,7 +17,7 @@ export function held(group: SecurityGroup, members: number): Fact {
 }
 
 /** Without a tenant's network policies, the group would block the platform itself. */
-export function lacksTenant(namespace: string): Fact {
+export function noTenantCondition(namespace: string): ConditionInput {
   return not(
     'Ready',
     'NoTenant',
@@ -26,7 +26,7 @@ export function lacksTenant(namespace: string): Fact {
 }
 
 /** A policy with this name already exists and has another owner. */
-export function nameTaken(name: string): Fact {
+export function nameTakenCondition(name: string): ConditionInput {
   const message =
     `CiliumNetworkPolicy ${name} is not managed by Keelson, so the rules are not enforced: ` +
     'delete it, or rename the group'
@@ -34,13 +34,16 @@ export function nameTaken(name: string): Fact {
 }
 
 /** Parts of it that the network cannot carry out. */
-export function incomplete(fields: readonly string[]): Fact {
+export function unsupportedRulesCondition(fields: readonly string[]): ConditionInput {
   const message = `${fields.join(', ')}: domain rules require Cilium, so members cannot reach these domains`
   return not('Complete', 'NetworkTooPlain', message)
 }
 
 /** What it names and is not there. */
-export function unknown(apps: readonly AppReference[], groups: readonly string[]): Fact {
+export function unknownReferencesCondition(
+  apps: readonly AppReference[],
+  groups: readonly string[],
+): ConditionInput {
   const names = [
     ...apps.map(({ kind, name }) => `${kind} ${name}`),
     ...groups.map((name) => `SecurityGroup ${name}`),

@@ -1,11 +1,14 @@
 /** SecurityGroups: ingress and egress rules for the pods of apps. */
-import type { App } from '../apps-group/index.ts'
+import type { GroupKindModule } from '../apps-group/index.ts'
 import { DEFINITION } from './definition.ts'
-import { keepSecurityGroups } from './keep.ts'
-import { keepMembers } from './members.ts'
+import { createSecurityGroupController } from './keep.ts'
+import { createGroupMemberController } from './members.ts'
 
 /** The kind, with all that belongs to it. */
-export const SECURITY_GROUPS: App = {
+export const SECURITY_GROUPS: GroupKindModule = {
   definition: DEFINITION,
-  controllers: (world) => [keepSecurityGroups(world), keepMembers(world)],
+  controllers: (world) => [
+    createSecurityGroupController(world),
+    createGroupMemberController(world),
+  ],
 }

@@ -6,22 +6,33 @@ import {
   type ObjectKind,
   PODS,
 } from '../../api-server/index.ts'
-import { ancestorsOf, isTenantNamespace, namespaceOf, recordOf } from '../../cluster/index.ts'
+import { ancestorsOf, isTenantNamespace, namespaceOf, tenantNameOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { askedOnce, kindsIn } from '../app/index.ts'
-import { APPS_GROUP, appKind, type Fact, report } from '../apps-group/index.ts'
+import { cachedRequest, discoverKinds } from '../app/index.ts'
+import {
+  APPS_GROUP,
+  appKind,
+  type ConditionInput,
+  updateObjectStatus,
+} from '../apps-group/index.ts'
 import { createApplier } from '../kubevirt/index.ts'
-import { podsIn } from '../pod/index.ts'
-import { isOurs } from '../published/index.ts'
+import { watchPods } from '../pod/index.ts'
+import { isManagedByKeelson } from '../published/index.ts'
 import { NETWORK_POLICIES } from '../tenant/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import { CILIUM_POLICIES, ciliumPolicies } from './cilium.ts'
 import { KIND, type SecurityGroup } from './definition.ts'
-import { held, incomplete, lacksTenant, nameTaken, unknown } from './facts.ts'
-import { spaceOf } from './members.ts'
-import { isForeign, OF_GROUP } from './meta.ts'
-import { plainPolicies, unsaid } from './plain.ts'
-import { asNetwork, limitsOf, memberLabel, namedBy } from './rules.ts'
+import {
+  appliedCondition,
+  nameTakenCondition,
+  noTenantCondition,
+  unknownReferencesCondition,
+  unsupportedRulesCondition,
+} from './facts.ts'
+import { namespaceOfKey } from './members.ts'
+import { GROUP_NAME_LABEL, isForeign } from './meta.ts'
+import { ciliumOnlyFields, standardNetworkPolicies } from './plain.ts'
+import { asNetwork, memberLabel, namedBy, restrictedDirections } from './rules.ts'
 
 /** Keeps a group until its members have lost its labels: without policies they would be closed. */
 const { hold, isHeld, letGo } = finalizerNamed('keelson.io/security-group')
@@ -42,10 +53,10 @@ const ENDPOINTS: ObjectKind = {
 }
 
 /** Creates the controller; its keys are those of SecurityGroups. */
-export function keepSecurityGroups(world: World): Controller {
+export function createSecurityGroupController(world: ControllerContext): Controller {
   const { api, cluster, now, objects } = world
   const groups = objects<SecurityGroup>(KIND)
-  const pods = podsIn(world)
+  const pods = watchPods(world)
   const apply = createApplier(world)
   const toldAt = new Map<string, number>()
 
@@ -55,13 +66,13 @@ export function keepSecurityGroups(world: World): Controller {
     labelled(PODS, namespace, Object.keys(memberLabel(name)).join())
 
   /** Makes its policies, and removes others that it had; says what speaks against it. */
-  async function settle(group: SecurityGroup): Promise<Fact | undefined> {
+  async function settle(group: SecurityGroup): Promise<ConditionInput | undefined> {
     const { name, namespace = '' } = group.metadata
-    const isCilium = (await kindsIn(world, CILIUM_POLICIES.apiVersion)).some(
+    const isCilium = (await discoverKinds(world, CILIUM_POLICIES.apiVersion)).some(
       ({ kind }) => kind === CILIUM_POLICIES.kind,
     )
     const around = { ancestors: ancestorsOf(namespace), apiServers: await apiServersOf(world) }
-    const policies = isCilium ? ciliumPolicies(group) : plainPolicies(group, around)
+    const policies = isCilium ? ciliumPolicies(group) : standardNetworkPolicies(group, around)
     const kind = isCilium ? CILIUM_POLICIES : NETWORK_POLICIES
     const found = await Promise.all(
       policies.map((one) => api.get<KubeObject>(kind, `${namespace}/${one.metadata.name}`)),
@@ -71,23 +82,25 @@ export function keepSecurityGroups(world: World): Controller {
     for (const [index, policy] of wanted.entries()) {
       const seen = found[index]
       // Cozystack's would wait for a controller that is gone.
-      if (seen && !isOurs(seen) && seen.metadata.finalizers)
+      if (seen && !isManagedByKeelson(seen) && seen.metadata.finalizers)
         await api.patch(kind, keyOf(seen), { metadata: { finalizers: null } })
       await (seen ? apply(kind, policy, seen) : api.apply(kind, policy))
     }
     const names = new Set(wanted.map(({ metadata }) => metadata.name))
     for (const one of isCilium ? [CILIUM_POLICIES, NETWORK_POLICIES] : [NETWORK_POLICIES])
-      for (const policy of await labelled(one, namespace, `${OF_GROUP}=${name}`))
+      for (const policy of await labelled(one, namespace, `${GROUP_NAME_LABEL}=${name}`))
         if (one !== kind || !names.has(policy.metadata.name)) await api.remove(one, policy)
-    if (isTaken) return nameTaken(name)
-    return isCilium || unsaid(group).length === 0 ? undefined : incomplete(unsaid(group))
+    if (isTaken) return nameTakenCondition(name)
+    return isCilium || ciliumOnlyFields(group).length === 0
+      ? undefined
+      : unsupportedRulesCondition(ciliumOnlyFields(group))
   }
 
   /** What it names and is not there. */
-  async function missingFor(group: SecurityGroup): Promise<Fact | undefined> {
+  async function missingFor(group: SecurityGroup): Promise<ConditionInput | undefined> {
     const { namespace = '' } = group.metadata
     const named = namedBy(group)
-    const kinds = await kindsIn(world, appKind('', '').apiVersion)
+    const kinds = await discoverKinds(world, appKind('', '').apiVersion)
     const isThere = await Promise.all(
       named.apps.map(async ({ apiGroup, kind, name }) => {
         if (apiGroup && apiGroup !== APPS_GROUP) return true
@@ -97,24 +110,25 @@ export function keepSecurityGroups(world: World): Controller {
     )
     const apps = named.apps.filter((_, index) => !isThere[index])
     const others = named.groups.filter((name) => !groups.all().has(`${namespace}/${name}`))
-    return apps.length + others.length > 0 ? unknown(apps, others) : undefined
+    return apps.length + others.length > 0 ? unknownReferencesCondition(apps, others) : undefined
   }
 
   async function keep(group: SecurityGroup): Promise<number> {
     const { namespace = '' } = group.metadata
-    const isWalled = isTenantNamespace(namespace) && cluster.tenants.all().has(recordOf(namespace))
+    const isWalled =
+      isTenantNamespace(namespace) && cluster.tenants.all().has(tenantNameOf(namespace))
     if (!isWalled) {
-      await report(world, KIND, group, [lacksTenant(namespace)], NOTHING)
+      await updateObjectStatus(world, KIND, group, [noTenantCondition(namespace)], NOTHING)
       return AGAIN_MS
     }
     const trouble = await settle(group)
     const missing = await missingFor(group)
     const members = (await membersOf(group)).length
     const isHeldBack = trouble?.type === 'Ready'
-    const facts = [isHeldBack ? trouble : held(group, members), trouble, missing]
+    const facts = [isHeldBack ? trouble : appliedCondition(group, members), trouble, missing]
     const told = [...new Set(facts)].filter((fact) => fact !== undefined)
-    const fields = isHeldBack ? NOTHING : { members, limits: limitsOf(group) }
-    await report(world, KIND, group, told, fields)
+    const fields = isHeldBack ? NOTHING : { members, limits: restrictedDirections(group) }
+    await updateObjectStatus(world, KIND, group, told, fields)
     return isHeldBack || missing ? AGAIN_MS : PERIOD_MS
   }
 
@@ -122,14 +136,14 @@ export function keepSecurityGroups(world: World): Controller {
     name: KIND.plural,
     follow(look) {
       const lookIn = (namespace: string) => {
-        for (const key of groups.all().keys()) if (spaceOf(key) === namespace) look(key)
+        for (const key of groups.all().keys()) if (namespaceOfKey(key) === namespace) look(key)
       }
       groups.onChange((key) => {
         // Groups that refer to this one must see its creation or deletion.
-        lookIn(spaceOf(key))
+        lookIn(namespaceOfKey(key))
         look(key)
       })
-      pods.onChange((key) => lookIn(spaceOf(key)))
+      pods.onChange((key) => lookIn(namespaceOfKey(key)))
       cluster.tenants.onChange((name) => lookIn(namespaceOf(name)))
     },
     async reconcile(key) {
@@ -162,9 +176,9 @@ export function keepSecurityGroups(world: World): Controller {
 const NOTHING = { members: null, limits: null }
 
 /** Addresses of the API server, as networks of one address. */
-async function apiServersOf(world: World): Promise<readonly string[]> {
+async function apiServersOf(world: ControllerContext): Promise<readonly string[]> {
   const query = { labelSelector: 'kubernetes.io/service-name=kubernetes' }
-  const slices = await askedOnce(world, 'addresses of the API server', () =>
+  const slices = await cachedRequest(world, 'addresses of the API server', () =>
     world.api.list<Slice>(ENDPOINTS, { namespace: 'default', query }),
   )
   const addresses = slices.flatMap(({ endpoints }) =>

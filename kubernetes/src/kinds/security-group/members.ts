@@ -2,17 +2,17 @@
 import { ifFound } from '@keelson/shared/errors'
 import { type KubeObject, PODS } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { podsIn } from '../pod/index.ts'
-import type { World } from '../world.ts'
+import { watchPods } from '../pod/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { appFinder } from './app-of.ts'
 import { KIND, type SecurityGroup } from './definition.ts'
 import { labelChange } from './labels.ts'
 
 /** Creates the controller; its keys are those of pods in namespaces that have groups. */
-export function keepMembers(world: World): Controller {
+export function createGroupMemberController(world: ControllerContext): Controller {
   const { api, objects } = world
   const groups = objects<SecurityGroup>(KIND)
-  const pods = podsIn(world)
+  const pods = watchPods(world)
   const appOf = appFinder(world)
   const groupsIn = (space: string) =>
     [...groups.all().values()].filter(({ metadata }) => metadata.namespace === space)
@@ -20,15 +20,16 @@ export function keepMembers(world: World): Controller {
     name: 'members of security groups',
     follow(look) {
       pods.onChange((key) => {
-        if (groupsIn(spaceOf(key)).length > 0) look(key)
+        if (groupsIn(namespaceOfKey(key)).length > 0) look(key)
       })
       groups.onChange((group) => {
-        for (const key of pods.all().keys()) if (spaceOf(key) === spaceOf(group)) look(key)
+        for (const key of pods.all().keys())
+          if (namespaceOfKey(key) === namespaceOfKey(group)) look(key)
       })
     },
     async reconcile(key) {
       await groups.listed
-      const there = groupsIn(spaceOf(key))
+      const there = groupsIn(namespaceOfKey(key))
       const pod = there.length > 0 ? await api.get<KubeObject>(PODS, key) : undefined
       if (!pod) return undefined
       const labels = labelChange(pod.metadata.labels, await appOf(pod), there)
@@ -39,6 +40,6 @@ export function keepMembers(world: World): Controller {
 }
 
 /** Namespace in a key. */
-export function spaceOf(key: string): string {
+export function namespaceOfKey(key: string): string {
   return key.slice(0, key.indexOf('/'))
 }

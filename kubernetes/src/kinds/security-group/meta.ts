@@ -1,10 +1,10 @@
 /** The metadata that marks a network policy as belonging to a SecurityGroup. */
 import { type KubeMeta, type KubeObject, ownerReference } from '../../api-server/index.ts'
-import { isOurs, OURS } from '../published/index.ts'
+import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
 import { KIND, type SecurityGroup } from './definition.ts'
 
 /** On each policy, with the name of its group. */
-export const OF_GROUP = 'keelson.io/security-group'
+export const GROUP_NAME_LABEL = 'keelson.io/security-group'
 /** On policies that stand for a group, as Cozystack marks them. */
 const MARK = { 'sdn.cozystack.io/securitygroup': 'true' }
 
@@ -14,7 +14,7 @@ export function metaFor(group: SecurityGroup, name: string): KubeMeta {
   return {
     name,
     ...(metadata.namespace && { namespace: metadata.namespace }),
-    labels: { ...OURS, ...MARK, [OF_GROUP]: metadata.name },
+    labels: { ...MANAGED_BY_LABEL, ...MARK, [GROUP_NAME_LABEL]: metadata.name },
     ownerReferences: [ownerReference(KIND, group)],
   }
 }
@@ -22,5 +22,8 @@ export function metaFor(group: SecurityGroup, name: string): KubeMeta {
 /** Whether a policy with one of our names has another owner and purpose. */
 export function isForeign(seen: KubeObject): boolean {
   const { labels = {} } = seen.metadata
-  return !isOurs(seen) && !Object.entries(MARK).every(([name, value]) => labels[name] === value)
+  return (
+    !isManagedByKeelson(seen) &&
+    !Object.entries(MARK).every(([name, value]) => labels[name] === value)
+  )
 }

@@ -7,18 +7,18 @@ import { type Direction, servedPeers, TO_API_SERVER } from '../tenant/index.ts'
 import type { SecurityGroup } from './definition.ts'
 import { metaFor } from './meta.ts'
 import {
-  type Allowed,
-  allowedIn,
-  allowedOut,
+  type AllowedTraffic,
+  allowedEgress,
+  allowedIngress,
   appLabels,
   type Labels,
-  limitsOf,
   memberLabel,
   type Port,
+  restrictedDirections,
 } from './rules.ts'
 
 /** What is known of the cluster around a group. */
-export interface Surroundings {
+export interface PolicyContext {
   /** Namespaces of the tenants above, whose services are always reached. */
   readonly ancestors: readonly string[]
   /** Addresses of the API server. */
@@ -32,9 +32,12 @@ const podsWith = (labels: Labels) => ({ podSelector: { matchLabels: labels } })
 const network = (cidr: string) => ({ ipBlock: { cidr } })
 
 /** The policies of a group; none for one without rules, which others name. */
-export function plainPolicies(group: SecurityGroup, around: Surroundings): readonly KubeObject[] {
+export function standardNetworkPolicies(
+  group: SecurityGroup,
+  around: PolicyContext,
+): readonly KubeObject[] {
   const { attachments = [], egress = [], ingress = [] } = group.spec
-  const limits = limitsOf(group)
+  const limits = restrictedDirections(group)
   if (limits.length === 0) return []
   const member = memberLabel(group.metadata.name)
   const policy = (suffix: string, labels: Labels, rules: Readonly<Record<string, object[]>>) => ({
@@ -48,11 +51,11 @@ export function plainPolicies(group: SecurityGroup, around: Surroundings): reado
   const isOut = limits.includes('egress')
   const rules = {
     ...(limits.includes('ingress') && {
-      ingress: ingress.map(allowedIn).flatMap((one) => rulesFor('ingress', one)),
+      ingress: ingress.map(allowedIngress).flatMap((one) => rulesFor('ingress', one)),
     }),
     ...(isOut && {
       egress: [
-        ...egress.map(allowedOut).flatMap((one) => rulesFor('egress', one)),
+        ...egress.map(allowedEgress).flatMap((one) => rulesFor('egress', one)),
         DNS,
         ...servedPeers(around).map((peer) => ({ to: [peer] })),
       ],
@@ -78,13 +81,13 @@ export function plainPolicies(group: SecurityGroup, around: Surroundings): reado
 }
 
 /** The paths of the fields that only Cilium can enforce. */
-export function unsaid({ spec: { egress = [] } }: SecurityGroup): readonly string[] {
+export function ciliumOnlyFields({ spec: { egress = [] } }: SecurityGroup): readonly string[] {
   return egress.flatMap(({ toFQDNs = [] }, index) =>
     toFQDNs.length > 0 ? [`spec.egress[${index}].toFQDNs`] : [],
   )
 }
 
-function rulesFor(direction: Direction, { cidrs, domains, pods, ports }: Allowed): object[] {
+function rulesFor(direction: Direction, { cidrs, domains, pods, ports }: AllowedTraffic): object[] {
   const peers = [...pods.map(podsWith), ...cidrs.map(network)]
   // A rule with no peers left would match all peers.
   const isEmpty = peers.length === 0 && (domains.length > 0 || ports.length === 0)

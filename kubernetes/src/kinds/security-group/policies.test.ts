@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { ciliumPolicies } from './cilium.ts'
 import type { IngressRule, SecurityGroup } from './definition.ts'
-import { plainPolicies, unsaid } from './plain.ts'
+import { ciliumOnlyFields, standardNetworkPolicies } from './plain.ts'
 
 const groupOf = (spec: SecurityGroup['spec'], name = 'db'): SecurityGroup => ({
   metadata: { name, namespace: 'tenant-shop', uid: 'u' },
@@ -11,7 +11,10 @@ const groupOf = (spec: SecurityGroup['spec'], name = 'db'): SecurityGroup => ({
 const cilium = (spec: SecurityGroup['spec']): any => ciliumPolicies(groupOf(spec))[0]
 // biome-ignore lint/suspicious/noExplicitAny: the same.
 const plain = (spec: SecurityGroup['spec']): any[] => [
-  ...plainPolicies(groupOf(spec), { ancestors: ['tenant-root'], apiServers: ['192.0.2.1/32'] }),
+  ...standardNetworkPolicies(groupOf(spec), {
+    ancestors: ['tenant-root'],
+    apiServers: ['192.0.2.1/32'],
+  }),
 ]
 
 const app = (kind: string, name: string) => ({
@@ -126,7 +129,7 @@ it('stays closed where a plain network cannot say what is meant', () => {
   // Each names someone: a rule without a name would be for everybody.
   for (const { to } of toServices) expect(to).toHaveLength(1)
   expect(toApiServer.spec.egress).toEqual([{ to: [{ ipBlock: { cidr: '192.0.2.1/32' } }] }])
-  expect(unsaid(groupOf({ egress }))).toEqual(['spec.egress[0].toFQDNs'])
+  expect(ciliumOnlyFields(groupOf({ egress }))).toEqual(['spec.egress[0].toFQDNs'])
 })
 
 it('makes no policy of a group that others name', () => {

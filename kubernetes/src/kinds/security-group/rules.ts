@@ -42,7 +42,7 @@ export interface Port {
 }
 
 /** A rule's peers and ports. No peers means all. */
-export interface Allowed {
+export interface AllowedTraffic {
   /** Pods of the namespace. */
   readonly pods: readonly Labels[]
   readonly cidrs: readonly string[]
@@ -52,12 +52,23 @@ export interface Allowed {
 }
 
 /** The traffic that an ingress rule allows. */
-export function allowedIn({ fromApp, fromCIDR, fromSG, toPorts }: IngressRule): Allowed {
+export function allowedIngress({
+  fromApp,
+  fromCIDR,
+  fromSG,
+  toPorts,
+}: IngressRule): AllowedTraffic {
   return allowed([fromApp, fromSG, fromCIDR], toPorts)
 }
 
 /** The traffic that an egress rule allows. */
-export function allowedOut({ toApp, toCIDR, toFQDNs, toPorts, toSG }: EgressRule): Allowed {
+export function allowedEgress({
+  toApp,
+  toCIDR,
+  toFQDNs,
+  toPorts,
+  toSG,
+}: EgressRule): AllowedTraffic {
   return { ...allowed([toApp, toSG, toCIDR], toPorts), domains: toFQDNs ?? [] }
 }
 
@@ -68,7 +79,7 @@ function allowed(
     readonly string[] | undefined,
   ],
   toPorts: readonly PortRule[] = [],
-): Allowed {
+): AllowedTraffic {
   return {
     pods: [...apps.map(appLabels), ...groups.map(memberLabel)],
     cidrs: addresses.map(asNetwork),
@@ -83,7 +94,7 @@ export function asNetwork(address: string): string {
   return `${address}/${address.includes(':') ? 128 : 32}`
 }
 
-function portsOf(rules: readonly PortRule[]): Allowed['ports'] {
+function portsOf(rules: readonly PortRule[]): AllowedTraffic['ports'] {
   const all = rules.map(({ ports = [] }) =>
     ports.map(({ port, protocol }) => ({
       port: port || '0',
@@ -114,7 +125,7 @@ export function namedBy({ spec }: SecurityGroup) {
 }
 
 /** Directions that the rules of a group limit: those that have some. */
-export function limitsOf({ spec: { egress = [], ingress = [] } }: SecurityGroup) {
+export function restrictedDirections({ spec: { egress = [], ingress = [] } }: SecurityGroup) {
   const limits: Direction[] = []
   if (ingress.length > 0) limits.push('ingress')
   if (egress.length > 0) limits.push('egress')

@@ -5,8 +5,8 @@ import { DRIVER } from '@keelson/shared/csi'
 import { sameData } from '@keelson/shared/model'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { isOurs, OURS } from '../published/index.ts'
-import type { World } from '../world.ts'
+import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 
 /** StorageClasses. */
 export const KIND: ObjectKind = {
@@ -45,7 +45,7 @@ export function classFor(
   const filesystem = known?.spec?.filesystem
   const copies = known?.spec?.replicas ?? Number(parameters.replicas)
   return {
-    metadata: { name, labels: OURS },
+    metadata: { name, labels: MANAGED_BY_LABEL },
     provisioner: DRIVER,
     parameters: {
       ...parameters,
@@ -60,7 +60,12 @@ export function classFor(
 }
 
 /** Creates the controller; its keys are names of classes. */
-export function keepStorageClasses({ api, cluster, objects, tell }: World): Controller {
+export function createStorageClassController({
+  api,
+  cluster,
+  objects,
+  tell,
+}: ControllerContext): Controller {
   const there = objects<KubeClass>(KIND)
   return {
     name: KIND.plural,
@@ -73,7 +78,7 @@ export function keepStorageClasses({ api, cluster, objects, tell }: World): Cont
       await there.listed
       const wanted = classFor(name, cluster.storageClasses.all())
       const seen = there.all().get(name)
-      if (seen && !isOurs(seen)) {
+      if (seen && !isManagedByKeelson(seen)) {
         if (wanted && seen.provisioner !== DRIVER)
           tell({
             object: { ...KIND, ...seen },

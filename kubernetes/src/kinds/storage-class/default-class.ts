@@ -2,7 +2,7 @@
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { readSettings, SETTINGS_POLL_MS } from '../settings/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import { KIND } from './classes.ts'
 
 const DEFAULT = 'storageclass.kubernetes.io/is-default-class'
@@ -30,7 +30,7 @@ export function planDefaultClass(
 }
 
 /** Creates the controller, which has a single key. */
-export function keepDefaultClass({ api, objects }: World): Controller {
+export function createDefaultClassController({ api, objects }: ControllerContext): Controller {
   const classes = objects<KubeObject>(KIND)
   return {
     name: 'default StorageClass',

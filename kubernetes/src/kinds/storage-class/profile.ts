@@ -5,7 +5,7 @@
 import { DRIVER } from '@keelson/shared/csi'
 import { digestOf, type KubeObject, type ObjectKind } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import { KIND, type KubeClass } from './classes.ts'
 
 const PROFILES: ObjectKind = {
@@ -31,7 +31,11 @@ const REPLACEABLE = [[], UNREPLICATED, REPLICATED].map((sets) => digestOf(sets))
 const POLL_MS = 30_000
 
 /** Creates the controller; its keys are names of StorageClasses. */
-export function keepStorageProfiles({ api, cluster, objects }: World): Controller {
+export function createStorageProfileController({
+  api,
+  cluster,
+  objects,
+}: ControllerContext): Controller {
   const classes = objects<KubeClass>(KIND)
   return {
     name: PROFILES.plural,

@@ -5,10 +5,10 @@
 
 import { ConditionStatus, CpuPolicy, type VirtualMachine } from '@keelson/shared/api'
 import { sameData } from '@keelson/shared/model'
-import { ancestorsOf, type Cluster, recordOf } from '../../cluster/index.ts'
-import { ENGINE, engineKey } from '../kubevirt/index.ts'
+import { ancestorsOf, type Cluster, tenantNameOf } from '../../cluster/index.ts'
+import { ENGINE, kubeVirtVmKey } from '../kubevirt/index.ts'
 import type { Amounts } from './amounts.ts'
-import { bytesText, wholeOf } from './quantity.ts'
+import { formatByteQuantity, quantityToInteger } from './quantity.ts'
 
 /** For the small containers beside the hypervisor, such as the serial console log. */
 const SIDECAR_MILLIS = 50
@@ -40,7 +40,7 @@ export function watchAllowances({
   virtualMachines.onChange((name) => {
     const vm = virtualMachines.all().get(name)
     const allowance = vm && allowanceOf(vm)
-    const namespace = allowance ? engineKey(vm).split('/')[0] : namespaces.get(name)
+    const namespace = allowance ? kubeVirtVmKey(vm).split('/')[0] : namespaces.get(name)
     if (namespace === undefined) return
     const members = byNamespace.get(namespace) ?? new Map<string, Allowance>()
     if (sameData(members.get(name), allowance)) return
@@ -72,7 +72,7 @@ export function watchAllowances({
 /** Asks the coordinator, because watches do not report changes of this derived condition. */
 async function isOverQuota(api: Cluster['api'], namespace: string): Promise<boolean> {
   for (const owner of [namespace, ...ancestorsOf(namespace)]) {
-    const { tenant } = await api.tenants.getTenant({ name: recordOf(owner) })
+    const { tenant } = await api.tenants.getTenant({ name: tenantNameOf(owner) })
     const within = tenant?.status?.conditions.find(({ type }) => type === 'WithinQuota')
     if (within?.status === ConditionStatus.CONDITION_STATUS_FALSE) return true
   }
@@ -103,8 +103,8 @@ function computeOf(limitMillis: number, requestMillis: number, memoryBytes: bigi
   return {
     'limits.cpu': `${limitMillis}m`,
     'requests.cpu': `${requestMillis}m`,
-    'limits.memory': bytesText(memoryBytes),
-    'requests.memory': bytesText(memoryBytes),
+    'limits.memory': formatByteQuantity(memoryBytes),
+    'requests.memory': formatByteQuantity(memoryBytes),
   }
 }
 
@@ -118,9 +118,9 @@ export function shifted(base: Amounts, change: Amounts, sign: 1n | -1n): Amounts
   const entries = Object.entries(base).map(([name, amount]) => {
     if (change[name] === undefined) return [name, amount]
     const parts = name.endsWith('.cpu') ? 1_000n : 1n
-    const result = wholeOf(amount, parts) + sign * wholeOf(change[name], parts)
+    const result = quantityToInteger(amount, parts) + sign * quantityToInteger(change[name], parts)
     if (result <= 0n) return [name, '0']
-    return [name, parts === 1n ? bytesText(result) : `${result}m`]
+    return [name, parts === 1n ? formatByteQuantity(result) : `${result}m`]
   })
   return Object.fromEntries(entries)
 }

@@ -4,7 +4,7 @@
  */
 import { type DeepPartial, TenantResources } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { bytesText, wholeOf } from './quantity.ts'
+import { formatByteQuantity, quantityToInteger } from './quantity.ts'
 
 /** Amounts by the names that Kubernetes has for them. */
 export type Amounts = Readonly<Record<string, number | string>>
@@ -62,17 +62,18 @@ export function amountsOf(hard: Amounts): TenantResources {
   const extended: Record<string, bigint> = {}
   for (const [name, quantity] of Object.entries(hard)) {
     const requested = /^requests\.(.*)/.exec(name)?.[1]
-    if (name === 'limits.cpu') amounts.cpuMillis = wholeOf(quantity, 1000n)
-    else if (name === 'limits.memory') amounts.memoryBytes = wholeOf(quantity)
-    else if (name === 'limits.ephemeral-storage') extended['ephemeral-storage'] = wholeOf(quantity)
-    else if (requested === 'storage') amounts.storageBytes = wholeOf(quantity)
+    if (name === 'limits.cpu') amounts.cpuMillis = quantityToInteger(quantity, 1000n)
+    else if (name === 'limits.memory') amounts.memoryBytes = quantityToInteger(quantity)
+    else if (name === 'limits.ephemeral-storage')
+      extended['ephemeral-storage'] = quantityToInteger(quantity)
+    else if (requested === 'storage') amounts.storageBytes = quantityToInteger(quantity)
     else if (requested !== undefined && requested in PART) continue
-    else if (requested !== undefined) devices[requested] = wholeOf(quantity)
+    else if (requested !== undefined) devices[requested] = quantityToInteger(quantity)
     else if (name.endsWith(CLASS_STORAGE))
-      classStorageBytes[name.slice(0, -CLASS_STORAGE.length)] = wholeOf(quantity)
+      classStorageBytes[name.slice(0, -CLASS_STORAGE.length)] = quantityToInteger(quantity)
     else if (name in COUNTED)
-      amounts[COUNTED[name as keyof typeof COUNTED]] = Number(wholeOf(quantity))
-    else extended[name] = wholeOf(quantity)
+      amounts[COUNTED[name as keyof typeof COUNTED]] = Number(quantityToInteger(quantity))
+    else extended[name] = quantityToInteger(quantity)
   }
   return TenantResources.fromPartial({ ...amounts, classStorageBytes, devices, extended })
 }
@@ -85,10 +86,10 @@ export function hardOf(limits: TenantResources): Readonly<Record<string, string>
     ...bounded('cpu', cpuMillis, (millis) =>
       millis % 1000n === 0n ? `${millis / 1000n}` : `${millis}m`,
     ),
-    ...bounded('memory', memoryBytes, bytesText),
-    ...bounded('ephemeral-storage', ephemeral, bytesText),
-    ...(storageBytes !== undefined && { 'requests.storage': bytesText(storageBytes) }),
-    ...texts(classStorageBytes, (name) => `${name}${CLASS_STORAGE}`, bytesText),
+    ...bounded('memory', memoryBytes, formatByteQuantity),
+    ...bounded('ephemeral-storage', ephemeral, formatByteQuantity),
+    ...(storageBytes !== undefined && { 'requests.storage': formatByteQuantity(storageBytes) }),
+    ...texts(classStorageBytes, (name) => `${name}${CLASS_STORAGE}`, formatByteQuantity),
     ...texts(devices, (name) => `requests.${name}`),
     ...texts(others),
     ...Object.fromEntries(
@@ -129,7 +130,8 @@ export function isSameHard(one: Amounts, other: Amounts): boolean {
     names.length === Object.keys(other).length &&
     names.every(
       (name) =>
-        other[name] !== undefined && wholeOf(one[name]!, 1000n) === wholeOf(other[name], 1000n),
+        other[name] !== undefined &&
+        quantityToInteger(one[name]!, 1000n) === quantityToInteger(other[name], 1000n),
     )
   )
 }
@@ -138,7 +140,8 @@ export function isSameHard(one: Amounts, other: Amounts): boolean {
 export function highestOf(one: Amounts, other: Amounts): Amounts {
   const higher = Object.entries(other).filter(
     ([name, amount]) =>
-      one[name] === undefined || wholeOf(amount, 1000n) > wholeOf(one[name], 1000n),
+      one[name] === undefined ||
+      quantityToInteger(amount, 1000n) > quantityToInteger(one[name], 1000n),
   )
   return { ...one, ...Object.fromEntries(higher) }
 }

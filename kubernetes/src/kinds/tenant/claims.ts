@@ -4,7 +4,7 @@
  */
 import type { KubeObject } from '../../api-server/index.ts'
 import { type Amounts, CLASS_STORAGE } from './amounts.ts'
-import { wholeOf } from './quantity.ts'
+import { quantityToInteger } from './quantity.ts'
 
 /** A claim, as far as its size is asked for. */
 export interface StorageClaim extends KubeObject {
@@ -18,7 +18,7 @@ export interface StorageClaim extends KubeObject {
 export function storageOf(claims: readonly StorageClaim[], hard: Amounts): Amounts {
   const used: Record<string, bigint> = {}
   for (const { spec } of claims) {
-    const bytes = wholeOf(spec.resources?.requests?.storage ?? 0)
+    const bytes = quantityToInteger(spec.resources?.requests?.storage ?? 0)
     for (const name of ['requests.storage', `${spec.storageClassName}${CLASS_STORAGE}`])
       if (name in hard) used[name] = (used[name] ?? 0n) + bytes
   }

@@ -1,30 +1,30 @@
 /** The status conditions of a Tenant. */
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
-import { keyFor } from '../../cluster/index.ts'
-import type { Fact } from '../apps-group/index.ts'
+import { tenantObjectKey } from '../../cluster/index.ts'
+import type { ConditionInput } from '../apps-group/index.ts'
 import { tenantLabel } from './namespace.ts'
-import type { Clash, Tenant } from './seat.ts'
+import type { DomainConflict, Tenant } from './seat.ts'
 
 /** The tenant has all that it should have. */
-export const READY: Fact = {
+export const READY: ConditionInput = {
   type: 'Ready',
   status: 'True',
   reason: 'Kept',
   message: 'can be used',
 }
 
-function notReady(reason: string, message: string): Fact {
+function notReady(reason: string, message: string): ConditionInput {
   return { type: 'Ready', status: 'False', reason, message }
 }
 
 /** It is being deleted, which takes as long as something is in the way. */
-export function waitsFor(what: string): Fact {
+export function deletionBlockedCondition(what: string): ConditionInput {
   return notReady('Deleting', `waits for ${what}`)
 }
 
 /** It was made where no tenant is. */
-export function lacksParent({ metadata }: Tenant): Fact {
-  const [namespace, name] = keyFor(metadata.namespace!).split('/')
+export function lacksParent({ metadata }: Tenant): ConditionInput {
+  const [namespace, name] = tenantObjectKey(metadata.namespace!).split('/')
   return notReady(
     'ParentMissing',
     `namespace ${metadata.namespace} has no tenant: create Tenant ${name} in ${namespace} first`,
@@ -32,7 +32,7 @@ export function lacksParent({ metadata }: Tenant): Fact {
 }
 
 /** A namespace with this name already exists. */
-export function namespaceTaken(namespace: string): Fact {
+export function namespaceTaken(namespace: string): ConditionInput {
   return notReady(
     'NamespaceTaken',
     `namespace ${namespace} is not managed by Keelson: to adopt it, kubectl label namespace ` +
@@ -41,7 +41,10 @@ export function namespaceTaken(namespace: string): Fact {
 }
 
 /** Another tenant already has this domain. */
-export function hostTaken(host: string, { host: other, namespace }: Clash): Fact {
+export function hostTaken(
+  host: string,
+  { host: other, namespace }: DomainConflict,
+): ConditionInput {
   const how = host === other ? 'is that of' : `overlaps with ${other} of`
   return notReady(
     'HostTaken',
@@ -53,8 +56,8 @@ export function hostTaken(host: string, { host: other, namespace }: Clash): Fact
 const IGNORED_FIELDS = ['computeplane', 'gateway', 'schedulingClass'] as const
 
 /** What is accepted, and does nothing. */
-export function notesOn({ spec }: Tenant): readonly Fact[] {
-  const facts: Fact[] = []
+export function ignoredFieldNotes({ spec }: Tenant): readonly ConditionInput[] {
+  const facts: ConditionInput[] = []
   if (spec.isolated === false) {
     const message = 'isolated: false does nothing: tenants are always isolated'
     facts.push({ type: 'Isolated', status: 'True', reason: 'Always', message })
@@ -76,7 +79,9 @@ const REFUSALS = [
 ] as const
 
 /** What the coordinator does not accept, in its own words; raises what may heal by itself. */
-export async function refusalOf(work: Promise<unknown>): Promise<Fact | undefined> {
+export async function refusalCondition(
+  work: Promise<unknown>,
+): Promise<ConditionInput | undefined> {
   try {
     await work
     return undefined

@@ -1,13 +1,13 @@
 /** Tenants: owners of resources, each with a namespace of its own. */
-import type { App } from '../apps-group/index.ts'
+import type { GroupKindModule } from '../apps-group/index.ts'
 import { DEFINITION } from './definition.ts'
-import { keepTenants } from './keep.ts'
-import { keepLogOutputs } from './log-outputs.ts'
+import { createTenantController } from './keep.ts'
+import { createLogOutputController } from './log-outputs.ts'
 import { GUARD_POLICIES } from './policies.ts'
-import { createGrant, keepQuotas } from './quota.ts'
+import { createGrant, createQuotaController } from './quota.ts'
 import { TENANT_ROLES } from './roles.ts'
-import { keepRootHost } from './root-host.ts'
-import { showTenants } from './shown.ts'
+import { createRootDomainController } from './root-host.ts'
+import { createTenantPublisher } from './shown.ts'
 
 export {
   type Direction,
@@ -18,17 +18,17 @@ export {
 } from './network.ts'
 
 /** The kind, with all that belongs to it. */
-export const TENANTS: App = {
+export const TENANTS: GroupKindModule = {
   definition: DEFINITION,
   objects: [...TENANT_ROLES, ...GUARD_POLICIES],
   controllers(world) {
     const grant = createGrant(world)
     return [
-      keepTenants(world, grant),
-      keepQuotas(world, grant),
-      showTenants(world),
-      keepRootHost(world),
-      keepLogOutputs(world),
+      createTenantController(world, grant),
+      createQuotaController(world, grant),
+      createTenantPublisher(world),
+      createRootDomainController(world),
+      createLogOutputController(world),
     ]
   },
 }

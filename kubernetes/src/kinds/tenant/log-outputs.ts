@@ -3,13 +3,13 @@
  * ConfigMap written here and reloads when it changes. It already sends all logs to the root tenant.
  */
 import { CONFIG_MAPS } from '../../api-server/index.ts'
-import { ROOT } from '../../cluster/index.ts'
+import { ROOT_NAMESPACE } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { OURS } from '../published/index.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
 import type { ConfigMap } from '../settings/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import { KIND } from './definition.ts'
-import { namespaceOfTenant, seatOf, type Tenant, type Tenants } from './seat.ts'
+import { namespaceOfTenant, resolveTenant, type Tenant, type Tenants } from './seat.ts'
 
 const NAMESPACE = 'cozy-monitoring'
 const NAME = 'tenant-log-outputs'
@@ -40,14 +40,14 @@ export function logOutput(namespace: string): string {
 function receivers(tenants: Tenants): readonly string[] {
   const age = ({ metadata }: Tenant): string => `${metadata.creationTimestamp} ${metadata.uid}`
   return [...tenants.values()]
-    .filter((tenant) => tenant.spec.monitoring && seatOf(tenant, tenants))
+    .filter((tenant) => tenant.spec.monitoring && resolveTenant(tenant, tenants))
     .toSorted((a, b) => age(a).localeCompare(age(b)))
     .map(namespaceOfTenant)
-    .filter((namespace) => namespace !== ROOT)
+    .filter((namespace) => namespace !== ROOT_NAMESPACE)
 }
 
 /** Creates the controller; its only key is the ConfigMap's. */
-export function keepLogOutputs({ api, log, objects }: World): Controller {
+export function createLogOutputController({ api, log, objects }: ControllerContext): Controller {
   const tenants = objects<Tenant>(KIND)
   const key = `${NAMESPACE}/${NAME}`
   return {
@@ -71,7 +71,7 @@ export function keepLogOutputs({ api, log, objects }: World): Controller {
       const text = namespaces.slice(0, MAX_OUTPUTS).map(logOutput).join('')
       const current = await api.get<ConfigMap>(CONFIG_MAPS, key)
       if ((current?.data?.[FILE] ?? '') !== text) {
-        const metadata = { name: NAME, namespace: NAMESPACE, labels: OURS }
+        const metadata = { name: NAME, namespace: NAMESPACE, labels: MANAGED_BY_LABEL }
         await api.apply<ConfigMap>(CONFIG_MAPS, { metadata, data: text ? { [FILE]: text } : {} })
       }
       return POLL_MS

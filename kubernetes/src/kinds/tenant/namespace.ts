@@ -1,8 +1,8 @@
 /** Builds a tenant's Namespace, whose labels identify its owner. */
-import { recordOf } from '../../cluster/index.ts'
-import { OURS } from '../published/index.ts'
+import { tenantNameOf } from '../../cluster/index.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
 import { GUARDED } from './policies.ts'
-import { SERVICES, type Seat } from './seat.ts'
+import { type ResolvedTenant, SERVICES } from './seat.ts'
 
 /** Every namespace within a tenant has it: its own, and those of all tenants below it. */
 export function tenantLabel(namespace: string): string {
@@ -10,12 +10,12 @@ export function tenantLabel(namespace: string): string {
 }
 
 /** All labels of a namespace. */
-export function namespaceLabels(seat: Seat): Readonly<Record<string, string>> {
+export function namespaceLabels(seat: ResolvedTenant): Readonly<Record<string, string>> {
   const { ancestors, host, namespace, schedulingClass, services } = seat
   const of = (name: string, value: string | undefined) =>
     value ? { [`namespace.cozystack.io/${name}`]: value } : {}
   return {
-    ...OURS,
+    ...MANAGED_BY_LABEL,
     ...Object.fromEntries([...ancestors, namespace].map((one) => [tenantLabel(one), ''])),
     ...Object.assign({}, ...SERVICES.map((name) => of(name, services[name]))),
     // A label holds no more.
@@ -27,8 +27,8 @@ export function namespaceLabels(seat: Seat): Readonly<Record<string, string>> {
 }
 
 /** The namespace of a tenant. */
-export function namespaceObject(seat: Seat) {
+export function namespaceObject(seat: ResolvedTenant) {
   const { namespace } = seat
-  const labels = { ...namespaceLabels(seat), [GUARDED]: recordOf(namespace) }
+  const labels = { ...namespaceLabels(seat), [GUARDED]: tenantNameOf(namespace) }
   return { metadata: { name: namespace, labels } }
 }

@@ -2,9 +2,9 @@ import { expect, it } from 'vitest'
 import { ancestorsOf } from '../../cluster/index.ts'
 import { namespaceLabels } from './namespace.ts'
 import { ciliumRules, limitLabel, networkPolicies } from './network.ts'
-import type { Seat } from './seat.ts'
+import type { ResolvedTenant } from './seat.ts'
 
-const seat = (namespace: string): Seat => ({
+const seat = (namespace: string): ResolvedTenant => ({
   namespace,
   ancestors: ancestorsOf(namespace),
   host: '',

@@ -5,10 +5,10 @@
  * ancestors and the platform.
  */
 import type { ObjectKind } from '../../api-server/index.ts'
-import { ROOT } from '../../cluster/index.ts'
-import type { Installed } from '../installed/index.ts'
+import { ROOT_NAMESPACE } from '../../cluster/index.ts'
+import type { InstallManifest } from '../installed/index.ts'
 import { tenantLabel } from './namespace.ts'
-import type { Seat } from './seat.ts'
+import type { ResolvedTenant } from './seat.ts'
 
 /** Policies that every network of Kubernetes knows. */
 export const NETWORK_POLICIES: ObjectKind = {
@@ -62,16 +62,19 @@ const MONITORING: Selector = { matchLabels: { 'app.kubernetes.io/name': 'vminser
 const INGRESS: Selector = { matchLabels: { 'cozystack.io/service': 'ingress' } }
 
 /** The standard NetworkPolicies that isolate a tenant. */
-export function networkPolicies({ ancestors, namespace }: Seat): readonly Installed[] {
+export function networkPolicies({
+  ancestors,
+  namespace,
+}: ResolvedTenant): readonly InstallManifest[] {
   const named = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ancestors }
-  const platform = { key: tenantLabel(ROOT), operator: 'DoesNotExist' }
+  const platform = { key: tenantLabel(ROOT_NAMESPACE), operator: 'DoesNotExist' }
   const below = { namespaceSelector: { matchLabels: { [tenantLabel(namespace)]: '' } } }
   const above = [
     ...(ancestors.length > 0 ? [{ namespaceSelector: { matchExpressions: [named] } }] : []),
     { namespaceSelector: { matchExpressions: [platform] } },
   ]
   const isOpen = { key: limitLabel('ingress'), operator: 'DoesNotExist' }
-  const policy = (name: string, podSelector: object, from: readonly object[]): Installed => ({
+  const policy = (name: string, podSelector: object, from: readonly object[]): InstallManifest => ({
     kind: NETWORK_POLICIES,
     object: {
       metadata: { name, namespace },
@@ -91,7 +94,7 @@ export function networkPolicies({ ancestors, namespace }: Seat): readonly Instal
 export const TO_API_SERVER = { 'policy.cozystack.io/allow-to-apiserver': 'true' }
 
 /** Services of ancestors that pods of a tenant always reach, as peers of a policy. */
-export function servedPeers({ ancestors }: Pick<Seat, 'ancestors'>): readonly object[] {
+export function servedPeers({ ancestors }: Pick<ResolvedTenant, 'ancestors'>): readonly object[] {
   if (ancestors.length === 0) return []
   const named = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ancestors }
   return [SERVICES, MONITORING].map((podSelector) => ({
@@ -106,7 +109,9 @@ const POD_NAMESPACE = 'k8s:io.kubernetes.pod.namespace'
  * What only Cilium can say: it knows nodes and the world from pods, whatever their addresses are.
  * So pods of a tenant do not even reach for what is none of theirs.
  */
-export function ciliumRules({ ancestors, namespace }: Seat): { readonly specs: readonly object[] } {
+export function ciliumRules({ ancestors, namespace }: ResolvedTenant): {
+  readonly specs: readonly object[]
+} {
   const within = (values: readonly string[]) => ({ key: POD_NAMESPACE, operator: 'In', values })
   const ofTenant = (tenant: string) => `k8s:io.cilium.k8s.namespace.labels.${tenantLabel(tenant)}`
   const endpointSelector = { matchLabels: { [POD_NAMESPACE]: namespace } }

@@ -1,11 +1,11 @@
 /** Builds the RBAC objects and network policies in a tenant's namespace. */
 import { NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
 import { appKind } from '../apps-group/index.ts'
-import type { Installed } from '../installed/index.ts'
-import { OURS } from '../published/index.ts'
+import type { InstallManifest } from '../installed/index.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
 import { CILIUM_POLICIES, ciliumRules, networkPolicies } from './network.ts'
 import { LEVELS, type Level, roleFor } from './roles.ts'
-import type { Seat } from './seat.ts'
+import type { ResolvedTenant } from './seat.ts'
 
 const ACCOUNTS: ObjectKind = {
   apiVersion: 'v1',
@@ -22,17 +22,20 @@ const BINDINGS: ObjectKind = {
 }
 
 /** An object of a tenant. */
-export interface Owned extends Installed {
+export interface TenantOwnedObject extends InstallManifest {
   /** Whether clusters may lack its kind. */
   readonly isOptional?: boolean
 }
 
 /** The objects of a tenant beside its namespace, which has a uid; in the order of making them. */
-export function ownedBy(seat: Seat, uid: string): readonly Owned[] {
+export function tenantNamespaceObjects(
+  seat: ResolvedTenant,
+  uid: string,
+): readonly TenantOwnedObject[] {
   const { namespace } = seat
   const owner = { apiVersion: 'v1', kind: NAMESPACES.kind, name: namespace, uid }
   const cilium = { metadata: { name: namespace, ownerReferences: [owner] } }
-  const all: readonly Owned[] = [
+  const all: readonly TenantOwnedObject[] = [
     ...networkPolicies(seat),
     { kind: CILIUM_POLICIES, object: { ...cilium, ...ciliumRules(seat) }, isOptional: true },
     { kind: ACCOUNTS, object: { metadata: { name: namespace, namespace } } },
@@ -42,7 +45,7 @@ export function ownedBy(seat: Seat, uid: string): readonly Owned[] {
   ]
   return all.map(({ object, ...one }) => ({
     ...one,
-    object: { ...object, metadata: { ...object.metadata, labels: OURS } },
+    object: { ...object, metadata: { ...object.metadata, labels: MANAGED_BY_LABEL } },
   }))
 }
 
@@ -55,7 +58,7 @@ const MODULES = [
 ] as const
 
 /** Their settings are those of their own objects. One that is turned off is left to its owner. */
-function modulesOf({ namespace, services }: Seat): readonly Owned[] {
+function modulesOf({ namespace, services }: ResolvedTenant): readonly TenantOwnedObject[] {
   return MODULES.filter(([name]) => services[name] === namespace).map(([name, kind, plural]) => ({
     kind: appKind(kind, plural),
     isOptional: true,
@@ -64,7 +67,7 @@ function modulesOf({ namespace, services }: Seat): readonly Owned[] {
 }
 
 /** Who has a right over a tenant has it over all tenants below. */
-function binding({ ancestors, namespace }: Seat, level?: Level): Installed {
+function binding({ ancestors, namespace }: ResolvedTenant, level?: Level): InstallManifest {
   const line = [...ancestors, namespace]
   const subjects = line.map((one) =>
     level === undefined

@@ -1,7 +1,7 @@
 /** Admission policies for tenants, which the API server enforces even while the layer is down. */
-import { ROOT } from '../../cluster/index.ts'
+import { ROOT_NAMESPACE } from '../../cluster/index.ts'
 import { APPS_GROUP, admissionPolicy } from '../apps-group/index.ts'
-import type { Installed } from '../installed/index.ts'
+import type { InstallManifest } from '../installed/index.ts'
 
 /** On the namespace of a tenant that is not being deleted. */
 export const GUARDED = 'keelson.io/tenant'
@@ -32,7 +32,7 @@ function guarded(label: string): string {
 }
 
 const NAMESPACE =
-  `(object.metadata.namespace == '${ROOT}' ? 'tenant' : object.metadata.namespace)` +
+  `(object.metadata.namespace == '${ROOT_NAMESPACE}' ? 'tenant' : object.metadata.namespace)` +
   " + '-' + object.metadata.name"
 
 /** A dash means none: no host name ends with one. */
@@ -45,7 +45,7 @@ const GUARDS: readonly Guard[] = [
     operations: ['CREATE'],
     holds: "object.metadata.namespace.startsWith('tenant-')",
     message:
-      `'a Tenant must be created in the namespace of its parent, such as ${ROOT}; ' + ` +
+      `'a Tenant must be created in the namespace of its parent, such as ${ROOT_NAMESPACE}; ' + ` +
       "object.metadata.namespace + ' is not a tenant namespace'",
   },
   {
@@ -75,7 +75,7 @@ const GUARDS: readonly Guard[] = [
     name: 'root',
     resource: 'tenants',
     operations: ['DELETE'],
-    holds: `oldObject.metadata.namespace != '${ROOT}' || oldObject.metadata.name != 'root'`,
+    holds: `oldObject.metadata.namespace != '${ROOT_NAMESPACE}' || oldObject.metadata.name != 'root'`,
     message: "'the root tenant cannot be deleted'",
   },
   {
@@ -105,7 +105,7 @@ const GUARDS: readonly Guard[] = [
 ]
 
 /** All guards, for installing. */
-export const GUARD_POLICIES: readonly Installed[] = GUARDS.flatMap((guard) => {
+export const GUARD_POLICIES: readonly InstallManifest[] = GUARDS.flatMap((guard) => {
   const { holds, message, name, only, operations, resource } = guard
   const apiGroups = [resource === 'tenants' ? APPS_GROUP : '']
   const rule = { apiGroups, apiVersions: ['*'], operations, resources: [resource] }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { bytesText, wholeOf } from './quantity.ts'
+import { formatByteQuantity, quantityToInteger } from './quantity.ts'
 
 it.each([
   ['60', 1n, 60n],
@@ -17,11 +17,11 @@ it.each([
   // Rounded up, so that what is allowed is enough.
   ['1m', 1n, 1n],
 ])('reads %s in parts of 1/%s', (text, parts, amount) => {
-  expect(wholeOf(text, parts)).toBe(amount)
+  expect(quantityToInteger(text, parts)).toBe(amount)
 })
 
 it.each(['', '-5', 'many', '5X', '1.2.3', '1e'])('refuses "%s"', (text) => {
-  expect(() => wholeOf(text)).toThrow(/is not a quantity/)
+  expect(() => quantityToInteger(text)).toThrow(/is not a quantity/)
 })
 
 it.each([
@@ -30,6 +30,6 @@ it.each([
   [1_536n * 2n ** 20n, '1536Mi'],
   [2n ** 40n, '1Ti'],
 ])('writes %s bytes as %s', (bytes, text) => {
-  expect(bytesText(bytes)).toBe(text)
-  expect(wholeOf(text)).toBe(bytes)
+  expect(formatByteQuantity(bytes)).toBe(text)
+  expect(quantityToInteger(text)).toBe(bytes)
 })

@@ -26,7 +26,7 @@ const UNITS: Readonly<Record<string, readonly [ten: number, binary: number]>> = 
  * An amount such as "1.5Gi", "2GB", "1e9" or 4 in parts of one, of which there are `parts`; rounded
  * up, as Kubernetes does. Raises INVALID_ARGUMENT.
  */
-export function wholeOf(quantity: number | string, parts = 1n): bigint {
+export function quantityToInteger(quantity: number | string, parts = 1n): bigint {
   const [, whole = '', fraction = '', exponent = '0', unit = ''] =
     /^\+?(\d*)\.?(\d*)(?:[eE]([+-]?\d{1,3}))?([A-Za-z]*)$/.exec(String(quantity)) ?? []
   const powers = UNITS[unit.replace(/B$/, '')]
@@ -43,7 +43,7 @@ export function wholeOf(quantity: number | string, parts = 1n): bigint {
 }
 
 /** Bytes as Kubernetes writes them: in the largest unit that loses nothing. */
-export function bytesText(bytes: bigint): string {
+export function formatByteQuantity(bytes: bigint): string {
   const units = ['', 'Ki', 'Mi', 'Gi', 'Ti', 'Pi']
   let [value, unit] = [bytes, 0]
   while (value > 0n && value % 1024n === 0n && unit < units.length - 1) {

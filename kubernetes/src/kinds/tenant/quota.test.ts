@@ -1,7 +1,7 @@
 import { type GrantQuotaRequest, TenantResources } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import type { KubeObject } from '../../api-server/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import { createGrant } from './quota.ts'
 
 /** An API server with one namespace, and a coordinator that answers with what there is to give. */
@@ -29,7 +29,10 @@ function cluster(answers: readonly bigint[]) {
   return {
     asked,
     objects,
-    grant: createGrant(world as unknown as World, async () => ({ loan: {}, overhead: {} })),
+    grant: createGrant(world as unknown as ControllerContext, async () => ({
+      loan: {},
+      overhead: {},
+    })),
   }
 }
 

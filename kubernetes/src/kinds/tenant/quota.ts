@@ -8,11 +8,11 @@ import type { TenantResources } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
 import { type KubeObject, NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
-import { namespaceOf, recordOf } from '../../cluster/index.ts'
+import { namespaceOf, tenantNameOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { CLAIMS } from '../persistent-volume/index.ts'
-import { isOurs, OURS } from '../published/index.ts'
-import type { World } from '../world.ts'
+import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { type Allowance, type Allowances, shifted, sumOf, watchAllowances } from './allowance.ts'
 import { type Amounts, amountsOf, hardOf, highestOf, isSameHard } from './amounts.ts'
 import { type StorageClaim, storageOf } from './claims.ts'
@@ -50,7 +50,7 @@ export type Grant = (namespace: string) => Promise<void>
  * been granted elsewhere.
  */
 export function createGrant(
-  world: Pick<World, 'api' | 'cluster'>,
+  world: Pick<ControllerContext, 'api' | 'cluster'>,
   allowanceOf: Allowances['of'] = watchAllowances(world.cluster).of,
 ): Grant {
   const latest = new Map<string, Promise<void>>()
@@ -69,7 +69,7 @@ export function createGrant(
 }
 
 async function grant(
-  { api, cluster }: Pick<World, 'api' | 'cluster'>,
+  { api, cluster }: Pick<ControllerContext, 'api' | 'cluster'>,
   namespace: string,
   allowance: Allowance,
 ): Promise<void> {
@@ -78,13 +78,13 @@ async function grant(
     api.get<Quota>(QUOTAS, `${namespace}/${NAME}`),
   ])
   // Nothing can be made in one that is on its way out, and others keep theirs as they like.
-  if (!space || !isOurs(space) || space.metadata.deletionTimestamp) return
+  if (!space || !isManagedByKeelson(space) || space.metadata.deletionTimestamp) return
   const asked = quota?.spec?.hard ?? {}
   const { hard = {}, used = {} } = quota?.status ?? {}
   const isStorageBounded = Object.keys(hard).some((name) => name.endsWith('requests.storage'))
   // Asked after the quota: what was let in by it is there by now.
   const claims = isStorageBounded ? await api.list<StorageClaim>(CLAIMS, { namespace }) : []
-  const tenant = recordOf(namespace)
+  const tenant = tenantNameOf(namespace)
   const lastUsed = () => cluster.tenants.all().get(tenant)?.status?.kubernetesGrant?.used
   const written = quota?.metadata.annotations?.[ALLOWANCE] ?? '{}'
   const { limits: most } = await cluster.api.tenants.grantQuota({
@@ -98,7 +98,7 @@ async function grant(
   const wanted = shifted(granted, added, 1n)
   const annotation = JSON.stringify(added, Object.keys(granted).sort())
   if (isSameHard(wanted, asked) && annotation === written) return
-  const metadata = { name: NAME, namespace, labels: OURS }
+  const metadata = { name: NAME, namespace, labels: MANAGED_BY_LABEL }
   const limits = defaultsFor(wanted)
   // A request may be waiting for the returned quota, so nothing else is done first.
   if (!sameData(limits, defaultsFor(asked))) await api.apply(RANGES, { metadata, spec: { limits } })
@@ -134,7 +134,10 @@ function defaultsFor(hard: Amounts): readonly object[] {
 }
 
 /** Creates the controller; its keys are namespaces. */
-export function keepQuotas({ cluster, objects }: World, grant: Grant): Controller {
+export function createQuotaController(
+  { cluster, objects }: ControllerContext,
+  grant: Grant,
+): Controller {
   // That one has changed is all that is asked here.
   const quotas = objects(QUOTAS, ({ metadata: { name, namespace = '' } }) => ({
     metadata: { name, namespace },
@@ -150,7 +153,7 @@ export function keepQuotas({ cluster, objects }: World, grant: Grant): Controlle
       cluster.tenants.onChange((name) => look(namespaceOf(name)))
     },
     async reconcile(namespace) {
-      if (!cluster.tenants.all().has(recordOf(namespace))) return undefined
+      if (!cluster.tenants.all().has(tenantNameOf(namespace))) return undefined
       await ifFound(grant(namespace))
       return quotas.all().has(`${namespace}/${NAME}`) ? PERIOD_MS : UNBOUNDED_MS
     },

@@ -2,11 +2,11 @@
 import type { KubernetesObject, Tenant as Record } from '@keelson/shared/api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
-import { type Cluster, parentOf, ROOT, recordOf } from '../../cluster/index.ts'
-import { isOurs } from '../published/index.ts'
+import { type Cluster, parentOf, ROOT_NAMESPACE, tenantNameOf } from '../../cluster/index.ts'
+import { isManagedByKeelson } from '../published/index.ts'
 import { KIND } from './definition.ts'
 import { namespaceOfTenant, type Tenant } from './seat.ts'
-import { wantedOf } from './spec.ts'
+import { toCoordinatorSpec } from './spec.ts'
 
 /** How the coordinator refers to a Tenant. */
 function referenceTo({ metadata }: Tenant): KubernetesObject {
@@ -18,20 +18,20 @@ function referenceTo({ metadata }: Tenant): KubernetesObject {
  * Syncs a Tenant object to the coordinator. Raises the coordinator's errors, and ALREADY_EXISTS if
  * a tenant of this name was created there directly.
  */
-export async function keepRecord({ api }: Cluster, tenant: Tenant): Promise<void> {
+export async function syncTenantRecord({ api }: Cluster, tenant: Tenant): Promise<void> {
   const namespace = namespaceOfTenant(tenant)
-  const name = recordOf(namespace)
+  const name = tenantNameOf(namespace)
   const kubernetes = referenceTo(tenant)
-  const wanted = wantedOf(tenant.spec)
+  const wanted = toCoordinatorSpec(tenant.spec)
   const { tenant: record } = (await ifFound(api.tenants.getTenant({ name }))) ?? {}
   if (!record) {
-    const parent = recordOf(parentOf(namespace) ?? '')
+    const parent = tenantNameOf(parentOf(namespace) ?? '')
     await api.tenants.createTenant({ kubernetes, name, spec: { parent, ...wanted } })
     return
   }
   const { kubernetes: owner, resourceVersion: expectedResourceVersion } = record.meta!
   // An object that showed it, and no longer does, was handed over.
-  if (!owner && namespace !== ROOT && !isOurs(tenant))
+  if (!owner && namespace !== ROOT_NAMESPACE && !isManagedByKeelson(tenant))
     throw new KeelsonError('ALREADY_EXISTS', `tenant "${name}" was made in Keelson`, {
       details: ['change it there, or choose another name'],
     })
@@ -41,6 +41,6 @@ export async function keepRecord({ api }: Cluster, tenant: Tenant): Promise<void
 }
 
 /** Whether a record of the coordinator is kept by this very object. */
-export function isKeptBy({ meta }: Record, { metadata }: Tenant): boolean {
+export function isRecordManagedBy({ meta }: Record, { metadata }: Tenant): boolean {
   return meta?.kubernetes?.uid === metadata.uid
 }

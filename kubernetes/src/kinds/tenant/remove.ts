@@ -4,11 +4,11 @@
  */
 import { ifFound } from '@keelson/shared/errors'
 import { type KubeObject, NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
-import { recordOf } from '../../cluster/index.ts'
-import type { World } from '../world.ts'
+import { tenantNameOf } from '../../cluster/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { KIND } from './definition.ts'
 import { GONE, GUARDED } from './policies.ts'
-import { isKeptBy } from './record.ts'
+import { isRecordManagedBy } from './record.ts'
 import { namespaceOfTenant, type Tenant, type Tenants } from './seat.ts'
 import { isReadOnly } from './shown.ts'
 
@@ -16,17 +16,17 @@ import { isReadOnly } from './shown.ts'
 const LAST = ['vmdisks', 'etcds', 'ingresses', 'monitorings', 'seaweedfses', 'infos']
 
 /** Does the next step, and says what is waited for; undefined when nothing is left. */
-export async function takeAway(
-  world: World,
+export async function advanceTenantDeletion(
+  world: ControllerContext,
   tenant: Tenant,
   tenants: Tenants,
 ): Promise<string | undefined> {
   const { api, cluster } = world
   const namespace = namespaceOfTenant(tenant)
-  const name = recordOf(namespace)
+  const name = tenantNameOf(namespace)
   const { tenant: record } = (await ifFound(cluster.api.tenants.getTenant({ name }))) ?? {}
   // Another tenant had the name first.
-  if (record && !isKeptBy(record, tenant)) return undefined
+  if (record && !isRecordManagedBy(record, tenant)) return undefined
   return (
     (await childrenOf(world, namespace, tenants)) ??
     strangersOf(world, name) ??
@@ -36,7 +36,7 @@ export async function takeAway(
   )
 }
 
-async function childrenOf({ api }: World, namespace: string, tenants: Tenants) {
+async function childrenOf({ api }: ControllerContext, namespace: string, tenants: Tenants) {
   const children = [...tenants.values()].filter(({ metadata }) => metadata.namespace === namespace)
   const shown = children.filter(isReadOnly)
   if (shown.length > 0)
@@ -52,7 +52,7 @@ const MADE = [
 ] as const
 
 /** What is in the tenant, and was not made for an object of Kubernetes. */
-function strangersOf({ cluster }: World, tenant: string): string | undefined {
+function strangersOf({ cluster }: ControllerContext, tenant: string): string | undefined {
   for (const [kind, what] of MADE) {
     const all = [...cluster[kind].all().values()].map(({ meta }) => meta!)
     const strange = all.filter((meta) => meta.tenant === tenant && !meta.kubernetes)
@@ -63,7 +63,7 @@ function strangersOf({ cluster }: World, tenant: string): string | undefined {
   return undefined
 }
 
-async function appsIn({ api }: World, namespace: string): Promise<string | undefined> {
+async function appsIn({ api }: ControllerContext, namespace: string): Promise<string | undefined> {
   const kinds = (await api.kindsIn(KIND.apiVersion)).filter(({ plural }) => plural !== KIND.plural)
   const stages = [kinds.filter(({ plural }) => !LAST.includes(plural))]
   for (const last of LAST) stages.push(kinds.filter(({ plural }) => plural === last))
@@ -78,7 +78,10 @@ async function appsIn({ api }: World, namespace: string): Promise<string | undef
   return undefined
 }
 
-async function removeNamespace(api: World['api'], name: string): Promise<string | undefined> {
+async function removeNamespace(
+  api: ControllerContext['api'],
+  name: string,
+): Promise<string | undefined> {
   const seen = await api.get<KubeObject & { readonly status?: Terminating }>(NAMESPACES, name)
   // One that is not guarded was never the tenant's, or was left to its owner.
   if (seen?.metadata.labels?.[GUARDED] === undefined) return undefined
@@ -94,14 +97,17 @@ interface Terminating {
   readonly conditions?: readonly { readonly status: string; readonly message: string }[]
 }
 
-async function removeRecord({ cluster }: World, name: string): Promise<string | undefined> {
+async function removeRecord(
+  { cluster }: ControllerContext,
+  name: string,
+): Promise<string | undefined> {
   const left = await ifFound(cluster.api.tenants.deleteTenant({ name }))
   return left && `tenant "${name}" of Keelson`
 }
 
 /** Deletes objects that are not on their way yet; undefined if there are none. */
 async function removeAll(
-  api: World['api'],
+  api: ControllerContext['api'],
   kind: ObjectKind,
   objects: readonly KubeObject[],
 ): Promise<string | undefined> {

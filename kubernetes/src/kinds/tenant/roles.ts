@@ -4,8 +4,8 @@
  */
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import { APPS_GROUP, SDN_GROUP } from '../apps-group/index.ts'
-import type { Installed } from '../installed/index.ts'
-import { OURS } from '../published/index.ts'
+import type { InstallManifest } from '../installed/index.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
 
 /** Levels of access, the least first. */
 export const LEVELS = ['view', 'use', 'admin', 'super-admin'] as const
@@ -132,12 +132,19 @@ function label(level?: Level): string {
   return `rbac.cozystack.io/aggregate-to-tenant${suffix}`
 }
 
-function role(name: string, labels: KubeObject['metadata']['labels'], more: object): Installed {
-  return { kind: ROLES, object: { metadata: { name, labels: { ...labels, ...OURS } }, ...more } }
+function role(
+  name: string,
+  labels: KubeObject['metadata']['labels'],
+  more: object,
+): InstallManifest {
+  return {
+    kind: ROLES,
+    object: { metadata: { name, labels: { ...labels, ...MANAGED_BY_LABEL } }, ...more },
+  }
 }
 
 /** All roles, for installing. */
-export const TENANT_ROLES: readonly Installed[] = [
+export const TENANT_ROLES: readonly InstallManifest[] = [
   // A tenant's account makes what programs make for it.
   role(roleFor(), {}, sumOf([undefined, ...LEVELS])),
   ...LEVELS.flatMap((level, index) => [

@@ -1,8 +1,8 @@
 /** Gives the root tenant the domain in the setting `rootHost`, unless it has one of its own. */
-import { keyFor, ROOT } from '../../cluster/index.ts'
+import { ROOT_NAMESPACE, tenantObjectKey } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { readSettings, SETTINGS_POLL_MS } from '../settings/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import { KIND } from './definition.ts'
 import type { Tenant } from './seat.ts'
 
@@ -10,14 +10,14 @@ import type { Tenant } from './seat.ts'
 const FROM_SETTINGS = 'keelson.io/host-from-settings'
 
 /** Creates the controller; its only key is the root Tenant's. */
-export function keepRootHost({ api, objects }: World): Controller {
+export function createRootDomainController({ api, objects }: ControllerContext): Controller {
   const tenants = objects<Tenant>(KIND)
   return {
     name: 'root host',
     follow(look) {
-      look(keyFor(ROOT))
+      look(tenantObjectKey(ROOT_NAMESPACE))
       tenants.onChange((key) => {
-        if (key === keyFor(ROOT)) look(key)
+        if (key === tenantObjectKey(ROOT_NAMESPACE)) look(key)
       })
     },
     async reconcile(key) {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { clashOf, seatOf, type Tenant, type Tenants } from './seat.ts'
+import { findDomainConflict, resolveTenant, type Tenant, type Tenants } from './seat.ts'
 
 let second = 0
 
@@ -20,19 +20,20 @@ const tenants: Tenants = new Map([
 const at = (key: string) => tenants.get(key)!
 
 it('inherits what is not its own', () => {
-  expect(seatOf(at('tenant-acme/dev'), tenants)).toEqual({
+  expect(resolveTenant(at('tenant-acme/dev'), tenants)).toEqual({
     namespace: 'tenant-acme-dev',
     ancestors: ['tenant-root', 'tenant-acme'],
     host: 'dev.acme.example.org',
     schedulingClass: 'gold',
     services: { etcd: 'tenant-acme', ingress: 'tenant-root' },
   })
-  expect(seatOf(at('tenant-root/shop'), tenants)?.host).toBe('shop.test')
-  expect(seatOf(at('tenant-lost/child'), tenants)).toBe(undefined)
+  expect(resolveTenant(at('tenant-root/shop'), tenants)?.host).toBe('shop.test')
+  expect(resolveTenant(at('tenant-lost/child'), tenants)).toBe(undefined)
 })
 
 it('gives a host to who had it first', () => {
-  const clash = (key: string) => clashOf(at(key), seatOf(at(key), tenants)!, tenants)
+  const clash = (key: string) =>
+    findDomainConflict(at(key), resolveTenant(at(key), tenants)!, tenants)
   expect(clash('tenant-root/late')).toEqual({
     host: 'acme.example.org',
     namespace: 'tenant-acme',

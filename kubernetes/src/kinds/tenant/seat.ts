@@ -6,12 +6,12 @@
 import {
   ancestorsOf,
   isTenantNamespace,
-  keyFor,
   namespaceFor,
   parentOf,
+  tenantObjectKey,
 } from '../../cluster/index.ts'
 import type { AppObject } from '../apps-group/index.ts'
-import type { HeldSpec } from './spec.ts'
+import type { EnforcedTenantSpec } from './spec.ts'
 
 /** Services that one tenant runs for those below it. */
 export const SERVICES = ['etcd', 'gateway', 'ingress', 'monitoring', 'seaweedfs'] as const
@@ -19,7 +19,7 @@ type Service = (typeof SERVICES)[number]
 
 /** A Tenant; whatever else its spec has is for others. */
 export interface Tenant extends AppObject {
-  readonly spec: HeldSpec &
+  readonly spec: EnforcedTenantSpec &
     Readonly<Partial<Record<Service, boolean>>> & {
       readonly computeplane?: boolean
       readonly host?: string
@@ -29,7 +29,7 @@ export interface Tenant extends AppObject {
 }
 
 /** A tenant's position in the tree, and what it inherits. */
-export interface Seat {
+export interface ResolvedTenant {
   readonly namespace: string
   /** Namespaces of its ancestors, the root first. */
   readonly ancestors: readonly string[]
@@ -49,12 +49,12 @@ export function namespaceOfTenant({ metadata }: Tenant): string {
 }
 
 /** Undefined while an ancestor is missing. */
-export function seatOf(tenant: Tenant, tenants: Tenants): Seat | undefined {
+export function resolveTenant(tenant: Tenant, tenants: Tenants): ResolvedTenant | undefined {
   const namespace = namespaceOfTenant(tenant)
   if (!isTenantNamespace(namespace)) return undefined
   const parent = parentOf(namespace)
-  const above = parent === undefined ? undefined : tenants.get(keyFor(parent))
-  const parentSeat = above && seatOf(above, tenants)
+  const above = parent === undefined ? undefined : tenants.get(tenantObjectKey(parent))
+  const parentSeat = above && resolveTenant(above, tenants)
   if (parent !== undefined && !parentSeat) return undefined
   const { spec } = tenant
   const own = SERVICES.filter((name) => spec[name]).map((name) => [name, namespace])
@@ -70,7 +70,7 @@ export function seatOf(tenant: Tenant, tenants: Tenants): Seat | undefined {
 }
 
 /** A tenant whose domain equals or overlaps another's. */
-export interface Clash {
+export interface DomainConflict {
   readonly host: string
   readonly namespace: string
 }
@@ -79,7 +79,11 @@ export interface Clash {
  * The tenant that had an overlapping domain first. Ancestors do not count, because they delegate
  * subdomains.
  */
-export function clashOf(tenant: Tenant, seat: Seat, tenants: Tenants): Clash | undefined {
+export function findDomainConflict(
+  tenant: Tenant,
+  seat: ResolvedTenant,
+  tenants: Tenants,
+): DomainConflict | undefined {
   if (seat.host === '') return undefined
   const touches = (host: string) => isWithin(host, seat.host) || isWithin(seat.host, host)
   /** By namespace: thousands share a parent, and each of them is compared with all others. */
@@ -91,7 +95,7 @@ export function clashOf(tenant: Tenant, seat: Seat, tenants: Tenants): Clash | u
     if (!touches(other.spec.host || `${name}.${above}`)) continue
     const namespace = namespaceOfTenant(other)
     if (isInLine(namespace, seat.namespace) || !isOlder(other, tenant)) continue
-    const host = seatOf(other, tenants)?.host
+    const host = resolveTenant(other, tenants)?.host
     if (host && touches(host)) return { host, namespace }
   }
   return undefined
@@ -99,8 +103,8 @@ export function clashOf(tenant: Tenant, seat: Seat, tenants: Tenants): Clash | u
 
 /** The DNS domain of the tenant that owns a namespace; empty for none. */
 function hostIn(namespace: string, tenants: Tenants): string {
-  const tenant = isTenantNamespace(namespace) && tenants.get(keyFor(namespace))
-  return (tenant && seatOf(tenant, tenants)?.host) || ''
+  const tenant = isTenantNamespace(namespace) && tenants.get(tenantObjectKey(namespace))
+  return (tenant && resolveTenant(tenant, tenants)?.host) || ''
 }
 
 function isInLine(one: string, other: string): boolean {

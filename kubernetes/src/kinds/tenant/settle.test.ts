@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import type { ApiServer, KubeObject } from '../../api-server/index.ts'
-import type { Seat } from './seat.ts'
-import { createSettler } from './settle.ts'
+import type { ResolvedTenant } from './seat.ts'
+import { createTenantProvisioner } from './settle.ts'
 
-const seat: Seat = {
+const seat: ResolvedTenant = {
   namespace: 'tenant-acme',
   ancestors: ['tenant-root'],
   host: '',
@@ -27,7 +27,7 @@ it('makes all of it again when something changes or time has passed, and not aft
       space = { metadata: { ...space!.metadata, ...change.metadata } }
     },
   } as Partial<ApiServer> as ApiServer
-  const begin = () => createSettler({ api, now: () => now }, async () => undefined)
+  const begin = () => createTenantProvisioner({ api, now: () => now }, async () => undefined)
   const settle = async (settler = begin(), wanted = seat) => {
     applied = 0
     expect(await settler.settle(wanted, () => undefined)).toBe(undefined)

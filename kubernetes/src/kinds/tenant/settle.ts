@@ -1,14 +1,14 @@
 /** Creates a tenant's Kubernetes objects, and restores deleted ones. */
 import { ifFound } from '@keelson/shared/errors'
 import { digestOf, type KubeObject, NAMESPACES } from '../../api-server/index.ts'
-import type { Fact } from '../apps-group/index.ts'
-import { isOurs } from '../published/index.ts'
-import type { World } from '../world.ts'
+import type { ConditionInput } from '../apps-group/index.ts'
+import { isManagedByKeelson } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { namespaceTaken } from './facts.ts'
 import { namespaceObject, tenantLabel } from './namespace.ts'
-import { ownedBy } from './owned.ts'
+import { tenantNamespaceObjects } from './owned.ts'
 import type { Grant } from './quota.ts'
-import type { Seat } from './seat.ts'
+import type { ResolvedTenant } from './seat.ts'
 
 /** How often it is looked whether something was taken away. */
 const PERIOD_MS = 600_000
@@ -18,19 +18,22 @@ const PERIOD_MS = 600_000
 const SETTLED = 'keelson.io/settled'
 
 /** Remembers what was made, so that a change of a status does not make all of it again. */
-export interface Settler {
+export interface TenantProvisioner {
   /**
-   * Returns the obstacle, or undefined if the setup is complete. Calls `moved` if the `Seat`
-   * changed.
+   * Returns the obstacle, or undefined if the setup is complete. Calls `moved` if the
+   * `ResolvedTenant` changed.
    */
-  settle(seat: Seat, moved: () => void): Promise<Fact | undefined>
+  settle(seat: ResolvedTenant, moved: () => void): Promise<ConditionInput | undefined>
   /** When it is to be looked at again, in milliseconds. */
   dueMs(namespace: string): number
   forget(namespace: string): void
 }
 
 /** One that has made nothing yet. */
-export function createSettler({ api, now }: Pick<World, 'api' | 'now'>, grant: Grant): Settler {
+export function createTenantProvisioner(
+  { api, now }: Pick<ControllerContext, 'api' | 'now'>,
+  grant: Grant,
+): TenantProvisioner {
   const made = new Map<string, { readonly seat: string; readonly at: number }>()
   return {
     async settle(seat, moved) {
@@ -40,7 +43,9 @@ export function createSettler({ api, now }: Pick<World, 'api' | 'now'>, grant: G
       if (before?.seat === text && now() - before.at < PERIOD_MS) return undefined
       const there = await api.get(NAMESPACES, namespace)
       const isMine =
-        !there || isOurs(there) || tenantLabel(namespace) in (there.metadata.labels ?? {})
+        !there ||
+        isManagedByKeelson(there) ||
+        tenantLabel(namespace) in (there.metadata.labels ?? {})
       if (!isMine) return namespaceTaken(namespace)
       const digest = digestOfAll(seat, there?.metadata.uid)
       if (!before && there?.metadata.annotations?.[SETTLED] === digest) {
@@ -52,7 +57,7 @@ export function createSettler({ api, now }: Pick<World, 'api' | 'now'>, grant: G
       const { metadata } = await api.apply<KubeObject>(NAMESPACES, namespaceObject(seat))
       // No permissions are granted before the quota exists.
       await grant(namespace)
-      for (const { isOptional, kind, object } of ownedBy(seat, metadata.uid!)) {
+      for (const { isOptional, kind, object } of tenantNamespaceObjects(seat, metadata.uid!)) {
         const applied = api.apply(kind, object)
         await (isOptional ? ifFound(applied) : applied)
       }
@@ -68,6 +73,6 @@ export function createSettler({ api, now }: Pick<World, 'api' | 'now'>, grant: G
 }
 
 /** Stands for everything that is made, by this version or by one that makes the same. */
-function digestOfAll(seat: Seat, uid = ''): string {
-  return digestOf([namespaceObject(seat), ownedBy(seat, uid)])
+function digestOfAll(seat: ResolvedTenant, uid = ''): string {
+  return digestOf([namespaceObject(seat), tenantNamespaceObjects(seat, uid)])
 }

@@ -5,14 +5,14 @@
 import { ifFound } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
 import { NAMESPACES } from '../../api-server/index.ts'
-import { keyFor, namespaceOf, ROOT, recordOf } from '../../cluster/index.ts'
+import { namespaceOf, ROOT_NAMESPACE, tenantNameOf, tenantObjectKey } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { OURS } from '../published/index.ts'
-import type { World } from '../world.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { KIND } from './definition.ts'
 import { GONE, GUARDED, READ_ONLY } from './policies.ts'
 import type { Tenant } from './seat.ts'
-import { shownOf } from './spec.ts'
+import { toObjectSpec } from './spec.ts'
 
 /** For what others have to do first. */
 const SOON_MS = 2_000
@@ -23,21 +23,26 @@ export function isReadOnly({ metadata }: Tenant): boolean {
 }
 
 /** Creates the controller; its keys are namespaces of tenants. */
-export function showTenants({ api, cluster, objects, tell }: World): Controller {
+export function createTenantPublisher({
+  api,
+  cluster,
+  objects,
+  tell,
+}: ControllerContext): Controller {
   const tenants = objects<Tenant>(KIND)
   return {
     name: 'tenants of Keelson',
     follow: (look) => cluster.tenants.onChange((name) => look(namespaceOf(name))),
     async reconcile(namespace) {
       await tenants.listed
-      const record = cluster.tenants.all().get(recordOf(namespace))
-      const seen = tenants.all().get(keyFor(namespace))
+      const record = cluster.tenants.all().get(tenantNameOf(namespace))
+      const seen = tenants.all().get(tenantObjectKey(namespace))
       if (seen && !isReadOnly(seen)) return undefined
-      if (record && !record.meta!.kubernetes && namespace !== ROOT) {
-        const [parent = '', name = ''] = keyFor(namespace).split('/')
-        const spec = shownOf(record.spec!)
+      if (record && !record.meta!.kubernetes && namespace !== ROOT_NAMESPACE) {
+        const [parent = '', name = ''] = tenantObjectKey(namespace).split('/')
+        const spec = toObjectSpec(record.spec!)
         if (seen && sameData({ ...seen.spec, ...spec }, seen.spec)) return undefined
-        const labels = { ...OURS, [READ_ONLY]: 'true' }
+        const labels = { ...MANAGED_BY_LABEL, [READ_ONLY]: 'true' }
         // Its parent's namespace comes first.
         const made = api.apply(KIND, {
           metadata: { name, namespace: parent, labels },
@@ -50,7 +55,7 @@ export function showTenants({ api, cluster, objects, tell }: World): Controller 
           metadata: { labels: { [name]: value } },
         })
         // Without the label it would be taken for one to keep here.
-        await api.patch(KIND, keyFor(namespace), label(READ_ONLY, GONE))
+        await api.patch(KIND, tenantObjectKey(namespace), label(READ_ONLY, GONE))
         await api.remove(KIND, seen)
         // Only who made it knows whether something in it is needed.
         await ifFound(api.patch(NAMESPACES, namespace, label(GUARDED, null)))

@@ -1,6 +1,6 @@
 import { IsolationLevel, TenantSpec } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { ISOLATION_LEVELS, shownOf, wantedOf } from './spec.ts'
+import { ISOLATION_LEVELS, toCoordinatorSpec, toObjectSpec } from './spec.ts'
 
 it.each(ISOLATION_LEVELS)('says all that is wanted, and takes it back: %s', (isolationLevel) => {
   const spec = {
@@ -9,13 +9,13 @@ it.each(ISOLATION_LEVELS)('says all that is wanted, and takes it back: %s', (iso
     nodeSelector: 'pool=shop',
     resourceQuotas: { storage: '5Gi' },
   }
-  expect(shownOf(TenantSpec.fromPartial(wantedOf(spec)))).toEqual(spec)
+  expect(toObjectSpec(TenantSpec.fromPartial(toCoordinatorSpec(spec)))).toEqual(spec)
 })
 
 it('leaves what an object does not say', () => {
-  expect(Object.keys(wantedOf({}))).toEqual(['quota'])
-  expect(wantedOf({ nodeSelector: '' })).toMatchObject({ nodeSelector: '' })
-  expect(wantedOf({ isolationLevel: 'Host' })).toMatchObject({
+  expect(Object.keys(toCoordinatorSpec({}))).toEqual(['quota'])
+  expect(toCoordinatorSpec({ nodeSelector: '' })).toMatchObject({ nodeSelector: '' })
+  expect(toCoordinatorSpec({ isolationLevel: 'Host' })).toMatchObject({
     isolationLevel: IsolationLevel.ISOLATION_LEVEL_HOST,
   })
 })

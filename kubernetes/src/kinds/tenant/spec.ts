@@ -1,11 +1,11 @@
 /** Converts between the spec of a Tenant object and the coordinator's tenant spec. */
 import {
   type DeepPartial,
+  enumLabel,
   IsolationLevel,
   isolationLevelFromJSON,
   isolationLevelToJSON,
   type TenantSpec,
-  word,
 } from '@keelson/shared/api'
 import { type Amounts, quotasOf, resourcesOf } from './amounts.ts'
 
@@ -16,7 +16,7 @@ const INHERITED = 'Inherited'
 export const ISOLATION_LEVELS = [INHERITED, 'None', 'Network', 'Host', 'Storage']
 
 /** The fields that the coordinator enforces. */
-export interface HeldSpec {
+export interface EnforcedTenantSpec {
   readonly allowedStorageClasses?: readonly string[]
   readonly isolationLevel?: string
   readonly maxPriority?: number
@@ -25,7 +25,7 @@ export interface HeldSpec {
 }
 
 /** Fields that the object omits keep their values. Raises INVALID_ARGUMENT. */
-export function wantedOf(spec: HeldSpec): DeepPartial<TenantSpec> {
+export function toCoordinatorSpec(spec: EnforcedTenantSpec): DeepPartial<TenantSpec> {
   const { allowedStorageClasses, isolationLevel, nodeSelector, resourceQuotas = {} } = spec
   return {
     quota: resourcesOf(resourceQuotas),
@@ -42,13 +42,13 @@ function levelOf(text: string): IsolationLevel {
 }
 
 /** The coordinator's spec as a Tenant object states it. */
-export function shownOf(spec: TenantSpec): HeldSpec {
+export function toObjectSpec(spec: TenantSpec): EnforcedTenantSpec {
   const { allowedStorageClasses, isolationLevel, nodeSelector, quota } = spec
   return {
     allowedStorageClasses,
     nodeSelector,
     resourceQuotas: quotasOf(quota!),
-    isolationLevel: word(isolationLevelToJSON(isolationLevel), PREFIX) || INHERITED,
+    isolationLevel: enumLabel(isolationLevelToJSON(isolationLevel), PREFIX) || INHERITED,
     ...(spec.maxPriority !== undefined && { maxPriority: spec.maxPriority }),
   }
 }

@@ -4,13 +4,18 @@
 import { type AppObject, appDefinition, appKind, readyPath } from '../apps-group/index.ts'
 import { INSTANCE_PREFIX } from '../kubevirt/index.ts'
 import { nameRule, QUANTITY } from '../vm-disk/index.ts'
-import { COMMON, SIZE, SIZE_RULES, type VmInstance } from '../vm-instance/index.ts'
+import {
+  COMMON_VM_FIELDS,
+  SIZE_RULES,
+  VM_SIZE_FIELDS,
+  type VmInstance,
+} from '../vm-instance/index.ts'
 
 /** VMs with one disk. */
-export const SIMPLE_MACHINES = appKind('VirtualMachine', 'virtualmachines')
+export const SIMPLE_VMS = appKind('VirtualMachine', 'virtualmachines')
 
 /** A VM with one disk. */
-export interface SimpleMachine extends AppObject {
+export interface SimpleVm extends AppObject {
   readonly spec: VmInstance['spec'] & {
     readonly systemDisk: {
       readonly image: string
@@ -21,8 +26,8 @@ export interface SimpleMachine extends AppObject {
 }
 
 /** The CustomResourceDefinition. */
-export const SIMPLE_MACHINE_DEFINITION = appDefinition({
-  kind: SIMPLE_MACHINES,
+export const SIMPLE_VM_DEFINITION = appDefinition({
+  kind: SIMPLE_VMS,
   description:
     'A virtual machine with one disk. It generates a VMInstance and a VMDisk of the same name.',
   columns: [
@@ -33,8 +38,8 @@ export const SIMPLE_MACHINE_DEFINITION = appDefinition({
     { name: 'Message', type: 'string', jsonPath: readyPath('message'), priority: 1 },
   ],
   spec: {
-    ...SIZE,
-    ...COMMON,
+    ...VM_SIZE_FIELDS,
+    ...COMMON_VM_FIELDS,
     systemDisk: {
       type: 'object',
       default: {},

@@ -1,54 +1,54 @@
 /** Reconciles VirtualMachine, the single-disk VM of older Cozystack versions. */
 import type { Controller } from '../../controllers/index.ts'
-import { type App, report } from '../apps-group/index.ts'
-import { claimedIn } from '../persistent-volume/index.ts'
-import { beginningOf, VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
+import { type GroupKindModule, updateObjectStatus } from '../apps-group/index.ts'
+import { createClaimLookup } from '../persistent-volume/index.ts'
+import { resolveDiskSource, VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
 import type { VmInstance } from '../vm-instance/index.ts'
-import type { World } from '../world.ts'
-import { SIMPLE_MACHINE_DEFINITION, SIMPLE_MACHINES, type SimpleMachine } from './definition.ts'
+import type { ControllerContext } from '../world.ts'
+import { SIMPLE_VM_DEFINITION, SIMPLE_VMS, type SimpleVm } from './definition.ts'
 import { diskOf, instanceOf, isForeign } from './plan.ts'
 
 /** The kind with all that belongs to it. */
-export const VIRTUAL_MACHINES: App = {
-  definition: SIMPLE_MACHINE_DEFINITION,
-  controllers: (world) => [keepSimpleMachines(world)],
+export const VIRTUAL_MACHINES: GroupKindModule = {
+  definition: SIMPLE_VM_DEFINITION,
+  controllers: (world) => [keepSimpleVms(world)],
 }
 
 /** Makes the controller; its keys are "namespace/name", those of its two objects, too. */
-function keepSimpleMachines(world: World): Controller {
+function keepSimpleVms(world: ControllerContext): Controller {
   const { api, objects } = world
-  const machines = objects<SimpleMachine>(SIMPLE_MACHINES)
+  const vms = objects<SimpleVm>(SIMPLE_VMS)
   const disks = objects<VmDisk>(VM_DISKS)
   const instances = objects<VmInstance>(VM_INSTANCES)
-  const claimed = claimedIn(world)
+  const claimed = createClaimLookup(world)
   return {
-    name: SIMPLE_MACHINES.plural,
+    name: SIMPLE_VMS.plural,
     follow(look) {
-      machines.onChange(look)
+      vms.onChange(look)
       instances.onChange(look)
     },
     async reconcile(key) {
-      const machine = machines.all().get(key)
-      if (!machine || machine.metadata.deletionTimestamp) return undefined
+      const vm = vms.all().get(key)
+      if (!vm || vm.metadata.deletionTimestamp) return undefined
       await Promise.all([disks.listed, instances.listed])
       const [disk, instance] = [disks.all().get(key), instances.all().get(key)]
       for (const seen of [disk, instance])
-        if (isForeign(machine, seen)) {
-          const message = `there is another ${seen!.kind} "${machine.metadata.name}": delete one`
+        if (isForeign(vm, seen)) {
+          const message = `there is another ${seen!.kind} "${vm.metadata.name}": delete one`
           const fact = { status: 'False', reason: 'NameTaken', message } as const
-          await report(world, SIMPLE_MACHINES, machine, [{ type: 'Ready', ...fact }])
+          await updateObjectStatus(world, SIMPLE_VMS, vm, [{ type: 'Ready', ...fact }])
           return AGAIN_MS
         }
-      const wanted = diskOf(machine, true)
-      const hasImage = beginningOf(wanted, claimed()).as !== 'Missing'
+      const wanted = diskOf(vm, true)
+      const hasImage = resolveDiskSource(wanted, claimed()).as !== 'Missing'
       // What a disk begins with is decided once.
       const { storage } = wanted.spec
-      if (!disk) await api.create(VM_DISKS, diskOf(machine, hasImage))
+      if (!disk) await api.create(VM_DISKS, diskOf(vm, hasImage))
       else if (disk.spec.storage !== storage) await api.patch(VM_DISKS, key, { spec: { storage } })
-      await api.apply(VM_INSTANCES, instanceOf(machine))
+      await api.apply(VM_INSTANCES, instanceOf(vm))
       const { conditions = [], phase, host, address } = instance?.status ?? {}
       const fields = { phase: phase ?? null, host: host ?? null, address: address ?? null }
-      await report(world, SIMPLE_MACHINES, machine, conditions, fields)
+      await updateObjectStatus(world, SIMPLE_VMS, vm, conditions, fields)
       return undefined
     },
   }

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import type { SimpleMachine } from './definition.ts'
+import type { SimpleVm } from './definition.ts'
 import { diskOf, instanceOf, isForeign } from './plan.ts'
 
-const machine = (image: string): SimpleMachine => ({
+const vm = (image: string): SimpleVm => ({
   metadata: { name: 'test', namespace: 'tenant-test', uid: 'u' },
   spec: {
     instanceType: 'u1.medium',
@@ -11,11 +11,11 @@ const machine = (image: string): SimpleMachine => ({
 })
 
 it('becomes a disk and a machine of its name, which go with it', () => {
-  const instance = instanceOf(machine('ubuntu'))
+  const instance = instanceOf(vm('ubuntu'))
   expect(instance.spec).toEqual({ instanceType: 'u1.medium', disks: [{ name: 'test' }] })
   expect(instance.metadata.ownerReferences).toMatchObject([{ kind: 'VirtualMachine', uid: 'u' }])
-  expect(isForeign(machine('ubuntu'), instance)).toBe(false)
-  expect(isForeign(machine('ubuntu'), { ...instance, metadata: { name: 'test' } })).toBe(true)
+  expect(isForeign(vm('ubuntu'), instance)).toBe(false)
+  expect(isForeign(vm('ubuntu'), { ...instance, metadata: { name: 'test' } })).toBe(true)
 })
 
 it.each([
@@ -24,5 +24,5 @@ it.each([
   // Nobody else has it: the disk says that it is missing.
   ['own', false, { image: { name: 'own' } }],
 ])('begins with image %s, or fetches it', (image, hasImage, source) => {
-  expect(diskOf(machine(image), hasImage).spec.source).toEqual(source)
+  expect(diskOf(vm(image), hasImage).spec.source).toEqual(source)
 })

@@ -2,7 +2,7 @@
 import { ownerReference } from '../../api-server/index.ts'
 import { VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
 import type { VmInstance } from '../vm-instance/index.ts'
-import { SIMPLE_MACHINES, type SimpleMachine } from './definition.ts'
+import { SIMPLE_VMS, type SimpleVm } from './definition.ts'
 
 /** Where Cozystack gets images that the cluster does not have. */
 const SOURCES: Readonly<Record<string, string>> = {
@@ -15,29 +15,29 @@ const SOURCES: Readonly<Record<string, string>> = {
   ubuntu: 'https://cloud-images.ubuntu.com/noble/current/noble-server-cloudimg-amd64.img',
 }
 
-function metaOf(machine: SimpleMachine) {
-  const { name, namespace } = machine.metadata
-  const owner = ownerReference(SIMPLE_MACHINES, machine)
+function metaOf(vm: SimpleVm) {
+  const { name, namespace } = vm.metadata
+  const owner = ownerReference(SIMPLE_VMS, vm)
   return { name, ...(namespace && { namespace }), ownerReferences: [owner] }
 }
 
 /** Its disk; `hasImage` tells whether the cluster has the image. */
-export function diskOf(machine: SimpleMachine, hasImage: boolean): VmDisk {
-  const { image, storage, storageClass } = machine.spec.systemDisk
+export function diskOf(vm: SimpleVm, hasImage: boolean): VmDisk {
+  const { image, storage, storageClass } = vm.spec.systemDisk
   const url = SOURCES[image]
   const source = hasImage || !url ? { image: { name: image } } : { http: { url } }
-  return { ...VM_DISKS, metadata: metaOf(machine), spec: { source, storage, storageClass } }
+  return { ...VM_DISKS, metadata: metaOf(vm), spec: { source, storage, storageClass } }
 }
 
 /** The VM without its disk, which it names. */
-export function instanceOf(machine: SimpleMachine): VmInstance {
-  const { systemDisk: _, ...spec } = machine.spec
-  const { name } = machine.metadata
-  return { ...VM_INSTANCES, metadata: metaOf(machine), spec: { ...spec, disks: [{ name }] } }
+export function instanceOf(vm: SimpleVm): VmInstance {
+  const { systemDisk: _, ...spec } = vm.spec
+  const { name } = vm.metadata
+  return { ...VM_INSTANCES, metadata: metaOf(vm), spec: { ...spec, disks: [{ name }] } }
 }
 
 /** Whether an object of its name is not its own. */
-export function isForeign(machine: SimpleMachine, seen: VmDisk | VmInstance | undefined): boolean {
+export function isForeign(vm: SimpleVm, seen: VmDisk | VmInstance | undefined): boolean {
   const owners = seen?.metadata.ownerReferences ?? []
-  return seen !== undefined && !owners.some(({ uid }) => uid === machine.metadata.uid)
+  return seen !== undefined && !owners.some(({ uid }) => uid === vm.metadata.uid)
 }

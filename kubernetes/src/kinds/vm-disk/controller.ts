@@ -5,7 +5,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { ownerReference } from '../../api-server/index.ts'
 import { tenantOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { report } from '../apps-group/index.ts'
+import { updateObjectStatus } from '../apps-group/index.ts'
 import {
   createClaimer,
   DATA_VOLUMES,
@@ -14,15 +14,15 @@ import {
   isHeld,
   isInstalled,
 } from '../kubevirt/index.ts'
-import { claimedIn } from '../persistent-volume/index.ts'
-import type { World } from '../world.ts'
+import { createClaimLookup } from '../persistent-volume/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { DISK_PREFIX, VM_DISKS, type VmDisk } from './definition.ts'
-import { disposerOf } from './dispose.ts'
-import { createGrower } from './grow.ts'
-import { type Beginning, beginningOf } from './source.ts'
-import { fieldsOf, progressOf, readyFact, type Waiting } from './status.ts'
+import { createDiskDeleter } from './dispose.ts'
+import { createDiskResizer } from './grow.ts'
+import { type ResolvedDiskSource, resolveDiskSource } from './source.ts'
+import { diskReadyCondition, diskStatusFields, type NotReadyReason, progressOf } from './status.ts'
 import { CLASSES, type DiskClass, findClass } from './storage-class.ts'
-import { type DiskUser, isAwaited, makerOf, VM_INSTANCES } from './users.ts'
+import { type DiskUser, findCreatingVm, isPendingCloneSource, VM_INSTANCES } from './users.ts'
 import { newVolumeOf, volumeName } from './volume.ts'
 
 /** A VM that uses a new disk is often applied just before or after it. */
@@ -33,28 +33,34 @@ const AGAIN_MS = 10_000
 const SOON_MS = 3_000
 
 /** Creates the controller; its keys are "namespace/name". */
-export function keepDisks(world: World): Controller {
+export function createVmDiskController(world: ControllerContext): Controller {
   const { api, cluster, now, objects } = world
   const disks = objects<VmDisk>(VM_DISKS)
   const users = objects<DiskUser>(VM_INSTANCES)
   const classes = objects<DiskClass>(CLASSES)
-  const claimed = claimedIn(world)
+  const claimed = createClaimLookup(world)
   const claim = createClaimer(world)
-  const grow = createGrower(world)
-  const dispose = disposerOf(world)
+  const grow = createDiskResizer(world)
+  const dispose = createDiskDeleter(world)
   const hasImporter = isInstalled(world, 'datavolumes.cdi.kubevirt.io')
   /** Keys of disks by the names of their volumes. */
   const keys = new Map<string, string>()
 
   const fillingOf = async (key: string) => progressOf(await api.get<DataVolume>(DATA_VOLUMES, key))
 
-  const wait = async (disk: VmDisk, waiting: Waiting, againMs = AGAIN_MS): Promise<number> => {
-    await report(world, VM_DISKS, disk, [{ type: 'Ready', status: 'False', ...waiting }])
+  const wait = async (
+    disk: VmDisk,
+    waiting: NotReadyReason,
+    againMs = AGAIN_MS,
+  ): Promise<number> => {
+    await updateObjectStatus(world, VM_DISKS, disk, [
+      { type: 'Ready', status: 'False', ...waiting },
+    ])
     return againMs
   }
 
   /** Creates the volume, unless it is created with a VM. */
-  async function make(disk: VmDisk, beginning: Beginning): Promise<number | undefined> {
+  async function make(disk: VmDisk, beginning: ResolvedDiskSource): Promise<number | undefined> {
     const found = findClass(disk.spec.storageClass, classes.all())
     if (typeof found === 'string') return wait(disk, { reason: 'NoClass', message: found })
     if (beginning.as === 'Missing')
@@ -72,9 +78,9 @@ export function keepDisks(world: World): Controller {
       await cluster.api.volumes.cloneVolume({ ...copy, ...owner, ...like })
       return undefined
     }
-    const maker = isAwaited(disk, disks.all().values())
+    const maker = isPendingCloneSource(disk, disks.all().values())
       ? undefined
-      : makerOf(disk, users.all().values(), cluster.virtualMachines.all())
+      : findCreatingVm(disk, users.all().values(), cluster.virtualMachines.all())
     if (maker) {
       const message = `the disk is created together with VMInstance "${maker.metadata.name}"`
       return wait(disk, { reason: 'WaitsForMachine', message })
@@ -86,7 +92,7 @@ export function keepDisks(world: World): Controller {
   }
 
   /** Reconciles the volume's claim and size, and reports its status. */
-  async function tend(disk: VmDisk, volume: Volume, beginning: Beginning) {
+  async function tend(disk: VmDisk, volume: Volume, beginning: ResolvedDiskSource) {
     const { name, namespace = '' } = disk.metadata
     const isFilled = beginning.as !== 'Fill'
     if (!isFilled && !(await hasImporter()))
@@ -111,7 +117,13 @@ export function keepDisks(world: World): Controller {
       (growing && { reason: 'Growing', message: growing }) ||
       (filling && { reason: 'Filling', message: filling }) ||
       undefined
-    await report(world, VM_DISKS, disk, [readyFact(volume, waiting)], fieldsOf(volume))
+    await updateObjectStatus(
+      world,
+      VM_DISKS,
+      disk,
+      [diskReadyCondition(volume, waiting)],
+      diskStatusFields(volume),
+    )
     return waiting && SOON_MS
   }
 
@@ -142,7 +154,7 @@ export function keepDisks(world: World): Controller {
         await hold(api, VM_DISKS, disk)
         return undefined
       }
-      const beginning = beginningOf(disk, claimed())
+      const beginning = resolveDiskSource(disk, claimed())
       try {
         return volume ? await tend(disk, volume, beginning) : await make(disk, beginning)
       } catch (error) {

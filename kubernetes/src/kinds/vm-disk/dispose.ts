@@ -1,7 +1,7 @@
 /** Deletes the claim and volume of a deleted VMDisk, once no VM uses it. */
 import type { Volume } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { report } from '../apps-group/index.ts'
+import { updateObjectStatus } from '../apps-group/index.ts'
 import { DATA_VOLUMES, type DataVolume, isHeld, letGo } from '../kubevirt/index.ts'
 import {
   CLAIMS,
@@ -9,32 +9,32 @@ import {
   PERSISTENT_VOLUMES,
   type PersistentVolume,
 } from '../persistent-volume/index.ts'
-import { isOurs } from '../published/index.ts'
-import type { World } from '../world.ts'
+import { isManagedByKeelson } from '../published/index.ts'
+import type { ControllerContext } from '../world.ts'
 import { DISK_PREFIX, VM_DISKS, type VmDisk } from './definition.ts'
-import { machinesWith } from './users.ts'
+import { vmsUsingVolume } from './users.ts'
 import { volumeName } from './volume.ts'
 
 /** The retry interval until Kubernetes and the nodes have released the volume. */
 const SOON_MS = 1_000
 
 /** Makes the function that takes the next step; a number asks for another after so long. */
-export function disposerOf(world: World) {
+export function createDiskDeleter(world: ControllerContext) {
   const { api, cluster } = world
   return async (disk: VmDisk, volume: Volume | undefined): Promise<number | undefined> => {
     if (!isHeld(disk)) return undefined
     const name = volumeName(disk)
     const wait = async (message: string) => {
       const fact = { type: 'Ready', status: 'False', reason: 'Deleting', message } as const
-      await report(world, VM_DISKS, disk, [fact])
+      await updateObjectStatus(world, VM_DISKS, disk, [fact])
       return SOON_MS
     }
-    const [machine] = machinesWith(name, cluster.virtualMachines.all().values())
-    if (machine !== undefined) return wait(`waiting for VM "${machine}" to be deleted`)
+    const [vm] = vmsUsingVolume(name, cluster.virtualMachines.all().values())
+    if (vm !== undefined) return wait(`waiting for VM "${vm}" to be deleted`)
     const key = `${disk.metadata.namespace}/${DISK_PREFIX}${disk.metadata.name}`
     const filler = await api.get<DataVolume>(DATA_VOLUMES, key)
     const claim = await api.get<Claim>(CLAIMS, key)
-    if (filler && isOurs(filler)) await api.remove(DATA_VOLUMES, filler)
+    if (filler && isManagedByKeelson(filler)) await api.remove(DATA_VOLUMES, filler)
     else if (claim?.spec.volumeName === name) await api.remove(CLAIMS, claim)
     if (filler || claim?.spec.volumeName === name) return wait('its claim is still in use')
     if (volume) {

@@ -1,9 +1,9 @@
 /** Expands the volume of a VMDisk and updates its claim. */
 import type { Volume } from '@keelson/shared/api'
 import { formatSize } from '@keelson/shared/model'
-import { amountOf } from '../../api-server/index.ts'
+import { quantityOrZero } from '../../api-server/index.ts'
 import { CLAIMS, type Claim } from '../persistent-volume/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import { DISK_PREFIX, type VmDisk } from './definition.ts'
 import { sizeBytesOf } from './volume.ts'
 
@@ -15,14 +15,14 @@ interface SizedClaim extends Claim {
 }
 
 /** Creates the function that grows a disk's volume and returns the reason for any wait. */
-export function createGrower({ api, cluster, objects }: World) {
+export function createDiskResizer({ api, cluster, objects }: ControllerContext) {
   const claims = objects<SizedClaim>(CLAIMS)
   return async (disk: VmDisk, volume: Volume): Promise<string | undefined> => {
     const sizeBytes = sizeBytesOf(disk)
     const { name, namespace } = disk.metadata
     const key = `${namespace}/${DISK_PREFIX}${name}`
     const claim = claims.all().get(key)
-    const asked = amountOf(claim?.spec.resources?.requests?.storage)
+    const asked = quantityOrZero(claim?.spec.resources?.requests?.storage)
     // The claim first: a quota of its namespace may refuse it. Kubernetes grows only what is bound.
     if (claim && asked < Number(sizeBytes)) {
       if (claim.status?.phase !== 'Bound') return 'the disk grows once its claim is bound'

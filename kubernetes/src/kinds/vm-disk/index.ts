@@ -2,18 +2,18 @@
  * VMDisks. A disk's volume is created and placed together with the VM that uses it, or alone if no
  * VM refers to it.
  */
-import type { App } from '../apps-group/index.ts'
-import { keepDisks } from './controller.ts'
+import type { GroupKindModule } from '../apps-group/index.ts'
+import { createVmDiskController } from './controller.ts'
 import { VM_DISK_DEFINITION } from './definition.ts'
 
 export { DISK_PREFIX, nameRule, QUANTITY, VM_DISKS, type VmDisk } from './definition.ts'
-export { beginningOf } from './source.ts'
+export { resolveDiskSource } from './source.ts'
 export { CLASSES, type DiskClass, findClass } from './storage-class.ts'
-export { isMadeTogether, VM_INSTANCES } from './users.ts'
+export { isCreatedWithVm, VM_INSTANCES } from './users.ts'
 export { newVolumeOf, volumeName } from './volume.ts'
 
 /** The kind with all that belongs to it. */
-export const DISKS: App = {
+export const DISKS: GroupKindModule = {
   definition: VM_DISK_DEFINITION,
-  controllers: (world) => [keepDisks(world)],
+  controllers: (world) => [createVmDiskController(world)],
 }

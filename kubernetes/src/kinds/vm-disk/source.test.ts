@@ -1,9 +1,9 @@
 import { Volume } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import type { Claimed } from '../persistent-volume/index.ts'
+import type { ClaimLookup } from '../persistent-volume/index.ts'
 import type { VmDisk } from './definition.ts'
-import { beginningOf } from './source.ts'
-import { findClass, wishOf } from './storage-class.ts'
+import { resolveDiskSource } from './source.ts'
+import { findClass, volumeSettingsOf } from './storage-class.ts'
 import { newVolumeOf } from './volume.ts'
 
 const claim = (volumeName: string) => ({ metadata: { name: 'x' }, spec: { volumeName } })
@@ -12,7 +12,7 @@ const object = (driver: string, volumeHandle: string) => ({
   spec: { csi: { driver, volumeHandle } },
 })
 const volume = Volume.fromPartial({ meta: { name: 'golden' } })
-const known: Claimed = {
+const known: ClaimLookup = {
   claims: new Map([
     ['cozy-public/vm-image-ubuntu', claim('golden')],
     ['cozy-public/vm-default-images-debian-13', claim('foreign')],
@@ -49,12 +49,12 @@ it.each([
   ],
   ['a disk to come', { disk: { name: 'later' } }, { as: 'Missing' }],
 ] as const)('knows a disk that begins with %s', (_, source, expected) => {
-  expect(beginningOf(disk(source), known)).toMatchObject(expected)
+  expect(resolveDiskSource(disk(source), known)).toMatchObject(expected)
 })
 
 it('names the images that there are', () => {
   const message = 'there is no image "unbuntu": there are debian-13, ubuntu'
-  expect(beginningOf(disk({ image: { name: 'unbuntu' } }), known)).toEqual({
+  expect(resolveDiskSource(disk({ image: { name: 'unbuntu' } }), known)).toEqual({
     as: 'Missing',
     message,
   })
@@ -78,5 +78,7 @@ it('asks for what the class says', () => {
   expect(findClass('', classes)).toMatch(
     /StorageClass "other" is provisioned by other, not by Keelson/,
   )
-  expect(wishOf({ metadata: { name: 'x' }, provisioner: 'x' })).toMatchObject({ replicas: 0 })
+  expect(volumeSettingsOf({ metadata: { name: 'x' }, provisioner: 'x' })).toMatchObject({
+    replicas: 0,
+  })
 })

@@ -1,6 +1,6 @@
 /** Resolves a VMDisk's initial content: empty, a Keelson clone or a CDI import. */
 import type { Volume } from '@keelson/shared/api'
-import { type Claimed, handleOf } from '../persistent-volume/index.ts'
+import { type ClaimLookup, handleOf } from '../persistent-volume/index.ts'
 import { DISK_PREFIX, type VmDisk } from './definition.ts'
 
 /** Namespace with the images of the cluster, and how their claims may begin, as in Cozystack. */
@@ -8,7 +8,7 @@ export const IMAGES = 'cozy-public'
 const IMAGE_PREFIXES = ['vm-default-images-', 'vm-image-', DISK_PREFIX]
 
 /** How a disk gets its data. */
-export type Beginning =
+export type ResolvedDiskSource =
   | { readonly as: 'Blank' }
   /** A volume of Keelson is copied; `claim` is "namespace/name". */
   | { readonly as: 'Copy'; readonly volume: Volume; readonly claim: string }
@@ -18,7 +18,10 @@ export type Beginning =
   | { readonly as: 'Missing'; readonly message: string }
 
 /** Finds out how a disk gets its data from what there is. */
-export function beginningOf({ metadata, spec }: VmDisk, known: Claimed): Beginning {
+export function resolveDiskSource(
+  { metadata, spec }: VmDisk,
+  known: ClaimLookup,
+): ResolvedDiskSource {
   const { disk, http, image, upload } = spec.source ?? {}
   if (http) return { as: 'Fill', with: { http: { url: http.url } } }
   if (upload) return { as: 'Fill', with: { upload: {} } }
@@ -31,7 +34,7 @@ export function beginningOf({ metadata, spec }: VmDisk, known: Claimed): Beginni
   return copyOf(keys, known, `there is no image "${image.name}": ${imagesIn(known)}`)
 }
 
-function copyOf(keys: readonly string[], known: Claimed, message: string): Beginning {
+function copyOf(keys: readonly string[], known: ClaimLookup, message: string): ResolvedDiskSource {
   const key = keys.find((one) => known.claims.get(one)?.spec.volumeName)
   if (key === undefined) return { as: 'Missing', message }
   const object = known.persistentVolumes.get(known.claims.get(key)!.spec.volumeName!)
@@ -41,7 +44,7 @@ function copyOf(keys: readonly string[], known: Claimed, message: string): Begin
   return { as: 'Fill', with: { pvc: { namespace, name } }, claim: key }
 }
 
-function imagesIn({ claims }: Claimed): string {
+function imagesIn({ claims }: ClaimLookup): string {
   const names = [...claims.keys()].flatMap((key) => {
     const prefix = IMAGE_PREFIXES.find((one) => key.startsWith(`${IMAGES}/${one}`))
     return prefix ? key.slice(IMAGES.length + 1 + prefix.length) : []

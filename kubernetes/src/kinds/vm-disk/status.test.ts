@@ -1,6 +1,6 @@
 import { Volume, VolumePhase } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { progressOf, readyFact } from './status.ts'
+import { diskReadyCondition, progressOf } from './status.ts'
 
 const volume = (phase: VolumePhase) => Volume.fromPartial({ status: { phase } })
 const { VOLUME_PHASE_PENDING, VOLUME_PHASE_READY } = VolumePhase
@@ -10,7 +10,11 @@ it.each([
   [VOLUME_PHASE_PENDING, undefined, 'False', 'its replicas are being created'],
   [VOLUME_PHASE_READY, { reason: 'Filling', message: 'half' }, 'False', 'half'],
 ])('knows whether a disk can be used', (phase, waiting, status, message) => {
-  expect(readyFact(volume(phase), waiting)).toMatchObject({ type: 'Ready', status, message })
+  expect(diskReadyCondition(volume(phase), waiting)).toMatchObject({
+    type: 'Ready',
+    status,
+    message,
+  })
 })
 
 it('tells how far an import is, and what hinders it', () => {

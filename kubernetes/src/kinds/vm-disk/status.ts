@@ -1,23 +1,26 @@
 /** Computes the status of a VMDisk. */
 import { ReplicaRole, type Volume, VolumePhase } from '@keelson/shared/api'
-import type { Fact } from '../apps-group/index.ts'
+import type { ConditionInput } from '../apps-group/index.ts'
 import type { DataVolume } from '../kubevirt/index.ts'
-import { quantity, troublesOf } from '../published/index.ts'
+import { failingConditionsText, quantity } from '../published/index.ts'
 
 /** Why a disk is not ready. */
-export type Waiting = Pick<Fact, 'message' | 'reason'>
+export type NotReadyReason = Pick<ConditionInput, 'message' | 'reason'>
 
 /** Whether a disk can be used, from its volume and what else is waited for. */
-export function readyFact({ status }: Volume, waiting: Waiting | undefined): Fact {
+export function diskReadyCondition(
+  { status }: Volume,
+  waiting: NotReadyReason | undefined,
+): ConditionInput {
   if (waiting) return { type: 'Ready', status: 'False', ...waiting }
   if (status!.phase === VolumePhase.VOLUME_PHASE_READY)
     return { type: 'Ready', status: 'True', reason: 'Ready', message: '' }
-  const message = troublesOf(status!.conditions) || 'its replicas are being created'
+  const message = failingConditionsText(status!.conditions) || 'its replicas are being created'
   return { type: 'Ready', status: 'False', reason: 'Making', message }
 }
 
 /** What else is shown. */
-export function fieldsOf({ meta, spec, status }: Volume) {
+export function diskStatusFields({ meta, spec, status }: Volume) {
   const copies = status!.replicas.filter(({ role }) => role === ReplicaRole.REPLICA_ROLE_DISKFUL)
   return {
     volume: meta!.name,

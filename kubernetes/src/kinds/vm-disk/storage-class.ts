@@ -37,7 +37,7 @@ export function findClass(
 }
 
 /** What a class asks for, in the words of a volume's spec. */
-export function wishOf({ parameters = {} }: DiskClass) {
+export function volumeSettingsOf({ parameters = {} }: DiskClass) {
   const { class: storageClass = '', pool = '', replicas = '0' } = parameters
   return { storageClass, pool, replicas: Number(replicas) }
 }

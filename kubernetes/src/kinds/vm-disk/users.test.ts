@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { recordName } from '../../cluster/index.ts'
 
 import type { VmDisk } from './definition.ts'
-import { type DiskUser, isAwaited, machinesWith, makerOf } from './users.ts'
+import { type DiskUser, findCreatingVm, isPendingCloneSource, vmsUsingVolume } from './users.ts'
 
 const disk = (name: string, source = {}): VmDisk => ({
   metadata: { name, namespace: 'shop' },
@@ -17,8 +17,8 @@ const user = (name: string, disks: readonly string[], namespace = 'shop'): DiskU
 it('makes a disk with the first machine that asks for it', () => {
   const many = Array.from({ length: 9 }, (_, index) => `disk-${index}`)
   const users = [user('far', ['root'], 'other'), user('web', ['root']), user('large', many)]
-  const makerFor = (name: string, machines = new Map<string, VirtualMachine>()) =>
-    makerOf(disk(name), users, machines)?.metadata.name
+  const makerFor = (name: string, vms = new Map<string, VirtualMachine>()) =>
+    findCreatingVm(disk(name), users, vms)?.metadata.name
   expect(['root', 'disk-7', 'disk-8', 'alone'].map((name) => makerFor(name))).toEqual([
     'web',
     'large',
@@ -32,13 +32,16 @@ it('makes a disk with the first machine that asks for it', () => {
 
 it('knows what a copy waits for', () => {
   const copy = disk('copy', { disk: { name: 'root' } })
-  expect([disk('root'), copy].map((one) => isAwaited(one, [copy]))).toEqual([true, false])
+  expect([disk('root'), copy].map((one) => isPendingCloneSource(one, [copy]))).toEqual([
+    true,
+    false,
+  ])
 })
 
 it('finds the machines that use a volume', () => {
-  const machine = VirtualMachine.fromPartial({
+  const vm = VirtualMachine.fromPartial({
     meta: { name: 'web' },
     status: { disks: [{ volume: 'v1' }] },
   })
-  expect(['v1', 'v2'].map((volume) => machinesWith(volume, [machine]))).toEqual([['web'], []])
+  expect(['v1', 'v2'].map((volume) => vmsUsingVolume(volume, [vm]))).toEqual([['web'], []])
 })

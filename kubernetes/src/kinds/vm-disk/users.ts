@@ -18,12 +18,12 @@ export interface DiskUser extends AppObject {
 const MOST_TOGETHER = 8
 
 /** Whether the volume of a disk is made with a VM, which is to have it in this place. */
-export function isMadeTogether(index: number): boolean {
+export function isCreatedWithVm(index: number): boolean {
   return index < MOST_TOGETHER
 }
 
 /** Whether another disk waits to begin as a copy of this one: then it cannot wait for a VM. */
-export function isAwaited({ metadata }: VmDisk, disks: Iterable<VmDisk>): boolean {
+export function isPendingCloneSource({ metadata }: VmDisk, disks: Iterable<VmDisk>): boolean {
   return [...disks].some(
     (other) =>
       other.metadata.namespace === metadata.namespace &&
@@ -32,24 +32,24 @@ export function isAwaited({ metadata }: VmDisk, disks: Iterable<VmDisk>): boolea
 }
 
 /** The VM that a new disk is going to be made with; undefined if none is. */
-export function makerOf(
+export function findCreatingVm(
   { metadata }: VmDisk,
   users: Iterable<DiskUser>,
-  machines: ReadonlyMap<string, VirtualMachine>,
+  vms: ReadonlyMap<string, VirtualMachine>,
 ): DiskUser | undefined {
   for (const user of users) {
     const { deletionTimestamp, name, namespace = '' } = user.metadata
     if (namespace !== metadata.namespace || deletionTimestamp) continue
     const index = (user.spec.disks ?? []).findIndex((disk) => disk.name === metadata.name)
-    if (index < 0 || !isMadeTogether(index)) continue
-    if (!machines.has(recordName('VMInstance', namespace, name))) return user
+    if (index < 0 || !isCreatedWithVm(index)) continue
+    if (!vms.has(recordName('VMInstance', namespace, name))) return user
   }
   return undefined
 }
 
 /** Names of the VMs of Keelson that have a volume. */
-export function machinesWith(volume: string, machines: Iterable<VirtualMachine>): string[] {
-  return [...machines].flatMap(({ meta, status }) =>
+export function vmsUsingVolume(volume: string, vms: Iterable<VirtualMachine>): string[] {
+  return [...vms].flatMap(({ meta, status }) =>
     status!.disks.some((disk) => disk.volume === volume) ? [meta!.name] : [],
   )
 }

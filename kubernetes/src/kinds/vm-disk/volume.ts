@@ -1,10 +1,10 @@
 /** Builds the coordinator's volume request for a VMDisk. */
 
-import { amountOf } from '../../api-server/index.ts'
+import { quantityOrZero } from '../../api-server/index.ts'
 import { recordName } from '../../cluster/index.ts'
 
 import { VM_DISKS, type VmDisk } from './definition.ts'
-import { type DiskClass, wishOf } from './storage-class.ts'
+import { type DiskClass, volumeSettingsOf } from './storage-class.ts'
 
 const BLOCK_BYTES = 4_096
 /** No volume is smaller. */
@@ -17,11 +17,14 @@ export function volumeName({ metadata: { name, namespace = '' } }: VmDisk): stri
 
 /** Its size: what was asked for, in whole blocks. */
 export function sizeBytesOf({ spec }: VmDisk): bigint {
-  const asked = Math.max(SMALLEST_BYTES, Math.ceil(amountOf(spec.storage)))
+  const asked = Math.max(SMALLEST_BYTES, Math.ceil(quantityOrZero(spec.storage)))
   return BigInt(Math.ceil(asked / BLOCK_BYTES) * BLOCK_BYTES)
 }
 
 /** What is asked of a volume that is made for a disk, alone or with a VM. */
 export function newVolumeOf(disk: VmDisk, found: DiskClass) {
-  return { name: volumeName(disk), spec: { ...wishOf(found), sizeBytes: sizeBytesOf(disk) } }
+  return {
+    name: volumeName(disk),
+    spec: { ...volumeSettingsOf(found), sizeBytes: sizeBytesOf(disk) },
+  }
 }

@@ -2,11 +2,11 @@
 
 import { isCode } from '@keelson/shared/errors'
 import { type ObjectKind, SECRETS, SERVICES } from '../../api-server/index.ts'
-import { askedOnce } from '../app/index.ts'
+import { cachedRequest } from '../app/index.ts'
 import { createApplier } from '../kubevirt/index.ts'
-import { isOurs } from '../published/index.ts'
+import { isManagedByKeelson } from '../published/index.ts'
 import { VM_INSTANCES } from '../vm-disk/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import type { VmInstance } from './definition.ts'
 import { type Service, secretsOf, serviceOf } from './objects.ts'
 
@@ -18,9 +18,9 @@ const DAEMON_SETS: ObjectKind = {
 }
 
 /** Whether the cluster runs cozy-proxy, which maps an external address to a VM with 1:1 NAT. */
-function hasProxy(world: Pick<World, 'api' | 'now'>): Promise<boolean> {
+function hasProxy(world: Pick<ControllerContext, 'api' | 'now'>): Promise<boolean> {
   const query = { labelSelector: 'app.kubernetes.io/name=cozy-proxy' }
-  return askedOnce(world, 'cozy-proxy', async () => {
+  return cachedRequest(world, 'cozy-proxy', async () => {
     try {
       return (await world.api.list(DAEMON_SETS, { query })).length > 0
     } catch (error) {
@@ -32,7 +32,7 @@ function hasProxy(world: Pick<World, 'api' | 'now'>): Promise<boolean> {
 }
 
 /** Makes the function that keeps them. */
-export function createCompanion(world: Pick<World, 'api' | 'now' | 'tell'>) {
+export function createCompanionReconciler(world: Pick<ControllerContext, 'api' | 'now' | 'tell'>) {
   const { api } = world
   const apply = createApplier(world)
   return async (instance: VmInstance): Promise<void> => {
@@ -55,7 +55,7 @@ export function createCompanion(world: Pick<World, 'api' | 'now' | 'tell'>) {
       // recreated.
       const { name, namespace } = service.metadata
       const seen = await api.get<Service>(SERVICES, `${namespace}/${name}`)
-      if (!seen || !isOurs(seen) || seen.spec.type === service.spec.type) throw error
+      if (!seen || !isManagedByKeelson(seen) || seen.spec.type === service.spec.type) throw error
       await api.remove(SERVICES, seen)
       await apply(SERVICES, service)
     }

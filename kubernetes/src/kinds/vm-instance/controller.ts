@@ -4,18 +4,18 @@ import type { VirtualMachine } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { recordName, tenantOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import { type Fact, report } from '../apps-group/index.ts'
+import { type ConditionInput, updateObjectStatus } from '../apps-group/index.ts'
 import { hold, isHeld, isInstalled, letGo } from '../kubevirt/index.ts'
-import { claimedIn } from '../persistent-volume/index.ts'
+import { createClaimLookup } from '../persistent-volume/index.ts'
 import { CLASSES, type DiskClass, VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
-import type { World } from '../world.ts'
-import { createCompanion } from './companion.ts'
+import type { ControllerContext } from '../world.ts'
+import { createCompanionReconciler } from './companion.ts'
 import type { VmInstance } from './definition.ts'
 import { disksOf } from './disks.ts'
-import { ownNetworksIn } from './networks.ts'
-import { changedSpec, type Disk, newMachine } from './plan.ts'
+import { createKeelsonNetworkFinder } from './networks.ts'
+import { changedSpec, type Disk, newVm } from './plan.ts'
 import { type Size, sizeOf } from './size.ts'
-import { factsOf, fieldsOf } from './status.ts'
+import { instanceConditions, instanceStatusFields } from './status.ts'
 
 /** How often it is looked whether what was missing is there. */
 const AGAIN_MS = 15_000
@@ -23,81 +23,85 @@ const AGAIN_MS = 15_000
 const SOON_MS = 2_000
 
 /** Creates the controller; its keys are "namespace/name". */
-export function keepInstances(world: World): Controller {
+export function createVmInstanceController(world: ControllerContext): Controller {
   const { api, cluster, objects } = world
   const instances = objects<VmInstance>(VM_INSTANCES)
   const disks = objects<VmDisk>(VM_DISKS)
   const classes = objects<DiskClass>(CLASSES)
-  const claimed = claimedIn(world)
-  const companion = createCompanion(world)
-  const ownNetworks = ownNetworksIn(world)
+  const claimed = createClaimLookup(world)
+  const companion = createCompanionReconciler(world)
+  const ownNetworks = createKeelsonNetworkFinder(world)
   const hasEngine = isInstalled(world, 'virtualmachines.kubevirt.io')
   /** Object keys by VM name. */
   const keys = new Map<string, string>()
 
-  const tell = async (instance: VmInstance, facts: readonly Fact[], machine?: VirtualMachine) => {
-    const fields = machine ? fieldsOf(machine) : { phase: 'Pending', host: null, address: null }
-    await report(world, VM_INSTANCES, instance, facts, fields)
+  const tell = async (
+    instance: VmInstance,
+    facts: readonly ConditionInput[],
+    vm?: VirtualMachine,
+  ) => {
+    const fields = vm ? instanceStatusFields(vm) : { phase: 'Pending', host: null, address: null }
+    await updateObjectStatus(world, VM_INSTANCES, instance, facts, fields)
   }
 
   /** Without a VM, the instance is not ready; with one, it is only out of sync with its spec. */
   async function refuse(
     instance: VmInstance,
-    machine: VirtualMachine | undefined,
+    vm: VirtualMachine | undefined,
     reason: string,
     message: string,
   ): Promise<number> {
     const fact = { status: 'False', reason, message } as const
-    const facts: readonly Fact[] = machine
-      ? [...factsOf(machine, await hasEngine()), { type: 'Applied', ...fact }]
+    const facts: readonly ConditionInput[] = vm
+      ? [...instanceConditions(vm, await hasEngine()), { type: 'Applied', ...fact }]
       : [
           { type: 'Placed', ...fact },
           { type: 'Ready', ...fact },
         ]
-    await tell(instance, facts, machine)
+    await tell(instance, facts, vm)
     return AGAIN_MS
   }
 
-  async function dispose(instance: VmInstance, machine: VirtualMachine | undefined) {
+  async function dispose(instance: VmInstance, vm: VirtualMachine | undefined) {
     if (!isHeld(instance)) return undefined
-    if (!machine) {
+    if (!vm) {
       await letGo(api, VM_INSTANCES, instance)
       return undefined
     }
-    const { deletionRequestedAt, name } = machine.meta!
+    const { deletionRequestedAt, name } = vm.meta!
     if (!deletionRequestedAt)
       await cluster.api.virtualMachines.deleteVirtualMachine({ name, keepVolumes: true })
-    await tell(instance, factsOf(machine, await hasEngine()), machine)
+    await tell(instance, instanceConditions(vm, await hasEngine()), vm)
     return SOON_MS
   }
 
   /** Creates the VM, or updates it to the desired spec. */
   async function follow(
     instance: VmInstance,
-    machine: VirtualMachine | undefined,
+    vm: VirtualMachine | undefined,
     size: Size,
     found: readonly Disk[],
   ): Promise<void> {
     const { name, namespace = '', uid = '' } = instance.metadata
     const kubernetes = { kind: VM_INSTANCES.kind, namespace, name, uid }
     const calls = cluster.api.virtualMachines
-    const networks = await ownNetworks(instance, machine)
-    if (!machine) {
+    const networks = await ownNetworks(instance, vm)
+    if (!vm) {
       await calls.createVirtualMachine({
         name: recordName(VM_INSTANCES.kind, namespace, name),
-        spec: newMachine(instance, size, found, networks),
+        spec: newVm(instance, size, found, networks),
         tenant: tenantOf(namespace),
         kubernetes,
       })
       return
     }
-    const spec = changedSpec(machine, instance, size, found, networks)
+    const spec = changedSpec(vm, instance, size, found, networks)
     // An object that was lost with its API server and recreated adopts its VM.
-    const isOther = machine.meta!.kubernetes?.uid !== uid
+    const isOther = vm.meta!.kubernetes?.uid !== uid
     if (!spec && !isOther) return
     await calls.updateVirtualMachine({
-      name: machine.meta!.name,
-      ...(spec && { spec, expectedResourceVersion: machine.meta!.resourceVersion }),
+      name: vm.meta!.name,
+      ...(spec && { spec, expectedResourceVersion: vm.meta!.resourceVersion }),
       ...(isOther && { kubernetes }),
     })
   }
@@ -131,13 +135,13 @@ export function keepInstances(world: World): Controller {
       if (!instance) return undefined
       const { name, namespace = '' } = instance.metadata
       const record = recordName(VM_INSTANCES.kind, namespace, name)
-      const machine = cluster.virtualMachines.all().get(record)
-      if (instance.metadata.deletionTimestamp) return dispose(instance, machine)
+      const vm = cluster.virtualMachines.all().get(record)
+      if (instance.metadata.deletionTimestamp) return dispose(instance, vm)
       if (!isHeld(instance)) {
         await hold(api, VM_INSTANCES, instance)
         return undefined
       }
-      if (machine?.meta?.deletionRequestedAt)
+      if (vm?.meta?.deletionRequestedAt)
         return refuse(
           instance,
           undefined,
@@ -145,20 +149,20 @@ export function keepInstances(world: World): Controller {
           'the previous VM of this name is still being deleted',
         )
       const size = await sizeOf(api, instance)
-      if (typeof size === 'string') return refuse(instance, machine, 'NoSuchType', size)
+      if (typeof size === 'string') return refuse(instance, vm, 'NoSuchType', size)
       const known = { ...claimed(), disks: disks.all(), classes: classes.all() }
-      const found = disksOf(instance, known, !machine)
-      if (typeof found === 'string') return refuse(instance, machine, 'WaitsForDisks', found)
+      const found = disksOf(instance, known, !vm)
+      if (typeof found === 'string') return refuse(instance, vm, 'WaitsForDisks', found)
       try {
         await companion(instance)
-        await follow(instance, machine, size, found)
+        await follow(instance, vm, size, found)
       } catch (error) {
         const { code, details, message } = KeelsonError.from(error)
         const reason = code === 'RESOURCE_EXHAUSTED' ? 'NoRoom' : 'Refused'
-        return refuse(instance, machine, reason, [message, ...details].join('; '))
+        return refuse(instance, vm, reason, [message, ...details].join('; '))
       }
       // The status of a created or changed VM is written once the coordinator reports it.
-      if (machine) await tell(instance, factsOf(machine, await hasEngine()), machine)
+      if (vm) await tell(instance, instanceConditions(vm, await hasEngine()), vm)
       return undefined
     },
   }

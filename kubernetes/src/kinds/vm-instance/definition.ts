@@ -55,7 +55,7 @@ function named(description: string, more: Readonly<Record<string, Schema>> = {})
 }
 
 /** Fields that decide how large a VM is, and what they have to be together. */
-export const SIZE: Readonly<Record<string, Schema>> = {
+export const VM_SIZE_FIELDS: Readonly<Record<string, Schema>> = {
   instanceType: {
     type: 'string',
     default: 'u1.medium',
@@ -101,7 +101,7 @@ export const SIZE_RULES = [
 ]
 
 /** Fields that VMs of both kinds have besides. */
-export const COMMON: Readonly<Record<string, Schema>> = {
+export const COMMON_VM_FIELDS: Readonly<Record<string, Schema>> = {
   external: {
     type: 'boolean',
     default: false,
@@ -174,8 +174,8 @@ export const VM_INSTANCE_DEFINITION = appDefinition({
     { name: 'Message', type: 'string', jsonPath: readyPath('message'), priority: 1 },
   ],
   spec: {
-    ...SIZE,
-    ...COMMON,
+    ...VM_SIZE_FIELDS,
+    ...COMMON_VM_FIELDS,
     disks: {
       ...named('VMDisks of the namespace; the first one boots.', {
         bus: { type: 'string', description: 'Disk bus: virtio, scsi or sata.' },

@@ -1,11 +1,11 @@
 /** Resolves the disks of a VMInstance: existing volumes, and those to create with the VM. */
-import type { Claimed } from '../persistent-volume/index.ts'
+import type { ClaimLookup } from '../persistent-volume/index.ts'
 import {
-  beginningOf,
   type DiskClass,
   findClass,
-  isMadeTogether,
+  isCreatedWithVm,
   newVolumeOf,
+  resolveDiskSource,
   type VmDisk,
   volumeName,
 } from '../vm-disk/index.ts'
@@ -13,7 +13,7 @@ import type { VmInstance } from './definition.ts'
 import type { Disk } from './plan.ts'
 
 /** What there is in the cluster. */
-export interface Known extends Claimed {
+export interface DiskLookups extends ClaimLookup {
   readonly disks: ReadonlyMap<string, VmDisk>
   readonly classes: ReadonlyMap<string, DiskClass>
 }
@@ -24,7 +24,7 @@ export interface Known extends Claimed {
  */
 export function disksOf(
   { metadata, spec }: VmInstance,
-  known: Known,
+  known: DiskLookups,
   isNew: boolean,
 ): readonly Disk[] | string {
   const wanted = (spec.disks ?? []).map(({ name }) => name)
@@ -38,19 +38,19 @@ export function disksOf(
   for (const [index, name] of wanted.entries()) {
     const disk = known.disks.get(keyOf(name))!
     if (disk.metadata.deletionTimestamp) return `VMDisk "${name}" is being deleted`
-    const one = diskOf(disk, known, isNew && isMadeTogether(index))
+    const one = diskOf(disk, known, isNew && isCreatedWithVm(index))
     if (typeof one === 'string') return one
     found.push(one)
   }
   return found
 }
 
-function diskOf(disk: VmDisk, known: Known, mayMake: boolean): Disk | string {
+function diskOf(disk: VmDisk, known: DiskLookups, mayMake: boolean): Disk | string {
   const { name } = disk.metadata
   const volume = volumeName(disk)
   const there = { name, volume, isReadOnly: disk.spec.optical === true }
   if (known.volumes.has(volume)) return there
-  const { as } = beginningOf(disk, known)
+  const { as } = resolveDiskSource(disk, known)
   if (!mayMake || as === 'Copy' || as === 'Missing') {
     const ready = disk.status?.conditions?.find(({ type }) => type === 'Ready')
     return `it waits for VMDisk "${name}": ${ready?.message || 'its volume is not made yet'}`

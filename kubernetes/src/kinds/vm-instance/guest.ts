@@ -1,16 +1,16 @@
 /** Builds the KubeVirt guest configuration of a VMInstance. */
 import { ownerReference } from '../../api-server/index.ts'
 import { hasPreference } from '../instance-type/index.ts'
-import type { GuestOf } from '../kubevirt/index.ts'
+import type { GuestResolver } from '../kubevirt/index.ts'
 import { DISK_PREFIX, VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
-import type { World } from '../world.ts'
+import type { ControllerContext } from '../world.ts'
 import type { VmInstance } from './definition.ts'
 import { networksOf } from './networks.ts'
 import { fullName, secretNames, selectorOf, uuidOf } from './objects.ts'
 import { sizeOf } from './size.ts'
 
 /** Makes the function that finds it. */
-export function guestsOfInstances({ api, objects }: World): GuestOf {
+export function createInstanceGuestResolver({ api, objects }: ControllerContext): GuestResolver {
   const instances = objects<VmInstance>(VM_INSTANCES)
   const disks = objects<VmDisk>(VM_DISKS)
   return async (_, { name, namespace, uid }) => {

@@ -1,13 +1,13 @@
 /** VMInstances: Cozystack-compatible VMs that users create with kubectl. */
-import type { App } from '../apps-group/index.ts'
-import { keepInstances } from './controller.ts'
+import type { GroupKindModule } from '../apps-group/index.ts'
+import { createVmInstanceController } from './controller.ts'
 import { VM_INSTANCE_DEFINITION } from './definition.ts'
 
-export { COMMON, SIZE, SIZE_RULES, type VmInstance } from './definition.ts'
-export { guestsOfInstances } from './guest.ts'
+export { COMMON_VM_FIELDS, SIZE_RULES, VM_SIZE_FIELDS, type VmInstance } from './definition.ts'
+export { createInstanceGuestResolver } from './guest.ts'
 
 /** The kind with all that belongs to it. */
-export const INSTANCES: App = {
+export const INSTANCES: GroupKindModule = {
   definition: VM_INSTANCE_DEFINITION,
-  controllers: (world) => [keepInstances(world)],
+  controllers: (world) => [createVmInstanceController(world)],
 }

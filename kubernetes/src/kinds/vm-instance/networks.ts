@@ -1,10 +1,10 @@
 /** Finds which networks of a VMInstance are Keelson's, and so need a port. */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
-import { isWithin, lineOfTenant, qualifiedName } from '@keelson/shared/model'
+import { isWithin, qualifiedName, tenantAncestry } from '@keelson/shared/model'
 import { tenantOf } from '../../cluster/index.ts'
-import { ATTACHMENTS, portsOf } from '../kubevirt/index.ts'
-import type { World } from '../world.ts'
+import { NETWORK_ATTACHMENTS, portsOf } from '../kubevirt/index.ts'
+import type { ControllerContext } from '../world.ts'
 import type { VmInstance } from './definition.ts'
 
 /** Names of all networks of an object, by their present field or the old one. */
@@ -13,21 +13,24 @@ export function networksOf({ networks = [], subnets = [] }: VmInstance['spec']):
 }
 
 /** Makes the function that finds those of Keelson. One that a VM is in stays one. */
-export function ownNetworksIn({ api, cluster }: Pick<World, 'api' | 'cluster'>) {
+export function createKeelsonNetworkFinder({
+  api,
+  cluster,
+}: Pick<ControllerContext, 'api' | 'cluster'>) {
   return async (
     { metadata: { namespace }, spec }: VmInstance,
-    machine: VirtualMachine | undefined,
+    vm: VirtualMachine | undefined,
   ): Promise<readonly string[]> => {
-    const ports = new Set(machine ? portsOf(machine).map(({ name }) => name) : [])
+    const ports = new Set(vm ? portsOf(vm).map(({ name }) => name) : [])
     const there = new Set(
-      machine?.spec?.interfaces.flatMap(({ name, network }) => (ports.has(name) ? network : [])),
+      vm?.spec?.interfaces.flatMap(({ name, network }) => (ports.has(name) ? network : [])),
     )
     const own: string[] = []
     for (const name of networksOf(spec)) {
       // What the namespace defines itself comes first.
       const isOwn =
         there.has(name) ||
-        (!(await api.get(ATTACHMENTS, `${namespace}/${name}`)) &&
+        (!(await api.get(NETWORK_ATTACHMENTS, `${namespace}/${name}`)) &&
           (await canUse(cluster, tenantOf(namespace!), name)))
       if (isOwn) own.push(name)
     }
@@ -36,8 +39,12 @@ export function ownNetworksIn({ api, cluster }: Pick<World, 'api' | 'cluster'>) 
 }
 
 /** Whether the tenant owns a network of this name, or one is shared with it. */
-async function canUse({ api }: World['cluster'], tenant: string, name: string): Promise<boolean> {
-  for (const owner of [...lineOfTenant(tenant), '']) {
+async function canUse(
+  { api }: ControllerContext['cluster'],
+  tenant: string,
+  name: string,
+): Promise<boolean> {
+  for (const owner of [...tenantAncestry(tenant), '']) {
     const request = { name: qualifiedName(owner, name) }
     const { meta, spec } = (await ifFound(api.networks.getNetwork(request)))?.network ?? {}
     const isShared = spec?.sharedWithChildren && isWithin(tenant, meta?.tenant ?? '')

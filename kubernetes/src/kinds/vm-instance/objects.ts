@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { type KubeMeta, type KubeObject, ownerReference } from '../../api-server/index.ts'
 import { INSTANCE_PREFIX } from '../kubevirt/index.ts'
-import { OURS } from '../published/index.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
 import { VM_INSTANCES } from '../vm-disk/index.ts'
 import type { VmInstance } from './definition.ts'
 
@@ -23,7 +23,7 @@ function metaOf(instance: VmInstance, suffix = '', labels = {}): KubeMeta {
   return {
     name: `${fullName(instance)}${suffix}`,
     ...(instance.metadata.namespace && { namespace: instance.metadata.namespace }),
-    labels: { ...labels, ...selectorOf(instance), ...OURS },
+    labels: { ...labels, ...selectorOf(instance), ...MANAGED_BY_LABEL },
     ownerReferences: [ownerReference(VM_INSTANCES, instance)],
   }
 }

@@ -4,7 +4,7 @@ import { demandOf } from '../instance-type/index.ts'
 import { runPolicyOf } from '../kubevirt/index.ts'
 import type { VmInstance } from './definition.ts'
 import { secretsOf, serviceOf, uuidOf } from './objects.ts'
-import { changedSpec, newMachine } from './plan.ts'
+import { changedSpec, newVm } from './plan.ts'
 
 const instance = (spec: VmInstance['spec'] = {}): VmInstance => ({
   metadata: { name: 'test', namespace: 'tenant-test', uid: 'u' },
@@ -27,7 +27,7 @@ it.each([
 })
 
 it('makes disks together with the machine, and keeps them', () => {
-  const { disks } = newMachine(instance(), size(1), [
+  const { disks } = newVm(instance(), size(1), [
     { ...root, make },
     { name: 'iso', volume: 'v2', isReadOnly: true },
   ])
@@ -42,11 +42,11 @@ it('makes disks together with the machine, and keeps them', () => {
 })
 
 it('changes only what is to be different', () => {
-  const spec = newMachine(instance(), size(1), [{ ...root, make }])
-  const machine = VirtualMachine.fromPartial({ spec, status: { disks: [{ volume: 'v1' }] } })
-  expect(changedSpec(machine, instance(), size(1), [root])).toBeUndefined()
+  const spec = newVm(instance(), size(1), [{ ...root, make }])
+  const vm = VirtualMachine.fromPartial({ spec, status: { disks: [{ volume: 'v1' }] } })
+  expect(changedSpec(vm, instance(), size(1), [root])).toBeUndefined()
   const more = { name: 'data', volume: 'v2', isReadOnly: false }
-  const changed = changedSpec(machine, instance({ running: false }), size(2), [root, more])
+  const changed = changedSpec(vm, instance({ running: false }), size(2), [root, more])
   expect(changed).toMatchObject({
     runPolicy: RunPolicy.RUN_POLICY_HALTED,
     compute: { vcpus: 2, memoryBytes: 2n ** 30n },

@@ -23,7 +23,7 @@ export interface Disk {
  * The VM to make, in these networks of Keelson. A disk outlives its VM: it belongs to an object of
  * its own.
  */
-export function newMachine(
+export function newVm(
   { spec }: VmInstance,
   { compute }: Size,
   disks: readonly Disk[],
@@ -47,14 +47,14 @@ export function newMachine(
 
 /** The changed spec of a VM that is there; undefined if it is as it should be. */
 export function changedSpec(
-  machine: VirtualMachine,
+  vm: VirtualMachine,
   instance: VmInstance,
   { compute }: Size,
   disks: readonly Disk[],
   networks: readonly string[] = [],
 ): VirtualMachineSpec | undefined {
-  const before = machine.spec!
-  const places = new Map(machine.status!.disks.map(({ volume }, index) => [volume, index]))
+  const before = vm.spec!
+  const places = new Map(vm.status!.disks.map(({ volume }, index) => [volume, index]))
   const after: DeepPartial<VirtualMachineSpec> = {
     ...before,
     runPolicy: runPolicyOf(instance.spec),

@@ -1,19 +1,22 @@
 /** Computes the status of a VMInstance from its VM's record. */
 import {
   ConditionStatus,
+  enumLabel,
   type VirtualMachine,
   virtualMachinePhaseToJSON,
-  word,
 } from '@keelson/shared/api'
-import type { Fact } from '../apps-group/index.ts'
+import type { ConditionInput } from '../apps-group/index.ts'
 
-const STATUS: Readonly<Partial<Record<ConditionStatus, Fact['status']>>> = {
+const STATUS: Readonly<Partial<Record<ConditionStatus, ConditionInput['status']>>> = {
   [ConditionStatus.CONDITION_STATUS_TRUE]: 'True',
   [ConditionStatus.CONDITION_STATUS_FALSE]: 'False',
 }
 
 /** A VM's status according to the coordinator. `hasEngine` says whether an engine can run it. */
-export function factsOf({ status }: VirtualMachine, hasEngine: boolean): readonly Fact[] {
+export function instanceConditions(
+  { status }: VirtualMachine,
+  hasEngine: boolean,
+): readonly ConditionInput[] {
   const facts = status!.conditions.map(({ message, reason, status: truth, type }) => ({
     type,
     reason,
@@ -31,11 +34,11 @@ export function factsOf({ status }: VirtualMachine, hasEngine: boolean): readonl
 }
 
 /** What else is shown. */
-export function fieldsOf({ meta, status }: VirtualMachine) {
+export function instanceStatusFields({ meta, status }: VirtualMachine) {
   const addresses = status!.engine?.addresses.flatMap(({ ipAddresses }) => ipAddresses) ?? []
   return {
     machine: meta!.name,
-    phase: word(virtualMachinePhaseToJSON(status!.phase), 'VIRTUAL_MACHINE_PHASE_'),
+    phase: enumLabel(virtualMachinePhaseToJSON(status!.phase), 'VIRTUAL_MACHINE_PHASE_'),
     host: status!.node || null,
     address: addresses.join(',') || null,
   }

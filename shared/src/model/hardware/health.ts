@@ -8,7 +8,7 @@ import type { PartHealth } from '../../gen/model/index.ts'
  * Condition of nodes and pools: whether their memory or disks are healthy. False blocks new
  * placements. It is absent until the first fault.
  */
-export const SOUND = 'Sound'
+export const SOUND_CONDITION = 'Sound'
 
 /** Whether a part will not work for long, or does not. */
 export function isFailing({ verdict }: Pick<PartHealth, 'verdict'>): boolean {
@@ -16,7 +16,7 @@ export function isFailing({ verdict }: Pick<PartHealth, 'verdict'>): boolean {
 }
 
 /** Whether a component has a problem. Unknown health does not count. */
-export function isTrouble({ verdict }: PartHealth): boolean {
+export function hasHealthProblem({ verdict }: PartHealth): boolean {
   return verdict === 'WARN' || verdict === 'FAILING' || verdict === 'FAILED'
 }
 

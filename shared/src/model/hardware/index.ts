@@ -1,5 +1,5 @@
 /** Hardware reports, health, history, profiles and metrics. */
-export { SOUND } from './health.ts'
+export { SOUND_CONDITION } from './health.ts'
 export * from './history.ts'
 export * from './parts.ts'
 export * from './profile.ts'

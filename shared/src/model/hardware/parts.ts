@@ -22,7 +22,7 @@ import type { HardwareSection } from './report.ts'
 export type Parts = ReadonlyMap<string, string>
 
 /** The part that names the server model, by which nodes are grouped for comparison. */
-export const MACHINE = 'machine'
+export const SERVER_MODEL_PART = 'machine'
 
 /** A part that differs; "-" where there is none. */
 export interface PartDifference {
@@ -38,7 +38,9 @@ export const NO_PART = '-'
  * The parts of the sections that can match across nodes: without component health, and without
  * switch ports, which no two nodes share.
  */
-export function comparable(sections: readonly HardwareSection[]): readonly HardwareSection[] {
+export function comparableSections(
+  sections: readonly HardwareSection[],
+): readonly HardwareSection[] {
   return sections
     .filter(({ name }) => name !== 'health')
     .map((section) => {
@@ -98,7 +100,7 @@ const words = (...all: readonly (string | 0 | false | undefined)[]) => all.filte
 
 function systemParts({ bios, product, secureBoot, tpmVersion, vendor }: SystemFacts): Part[] {
   return [
-    [MACHINE, words(vendor, product)],
+    [SERVER_MODEL_PART, words(vendor, product)],
     ['BIOS', bios?.version ?? ''],
     ['secure boot', secureBoot === undefined ? '' : secureBoot ? 'on' : 'off'],
     ['TPM', tpmVersion ?? ''],
@@ -107,8 +109,8 @@ function systemParts({ bios, product, secureBoot, tpmVersion, vendor }: SystemFa
 
 function cpuParts({ packages, smt, threads }: CpuFacts): Part[] {
   return [
-    ['processors', counted(packages.map(({ modelName }) => modelName ?? ''))],
-    ['microcode', counted(packages.map(({ microcode }) => microcode ?? ''))],
+    ['processors', formatValueCounts(packages.map(({ modelName }) => modelName ?? ''))],
+    ['microcode', formatValueCounts(packages.map(({ microcode }) => microcode ?? ''))],
     ['processor threads', String(threads)],
     ['SMT', smt ?? ''],
   ]
@@ -185,11 +187,11 @@ function pciParts({ devices }: PciFacts): Part[] {
 /** One part for all things of a kind, with how many of them are how. */
 function grouped<T>(things: readonly T[], describe: (thing: T) => Part): Part[] {
   const kinds = Map.groupBy(things.map(describe), ([kind]) => kind)
-  return [...kinds].map(([kind, all]) => [kind, counted(all.map(([, value]) => value))])
+  return [...kinds].map(([kind, all]) => [kind, formatValueCounts(all.map(([, value]) => value))])
 }
 
 /** Values with how often they occur, the most frequent first: "7 × 0105, 1 × 0104". */
-export function counted(values: readonly string[]): string {
+export function formatValueCounts(values: readonly string[]): string {
   const kinds = [...Map.groupBy(values, (value) => value)]
   kinds.sort(([a, all], [b, others]) => others.length - all.length || (a < b ? -1 : 1))
   return kinds.map(([value, all]) => (value ? `${all.length} × ${value}` : all.length)).join(', ')

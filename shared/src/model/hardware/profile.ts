@@ -11,7 +11,7 @@ export type Severity = 'info' | 'warn' | 'block'
 export type Scalar = number | string | boolean
 
 /** What a fact should be, in full. */
-export interface Wish {
+export interface FactExpectation {
   /** This value, or one of these. */
   readonly is?: Scalar | readonly string[]
   /** At least this: a number, a size, or a version. */
@@ -27,7 +27,9 @@ export interface Wish {
 }
 
 /** What facts should be, by their path; a plain value is short for `is`. */
-export type Wishes = Readonly<Record<string, Wish | Scalar | readonly string[]>>
+export type FactExpectations = Readonly<
+  Record<string, FactExpectation | Scalar | readonly string[]>
+>
 
 /** A pool to create on the profile's nodes. */
 export interface ProfilePool {
@@ -47,7 +49,7 @@ export interface ProfileBridge {
 }
 
 /** Resources reserved for the host system; the rest is for VMs. */
-export interface HostReserve {
+export interface NodeReserve {
   /** Logical CPUs. */
   readonly cpus: number
   /** A size such as "16GiB". */
@@ -58,15 +60,15 @@ export interface HostReserve {
 export interface HardwareProfileSpec {
   readonly description?: string
   readonly extends?: string
-  readonly disks?: Readonly<Record<string, Wishes>>
-  readonly links?: Readonly<Record<string, Wishes>>
-  readonly match?: Wishes
-  readonly expect?: Wishes
+  readonly disks?: Readonly<Record<string, FactExpectations>>
+  readonly links?: Readonly<Record<string, FactExpectations>>
+  readonly match?: FactExpectations
+  readonly expect?: FactExpectations
   readonly pools?: Readonly<Record<string, ProfilePool>>
   readonly bridges?: Readonly<Record<string, ProfileBridge>>
   readonly labels?: Readonly<Record<string, string>>
   readonly switchLabels?: Readonly<Record<string, string>>
-  readonly reserve?: HostReserve
+  readonly reserve?: NodeReserve
 }
 
 /** A profile as it is stored; the generation counts its versions. */

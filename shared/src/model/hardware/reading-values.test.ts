@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import type { HardwareReadings } from '../../gen/model/index.ts'
-import { eachReading, readingValues } from './reading-values.ts'
-import { NO_READINGS } from './readings.ts'
+import { eachMetric, flattenMetrics } from './reading-values.ts'
+import { NO_METRICS } from './readings.ts'
 
 it('finds every number of the readings, under the name it has there', () => {
-  const readings: HardwareReadings = {
-    ...NO_READINGS,
+  const metrics: HardwareReadings = {
+    ...NO_METRICS,
     node: 'n1',
     collectedAt: 1,
     memory: { freeBytes: 7 },
@@ -16,8 +16,8 @@ it('finds every number of the readings, under the name it has there', () => {
     gaps: [{ path: 'load', reason: 'none' }],
   }
   const found = new Map<string, number>()
-  eachReading(readings, (name, value) => found.set(name, value))
-  expect(readingValues(readings).map(({ value }) => value)).toEqual([...found.values()])
+  eachMetric(metrics, (name, value) => found.set(name, value))
+  expect(flattenMetrics(metrics).map(({ value }) => value)).toEqual([...found.values()])
   expect(Object.fromEntries(found)).toEqual({
     'memory.freeBytes': 7,
     'clock.synchronized': 1,
@@ -30,6 +30,6 @@ it('finds every number of the readings, under the name it has there', () => {
 
 it('leaves out what is beyond a sensible number of links', () => {
   const links = Array.from({ length: 300 }, (_, n) => ({ name: `tap${n}`, carrierChanges: 1 }))
-  const readings = { node: 'n1', collectedAt: 1, ...NO_READINGS, links }
-  expect(readingValues(readings)).toHaveLength(64)
+  const metrics = { node: 'n1', collectedAt: 1, ...NO_METRICS, links }
+  expect(flattenMetrics(metrics)).toHaveLength(64)
 })

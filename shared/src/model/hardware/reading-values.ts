@@ -2,14 +2,14 @@
 import type { HardwareReadings } from '../../gen/model/index.ts'
 
 /** One value of a node's metrics. */
-export interface ReadingValue {
+export interface FlatMetric {
   /** Fields from the top; the last one ends with the unit. */
-  readonly path: readonly ReadingStep[]
+  readonly path: readonly MetricPathStep[]
   readonly value: number
 }
 
 /** One field on the way to a number. */
-export interface ReadingStep {
+export interface MetricPathStep {
   readonly field: string
   /** Of a list: which entry, by the value of its first field. */
   readonly key?: string
@@ -19,9 +19,9 @@ export interface ReadingStep {
 const MOST_ENTRIES = 64
 
 /** Every value of the metrics; booleans are 1 and 0. */
-export function readingValues(readings: HardwareReadings): readonly ReadingValue[] {
-  const values: ReadingValue[] = []
-  walk<readonly ReadingStep[]>(readings, [], {
+export function flattenMetrics(metrics: HardwareReadings): readonly FlatMetric[] {
+  const values: FlatMetric[] = []
+  walk<readonly MetricPathStep[]>(metrics, [], {
     step: (above, field, key) => [...above, key === undefined ? { field } : { field, key }],
     visit: (path, value) => values.push({ path, value }),
   })
@@ -29,8 +29,8 @@ export function readingValues(readings: HardwareReadings): readonly ReadingValue
 }
 
 /** The same numbers by names such as "links[eth0].carrierChanges". */
-export function eachReading(readings: HardwareReadings, visit: Walk<string>['visit']): void {
-  walk(readings, '', { step: nameBelow, visit })
+export function eachMetric(metrics: HardwareReadings, visit: Walk<string>['visit']): void {
+  walk(metrics, '', { step: nameBelow, visit })
 }
 
 function nameBelow(above: string, field: string, key?: string): string {
@@ -44,7 +44,7 @@ interface Walk<Path> {
   readonly visit: (path: Path, value: number) => void
 }
 
-function walk<Path>(readings: HardwareReadings, top: Path, { step, visit }: Walk<Path>): void {
+function walk<Path>(metrics: HardwareReadings, top: Path, { step, visit }: Walk<Path>): void {
   function enter(fields: Readonly<Record<string, unknown>>, above: Path, skipped: string): void {
     for (const field in fields) {
       // When something was read is no reading.
@@ -61,5 +61,5 @@ function walk<Path>(readings: HardwareReadings, top: Path, { step, visit }: Walk
     else if (typeof value === 'object' && value !== null)
       enter(value as never, step(above, field), '')
   }
-  enter(readings as never, top, 'gaps')
+  enter(metrics as never, top, 'gaps')
 }

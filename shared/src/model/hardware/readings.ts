@@ -5,7 +5,7 @@
 import type { HardwareReadings } from '../../gen/model/index.ts'
 
 /** The metrics of a node that reports nothing: the initial lists of `HardwareReadings`. */
-export const NO_READINGS = {
+export const NO_METRICS = {
   numa: [],
   links: [],
   disks: [],

@@ -1,10 +1,10 @@
 /** Conditions and predicates of storage pools: health, space, kind and encryption. */
 import type { PoolEncryption, StoragePool, StoragePoolKind } from '../../gen/model/index.ts'
-import { SOUND } from '../hardware/index.ts'
+import { SOUND_CONDITION } from '../hardware/index.ts'
 
-/** Reason of `SOUND`: a disk is about to fail, or has. */
+/** Reason of `SOUND_CONDITION`: a disk is about to fail, or has. */
 export const DISK_FAILING = 'DiskFailing'
-/** Reason of `SOUND`: a disk is not there any more. */
+/** Reason of `SOUND_CONDITION`: a disk is not there any more. */
 export const DISK_MISSING = 'DiskMissing'
 
 /**
@@ -12,9 +12,9 @@ export const DISK_MISSING = 'DiskMissing'
  * undefined for an open pool. What closes one is a drain, also of a disk that only seemed to fail:
  * that nothing speaks against it any more does not open it by itself.
  */
-export function closureOf({ meta, spec, status }: StoragePool): string | undefined {
+export function whyPoolClosed({ meta, spec, status }: StoragePool): string | undefined {
   if (!spec.cordoned) return undefined
-  const sound = status.conditions.find(({ type }) => type === SOUND)
+  const sound = status.conditions.find(({ type }) => type === SOUND_CONDITION)
   const since =
     sound?.status === 'True'
       ? ', though its disks are healthy again'

@@ -27,7 +27,7 @@ export function hasSnapshotCopy(
 const HIDDEN = /^(clone|backup-base)-[0-9a-f]{8}-[0-9a-f]{8}$/
 
 /** Name of the snapshot by way of which a volume is copied to another; says which they are. */
-export function hiddenName(fromUid: string, toUid: string): string {
+export function cloneSnapshotName(fromUid: string, toUid: string): string {
   return `clone-${fromUid.slice(0, 8)}-${toUid.slice(0, 8)}`
 }
 
@@ -61,7 +61,7 @@ export function isVmDiskSnapshotName(name: string): boolean {
 }
 
 /** Whether a group snapshot is still being taken, so its volumes must not change. */
-export function isMomentOpen({ meta, status }: Snapshot): boolean {
+export function isConsistencyGroupOpen({ meta, status }: Snapshot): boolean {
   if (meta.deletionRequestedAt !== undefined || !status.moment) return false
   return status.moment.stage !== 'Taken'
 }

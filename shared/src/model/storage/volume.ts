@@ -45,7 +45,7 @@ export function contentUidOf({ meta, status }: Volume): string {
 }
 
 /** Whether nodes still hold content that the volume's rollback discards. */
-export function isBeingEmptied(volume: Volume): boolean {
+export function isClearingForRollback(volume: Volume): boolean {
   const { replicas, rollback } = volume.status
   if (!rollback || !replicas.some(({ phase }) => phase === 'Deleting')) return false
   return (rollback.leavingUid ?? contentUidOf(volume)) === contentUidOf(volume)
@@ -63,7 +63,7 @@ export const VOLUME_ALIGNMENT_BYTES = 4096
  * Whether the node has ever reported the replica as created. It stays true: a missing replica keeps
  * its size, and must not be recreated empty.
  */
-export function wasMade(replica: Replica): boolean {
+export function wasProvisioned(replica: Replica): boolean {
   return replica.sizeBytes > 0
 }
 

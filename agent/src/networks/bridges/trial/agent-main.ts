@@ -8,8 +8,8 @@ import { sameData } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { type CreateDriver, startRunner } from '../../../reconcile/index.ts'
 import { createBridgeDriver } from '../driver.ts'
-import { readHostLinks } from '../host-links.ts'
-import type { AgentOptions, Offer, Told } from './host-fixture.ts'
+import { readNodeLinks } from '../host-links.ts'
+import type { AgentOptions, TestAgentInput, TestAgentReport } from './host-fixture.ts'
 
 const options = JSON.parse(process.argv[2]!) as AgentOptions
 if (readlinkSync('/proc/self/ns/net') === options.forbiddenNamespace)
@@ -32,7 +32,7 @@ const log = { debug() {}, info() {}, warn() {} }
 const { links, path, patienceMs, servers, socket } = options
 const parts = { runner, clock: systemClock, rng: seededRng(1) }
 const create: CreateDriver = ({ wake }) => {
-  const readLinks = () => readHostLinks({ ...parts, links, tables: '/proc/self/net', servers })
+  const readLinks = () => readNodeLinks({ ...parts, links, tables: '/proc/self/net', servers })
   const trial = { path, servers, patienceMs }
   const driver = createBridgeDriver(
     { ...parts, socket, readLinks, trial, clusterId: () => 'c1' },
@@ -51,7 +51,7 @@ const create: CreateDriver = ({ wake }) => {
 }
 const itemRunner = startRunner([create], { ...parts, log, onChange: () => undefined })
 let number = 0
-let said: Told | undefined
+let said: TestAgentReport | undefined
 setInterval(() => {
   const told = { number, items: itemRunner.observed() }
   if (said && sameData(said, told)) return
@@ -59,7 +59,7 @@ setInterval(() => {
   process.send?.(told)
 }, 20)
 process.on('message', (message) => {
-  const offer = message as Offer
+  const offer = message as TestAgentInput
   number = offer.number
   itemRunner.offer(offer.items)
 })

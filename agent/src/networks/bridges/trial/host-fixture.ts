@@ -23,12 +23,12 @@ export interface AgentOptions {
   readonly forbiddenNamespace: string
 }
 /** The desired state sent to the agent process. */
-export interface Offer {
+export interface TestAgentInput {
   readonly number: number
   readonly items: readonly DesiredItem[]
 }
 /** The agent's report on the input with this number. */
-export interface Told {
+export interface TestAgentReport {
   readonly number: number
   readonly items: readonly ObservedItem[]
 }
@@ -38,7 +38,7 @@ const PORT = 7443
 const LISTEN = `require('net').createServer((one) => one.end()).listen(${PORT}, '${COORDINATOR}', () => console.log('listening'))`
 
 /** A test node for bridge trials. */
-export interface TrialHost {
+export interface TrialNode {
   readonly vswitch: TestSwitch
   /** Starts the agent, which dies instead of taking step `diesAt`. */
   startAgent(diesAt?: number): void
@@ -62,7 +62,7 @@ export interface TrialHost {
 }
 
 /** Starts the node and coordinator, but not the agent. */
-export async function createTrialHost(patienceMs: number): Promise<TrialHost> {
+export async function createTrialNode(patienceMs: number): Promise<TrialNode> {
   const vswitch = await createTestSwitch()
   await vswitch.start('server')
   await vswitch.start('daemon')
@@ -92,11 +92,11 @@ export async function createTrialHost(patienceMs: number): Promise<TrialHost> {
     forbiddenNamespace: readlinkSync('/proc/self/ns/net'),
   }
   let agent: ChildProcess | undefined
-  let told: Told | undefined
+  let told: TestAgentReport | undefined
   let number = 0
 
   const show = (...args: string[]) => ip(...args).split('\n')
-  const host: TrialHost = {
+  const node: TrialNode = {
     vswitch,
     startAgent(diesAt = 0) {
       // Two agents would overwrite each other's reports.
@@ -107,7 +107,7 @@ export async function createTrialHost(patienceMs: number): Promise<TrialHost> {
       agent = spawn('nsenter', [...into(vswitch.pid), ...args], {
         stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
       }).on('message', (message) => {
-        told = message as Told
+        told = message as TestAgentReport
       })
     },
     async endAgent(signal = 'SIGKILL') {
@@ -118,7 +118,7 @@ export async function createTrialHost(patienceMs: number): Promise<TrialHost> {
       await once(child, 'exit')
     },
     hasDied: () => agent?.signalCode !== null,
-    want: (items) => void agent?.send({ number: ++number, items } satisfies Offer),
+    want: (items) => void agent?.send({ number: ++number, items } satisfies TestAgentInput),
     told: () => (told?.number === number ? told.items : []),
     cut: () => void there('ip', 'address', 'delete', `${COORDINATOR}/24`, 'dev', 'far'),
     mend,
@@ -153,13 +153,13 @@ export async function createTrialHost(patienceMs: number): Promise<TrialHost> {
       }
     },
     async stop() {
-      await host.endAgent()
+      await node.endAgent()
       server.kill('SIGKILL')
       outside.kill('SIGKILL')
       await vswitch.stop()
       rmSync(directory, { recursive: true, force: true })
     },
   }
-  host.configure()
-  return host
+  node.configure()
+  return node
 }

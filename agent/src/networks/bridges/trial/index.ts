@@ -2,6 +2,6 @@
  * A trial moves the management link (the route to the coordinator) into a bridge, and rolls back
  * automatically if connectivity is lost.
  */
-export type { TrialNote } from './record.ts'
+export type { TrialRecord } from './record.ts'
 export * from './state.ts'
 export * from './trials.ts'

@@ -6,13 +6,17 @@ import type { LinkAddress, LinkRoute, LinkState } from './link-state.ts'
 type Words = readonly string[]
 
 /** Commands that must succeed, and removals from the old link that may already be done. */
-export interface Moves {
+export interface AddressMoves {
   readonly give: readonly Words[]
   readonly take: readonly Words[]
 }
 
 /** Orders the commands so that no address is ever missing. */
-export function movesOf({ addresses, routes }: LinkState, from: string, to: string): Moves {
+export function planAddressMoves(
+  { addresses, routes }: LinkState,
+  from: string,
+  to: string,
+): AddressMoves {
   return {
     give: [
       ['link', 'set', 'dev', to, 'up'],
@@ -46,7 +50,10 @@ function routeWords({ isIpv6, words }: LinkRoute, verb: string, link: string): W
 }
 
 /** Runs the commands. Throws the first error of a required one. */
-export async function carryOut(runner: CommandRunner, { give, take }: Moves): Promise<void> {
+export async function applyAddressMoves(
+  runner: CommandRunner,
+  { give, take }: AddressMoves,
+): Promise<void> {
   for (const args of give) await runner.run({ file: 'ip', args, timeoutMs: 10_000 })
   for (const args of take)
     await runner.run({ file: 'ip', args, timeoutMs: 10_000, acceptExitCodes: [0, 1, 2] })

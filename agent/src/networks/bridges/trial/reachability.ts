@@ -4,7 +4,7 @@
  */
 import { connect } from 'node:net'
 import { type Clock, sleep } from '@keelson/shared/runtime'
-import type { End } from '../host-links.ts'
+import type { CoordinatorEndpoint } from '../host-links.ts'
 
 const CONNECT_MS = 2_000
 const PAUSE_MS = 500
@@ -13,8 +13,8 @@ const PAUSE_MS = 500
  * Retries until a coordinator answers; false after `patienceMs` or an abort. Names are resolved on
  * each attempt, because losing DNS also counts as unreachable.
  */
-export async function hears(
-  find: () => Promise<readonly End[]>,
+export async function canReachCoordinator(
+  find: () => Promise<readonly CoordinatorEndpoint[]>,
   patienceMs: number,
   clock: Clock,
   signal: AbortSignal,
@@ -29,7 +29,11 @@ export async function hears(
   }
 }
 
-function answersAt({ address, port }: End, clock: Clock, signal: AbortSignal): Promise<boolean> {
+function answersAt(
+  { address, port }: CoordinatorEndpoint,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>()
   const socket = connect({ host: address, port })
   const giveUp = () => resolve(false)

@@ -10,7 +10,7 @@ import type { PortSpec } from '../spec.ts'
 import type { LinkState } from './link-state.ts'
 
 /** A trial, and the configuration before it. */
-export interface TrialNote {
+export interface TrialRecord {
   /** Item of the bridge. */
   readonly uid: string
   /** Name of the bridge. */
@@ -30,17 +30,17 @@ export interface TrialNote {
 }
 
 /** Stores the node's single record. */
-export interface NoteBook {
+export interface TrialRecordStore {
   /** Raises DATA_LOSS for one that cannot be read. */
-  read(): Promise<TrialNote | undefined>
-  write(note: TrialNote): Promise<void>
+  read(): Promise<TrialRecord | undefined>
+  write(note: TrialRecord): Promise<void>
   forget(): Promise<void>
 }
 
 /** Stores the record in a file. */
-export function openNoteBook(path: string): NoteBook {
+export function openTrialRecordStore(path: string): TrialRecordStore {
   /** Undefined until the file was read. */
-  let known: { readonly note: TrialNote | undefined } | undefined
+  let known: { readonly note: TrialRecord | undefined } | undefined
   return {
     async read() {
       known ??= { note: await readNote(path) }
@@ -58,10 +58,10 @@ export function openNoteBook(path: string): NoteBook {
   }
 }
 
-async function readNote(path: string): Promise<TrialNote | undefined> {
+async function readNote(path: string): Promise<TrialRecord | undefined> {
   const text = await readFile(path, 'utf8').catch(ignoreMissing)
   try {
-    return text === undefined ? undefined : (JSON.parse(text) as TrialNote)
+    return text === undefined ? undefined : (JSON.parse(text) as TrialRecord)
   } catch (cause) {
     throw new KeelsonError('DATA_LOSS', `${path} cannot be read`, { cause })
   }

@@ -13,17 +13,17 @@ import {
 } from '@keelson/shared/runtime'
 import { describeError, type StepContext } from '../../../reconcile/index.ts'
 import type { Operation } from '../../ovsdb/index.ts'
-import { type End, endsOf, type HostLinks } from '../host-links.ts'
+import { type CoordinatorEndpoint, type NodeLinks, resolveCoordinators } from '../host-links.ts'
 import type { PortSpec } from '../spec.ts'
 import type { SwitchBridge } from '../switch.ts'
-import { letGo, takeIn } from '../transactions.ts'
+import { attachManagementPort, detachManagementPort } from '../transactions.ts'
 import { type LinkState, readLinkState } from './link-state.ts'
-import { carryOut, movesOf } from './move-addresses.ts'
-import { hears } from './reachability.ts'
-import { openNoteBook, type TrialNote } from './record.ts'
+import { applyAddressMoves, planAddressMoves } from './move-addresses.ts'
+import { canReachCoordinator } from './reachability.ts'
+import { openTrialRecordStore, type TrialRecord } from './record.ts'
 
 /** What trials need. */
-export interface TrialParts {
+export interface TrialDeps {
   /** File for what has to be put back. */
   readonly path: string
   /** "host:port" of the coordinators. */
@@ -50,14 +50,14 @@ export interface Trial {
 }
 
 /** Runs a node's trials, one at a time. */
-export interface Trials {
+export interface TrialRunner {
   /** The present one, or how the last one ended. */
-  note(): Promise<TrialNote | undefined>
+  note(): Promise<TrialRecord | undefined>
   /**
    * Resolves once a coordinator has answered over the bridge. Otherwise everything is as it was,
    * and it raises FAILED_PRECONDITION; UNAVAILABLE if it has not begun because none answers now.
    */
-  enter(trial: Trial, links: HostLinks, call: StepContext): Promise<void>
+  enter(trial: Trial, links: NodeLinks, call: StepContext): Promise<void>
   /** Puts everything back for good. */
   leave(): Promise<void>
   stop(): Promise<void>
@@ -71,26 +71,26 @@ const BEFORE_MS = 3_000
 const INTERRUPTED = 'the agent was stopped during the trial'
 
 /** Keeps its record in a file, and rolls back an interrupted trial at once. */
-export function createTrials(parts: TrialParts): Trials {
-  const { bridges, clusterId, path, patienceMs, rng, runner, servers, transact } = parts
-  const clock = createSteadyClock(parts.clock)
-  const book = openNoteBook(path)
+export function createTrialRunner(deps: TrialDeps): TrialRunner {
+  const { bridges, clusterId, path, patienceMs, rng, runner, servers, transact } = deps
+  const clock = createSteadyClock(deps.clock)
+  const book = openTrialRecordStore(path)
   let isBusy = false
 
   /** Gives the link its own again, and lets go of it: one also if the other fails. */
-  async function putBack({ bridge, carried, link, port, uid }: TrialNote): Promise<void> {
+  async function putBack({ bridge, carried, link, port, uid }: TrialRecord): Promise<void> {
     const results = await Promise.allSettled([
-      carryOut(runner, movesOf(carried, bridge, link)),
+      applyAddressMoves(runner, planAddressMoves(carried, bridge, link)),
       (async () => {
         const there = bridges().find((one) => one.uid === uid)
-        if (there) await transact(letGo(there, port.name, carried.mac))
+        if (there) await transact(detachManagementPort(there, port.name, carried.mac))
       })(),
     ])
     const failed = results.find(({ status }) => status === 'rejected')
     if (failed) throw (failed as PromiseRejectedResult).reason
   }
 
-  async function undo(note: TrialNote, why: string): Promise<void> {
+  async function undo(note: TrialRecord, why: string): Promise<void> {
     await putBack(note)
     await book.write({ ...note, state: 'Undone', why, failures: note.failures + 1 })
   }
@@ -105,12 +105,12 @@ export function createTrials(parts: TrialParts): Trials {
       const note = await book.read()
       if (note?.state !== 'Trying' || isBusy) return
       await undo(note, INTERRUPTED)
-      parts.onBack()
+      deps.onBack()
     },
   })
 
   /** The combined configuration of link and bridge; on a booting node, neither may have it. */
-  async function carriedBy({ bridge, link }: Trial, before?: TrialNote): Promise<LinkState> {
+  async function carriedBy({ bridge, link }: Trial, before?: TrialRecord): Promise<LinkState> {
     const own = await readLinkState(runner, link)
     if (before?.state !== 'Confirmed') return own
     const there = await readLinkState(runner, bridge.name)
@@ -123,26 +123,26 @@ export function createTrials(parts: TrialParts): Trials {
     return both.routes.length > 0 ? both : { ...both, routes: before.carried.routes }
   }
 
-  async function attempt(note: TrialNote, trial: Trial, links: HostLinks, call: StepContext) {
+  async function attempt(note: TrialRecord, trial: Trial, links: NodeLinks, call: StepContext) {
     const { bridge, link, port } = trial
     const addresses = note.carried.addresses.map(({ address }) => address).join(', ')
     call.onProgress(`moving ${link} into ${bridge.name} with ${addresses}`)
     await book.write(note)
     const owner = { uid: note.uid, clusterId: clusterId() }
-    await transact(takeIn(bridge, port, owner, note.carried.mac))
+    await transact(attachManagementPort(bridge, port, owner, note.carried.mac))
     call.onProgress(`moving ${addresses} from ${link} to ${bridge.name}`)
-    await carryOut(runner, movesOf(note.carried, link, bridge.name))
+    await applyAddressMoves(runner, planAddressMoves(note.carried, link, bridge.name))
     call.onProgress(`${link} is in ${bridge.name} on trial: waiting for a coordinator to respond`)
-    if (await hears(() => findOthers(links), patienceMs, clock, call.signal))
+    if (await canReachCoordinator(() => findOthers(links), patienceMs, clock, call.signal))
       return book.write({ ...note, state: 'Confirmed', hasWorked: true, failures: 0 })
     const problem = `no coordinator answered within ${patienceMs / 1_000} s`
     throw refusal(call.signal.aborted ? INTERRUPTED : problem)
   }
 
   /** Coordinators on other hosts: a local one stays reachable whatever happens to the links. */
-  async function findOthers({ addresses }: HostLinks): Promise<readonly End[]> {
+  async function findOthers({ addresses }: NodeLinks): Promise<readonly CoordinatorEndpoint[]> {
     const own = new Set([...addresses.values()].flat())
-    const ends = await endsOf(servers, clock)
+    const ends = await resolveCoordinators(servers, clock)
     const others = ends.filter(({ address }) => !own.has(address) && !/^(127\.|::1$)/.test(address))
     if (ends.length > 0 && others.length === 0)
       throw refusal('a trial needs a coordinator on another host to confirm connectivity')
@@ -155,15 +155,15 @@ export function createTrials(parts: TrialParts): Trials {
     const there = await readLinkState(runner, bridge.name)
     const known = new Set(there.addresses.map(({ address }) => address))
     if (known.size === 0 || !own.addresses.every(({ address }) => known.has(address))) return false
-    await carryOut(runner, movesOf(own, link, bridge.name))
+    await applyAddressMoves(runner, planAddressMoves(own, link, bridge.name))
     return true
   }
 
   /** Raises why a trial must not begin, or not now. */
   async function check(
     trial: Trial,
-    links: HostLinks,
-    last: TrialNote | undefined,
+    links: NodeLinks,
+    last: TrialRecord | undefined,
     call: StepContext,
   ) {
     const { bridge, link } = trial
@@ -173,7 +173,7 @@ export function createTrials(parts: TrialParts): Trials {
     const before = isSame(last, trial) ? last : undefined
     if (before && before.failures >= (before.hasWorked ? MOST_FAILURES : 1))
       throw refusal(`port ${link} was rolled back: ${before.why}`)
-    if (!(await hears(() => findOthers(links), BEFORE_MS, clock, call.signal)))
+    if (!(await canReachCoordinator(() => findOthers(links), BEFORE_MS, clock, call.signal)))
       throw new KeelsonError('UNAVAILABLE', `port ${link} waits until a coordinator answers`)
   }
 
@@ -192,7 +192,7 @@ export function createTrials(parts: TrialParts): Trials {
       if (isIn && (await tidies(trial).catch(() => false))) return
       if (!isIn) await check(trial, links, last, call)
       const { failures = 0, hasWorked = false } = isIn || isSame(last, trial) ? (last ?? {}) : {}
-      let note: TrialNote = {
+      let note: TrialRecord = {
         uid: bridge.uid ?? '',
         bridge: bridge.name,
         port,
@@ -243,7 +243,7 @@ function refusal(message: string): KeelsonError {
 }
 
 /** Whether a note is about the same trial. */
-function isSame(note: TrialNote | undefined, { bridge, port }: Trial): note is TrialNote {
+function isSame(note: TrialRecord | undefined, { bridge, port }: Trial): note is TrialRecord {
   return note !== undefined && note.uid === bridge.uid && sameData(note.port, port)
 }
 

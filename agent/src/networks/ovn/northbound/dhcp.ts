@@ -5,7 +5,7 @@ import type { Network } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
 import { NAME_SERVER } from './dns.ts'
 import { METADATA_ADDRESS } from './metadata.ts'
-import { derivedMac, withoutLength } from './ports.ts'
+import { derivedMac, stripPrefixLength } from './ports.ts'
 
 /** Next hop of what is on the same wire. */
 const ON_LINK = '0.0.0.0'
@@ -20,7 +20,7 @@ export function dhcpRows({ spec, uid }: Network): readonly Row[] {
   return subnets.flatMap((subnet) => {
     const { cidr, dhcp } = subnet
     if (dhcp === undefined) return []
-    const options = isIPv6(withoutLength(cidr))
+    const options = isIPv6(stripPrefixLength(cidr))
       ? { server_id: server, ...names('dns_server', dhcp.dnsServers.filter(isIPv6)) }
       : { server_mac: server, mtu: String(mtuBytes), ...versionFourOptions(subnet, dhcp, spec) }
     const table = 'DHCP_Options'
@@ -78,7 +78,7 @@ function markOf(network: string, cidr: string): string {
 }
 
 function isWithin(address: string, cidr: string): boolean {
-  const network = withoutLength(cidr)
+  const network = stripPrefixLength(cidr)
   if (isIP(network) !== isIP(address)) return false
   const family = isIPv6(address) ? 'ipv6' : 'ipv4'
   const list = new BlockList()

@@ -11,7 +11,7 @@ import { derivedMac } from './ports.ts'
 export const NAME_SERVER = '169.254.0.53'
 
 /** The DNS records of a network that has a domain, and the port that receives queries. */
-export function nameRows({ ports, spec, uid }: Network): readonly Row[] {
+export function dnsRows({ ports, spec, uid }: Network): readonly Row[] {
   const { domain, key } = spec
   if (domain === undefined) return []
   const records: Record<string, string> = {}
@@ -24,22 +24,22 @@ export function nameRows({ ports, spec, uid }: Network): readonly Row[] {
       records[name] = [...(records[name]?.split(' ') ?? []), ...port.addresses].join(' ')
     for (const address of port.addresses) records[reverseOf(address)] = names[0]!
   }
-  const door = namePortOf(uid)
+  const door = dnsPortTag(uid)
   const addresses = [`${derivedMac('names', key)} ${NAME_SERVER}`]
   const columns = { name: door, type: '', addresses, port_security: [], options: {} }
   return [
-    { table: 'DNS', uid: namesOf(uid), network: uid, columns: { records } },
+    { table: 'DNS', uid: dnsRowTag(uid), network: uid, columns: { records } },
     { table: 'Logical_Switch_Port', uid: door, network: uid, columns },
   ]
 }
 
 /** The tag of a network's DNS row. */
-export function namesOf(network: string): string {
+export function dnsRowTag(network: string): string {
   return `${network}/names`
 }
 
 /** The tag of the port that receives DNS queries. */
-export function namePortOf(network: string): string {
+export function dnsPortTag(network: string): string {
   return `${network}/name-server`
 }
 

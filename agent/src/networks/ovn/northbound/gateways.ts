@@ -3,19 +3,19 @@
  * others reach it over a transit network that contains only the two routers.
  */
 import { isIPv4 } from 'node:net'
-import type { ExitSpec } from '@keelson/shared/node-items'
+import type { NatGatewaySpec } from '@keelson/shared/node-items'
 import { chassisOf } from '../chassis.ts'
 import type { Router } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
 import { balancerMarks } from './load-balancers.ts'
 import {
   derivedMac,
-  doorRow,
+  localnetPortRow,
   marksOf,
   routeRows,
   routerPortRow,
-  wireRow,
-  withoutLength,
+  stripPrefixLength,
+  switchRouterPortRow,
 } from './ports.ts'
 
 /** The router's and the NAT gateway's end of every transit network. Not visible elsewhere. */
@@ -30,9 +30,9 @@ const EVERYWHERE = ['0.0.0.0/0', '::/0']
 const MAC_AGE_SECONDS = 300
 
 /** The port of the router or its gateway on their transit network. */
-export function joinEndRow(
+export function transitPortRow(
   router: string,
-  { joinKey }: ExitSpec,
+  { joinKey }: NatGatewaySpec,
   end: End,
   options: Readonly<Record<string, string>> = {},
 ): Row {
@@ -41,22 +41,26 @@ export function joinEndRow(
 }
 
 /** A router's routes to its gateway. */
-export function exitRoutes(router: string): readonly Row[] {
+export function gatewayRoutes(router: string): readonly Row[] {
   return EVERYWHERE.flatMap((all) => routeRows(router, all, addressesOf('outer')))
 }
 
 /** The name of the gateway's transit port, the same on all nodes. */
-export function exitPortOf(router: string): string {
+export function gatewayTransitPortName(router: string): string {
   return `${router}/join/outer`
 }
 
 /** The transit network on `node`. */
-export function joinRows(router: string, exit: ExitSpec, node: string): readonly Row[] {
+export function transitNetworkRows(
+  router: string,
+  exit: NatGatewaySpec,
+  node: string,
+): readonly Row[] {
   const uid = `${router}/join`
   const ports = [
-    doorRow(`${uid}/inner`, `${router}/inner`, ENDS.inner.key),
+    switchRouterPortRow(`${uid}/inner`, `${router}/inner`, ENDS.inner.key),
     exit.node === node
-      ? doorRow(exitPortOf(router), `${router}/outer`, ENDS.outer.key)
+      ? switchRouterPortRow(gatewayTransitPortName(router), `${router}/outer`, ENDS.outer.key)
       : remoteExitRow(router, exit),
   ]
   const other_config = { 'requested-tnl-key': String(exit.joinKey), 'interconn-ts': uid }
@@ -64,8 +68,8 @@ export function joinRows(router: string, exit: ExitSpec, node: string): readonly
   return [{ table: 'Logical_Switch', uid, columns: { name: uid, other_config }, links }, ...ports]
 }
 
-function remoteExitRow(router: string, { joinKey, node }: ExitSpec): Row {
-  const uid = exitPortOf(router)
+function remoteExitRow(router: string, { joinKey, node }: NatGatewaySpec): Row {
+  const uid = gatewayTransitPortName(router)
   const addresses = [[derivedMac('outer', joinKey), ...addressesOf('outer')].join(' ')]
   const options = {
     'requested-tnl-key': String(ENDS.outer.key),
@@ -76,9 +80,9 @@ function remoteExitRow(router: string, { joinKey, node }: ExitSpec): Row {
 }
 
 /** The gateway router, on the gateway node. */
-export function exitRows(
+export function gatewayRows(
   { interfaces, spec, uid: router }: Router,
-  exit: ExitSpec,
+  exit: NatGatewaySpec,
 ): readonly Row[] {
   const uid = `${router}/exit`
   const [outside, street] = [`${uid}/outside`, `${uid}/street`]
@@ -86,10 +90,13 @@ export function exitRows(
   const mtuBytes = Math.min(65_535, ...interfaces.map(({ network }) => network.spec.mtuBytes))
   const ports = [
     // Senders of larger packets get an ICMP error instead of timing out.
-    joinEndRow(router, exit, 'outer', { gateway_mtu: String(mtuBytes) }),
+    transitPortRow(router, exit, 'outer', { gateway_mtu: String(mtuBytes) }),
     routerPortRow(outside, exit.macAddress, exit.addresses),
   ]
-  const doors = [doorRow(`${street}/door`, outside), wireRow(`${street}/wire`, exit.physical)]
+  const doors = [
+    switchRouterPortRow(`${street}/door`, outside),
+    localnetPortRow(`${street}/wire`, exit.physical),
+  ]
   const routes = [
     ...EVERYWHERE.flatMap((all) => routeRows(uid, all, exit.nextHops)),
     ...subnets.flatMap((subnet) => routeRows(uid, subnet, addressesOf('inner'))),
@@ -120,14 +127,14 @@ export function exitRows(
   ]
 }
 
-function natRows(uid: string, exit: ExitSpec, subnets: readonly string[]): readonly Row[] {
+function natRows(uid: string, exit: NatGatewaySpec, subnets: readonly string[]): readonly Row[] {
   const row = (type: string, external_ip: string, logical_ip: string): Row => ({
     table: 'NAT',
     uid: `${uid}/${type}/${external_ip}/${logical_ip}`,
     columns: { type, external_ip, logical_ip },
   })
-  const [own] = exit.addresses.map(withoutLength).filter((address) => isIPv4(address))
-  const hidden = subnets.filter((subnet) => isIPv4(withoutLength(subnet)))
+  const [own] = exit.addresses.map(stripPrefixLength).filter((address) => isIPv4(address))
+  const hidden = subnets.filter((subnet) => isIPv4(stripPrefixLength(subnet)))
   return [
     ...(exit.snat && own ? hidden.map((subnet) => row('snat', own, subnet)) : []),
     ...exit.floating.map(({ inside, outside }) => row('dnat_and_snat', outside, inside)),
@@ -135,5 +142,5 @@ function natRows(uid: string, exit: ExitSpec, subnets: readonly string[]): reado
 }
 
 function addressesOf(end: End): readonly string[] {
-  return ENDS[end].addresses.map(withoutLength)
+  return ENDS[end].addresses.map(stripPrefixLength)
 }

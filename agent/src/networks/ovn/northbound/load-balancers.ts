@@ -4,7 +4,7 @@
  */
 import { isIP, isIPv6 } from 'node:net'
 import type { BalancedPortSpec, BalancerSpec } from '@keelson/shared/node-items'
-import type { Interface, Router } from '../desired-state.ts'
+import type { Router, RouterInterface } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
 import { marksOf } from './ports.ts'
 
@@ -62,7 +62,7 @@ export function balancedAddresses(
 }
 
 /** An address and port as OVN writes them. */
-export function endOf(address: string, port: unknown): string {
+export function formatEndpoint(address: string, port: unknown): string {
   return `${inBrackets(address)}:${port}`
 }
 
@@ -71,7 +71,7 @@ function markOf({ uid }: BalancerSpec, protocol: string): string {
 }
 
 function frontOf({ address }: BalancerSpec, { port }: BalancedPortSpec): string {
-  return endOf(address, port)
+  return formatEndpoint(address, port)
 }
 
 function dealt({ targets }: BalancedPortSpec): string {
@@ -97,7 +97,7 @@ function probesOf(
   return Object.fromEntries(interfaces.flatMap((one) => guestsOf(one, asked)))
 }
 
-function guestsOf({ network, spec }: Interface, asked: ReadonlySet<string>) {
+function guestsOf({ network, spec }: RouterInterface, asked: ReadonlySet<string>) {
   return network.ports.flatMap(({ spec: port, uid }) =>
     port.addresses.flatMap((address) => {
       const from = spec.probeAddresses?.find((one) => isIP(one) === isIP(address))

@@ -3,18 +3,18 @@
  * same tunnel keys as all others, so packets are attributed correctly.
  */
 
-import { type OvsTables, textsByKey, UID_KEY } from '../../ovsdb/index.ts'
+import { decodeStringMap, type OvsTables, UID_KEY } from '../../ovsdb/index.ts'
 import { chassisOf } from '../chassis.ts'
-import type { Network, Port, Router, Wanted } from '../desired-state.ts'
+import type { DesiredNetworking, Network, Port, Router } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
 import { bandwidthRows } from './bandwidth.ts'
 import { dhcpFor, dhcpRows } from './dhcp.ts'
-import { namePortOf, nameRows, namesOf } from './dns.ts'
+import { dnsPortTag, dnsRows, dnsRowTag } from './dns.ts'
 import { isolationRows } from './isolation.ts'
 import { balancerMarks } from './load-balancers.ts'
 import { metadataRows } from './metadata.ts'
-import { marksOf, wireRow } from './ports.ts'
-import { doorRows, routerRows } from './routers.ts'
+import { localnetPortRow, marksOf } from './ports.ts'
+import { routerRows, switchRouterPortRows } from './routers.ts'
 import { groupRows } from './security-groups.ts'
 
 /** Name of the database. */
@@ -81,7 +81,7 @@ export const NORTHBOUND_COLUMNS = {
 } as const
 
 /** All desired northbound rows on `node`. */
-export function northboundRows(wanted: Wanted, node: string): readonly Row[] {
+export function northboundRows(wanted: DesiredNetworking, node: string): readonly Row[] {
   const { groups, networks, routers } = wanted
   return [
     ...networks.flatMap((network) => networkRows(network, routers)),
@@ -96,7 +96,7 @@ export function northboundRows(wanted: Wanted, node: string): readonly Row[] {
  */
 export function changingNetworks(
   tables: OvsTables,
-  { absent, networks, routers }: Wanted,
+  { absent, networks, routers }: DesiredNetworking,
 ): ReadonlySet<string> {
   const keys = new Set(
     [
@@ -105,8 +105,8 @@ export function changingNetworks(
     ].map(String),
   )
   const replaced = [...(tables.get('Logical_Switch')?.values() ?? [])]
-    .filter((row) => keys.has(textsByKey(row.other_config).get('requested-tnl-key') ?? ''))
-    .flatMap((row) => textsByKey(row.external_ids).get(UID_KEY) ?? [])
+    .filter((row) => keys.has(decodeStringMap(row.other_config).get('requested-tnl-key') ?? ''))
+    .flatMap((row) => decodeStringMap(row.external_ids).get(UID_KEY) ?? [])
   return new Set([...networks.map(({ uid }) => uid), ...absent, ...replaced])
 }
 
@@ -119,19 +119,19 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
   )
   const inside = [
     ...ports.map((port) => portRow(network, port)),
-    ...doorRows(uid, routers),
+    ...switchRouterPortRows(uid, routers),
     ...metadataRows(network),
-    ...(physical ? [{ ...wireRow(`${uid}/wire`, physical), network: uid }] : []),
+    ...(physical ? [{ ...localnetPortRow(`${uid}/wire`, physical), network: uid }] : []),
   ]
   const other_config = {
     'requested-tnl-key': String(key),
     ...(physical === undefined && { 'interconn-ts': uid }),
   }
-  const names = nameRows(network)
+  const names = dnsRows(network)
   const limits = bandwidthRows(network)
   const near = nearRouters(uid, routers)
   const links = {
-    ports: [...marksOf(inside), ...(names.length > 0 ? [namePortOf(uid)] : [])],
+    ports: [...marksOf(inside), ...(names.length > 0 ? [dnsPortTag(uid)] : [])],
     load_balancer: near.flatMap((router) => balancerMarks(router)),
     qos_rules: marksOf(limits),
     dns_records: nearNames(network, near),
@@ -164,7 +164,7 @@ function nearRouters(uid: string, routers: readonly Router[]): readonly Omit<Rou
 function nearNames(network: Network, near: readonly Omit<Router, 'peers'>[]): readonly string[] {
   const all = near.flatMap(({ interfaces }) => interfaces.map((one) => one.network))
   return [network, ...all].flatMap(({ spec, uid }) =>
-    spec.domain === undefined ? [] : namesOf(uid),
+    spec.domain === undefined ? [] : dnsRowTag(uid),
   )
 }
 

@@ -4,7 +4,7 @@
  */
 import type { Router } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
-import { derivedMac, routeRows, routerPortRow, withoutLength } from './ports.ts'
+import { derivedMac, routeRows, routerPortRow, stripPrefixLength } from './ports.ts'
 
 /** Both ends of every peering link, lower number first. Not visible elsewhere. */
 const ENDS = [
@@ -26,7 +26,7 @@ export function peerRows({ peers, spec, uid }: Router): PeerRows {
     const name = portOf(uid, peer.uid)
     const port = routerPortRow(name, derivedMac('peer', spec.key), own!)
     const subnets = peer.interfaces.flatMap(({ network }) => network.spec.subnets)
-    const hops = other!.map(withoutLength)
+    const hops = other!.map(stripPrefixLength)
     const routes = subnets.flatMap(({ cidr }) => routeRows(uid, cidr, hops))
     return {
       port: { ...port, columns: { ...port.columns, peer: [portOf(peer.uid, uid)] } },

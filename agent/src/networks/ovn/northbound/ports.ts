@@ -18,7 +18,7 @@ export function derivedMac(role: keyof typeof ROLES, key: number): string {
 }
 
 /** The port of a switch that leads to a port of a router. */
-export function doorRow(uid: string, routerPort: string, key?: number): Row {
+export function switchRouterPortRow(uid: string, routerPort: string, key?: number): Row {
   const number = key === undefined ? {} : { 'requested-tnl-key': String(key) }
   const options = { 'router-port': routerPort, ...number }
   const columns = { name: uid, type: 'router', addresses: ['router'], options }
@@ -26,7 +26,7 @@ export function doorRow(uid: string, routerPort: string, key?: number): Row {
 }
 
 /** The switch port that leads to a physical network. */
-export function wireRow(
+export function localnetPortRow(
   uid: string,
   wire: { readonly bridge: string; readonly vlanId: number },
 ): Row {
@@ -59,7 +59,7 @@ export function routeRows(
   hops: readonly string[],
 ): readonly Row[] {
   return hops
-    .filter((hop) => isIP(hop) === isIP(withoutLength(destination)))
+    .filter((hop) => isIP(hop) === isIP(stripPrefixLength(destination)))
     .map((nexthop) => ({
       table: 'Logical_Router_Static_Route',
       uid: `${router}/${destination}/${nexthop}`,
@@ -68,7 +68,7 @@ export function routeRows(
 }
 
 /** "10.1.0.1" of "10.1.0.1/24". */
-export function withoutLength(cidr: string): string {
+export function stripPrefixLength(cidr: string): string {
   return cidr.replace(/\/.*/, '')
 }
 

@@ -1,11 +1,11 @@
 /** Builds the OVN northbound rows of distributed routers: each node routes for its own guests. */
 
-import type { Interface, Router } from '../desired-state.ts'
+import type { Router, RouterInterface } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
-import { exitRoutes, exitRows, joinEndRow, joinRows } from './gateways.ts'
+import { gatewayRoutes, gatewayRows, transitNetworkRows, transitPortRow } from './gateways.ts'
 import { balancedAddresses, balancerRows } from './load-balancers.ts'
 import { peerRows } from './peering.ts'
-import { doorRow, marksOf, routerPortRow } from './ports.ts'
+import { marksOf, routerPortRow, switchRouterPortRow } from './ports.ts'
 
 /** The longest that a running guest waits to learn of a new IPv6 router. */
 const ADVERTISEMENT_SECONDS = 15
@@ -17,10 +17,10 @@ export function routerRows(router: Router, node: string): readonly Row[] {
   const links = peerRows(router)
   const ports = [
     ...interfaces.map((each) => interfaceRow(router, each)),
-    ...(exit ? [joinEndRow(uid, exit, 'inner')] : []),
+    ...(exit ? [transitPortRow(uid, exit, 'inner')] : []),
     ...links.ports,
   ]
-  const routes = [...(exit ? exitRoutes(uid) : []), ...links.routes]
+  const routes = [...(exit ? gatewayRoutes(uid) : []), ...links.routes]
   const columns = { name: uid, options: { 'requested-tnl-key': String(key) } }
   return [
     {
@@ -32,24 +32,24 @@ export function routerRows(router: Router, node: string): readonly Row[] {
     ...ports,
     ...routes,
     ...balancerRows(router),
-    ...(exit ? joinRows(uid, exit, node) : []),
-    ...(exit?.node === node ? exitRows(router, exit) : []),
+    ...(exit ? transitNetworkRows(uid, exit, node) : []),
+    ...(exit?.node === node ? gatewayRows(router, exit) : []),
   ]
 }
 
 /** Ports of routers in the switch of the network `uid`. */
-export function doorRows(uid: string, routers: readonly Router[]): readonly Row[] {
+export function switchRouterPortRows(uid: string, routers: readonly Router[]): readonly Row[] {
   return routers.flatMap((router) =>
     router.interfaces
       .filter(({ network }) => network.uid === uid)
       .map(({ spec }) => {
         const name = nameOf(router.uid, uid)
-        return { ...doorRow(`${name}/door`, name, spec.key), network: uid }
+        return { ...switchRouterPortRow(`${name}/door`, name, spec.key), network: uid }
       }),
   )
 }
 
-function interfaceRow(router: Router, { network, spec }: Interface): Row {
+function interfaceRow(router: Router, { network, spec }: RouterInterface): Row {
   const { macAddress } = spec
   const addresses = [...spec.addresses, ...balancedAddresses(router, network.uid)]
   // Guests learn their IPv6 default route only from these advertisements. SLAAC stays off.

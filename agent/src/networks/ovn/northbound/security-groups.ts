@@ -1,9 +1,9 @@
 /** Security groups as rows of OVN's northbound database. */
 import { isIPv4 } from 'node:net'
 import type { GroupRuleSpec } from '@keelson/shared/node-items'
-import type { Group } from '../desired-state.ts'
+import type { DesiredSecurityGroup } from '../desired-state.ts'
 import type { Row } from '../rows.ts'
-import { marksOf, withoutLength } from './ports.ts'
+import { marksOf, stripPrefixLength } from './ports.ts'
 
 /** Priorities of what is let through, and of the rest. */
 const ALLOWED = 1002
@@ -23,7 +23,7 @@ const DHCP: Readonly<Record<Side, string>> = {
 }
 
 /** All security groups on a node, and the default-deny rules that they imply. */
-export function groupRows(groups: readonly Group[]): readonly Row[] {
+export function groupRows(groups: readonly DesiredSecurityGroup[]): readonly Row[] {
   // Without egress rules, all outbound traffic is allowed.
   const limiting = groups.filter(({ rules }) =>
     rules.some(({ direction }) => direction === 'Egress'),
@@ -35,7 +35,7 @@ export function groupRows(groups: readonly Group[]): readonly Row[] {
   ]
 }
 
-function rowsOfGroup({ ports, rules, uid }: Group): readonly Row[] {
+function rowsOfGroup({ ports, rules, uid }: DesiredSecurityGroup): readonly Row[] {
   const name = `group_${uid.replaceAll(/\W/g, '_')}`
   const parts = rules.flatMap((rule, index) => partsOf(rule, `${name}_${index}`))
   const acls = parts.map(({ rule, ...part }) =>
@@ -55,7 +55,7 @@ interface RulePart {
 
 function partsOf(rule: GroupRuleSpec, name: string) {
   return ([4, 6] as const).flatMap((version) => {
-    const peers = rule.peers?.filter((peer) => isIPv4(withoutLength(peer)) === (version === 4))
+    const peers = rule.peers?.filter((peer) => isIPv4(stripPrefixLength(peer)) === (version === 4))
     return peers?.length === 0 ? [] : [{ name: `${name}_${version}`, rule, version, peers }]
   })
 }
@@ -73,7 +73,7 @@ function matchOf(rule: GroupRuleSpec, { name, peers, version }: RulePart): strin
 }
 
 /** Drops what no rule of any group lets through. */
-function closedRows(side: Side, groups: readonly Group[]): readonly Row[] {
+function closedRows(side: Side, groups: readonly DesiredSecurityGroup[]): readonly Row[] {
   const ports = [...new Set(groups.flatMap((group) => group.ports))]
   if (ports.length === 0) return []
   const name = `closed_${side}`

@@ -8,12 +8,12 @@ import { sameData } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { startRunner } from '../../../reconcile/index.ts'
 import { createOvnDriver } from '../driver.ts'
-import type { AgentHost, Document, Told } from './hosts.ts'
+import type { TestAgentConfig, TestAgentInput, TestAgentReport } from './hosts.ts'
 
-const host = JSON.parse(process.argv[2]!) as AgentHost
+const node = JSON.parse(process.argv[2]!) as TestAgentConfig
 const log = { debug() {}, info() {}, warn() {} }
 const parts = {
-  ...host,
+  ...node,
   runner: createLocalRunner(),
   datapath: () => 'netdev',
   clusterId: () => 'c1',
@@ -25,7 +25,7 @@ const runner = startRunner([(context) => createOvnDriver(parts, context)], {
   onChange: () => undefined,
 })
 let document = 0
-let said: Told | undefined
+let said: TestAgentReport | undefined
 setInterval(() => {
   const told = { document, observed: runner.observed(), kinds: runner.capabilities() }
   if (said && sameData(said, told)) return
@@ -33,7 +33,7 @@ setInterval(() => {
   process.send?.(told)
 }, 20)
 process.on('message', (message) => {
-  const { items, number } = message as Document
+  const { items, number } = message as TestAgentInput
   document = number
   runner.offer(items)
 })

@@ -6,35 +6,35 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import { createTestSwitch, type TestSwitch } from '../../bridges/switch-fixture.ts'
-import type { NetworksHost } from '../driver.ts'
+import type { OvnDriverDeps } from '../driver.ts'
 import { type Guest, type GuestOptions, plugGuest } from './guests.ts'
 import { createNamespace, endProcess, type Namespace } from './namespaces.ts'
 
 /** The node settings of an agent process. */
-export type AgentHost = Pick<
-  NetworksHost,
+export type TestAgentConfig = Pick<
+  OvnDriverDeps,
   'node' | 'stateDirectory' | 'runDirectory' | 'switchSocket'
 >
 
 /** The desired state sent to an agent. */
-export interface Document {
+export interface TestAgentInput {
   readonly number: number
   readonly items: readonly DesiredItem[]
 }
 
 /** An agent's report. */
-export interface Told {
+export interface TestAgentReport {
   /** Number of the agent's latest desired state. */
   readonly document: number
   readonly observed: readonly ObservedItem[]
   readonly kinds: readonly string[]
 }
 
-const NOTHING: Told = { document: 0, observed: [], kinds: [] }
+const NOTHING: TestAgentReport = { document: 0, observed: [], kinds: [] }
 const PATIENCE_MS = 300_000
 
 /** A test node. */
-export interface TestHost extends AgentHost {
+export interface TestNode extends TestAgentConfig {
   readonly tunnelAddress: string
   readonly vswitch: TestSwitch
   /** A directory with programs that its agent prefers; there are none yet. */
@@ -44,7 +44,7 @@ export interface TestHost extends AgentHost {
   /** Returns when its agent is done with everything that it should do. */
   settled(): Promise<void>
   /** What its agent said last. */
-  told(): Told
+  told(): TestAgentReport
   /** As `kill -9`. */
   killAgent(): Promise<void>
   plug(guest: GuestOptions): Promise<Guest>
@@ -60,39 +60,39 @@ export interface TestHost extends AgentHost {
 }
 
 /** Interconnected test nodes. */
-export interface TestHosts {
-  readonly hosts: readonly TestHost[]
+export interface TestNodes {
+  readonly hosts: readonly TestNode[]
   /** Sends each node a desired state, and resolves when all have applied it. */
-  want(itemsOf: (host: TestHost) => readonly DesiredItem[]): Promise<void>
+  want(itemsOf: (node: TestNode) => readonly DesiredItem[]): Promise<void>
   stop(): Promise<void>
 }
 
 /** Creates nodes h1, h2, … with Open vSwitch, but no agent yet. */
-export async function createTestHosts(count: number): Promise<TestHosts> {
+export async function createTestNodes(count: number): Promise<TestNodes> {
   const wire = await createNamespace()
   await wire.run('ip', 'link', 'add', 'wire', 'mtu', '1600', 'type', 'bridge')
   await wire.run('ip', 'link', 'set', 'wire', 'up')
   const numbers = Array.from({ length: count }, (_, index) => index + 1)
-  const hosts = await Promise.all(numbers.map((number) => createTestHost(number, wire)))
+  const hosts = await Promise.all(numbers.map((number) => createTestNode(number, wire)))
   return {
     hosts,
     async want(itemsOf) {
-      for (const host of hosts) host.want(itemsOf(host))
-      await Promise.all(hosts.map((host) => host.settled()))
+      for (const node of hosts) node.want(itemsOf(node))
+      await Promise.all(hosts.map((node) => node.settled()))
     },
     async stop() {
-      await Promise.all(hosts.map((host) => host.stop()))
+      await Promise.all(hosts.map((node) => node.stop()))
       await wire.stop()
     },
   }
 }
 
-async function createTestHost(number: number, wire: Namespace): Promise<TestHost> {
+async function createTestNode(number: number, wire: Namespace): Promise<TestNode> {
   const vswitch = await createTestSwitch()
   const directory = mkdtempSync(join(tmpdir(), 'keelson-networks-'))
   const node = `h${number}`
   const tunnelAddress = `10.77.0.${number}`
-  const agentHost: AgentHost = {
+  const agentNode: TestAgentConfig = {
     node,
     switchSocket: vswitch.socket,
     stateDirectory: join(directory, 'state'),
@@ -110,7 +110,7 @@ async function createTestHost(number: number, wire: Namespace): Promise<TestHost
   vswitch.ip('link', 'set', 'eth0', 'up')
   await wire.run('ip', 'link', 'set', node, 'mtu', '1600', 'master', 'wire', 'up')
 
-  const daemons = () => daemonsIn(agentHost.runDirectory)
+  const daemons = () => daemonsIn(agentNode.runDirectory)
   async function killAgent(): Promise<void> {
     if (agent) await endProcess(agent)
     agent = undefined
@@ -123,8 +123,8 @@ async function createTestHost(number: number, wire: Namespace): Promise<TestHost
     await vswitch.kill('server')
   }
 
-  const host: TestHost = {
-    ...agentHost,
+  const host: TestNode = {
+    ...agentNode,
     tunnelAddress,
     vswitch,
     programs,
@@ -132,13 +132,13 @@ async function createTestHost(number: number, wire: Namespace): Promise<TestHost
     killAgent,
     crash,
     want(items) {
-      agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(agentHost)], {
+      agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(agentNode)], {
         execArgv: [],
         env,
       }).on('message', (message) => {
-        told = message as Told
+        told = message as TestAgentReport
       })
-      agent.send({ number: ++document, items } satisfies Document)
+      agent.send({ number: ++document, items } satisfies TestAgentInput)
     },
     told: () => told,
     async settled() {
@@ -148,7 +148,7 @@ async function createTestHost(number: number, wire: Namespace): Promise<TestHost
         if (Date.now() > endsAt) throw new Error(`${node} is not done: ${JSON.stringify(told)}`)
     },
     async written() {
-      const remote = `--db=unix:${join(agentHost.runDirectory, 'nb.sock')}`
+      const remote = `--db=unix:${join(agentNode.runDirectory, 'nb.sock')}`
       return wire.run('ovn-nbctl', remote, 'get', 'NB_Global', '.', 'nb_cfg')
     },
     async plug(options) {
@@ -194,7 +194,7 @@ async function createTestHost(number: number, wire: Namespace): Promise<TestHost
 }
 
 /** Gives both nodes a bridge to the same physical network. */
-export function connectBridges(one: TestHost, other: TestHost): void {
+export function connectBridges(one: TestNode, other: TestNode): void {
   const peer = ['peer', 'name', 'street', 'netns', String(other.vswitch.pid)]
   one.vswitch.ip('link', 'add', 'street', 'type', 'veth', ...peer)
   for (const { vswitch } of [one, other]) {

@@ -1,14 +1,14 @@
 /** Builds router and security group items for tests. */
 import type { DesiredItem } from '@keelson/shared/model'
-import type { ExitSpec, GroupRuleSpec, RouterSpec } from '@keelson/shared/node-items'
-import type { HostName } from './tenants.ts'
+import type { GroupRuleSpec, NatGatewaySpec, RouterSpec } from '@keelson/shared/node-items'
+import type { TestNodeRef } from './tenants.ts'
 
 /** A router between networks: the first has 10.1.0.0, the second 10.2.0.0. */
 export function routerItem(
   key: number,
   networks: readonly { readonly uid: string }[],
-  { node }: HostName,
-  exit?: ExitSpec,
+  { node }: TestNodeRef,
+  exit?: NatGatewaySpec,
   more: Pick<RouterSpec, 'balancers' | 'peers'> = {},
 ): DesiredItem {
   const interfaces = networks.map(({ uid }, index) => ({
@@ -23,7 +23,7 @@ export function routerItem(
 }
 
 /** A NAT gateway to 192.0.2.1 over the bridge "br-ext", with one floating IP. */
-export function exitBy({ node, tunnelAddress }: HostName, joinKey: number): ExitSpec {
+export function gatewayVia({ node, tunnelAddress }: TestNodeRef, joinKey: number): NatGatewaySpec {
   return {
     node,
     tunnelAddress,

@@ -2,10 +2,10 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import type { DhcpSpec, NetworkSpec, PortSpec } from '@keelson/shared/node-items'
 import type { Guest } from './guests.ts'
-import type { TestHost } from './hosts.ts'
+import type { TestNode } from './hosts.ts'
 
 /** Identifies a node in items. */
-export type HostName = Pick<TestHost, 'node' | 'tunnelAddress'>
+export type TestNodeRef = Pick<TestNode, 'node' | 'tunnelAddress'>
 
 /** A tenant with one network. */
 export interface TestTenant {
@@ -13,11 +13,11 @@ export interface TestTenant {
   /** Uid of the network. */
   readonly uid: string
   /** The network item for a node. */
-  network(host: HostName, rest?: Partial<NetworkSpec>): DesiredItem
+  network(node: TestNodeRef, rest?: Partial<NetworkSpec>): DesiredItem
   /** The port on `host` that has address `number` in both subnets. */
-  port(number: number, host: HostName, rest?: Partial<PortSpec>): DesiredItem
+  port(number: number, node: TestNodeRef, rest?: Partial<PortSpec>): DesiredItem
   /** Plugs the guest of a port in; its addresses are set unless it has to ask for them. */
-  plug(number: number, host: TestHost, asksForAddress?: boolean): Promise<Guest>
+  plug(number: number, node: TestNode, asksForAddress?: boolean): Promise<Guest>
 }
 
 const DHCP: DhcpSpec = {
@@ -36,12 +36,12 @@ export function createTenant(name: string, key: number, part = 1): TestTenant {
   return {
     name,
     uid,
-    network(host, rest) {
+    network(node, rest) {
       const spec: NetworkSpec = {
         name,
         key,
-        node: host.node,
-        tunnelAddress: host.tunnelAddress,
+        node: node.node,
+        tunnelAddress: node.tunnelAddress,
         mtuBytes: 1442,
         allowSpoofing: false,
         isolatePorts: false,
@@ -53,21 +53,21 @@ export function createTenant(name: string, key: number, part = 1): TestTenant {
       }
       return { kind: 'network', uid, intent: 'Present', spec }
     },
-    port(number, host, rest) {
+    port(number, node, rest) {
       const spec: PortSpec = {
         network: uid,
         name: `${name}-${number}`,
         key: number,
         macAddress: macOf(number),
         addresses: [`10.${part}.0.${number}`, `fd00:${part}::${number}`],
-        node: host.node,
-        tunnelAddress: host.tunnelAddress,
+        node: node.node,
+        tunnelAddress: node.tunnelAddress,
         ...rest,
       }
       return { kind: 'port', uid: uidOf(number), intent: 'Present', spec }
     },
-    plug: (number, host, asksForAddress = false) =>
-      host.plug({
+    plug: (number, node, asksForAddress = false) =>
+      node.plug({
         addresses: [],
         name: `${name}-${number}`,
         port: uidOf(number),

@@ -2,10 +2,18 @@
 import { isLinked } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { expectError } from '../../pools/conformance/harness.ts'
-import { isHealthy, MIB, type Pair, reconcileUntil, stateOf, TEXT, want } from './harness.ts'
+import {
+  isHealthy,
+  MIB,
+  type ReplicaPair,
+  reconcileUntil,
+  setDesiredConfig,
+  stateOf,
+  TEXT,
+} from './harness.ts'
 
 /** Cuts, split brains, replacements, lost metadata. */
-export function describeFailures(current: () => Pair): void {
+export function describeFailures(current: () => ReplicaPair): void {
   describe('a pair of replicas', () => {
     it('works on while the other host is away, and brings it up to date afterwards', async () => {
       const pair = await startedPair(current())
@@ -32,7 +40,7 @@ export function describeFailures(current: () => Pair): void {
       await pair.h.setNetwork(false)
       await reconcileUntil(pair, 'noticed', () => stateOf(pair, 1).peers[0]?.disk === 'DUnknown')
       await first.write(stateOf(pair, 0), 0, 'first')
-      want(pair, 1, {}, { primary: true })
+      setDesiredConfig(pair, 1, {}, { primary: true })
       await reconcileUntil(pair, 'both primary', () => stateOf(pair, 1).role === 'Primary')
       await second.write(stateOf(pair, 1), 0, 'other')
       await pair.h.setNetwork(true)
@@ -44,9 +52,9 @@ export function describeFailures(current: () => Pair): void {
       expect(await first.read(stateOf(pair, 0), 0, 5)).toBe('first')
       expect(await second.read(stateOf(pair, 1), 0, 5)).toBe('other')
 
-      want(pair, 1, {}, { primary: false, discardChanges: true })
+      setDesiredConfig(pair, 1, {}, { primary: false, discardChanges: true })
       await reconcileUntil(pair, 'resolved', () => isHealthy(pair))
-      want(pair, 1, {}, { discardChanges: false })
+      setDesiredConfig(pair, 1, {}, { discardChanges: false })
       await moveTo(pair, 1)
       expect(await second.read(stateOf(pair, 1), 0, 5)).toBe('first')
     })
@@ -55,15 +63,15 @@ export function describeFailures(current: () => Pair): void {
       const pair = await startedPair(current())
       const [first, second] = pair.h.hosts
       const shared = { twoPrimariesUntil: pair.h.now() + 600_000, primary: true }
-      for (const host of [0, 1] as const) want(pair, host, {}, shared)
+      for (const node of [0, 1] as const) setDesiredConfig(pair, node, {}, shared)
       await reconcileUntil(pair, 'both primary', () => stateOf(pair, 1).role === 'Primary')
       await pair.h.setNetwork(false)
-      const isApart = (host: 0 | 1) => stateOf(pair, host).peers[0]?.disk === 'DUnknown'
+      const isApart = (node: 0 | 1) => stateOf(pair, node).peers[0]?.disk === 'DUnknown'
       await reconcileUntil(pair, 'noticed', () => isApart(0) && isApart(1))
       await first.write(stateOf(pair, 0), 0, 'first')
       // The one that has written is not in use either: it must not be the one that follows.
-      for (const host of [0, 1] as const)
-        want(pair, host, {}, { twoPrimariesUntil: 0, primary: false })
+      for (const node of [0, 1] as const)
+        setDesiredConfig(pair, node, {}, { twoPrimariesUntil: 0, primary: false })
       await reconcileUntil(pair, 'let go', () => stateOf(pair, 1).role === 'Secondary')
       await pair.h.setNetwork(true)
       await reconcileUntil(pair, 'together', () => isHealthy(pair))
@@ -78,9 +86,9 @@ export function describeFailures(current: () => Pair): void {
       await second.driver.removeResource(pair.wanted[1].uid)
       const numbers = { nodeId: 2, minor: 1007, port: 7107 }
       const disk = await second.createDisk(40 * MIB)
-      want(pair, 1, { ...numbers, disk })
+      setDesiredConfig(pair, 1, { ...numbers, disk })
       const peers = pair.wanted[0].replication.peers.map((peer) => ({ ...peer, ...numbers }))
-      want(pair, 0, {}, { peers })
+      setDesiredConfig(pair, 0, {}, { peers })
       await reconcileUntil(pair, 'copied', () => isHealthy(pair))
       expect(stateOf(pair, 1).kernelDevice).toBe('/dev/drbd1007')
       await moveTo(pair, 1)
@@ -90,12 +98,12 @@ export function describeFailures(current: () => Pair): void {
     it('keeps the data of a parked replica, which follows again when it is wanted', async () => {
       const pair = await startedPair(current())
       const [first, second] = pair.h.hosts
-      want(pair, 1, {}, { parked: true })
+      setDesiredConfig(pair, 1, {}, { parked: true })
       await reconcileUntil(pair, 'parked', () => second.driver.lacks(pair.wanted[1]) === undefined)
       expect(stateOf(pair, 1)).toMatchObject({ disk: 'Unconfigured', peers: [] })
       await first.write(stateOf(pair, 0), 0, TEXT)
       expect(stateOf(pair, 0).peers[0]?.connection).not.toBe('Connected')
-      want(pair, 1, {}, { parked: false })
+      setDesiredConfig(pair, 1, {}, { parked: false })
       await reconcileUntil(pair, 'followed', () => isHealthy(pair))
       await moveTo(pair, 1)
       expect(await second.read(stateOf(pair, 1), 0, TEXT.length)).toBe(TEXT)
@@ -105,24 +113,27 @@ export function describeFailures(current: () => Pair): void {
       const pair = await startedPair(current())
       const { driver } = pair.h.hosts[1]
       await driver.removeResource(pair.wanted[1].uid)
-      want(pair, 1, { provisioned: true, disk: await pair.h.hosts[1].createDisk(40 * MIB) })
+      setDesiredConfig(pair, 1, {
+        provisioned: true,
+        disk: await pair.h.hosts[1].createDisk(40 * MIB),
+      })
       await expectError(driver.ensureResource(pair.wanted[1]), { code: 'DATA_LOSS' })
     })
   })
 }
 
 /** The first node uses the volume, and both replicas are in sync. */
-async function startedPair(pair: Pair): Promise<Pair> {
-  want(pair, 0, {}, { primary: true })
+async function startedPair(pair: ReplicaPair): Promise<ReplicaPair> {
+  setDesiredConfig(pair, 0, {}, { primary: true })
   await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
   return pair
 }
 
 /** Switches the volume's use from one node to the other. */
-async function moveTo(pair: Pair, host: 0 | 1): Promise<void> {
-  const other = host === 0 ? 1 : 0
-  want(pair, other, {}, { primary: false })
+async function moveTo(pair: ReplicaPair, node: 0 | 1): Promise<void> {
+  const other = node === 0 ? 1 : 0
+  setDesiredConfig(pair, other, {}, { primary: false })
   await reconcileUntil(pair, 'demoted', () => stateOf(pair, other).role === 'Secondary')
-  want(pair, host, {}, { primary: true })
-  await reconcileUntil(pair, 'promoted', () => stateOf(pair, host).role === 'Primary')
+  setDesiredConfig(pair, node, {}, { primary: true })
+  await reconcileUntil(pair, 'promoted', () => stateOf(pair, node).role === 'Primary')
 }

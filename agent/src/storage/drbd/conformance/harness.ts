@@ -6,7 +6,7 @@ import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver
 
 /** The nodes of one test, initially without resources. */
 export interface ReplicationHarness {
-  readonly hosts: readonly [ReplicationHost, ReplicationHost]
+  readonly hosts: readonly [ReplicationNode, ReplicationNode]
   /** Blocks or restores all traffic between the two nodes. */
   setNetwork(connected: boolean): Promise<void>
   /**
@@ -22,7 +22,7 @@ export interface ReplicationHarness {
 }
 
 /** One node. */
-export interface ReplicationHost {
+export interface ReplicationNode {
   readonly name: string
   /** Address for replication. */
   readonly address: string
@@ -45,21 +45,21 @@ export const MIB = 1024 * 1024
 export const TEXT = 'the beam that ties the frame to the keel'
 
 /** What a test works with; new for each test. */
-export interface Pair {
+export interface ReplicaPair {
   readonly h: ReplicationHarness
   /** The latest desired configurations of the two nodes. */
   readonly wanted: [ResourceConfig, ResourceConfig]
 }
 
 /** Changes the desired configuration on one node. */
-export function want(
-  pair: Pair,
-  host: 0 | 1,
+export function setDesiredConfig(
+  pair: ReplicaPair,
+  node: 0 | 1,
   change: Partial<ResourceConfig>,
   replication: Partial<ResourceConfig['replication']> = {},
 ): void {
-  const before = pair.wanted[host]
-  pair.wanted[host] = {
+  const before = pair.wanted[node]
+  pair.wanted[node] = {
     ...before,
     ...change,
     replication: { ...before.replication, ...replication },
@@ -67,25 +67,25 @@ export function want(
 }
 
 /** The state of the pair's resource on one node; fails if there is none. */
-export function stateOf(pair: Pair, host: 0 | 1): ResourceState {
-  const state = findState(pair, host)
-  if (state === undefined) throw new Error(`${pair.h.hosts[host].name} has no resource`)
+export function stateOf(pair: ReplicaPair, node: 0 | 1): ResourceState {
+  const state = findState(pair, node)
+  if (state === undefined) throw new Error(`${pair.h.hosts[node].name} has no resource`)
   return state
 }
 
 /** The state of the pair's resource on one node, or undefined. */
-export function findState(pair: Pair, host: 0 | 1): ResourceState | undefined {
-  return pair.h.hosts[host].driver.list()?.get(pair.wanted[host].uid)
+export function findState(pair: ReplicaPair, node: 0 | 1): ResourceState | undefined {
+  return pair.h.hosts[node].driver.list()?.get(pair.wanted[node].uid)
 }
 
 /** Waits until `isTrue`; each node reconciles its resource between checks. */
-export async function reconcileUntil(pair: Pair, what: string, isTrue: () => boolean) {
+export async function reconcileUntil(pair: ReplicaPair, what: string, isTrue: () => boolean) {
   let problem: unknown
   for (let turn = 0; turn < pair.h.patience; turn++) {
-    for (const [index, host] of pair.h.hosts.entries()) {
+    for (const [index, node] of pair.h.hosts.entries()) {
       const config = pair.wanted[index as 0 | 1]
-      if (host.driver.list() === undefined || host.driver.lacks(config) === undefined) continue
-      await host.driver.ensureResource(config).catch((error) => {
+      if (node.driver.list() === undefined || node.driver.lacks(config) === undefined) continue
+      await node.driver.ensureResource(config).catch((error) => {
         problem = error
       })
     }
@@ -99,12 +99,12 @@ export async function reconcileUntil(pair: Pair, what: string, isTrue: () => boo
 }
 
 /** Both nodes are reconciled and connected, and their data is in sync and usable. */
-export function isHealthy(pair: Pair): boolean {
-  return ([0, 1] as const).every((host) => {
-    const state = findState(pair, host)
+export function isHealthy(pair: ReplicaPair): boolean {
+  return ([0, 1] as const).every((node) => {
+    const state = findState(pair, node)
     const peer = state?.peers[0]
     return (
-      pair.h.hosts[host].driver.lacks(pair.wanted[host]) === undefined &&
+      pair.h.hosts[node].driver.lacks(pair.wanted[node]) === undefined &&
       state?.disk === 'UpToDate' &&
       peer?.connection === 'Connected' &&
       peer.disk === 'UpToDate' &&
@@ -113,11 +113,11 @@ export function isHealthy(pair: Pair): boolean {
   })
 }
 
-function describePair(pair: Pair): string {
-  const lines = ([0, 1] as const).map((host) => {
-    const { name, driver } = pair.h.hosts[host]
-    const lack = driver.list() && driver.lacks(pair.wanted[host])
-    return `${name}: lacks ${lack}; ${JSON.stringify(findState(pair, host))}`
+function describePair(pair: ReplicaPair): string {
+  const lines = ([0, 1] as const).map((node) => {
+    const { name, driver } = pair.h.hosts[node]
+    const lack = driver.list() && driver.lacks(pair.wanted[node])
+    return `${name}: lacks ${lack}; ${JSON.stringify(findState(pair, node))}`
   })
   return lines.join('\n')
 }

@@ -5,11 +5,11 @@
 import { afterEach, beforeEach, describe } from 'vitest'
 import type { ReplicationDriver, ResourceConfig } from '../driver.ts'
 import { describeFailures } from './failures.ts'
-import { MIB, type Pair, type ReplicationHarness } from './harness.ts'
-import { describeLife } from './lifecycle.ts'
-import { describeOrders } from './operations.ts'
+import { MIB, type ReplicaPair, type ReplicationHarness } from './harness.ts'
+import { describeLifecycle } from './lifecycle.ts'
+import { describeReplicaOperations } from './operations.ts'
 
-export type { ReplicationHarness, ReplicationHost } from './harness.ts'
+export type { ReplicationHarness, ReplicationNode } from './harness.ts'
 
 /** Runs the suite; `setup` creates the nodes for each test. */
 export function replicationDriverConformance(
@@ -17,7 +17,7 @@ export function replicationDriverConformance(
   setup: () => Promise<ReplicationHarness>,
 ): void {
   describe(`${name} as a replication driver`, () => {
-    let pair: Pair
+    let pair: ReplicaPair
     beforeEach(async () => {
       const h = await setup()
       pair = { h, wanted: await newVolume(h) }
@@ -25,16 +25,16 @@ export function replicationDriverConformance(
     afterEach(() => pair.h.close())
     const current = () => pair
 
-    describeLife(current)
-    describeOrders(current)
+    describeLifecycle(current)
+    describeReplicaOperations(current)
     describeFailures(current)
   })
 }
 
 /** A new, unused 32 MiB volume whose two replicas start in sync. */
-export async function newVolume(h: ReplicationHarness): Promise<Pair['wanted']> {
+export async function newVolume(h: ReplicationHarness): Promise<ReplicaPair['wanted']> {
   const sizeBytes = 32 * MIB
-  const configs = h.hosts.map(async (host, index): Promise<ResourceConfig> => {
+  const configs = h.hosts.map(async (node, index): Promise<ResourceConfig> => {
     const peer = h.hosts[1 - index] as (typeof h.hosts)[0]
     const numbers = (number: number) => ({
       nodeId: number,
@@ -44,12 +44,12 @@ export async function newVolume(h: ReplicationHarness): Promise<Pair['wanted']> 
     return {
       uid: 'volume-a',
       name: 'data',
-      node: host.name,
+      node: node.name,
       ...numbers(index),
       sizeBytes,
-      disk: await host.createDisk(backingBytes(host.driver, sizeBytes)),
+      disk: await node.createDisk(backingBytes(node.driver, sizeBytes)),
       replication: {
-        address: host.address,
+        address: node.address,
         peers: [{ node: peer.name, address: peer.address, role: 'Diskful', ...numbers(1 - index) }],
         secret: 'a-secret-of-this-volume',
         protocol: 'C',
@@ -67,7 +67,7 @@ export async function newVolume(h: ReplicationHarness): Promise<Pair['wanted']> 
       },
     }
   })
-  return (await Promise.all(configs)) as Pair['wanted']
+  return (await Promise.all(configs)) as ReplicaPair['wanted']
 }
 
 /** Pools round in their own way; the suite's disks are a little larger than they must be. */

@@ -5,20 +5,20 @@ import {
   findState,
   isHealthy,
   MIB,
-  type Pair,
+  type ReplicaPair,
   reconcileUntil,
+  setDesiredConfig,
   stateOf,
   TEXT,
-  want,
 } from './harness.ts'
 
 /** Initial sync, roles, resizing and removal. */
-export function describeLife(current: () => Pair): void {
+export function describeLifecycle(current: () => ReplicaPair): void {
   describe('a pair of replicas', () => {
     it('begins as equal without copying, and carries what is written to the other host', async () => {
       const pair = current()
       const [first, second] = pair.h.hosts
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       const state = stateOf(pair, 0)
       expect(state).toMatchObject({ name: 'data', role: 'Primary', sizeBytes: 32 * MIB })
@@ -27,16 +27,16 @@ export function describeLife(current: () => Pair): void {
       const end = state.sizeBytes - TEXT.length
       await first.write(state, end, TEXT)
 
-      want(pair, 0, {}, { primary: false })
+      setDesiredConfig(pair, 0, {}, { primary: false })
       await reconcileUntil(pair, 'demoted', () => stateOf(pair, 0).role === 'Secondary')
-      want(pair, 1, {}, { primary: true })
+      setDesiredConfig(pair, 1, {}, { primary: true })
       await reconcileUntil(pair, 'promoted', () => stateOf(pair, 1).role === 'Primary')
       expect(await second.read(stateOf(pair, 1), end, TEXT.length)).toBe(TEXT)
     })
 
     it('is copied from the host that is told to begin', async () => {
       const pair = current()
-      want(pair, 0, {}, { firstSync: 'Full' })
+      setDesiredConfig(pair, 0, {}, { firstSync: 'Full' })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       expect(stateOf(pair, 0).role).toBe('Secondary')
     })
@@ -53,10 +53,10 @@ export function describeLife(current: () => Pair): void {
 
     it('keeps its role, data and path when the agents restart', async () => {
       const pair = current()
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       const before = stateOf(pair, 0)
-      for (const host of pair.h.hosts) await host.restartAgent()
+      for (const node of pair.h.hosts) await node.restartAgent()
       await reconcileUntil(pair, 'known again', () => isHealthy(pair))
       const { devicePath, kernelDevice, configHash } = before
       expect(stateOf(pair, 0)).toMatchObject({ role: 'Primary', devicePath, kernelDevice })
@@ -66,10 +66,10 @@ export function describeLife(current: () => Pair): void {
     it('is not taken from whoever has it open', async () => {
       const pair = current()
       const [first] = pair.h.hosts
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       const release = await first.hold(stateOf(pair, 0))
-      want(pair, 0, {}, { primary: false })
+      setDesiredConfig(pair, 0, {}, { primary: false })
       expect(first.driver.lacks(pair.wanted[0])).toMatch(/./)
       const inUse = { code: 'FAILED_PRECONDITION', reason: 'in-use' }
       await expectError(first.driver.ensureResource(pair.wanted[0]), inUse)
@@ -82,7 +82,7 @@ export function describeLife(current: () => Pair): void {
     it('grows in use when both disks have grown', async () => {
       const pair = current()
       const [first] = pair.h.hosts
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       await first.write(stateOf(pair, 0), 0, TEXT)
       await grow(pair, 64 * MIB)
@@ -98,23 +98,23 @@ export function describeLife(current: () => Pair): void {
       await grow(pair, 64 * MIB)
       await reconcileUntil(pair, 'grown', () => isHealthy(pair) && isGrown(pair))
       expect(stateOf(pair, 0).role).toBe('Secondary')
-      want(pair, 1, {}, { primary: true })
+      setDesiredConfig(pair, 1, {}, { primary: true })
       await reconcileUntil(pair, 'promoted', () => stateOf(pair, 1).role === 'Primary')
       await second.write(stateOf(pair, 1), 64 * MIB - TEXT.length, TEXT)
     })
 
     it('is let go of although it is to grow before the last growth was copied', async () => {
       const pair = current()
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
-      for (const index of [0, 1] as const) want(pair, index, {}, { syncPaused: true })
+      for (const index of [0, 1] as const) setDesiredConfig(pair, index, {}, { syncPaused: true })
       await reconcileUntil(pair, 'paused', () => isHealthy(pair))
       await grow(pair, 64 * MIB)
       await reconcileUntil(pair, 'grown', () => isGrown(pair))
       await grow(pair, 96 * MIB)
-      want(pair, 0, {}, { primary: false })
+      setDesiredConfig(pair, 0, {}, { primary: false })
       await reconcileUntil(pair, 'demoted', () => stateOf(pair, 0).role === 'Secondary')
-      for (const index of [0, 1] as const) want(pair, index, {}, { syncPaused: false })
+      for (const index of [0, 1] as const) setDesiredConfig(pair, index, {}, { syncPaused: false })
       await reconcileUntil(pair, 'grown again', () => isHealthy(pair) && isGrown(pair))
     })
 
@@ -132,7 +132,7 @@ export function describeLife(current: () => Pair): void {
   describe('held back writes', () => {
     it('go on when told, or by themselves when the time is over', async () => {
       const pair = current()
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       const { driver } = pair.h.hosts[0]
       const { uid } = pair.wanted[0]
@@ -149,14 +149,14 @@ export function describeLife(current: () => Pair): void {
 }
 
 /** Grows the disks on both nodes, and sets the volume's desired size to match. */
-async function grow(pair: Pair, sizeBytes: number): Promise<void> {
+async function grow(pair: ReplicaPair, sizeBytes: number): Promise<void> {
   for (const index of [0, 1] as const) {
     await pair.h.hosts[index].growDisk(pair.wanted[index].disk ?? '', sizeBytes + MIB)
-    want(pair, index, { sizeBytes })
+    setDesiredConfig(pair, index, { sizeBytes })
   }
 }
 
 /** The device has the desired size on both nodes. */
-function isGrown(pair: Pair): boolean {
+function isGrown(pair: ReplicaPair): boolean {
   return ([0, 1] as const).every((i) => stateOf(pair, i).sizeBytes === pair.wanted[i].sizeBytes)
 }

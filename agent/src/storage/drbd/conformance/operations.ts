@@ -3,30 +3,38 @@
  * online verify and an outdated replica.
  */
 import { describe, expect, it } from 'vitest'
-import { isHealthy, MIB, type Pair, reconcileUntil, stateOf, TEXT, want } from './harness.ts'
+import {
+  isHealthy,
+  MIB,
+  type ReplicaPair,
+  reconcileUntil,
+  setDesiredConfig,
+  stateOf,
+  TEXT,
+} from './harness.ts'
 
 /** Operations on healthy replicas. */
-export function describeOrders(current: () => Pair): void {
+export function describeReplicaOperations(current: () => ReplicaPair): void {
   describe('a healthy pair of replicas', () => {
     it('may be used by two hosts for a while, and by one afterwards', async () => {
       const pair = current()
       const [first, second] = pair.h.hosts
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       const twoPrimariesUntil = pair.h.now() + 40_000
-      want(pair, 0, {}, { twoPrimariesUntil })
-      want(pair, 1, {}, { twoPrimariesUntil, primary: true })
+      setDesiredConfig(pair, 0, {}, { twoPrimariesUntil })
+      setDesiredConfig(pair, 1, {}, { twoPrimariesUntil, primary: true })
       const areBoth = () =>
-        ([0, 1] as const).every((host) => stateOf(pair, host).role === 'Primary')
+        ([0, 1] as const).every((node) => stateOf(pair, node).role === 'Primary')
       await reconcileUntil(pair, 'both primary', areBoth)
       await first.write(stateOf(pair, 0), 0, TEXT)
       expect(await second.read(stateOf(pair, 1), 0, TEXT.length)).toBe(TEXT)
 
-      want(pair, 0, {}, { primary: false })
+      setDesiredConfig(pair, 0, {}, { primary: false })
       await reconcileUntil(pair, 'moved', () => stateOf(pair, 0).role === 'Secondary')
       await reconcileUntil(pair, 'time is over', () => pair.h.now() > twoPrimariesUntil + 2_000)
       await reconcileUntil(pair, 'healthy again', () => isHealthy(pair))
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       for (let turn = 0; turn < 5; turn++) {
         await reconcileUntil(pair, 'a look', () => true)
         await pair.h.pause()
@@ -37,15 +45,15 @@ export function describeOrders(current: () => Pair): void {
     it('is given up by a host that learns at once that its turn and the time of two are over', async () => {
       const pair = current()
       const shared = { twoPrimariesUntil: pair.h.now() + 600_000, primary: true }
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
-      want(pair, 0, {}, shared)
-      want(pair, 1, {}, shared)
-      const isPrimary = (host: 0 | 1) => stateOf(pair, host).role === 'Primary'
+      setDesiredConfig(pair, 0, {}, shared)
+      setDesiredConfig(pair, 1, {}, shared)
+      const isPrimary = (node: 0 | 1) => stateOf(pair, node).role === 'Primary'
       await reconcileUntil(pair, 'both primary', () => isPrimary(0) && isPrimary(1))
       const release = await pair.h.hosts[1].hold(stateOf(pair, 1))
-      want(pair, 0, {}, { twoPrimariesUntil: 0, primary: false })
-      want(pair, 1, {}, { twoPrimariesUntil: 0 })
+      setDesiredConfig(pair, 0, {}, { twoPrimariesUntil: 0, primary: false })
+      setDesiredConfig(pair, 1, {}, { twoPrimariesUntil: 0 })
       await reconcileUntil(pair, 'one is left', () => !isPrimary(0) && isHealthy(pair))
       expect(isPrimary(1)).toBe(true)
       await release()
@@ -53,12 +61,12 @@ export function describeOrders(current: () => Pair): void {
 
     it('is left to whoever uses it when the time of two is over, whatever they are told', async () => {
       const pair = current()
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       const shared = { twoPrimariesUntil: pair.h.now() + 40_000, primary: true }
-      want(pair, 0, {}, shared)
-      want(pair, 1, {}, shared)
-      const isPrimary = (host: 0 | 1) => stateOf(pair, host).role === 'Primary'
+      setDesiredConfig(pair, 0, {}, shared)
+      setDesiredConfig(pair, 1, {}, shared)
+      const isPrimary = (node: 0 | 1) => stateOf(pair, node).role === 'Primary'
       await reconcileUntil(pair, 'both primary', () => isPrimary(0) && isPrimary(1))
       const release = await pair.h.hosts[1].hold(stateOf(pair, 1))
       // The nodes get no new desired state, because the coordinator is down.
@@ -69,25 +77,25 @@ export function describeOrders(current: () => Pair): void {
 
     it('waits with copying until it may', async () => {
       const pair = current()
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       await pair.h.setNetwork(false)
       await reconcileUntil(pair, 'noticed', () => stateOf(pair, 0).peers[0]?.disk === 'DUnknown')
       await pair.h.hosts[0].write(stateOf(pair, 0), MIB, TEXT)
-      want(pair, 0, {}, { syncPaused: true })
+      setDesiredConfig(pair, 0, {}, { syncPaused: true })
       await reconcileUntil(pair, 'a look', () => true)
       await pair.h.setNetwork(true)
       const isWaiting = () => stateOf(pair, 0).peers[0]?.replication === 'PausedSyncS'
       await reconcileUntil(pair, 'waiting', isWaiting)
       expect(stateOf(pair, 0).peers[0]?.outOfSyncBytes).toBeGreaterThan(0)
-      want(pair, 0, {}, { syncPaused: false })
+      setDesiredConfig(pair, 0, {}, { syncPaused: false })
       await reconcileUntil(pair, 'copied', () => isHealthy(pair))
     })
 
     it('is compared once for each order', async () => {
       const pair = current()
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
-      want(pair, 0, {}, { verifyToken: 'one' })
+      setDesiredConfig(pair, 0, {}, { verifyToken: 'one' })
       expect(pair.h.hosts[0].driver.lacks(pair.wanted[0])).toMatch(/./)
       await reconcileUntil(pair, 'compared', () => isHealthy(pair))
       expect(stateOf(pair, 0).peers[0]?.outOfSyncBytes).toBe(0)
@@ -99,22 +107,22 @@ export function describeOrders(current: () => Pair): void {
     it('takes back a replica that was replaced for a time as one with old data', async () => {
       const pair = current()
       const [first, second] = pair.h.hosts
-      want(pair, 0, {}, { primary: true })
+      setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       const [former, latter] = [pair.wanted[1], pair.wanted[0].replication.peers]
-      want(pair, 1, {}, { parked: true, peers: [] })
+      setDesiredConfig(pair, 1, {}, { parked: true, peers: [] })
       await reconcileUntil(pair, 'parked', () => stateOf(pair, 1).disk === 'Unconfigured')
       // Written while the peer slot counts as another node's, so DRBD never saw the data without a
       // peer.
-      want(pair, 0, {}, { peers: [] })
+      setDesiredConfig(pair, 0, {}, { peers: [] })
       await reconcileUntil(pair, 'alone', () => stateOf(pair, 0).peers.length === 0)
       await first.write(stateOf(pair, 0), 0, TEXT)
-      want(pair, 0, {}, { peers: latter })
+      setDesiredConfig(pair, 0, {}, { peers: latter })
       pair.wanted[1] = former
       await reconcileUntil(pair, 'healthy again', () => isHealthy(pair))
-      want(pair, 0, {}, { primary: false })
+      setDesiredConfig(pair, 0, {}, { primary: false })
       await reconcileUntil(pair, 'demoted', () => stateOf(pair, 0).role === 'Secondary')
-      want(pair, 1, {}, { primary: true })
+      setDesiredConfig(pair, 1, {}, { primary: true })
       await reconcileUntil(pair, 'promoted', () => stateOf(pair, 1).role === 'Primary')
       expect(await second.read(stateOf(pair, 1), 0, TEXT.length)).toBe(TEXT)
     })

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { type DesiredReplication, isLinked } from '@keelson/shared/model'
 import type { ResourceConfig, ResourceState } from '../driver.ts'
 import { configureVolume } from '../fake/fixture.ts'
-import { MIB, type ReplicationHost } from './harness.ts'
+import { MIB, type ReplicationNode } from './harness.ts'
 
 /** Paths of all recordings. */
 export const RECORDINGS: readonly string[] = globSync(
@@ -17,7 +17,7 @@ export const RECORDINGS: readonly string[] = globSync(
 
 /** Three nodes, named n1 to n3, without any resource. */
 export interface TransitionHarness {
-  readonly hosts: readonly ReplicationHost[]
+  readonly hosts: readonly ReplicationNode[]
   /** A state counts as settled when it has not changed for this long. */
   readonly settleMs: number
   /** Accept whatever state the nodes settle in, instead of waiting for the recorded one. */

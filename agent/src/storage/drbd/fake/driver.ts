@@ -4,20 +4,20 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
-import { allowsTwoPrimaries, attemptOf, newRecord } from '../context.ts'
+import { allowsTwoPrimaries, newRecord, retryKeyOf } from '../context.ts'
 import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver.ts'
 import { backingBytes } from '../metadata.ts'
-import { findLack, type Situation } from '../plan.ts'
+import { planResourceStep, type ResourcePlanInput } from '../plan.ts'
 import type { ResourceRecord } from '../records.ts'
 import { hashOf, renderResource } from '../render.ts'
 import { listResources } from '../resource-state.ts'
-import { type Attempts, createAttempts } from '../retries.ts'
+import { createRetryTracker, type RetryTracker } from '../retries.ts'
 import { requireSynced } from '../suspend.ts'
-import { checkAbilities, findRefusal } from '../versions.ts'
+import { requireDrbdSupport, whyUnsupported } from '../versions.ts'
 import { type Fabric, groupOf, type Kernel, type Lease } from './group.ts'
 import { settle } from './settle.ts'
-import { FAKE_STEPS, type Place, takeDown } from './steps.ts'
-import { viewOf } from './view.ts'
+import { FAKE_STEPS, type FakeResourceContext, takeDown } from './steps.ts'
+import { toKernelResource } from './view.ts'
 
 /** One call, as fault hooks see it. */
 export interface FakeReplicationCall {
@@ -47,7 +47,7 @@ export function createFakeDriver(
 ): ReplicationDriver {
   const { onChange } = options
   const { profile, clock, rng } = fabric
-  const attempts = createAttempts(clock, rng)
+  const attempts = createRetryTracker(clock, rng)
   if (onChange) kernel.watchers.add(onChange)
 
   async function call<R>(about: FakeReplicationCall, effect: () => R | Promise<R>): Promise<R> {
@@ -60,12 +60,13 @@ export function createFakeDriver(
   return {
     abilities: profile.abilities,
     backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
-    list: () => listOf(fabric, kernel),
+    list: () => listFakeResources(fabric, kernel),
     lacks: (config) =>
-      findRefusal(profile, config) ?? findLack(situationOf(fabric, kernel, attempts, config))?.text,
+      whyUnsupported(profile, config) ??
+      planResourceStep(situationOf(fabric, kernel, attempts, config))?.text,
     async ensureResource(config, { signal } = {}) {
       signal?.throwIfAborted()
-      checkAbilities(profile, config)
+      requireDrbdSupport(profile, config)
       const about = { method: 'ensureResource', uid: config.uid } as const
       await call(about, () => ensure(fabric, kernel, attempts, config))
     },
@@ -76,7 +77,7 @@ export function createFakeDriver(
         if (member) takeDown({ fabric, group }, member)
         kernel.records.delete(uid)
       }),
-    read: async (uid) => listOf(fabric, kernel).get(uid),
+    read: async (uid) => listFakeResources(fabric, kernel).get(uid),
     async suspend(uids, leaseMs) {
       const about = { method: 'suspend', uid: uids[0] ?? '' } as const
       const releases = await call(about, () =>
@@ -99,7 +100,10 @@ export function createFakeDriver(
 }
 
 /** The node's resources as a driver reports them. */
-export function listOf(fabric: Fabric, kernel: Kernel): ReadonlyMap<string, ResourceState> {
+export function listFakeResources(
+  fabric: Fabric,
+  kernel: Kernel,
+): ReadonlyMap<string, ResourceState> {
   const records = [...kernel.records.values()]
   const uids = new Map(records.map(({ name, uid }) => [name, uid]))
   return listResources({
@@ -112,7 +116,7 @@ export function listOf(fabric: Fabric, kernel: Kernel): ReadonlyMap<string, Reso
 function findView(fabric: Fabric, kernel: Kernel, uid: string) {
   const group = groupOf(fabric, uid)
   const member = group.members.get(kernel.node)
-  return member && viewOf(fabric, group, member)
+  return member && toKernelResource(fabric, group, member)
 }
 
 /** Of the last configuration that was asked about with the same wish for replication. */
@@ -136,9 +140,9 @@ function fingerprintOf(
 function situationOf(
   fabric: Fabric,
   kernel: Kernel,
-  attempts: Attempts,
+  attempts: RetryTracker,
   config: ResourceConfig,
-): Situation {
+): ResourcePlanInput {
   const { profile, clock } = fabric
   const record = kernel.records.get(config.uid)
   const twoPrimaries = allowsTwoPrimaries({ clock }, config)
@@ -150,20 +154,25 @@ function situationOf(
     record,
     configHash: fingerprintOf(fabric, kernel, { ...config, sizeBytes }, twoPrimaries),
     kernel: findView(fabric, kernel, config.uid),
-    isDue: (step) => attempts.isDue(attemptOf(config.uid, step)),
+    isDue: (step) => attempts.isDue(retryKeyOf(config.uid, step)),
   }
 }
 
 /** Each step at most once: what has to be done again waits for the next call. */
-function ensure(fabric: Fabric, kernel: Kernel, attempts: Attempts, config: ResourceConfig): void {
+function ensure(
+  fabric: Fabric,
+  kernel: Kernel,
+  attempts: RetryTracker,
+  config: ResourceConfig,
+): void {
   const { uid } = config
   const done = new Set<string>()
   for (;;) {
     const situation = situationOf(fabric, kernel, attempts, config)
-    const step = findLack(situation)?.step
+    const step = planResourceStep(situation)?.step
     if (step === undefined || done.has(step)) return
     done.add(step)
-    const place: Place = {
+    const place: FakeResourceContext = {
       fabric,
       kernel,
       config,
@@ -174,7 +183,7 @@ function ensure(fabric: Fabric, kernel: Kernel, attempts: Attempts, config: Reso
         kernel.records.set(uid, { ...record, ...change })
       },
     }
-    const key = attemptOf(uid, step)
+    const key = retryKeyOf(uid, step)
     if (FAKE_STEPS[step](place)) attempts.forget(key)
     else attempts.note(key, config.replication.primary ? 15_000 : undefined)
   }

@@ -5,7 +5,7 @@
 import { type Rng, seededRng } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
 import type { ResourceConfig } from '../driver.ts'
-import { configureVolume, createTestNetwork, type TestHost, type TestNetwork } from './fixture.ts'
+import { configureVolume, createTestNetwork, type TestNetwork, type TestNode } from './fixture.ts'
 
 const TURNS = 150
 
@@ -15,7 +15,7 @@ interface Volume {
   readonly configs: ResourceConfig[]
   /** Offsets of the writes that were acknowledged. */
   readonly acknowledged: Set<number>
-  readonly off: Set<TestHost>
+  readonly off: Set<TestNode>
 }
 
 describe('acknowledged writes survive', () => {
@@ -79,17 +79,17 @@ async function chaos(volume: Volume, rng: Rng): Promise<void> {
 }
 
 function breakSomething({ net, off }: Volume, rng: Rng): void {
-  const host = net.hosts[Math.floor(rng.next() * net.hosts.length)]!
-  const other = net.hosts.find((candidate) => candidate !== host && rng.next() < 0.7)
+  const node = net.hosts[Math.floor(rng.next() * net.hosts.length)]!
+  const other = net.hosts.find((candidate) => candidate !== node && rng.next() < 0.7)
   const dice = rng.next()
   if (dice < 0.08) {
-    host.kernel.powerOff()
-    off.add(host)
+    node.kernel.powerOff()
+    off.add(node)
   } else if (dice < 0.3) {
-    host.kernel.powerOn()
-    off.delete(host)
-  } else if (other && dice < 0.4) net.network.setLink(host.name, other.name, false)
-  else if (other && dice < 0.6) net.network.setLink(host.name, other.name, true)
+    node.kernel.powerOn()
+    off.delete(node)
+  } else if (other && dice < 0.4) net.network.setLink(node.name, other.name, false)
+  else if (other && dice < 0.6) net.network.setLink(node.name, other.name, true)
 }
 
 function wantPrimary({ configs }: Volume, chosen: number): void {
@@ -101,17 +101,17 @@ function wantPrimary({ configs }: Volume, chosen: number): void {
 }
 
 async function reconcile({ net, configs, off }: Volume): Promise<void> {
-  for (const [index, host] of net.hosts.entries())
-    if (!off.has(host)) await host.driver.ensureResource(configs[index]!).catch(() => undefined)
+  for (const [index, node] of net.hosts.entries())
+    if (!off.has(node)) await node.driver.ensureResource(configs[index]!).catch(() => undefined)
 }
 
 async function calm(volume: Volume): Promise<void> {
   const { net, off } = volume
-  for (const host of net.hosts) {
-    host.kernel.powerOn()
-    off.delete(host)
+  for (const node of net.hosts) {
+    node.kernel.powerOn()
+    off.delete(node)
     for (const other of net.hosts)
-      if (other !== host) net.network.setLink(host.name, other.name, true)
+      if (other !== node) net.network.setLink(node.name, other.name, true)
   }
   for (let turn = 0; turn < 60; turn++) {
     await reconcile(volume)

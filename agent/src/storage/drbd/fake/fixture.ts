@@ -8,21 +8,21 @@ import {
   type PoolConfig,
   writeFakeVolume,
 } from '../../pools/index.ts'
-import type { ReplicationHost } from '../conformance/harness.ts'
+import type { ReplicationNode } from '../conformance/harness.ts'
 import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver.ts'
 import {
   createFakeReplicationNetwork,
-  type FakeReplicationHost,
   type FakeReplicationNetwork,
   type FakeReplicationNetworkOptions,
+  type FakeReplicationNode,
 } from './index.ts'
 
 const POOL: PoolConfig = { uid: 'p', name: 'p', kind: 'FILE_THIN', path: '/p', clusterId: 'c' }
 const NUL = '\0'
 
 /** A simulated test node. */
-export interface TestHost extends ReplicationHost {
-  readonly kernel: FakeReplicationHost
+export interface TestNode extends ReplicationNode {
+  readonly kernel: FakeReplicationNode
   /** The contents of a backing device, regardless of access restrictions. */
   contentOf(path: string): FakeContent
   /** A block of a backing device changes by itself. */
@@ -33,7 +33,7 @@ export interface TestHost extends ReplicationHost {
 export interface TestNetwork {
   readonly clock: FakeClock
   readonly network: FakeReplicationNetwork
-  readonly hosts: readonly TestHost[]
+  readonly hosts: readonly TestNode[]
 }
 
 /** Creates `count` nodes named n1, n2, …, with empty disks. */
@@ -44,15 +44,15 @@ export async function createTestNetwork(
   const clock = createFakeClock()
   const network = createFakeReplicationNetwork({ clock, rng: seededRng(1), ...options })
   const names = Array.from({ length: count }, (_, index) => `n${index + 1}`)
-  const hosts = await Promise.all(names.map((name) => createTestHost(clock, network, name)))
+  const hosts = await Promise.all(names.map((name) => createTestNode(clock, network, name)))
   return { clock, network, hosts }
 }
 
-async function createTestHost(
+async function createTestNode(
   clock: FakeClock,
   network: FakeReplicationNetwork,
   name: string,
-): Promise<TestHost> {
+): Promise<TestNode> {
   const disk = createFakeDisk({ totalBytes: 2 ** 40 })
   const storage = createFakeStorage({ disk, clock })
   await storage.preparePool(POOL)
@@ -104,20 +104,20 @@ export interface TestVolume {
 
 /** Configurations of a new volume on all nodes of a network; the first starts the initial sync. */
 export function configureVolume(
-  hosts: readonly ReplicationHost[],
+  nodes: readonly ReplicationNode[],
   { witnesses = 0, sizeBytes = 2 ** 30, replication }: TestVolume = {},
 ): Promise<ResourceConfig[]> {
-  const members = hosts.map(({ name, address }, index) => ({
+  const members = nodes.map(({ name, address }, index) => ({
     node: name,
     address,
     nodeId: index,
     minor: 1000,
     port: 7000,
-    role: index < hosts.length - witnesses ? ('Diskful' as const) : ('TieBreaker' as const),
+    role: index < nodes.length - witnesses ? ('Diskful' as const) : ('TieBreaker' as const),
   }))
   return Promise.all(
     members.map(async ({ role, address, ...numbers }, index): Promise<ResourceConfig> => {
-      const host = hosts[index]!
+      const host = nodes[index]!
       const backingBytes = host.driver.backingBytes(sizeBytes)
       return {
         uid: 'v',

@@ -7,7 +7,7 @@ import type { Clock, Rng, Timer } from '@keelson/shared/runtime'
 import type { FakeDisk, FakeVolume } from '../../pools/index.ts'
 import type { ResourceConfig } from '../driver.ts'
 import type { ResourceRecord } from '../records.ts'
-import type { Profile } from '../versions.ts'
+import type { DrbdProfile } from '../versions.ts'
 import { type FakeMetadata, readMetadata } from './metadata.ts'
 
 /** State shared by all simulated nodes. */
@@ -15,9 +15,9 @@ export interface Fabric {
   readonly clock: Clock
   readonly rng: Rng
   readonly syncBytesPerSecond: number
-  readonly profile: Profile
+  readonly profile: DrbdProfile
   readonly kernels: Map<string, Kernel>
-  readonly groups: Map<string, Group>
+  readonly groups: Map<string, ReplicaGroup>
   /** Pairs of nodes that are partitioned from each other. */
   readonly cuts: Set<string>
   writes: number
@@ -37,7 +37,7 @@ export interface Kernel {
 }
 
 /** The replicas of one volume. */
-export interface Group {
+export interface ReplicaGroup {
   readonly uid: string
   /** By node; contains a replica while its node's kernel has it. */
   readonly members: Map<string, Member>
@@ -88,13 +88,13 @@ export interface Link {
   /** Whether they have shaken hands. */
   up: boolean
   timer: Timer | undefined
-  sync: Sync | undefined
+  sync: FakeResync | undefined
   /** A comparison under way, until when. */
   verify: Timer | undefined
 }
 
 /** A resync from one replica to another. */
-export interface Sync {
+export interface FakeResync {
   readonly source: Member
   readonly target: Member
   /** Present while it is not waiting. */
@@ -120,12 +120,12 @@ export interface Write {
 }
 
 /** A volume's replicas; empty if it is not up on any node. */
-export function groupOf({ groups }: Fabric, uid: string): Group {
+export function groupOf({ groups }: Fabric, uid: string): ReplicaGroup {
   return groups.get(uid) ?? { uid, members: new Map(), links: new Set(), writes: new Set() }
 }
 
 /** Metadata of an attached replica. */
-export function dataOf(member: Member): FakeMetadata | undefined {
+export function attachedMetadataOf(member: Member): FakeMetadata | undefined {
   return member.volume && readMetadata(member.volume)
 }
 
@@ -139,24 +139,24 @@ export function peerOf({ ends }: Link, member: Member): Member {
 }
 
 /** Links of a member that are up. */
-export function linksOf(group: Group, member: Member): Link[] {
+export function linksOf(group: ReplicaGroup, member: Member): Link[] {
   return [...group.links].filter(({ up, ends }) => up && ends.includes(member))
 }
 
 /** The link between two nodes, whether up or down. */
-export function linkBetween(group: Group, member: Member, node: string): Link | undefined {
+export function linkBetween(group: ReplicaGroup, member: Member, node: string): Link | undefined {
   for (const link of group.links)
     if (link.ends.includes(member) && nodeOf(peerOf(link, member)) === node) return link
   return undefined
 }
 
 /** Members that are connected to this one. */
-export function connectedTo(group: Group, member: Member): Member[] {
+export function connectedTo(group: ReplicaGroup, member: Member): Member[] {
   return linksOf(group, member).map((link) => peerOf(link, member))
 }
 
 /** Everybody this member reaches, also by way of others, without itself. */
-export function reachableFrom(group: Group, member: Member): Set<Member> {
+export function reachableFrom(group: ReplicaGroup, member: Member): Set<Member> {
   const found = new Set([member])
   for (const next of found) for (const peer of connectedTo(group, next)) found.add(peer)
   found.delete(member)
@@ -164,20 +164,21 @@ export function reachableFrom(group: Group, member: Member): Set<Member> {
 }
 
 /** Whether a replica holds the newest data. */
-export const isUpToDate = (member: Member): boolean => dataOf(member)?.state === 'UpToDate'
+export const isUpToDate = (member: Member): boolean =>
+  attachedMetadataOf(member)?.state === 'UpToDate'
 
 /** Whether a member can read and write the newest data, here or elsewhere. */
-export function reachesData(group: Group, member: Member): boolean {
+export function reachesData(group: ReplicaGroup, member: Member): boolean {
   return isUpToDate(member) || connectedTo(group, member).some(isUpToDate)
 }
 
 /** Whether both may be primary at a time. */
-export function mayShare(now: number, ...members: readonly Member[]): boolean {
+export function allowsDualPrimary(now: number, ...members: readonly Member[]): boolean {
   return members.every(({ config }) => (config.replication.twoPrimariesUntil ?? 0) > now)
 }
 
 /** Why writes are held back, in DRBD's words. */
-export function suspendedBy(group: Group, member: Member): string[] {
+export function suspendedBy(group: ReplicaGroup, member: Member): string[] {
   const { quorum, onNoQuorum } = member.config.replication
   const reasons: string[] = []
   if (member.lease) reasons.push('user')

@@ -8,7 +8,7 @@ import type { FakeContent, FakeVolume } from '../../pools/index.ts'
 export type FakeDiskState = 'Inconsistent' | 'Outdated' | 'UpToDate'
 
 /** Blocks that may differ from another replica. */
-export interface Dirt {
+export interface DirtyBlocks {
   /** Bytes still to be copied of a device that differs as a whole; 0 when only `blocks` do. */
   wholeBytes: number
   /** Offsets in bytes. */
@@ -26,7 +26,7 @@ export interface FakeMetadata {
   /** Number of the newest write in it. */
   newestWrite: number
   /** By node. */
-  readonly dirt: Map<string, Dirt>
+  readonly dirt: Map<string, DirtyBlocks>
   /** Nodes whose data counts toward quorum, because they have connected before. */
   readonly seen: Set<string>
   /** Nodes known to have marked their own data as outdated. */
@@ -56,10 +56,10 @@ export function readMetadata(volume: FakeVolume): FakeMetadata | undefined {
 }
 
 /** How the data of `a` relates to that of `b`. */
-export type Relation = 'equal' | 'newer' | 'older' | 'apart' | 'unrelated'
+export type GenerationRelation = 'equal' | 'newer' | 'older' | 'apart' | 'unrelated'
 
 /** Compares generations; metadata that was just made is older than everything. */
-export function compareGenerations(a: FakeMetadata, b: FakeMetadata): Relation {
+export function compareGenerations(a: FakeMetadata, b: FakeMetadata): GenerationRelation {
   if (a.generation === b.generation) return 'equal'
   if (b.generation === '' || a.ancestors.has(b.generation)) return 'newer'
   if (a.generation === '' || b.ancestors.has(a.generation)) return 'older'
@@ -73,29 +73,33 @@ export function beginGeneration(data: FakeMetadata, name: string): void {
 }
 
 /** What may differ from the replica on `node`, made if nothing is known yet. */
-export function dirtTowards(data: FakeMetadata, node: string): Dirt {
+export function dirtyBlocksFor(data: FakeMetadata, node: string): DirtyBlocks {
   const known = data.dirt.get(node)
   if (known) return known
-  const none: Dirt = { wholeBytes: 0, blocks: new Set() }
+  const none: DirtyBlocks = { wholeBytes: 0, blocks: new Set() }
   data.dirt.set(node, none)
   return none
 }
 
 /** Adds what `more` names. */
-export function addDirt(dirt: Dirt, more: Dirt | undefined): void {
+export function addDirtyBlocks(dirt: DirtyBlocks, more: DirtyBlocks | undefined): void {
   if (more === undefined) return
   dirt.wholeBytes = Math.max(dirt.wholeBytes, more.wholeBytes)
   for (const block of more.blocks) dirt.blocks.add(block)
 }
 
 /** Bytes that have to be copied. */
-export function dirtBytes(dirt: Dirt | undefined): number {
+export function dirtyBlockBytes(dirt: DirtyBlocks | undefined): number {
   if (dirt === undefined) return 0
   return dirt.wholeBytes || dirt.blocks.size * BLOCK_BYTES
 }
 
 /** `target` with what `source` has in the blocks that differ. */
-export function copyContent(source: FakeContent, target: FakeContent, dirt: Dirt): FakeContent {
+export function copyContent(
+  source: FakeContent,
+  target: FakeContent,
+  dirt: DirtyBlocks,
+): FakeContent {
   if (dirt.wholeBytes > 0) return source
   const content = new Map(target)
   for (const block of dirt.blocks) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { ResourceConfig } from '../driver.ts'
-import { configureVolume, createTestNetwork, type TestHost, type TestNetwork } from './fixture.ts'
+import { configureVolume, createTestNetwork, type TestNetwork, type TestNode } from './fixture.ts'
 
 const GIB = 2 ** 30
 
@@ -42,7 +42,7 @@ async function pass({ clock, configs, hosts }: Cluster, seconds: number): Promis
   }
 }
 
-const stateOf = ({ driver }: TestHost) => driver.list()?.get('v')
+const stateOf = ({ driver }: TestNode) => driver.list()?.get('v')
 
 /** Cuts a host off from all others, or joins it again. */
 function cutOff({ hosts, network }: Cluster, name: string, connected = false): void {
@@ -54,7 +54,7 @@ describe('a simulated volume of two replicas and a tie-breaker', () => {
   it('is written on with the tie-breaker, and held back without both others', async () => {
     const cluster = await useVolume(3, 1)
     const { clock, hosts, network } = cluster
-    const [first, second] = hosts as [TestHost, TestHost]
+    const [first, second] = hosts as [TestNode, TestNode]
     network.setLink('n1', 'n2', false)
     await first.write(stateOf(first)!, 0, 'a')
     expect(stateOf(second)).toMatchObject({ disk: 'Outdated' })
@@ -79,7 +79,7 @@ describe('a simulated volume of two replicas and a tie-breaker', () => {
 
   it('is not used with old data after its host and then the newest replica are lost', async () => {
     const cluster = await useVolume(3, 1)
-    const [first, second] = cluster.hosts as [TestHost, TestHost]
+    const [first, second] = cluster.hosts as [TestNode, TestNode]
     second.kernel.powerOff()
     await first.write(stateOf(first)!, 0, 'new')
     first.kernel.powerOff()
@@ -96,7 +96,7 @@ describe('a simulated volume of two replicas and a tie-breaker', () => {
   it('is used with old data when somebody gives up the newer', async () => {
     const cluster = await useVolume(3, 1)
     const { configs, hosts, network } = cluster
-    const [first, second] = hosts as [TestHost, TestHost]
+    const [first, second] = hosts as [TestNode, TestNode]
     await first.write(stateOf(first)!, 0, 'old')
     network.setLink('n1', 'n2', false)
     await first.write(stateOf(first)!, 0, 'new')
@@ -150,7 +150,7 @@ function without({ replication }: ResourceConfig): ResourceConfig['replication']
 describe('what is written to a simulated volume', () => {
   it('lies in the backing devices, and an interrupted copy is never taken for data', async () => {
     const cluster = await useVolume(3, 0)
-    const [first, second, third] = cluster.hosts as [TestHost, TestHost, TestHost]
+    const [first, second, third] = cluster.hosts as [TestNode, TestNode, TestNode]
     third.kernel.powerOff()
     for (let block = 0; block < 8; block++) await first.write(stateOf(first)!, block * 4096, 'x')
     expect(second.contentOf(cluster.configs[1]!.disk!).size).toBe(8)
@@ -165,7 +165,7 @@ describe('what is written to a simulated volume', () => {
 
   it('is compared when asked for, and what differs is told', async () => {
     const cluster = await useVolume(3, 0)
-    const [first] = cluster.hosts as [TestHost]
+    const [first] = cluster.hosts as [TestNode]
     await first.write(stateOf(first)!, 0, 'x')
     first.damage(cluster.configs[0]!.disk!, 0)
     change(cluster.configs, 0, { verifyToken: 'now' })

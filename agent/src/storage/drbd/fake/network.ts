@@ -7,9 +7,9 @@ import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { FakeDisk } from '../../pools/index.ts'
 import type { ReplicationDriver, ResourceState } from '../driver.ts'
 import { profileOf } from '../versions.ts'
-import { createFakeDriver, type FakeReplicationOptions, listOf } from './driver.ts'
+import { createFakeDriver, type FakeReplicationOptions, listFakeResources } from './driver.ts'
 import { connectedTo, type Fabric, groupOf, isUpToDate, type Kernel, type Member } from './group.ts'
-import { leave, pairOf, settle } from './settle.ts'
+import { pairOf, removeMember, settle } from './settle.ts'
 import { write } from './writes.ts'
 
 /** Settings of a network. */
@@ -28,7 +28,7 @@ export interface FakeReplicationNetwork {
    * The node named `node`, initially powered on. After a power loss, it may return with a different
    * object for its disk.
    */
-  host(node: string, disk: FakeDisk): FakeReplicationHost
+  host(node: string, disk: FakeDisk): FakeReplicationNode
   /** Partitions two nodes from each other, or reconnects them. */
   setLink(a: string, b: string, connected: boolean): void
   /** Cuts all links of a node at once. Quorum may outlast cutting them one by one. */
@@ -36,7 +36,7 @@ export interface FakeReplicationNetwork {
 }
 
 /** One node's in-kernel replication state, which outlives the agent. */
-export interface FakeReplicationHost {
+export interface FakeReplicationNode {
   /** A driver as a restarted agent makes it. */
   createDriver(options?: FakeReplicationOptions): ReplicationDriver
   /** As a power cut: every device is gone, disks and metadata are kept. */
@@ -79,11 +79,11 @@ export function createFakeReplicationNetwork(
       disk.replication ??= new Map()
       const records = disk.replication as Kernel['records']
       const known = fabric.kernels.get(node)
-      if (known) return createHost(fabric, Object.assign(known, { disk, records }))
+      if (known) return createNode(fabric, Object.assign(known, { disk, records }))
       const watchers = new Set<() => void>()
       const kernel: Kernel = { node, disk, powered: true, records, watchers, news: undefined }
       fabric.kernels.set(node, kernel)
-      return createHost(fabric, kernel)
+      return createNode(fabric, kernel)
     },
     isolate(node) {
       for (const other of fabric.kernels.keys()) fabric.cuts.add(pairOf(node, other))
@@ -99,7 +99,7 @@ export function createFakeReplicationNetwork(
   }
 }
 
-function createHost(fabric: Fabric, kernel: Kernel): FakeReplicationHost {
+function createNode(fabric: Fabric, kernel: Kernel): FakeReplicationNode {
   function memberOf(uid: string): Member {
     const member = groupOf(fabric, uid).members.get(kernel.node)
     if (member) return member
@@ -119,7 +119,7 @@ function createHost(fabric: Fabric, kernel: Kernel): FakeReplicationHost {
       kernel.watchers.clear()
       for (const group of [...fabric.groups.values()]) {
         const member = group.members.get(kernel.node)
-        if (member) leave(fabric, group, member, false)
+        if (member) removeMember(fabric, group, member, false)
       }
     },
     powerOn() {
@@ -138,7 +138,7 @@ function createHost(fabric: Fabric, kernel: Kernel): FakeReplicationHost {
       assert(source?.volume, `no data of ${uid} can be read`)
       return source.volume.content.get(offset)
     },
-    list: () => [...listOf(fabric, kernel).values()],
+    list: () => [...listFakeResources(fabric, kernel).values()],
     setOpen(uid, open) {
       const member = memberOf(uid)
       member.open = open

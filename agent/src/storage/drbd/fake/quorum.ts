@@ -1,16 +1,16 @@
 /** Quorum of the simulated DRBD 9. `../conformance/transitions.ts` holds it to a real module. */
 import {
+  attachedMetadataOf,
   connectedTo,
-  dataOf,
-  type Group,
   isUpToDate,
   type Member,
   nodeOf,
+  type ReplicaGroup,
   reachableFrom,
 } from './group.ts'
 
 /** Recomputes quorum on every node. Diskless nodes go last, because they follow their peers. */
-export function updateQuorum(group: Group): void {
+export function updateQuorum(group: ReplicaGroup): void {
   const members = [...group.members.values()]
   for (const member of members) if (member.volume) member.quorum = hasQuorum(group, member)
   for (const member of members) if (!member.volume) member.quorum = hasQuorum(group, member)
@@ -35,7 +35,7 @@ interface Votes {
 
 const majorityOf = (count: number): number => Math.floor(count / 2) + 1
 
-function hasQuorum(group: Group, member: Member): boolean {
+function hasQuorum(group: ReplicaGroup, member: Member): boolean {
   if (!member.config.replication.quorum) return true
   const peers = connectedTo(group, member)
   if (!member.volume && peers.some((peer) => peer.quorum && isUpToDate(peer))) return true
@@ -54,7 +54,7 @@ function hasQuorum(group: Group, member: Member): boolean {
 }
 
 function countVotes(member: Member, peers: readonly Member[]): Votes {
-  const data = dataOf(member)
+  const data = attachedMetadataOf(member)
   const connected = new Set(peers.map(nodeOf))
   const votes: Votes = {
     present: 0,

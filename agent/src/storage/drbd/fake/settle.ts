@@ -4,25 +4,25 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
+  allowsDualPrimary,
+  attachedMetadataOf,
   connectedTo,
-  dataOf,
   type Fabric,
-  type Group,
   isUpToDate,
   type Kernel,
   type Link,
   linkBetween,
   linksOf,
   type Member,
-  mayShare,
   nodeOf,
   peerOf,
+  type ReplicaGroup,
   reachesData,
   suspendedBy,
 } from './group.ts'
 import { compareGenerations } from './metadata.ts'
 import { updateQuorum } from './quorum.ts'
-import { compareEnds, stopSync, turnSyncs } from './sync.ts'
+import { advanceResyncs, runSyncHandshake, stopSync } from './sync.ts'
 import { advanceWrites, failWrites, outdateOthers } from './writes.ts'
 
 /** How long nodes take to connect. */
@@ -35,7 +35,7 @@ const TRAVEL_MS = 2
 export const pairOf = (a: string, b: string): string => [a, b].sort().join('|')
 
 /** Derives everything that follows from the present state of a volume. */
-export function settle(fabric: Fabric, group: Group): void {
+export function settle(fabric: Fabric, group: ReplicaGroup): void {
   const again = () => settle(fabric, group)
   const lost = [...group.links].filter(({ ends }) => !mayConnect(fabric, group, ...ends))
   for (const link of lost) dropLink(fabric, group, link)
@@ -50,7 +50,7 @@ export function settle(fabric: Fabric, group: Group): void {
         beginLink(fabric, group, member, other)
   })
   updateQuorum(group)
-  while (turnSyncs(fabric, group, again) || advanceWrites(fabric, group, again));
+  while (advanceResyncs(fabric, group, again) || advanceWrites(fabric, group, again));
   noteRecovered(group)
   for (const { kernel } of members) tell(fabric, kernel)
   if (members.length === 0) fabric.groups.delete(group.uid)
@@ -65,24 +65,24 @@ function tell({ clock }: Fabric, kernel: Kernel): void {
   })
 }
 
-function mayConnect(fabric: Fabric, group: Group, a: Member, b: Member): boolean {
+function mayConnect(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): boolean {
   const [toB, toA] = [peerConfig(a, b), peerConfig(b, a)]
   if (!toA || !toB || a.config.replication.secret !== b.config.replication.secret) return false
   // Two diskless nodes need no connection.
   if (toA.role !== 'Diskful' && toB.role !== 'Diskful') return false
   if (fabric.cuts.has(pairOf(nodeOf(a), nodeOf(b)))) return false
   if (a.standAlone.has(nodeOf(b)) || b.standAlone.has(nodeOf(a))) return false
-  if (!a.primary || !b.primary || mayShare(fabric.clock.now(), a, b)) return true
+  if (!a.primary || !b.primary || allowsDualPrimary(fabric.clock.now(), a, b)) return true
   if (isStalePrimary(group, a, b) || isStalePrimary(group, b, a)) return true
   // Two that were allowed to share stay connected; others do not get that far.
   return linkBetween(group, a, nodeOf(b))?.up ?? false
 }
 
 /** Whether a suspended primary meets a peer that went on without it. */
-function isStalePrimary(group: Group, member: Member, peer: Member): boolean {
+function isStalePrimary(group: ReplicaGroup, member: Member, peer: Member): boolean {
   if (!member.primary || !suspendedBy(group, member).includes('quorum')) return false
   if (!peer.quorum) return false
-  const [own, other] = [dataOf(member), dataOf(peer)]
+  const [own, other] = [attachedMetadataOf(member), attachedMetadataOf(peer)]
   if (own && other && ['older', 'apart'].includes(compareGenerations(own, other))) return true
   const isReplaced = [peer, ...connectedTo(group, peer)].some(
     (one) => one !== member && one.primary,
@@ -91,7 +91,7 @@ function isStalePrimary(group: Group, member: Member, peer: Member): boolean {
 }
 
 /** Demotes a primary although it is open. Its pending writes fail. */
-export function forceSecondary(group: Group, member: Member): void {
+export function forceSecondary(group: ReplicaGroup, member: Member): void {
   failWrites(group, member, new KeelsonError('UNAVAILABLE', 'input/output error: forced demotion'))
   member.primary = false
   member.failsIo = member.open
@@ -106,7 +106,7 @@ function peerConfig(member: Member, other: Member) {
   )
 }
 
-function beginLink(fabric: Fabric, group: Group, a: Member, b: Member): void {
+function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): void {
   const link: Link = {
     ends: [a, b],
     up: false,
@@ -123,12 +123,12 @@ function beginLink(fabric: Fabric, group: Group, a: Member, b: Member): void {
     link.up = true
     for (const end of link.ends) {
       const peer = peerOf(link, end)
-      if (peer.volume) dataOf(end)?.seen.add(nodeOf(peer))
-      dataOf(end)?.outdated.delete(nodeOf(peer))
+      if (peer.volume) attachedMetadataOf(end)?.seen.add(nodeOf(peer))
+      attachedMetadataOf(end)?.outdated.delete(nodeOf(peer))
       end.missed.delete(nodeOf(peer))
     }
     agreeOnSize(link)
-    if (compareEnds(group, link, true) === 'refused') {
+    if (runSyncHandshake(group, link, true) === 'refused') {
       for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
     } else compareNeighbours(group, link)
     settle(fabric, group)
@@ -137,7 +137,7 @@ function beginLink(fabric: Fabric, group: Group, a: Member, b: Member): void {
 
 /** A new replica takes the size of one in use; new ones begin with what both have. */
 function agreeOnSize({ ends }: Link): void {
-  const [one, other] = ends.map(dataOf)
+  const [one, other] = ends.map(attachedMetadataOf)
   if (!one || !other) return
   const isNew = [one, other].map(({ generation }) => generation === '')
   if (isNew[0] && isNew[1])
@@ -147,13 +147,14 @@ function agreeOnSize({ ends }: Link): void {
 }
 
 /** Who is connected to a primary now may have missed what its other peers have. */
-function compareNeighbours(group: Group, link: Link): void {
+function compareNeighbours(group: ReplicaGroup, link: Link): void {
   for (const end of link.ends)
-    for (const other of linksOf(group, end)) if (other !== link) compareEnds(group, other, false)
+    for (const other of linksOf(group, end))
+      if (other !== link) runSyncHandshake(group, other, false)
 }
 
 /** Ends a connection; what was on its way over it stays noted as different. */
-export function dropLink(fabric: Fabric, group: Group, link: Link): void {
+export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void {
   stopSync(fabric, link)
   link.timer?.cancel()
   link.verify?.cancel()
@@ -163,26 +164,32 @@ export function dropLink(fabric: Fabric, group: Group, link: Link): void {
   for (const end of link.ends) {
     if (!end.primary) continue
     // The others may have got different parts of what it wrote last.
-    for (const other of linksOf(group, peerOf(link, end))) compareEnds(group, other, false)
+    for (const other of linksOf(group, peerOf(link, end))) runSyncHandshake(group, other, false)
   }
 }
 
 /** A peer that is seen up to date again regains its vote. */
-function noteRecovered(group: Group): void {
+function noteRecovered(group: ReplicaGroup): void {
   for (const { ends, up } of group.links)
     for (const [one, other] of [ends, [...ends].reverse()] as const)
-      if (up && one && other && isUpToDate(other)) dataOf(one)?.outdated.delete(nodeOf(other))
+      if (up && one && other && isUpToDate(other))
+        attachedMetadataOf(one)?.outdated.delete(nodeOf(other))
 }
 
 /**
  * Removes a replica from its kernel. After a clean shutdown, its peers know that it is outdated.
  */
-export function leave(fabric: Fabric, group: Group, member: Member, orderly: boolean): void {
-  const data = dataOf(member)
+export function removeMember(
+  fabric: Fabric,
+  group: ReplicaGroup,
+  member: Member,
+  orderly: boolean,
+): void {
+  const data = attachedMetadataOf(member)
   const others = connectedTo(group, member)
   if (orderly && fabric.profile.kind === 'Full' && data && others.some(({ primary }) => primary)) {
     if (data.state === 'UpToDate') data.state = 'Outdated'
-    for (const other of others) dataOf(other)?.outdated.add(nodeOf(member))
+    for (const other of others) attachedMetadataOf(other)?.outdated.add(nodeOf(member))
   }
   failWrites(group, member, new KeelsonError('UNAVAILABLE', `${nodeOf(member)} has gone`))
   for (const link of [...group.links]) if (link.ends.includes(member)) dropLink(fabric, group, link)

@@ -3,38 +3,49 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { FakeVolume } from '../../pools/index.ts'
 import type { ResourceConfig } from '../driver.ts'
 import { dataBytes } from '../metadata.ts'
-import { findNews, mayFollow, type Situation, type StepName } from '../plan.ts'
-import { isTakenAsIs, needsForcedDemotion, overridesQuorum } from '../plan-role.ts'
+import {
+  canAutoResolveSplitBrain,
+  findRecordUpdates,
+  type ResourcePlanInput,
+  type StepName,
+} from '../plan.ts'
+import { acceptsOutdatedData, needsForcedDemotion, overridesQuorum } from '../plan-role.ts'
 import type { ResourceRecord } from '../records.ts'
 import {
+  allowsDualPrimary,
+  attachedMetadataOf,
   connectedTo,
-  dataOf,
   type Fabric,
-  type Group,
   type Kernel,
   linksOf,
   type Member,
-  mayShare,
   nodeOf,
   peerOf,
+  type ReplicaGroup,
   reachableFrom,
 } from './group.ts'
-import { beginGeneration, dirtBytes, dirtTowards, makeMetadata, readMetadata } from './metadata.ts'
-import { dropLink, forceSecondary, leave, settle } from './settle.ts'
-import { beginVerify, compareEnds } from './sync.ts'
+import {
+  beginGeneration,
+  dirtyBlockBytes,
+  dirtyBlocksFor,
+  makeMetadata,
+  readMetadata,
+} from './metadata.ts'
+import { dropLink, forceSecondary, removeMember, settle } from './settle.ts'
+import { beginVerify, runSyncHandshake } from './sync.ts'
 
 /** One resource during a driver call. */
-export interface Place {
+export interface FakeResourceContext {
   readonly fabric: Fabric
   readonly kernel: Kernel
-  readonly group: Group
+  readonly group: ReplicaGroup
   readonly config: ResourceConfig
-  readonly situation: Situation
+  readonly situation: ResourcePlanInput
   remember(change: Partial<ResourceRecord>): void
 }
 
 /** Does one step; false when it had no effect and is to be tried again later. */
-export type FakeStep = (place: Place) => boolean | undefined
+export type FakeStep = (place: FakeResourceContext) => boolean | undefined
 
 /** Every step by name. */
 export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
@@ -47,14 +58,15 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   configure,
   attach: configure,
   remember({ situation, remember }) {
-    remember(findNews(situation) ?? {})
+    remember(findRecordUpdates(situation) ?? {})
     return true
   },
   demote: (place) => setPrimary(place, false),
   yield: giveWay,
   promote: (place) => setPrimary(place, true),
   discard: (place) => reconnect(place, true),
-  connect: (place) => reconnect(place, mayFollow(place.situation) && isUnwritten(place)),
+  connect: (place) =>
+    reconnect(place, canAutoResolveSplitBrain(place.situation) && isUnwritten(place)),
   disconnect: () => true,
   firstSync,
   confirmFirstSync: repeatHandshake,
@@ -66,23 +78,26 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
 }
 
 /** Removes a resource from its kernel. Throws `in-use` while the device is open. */
-export function takeDown(place: Pick<Place, 'fabric' | 'group'>, member: Member): void {
+export function takeDown(
+  place: Pick<FakeResourceContext, 'fabric' | 'group'>,
+  member: Member,
+): void {
   checkClosed(place.group, member)
-  leave(place.fabric, place.group, member, true)
+  removeMember(place.fabric, place.group, member, true)
 }
 
-function memberOf({ group, kernel }: Place): Member {
+function memberOf({ group, kernel }: FakeResourceContext): Member {
   return group.members.get(kernel.node)!
 }
 
 /** A pending write means that the device is open. */
-function checkClosed(group: Group, member: Member): void {
+function checkClosed(group: ReplicaGroup, member: Member): void {
   if (!member.open && ![...group.writes].some(({ primary }) => primary === member)) return
   const problem = `volume ${member.config.name} is held open on ${nodeOf(member)}`
   throw new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use' })
 }
 
-function createMetadata({ fabric, kernel, config, remember }: Place): boolean {
+function createMetadata({ fabric, kernel, config, remember }: FakeResourceContext): boolean {
   const volume = findDevice(kernel, config)
   const room = dataBytes(fabric.profile.kind, volume.sizeBytes)
   if (room < config.sizeBytes)
@@ -105,7 +120,7 @@ function findDevice({ disk }: Kernel, config: ResourceConfig): FakeVolume {
   throw new KeelsonError('FAILED_PRECONDITION', `${config.disk} is not there`)
 }
 
-function configure(place: Place): boolean {
+function configure(place: FakeResourceContext): boolean {
   const { fabric, group, kernel, config, situation, remember } = place
   const volume = config.disk === undefined ? undefined : findDevice(kernel, config)
   if (volume) checkMetadata(config, volume)
@@ -164,23 +179,24 @@ function configure(place: Place): boolean {
  */
 function forgetPeers(member: Member): void {
   const nodes = new Set(member.config.replication.peers.map(({ node }) => node))
-  const data = dataOf(member)
+  const data = attachedMetadataOf(member)
   for (const node of data?.seen ?? [])
-    if (data && !nodes.has(node)) dirtTowards(data, node).wholeBytes = data.sizeBytes
+    if (data && !nodes.has(node)) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
   for (const known of [data?.seen, data?.outdated, member.missed, member.standAlone])
     for (const node of [...(known ?? [])]) if (!nodes.has(node)) known?.delete(node)
 }
 
-function setPrimary(place: Place, primary: boolean): boolean {
+function setPrimary(place: FakeResourceContext, primary: boolean): boolean {
   const { fabric, group } = place
   const member = memberOf(place)
   if (!primary && needsForcedDemotion(place.situation)) forceSecondary(group, member)
   else if (!primary || member.failsIo) checkClosed(group, member)
   const others = [...reachableFrom(group, member)].filter((other) => other.primary)
   // All who can be reached are asked, also by way of others.
-  if (primary && others.length > 0 && !mayShare(fabric.clock.now(), member, ...others)) return false
-  const data = dataOf(member)
-  if (primary && data && isTakenAsIs(place.situation)) {
+  if (primary && others.length > 0 && !allowsDualPrimary(fabric.clock.now(), member, ...others))
+    return false
+  const data = attachedMetadataOf(member)
+  if (primary && data && acceptsOutdatedData(place.situation)) {
     beginGeneration(data, fabric.rng.hex(8))
     data.state = 'UpToDate'
   }
@@ -191,21 +207,21 @@ function setPrimary(place: Place, primary: boolean): boolean {
   if (primary) member.discard.clear()
   member.missed.clear()
   // A peer that was partitioned only from this primary can now resync from the others.
-  if (!primary) for (const link of group.links) if (link.up) compareEnds(group, link, false)
+  if (!primary) for (const link of group.links) if (link.up) runSyncHandshake(group, link, false)
   settle(fabric, group)
   return true
 }
 
-function giveWay(place: Place): boolean {
+function giveWay(place: FakeResourceContext): boolean {
   return !memberOf(place).open && setPrimary(place, false)
 }
 
-function isUnwritten(place: Place): boolean {
-  const dirt = dataOf(memberOf(place))?.dirt
-  return dirt !== undefined && [...dirt.values()].every((one) => dirtBytes(one) === 0)
+function isUnwritten(place: FakeResourceContext): boolean {
+  const dirt = attachedMetadataOf(memberOf(place))?.dirt
+  return dirt !== undefined && [...dirt.values()].every((one) => dirtyBlockBytes(one) === 0)
 }
 
-function reconnect(place: Place, discards: boolean): boolean {
+function reconnect(place: FakeResourceContext, discards: boolean): boolean {
   const { fabric, group } = place
   const member = memberOf(place)
   if (discards && member.primary) checkClosed(group, Object.assign(member, { open: true }))
@@ -219,33 +235,34 @@ function reconnect(place: Place, discards: boolean): boolean {
 }
 
 /** Makes this node the initial sync source; the plan has checked that no replica has data. */
-function firstSync(place: Place): boolean {
+function firstSync(place: FakeResourceContext): boolean {
   const { fabric, group, config } = place
   const member = memberOf(place)
   const skips = config.replication.firstSync === 'Skip' && fabric.profile.canSkipFirstSync
   const others = connectedTo(group, member).filter(({ volume }) => volume)
   const generation = fabric.rng.hex(8)
   for (const equal of skips ? [member, ...others] : [member]) {
-    const data = dataOf(equal)!
+    const data = attachedMetadataOf(equal)!
     beginGeneration(data, generation)
     data.state = 'UpToDate'
     data.dirt.clear()
   }
-  for (const link of linksOf(group, member)) compareEnds(group, link, false)
+  for (const link of linksOf(group, member)) runSyncHandshake(group, link, false)
   settle(fabric, group)
   return true
 }
 
 /** Simulated peers share one state, so comparing their data is all that a handshake adds. */
-function repeatHandshake(place: Place): boolean {
+function repeatHandshake(place: FakeResourceContext): boolean {
   const { fabric, group } = place
-  for (const link of linksOf(group, memberOf(place))) if (link.up) compareEnds(group, link, false)
+  for (const link of linksOf(group, memberOf(place)))
+    if (link.up) runSyncHandshake(group, link, false)
   settle(fabric, group)
   return false
 }
 
 /** The device grows on all nodes at once, after the backing disks have grown. */
-function resize(place: Place): boolean {
+function resize(place: FakeResourceContext): boolean {
   const { fabric, group, config } = place
   const member = memberOf(place)
   const all = [member, ...connectedTo(group, member)]
@@ -257,20 +274,20 @@ function resize(place: Place): boolean {
   if (all.some((one) => roomFor(one) < config.sizeBytes)) return false
   for (const one of all) {
     one.sizeBytes = config.sizeBytes
-    const data = dataOf(one)
+    const data = attachedMetadataOf(one)
     if (data) data.sizeBytes = config.sizeBytes
   }
   settle(fabric, group)
   return true
 }
 
-function setPaused(place: Place, paused: boolean): boolean {
+function setPaused(place: FakeResourceContext, paused: boolean): boolean {
   memberOf(place).syncPaused = paused
   settle(place.fabric, place.group)
   return true
 }
 
-function verify(place: Place): boolean {
+function verify(place: FakeResourceContext): boolean {
   const { fabric, group, config, remember } = place
   const member = memberOf(place)
   for (const link of linksOf(group, member))

@@ -1,8 +1,8 @@
 /** Simulates DRBD resync: its direction, blocks and duration. */
 import {
-  dataOf,
+  attachedMetadataOf,
   type Fabric,
-  type Group,
+  type FakeResync,
   isUpToDate,
   type Link,
   linkBetween,
@@ -10,31 +10,31 @@ import {
   type Member,
   nodeOf,
   peerOf,
-  type Sync,
+  type ReplicaGroup,
   type Write,
 } from './group.ts'
 import {
-  addDirt,
+  addDirtyBlocks,
   BLOCK_BYTES,
   compareGenerations,
   copyContent,
-  type Dirt,
-  dirtBytes,
-  dirtTowards,
+  type DirtyBlocks,
+  dirtyBlockBytes,
+  dirtyBlocksFor,
   type FakeMetadata,
 } from './metadata.ts'
 
 /** What a handshake decides. */
-export type Verdict = 'connected' | 'refused'
+export type HandshakeResult = 'connected' | 'refused'
 
 /**
  * Compares the data at both ends of a link, and starts a resync if it differs. `fresh` means that
  * the link has just come up; otherwise in-flight writes do not count as differences. Refused: split
  * brain, with neither side set to discard its changes.
  */
-export function compareEnds(group: Group, link: Link, fresh: boolean): Verdict {
+export function runSyncHandshake(group: ReplicaGroup, link: Link, fresh: boolean): HandshakeResult {
   const [a, b] = link.ends
-  const [dataA, dataB] = [dataOf(a), dataOf(b)]
+  const [dataA, dataB] = [attachedMetadataOf(a), attachedMetadataOf(b)]
   if (!dataA || !dataB || link.sync?.running) return 'connected'
   link.sync = undefined
   const relation = compareGenerations(dataA, dataB)
@@ -57,19 +57,19 @@ export function compareEnds(group: Group, link: Link, fresh: boolean): Verdict {
 }
 
 /** What differs on a link that is up, without writes that are on their way to both. */
-function differences(group: Group, { ends: [a, b] }: Link): number {
-  const [dataA, dataB] = [dataOf(a)!, dataOf(b)!]
+function differences(group: ReplicaGroup, { ends: [a, b] }: Link): number {
+  const [dataA, dataB] = [attachedMetadataOf(a)!, attachedMetadataOf(b)!]
   if (dataA.state !== dataB.state) return 1
   const dirt = unite(dataA, a, dataB, b)
   for (const write of group.writes)
     if (reaches(write, a) && reaches(write, b)) dirt.blocks.delete(write.offset)
-  return dirtBytes(dirt)
+  return dirtyBlockBytes(dirt)
 }
 
-function unite(dataA: FakeMetadata, a: Member, dataB: FakeMetadata, b: Member): Dirt {
-  const dirt: Dirt = { wholeBytes: 0, blocks: new Set() }
-  addDirt(dirt, dataA.dirt.get(nodeOf(b)))
-  addDirt(dirt, dataB.dirt.get(nodeOf(a)))
+function unite(dataA: FakeMetadata, a: Member, dataB: FakeMetadata, b: Member): DirtyBlocks {
+  const dirt: DirtyBlocks = { wholeBytes: 0, blocks: new Set() }
+  addDirtyBlocks(dirt, dataA.dirt.get(nodeOf(b)))
+  addDirtyBlocks(dirt, dataB.dirt.get(nodeOf(a)))
   return dirt
 }
 
@@ -79,7 +79,7 @@ function chooseSource(
   b: Member,
   relation: 'newer' | 'older' | undefined,
 ): Member | undefined {
-  const [dataA, dataB] = [dataOf(a)!, dataOf(b)!]
+  const [dataA, dataB] = [attachedMetadataOf(a)!, attachedMetadataOf(b)!]
   const [wholeA, wholeB] = [dataA, dataB].map(({ state }) => state !== 'Inconsistent')
   if (!wholeA && !wholeB) return undefined
   if (wholeA !== wholeB) return wholeA ? a : b
@@ -91,22 +91,22 @@ function chooseSource(
 }
 
 function beginSync(link: Link, source: Member, target: Member): void {
-  const [from, to] = [dataOf(source)!, dataOf(target)!]
+  const [from, to] = [attachedMetadataOf(source)!, attachedMetadataOf(target)!]
   const dirt = unite(from, source, to, target)
   if (to.generation === '') dirt.wholeBytes = from.sizeBytes
   from.dirt.set(nodeOf(target), dirt)
   to.dirt.set(nodeOf(source), { wholeBytes: dirt.wholeBytes, blocks: new Set(dirt.blocks) })
-  if (dirtBytes(dirt) > 0) to.state = 'Inconsistent'
+  if (dirtyBlockBytes(dirt) > 0) to.state = 'Inconsistent'
   link.sync = { source, target, running: undefined }
 }
 
 /** Starts, pauses and completes resyncs. Returns whether any ended. */
-export function turnSyncs(fabric: Fabric, group: Group, changed: () => void): boolean {
+export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, changed: () => void): boolean {
   let ended = false
   for (const link of group.links) {
     const { sync } = link
     if (!sync) continue
-    const bytes = dirtBytes(dataOf(sync.source)?.dirt.get(nodeOf(sync.target)))
+    const bytes = dirtyBlockBytes(attachedMetadataOf(sync.source)?.dirt.get(nodeOf(sync.target)))
     if (!mayRun(group, link)) stopSync(fabric, link)
     else if (bytes === 0) {
       finishSync(group, link)
@@ -115,7 +115,7 @@ export function turnSyncs(fabric: Fabric, group: Group, changed: () => void): bo
       sync.running = {
         since: fabric.clock.now(),
         timer: fabric.clock.after((bytes / fabric.syncBytesPerSecond) * 1000, () => {
-          const dirt = dirtTowards(dataOf(sync.source)!, nodeOf(sync.target))
+          const dirt = dirtyBlocksFor(attachedMetadataOf(sync.source)!, nodeOf(sync.target))
           copy(group, sync, dirt)
           spread(group, sync.source, sync.target, dirt)
           finishSync(group, link)
@@ -126,7 +126,7 @@ export function turnSyncs(fabric: Fabric, group: Group, changed: () => void): bo
   return ended
 }
 
-function copy(group: Group, { source, target }: Sync, dirt: Dirt): void {
+function copy(group: ReplicaGroup, { source, target }: FakeResync, dirt: DirtyBlocks): void {
   const content = new Map(copyContent(source.volume!.content, target.volume!.content, dirt))
   // A write can reach the target before it reaches the source.
   for (const { offset, text, applied } of group.writes)
@@ -135,9 +135,9 @@ function copy(group: Group, { source, target }: Sync, dirt: Dirt): void {
 }
 
 /** Allows one resync per target at a time, from a consistent source, unless paused. */
-function mayRun(group: Group, link: Link): boolean {
+function mayRun(group: ReplicaGroup, link: Link): boolean {
   const { source, target } = link.sync!
-  if (dataOf(source)!.state === 'Inconsistent') return false
+  if (attachedMetadataOf(source)!.state === 'Inconsistent') return false
   if (link.ends.some(({ syncPaused }) => syncPaused)) return false
   if (missesWrites(group, target)) return false
   return !linksOf(group, target).some(
@@ -146,7 +146,7 @@ function mayRun(group: Group, link: Link): boolean {
 }
 
 /** Whether writes are under way that began before the primary and this replica were connected. */
-function missesWrites(group: Group, target: Member): boolean {
+function missesWrites(group: ReplicaGroup, target: Member): boolean {
   return [...group.writes].some(
     ({ primary, sent }) =>
       sent && !sent.has(target) && linkBetween(group, primary, nodeOf(target))?.up,
@@ -164,7 +164,7 @@ export function stopSync(fabric: Fabric, link: Link): void {
     [sync.source, sync.target],
     [sync.target, sync.source],
   ] as const) {
-    const dirt = dataOf(one)?.dirt.get(nodeOf(other))
+    const dirt = attachedMetadataOf(one)?.dirt.get(nodeOf(other))
     if (dirt && dirt.wholeBytes > 0) dirt.wholeBytes = Math.max(BLOCK_BYTES, left)
   }
 }
@@ -172,37 +172,39 @@ export function stopSync(fabric: Fabric, link: Link): void {
 /** What is left to copy over a link at this moment. */
 export function outOfSyncBytes({ clock, syncBytesPerSecond }: Fabric, link: Link): number {
   const [a, b] = link.ends
-  const bytes = dirtBytes(dataOf(link.sync?.source ?? a)?.dirt.get(nodeOf(link.sync?.target ?? b)))
+  const bytes = dirtyBlockBytes(
+    attachedMetadataOf(link.sync?.source ?? a)?.dirt.get(nodeOf(link.sync?.target ?? b)),
+  )
   if (!link.sync?.running) return bytes
   const seconds = (clock.now() - link.sync.running.since) / 1000
   return Math.max(0, Math.round(bytes - seconds * syncBytesPerSecond))
 }
 
 /** A third replica may differ from the target in whatever was copied, and as the source does. */
-function spread(group: Group, source: Member, target: Member, copied: Dirt): void {
-  const [from, to] = [dataOf(source)!, dataOf(target)!]
+function spread(group: ReplicaGroup, source: Member, target: Member, copied: DirtyBlocks): void {
+  const [from, to] = [attachedMetadataOf(source)!, attachedMetadataOf(target)!]
   for (const { node, role } of target.config.replication.peers) {
     if (role !== 'Diskful' || node === nodeOf(source)) continue
-    const dirt = dirtTowards(to, node)
+    const dirt = dirtyBlocksFor(to, node)
     const other = linkBetween(group, source, node)
     const third = other && peerOf(other, source)
     if (third && other.up && !other.sync && isUpToDate(third) && isUpToDate(source)) {
       // The third is equal to the source, and so to the target from now on.
-      for (const known of [dirt, dirtTowards(dataOf(third)!, nodeOf(target))]) {
+      for (const known of [dirt, dirtyBlocksFor(attachedMetadataOf(third)!, nodeOf(target))]) {
         known.wholeBytes = 0
         known.blocks.clear()
         for (const { offset, sent } of group.writes) if (sent) known.blocks.add(offset)
       }
-    } else addDirt(dirt, copied)
-    addDirt(dirt, from.dirt.get(node))
+    } else addDirtyBlocks(dirt, copied)
+    addDirtyBlocks(dirt, from.dirt.get(node))
     // What passed the source by, the target misses from now on.
-    if (third) addDirt(dirt, dataOf(third)?.dirt.get(nodeOf(source)))
+    if (third) addDirtyBlocks(dirt, attachedMetadataOf(third)?.dirt.get(nodeOf(source)))
   }
 }
 
-function finishSync(group: Group, link: Link): void {
+function finishSync(group: ReplicaGroup, link: Link): void {
   const { source, target } = link.sync!
-  const [from, to] = [dataOf(source)!, dataOf(target)!]
+  const [from, to] = [attachedMetadataOf(source)!, attachedMetadataOf(target)!]
   to.ancestors.clear()
   for (const ancestor of from.ancestors) to.ancestors.add(ancestor)
   to.generation = from.generation
@@ -214,13 +216,14 @@ function finishSync(group: Group, link: Link): void {
   link.sync = undefined
   for (const write of group.writes)
     if (reaches(write, source) && reaches(write, target)) noteWrite(write, source, target)
-  for (const other of linksOf(group, target)) if (other !== link) compareEnds(group, other, false)
+  for (const other of linksOf(group, target))
+    if (other !== link) runSyncHandshake(group, other, false)
 }
 
 /** What one end has and the other may still lack stays noted until it is acknowledged. */
 function noteWrite({ offset }: Write, source: Member, target: Member): void {
-  dirtTowards(dataOf(source)!, nodeOf(target)).blocks.add(offset)
-  dirtTowards(dataOf(target)!, nodeOf(source)).blocks.add(offset)
+  dirtyBlocksFor(attachedMetadataOf(source)!, nodeOf(target)).blocks.add(offset)
+  dirtyBlocksFor(attachedMetadataOf(target)!, nodeOf(source)).blocks.add(offset)
 }
 
 const reaches = ({ sent }: Write, member: Member): boolean => sent?.has(member) ?? false
@@ -228,14 +231,14 @@ const reaches = ({ sent }: Write, member: Member): boolean => sent?.has(member) 
 /** Reads both ends of a link and notes what differs; a later connection copies it. */
 export function beginVerify(fabric: Fabric, link: Link, changed: () => void): void {
   const [a, b] = link.ends
-  const { sizeBytes } = dataOf(a)!
+  const { sizeBytes } = attachedMetadataOf(a)!
   link.verify = fabric.clock.after((sizeBytes / fabric.syncBytesPerSecond) * 1000, () => {
     link.verify = undefined
     const [one, other] = [a.volume!.content, b.volume!.content]
     for (const offset of new Set([...one.keys(), ...other.keys()]))
       if (one.get(offset) !== other.get(offset)) {
-        dirtTowards(dataOf(a)!, nodeOf(b)).blocks.add(offset)
-        dirtTowards(dataOf(b)!, nodeOf(a)).blocks.add(offset)
+        dirtyBlocksFor(attachedMetadataOf(a)!, nodeOf(b)).blocks.add(offset)
+        dirtyBlocksFor(attachedMetadataOf(b)!, nodeOf(a)).blocks.add(offset)
       }
     changed()
   })

@@ -3,20 +3,24 @@ import type { DesiredPeer } from '@keelson/shared/model'
 import type { KernelPeer, KernelResource } from '../kernel/index.ts'
 import { connectedPeers } from '../render.ts'
 import {
-  dataOf,
+  attachedMetadataOf,
   type Fabric,
-  type Group,
   type Link,
   linkBetween,
   type Member,
   peerOf,
+  type ReplicaGroup,
   suspendedBy,
 } from './group.ts'
-import { dirtBytes } from './metadata.ts'
+import { dirtyBlockBytes } from './metadata.ts'
 import { outOfSyncBytes } from './sync.ts'
 
 /** The resource as kernel events would describe it. */
-export function viewOf(fabric: Fabric, group: Group, member: Member): KernelResource {
+export function toKernelResource(
+  fabric: Fabric,
+  group: ReplicaGroup,
+  member: Member,
+): KernelResource {
   const { config, quorum } = member
   const isFull = fabric.profile.kind === 'Full'
   return {
@@ -26,8 +30,8 @@ export function viewOf(fabric: Fabric, group: Group, member: Member): KernelReso
     forcesIoFailures: member.failsIo,
     device: {
       minor: config.minor,
-      disk: dataOf(member)?.state ?? 'Diskless',
-      sizeBytes: dataOf(member)?.sizeBytes ?? member.sizeBytes,
+      disk: attachedMetadataOf(member)?.state ?? 'Diskless',
+      sizeBytes: attachedMetadataOf(member)?.sizeBytes ?? member.sizeBytes,
       quorum: isFull ? quorum : undefined,
       lowerPending: 0,
       upperPending: 0,
@@ -36,7 +40,12 @@ export function viewOf(fabric: Fabric, group: Group, member: Member): KernelReso
   }
 }
 
-function viewPeer(fabric: Fabric, group: Group, member: Member, desired: DesiredPeer): KernelPeer {
+function viewPeer(
+  fabric: Fabric,
+  group: ReplicaGroup,
+  member: Member,
+  desired: DesiredPeer,
+): KernelPeer {
   const { node } = desired
   const isClient = desired.role !== 'Diskful'
   // The one peer of 8.4 has neither a name nor a number.
@@ -55,7 +64,7 @@ function viewPeer(fabric: Fabric, group: Group, member: Member, desired: Desired
       inFlight: 0,
       syncSuspended: member.syncPaused ? ['user'] : [],
       connection: member.standAlone.has(node) ? 'StandAlone' : 'Connecting',
-      outOfSyncBytes: dirtBytes(dataOf(member)?.dirt.get(node)),
+      outOfSyncBytes: dirtyBlockBytes(attachedMetadataOf(member)?.dirt.get(node)),
     }
   const peer = peerOf(link, member)
   const sent = [...group.writes].filter(({ primary, waiting }) =>
@@ -67,7 +76,7 @@ function viewPeer(fabric: Fabric, group: Group, member: Member, desired: Desired
     name,
     connection: 'Connected',
     role: peer.primary ? 'Primary' : 'Secondary',
-    disk: dataOf(peer)?.state ?? 'Diskless',
+    disk: attachedMetadataOf(peer)?.state ?? 'Diskless',
     replication: replicationOf(link, member),
     syncSuspended: [
       ...(member.syncPaused ? ['user'] : []),

@@ -4,25 +4,25 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
+  attachedMetadataOf,
   connectedTo,
-  dataOf,
   type Fabric,
-  type Group,
   isUpToDate,
   linksOf,
   type Member,
   nodeOf,
   peerOf,
+  type ReplicaGroup,
   reachableFrom,
   suspendedBy,
   type Write,
 } from './group.ts'
-import { beginGeneration, dirtTowards } from './metadata.ts'
+import { beginGeneration, dirtyBlocksFor } from './metadata.ts'
 
 /** Writes on `primary`; resolves when it is acknowledged. */
 export function write(
   fabric: Fabric,
-  group: Group,
+  group: ReplicaGroup,
   { primary, offset, text }: Pick<Write, 'primary' | 'offset' | 'text'>,
   again: () => void,
 ): Promise<void> {
@@ -49,7 +49,7 @@ export function write(
 }
 
 /** Fails the pending writes of a node that is down or no longer primary. */
-export function failWrites(group: Group, primary: Member, error: Error): void {
+export function failWrites(group: ReplicaGroup, primary: Member, error: Error): void {
   for (const item of [...group.writes]) {
     if (item.primary !== primary) continue
     evenOut(group, item)
@@ -61,7 +61,7 @@ export function failWrites(group: Group, primary: Member, error: Error): void {
  * A write whose writer is gone may be there or not, but not on one of two connected replicas alone:
  * DRBD copies what was under way between those that stay.
  */
-function evenOut(group: Group, item: Write): void {
+function evenOut(group: ReplicaGroup, item: Write): void {
   const holder = [...item.applied].find((member) => member !== item.primary && isUpToDate(member))
   if (holder === undefined) return
   const others = connectedTo(group, holder).filter((one) => one !== item.primary && isUpToDate(one))
@@ -70,7 +70,7 @@ function evenOut(group: Group, item: Write): void {
 }
 
 /** Lets every write go as far as it can. Whether any has ended. */
-export function advanceWrites(fabric: Fabric, group: Group, again: () => void): boolean {
+export function advanceWrites(fabric: Fabric, group: ReplicaGroup, again: () => void): boolean {
   const before = group.writes.size
   for (const item of [...group.writes]) {
     const { primary } = item
@@ -92,7 +92,7 @@ export function advanceWrites(fabric: Fabric, group: Group, again: () => void): 
   return group.writes.size < before
 }
 
-function send(fabric: Fabric, group: Group, item: Write, again: () => void): void {
+function send(fabric: Fabric, group: ReplicaGroup, item: Write, again: () => void): void {
   const { primary } = item
   noteAbsent(fabric, group, primary)
   const targets = linksOf(group, primary).filter((link) => takesWrites(peerOf(link, primary)))
@@ -122,20 +122,26 @@ function send(fabric: Fabric, group: Group, item: Write, again: () => void): voi
  * A reachable replica that misses a write is marked outdated, so that it is not considered up to
  * date when the others are gone.
  */
-export function outdateOthers(group: Group, primary: Member, targets: ReadonlySet<Member>): void {
+export function outdateOthers(
+  group: ReplicaGroup,
+  primary: Member,
+  targets: ReadonlySet<Member>,
+): void {
   const reachable = reachableFrom(group, primary)
   for (const member of reachable) {
-    const data = dataOf(member)
+    const data = attachedMetadataOf(member)
     if (targets.has(member) || !data || !isUpToDate(member)) continue
     data.state = 'Outdated'
-    for (const witness of [primary, ...reachable]) dataOf(witness)?.outdated.add(nodeOf(member))
+    for (const witness of [primary, ...reachable])
+      attachedMetadataOf(witness)?.outdated.add(nodeOf(member))
   }
 }
 
-const takesWrites = (peer: Member): boolean => (dataOf(peer)?.state ?? 'Outdated') !== 'Outdated'
+const takesWrites = (peer: Member): boolean =>
+  (attachedMetadataOf(peer)?.state ?? 'Outdated') !== 'Outdated'
 
 /** A write that some replica will miss begins a generation, so that it is known to be behind. */
-function noteAbsent(fabric: Fabric, group: Group, primary: Member): void {
+function noteAbsent(fabric: Fabric, group: ReplicaGroup, primary: Member): void {
   const connected = connectedTo(group, primary)
   const present = new Set(connected.filter(takesWrites).map(nodeOf))
   const absent = primary.config.replication.peers
@@ -146,17 +152,17 @@ function noteAbsent(fabric: Fabric, group: Group, primary: Member): void {
   const generation = fabric.rng.hex(8)
   // One instant for all; a primary that dies between two of them is not simulated.
   for (const member of [primary, ...connected])
-    if (isUpToDate(member)) beginGeneration(dataOf(member)!, generation)
+    if (isUpToDate(member)) beginGeneration(attachedMetadataOf(member)!, generation)
 }
 
 function apply(item: Write, member: Member): void {
-  const data = dataOf(member)
+  const data = attachedMetadataOf(member)
   if (!data || !member.volume) return
   member.volume.content = new Map(member.volume.content).set(item.offset, item.text)
   data.newestWrite = Math.max(data.newestWrite, item.id)
   item.applied.add(member)
   for (const { node, role } of member.config.replication.peers)
-    if (role === 'Diskful') dirtTowards(data, node).blocks.add(item.offset)
+    if (role === 'Diskful') dirtyBlocksFor(data, node).blocks.add(item.offset)
 }
 
 function finish(item: Write): void {
@@ -174,5 +180,6 @@ function finish(item: Write): void {
 function clearDirt(members: readonly Member[], offset: number): void {
   for (const member of members)
     for (const other of members)
-      if (member !== other) dataOf(member)?.dirt.get(nodeOf(other))?.blocks.delete(offset)
+      if (member !== other)
+        attachedMetadataOf(member)?.dirt.get(nodeOf(other))?.blocks.delete(offset)
 }

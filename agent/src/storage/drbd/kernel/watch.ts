@@ -188,10 +188,10 @@ export function watchKernel(options: WatchOptions): KernelWatch {
 
 /** DRBD 9 also clears out-of-sync blocks of an idle connection, and sends no event for that. */
 function hasMovingCounters({ disk, outOfSyncBytes, replication }: KernelPeer): boolean {
-  return !isQuiet(replication) || (disk === 'UpToDate' && outOfSyncBytes > 0)
+  return !isSyncIdle(replication) || (disk === 'UpToDate' && outOfSyncBytes > 0)
 }
 
 /** Whether no resync or verify is running. */
-export function isQuiet(replication: string): boolean {
+export function isSyncIdle(replication: string): boolean {
   return replication === 'Off' || replication === 'Established'
 }

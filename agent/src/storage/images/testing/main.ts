@@ -9,13 +9,13 @@ import { startRunner } from '../../../reconcile/index.ts'
 import { createImageDriver } from '../index.ts'
 
 const directory = process.argv[2]!
-const host = {
+const node = {
   runner: createLocalRunner(),
   dataDirectory: join(directory, 'data'),
   deviceDirectory: join(directory, 'devices'),
   readUpload: () => Promise.reject(new Error('nothing was uploaded')),
 }
-const runner = startRunner([(context) => createImageDriver(host, context)], {
+const runner = startRunner([(context) => createImageDriver(node, context)], {
   clock: systemClock,
   rng: seededRng(1),
   log: createLogger({ process: 'agent', level: 'silent' }),

@@ -33,7 +33,7 @@ export interface StorageHarness {
 }
 
 /** What a test of the suite works with; new for each test. */
-export type Current = () => {
+export type StorageTestContext = () => {
   readonly h: StorageHarness
   readonly driver: StorageDriver
   readonly pool: PoolConfig

@@ -1,10 +1,10 @@
 /** Storage conformance tests for preparing, listing and removing pools, and for missing pools. */
 import { describe, expect, it } from 'vitest'
-import { placeOf } from '../checks.ts'
-import { type Current, DATA, expectError, OTHER, SNAP, TEXT } from './harness.ts'
+import { poolPathNoun } from '../checks.ts'
+import { DATA, expectError, OTHER, SNAP, type StorageTestContext, TEXT } from './harness.ts'
 
 /** Preparing, listing and removing. */
-export function describePools(current: Current): void {
+export function describePools(current: StorageTestContext): void {
   describe('a pool', () => {
     it('is prepared, again and again, and lists as empty', async () => {
       const { h, driver, pool } = current()
@@ -71,7 +71,7 @@ export function describePools(current: Current): void {
 }
 
 /** A pool whose place is empty. */
-export function describeVanishedPools(current: Current): void {
+export function describeVanishedPools(current: StorageTestContext): void {
   describe('a pool that has vanished', () => {
     it('is an error, and nothing is created in its place', async () => {
       const { h, driver, pool } = current()
@@ -90,7 +90,7 @@ export function describeVanishedPools(current: Current): void {
         ])
           await expectError(attempt(), {
             code: 'FAILED_PRECONDITION',
-            message: `${placeOf(pool.kind)} ${pool.path} has vanished`,
+            message: `${poolPathNoun(pool.kind)} ${pool.path} has vanished`,
           })
       await bringBack()
       await driver.preparePool(pool)

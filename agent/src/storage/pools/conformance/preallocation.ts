@@ -1,9 +1,9 @@
 /** Storage conformance tests for thick provisioning. */
 import { describe, expect, it } from 'vitest'
-import { type Current, DATA, expectError, OTHER, OVERHEAD_BYTES } from './harness.ts'
+import { DATA, expectError, OTHER, OVERHEAD_BYTES, type StorageTestContext } from './harness.ts'
 
 /** Space that is promised. */
-export function describePreallocation(current: Current): void {
+export function describePreallocation(current: StorageTestContext): void {
   describe('a preallocated volume', () => {
     it('is refused with numbers when it cannot fit, and nothing is left of it', async () => {
       const { h, driver, pool } = current()

@@ -1,9 +1,9 @@
 /** Storage conformance tests for volume removal and the trash. */
 import { describe, expect, it } from 'vitest'
-import { type Current, DATA, expectError, OTHER, TEXT } from './harness.ts'
+import { DATA, expectError, OTHER, type StorageTestContext, TEXT } from './harness.ts'
 
 /** Removal and its trash. */
-export function describeRemoval(current: Current): void {
+export function describeRemoval(current: StorageTestContext): void {
   describe('removing a volume', () => {
     it('leaves every other volume alone', async () => {
       const { h, driver, pool } = current()

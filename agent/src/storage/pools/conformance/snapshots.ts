@@ -1,9 +1,9 @@
 /** Storage conformance tests for taking and restoring snapshots. */
 import { describe, expect, it } from 'vitest'
-import { type Current, DATA, expectError, MIB, OTHER, SNAP, TEXT } from './harness.ts'
+import { DATA, expectError, MIB, OTHER, SNAP, type StorageTestContext, TEXT } from './harness.ts'
 
 /** Taking snapshots. */
-export function describeSnapshots(current: Current): void {
+export function describeSnapshots(current: StorageTestContext): void {
   describe('a snapshot', () => {
     it('keeps the data of its moment, also when the volume is gone', async () => {
       const { h, driver, pool } = current()
@@ -58,7 +58,7 @@ export function describeSnapshots(current: Current): void {
 }
 
 /** Restoring them. */
-export function describeRestoring(current: Current): void {
+export function describeRestoring(current: StorageTestContext): void {
   describe('a volume made of a snapshot', () => {
     it('becomes a larger volume, and is not needed once it has', async () => {
       const { h, driver, pool } = current()

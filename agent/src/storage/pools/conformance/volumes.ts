@@ -3,10 +3,18 @@ import { dirname } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isThin } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { type Current, DATA, expectError, MIB, OTHER, OVERHEAD_BYTES, TEXT } from './harness.ts'
+import {
+  DATA,
+  expectError,
+  MIB,
+  OTHER,
+  OVERHEAD_BYTES,
+  type StorageTestContext,
+  TEXT,
+} from './harness.ts'
 
 /** Devices and their data. */
-export function describeVolumes(current: Current): void {
+export function describeVolumes(current: StorageTestContext): void {
   describe('a volume', () => {
     it('is a device of zeros that keeps what is written', async () => {
       const { h, driver, pool } = current()
@@ -114,7 +122,7 @@ export function describeVolumes(current: Current): void {
 }
 
 /** Sizes and names. */
-export function describeSizes(current: Current): void {
+export function describeSizes(current: StorageTestContext): void {
   describe('the size of a volume', () => {
     it('grows in place, keeps its data, and never shrinks', async () => {
       const { h, driver, pool } = current()
@@ -160,7 +168,7 @@ export function describeSizes(current: Current): void {
 }
 
 /** Data that disappeared. */
-export function describeLostVolumes(current: Current): void {
+export function describeLostVolumes(current: StorageTestContext): void {
   describe('a volume whose data is gone', () => {
     it('is never made anew when its data is gone', async () => {
       const { h, driver, pool } = current()

@@ -8,7 +8,7 @@ import { readTrashBytes } from './trash.ts'
 import { listVolumes } from './volume-store.ts'
 
 /** Reads the pool's state. */
-export async function readRoom(
+export async function readPoolCapacity(
   context: FileContext,
   pool: PoolConfig,
   directory: PoolDirectory,

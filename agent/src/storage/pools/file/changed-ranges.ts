@@ -3,7 +3,7 @@ import { statfs } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import { streamLines } from '@keelson/shared/exec'
 import type { RangeSink, ScanOptions, ScanResult } from '../../../reconcile/index.ts'
-import { missingSnapshot } from '../checks.ts'
+import { missingSnapshotError } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
 import type { FileContext } from './context.ts'
 import { openPoolDirectory } from './pool-directory.ts'
@@ -34,7 +34,7 @@ export async function scanSnapshot(
   const directory = await openPoolDirectory(pool)
   async function find(wanted: string): Promise<StoredSnapshot> {
     const snapshot = await findSnapshot(pool, directory, wanted)
-    if (snapshot === undefined) throw missingSnapshot(pool, wanted)
+    if (snapshot === undefined) throw missingSnapshotError(pool, wanted)
     return snapshot
   }
   const list = (path: string): AsyncGenerator<string> =>

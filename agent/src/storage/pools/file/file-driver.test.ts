@@ -7,11 +7,11 @@ import type { StoragePoolKind } from '@keelson/shared/model'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import type { StorageDriver, VolumeState } from '../driver.ts'
 import {
-  before,
   createFileHarness,
   exists,
   type FileHarness,
   mountTestFilesystem,
+  runnerWithHook,
   runTool,
   type TestFilesystem,
 } from './testing.ts'
@@ -68,7 +68,7 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         await driver.ensureVolume(h.pool, trashed)
         await driver.removeVolume(h.pool, trashed.uid)
         const filler = join(mounted.directory, 'filler')
-        const runner = before('fallocate', async () => {
+        const runner = runnerWithHook('fallocate', async () => {
           if (await exists(filler)) return
           const { freeBytes } = (await driver.listPool(h.pool)).state
           await runTool('fallocate', '--length', String(freeBytes - 8 * MIB), filler)
@@ -86,7 +86,7 @@ for (const filesystem of ['ext4', 'xfs'] as const)
         const volume = await driver.ensureVolume(h.pool, DATA)
         await h.write(volume, 0, TEXT)
         const filler = join(mounted.directory, 'filler')
-        const runner = before('fallocate', async () => {
+        const runner = runnerWithHook('fallocate', async () => {
           const { freeBytes } = (await driver.listPool(h.pool)).state
           await runTool('fallocate', '--length', String(freeBytes - 8 * MIB), filler)
         })

@@ -4,7 +4,7 @@
  * safe as the other drivers.
  */
 import type { CallOptions, PoolConfig, StorageDriver } from '../driver.ts'
-import { type DriverOptions, driverContext, driverOf } from '../driver-base.ts'
+import { assembleStorageDriver, type DriverOptions, driverContext } from '../driver-base.ts'
 import { scanSnapshot } from './changed-ranges.ts'
 import type { FileContext } from './context.ts'
 import { openPoolDirectory } from './pool-directory.ts'
@@ -20,7 +20,7 @@ export function createFileDriver(options: DriverOptions): StorageDriver {
     busy: new Set(),
     capabilities: new Map(),
   }
-  return driverOf(context, {
+  return assembleStorageDriver(context, {
     preparePool,
     removePool,
     listPool,

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, syncDirectory } from '@keelson/shared/exec'
 import type { CallOptions, PoolConfig } from '../driver.ts'
-import { attempt, ifExists } from '../errno.ts'
+import { ifExists, wrapSystemErrors } from '../errno.ts'
 import type { FileContext } from './context.ts'
 import type { PoolDirectory } from './pool-directory.ts'
 
@@ -22,7 +22,7 @@ export interface ImageFacts {
 
 /** Reads a file's facts; undefined when it does not exist. */
 export async function readImage(path: string): Promise<ImageFacts | undefined> {
-  const facts = await attempt(`read ${path}`, () => ifExists(stat(path)))
+  const facts = await wrapSystemErrors(`read ${path}`, () => ifExists(stat(path)))
   if (facts === undefined) return undefined
   const modifiedAt = Math.round(facts.mtimeMs)
   return { sizeBytes: facts.size, allocatedBytes: facts.blocks * 512, modifiedAt }
@@ -41,7 +41,7 @@ export async function growImage(
 ): Promise<void> {
   if (pool.kind === 'FILE') await allocate(context, path, sizeBytes, options)
   options.signal?.throwIfAborted()
-  await attempt(`grow ${path} to ${sizeBytes} bytes`, () => truncate(path, sizeBytes))
+  await wrapSystemErrors(`grow ${path} to ${sizeBytes} bytes`, () => truncate(path, sizeBytes))
   await syncFile(path)
 }
 
@@ -88,7 +88,7 @@ function explainAllocation(error: unknown, path: string): unknown {
 
 /** An empty private file in place of whatever was unfinished there. */
 export async function createEmpty(path: string): Promise<void> {
-  await attempt(`create ${path}`, async () => {
+  await wrapSystemErrors(`create ${path}`, async () => {
     await ifExists(unlink(path))
     await (await open(path, 'wx', 0o600)).close()
   })
@@ -99,7 +99,7 @@ export async function createEmpty(path: string): Promise<void> {
  * `runner` a tool of it does the work.
  */
 export async function reflink(source: string, path: string, runner?: CommandRunner): Promise<void> {
-  await attempt(`reflink ${source} to ${path}`, async () => {
+  await wrapSystemErrors(`reflink ${source} to ${path}`, async () => {
     await ifExists(unlink(path))
     if (runner) {
       const args = ['--reflink=always', '--', source, path]
@@ -181,7 +181,9 @@ export async function makeImage(
     await make(path)
     await syncFile(path)
     context.step('image complete')
-    await attempt(`move ${path} to ${part}`, () => rename(path, join(directory[part], fileName)))
+    await wrapSystemErrors(`move ${path} to ${part}`, () =>
+      rename(path, join(directory[part], fileName)),
+    )
     await syncDirectory(directory[part])
     await syncDirectory(directory.incoming)
     context.step('image in place')
@@ -194,7 +196,7 @@ export async function makeImage(
 }
 
 async function syncFile(path: string): Promise<void> {
-  await attempt(`write ${path} to the disk`, async () => {
+  await wrapSystemErrors(`write ${path} to the disk`, async () => {
     await using file = await open(path, 'r')
     await file.sync()
   })

@@ -9,9 +9,9 @@ import { dirname, join, resolve } from 'node:path'
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 import { isFile } from '@keelson/shared/model'
-import { checkUid, vanishedPool } from '../checks.ts'
+import { checkUid, vanishedPoolError } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
-import { attempt, errnoOf, ifExists } from '../errno.ts'
+import { errnoOf, ifExists, wrapSystemErrors } from '../errno.ts'
 import {
   checkPoolRecord,
   forgetPool,
@@ -43,7 +43,7 @@ interface Marker {
 /** Opens a prepared pool; raises FAILED_PRECONDITION when it is not there, or not this pool. */
 export async function openPoolDirectory(pool: PoolConfig): Promise<PoolDirectory> {
   const marker = await readMarker(pool)
-  if (marker === undefined) throw vanishedPool(pool)
+  if (marker === undefined) throw vanishedPoolError(pool)
   checkMarker(pool, marker)
   return partsOf(await realpath(pool.path))
 }
@@ -59,11 +59,11 @@ export async function preparePoolDirectory(
   const marker = await readMarker(pool)
   if (marker !== undefined) checkMarker(pool, marker)
   checkPoolRecord(pool, record)
-  if (marker === undefined && record !== undefined) throw vanishedPool(pool)
+  if (marker === undefined && record !== undefined) throw vanishedPoolError(pool)
   if (marker === undefined) await createPoolDirectory(context, pool)
   const directory = partsOf(await realpath(pool.path))
   if (record?.phase === 'removing') await createParts(directory)
-  else for (const part of SUBDIRECTORIES) await listPart(pool, directory, part)
+  else for (const part of SUBDIRECTORIES) await listPoolSubdirectory(pool, directory, part)
   if (record?.phase !== 'prepared') await writePoolRecord(context.stateDirectory, pool, 'prepared')
   context.step('pool recorded')
   return directory
@@ -72,7 +72,7 @@ export async function preparePoolDirectory(
 async function createPoolDirectory(context: FileContext, pool: PoolConfig): Promise<void> {
   await checkNotInsidePool(pool)
   await checkNotEphemeral(context, pool)
-  await attempt(`create pool directory ${pool.path}`, () =>
+  await wrapSystemErrors(`create pool directory ${pool.path}`, () =>
     mkdir(pool.path, { recursive: true, mode: 0o700 }),
   )
   const directory = partsOf(await realpath(pool.path))
@@ -81,7 +81,7 @@ async function createPoolDirectory(context: FileContext, pool: PoolConfig): Prom
   context.step('pool created')
   const { uid, name, kind, clusterId } = pool
   const marker: Marker = { version: VERSION, uid, name, kind, clusterId }
-  await attempt(`mark pool directory ${pool.path}`, () =>
+  await wrapSystemErrors(`mark pool directory ${pool.path}`, () =>
     writeFileDurably(join(directory.root, MARKER_NAME), `${JSON.stringify(marker)}\n`),
   )
   context.step('pool marked')
@@ -100,7 +100,7 @@ export async function removePoolDirectory(
   const record = await readPoolRecord(context.stateDirectory, pool)
   const marker = await readMarker(pool)
   if (marker === undefined) {
-    if (record !== undefined && record.phase !== 'removing' && !lost) throw vanishedPool(pool)
+    if (record !== undefined && record.phase !== 'removing' && !lost) throw vanishedPoolError(pool)
     return forgetPool(context.stateDirectory, pool)
   }
   checkMarker(pool, marker)
@@ -111,7 +111,7 @@ export async function removePoolDirectory(
   context.step('pool removal recorded')
   for (const part of SUBDIRECTORIES) await removeEmpty(directory[part])
   context.step('pool emptied')
-  await attempt(`unmark pool directory ${pool.path}`, () =>
+  await wrapSystemErrors(`unmark pool directory ${pool.path}`, () =>
     unlink(join(directory.root, MARKER_NAME)),
   )
   await syncDirectory(directory.root)
@@ -120,12 +120,14 @@ export async function removePoolDirectory(
 }
 
 /** Lists a subdirectory; a missing one was removed manually. */
-export async function listPart(
+export async function listPoolSubdirectory(
   pool: PoolConfig,
   directory: PoolDirectory,
   part: (typeof SUBDIRECTORIES)[number],
 ): Promise<string[]> {
-  const names = await attempt(`list ${directory[part]}`, () => ifExists(readdir(directory[part])))
+  const names = await wrapSystemErrors(`list ${directory[part]}`, () =>
+    ifExists(readdir(directory[part])),
+  )
   if (names !== undefined) return names.sort()
   throw new KeelsonError('DATA_LOSS', `pool ${pool.name} has lost its directory ${directory[part]}`)
 }
@@ -150,7 +152,7 @@ function checkMarker(pool: PoolConfig, marker: Marker): void {
 }
 
 async function checkIsDirectory(pool: PoolConfig): Promise<void> {
-  const facts = await attempt(`look at ${pool.path}`, () => ifExists(stat(pool.path)))
+  const facts = await wrapSystemErrors(`look at ${pool.path}`, () => ifExists(stat(pool.path)))
   if (facts === undefined || facts.isDirectory()) return
   throw new KeelsonError('FAILED_PRECONDITION', `pool path ${pool.path} is not a directory`)
 }
@@ -177,7 +179,7 @@ async function checkNotInsidePool(pool: PoolConfig): Promise<void> {
 
 async function createParts(directory: PoolDirectory): Promise<void> {
   for (const part of SUBDIRECTORIES)
-    await attempt(`create ${directory[part]}`, () =>
+    await wrapSystemErrors(`create ${directory[part]}`, () =>
       mkdir(directory[part], { recursive: true, mode: 0o700 }),
     )
   await syncDirectory(directory.root)

@@ -2,7 +2,7 @@
 import { constants, copyFile, open, stat, statfs, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PoolConfig, PoolState, SnapshotState } from '../driver.ts'
-import { attempt, errnoOf, ifExists } from '../errno.ts'
+import { errnoOf, ifExists, wrapSystemErrors } from '../errno.ts'
 import type { FileContext, PoolCapabilities } from './context.ts'
 import { isEphemeral } from './ephemeral.ts'
 import type { ImageFacts } from './image.ts'
@@ -38,10 +38,10 @@ export async function readPoolState(
   directory: PoolDirectory,
   contents: PoolContents,
 ): Promise<PoolState> {
-  const room = await attempt(`read the free space of ${directory.root}`, () =>
+  const room = await wrapSystemErrors(`read the free space of ${directory.root}`, () =>
     statfs(directory.root),
   )
-  const { dev } = await attempt(`look at ${directory.root}`, () => stat(directory.root))
+  const { dev } = await wrapSystemErrors(`look at ${directory.root}`, () => stat(directory.root))
   const capabilities = await readCapabilities(context, directory)
   const filesystem = FILESYSTEMS.get(room.type >>> 0) ?? `0x${(room.type >>> 0).toString(16)}`
   const warnings = warningsFor(pool, filesystem, capabilities)

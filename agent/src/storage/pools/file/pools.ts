@@ -10,14 +10,14 @@ import type {
   PoolState,
   RemovePoolOptions,
 } from '../driver.ts'
-import { attempt, ifExists } from '../errno.ts'
-import { EVER } from '../space.ts'
-import { readRoom } from './capacity.ts'
+import { ifExists, wrapSystemErrors } from '../errno.ts'
+import { ALL_TRASH_CUTOFF } from '../space.ts'
+import { readPoolCapacity } from './capacity.ts'
 import type { FileContext } from './context.ts'
 import type { LoopDevice } from './loop.ts'
 import { parseSnapshotFileName, parseTrashFileName, parseVolumeFileName } from './names.ts'
 import {
-  listPart,
+  listPoolSubdirectory,
   MARKER_NAME,
   openPoolDirectory,
   type PoolDirectory,
@@ -41,7 +41,7 @@ export async function preparePool(
   const directory = await preparePoolDirectory(context, pool)
   // The path may lead to another file system than when a call last looked.
   context.capabilities.delete(directory.root)
-  return readRoom(context, pool, directory)
+  return readPoolCapacity(context, pool, directory)
 }
 
 /** See StorageDriver.removePool. */
@@ -56,7 +56,7 @@ export async function removePool(
     pool,
     async (directory) => {
       await checkNothingLeft(context, pool, directory)
-      await emptyTrash(context, pool, directory, EVER, options.signal)
+      await emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF, options.signal)
       context.capabilities.delete(directory.root)
     },
     options.lost ?? false,
@@ -144,11 +144,11 @@ const IS_OURS: Readonly<Record<(typeof SUBDIRECTORIES)[number], (name: string) =
 async function findForeignFiles(pool: PoolConfig, directory: PoolDirectory): Promise<string[]> {
   // Every ext file system has a lost+found in its root.
   const own = new Set<string>([MARKER_NAME, `.${MARKER_NAME}.tmp`, 'lost+found', ...SUBDIRECTORIES])
-  const top = await attempt(`list ${directory.root}`, () => readdir(directory.root))
+  const top = await wrapSystemErrors(`list ${directory.root}`, () => readdir(directory.root))
   const foreign = top.filter((name) => !own.has(name))
   for (const part of SUBDIRECTORIES) {
     const prefix = relative(directory.root, directory[part])
-    const names = await listPart(pool, directory, part)
+    const names = await listPoolSubdirectory(pool, directory, part)
     foreign.push(...names.filter((name) => !IS_OURS[part](name)).map((name) => `${prefix}/${name}`))
   }
   return foreign.sort()

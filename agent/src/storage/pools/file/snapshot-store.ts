@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { PoolConfig, SnapshotState } from '../driver.ts'
 import { readImage } from './image.ts'
 import { parseSnapshotFileName, type SnapshotName, snapshotFileName } from './names.ts'
-import { listPart, type PoolDirectory } from './pool-directory.ts'
+import { listPoolSubdirectory, type PoolDirectory } from './pool-directory.ts'
 
 /** A snapshot and its file. */
 export interface StoredSnapshot {
@@ -17,7 +17,7 @@ export async function listSnapshots(
   pool: PoolConfig,
   directory: PoolDirectory,
 ): Promise<StoredSnapshot[]> {
-  const fileNames = await listPart(pool, directory, 'snapshots')
+  const fileNames = await listPoolSubdirectory(pool, directory, 'snapshots')
   const names = fileNames.map(parseSnapshotFileName).filter((name) => name !== undefined)
   const found = await Promise.all(names.map((name) => readSnapshot(directory, name)))
   return found.filter((snapshot) => snapshot !== undefined)
@@ -29,7 +29,7 @@ export async function findSnapshot(
   directory: PoolDirectory,
   uid: string,
 ): Promise<StoredSnapshot | undefined> {
-  const fileNames = await listPart(pool, directory, 'snapshots')
+  const fileNames = await listPoolSubdirectory(pool, directory, 'snapshots')
   const name = fileNames.map(parseSnapshotFileName).find((name) => name?.uid === uid)
   return name && readSnapshot(directory, name)
 }

@@ -5,10 +5,10 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { CopyProgress } from '../driver.ts'
 import {
-  before,
   createFileHarness,
   type FileHarness,
   mountTestFilesystem,
+  runnerWithHook,
   runTool,
   type TestFilesystem,
 } from './testing.ts'
@@ -79,7 +79,7 @@ describe('a snapshot of a volume that is being written', () => {
     const seen: CopyProgress[] = []
     // The first report comes before the copy ends, because the copy waits for it.
     const reported = Promise.withResolvers<void>()
-    const runner = before('cp', () => reported.promise)
+    const runner = runnerWithHook('cp', () => reported.promise)
     const onProgress = (progress: CopyProgress) => {
       seen.push(progress)
       reported.resolve()
@@ -92,7 +92,7 @@ describe('a snapshot of a volume that is being written', () => {
     const { volume } = await start('ext4', () => undefined)
     await h.write(volume, 0, TEXT)
     const abort = new AbortController()
-    const runner = before('cp', () =>
+    const runner = runnerWithHook('cp', () =>
       abort.abort(new KeelsonError('CANCELLED', 'operation cancelled')),
     )
     const driver = h.createDriver({ runner })

@@ -5,10 +5,10 @@
  */
 import { chmod } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
-import { checkSnapshot, checkUid, missingSnapshot, sameSnapshot } from '../checks.ts'
+import { checkSnapshot, checkUid, missingSnapshotError, sameSnapshot } from '../checks.ts'
 import type { CallOptions, PoolConfig, SnapshotConfig, SnapshotState } from '../driver.ts'
-import { createStillRunner, writeOut } from '../fs-freeze.ts'
-import { readRoom } from './capacity.ts'
+import { createFreezingRunner, syncFilesystems } from '../fs-freeze.ts'
+import { readPoolCapacity } from './capacity.ts'
 import type { FileContext } from './context.ts'
 import { copySparsely, makeImage, readImage, reflink } from './image.ts'
 import {
@@ -22,7 +22,7 @@ import { snapshotFileName } from './names.ts'
 import { openPoolDirectory, type PoolDirectory } from './pool-directory.ts'
 import { readCapabilities } from './pool-state.ts'
 import { findSnapshot } from './snapshot-store.ts'
-import { makeRoom, moveToTrash, withSpace } from './trash.ts'
+import { ensureFreeSpace, moveToTrash, withSpace } from './trash.ts'
 import { findVolume, findVolumeLoops, type VolumeImage } from './volume-store.ts'
 
 const COPY_TRIES = 3
@@ -63,7 +63,7 @@ async function makeSnapshot(
   const { uid, name, volumeUid } = snapshot
   const fileName = snapshotFileName({ uid, name, volumeUid, method })
   const loops = await findVolumeLoops(context, directory, volumeUid)
-  const state = await readRoom(context, pool, directory)
+  const state = await readPoolCapacity(context, pool, directory)
   const what = `snapshot ${name}`
   const make = (fill: (path: string) => Promise<void>) =>
     makeImage(context, directory, 'snapshots', fileName, async (path) => {
@@ -74,11 +74,11 @@ async function makeSnapshot(
   if (method === 'Reflink')
     return make(async (path) => {
       for (const loop of loops) await flushDevice(loop)
-      const still = await createStillRunner(context.runner, pathsOf(loops))
+      const still = await createFreezingRunner(context.runner, pathsOf(loops))
       await reflink(volume.path, path, still)
       // Shared blocks use no space until overwritten, but a FILE pool must have capacity for that.
       const shared = pool.kind === 'FILE' ? ((await readImage(path))?.allocatedBytes ?? 0) : 0
-      await makeRoom(context, pool, directory, { what, neededBytes: shared, state })
+      await ensureFreeSpace(context, pool, directory, { what, neededBytes: shared, state })
     })
   // How much of a preallocated file was ever written shows only while it is copied.
   const neededBytes = pool.kind === 'FILE' ? 0 : volume.allocatedBytes
@@ -100,9 +100,10 @@ async function copyUnwritten(
   const seen: string[] = []
   for (const loop of loops) await countWrites(loop)
   for (let tries = 1; tries <= COPY_TRIES; tries++) {
-    const still = tries === COPY_TRIES && (await createStillRunner(context.runner, pathsOf(loops)))
+    const still =
+      tries === COPY_TRIES && (await createFreezingRunner(context.runner, pathsOf(loops)))
     if (still) return copySparsely({ ...context, runner: still }, volume.path, path, options)
-    await writeOut(context.runner, pathsOf(loops))
+    await syncFilesystems(context.runner, pathsOf(loops))
     for (const loop of loops) await flushDevice(loop)
     const before = loops.map(readWriteCounters)
     await copySparsely(context, volume.path, path, options)
@@ -133,7 +134,7 @@ export async function readSnapshot(
   read: (path: string) => Promise<void>,
 ): Promise<void> {
   const snapshot = await findSnapshot(pool, await openPoolDirectory(pool), uid)
-  if (snapshot === undefined) throw missingSnapshot(pool, uid)
+  if (snapshot === undefined) throw missingSnapshotError(pool, uid)
   await read(snapshot.path)
 }
 

@@ -38,7 +38,7 @@ export async function runTool(file: string, ...args: string[]): Promise<string> 
 }
 
 /** A runner that does something before each run of one tool. */
-export function before(file: string, action: () => Promise<void> | void): CommandRunner {
+export function runnerWithHook(file: string, action: () => Promise<void> | void): CommandRunner {
   return {
     async run(command) {
       if (command.file === file) await action()

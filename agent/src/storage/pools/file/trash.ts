@@ -8,8 +8,8 @@ import { join } from 'node:path'
 import { syncDirectory } from '@keelson/shared/exec'
 import { checkSpace } from '../checks.ts'
 import type { PoolConfig, PoolState, ReclaimResult } from '../driver.ts'
-import { attempt, ifExists } from '../errno.ts'
-import { EVER, type SpaceRequest, takeSpace } from '../space.ts'
+import { ifExists, wrapSystemErrors } from '../errno.ts'
+import { ALL_TRASH_CUTOFF, type SpaceRequest, takeSpace } from '../space.ts'
 import type { FileContext } from './context.ts'
 import { readImage } from './image.ts'
 import {
@@ -19,7 +19,7 @@ import {
   type TrashName,
   trashFileName,
 } from './names.ts'
-import { listPart, type PoolDirectory } from './pool-directory.ts'
+import { listPoolSubdirectory, type PoolDirectory } from './pool-directory.ts'
 import { findPoolLoops } from './pool-loops.ts'
 import { PROBE_PREFIX } from './pool-state.ts'
 
@@ -32,7 +32,7 @@ export async function moveToTrash(
 ): Promise<void> {
   const part = kind === 'volume' ? directory.volumes : directory.snapshots
   const target = join(directory.trash, trashFileName(kind, fileName, context.clock.now()))
-  await attempt(`move ${fileName} to the trash`, () =>
+  await wrapSystemErrors(`move ${fileName} to the trash`, () =>
     ifExists(rename(join(part, fileName), target)),
   )
   await syncDirectory(directory.trash)
@@ -43,7 +43,7 @@ export async function moveToTrash(
 /** Space the trash holds. */
 export async function readTrashBytes(pool: PoolConfig, directory: PoolDirectory): Promise<number> {
   let totalBytes = 0
-  for (const name of await listPart(pool, directory, 'trash')) {
+  for (const name of await listPoolSubdirectory(pool, directory, 'trash')) {
     if (parseTrashFileName(name) === undefined) continue
     totalBytes += (await readImage(join(directory.trash, name)))?.allocatedBytes ?? 0
   }
@@ -74,7 +74,7 @@ export async function emptyTrash(
     signal?.throwIfAborted()
     const image = await readImage(path)
     if (image === undefined || attached.has(path) || context.busy.has(path)) continue
-    await attempt(`remove ${path}`, () => ifExists(unlink(path)))
+    await wrapSystemErrors(`remove ${path}`, () => ifExists(unlink(path)))
     removedCount++
     freedBytes += image.allocatedBytes
   }
@@ -86,7 +86,7 @@ async function dueTrash(
   directory: PoolDirectory,
   removedUntil: number,
 ): Promise<string[]> {
-  const names = await listPart(pool, directory, 'trash')
+  const names = await listPoolSubdirectory(pool, directory, 'trash')
   const due = names.filter((name) => {
     const trashed = parseTrashFileName(name)
     return trashed !== undefined && trashed.removedAt <= removedUntil
@@ -100,7 +100,7 @@ async function unfinished(
   pool: PoolConfig,
   directory: PoolDirectory,
 ): Promise<string[]> {
-  const names = await listPart(pool, directory, 'incoming')
+  const names = await listPoolSubdirectory(pool, directory, 'incoming')
   return names
     .filter((name) => isIncoming(name) && !name.startsWith(PROBE_PREFIX))
     .map((name) => join(directory.incoming, name))
@@ -119,14 +119,14 @@ interface RoomRequest extends SpaceRequest {
 }
 
 /** Empties the trash if that frees enough space, and otherwise throws an error with the sizes. */
-export async function makeRoom(
+export async function ensureFreeSpace(
   context: FileContext,
   pool: PoolConfig,
   directory: PoolDirectory,
   { what, neededBytes, state }: RoomRequest,
 ): Promise<void> {
   checkSpace(pool, what, neededBytes, state)
-  if (neededBytes > state.freeBytes) await emptyTrash(context, pool, directory, EVER)
+  if (neededBytes > state.freeBytes) await emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF)
 }
 
 /** See `takeSpace`. */
@@ -137,6 +137,6 @@ export async function withSpace(
   request: RoomRequest,
   action: () => Promise<void>,
 ): Promise<void> {
-  const empty = () => emptyTrash(context, pool, directory, EVER)
+  const empty = () => emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF)
   await takeSpace(pool, request, request.state, empty, action)
 }

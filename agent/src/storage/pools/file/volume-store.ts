@@ -6,13 +6,13 @@ import { syncDirectory } from '@keelson/shared/exec'
 import { formatSize } from '@keelson/shared/model'
 import { devicePathOf, readDeviceLink } from '../device-link.ts'
 import type { PoolConfig, VolumeState } from '../driver.ts'
-import { attempt, ifExists } from '../errno.ts'
+import { ifExists, wrapSystemErrors } from '../errno.ts'
 import { findHolders } from '../holders.ts'
 import type { FileContext } from './context.ts'
 import { type ImageFacts, readImage } from './image.ts'
 import type { LoopDevice } from './loop.ts'
 import { parseVolumeFileName, type VolumeName, volumeFileName } from './names.ts'
-import { listPart, type PoolDirectory } from './pool-directory.ts'
+import { listPoolSubdirectory, type PoolDirectory } from './pool-directory.ts'
 import { findPoolLoops } from './pool-loops.ts'
 
 /** A volume's file. */
@@ -25,7 +25,7 @@ export async function listVolumes(
   pool: PoolConfig,
   directory: PoolDirectory,
 ): Promise<VolumeImage[]> {
-  const fileNames = await listPart(pool, directory, 'volumes')
+  const fileNames = await listPoolSubdirectory(pool, directory, 'volumes')
   const names = fileNames.map(parseVolumeFileName).filter((name) => name !== undefined)
   const images = await Promise.all(names.map((name) => readVolumeImage(directory, name)))
   return images.filter((image) => image !== undefined)
@@ -37,7 +37,7 @@ export async function findVolume(
   directory: PoolDirectory,
   uid: string,
 ): Promise<VolumeImage | undefined> {
-  for (const fileName of await listPart(pool, directory, 'volumes')) {
+  for (const fileName of await listPoolSubdirectory(pool, directory, 'volumes')) {
     const name = parseVolumeFileName(fileName)
     if (name?.uid === uid) return readVolumeImage(directory, name)
   }
@@ -155,13 +155,13 @@ export function lacksSpace(pool: PoolConfig, image: ImageFacts): boolean {
  * would otherwise look like a volume still to be created.
  */
 export async function listRecords(pool: PoolConfig, directory: PoolDirectory): Promise<string[]> {
-  return listPart(pool, directory, 'records')
+  return listPoolSubdirectory(pool, directory, 'records')
 }
 
 /** Records that a volume exists; idempotent. */
 export async function recordVolume(directory: PoolDirectory, uid: string): Promise<void> {
   const path = join(directory.records, uid)
-  const isNew = await attempt(`record volume ${uid}`, async () => {
+  const isNew = await wrapSystemErrors(`record volume ${uid}`, async () => {
     if (await readImage(path)) return false
     await (await open(path, 'a', 0o600)).close()
     return true
@@ -171,6 +171,8 @@ export async function recordVolume(directory: PoolDirectory, uid: string): Promi
 
 /** Forgets a volume that was removed; idempotent. */
 export async function forgetVolume(directory: PoolDirectory, uid: string): Promise<void> {
-  await attempt(`forget volume ${uid}`, () => ifExists(unlink(join(directory.records, uid))))
+  await wrapSystemErrors(`forget volume ${uid}`, () =>
+    ifExists(unlink(join(directory.records, uid))),
+  )
   await syncDirectory(directory.records)
 }

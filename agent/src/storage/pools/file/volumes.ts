@@ -2,7 +2,7 @@
 import { unlink } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
-import { checkSource, checkUid, checkVolume, lostVolume } from '../checks.ts'
+import { checkSource, checkUid, checkVolume, lostVolumeError } from '../checks.ts'
 import {
   checkDeviceLink,
   devicePathOf,
@@ -13,7 +13,7 @@ import {
 import type { CallOptions, PoolConfig, VolumeConfig, VolumeState } from '../driver.ts'
 import { ifExists } from '../errno.ts'
 import { describeHolders } from '../holders.ts'
-import { readRoom } from './capacity.ts'
+import { readPoolCapacity } from './capacity.ts'
 import type { FileContext } from './context.ts'
 import { copySparsely, createEmpty, growImage, incomingPath, makeImage, reflink } from './image.ts'
 import { attachLoop, claimDevice, detachLoop, growLoop, type LoopDevice } from './loop.ts'
@@ -72,7 +72,7 @@ async function createVolume(
   options: CallOptions,
 ): Promise<VolumeImage> {
   if (volume.provisioned || (await listRecords(pool, directory)).includes(volume.uid))
-    throw lostVolume(pool, volume.uid, await rescueHints(context, directory, volume.uid))
+    throw lostVolumeError(pool, volume.uid, await rescueHints(context, directory, volume.uid))
   const source = await findSource(pool, directory, volume)
   const { supportsReflink } = await readCapabilities(context, directory)
   // A preallocated volume owns every block, so it never shares those of its source.
@@ -81,7 +81,7 @@ async function createVolume(
   const request = {
     what: `volume ${volume.name}`,
     neededBytes: pool.kind === 'FILE' ? volume.sizeBytes : copiedBytes,
-    state: await readRoom(context, pool, directory),
+    state: await readPoolCapacity(context, pool, directory),
   }
   await withSpace(context, pool, directory, request, () =>
     makeImage(context, directory, 'volumes', volumeFileName(volume), async (path) => {
@@ -130,7 +130,7 @@ async function growVolume(
     what: `growing volume ${image.name} to ${formatSize(sizeBytes)}`,
     // What the volume lacks of its present size is reserved for it already.
     neededBytes: pool.kind === 'FILE' ? sizeBytes - image.sizeBytes : 0,
-    state: await readRoom(context, pool, directory),
+    state: await readPoolCapacity(context, pool, directory),
   }
   await withSpace(context, pool, directory, request, () =>
     growImage(context, pool, image.path, sizeBytes, options),

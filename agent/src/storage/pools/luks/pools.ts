@@ -5,7 +5,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { requireTool } from '@keelson/shared/exec'
 import type { PoolEncryption } from '@keelson/shared/model'
-import { vanishedPool } from '../checks.ts'
+import { vanishedPoolError } from '../checks.ts'
 import { checkDisksFree } from '../disk-check.ts'
 import type {
   CallOptions,
@@ -76,7 +76,7 @@ async function createRecord(
   { signal }: CallOptions,
 ): Promise<LuksRecord> {
   const { disks = [], wipe = false } = pool
-  if (await readPoolRecord(context.stateDirectory, pool)) throw vanishedPool(pool)
+  if (await readPoolRecord(context.stateDirectory, pool)) throw vanishedPoolError(pool)
   if (disks.length === 0)
     throw new KeelsonError('INVALID_ARGUMENT', `encrypted pool ${pool.name} has no disks`)
   await requireTool('cryptsetup')
@@ -108,7 +108,7 @@ async function listPool(
   call: CallOptions,
 ): Promise<PoolInventory> {
   const record = await loadRecord(context, pool)
-  if (!record) throw vanishedPool(pool)
+  if (!record) throw vanishedPoolError(pool)
   if ((await findLocked(context.runner, record)).length > 0) throw lockedPool(pool)
   // No volume may exist while the disks can still be wiped.
   if (record.initialDisks)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
 import type { PoolConfig } from '../driver.ts'
 import type { DriverContext } from '../driver-base.ts'
-import { attempt } from '../errno.ts'
+import { wrapSystemErrors } from '../errno.ts'
 import { readJsonFile } from '../pool-record.ts'
 import { readHeader, readToken } from './cryptsetup.ts'
 
@@ -51,7 +51,7 @@ export async function saveRecord(
   pool: PoolConfig,
   record: LuksRecord,
 ): Promise<LuksRecord> {
-  await attempt(`record the encryption of pool ${pool.name}`, async () => {
+  await wrapSystemErrors(`record the encryption of pool ${pool.name}`, async () => {
     await mkdir(context.stateDirectory, { recursive: true, mode: 0o700 })
     await writeFileDurably(pathOf(context, pool), `${JSON.stringify(record)}\n`)
   })

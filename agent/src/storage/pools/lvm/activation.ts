@@ -1,5 +1,5 @@
 /** Activates and deactivates logical volumes. */
-import { gatherCalls } from '../gather-calls.ts'
+import { batchCalls } from '../gather-calls.ts'
 import type { LvmContext } from './context.ts'
 import { devicePath } from './device.ts'
 
@@ -16,7 +16,7 @@ export async function activate(context: LvmContext, group: string, name: string)
 
 function activator(context: LvmContext, group: string): (path: string) => Promise<void> {
   const line = ['lvchange', '--activate', 'y', '--ignoreactivationskip']
-  return gatherCalls({
+  return batchCalls({
     clock: context.clock,
     together: (take) => context.changeTogether(group, (run) => run([...line, ...take()])),
     alone: (path) => context.change(group, [...line, path]),
@@ -24,7 +24,7 @@ function activator(context: LvmContext, group: string): (path: string) => Promis
 }
 
 /** Keeps a snapshot active while it has readers. */
-export async function whileReadable<T>(
+export async function withActiveSnapshot<T>(
   context: LvmContext,
   group: string,
   name: string,

@@ -6,9 +6,9 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { streamLines, writeFileDurably } from '@keelson/shared/exec'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import type { RangeSink, ScanOptions, ScanResult } from '../../../reconcile/index.ts'
-import { missingSnapshot } from '../checks.ts'
+import { missingSnapshotError } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
-import { READING, runLvmTool } from './command.ts'
+import { READ_COMMAND_LIMITS, runLvmTool } from './command.ts'
 import type { LvmContext } from './context.ts'
 import { lvmConfiguration } from './filter.ts'
 import { openPool } from './open-pool.ts'
@@ -38,7 +38,7 @@ export async function scanSnapshot(
 
   async function thinId(wanted: string): Promise<string> {
     const snapshot = snapshots.find((one) => one.uid === wanted)
-    if (snapshot === undefined) throw missingSnapshot(pool, wanted)
+    if (snapshot === undefined) throw missingSnapshotError(pool, wanted)
     const line = [
       'lvm',
       'lvs',
@@ -47,7 +47,7 @@ export async function scanSnapshot(
       'thin_id',
       `${group.name}/${snapshot.volume.name}`,
     ]
-    return (await runLvmTool(context.runner, configuration, line, READING)).trim()
+    return (await runLvmTool(context.runner, configuration, line, READ_COMMAND_LIMITS)).trim()
   }
 
   const device = [group.name, thinPool.name].map((name) => name.replaceAll('-', '--')).join('-')
@@ -73,7 +73,12 @@ async function withMetadataSnapshot(
   const marker = join(stateDirectory, `${device}.metadata-snapshot`)
   async function send(message: string, acceptExitCodes: number[] = [0]): Promise<void> {
     const args = ['message', `${device}-tpool`, '0', message]
-    await runner.run({ file: 'dmsetup', args, timeoutMs: READING.timeoutMs, acceptExitCodes })
+    await runner.run({
+      file: 'dmsetup',
+      args,
+      timeoutMs: READ_COMMAND_LIMITS.timeoutMs,
+      acceptExitCodes,
+    })
   }
 
   if (existsSync(marker)) await send('release_metadata_snap', [0, 1])

@@ -27,7 +27,7 @@ const NOISE =
 export type RunLimits = Pick<Command, 'timeoutMs' | 'stallMs' | 'maxOutputBytes' | 'finishesAlone'>
 
 /** For tools that only read. */
-export const READING: RunLimits = {
+export const READ_COMMAND_LIMITS: RunLimits = {
   timeoutMs: 300_000,
   stallMs: 120_000,
   maxOutputBytes: 64 * 1024 * 1024,
@@ -38,7 +38,7 @@ export const READING: RunLimits = {
  * nor the end of this process: volumes are frozen for a moment and would stay so for ever. The next
  * tool waits for LVM's own lock.
  */
-export const CHANGING: RunLimits = { timeoutMs: 86_400_000, finishesAlone: true }
+export const WRITE_COMMAND_LIMITS: RunLimits = { timeoutMs: 86_400_000, finishesAlone: true }
 
 /** Output of a run that succeeded. Raises what `explainFailure` makes of any other. */
 export async function runLvmTool(

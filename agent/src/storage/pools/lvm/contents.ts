@@ -1,13 +1,13 @@
 /** Classifies a volume group's logical volumes as a pool's volumes, snapshots and trash. Pure. */
 import type { PoolConfig } from '../driver.ts'
-import { type ItemKind, parseItemName, parsePlace } from './names.ts'
+import { type ItemKind, parseItemName, parsePoolLocation } from './names.ts'
 import type { LogicalVolume, VolumeGroup } from './report.ts'
-import { type Marks, parseMarks } from './tags.ts'
+import { type LvmTags, parseLvmTags } from './tags.ts'
 
 /** A volume or snapshot in its place. */
 export interface StoredItem {
   readonly uid: string
-  readonly marks: Marks
+  readonly marks: LvmTags
   readonly volume: LogicalVolume
 }
 
@@ -19,12 +19,12 @@ export interface TrashItem {
 }
 
 /** The contents of a pool's location, whether or not the pool exists. */
-export interface Contents {
+export interface LvmPoolContents {
   readonly group: VolumeGroup
   /** For thin pools, once it is there. */
   readonly thinPool: LogicalVolume | undefined
   /** Tags of what carries the pool's mark: the group, or the thin pool in it. */
-  readonly marks: Marks
+  readonly marks: LvmTags
   readonly volumes: readonly StoredItem[]
   readonly snapshots: readonly StoredItem[]
   readonly trash: readonly TrashItem[]
@@ -35,8 +35,8 @@ export interface Contents {
 }
 
 /** Sorts what is in a volume group. */
-export function readContents(pool: PoolConfig, group: VolumeGroup): Contents {
-  const thinPoolName = parsePlace(pool)?.thinPool
+export function readContents(pool: PoolConfig, group: VolumeGroup): LvmPoolContents {
+  const thinPoolName = parsePoolLocation(pool)?.thinPool
   const thinPool = group.volumes.find((one) => one.isThinPool && one.name === thinPoolName)
   const isInside = (one: LogicalVolume) =>
     thinPoolName === undefined || one.poolName === thinPoolName
@@ -45,7 +45,7 @@ export function readContents(pool: PoolConfig, group: VolumeGroup): Contents {
   const unfinished: LogicalVolume[] = []
   const orphans: string[] = []
   for (const volume of group.volumes.filter(isInside)) {
-    const marks = parseMarks(volume.tags)
+    const marks = parseLvmTags(volume.tags)
     const item = marks.pool === pool.uid ? parseItemName(volume.name) : undefined
     if (item === undefined) orphans.push(volume.name)
     else if (item.role === 'trash') trash.push({ ...item, volume })
@@ -55,7 +55,7 @@ export function readContents(pool: PoolConfig, group: VolumeGroup): Contents {
   return {
     group,
     thinPool,
-    marks: parseMarks((thinPoolName === undefined ? group.tags : thinPool?.tags) ?? []),
+    marks: parseLvmTags((thinPoolName === undefined ? group.tags : thinPool?.tags) ?? []),
     volumes: items.volume,
     snapshots: items.snap,
     trash,

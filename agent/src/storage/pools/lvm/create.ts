@@ -1,37 +1,43 @@
 /** Creates a volume in an LVM pool, empty or from a snapshot. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp } from '@keelson/shared/model'
-import { checkSource, lostVolume } from '../checks.ts'
+import { checkSource, lostVolumeError } from '../checks.ts'
 import { volumeDeviceName } from '../device-owner.ts'
 import type { CallOptions, PoolConfig, VolumeConfig } from '../driver.ts'
 import { listRecords } from '../volume-records.ts'
-import { whileReadable } from './activation.ts'
-import type { Contents, StoredItem } from './contents.ts'
+import { withActiveSnapshot } from './activation.ts'
+import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { copyDevice, zeroDevice } from './device.ts'
-import { allocate, makeFilled, makeThin, type NewVolume, shareBlocks } from './make.ts'
+import {
+  allocateThickVolume,
+  createFilledVolume,
+  createThinSnapshot,
+  createThinVolume,
+  type NewVolume,
+} from './make.ts'
 import type { LogicalVolume } from './report.ts'
-import { sizeMark, sizeOf, takenBytes } from './sizes.ts'
-import type { Marks } from './tags.ts'
+import { sizeOf, sizeTagOf, takenBytes } from './sizes.ts'
+import type { LvmTags } from './tags.ts'
 import { withSpace } from './trash.ts'
 
 /** Creates a volume, from a snapshot where one is named; it is active afterwards. */
 export async function createVolume(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   wanted: VolumeConfig,
   options: CallOptions,
 ): Promise<StoredItem> {
   if (wanted.provisioned || (await listRecords(context, pool)).includes(wanted.uid))
-    throw lostVolume(pool, wanted.uid, rescueHints(contents, wanted.uid))
+    throw lostVolumeError(pool, wanted.uid, rescueHints(contents, wanted.uid))
   const source = findSource(pool, contents, wanted)
   const deviceBytes = alignUp(wanted.sizeBytes, contents.group.extentBytes)
-  const marks: Marks = {
+  const marks: LvmTags = {
     pool: pool.uid,
     cluster: pool.clusterId,
     name: wanted.name,
-    size: sizeMark(contents.group, wanted.sizeBytes),
+    size: sizeTagOf(contents.group, wanted.sizeBytes),
     backing: wanted.backing ? 'yes' : undefined,
   }
   const name = volumeDeviceName(wanted.uid)
@@ -47,7 +53,7 @@ export async function createVolume(
 
 async function createThin(
   context: LvmContext,
-  contents: Contents,
+  contents: LvmPoolContents,
   uid: string,
   volume: NewVolume,
   source: StoredItem | undefined,
@@ -56,14 +62,14 @@ async function createThin(
   const { name, marks, deviceBytes } = volume
   const poolName = contents.thinPool?.name
   if (source === undefined) {
-    await makeThin(context, contents, volume, options)
+    await createThinVolume(context, contents, volume, options)
     return stored(uid, marks, { name, sizeBytes: deviceBytes, poolName })
   }
   // Larger than its source it becomes like any other volume, by growing.
   const { sizeBytes } = source.volume
   const sourceMarks = { ...marks, size: sizeBytes === deviceBytes ? marks.size : source.marks.size }
   const shared = { name, marks: sourceMarks, isActive: true }
-  await shareBlocks(context, contents, source.volume, shared, options)
+  await createThinSnapshot(context, contents, source.volume, shared, options)
   const dataShare = takenBytes(source) / sizeBytes
   return stored(uid, sourceMarks, { name, sizeBytes, poolName, dataShare })
 }
@@ -71,7 +77,7 @@ async function createThin(
 async function createThick(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   volume: NewVolume,
   source: StoredItem | undefined,
   options: CallOptions,
@@ -79,22 +85,22 @@ async function createThick(
   const group = contents.group.name
   const isBacking = volume.marks.backing !== undefined
   // Replication copies everything or knows what was never written; it needs no zeros.
-  if (isBacking && source === undefined) return allocate(context, group, volume, options)
+  if (isBacking && source === undefined) return allocateThickVolume(context, group, volume, options)
   const fill = async (path: string) => {
     const copiedBytes = source?.volume.sizeBytes ?? 0
     if (source !== undefined)
-      await whileReadable(context, group, source.volume.name, (from) =>
+      await withActiveSnapshot(context, group, source.volume.name, (from) =>
         copyDevice(context, from, path, copiedBytes, options),
       )
     const rest = { offsetBytes: copiedBytes, sizeBytes: volume.deviceBytes }
     if (!isBacking) await zeroDevice(context, path, rest, options)
   }
-  await makeFilled(context, pool, contents, { ...volume, isActive: true }, fill, options)
+  await createFilledVolume(context, pool, contents, { ...volume, isActive: true }, fill, options)
 }
 
 function findSource(
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   wanted: VolumeConfig,
 ): StoredItem | undefined {
   const uid = wanted.sourceSnapshotUid
@@ -110,7 +116,7 @@ function findSource(
 }
 
 /** A volume that was removed in error can still be in the trash. */
-function rescueHints({ group, trash }: Contents, uid: string): string[] {
+function rescueHints({ group, trash }: LvmPoolContents, uid: string): string[] {
   const name = volumeDeviceName(uid)
   return trash
     .filter((item) => item.volume.name.endsWith(`.${name}`))
@@ -120,7 +126,7 @@ function rescueHints({ group, trash }: Contents, uid: string): string[] {
 /** What the next reading will show of a volume that was just made. */
 function stored(
   uid: string,
-  marks: Marks,
+  marks: LvmTags,
   facts: Pick<LogicalVolume, 'name' | 'sizeBytes'> & Partial<LogicalVolume>,
 ): StoredItem {
   const volume: LogicalVolume = {

@@ -4,7 +4,7 @@
  */
 import { ifFound } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
-import { READING, runLvmTool } from './command.ts'
+import { READ_COMMAND_LIMITS, runLvmTool } from './command.ts'
 import { lvmConfiguration } from './filter.ts'
 import { createFilterReader, readGroup } from './group.ts'
 import type { VolumeGroup } from './report.ts'
@@ -15,7 +15,7 @@ export async function describeGroupUse(runner: CommandRunner, device: string): P
   const hostFilter = createFilterReader(runner)
   const configuration = lvmConfiguration(await hostFilter())
   const line = ['pvs', '--noheadings', '--options', 'vg_name', device]
-  const name = (await ifFound(runLvmTool(runner, configuration, line, READING)))?.trim()
+  const name = (await ifFound(runLvmTool(runner, configuration, line, READ_COMMAND_LIMITS)))?.trim()
   const group = name ? await readGroup(runner, hostFilter, name) : undefined
   return group === undefined ? [] : usesOf(group)
 }

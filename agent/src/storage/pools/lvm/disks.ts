@@ -10,51 +10,51 @@ import { isCode } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 import { checkDisksFree, readSignatures, wipeDisk } from '../disk-check.ts'
 import type { CallOptions, PoolConfig } from '../driver.ts'
-import { attempt, ifExists } from '../errno.ts'
+import { ifExists, wrapSystemErrors } from '../errno.ts'
 import { readJsonFile } from '../pool-record.ts'
 import type { LvmContext } from './context.ts'
-import { checkPlace } from './open-pool.ts'
+import { requirePoolLocation } from './open-pool.ts'
 import type { VolumeGroup } from './report.ts'
-import { addTags, type Marks } from './tags.ts'
+import { addTags, type LvmTags } from './tags.ts'
 
 interface DiskNote {
   readonly disks: readonly string[]
 }
 
 /** Creates a volume group from unused disks, tagging it in the same operation. */
-export async function makeGroup(
+export async function createVolumeGroup(
   context: LvmContext,
   pool: PoolConfig,
-  marks: Marks,
+  marks: LvmTags,
   { signal }: CallOptions,
 ): Promise<void> {
   const wanted = pool.disks ?? []
-  await takeBackDisks(context, pool)
+  await releasePendingDisks(context, pool)
   const disks = await checkDisksFree(context.runner, wanted, { wipe: pool.wipe ?? false, signal })
-  await noteDisks(context, pool, disks)
+  await recordPendingDisks(context, pool, disks)
   if (pool.wipe) for (const disk of disks) await wipeDisk(context.runner, disk, signal)
   context.step('disks checked')
-  const { group } = checkPlace(pool)
+  const { group } = requirePoolLocation(pool)
   await context.change(group, ['vgcreate', ...addTags(marks), group, ...disks], { signal })
   context.step('volume group created')
 }
 
 /** Removes an empty volume group and gives its disks back. */
-export async function removeGroup(
+export async function removeVolumeGroup(
   context: LvmContext,
   pool: PoolConfig,
   group: VolumeGroup,
 ): Promise<void> {
   const disks = group.disks.map(({ path }) => path)
-  await noteDisks(context, pool, disks)
+  await recordPendingDisks(context, pool, disks)
   await context.change(group.name, ['vgremove', group.name])
   context.step('volume group removed')
 }
 
 /** Removes the PV labels of pending disks that belong to no group. */
-export async function takeBackDisks(context: LvmContext, pool: PoolConfig): Promise<void> {
+export async function releasePendingDisks(context: LvmContext, pool: PoolConfig): Promise<void> {
   const note = await readJsonFile<DiskNote>(notePath(context, pool))
-  const { group } = checkPlace(pool)
+  const { group } = requirePoolLocation(pool)
   for (const disk of note?.disks ?? []) {
     const signatures = await unlessRefused(readSignatures(context.runner, disk))
     if (signatures?.length !== 1 || signatures[0]?.type !== 'LVM2_member') continue
@@ -75,19 +75,19 @@ async function unlessRefused<T>(run: Promise<T>): Promise<T | undefined> {
 }
 
 /** Deletes the record of pending disks. */
-export async function forgetDisks(context: LvmContext, pool: PoolConfig): Promise<void> {
+export async function clearPendingDisks(context: LvmContext, pool: PoolConfig): Promise<void> {
   const gone = await ifExists(unlink(notePath(context, pool)).then(() => true))
   if (gone) await syncDirectory(context.stateDirectory)
 }
 
 /** Records the disks that are about to be changed. */
-export async function noteDisks(
+export async function recordPendingDisks(
   context: LvmContext,
   pool: PoolConfig,
   disks: readonly string[],
 ): Promise<void> {
   const note: DiskNote = { disks }
-  await attempt(`note the disks of pool ${pool.name}`, async () => {
+  await wrapSystemErrors(`note the disks of pool ${pool.name}`, async () => {
     await mkdir(context.stateDirectory, { recursive: true, mode: 0o700 })
     await writeFileDurably(notePath(context, pool), `${JSON.stringify(note)}\n`)
   })

@@ -6,18 +6,18 @@
 import { checkDisksFree } from '../disk-check.ts'
 import type { CallOptions, PoolConfig } from '../driver.ts'
 import { describeAddedDisks, findAddedDisks } from '../pool-disks.ts'
-import type { Contents } from './contents.ts'
+import type { LvmPoolContents } from './contents.ts'
 import type { LvmContext } from './context.ts'
-import { noteDisks, takeBackDisks } from './disks.ts'
+import { recordPendingDisks, releasePendingDisks } from './disks.ts'
 import { openPool } from './open-pool.ts'
 import { planThinPool } from './prepare-group.ts'
 import type { GroupDisk } from './report.ts'
-import { parseMarks } from './tags.ts'
+import { parseLvmTags } from './tags.ts'
 
 /** What `extendPool` would do, for `PoolState.repair`; undefined for nothing. */
 export async function describeExtension(
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
 ): Promise<string | undefined> {
   const idle = idleDisks(pool, contents)
   if (idle.length > 0)
@@ -29,16 +29,16 @@ export async function describeExtension(
 export async function extendPool(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   options: CallOptions,
-): Promise<Contents> {
+): Promise<LvmPoolContents> {
   const added = await disksToAdd(pool, contents)
   let current = contents
   if (added.length > 0) {
-    await takeBackDisks(context, pool)
+    await releasePendingDisks(context, pool)
     const { signal } = options
     const disks = await checkDisksFree(context.runner, added, { wipe: false, signal })
-    await noteDisks(context, pool, disks)
+    await recordPendingDisks(context, pool, disks)
     context.step('new disks checked')
     const group = contents.group.name
     await context.change(group, ['vgextend', group, ...disks], options)
@@ -50,12 +50,12 @@ export async function extendPool(
   return openPool(context, pool)
 }
 
-function isExtensible(pool: PoolConfig, { group }: Contents): boolean {
-  const isMade = parseMarks(group.tags).made === pool.uid
+function isExtensible(pool: PoolConfig, { group }: LvmPoolContents): boolean {
+  const isMade = parseLvmTags(group.tags).made === pool.uid
   return isMade && group.missingDiskCount === 0 && (pool.disks ?? []).length > 0
 }
 
-async function disksToAdd(pool: PoolConfig, contents: Contents): Promise<string[]> {
+async function disksToAdd(pool: PoolConfig, contents: LvmPoolContents): Promise<string[]> {
   if (!isExtensible(pool, contents)) return []
   const members = contents.group.disks.map(({ path }) => path)
   return findAddedDisks(pool.disks ?? [], members)
@@ -65,7 +65,7 @@ async function disksToAdd(pool: PoolConfig, contents: Contents): Promise<string[
  * Disks of the group that its thin pool has not taken yet. It takes whole disks, but for the little
  * that its metadata needs elsewhere.
  */
-function idleDisks(pool: PoolConfig, contents: Contents): readonly GroupDisk[] {
+function idleDisks(pool: PoolConfig, contents: LvmPoolContents): readonly GroupDisk[] {
   if (contents.thinPool === undefined || !isExtensible(pool, contents)) return []
   return contents.group.disks.filter(({ freeBytes, sizeBytes }) => freeBytes > sizeBytes / 2)
 }
@@ -74,7 +74,7 @@ function idleDisks(pool: PoolConfig, contents: Contents): readonly GroupDisk[] {
 async function extendThinPool(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   options: CallOptions,
 ): Promise<void> {
   const { group, thinPool } = contents

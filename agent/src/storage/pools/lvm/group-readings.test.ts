@@ -1,13 +1,13 @@
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { createGroupReadings } from './group-readings.ts'
+import { createVolumeGroupCache } from './group-readings.ts'
 import type { LogicalVolume, VolumeGroup } from './report.ts'
 
 /** Readings that are numbered by the size of the group. */
 function counted() {
   const clock = createFakeClock()
   let count = 0
-  const readings = createGroupReadings(
+  const readings = createVolumeGroupCache(
     clock,
     async () => ({ sizeBytes: ++count, volumes: [] as unknown }) as VolumeGroup,
   )

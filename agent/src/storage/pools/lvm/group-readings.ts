@@ -3,14 +3,14 @@
  * cannot wait for LVM while I/O is suspended.
  */
 import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
-import { shareCalls } from '../share-calls.ts'
+import { coalesceCalls } from '../share-calls.ts'
 import type { LogicalVolume, VolumeGroup } from './report.ts'
 
 /** Longest age of a reading that is used again; pools are looked at more often than that. */
 const RECENT_MS = 30_000
 
 /** Cached reports by group name. */
-export interface GroupReadings {
+export interface VolumeGroupCache {
   /** Reads a group as it is now; callers that ask at once share one reading. */
   read(name: string): Promise<VolumeGroup | undefined>
   /** The last reading if it still holds as far as this driver knows; a new one otherwise. */
@@ -23,10 +23,10 @@ export interface GroupReadings {
 }
 
 /** Caches the results of `read`. */
-export function createGroupReadings(
+export function createVolumeGroupCache(
   wall: Clock,
   read: (name: string) => Promise<VolumeGroup | undefined>,
-): GroupReadings {
+): VolumeGroupCache {
   const clock = createSteadyClock(wall)
   const known = new Map<string, { readonly group: VolumeGroup; readonly readAt: number }>()
   /** Counts beginnings and ends: during a change, of which there is one at a time, it is odd. */
@@ -35,7 +35,7 @@ export function createGroupReadings(
     known.delete(name)
     changes.set(name, (changes.get(name) ?? 0) + 1)
   }
-  const readNow = shareCalls(async (name) => {
+  const readNow = coalesceCalls(async (name) => {
     const before = changes.get(name) ?? 0
     const readAt = clock.now()
     const group = await read(name)

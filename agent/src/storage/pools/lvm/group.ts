@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { findVolumeLoopPaths } from '../node-devices.ts'
-import { READING, runLvmTool } from './command.ts'
+import { READ_COMMAND_LIMITS, runLvmTool } from './command.ts'
 import { type HostFilter, lvmConfiguration, parseHostFilter } from './filter.ts'
 import { parseReport, REPORT_ARGUMENTS, type VolumeGroup } from './report.ts'
 
@@ -16,7 +16,7 @@ export async function readGroup(
 ): Promise<VolumeGroup | undefined> {
   const configuration = lvmConfiguration(await hostFilter())
   const line = ['lvm', 'fullreport', ...REPORT_ARGUMENTS, name]
-  const reading = runLvmTool(runner, configuration, line, READING)
+  const reading = runLvmTool(runner, configuration, line, READ_COMMAND_LIMITS)
   const text = await ifFound(reading.catch((error) => Promise.reject(explainTwins(error, name))))
   return text === undefined ? undefined : parseReport(text)
 }
@@ -37,7 +37,7 @@ export function createFilterReader(runner: CommandRunner): (anew?: boolean) => P
     const settings = ['global_filter', 'filter', 'use_devicesfile']
     const args = ['--type', 'full', ...settings.map((name) => `devices/${name}`)]
     // Older versions do not know the last one, say so, and print the others.
-    const command = { file: 'lvmconfig', args, ...READING, acceptExitCodes: [0, 5] }
+    const command = { file: 'lvmconfig', args, ...READ_COMMAND_LIMITS, acceptExitCodes: [0, 5] }
     const { stdout } = await runner.run(command)
     return parseHostFilter(stdout, existsSync('/sys/module/drbd'))
   }

@@ -2,19 +2,19 @@
 import { assert } from '@keelson/shared/errors'
 import { alignUp, formatSize } from '@keelson/shared/model'
 import type { CallOptions, PoolConfig } from '../driver.ts'
-import type { Contents, StoredItem } from './contents.ts'
+import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { devicePath, zeroDevice } from './device.ts'
-import { allocate, workingOn } from './make.ts'
+import { allocateThickVolume, withTemporaryVolume } from './make.ts'
 import { zeroedName } from './names.ts'
-import { sizeMark } from './sizes.ts'
+import { sizeTagOf } from './sizes.ts'
 import { withSpace } from './trash.ts'
 
 /** Grows a volume's device so that `sizeBytes` fit in; what is added reads as zeros. */
 export async function growVolume(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   item: StoredItem,
   sizeBytes: number,
   options: CallOptions,
@@ -33,15 +33,15 @@ export async function growVolume(
     )
     context.step('volume grown')
   }
-  const size = sizeMark(group, sizeBytes)
-  await changeMark(context, contents, item, 'size', size)
+  const size = sizeTagOf(group, sizeBytes)
+  await changeVolumeTag(context, contents, item, 'size', size)
   return { ...item, marks: { ...marks, size }, volume: { ...volume, sizeBytes: deviceBytes } }
 }
 
 /** Sets or removes one tag of a volume. */
-export async function changeMark(
+export async function changeVolumeTag(
   context: LvmContext,
-  { group }: Contents,
+  { group }: LvmPoolContents,
   { volume, marks }: StoredItem,
   key: 'size' | 'backing',
   value: string | undefined,
@@ -77,16 +77,16 @@ function extend(
 async function addZeros(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   { uid, volume, marks }: StoredItem,
   addedBytes: number,
   options: CallOptions,
 ): Promise<void> {
   const group = contents.group.name
   const name = zeroedName(uid)
-  await workingOn(context, pool, contents, name, async () => {
+  await withTemporaryVolume(context, pool, contents, name, async () => {
     const spare = { name, marks: { pool: marks.pool, cluster: marks.cluster } }
-    await allocate(context, group, { ...spare, deviceBytes: addedBytes }, options)
+    await allocateThickVolume(context, group, { ...spare, deviceBytes: addedBytes }, options)
     await zeroDevice(
       context,
       devicePath(group, name),

@@ -4,13 +4,13 @@
  */
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import type { StorageDriver } from '../driver.ts'
-import { type DriverOptions, driverContext, driverOf } from '../driver-base.ts'
+import { assembleStorageDriver, type DriverOptions, driverContext } from '../driver-base.ts'
 import { scanSnapshot } from './changed-ranges.ts'
-import { CHANGING, runLvmTool } from './command.ts'
+import { runLvmTool, WRITE_COMMAND_LIMITS } from './command.ts'
 import type { LvmContext } from './context.ts'
 import { lvmConfiguration } from './filter.ts'
 import { createFilterReader, readGroup } from './group.ts'
-import { createGroupReadings } from './group-readings.ts'
+import { createVolumeGroupCache } from './group-readings.ts'
 import { listPool, preparePool, removePool } from './pools.ts'
 import type { LogicalVolume } from './report.ts'
 import { createSnapshot, readSnapshot, removeSnapshot } from './snapshots.ts'
@@ -19,7 +19,7 @@ import { ensureVolume, removeVolume } from './volumes.ts'
 
 /** Creates the driver for LVM and LVM_THIN pools. Needs lvm2 2.03 and thin-provisioning-tools. */
 export function createLvmStorage(options: DriverOptions): StorageDriver {
-  return driverOf(createContext(options), {
+  return assembleStorageDriver(createContext(options), {
     preparePool,
     removePool,
     listPool,
@@ -39,10 +39,12 @@ function createContext(options: DriverOptions): LvmContext {
   const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
   const run = async (line: readonly string[], signal?: AbortSignal) => {
     signal?.throwIfAborted()
-    await runLvmTool(runner, lvmConfiguration(await hostFilter()), line, CHANGING)
+    await runLvmTool(runner, lvmConfiguration(await hostFilter()), line, WRITE_COMMAND_LIMITS)
   }
   const shared = driverContext(options)
-  const readings = createGroupReadings(shared.clock, (name) => readGroup(runner, hostFilter, name))
+  const readings = createVolumeGroupCache(shared.clock, (name) =>
+    readGroup(runner, hostFilter, name),
+  )
   const changeGroup = <T>(group: string, work: () => Promise<T>, adds?: LogicalVolume) =>
     queue.run(group, () => readings.whileChanging(group, work, adds))
   return {

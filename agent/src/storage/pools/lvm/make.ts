@@ -3,18 +3,18 @@
  * until it is complete.
  */
 import type { CallOptions, PoolConfig } from '../driver.ts'
-import type { Contents } from './contents.ts'
+import type { LvmPoolContents } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { devicePath } from './device.ts'
-import { newName } from './names.ts'
+import { temporaryVolumeName } from './names.ts'
 import type { LogicalVolume } from './report.ts'
-import { addTags, type Marks, tagsOf } from './tags.ts'
+import { addTags, type LvmTags, tagsOf } from './tags.ts'
 import { destroy } from './trash.ts'
 
 /** What a new logical volume is called and marked. */
 export interface NewVolume {
   readonly name: string
-  readonly marks: Marks
+  readonly marks: LvmTags
   /** Whole extents. */
   readonly deviceBytes: number
 }
@@ -25,7 +25,7 @@ function identity({ name, marks }: Pick<NewVolume, 'name' | 'marks'>): string[] 
 }
 
 /** Creates a thick volume without zeroing it. */
-export async function allocate(
+export async function allocateThickVolume(
   context: LvmContext,
   group: string,
   volume: NewVolume,
@@ -39,9 +39,9 @@ export async function allocate(
 }
 
 /** Makes a thin volume of zeros. */
-export async function makeThin(
+export async function createThinVolume(
   context: LvmContext,
-  { group, thinPool }: Contents,
+  { group, thinPool }: LvmPoolContents,
   volume: NewVolume,
   options: CallOptions,
 ): Promise<void> {
@@ -52,9 +52,9 @@ export async function makeThin(
 }
 
 /** Makes a thin volume that shares its blocks with another; one to keep stays inactive. */
-export async function shareBlocks(
+export async function createThinSnapshot(
   context: LvmContext,
-  { group }: Contents,
+  { group }: LvmPoolContents,
   origin: LogicalVolume,
   volume: Omit<NewVolume, 'deviceBytes'> & { readonly isActive: boolean },
   options: CallOptions,
@@ -74,18 +74,18 @@ export async function shareBlocks(
  * Makes a volume that owns its space, lets `fill` write it, and only then gives it its name. While
  * it works `reclaim` leaves the unfinished volume alone; afterwards nothing is left of a failure.
  */
-export async function makeFilled(
+export async function createFilledVolume(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   volume: NewVolume & { readonly isActive: boolean },
   fill: (path: string) => Promise<void>,
   options: CallOptions,
 ): Promise<void> {
   const group = contents.group.name
-  const name = newName(volume.name)
-  await workingOn(context, pool, contents, name, async () => {
-    await allocate(context, group, { ...volume, name }, options)
+  const name = temporaryVolumeName(volume.name)
+  await withTemporaryVolume(context, pool, contents, name, async () => {
+    await allocateThickVolume(context, group, { ...volume, name }, options)
     await fill(devicePath(group, name))
     context.step('volume filled')
     await context.changeTogether(group, async (run) => {
@@ -100,10 +100,10 @@ export async function makeFilled(
 /**
  * Works on an unfinished volume. Removes leftovers of a crash first, and cleans up after a failure.
  */
-export async function workingOn<T>(
+export async function withTemporaryVolume<T>(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   name: string,
   work: () => Promise<T>,
 ): Promise<T> {

@@ -1,5 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { frozenName, newName, parseItemName, parsePlace, trashName, zeroedName } from './names.ts'
+import {
+  frozenName,
+  parseItemName,
+  parsePoolLocation,
+  temporaryVolumeName,
+  trashName,
+  zeroedName,
+} from './names.ts'
 
 describe('the name of a logical volume', () => {
   it.each([
@@ -7,7 +14,7 @@ describe('the name of a logical volume', () => {
     ['snap.a-1', { role: 'snap', uid: 'a-1' }],
     [trashName('volume.a', 17, 1025), { role: 'trash', removedAt: 17, takenBytes: 2048 }],
     [trashName('snap.a', 17, 0), { role: 'trash', removedAt: 17, takenBytes: 0 }],
-    [newName('snap.a'), { role: 'unfinished' }],
+    [temporaryVolumeName('snap.a'), { role: 'unfinished' }],
     [frozenName('a'), { role: 'unfinished' }],
     [zeroedName('a'), { role: 'unfinished' }],
     ['root', undefined],
@@ -31,6 +38,6 @@ describe('the path of a pool', () => {
     ['LVM', '--force', undefined],
     ['LVM', '..', undefined],
   ] as const)('of kind %s may be %s or not', (kind, path, place) => {
-    expect(parsePlace({ kind, path })).toEqual(place)
+    expect(parsePoolLocation({ kind, path })).toEqual(place)
   })
 })

@@ -49,7 +49,7 @@ export function trashName(name: string, removedAt: number, takenBytes: number): 
 }
 
 /** Name of a volume or snapshot until it is complete. */
-export function newName(name: string): string {
+export function temporaryVolumeName(name: string): string {
   return `new.${name}`
 }
 
@@ -67,7 +67,7 @@ export function zeroedName(volumeUid: string): string {
 }
 
 /** Where a pool is. */
-export interface Place {
+export interface LvmPoolLocation {
   readonly group: string
   /** For thin pools. */
   readonly thinPool?: string
@@ -76,7 +76,9 @@ export interface Place {
 const LVM_NAME = /^(?!-)(?!\.\.?$)[a-zA-Z0-9+_.-]{1,100}$/
 
 /** The location in a pool's path; undefined if the path is invalid. */
-export function parsePlace(pool: Pick<PoolConfig, 'kind' | 'path'>): Place | undefined {
+export function parsePoolLocation(
+  pool: Pick<PoolConfig, 'kind' | 'path'>,
+): LvmPoolLocation | undefined {
   const [group = '', thinPool, ...rest] = pool.path.split('/')
   if (!LVM_NAME.test(group) || rest.length > 0) return undefined
   if (pool.kind === 'LVM') return thinPool === undefined ? { group } : undefined

@@ -1,16 +1,16 @@
 /** Opens an LVM pool and verifies its ownership tags. */
 import { assert, KeelsonError } from '@keelson/shared/errors'
-import { checkUid, placeOf, vanishedPool } from '../checks.ts'
+import { checkUid, poolPathNoun, vanishedPoolError } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
-import { type Contents, readContents } from './contents.ts'
+import { type LvmPoolContents, readContents } from './contents.ts'
 import type { LvmContext } from './context.ts'
-import { type Place, parsePlace } from './names.ts'
+import { type LvmPoolLocation, parsePoolLocation } from './names.ts'
 
 /** Raises INVALID_ARGUMENT for a path that cannot be a pool's; returns what it names. */
-export function checkPlace(pool: PoolConfig): Place {
+export function requirePoolLocation(pool: PoolConfig): LvmPoolLocation {
   assert(pool.kind === 'LVM' || pool.kind === 'LVM_THIN', `LVM keeps no ${pool.kind} pools`)
   checkUid('pool', pool.uid)
-  const place = parsePlace(pool)
+  const place = parsePoolLocation(pool)
   if (place !== undefined) return place
   const wanted = pool.kind === 'LVM' ? '"group"' : '"group/thin-pool"'
   const problem = `pool path ${JSON.stringify(pool.path)} is not of the form ${wanted}`
@@ -18,12 +18,12 @@ export function checkPlace(pool: PoolConfig): Place {
 }
 
 /** The contents of a pool's location; undefined if the volume group is missing. */
-export async function readPlace(
+export async function readPoolLocation(
   context: LvmContext,
   pool: PoolConfig,
   read = context.readGroup,
-): Promise<Contents | undefined> {
-  const group = await read(checkPlace(pool).group)
+): Promise<LvmPoolContents | undefined> {
+  const group = await read(requirePoolLocation(pool).group)
   return group && readContents(pool, group)
 }
 
@@ -32,17 +32,20 @@ export async function openPool(
   context: LvmContext,
   pool: PoolConfig,
   read = context.readGroup,
-): Promise<Contents> {
-  const contents = await readPlace(context, pool, read)
-  if (contents?.marks.pool === undefined) throw vanishedPool(pool)
-  checkMarks(pool, contents)
+): Promise<LvmPoolContents> {
+  const contents = await readPoolLocation(context, pool, read)
+  if (contents?.marks.pool === undefined) throw vanishedPoolError(pool)
+  checkPoolTags(pool, contents)
   return contents
 }
 
 /** Throws FAILED_PRECONDITION if the location is tagged for another pool. */
-export function checkMarks(pool: PoolConfig, { marks }: Contents): void {
+export function checkPoolTags(pool: PoolConfig, { marks }: LvmPoolContents): void {
   const refuse = (problem: string) => {
-    throw new KeelsonError('FAILED_PRECONDITION', `${placeOf(pool.kind)} ${pool.path} ${problem}`)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `${poolPathNoun(pool.kind)} ${pool.path} ${problem}`,
+    )
   }
   if (marks.pool !== pool.uid || marks.cluster !== pool.clusterId)
     refuse(`belongs to pool ${marks.name} (${marks.pool}) of cluster ${marks.cluster}`)

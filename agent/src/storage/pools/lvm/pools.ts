@@ -1,6 +1,6 @@
 /** Prepares, lists and removes LVM pools. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { checkPoolEmpty, vanishedPool } from '../checks.ts'
+import { checkPoolEmpty, vanishedPoolError } from '../checks.ts'
 import type {
   CallOptions,
   PoolConfig,
@@ -9,17 +9,17 @@ import type {
   RemovePoolOptions,
 } from '../driver.ts'
 import { checkPoolRecord, forgetPool, readPoolRecord, writePoolRecord } from '../pool-record.ts'
-import { EVER } from '../space.ts'
+import { ALL_TRASH_CUTOFF } from '../space.ts'
 import { forgetVolumes, listRecords } from '../volume-records.ts'
-import type { Contents } from './contents.ts'
+import type { LvmPoolContents } from './contents.ts'
 import type { LvmContext } from './context.ts'
-import { forgetDisks, removeGroup, takeBackDisks } from './disks.ts'
+import { clearPendingDisks, releasePendingDisks, removeVolumeGroup } from './disks.ts'
 import { describeExtension, extendPool } from './extend.ts'
-import { checkMarks, checkPlace, openPool, readPlace } from './open-pool.ts'
-import { makePlace } from './prepare-group.ts'
+import { checkPoolTags, openPool, readPoolLocation, requirePoolLocation } from './open-pool.ts'
+import { preparePoolLocation } from './prepare-group.ts'
 import { describePool } from './sizes.ts'
 import { describeSnapshot } from './snapshots.ts'
-import { deleteTags, parseMarks, tagsOf } from './tags.ts'
+import { deleteTags, parseLvmTags, tagsOf } from './tags.ts'
 import { emptyTrash } from './trash.ts'
 import { describeVolume } from './volumes.ts'
 
@@ -30,17 +30,17 @@ export async function preparePool(
   options: CallOptions,
 ): Promise<PoolState> {
   options.signal?.throwIfAborted()
-  const place = checkPlace(pool)
+  const place = requirePoolLocation(pool)
   const host = await context.hostFilter(true)
   const record = await readPoolRecord(context.stateDirectory, pool)
   checkPoolRecord(pool, record)
-  let contents = await readPlace(context, pool)
+  let contents = await readPoolLocation(context, pool)
   if (contents?.marks.pool === undefined) {
-    if (record !== undefined) throw vanishedPool(pool)
-    await makePlace(context, pool, contents, options)
+    if (record !== undefined) throw vanishedPoolError(pool)
+    await preparePoolLocation(context, pool, contents, options)
     contents = await openPool(context, pool)
   }
-  checkMarks(pool, contents)
+  checkPoolTags(pool, contents)
   if (contents.thinPool !== undefined && contents.thinPool.dataShare === undefined) {
     // Only an active thin pool reports its usage.
     const path = `${place.group}/${place.thinPool}`
@@ -51,7 +51,7 @@ export async function preparePool(
   context.step('pool recorded')
   // Last, because the pool works also without the disks that cannot be added.
   contents = await extendPool(context, pool, contents, options)
-  await forgetDisks(context, pool)
+  await clearPendingDisks(context, pool)
   return describePool(pool, contents, host)
 }
 
@@ -87,29 +87,29 @@ export async function removePool(
 ): Promise<void> {
   options.signal?.throwIfAborted()
   const record = await readPoolRecord(context.stateDirectory, pool)
-  const contents = await readPlace(context, pool)
+  const contents = await readPoolLocation(context, pool)
   if (contents?.marks.pool === undefined) {
     const isLost = record !== undefined && record.phase !== 'removing'
-    if (isLost && !options.lost) throw vanishedPool(pool)
+    if (isLost && !options.lost) throw vanishedPoolError(pool)
     if (!isLost) await finishRemoval(context, pool, contents)
     return forget(context, pool)
   }
-  checkMarks(pool, contents)
+  checkPoolTags(pool, contents)
   const records = await listRecords(context, pool)
   const uids = new Set([...contents.volumes.map((volume) => volume.uid), ...records])
   checkPoolEmpty(pool, uids.size, contents.snapshots.length)
-  await emptyTrash(context, pool, EVER, options.signal)
+  await emptyTrash(context, pool, ALL_TRASH_CUTOFF, options.signal)
   const left = await openPool(context, pool)
   checkNothingOpen(pool, left)
   await writePoolRecord(context.stateDirectory, pool, 'removing')
   context.step('pool removal recorded')
   await releasePlace(context, pool, left)
-  await finishRemoval(context, pool, await readPlace(context, pool))
+  await finishRemoval(context, pool, await readPoolLocation(context, pool))
   await forget(context, pool)
 }
 
 /** What the emptied trash still holds is open, or has snapshots that are not ours. */
-function checkNothingOpen(pool: PoolConfig, contents: Contents): void {
+function checkNothingOpen(pool: PoolConfig, contents: LvmPoolContents): void {
   const left = [...contents.trash.map((item) => item.volume), ...contents.unfinished]
   if (left.length === 0) return
   throw new KeelsonError('FAILED_PRECONDITION', `removed volumes of pool ${pool.name} are in use`, {
@@ -122,9 +122,9 @@ function checkNothingOpen(pool: PoolConfig, contents: Contents): void {
 async function releasePlace(
   context: LvmContext,
   pool: PoolConfig,
-  { group, thinPool, orphans }: Contents,
+  { group, thinPool, orphans }: LvmPoolContents,
 ): Promise<void> {
-  const isOwn = parseMarks(group.tags).made === pool.uid
+  const isOwn = parseLvmTags(group.tags).made === pool.uid
   if (thinPool === undefined) {
     // The mark of a group that is ours altogether goes with it.
     const marks = isOwn && group.volumes.length === 0 ? [] : deleteTags(group.tags)
@@ -146,22 +146,22 @@ async function releasePlace(
 async function finishRemoval(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents | undefined,
+  contents: LvmPoolContents | undefined,
 ): Promise<void> {
   const group = contents?.group
-  const marks = parseMarks(group?.tags ?? [])
+  const marks = parseLvmTags(group?.tags ?? [])
   if (group !== undefined && marks.made === pool.uid) {
     // Another pool may have been put beside a thin pool since.
     const isShared = marks.pool !== undefined && marks.pool !== pool.uid
     const tags = isShared ? tagsOf({ made: marks.made }).slice(1) : group.tags
-    if (group.volumes.length === 0 && !isShared) await removeGroup(context, pool, group)
+    if (group.volumes.length === 0 && !isShared) await removeVolumeGroup(context, pool, group)
     else await context.change(group.name, ['vgchange', ...deleteTags(tags), group.name])
   }
-  await takeBackDisks(context, pool)
+  await releasePendingDisks(context, pool)
 }
 
 async function forget(context: LvmContext, pool: PoolConfig): Promise<void> {
   await forgetVolumes(context, pool)
-  await forgetDisks(context, pool)
+  await clearPendingDisks(context, pool)
   await forgetPool(context.stateDirectory, pool)
 }

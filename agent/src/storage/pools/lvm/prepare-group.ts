@@ -2,27 +2,27 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp } from '@keelson/shared/model'
 import type { CallOptions, PoolConfig } from '../driver.ts'
-import type { Contents } from './contents.ts'
+import type { LvmPoolContents } from './contents.ts'
 import type { LvmContext } from './context.ts'
-import { makeGroup } from './disks.ts'
-import { checkPlace } from './open-pool.ts'
+import { createVolumeGroup } from './disks.ts'
+import { requirePoolLocation } from './open-pool.ts'
 import type { VolumeGroup } from './report.ts'
-import { addTags, parseMarks, poolMarks } from './tags.ts'
+import { addTags, parseLvmTags, poolMarks } from './tags.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
 const GIB = 1024 * MIB
 
 /** Tags the pool's location once it exists. Resumes after a crash. */
-export async function makePlace(
+export async function preparePoolLocation(
   context: LvmContext,
   pool: PoolConfig,
-  found: Contents | undefined,
+  found: LvmPoolContents | undefined,
   options: CallOptions,
 ): Promise<void> {
-  const place = checkPlace(pool)
+  const place = requirePoolLocation(pool)
   const hasDisks = (pool.disks ?? []).length > 0
-  const isOwn = found !== undefined && parseMarks(found.group.tags).made === pool.uid
+  const isOwn = found !== undefined && parseLvmTags(found.group.tags).made === pool.uid
   if (hasDisks && found !== undefined && !isOwn)
     throw new KeelsonError('FAILED_PRECONDITION', `volume group ${place.group} already exists`, {
       details: ['omit the disks to adopt it, or choose another volume group name'],
@@ -33,12 +33,12 @@ export async function makePlace(
     })
   if (place.thinPool === undefined) {
     const marks = { ...poolMarks(pool), made: hasDisks ? pool.uid : undefined }
-    if (found === undefined) return makeGroup(context, pool, marks, options)
+    if (found === undefined) return createVolumeGroup(context, pool, marks, options)
     await context.change(place.group, ['vgchange', ...addTags(marks), place.group], options)
   } else {
     if (found === undefined) {
       const marks = { cluster: pool.clusterId, made: pool.uid }
-      await makeGroup(context, pool, marks, options)
+      await createVolumeGroup(context, pool, marks, options)
     }
     if (found?.thinPool === undefined) await makeThinPool(context, pool, hasDisks, options)
     else {
@@ -56,7 +56,7 @@ async function makeThinPool(
   isWanted: boolean,
   options: CallOptions,
 ): Promise<void> {
-  const { group: groupName, thinPool = '' } = checkPlace(pool)
+  const { group: groupName, thinPool = '' } = requirePoolLocation(pool)
   const group = await context.readGroup(groupName)
   if (!isWanted || group === undefined)
     throw new KeelsonError('FAILED_PRECONDITION', `there is no thin pool ${pool.path}`, {

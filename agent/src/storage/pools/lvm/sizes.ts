@@ -1,7 +1,7 @@
 /** Computes the volume sizes and free space of an LVM pool. Pure. */
 import { alignUp } from '@keelson/shared/model'
 import type { PoolConfig, PoolState } from '../driver.ts'
-import type { Contents, StoredItem } from './contents.ts'
+import type { LvmPoolContents, StoredItem } from './contents.ts'
 import { filterWarnings, type HostFilter } from './filter.ts'
 import type { LogicalVolume, VolumeGroup } from './report.ts'
 
@@ -19,7 +19,7 @@ export function sizeOf(group: VolumeGroup, { marks, volume }: StoredItem): numbe
 }
 
 /** The tag for a requested size; none if it equals the device's size. */
-export function sizeMark(group: VolumeGroup, sizeBytes: number): string | undefined {
+export function sizeTagOf(group: VolumeGroup, sizeBytes: number): string | undefined {
   return sizeBytes % group.extentBytes === 0 ? undefined : String(sizeBytes)
 }
 
@@ -34,18 +34,22 @@ export function takenBytes({ marks, volume }: Pick<StoredItem, 'marks' | 'volume
 }
 
 /** Space the trash holds. */
-export function trashBytes(contents: Contents): number {
+export function trashBytes(contents: LvmPoolContents): number {
   return contents.trash.reduce((sum, item) => sum + item.takenBytes, 0)
 }
 
 /** Space that is left, without what is in the trash. */
-export function freeBytes({ group, thinPool }: Contents): number {
+export function freeBytes({ group, thinPool }: LvmPoolContents): number {
   if (thinPool === undefined) return group.freeBytes
   return Math.floor(thinPool.sizeBytes * (1 - (thinPool.dataShare ?? 1)))
 }
 
 /** The pool as its operator sees it. */
-export function describePool(pool: PoolConfig, contents: Contents, host: HostFilter): PoolState {
+export function describePool(
+  pool: PoolConfig,
+  contents: LvmPoolContents,
+  host: HostFilter,
+): PoolState {
   const { group, thinPool } = contents
   const metadataBytes = thinPool?.metadataBytes ?? 0
   const metadataFree = Math.floor(metadataBytes * (1 - (thinPool?.metadataShare ?? 1)))

@@ -4,17 +4,17 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp, formatSize } from '@keelson/shared/model'
-import { checkSnapshot, checkUid, missingSnapshot, sameSnapshot } from '../checks.ts'
+import { checkSnapshot, checkUid, missingSnapshotError, sameSnapshot } from '../checks.ts'
 import type { CallOptions, PoolConfig, SnapshotConfig, SnapshotState } from '../driver.ts'
-import { activate, whileReadable } from './activation.ts'
-import type { Contents, StoredItem } from './contents.ts'
+import { activate, withActiveSnapshot } from './activation.ts'
+import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { copyDevice, devicePath } from './device.ts'
-import { makeFilled, shareBlocks, workingOn } from './make.ts'
+import { createFilledVolume, createThinSnapshot, withTemporaryVolume } from './make.ts'
 import { frozenName, snapshotName } from './names.ts'
 import { openPool } from './open-pool.ts'
 import { freeBytes, sizeOf, takenBytes, trashBytes } from './sizes.ts'
-import { addTags, type Marks } from './tags.ts'
+import { addTags, type LvmTags } from './tags.ts'
 import { destroy, moveToTrash, withSpace } from './trash.ts'
 
 /** Part of a volume that the notes of what was kept take: 16 bytes for each 4 KiB. */
@@ -42,7 +42,7 @@ export async function createSnapshot(
     const problem = `volume ${snapshot.volumeUid} is not in pool ${pool.name}`
     throw new KeelsonError('NOT_FOUND', problem)
   }
-  const marks: Marks = {
+  const marks: LvmTags = {
     pool: pool.uid,
     cluster: pool.clusterId,
     name: snapshot.name,
@@ -56,7 +56,7 @@ export async function createSnapshot(
     const shared = { name, marks, isActive: false }
     const request = { what: `snapshot ${snapshot.name}`, neededBytes: 0 }
     await withSpace(context, pool, contents, request, () =>
-      shareBlocks(context, contents, volume.volume, shared, options),
+      createThinSnapshot(context, contents, volume.volume, shared, options),
     )
   } else await copyVolume(context, pool, contents, volume, { uid: snapshot.uid, marks }, options)
   const made = { uid: snapshot.uid, marks, volume: { ...volume.volume, name } }
@@ -64,7 +64,10 @@ export async function createSnapshot(
 }
 
 /** Describes a snapshot. */
-export function describeSnapshot({ group, thinPool }: Contents, item: StoredItem): SnapshotState {
+export function describeSnapshot(
+  { group, thinPool }: LvmPoolContents,
+  item: StoredItem,
+): SnapshotState {
   return {
     uid: item.uid,
     name: item.marks.name ?? item.uid,
@@ -79,9 +82,9 @@ export function describeSnapshot({ group, thinPool }: Contents, item: StoredItem
 async function copyVolume(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   { volume }: StoredItem,
-  snapshot: { readonly uid: string; readonly marks: Marks },
+  snapshot: { readonly uid: string; readonly marks: LvmTags },
   options: CallOptions,
 ): Promise<void> {
   const { name: group, extentBytes } = contents.group
@@ -97,7 +100,7 @@ async function copyVolume(
     neededBytes: deviceBytes + frozenBytes,
   }
   await withSpace(context, pool, contents, request, () =>
-    workingOn(context, pool, contents, frozen, async () => {
+    withTemporaryVolume(context, pool, contents, frozen, async () => {
       if (!volume.isActive) await activate(context, group, volume.name)
       const tags = addTags({ pool: pool.uid, cluster: pool.clusterId })
       const view = ['--snapshot', '--size', `${frozenBytes}b`, '--name', frozen, ...tags]
@@ -115,7 +118,7 @@ async function copyVolume(
           if (!options.signal?.aborted) await checkFrozen(context, group, frozen, frozenBytes)
         }
       }
-      await makeFilled(context, pool, contents, copy, fill, options)
+      await createFilledVolume(context, pool, contents, copy, fill, options)
     }),
   )
   await destroy(context, pool, group, [{ name: frozen, isActive: true }])
@@ -143,8 +146,8 @@ export async function readSnapshot(
 ): Promise<void> {
   const { group, snapshots } = await openPool(context, pool)
   const snapshot = snapshots.find((one) => one.uid === uid)
-  if (snapshot === undefined) throw missingSnapshot(pool, uid)
-  await whileReadable(context, group.name, snapshot.volume.name, read)
+  if (snapshot === undefined) throw missingSnapshotError(pool, uid)
+  await withActiveSnapshot(context, group.name, snapshot.volume.name, read)
 }
 
 /** See StorageDriver.removeSnapshot. */

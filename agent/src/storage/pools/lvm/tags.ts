@@ -7,7 +7,7 @@ import type { PoolConfig } from '../driver.ts'
 const GENERAL = 'keelson'
 
 /** The parsed tags. All are optional, because administrators can remove them. */
-export interface Marks {
+export interface LvmTags {
   /** Uid of the pool something belongs to. */
   readonly pool?: string | undefined
   readonly cluster?: string | undefined
@@ -35,7 +35,7 @@ export function isTagged(tags: readonly string[]): boolean {
 }
 
 /** Our tags among those of something, in any order; foreign ones are skipped. */
-export function parseMarks(tags: readonly string[]): Marks {
+export function parseLvmTags(tags: readonly string[]): LvmTags {
   const ours = tags.filter((tag) => tag.startsWith(`${GENERAL}.`))
   return Object.fromEntries(
     ours.map((tag) => {
@@ -47,13 +47,13 @@ export function parseMarks(tags: readonly string[]): Marks {
 }
 
 /** The tags that say `marks`, the general one first. */
-export function tagsOf(marks: Marks): string[] {
+export function tagsOf(marks: LvmTags): string[] {
   const pairs = Object.entries(marks).filter(([, value]) => value !== undefined)
   return [GENERAL, ...pairs.map(([key, value]) => `${GENERAL}.${key}=${value}`)]
 }
 
 /** Arguments that add tags. */
-export function addTags(marks: Marks): string[] {
+export function addTags(marks: LvmTags): string[] {
   return tagsOf(marks).flatMap((tag) => ['--addtag', tag])
 }
 
@@ -64,6 +64,6 @@ export function deleteTags(tags: readonly string[]): string[] {
 }
 
 /** The tags that identify a managed pool. */
-export function poolMarks(pool: PoolConfig): Marks {
+export function poolMarks(pool: PoolConfig): LvmTags {
   return { pool: pool.uid, cluster: pool.clusterId, name: pool.name, kind: pool.kind }
 }

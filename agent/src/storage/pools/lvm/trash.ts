@@ -5,8 +5,8 @@
  */
 import { isCode } from '@keelson/shared/errors'
 import type { CallOptions, PoolConfig, ReclaimResult } from '../driver.ts'
-import { EVER, type SpaceRequest, takeSpace } from '../space.ts'
-import type { Contents, StoredItem } from './contents.ts'
+import { ALL_TRASH_CUTOFF, type SpaceRequest, takeSpace } from '../space.ts'
+import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { FROZEN_PREFIX, trashName } from './names.ts'
 import { openPool } from './open-pool.ts'
@@ -28,7 +28,7 @@ export function reclaim(
 /** Puts an inactive volume or snapshot into the trash. */
 export async function moveToTrash(
   context: LvmContext,
-  { group }: Contents,
+  { group }: LvmPoolContents,
   item: StoredItem,
 ): Promise<void> {
   const { name } = item.volume
@@ -113,10 +113,10 @@ async function unlessHeld(run: Promise<void>): Promise<void> {
 export async function withSpace<T>(
   context: LvmContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: LvmPoolContents,
   request: SpaceRequest,
   action: () => Promise<T>,
 ): Promise<T> {
   const space = { freeBytes: freeBytes(contents), trashBytes: trashBytes(contents) }
-  return takeSpace(pool, request, space, () => emptyTrash(context, pool, EVER), action)
+  return takeSpace(pool, request, space, () => emptyTrash(context, pool, ALL_TRASH_CUTOFF), action)
 }

@@ -11,11 +11,11 @@ import {
 import type { CallOptions, PoolConfig, VolumeConfig, VolumeState } from '../driver.ts'
 import { forgetVolume, recordVolume } from '../volume-records.ts'
 import { activate } from './activation.ts'
-import type { Contents, StoredItem } from './contents.ts'
+import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { createVolume } from './create.ts'
 import { deviceInUse, devicePath, isClaimed, readKernelDevice } from './device.ts'
-import { changeMark, growVolume } from './grow.ts'
+import { changeVolumeTag, growVolume } from './grow.ts'
 import { openPool } from './open-pool.ts'
 import type { VolumeGroup } from './report.ts'
 import { sizeOf, takenBytes } from './sizes.ts'
@@ -49,7 +49,7 @@ export async function ensureVolume(
 /** Gives the volume its device, and those who may use it directly a stable path to it. */
 async function attachVolume(
   context: LvmContext,
-  contents: Contents,
+  contents: LvmPoolContents,
   item: StoredItem,
   { backing: isBacking, unlinked }: VolumeConfig,
 ): Promise<StoredItem> {
@@ -62,7 +62,7 @@ async function attachVolume(
   }
   const backing = isBacking ? 'yes' : undefined
   if (isBacking || unlinked) await removeDeviceLink(context.deviceDirectory, named)
-  await changeMark(context, contents, item, 'backing', backing)
+  await changeVolumeTag(context, contents, item, 'backing', backing)
   if (!isBacking && !unlinked)
     await ensureDeviceLink(context.deviceDirectory, named, devicePath(group, volume.name))
   context.step('volume linked')
@@ -122,7 +122,7 @@ export async function removeVolume(
 /** Takes away the device, or explains who needs it. */
 async function detachVolume(
   context: LvmContext,
-  { group }: Contents,
+  { group }: LvmPoolContents,
   item: StoredItem,
 ): Promise<void> {
   const { name } = item.volume
@@ -141,7 +141,7 @@ async function detachVolume(
 async function thaw(
   context: LvmContext,
   pool: PoolConfig,
-  { group, unfinished }: Contents,
+  { group, unfinished }: LvmPoolContents,
   { volume }: StoredItem,
 ): Promise<void> {
   const views = unfinished.filter((one) => one.origin === volume.name && one.poolName === undefined)

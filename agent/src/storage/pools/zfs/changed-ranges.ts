@@ -2,7 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { streamLines, streamTool } from '@keelson/shared/exec'
 import type { RangeSink, ScanOptions, ScanResult } from '../../../reconcile/index.ts'
-import { missingSnapshot } from '../checks.ts'
+import { missingSnapshotError } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
 import type { ZfsContext } from './context.ts'
 import { openPool } from './open-pool.ts'
@@ -20,7 +20,7 @@ export async function scanSnapshot(
   const { snapshots } = await openPool(context, pool)
   function datasetOf(wanted: string): string {
     const snapshot = snapshots.find((one) => one.uid === wanted)
-    if (snapshot === undefined) throw missingSnapshot(pool, wanted)
+    if (snapshot === undefined) throw missingSnapshotError(pool, wanted)
     return snapshot.dataset.name
   }
 

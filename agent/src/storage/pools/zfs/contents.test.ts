@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { PoolConfig } from '../driver.ts'
-import { clonesOf, snapshotsOn, sortContents } from './contents.ts'
+import { classifyDatasets, clonesOf, snapshotsOn } from './contents.ts'
 import { DATASET_COLUMNS, parseDatasets } from './dataset.ts'
 
 const pool: PoolConfig = {
@@ -57,7 +57,7 @@ const LISTING = [
 ].join('\n')
 
 describe('the contents of a pool', () => {
-  const contents = sortContents(pool, parseDatasets(`${LISTING}\n`))
+  const contents = classifyDatasets(pool, parseDatasets(`${LISTING}\n`))
   if (contents === undefined) throw new Error('no pool')
 
   it('are told apart by name and mark', () => {
@@ -93,10 +93,10 @@ describe('the contents of a pool', () => {
     [{ kind: 'ZFS' as const }, 'dataset tank/keelson is of kind ZFS_THIN, not ZFS'],
   ])('are refused to %o', (other, message) => {
     const datasets = parseDatasets(LISTING)
-    expect(() => sortContents({ ...pool, ...other }, datasets)).toThrow(message)
+    expect(() => classifyDatasets({ ...pool, ...other }, datasets)).toThrow(message)
   })
   it('are nobody’s without the mark', () => {
     const bare = line('tank/keelson', 'filesystem', { 'keelson:pool': '-' })
-    expect(sortContents(pool, parseDatasets(bare))).toBeUndefined()
+    expect(classifyDatasets(pool, parseDatasets(bare))).toBeUndefined()
   })
 })

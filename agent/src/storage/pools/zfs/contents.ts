@@ -24,7 +24,7 @@ export interface TrashItem {
 }
 
 /** Everything below the dataset of a pool, which is `base`. */
-export interface Contents {
+export interface ZfsPoolContents {
   readonly base: Dataset
   readonly volumes: readonly StoredVolume[]
   readonly snapshots: readonly StoredSnapshot[]
@@ -41,7 +41,10 @@ export interface Contents {
  * Classifies a pool's datasets, including its root. Throws FAILED_PRECONDITION if the root belongs
  * to another pool; undefined if it is missing or unowned.
  */
-export function sortContents(pool: PoolConfig, datasets: readonly Dataset[]): Contents | undefined {
+export function classifyDatasets(
+  pool: PoolConfig,
+  datasets: readonly Dataset[],
+): ZfsPoolContents | undefined {
   const baseName = baseOf(pool)
   const base = datasets.find((dataset) => dataset.name === baseName)
   if (base?.marks.pool === undefined) return undefined
@@ -83,14 +86,14 @@ function isInside(name: string, ancestor: string): boolean {
 }
 
 /** Snapshots hanging on a dataset, foreign ones included, oldest first. */
-export function snapshotsOn(contents: Contents, name: string): Dataset[] {
+export function snapshotsOn(contents: ZfsPoolContents, name: string): Dataset[] {
   return contents.datasets
     .filter((dataset) => dataset.name.startsWith(`${name}@`))
     .sort((a, b) => a.createdTxg - b.createdTxg)
 }
 
 /** Volumes of ours that are clones of a snapshot, wanted ones first. */
-export function clonesOf(contents: Contents, snapshotName: string): Dataset[] {
+export function clonesOf(contents: ZfsPoolContents, snapshotName: string): Dataset[] {
   const removed = contents.trash.map((item) => item.dataset)
   return [
     ...contents.volumes.map((volume) => volume.dataset),

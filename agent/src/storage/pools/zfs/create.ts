@@ -1,11 +1,11 @@
 /** Creates a zvol, empty or from a snapshot. */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { isThin } from '@keelson/shared/model'
-import { checkSource, lostVolume } from '../checks.ts'
+import { checkSource, lostVolumeError } from '../checks.ts'
 import type { CallOptions, PoolConfig, VolumeConfig } from '../driver.ts'
 import { listRecords } from '../volume-records.ts'
 import { runZfsTool } from './command.ts'
-import { type Contents, snapshotsOn } from './contents.ts'
+import { snapshotsOn, type ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
 import { baseOf, PROPERTIES, volumeName } from './names.ts'
 import { openPool } from './open-pool.ts'
@@ -25,12 +25,12 @@ const EMPTY_BYTES = 256 * 1024
 export async function createVolume(
   context: ZfsContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: ZfsPoolContents,
   volume: VolumeConfig,
   options: CallOptions,
 ): Promise<void> {
   if (volume.provisioned || (await listRecords(context, pool)).includes(volume.uid))
-    throw lostVolume(pool, volume.uid, [])
+    throw lostVolumeError(pool, volume.uid, [])
   const target = `${baseOf(pool)}/${volumeName(volume.uid)}`
   const marks = markVolume(context, volume)
   if (isBegun(contents, target, volume)) {
@@ -61,7 +61,7 @@ function markVolume(context: ZfsContext, volume: VolumeConfig): string[] {
  * Whether a power cut left the volume without its marks: ZFS writes them a moment after the
  * dataset, though one command does both. It has the volume's name, and nothing was written to it.
  */
-function isBegun(contents: Contents, target: string, volume: VolumeConfig): boolean {
+function isBegun(contents: ZfsPoolContents, target: string, volume: VolumeConfig): boolean {
   const begun = contents.datasets.find((dataset) => dataset.name === target)
   if (begun?.type !== 'volume' || begun.marks.volume !== undefined) return false
   const source = contents.snapshots.find((snapshot) => snapshot.uid === volume.sourceSnapshotUid)
@@ -86,7 +86,7 @@ async function createEmpty(
 async function cloneSource(
   context: ZfsContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: ZfsPoolContents,
   volume: VolumeConfig,
   clone: { readonly properties: readonly string[]; readonly target: string },
   { signal }: CallOptions,

@@ -1,8 +1,8 @@
 /** Reads a prepared ZFS pool and verifies its ownership. */
 import { assert, KeelsonError } from '@keelson/shared/errors'
-import { checkUid, vanishedPool } from '../checks.ts'
+import { checkUid, vanishedPoolError } from '../checks.ts'
 import type { PoolConfig } from '../driver.ts'
-import { type Contents, sortContents } from './contents.ts'
+import { classifyDatasets, type ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
 import { baseOf, checkPath, zpoolOf } from './names.ts'
 import { readKernelState } from './zpool.ts'
@@ -12,9 +12,9 @@ import { readKernelState } from './zpool.ts'
  * UNAVAILABLE if its zpool is suspended. Detects a missing or suspended zpool without starting a
  * process.
  */
-export async function openPool(context: ZfsContext, pool: PoolConfig): Promise<Contents> {
+export async function openPool(context: ZfsContext, pool: PoolConfig): Promise<ZfsPoolContents> {
   const contents = await findPool(context, pool)
-  if (contents === undefined) throw vanishedPool(pool)
+  if (contents === undefined) throw vanishedPoolError(pool)
   return contents
 }
 
@@ -22,7 +22,7 @@ export async function openPool(context: ZfsContext, pool: PoolConfig): Promise<C
 export async function findPool(
   context: ZfsContext,
   pool: PoolConfig,
-): Promise<Contents | undefined> {
+): Promise<ZfsPoolContents | undefined> {
   checkPool(pool)
   const zpool = zpoolOf(pool.path)
   const state = await readKernelState(zpool)
@@ -32,7 +32,7 @@ export async function findPool(
     throw new KeelsonError('UNAVAILABLE', `zpool ${zpool} is suspended: its disks do not answer`, {
       details: [`bring them back, then: zpool clear ${zpool}`],
     })
-  return sortContents(pool, await context.listTree(baseOf(pool)))
+  return classifyDatasets(pool, await context.listTree(baseOf(pool)))
 }
 
 /** Raises INVALID_ARGUMENT for a pool that cannot be. */

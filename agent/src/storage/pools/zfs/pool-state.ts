@@ -1,7 +1,7 @@
 /** Reads a ZFS pool's capacity and the health of its zpool. */
 import type { PoolConfig, PoolState } from '../driver.ts'
 import { describeAddedDisks } from '../pool-disks.ts'
-import type { Contents } from './contents.ts'
+import type { ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
 import { findLackingDisks } from './extend.ts'
 import { listDatasets } from './listing.ts'
@@ -14,7 +14,7 @@ import { type ZpoolFacts, zpoolWarnings } from './zpool-status.ts'
 export async function readPoolState(
   context: ZfsContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: ZfsPoolContents,
 ): Promise<PoolState> {
   const zpool = await readZpool(context, zpoolOf(pool.path))
   const repair = zpool && describeAddedDisks(await findLackingDisks(context, pool, zpool))

@@ -1,6 +1,6 @@
 /** Prepares, lists and removes ZFS pools. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { checkPoolEmpty, vanishedPool } from '../checks.ts'
+import { checkPoolEmpty, vanishedPoolError } from '../checks.ts'
 import type {
   CallOptions,
   PoolConfig,
@@ -9,10 +9,10 @@ import type {
   RemovePoolOptions,
 } from '../driver.ts'
 import { checkPoolRecord, forgetPool, readPoolRecord, writePoolRecord } from '../pool-record.ts'
-import { EVER } from '../space.ts'
+import { ALL_TRASH_CUTOFF } from '../space.ts'
 import { forgetVolumes, listRecords } from '../volume-records.ts'
 import { runZfsTool } from './command.ts'
-import type { Contents } from './contents.ts'
+import type { ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
 import type { Dataset } from './dataset.ts'
 import { extendZpool } from './extend.ts'
@@ -39,7 +39,7 @@ export async function preparePool(
   await bringBack(context, pool, options)
   let contents = await findPool(context, pool)
   if (contents === undefined) {
-    if (record !== undefined) throw vanishedPool(pool)
+    if (record !== undefined) throw vanishedPoolError(pool)
     await createPool(context, pool, options)
     contents = await openPool(context, pool)
   }
@@ -150,11 +150,11 @@ export async function removePool(
   const contents = await findPool(context, pool)
   if (contents === undefined) {
     if (record !== undefined && record.phase !== 'removing' && !options.lost)
-      throw vanishedPool(pool)
+      throw vanishedPoolError(pool)
     return forget(context, pool)
   }
   await checkNothingLeft(context, pool, contents)
-  await emptyTrash(context, pool, EVER, options.signal)
+  await emptyTrash(context, pool, ALL_TRASH_CUTOFF, options.signal)
   const left = await openPool(context, pool)
   await checkNothingOpen(pool, left)
   await writePoolRecord(context.stateDirectory, pool, 'removing')
@@ -166,7 +166,7 @@ export async function removePool(
 async function checkNothingLeft(
   context: ZfsContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: ZfsPoolContents,
 ): Promise<void> {
   const records = await listRecords(context, pool)
   const uids = new Set([...contents.volumes.map((volume) => volume.uid), ...records])
@@ -174,7 +174,7 @@ async function checkNothingLeft(
 }
 
 /** What the emptied trash still holds is open, or has snapshots and clones that are not ours. */
-function checkNothingOpen(pool: PoolConfig, contents: Contents): void {
+function checkNothingOpen(pool: PoolConfig, contents: ZfsPoolContents): void {
   const left = [...contents.trash.map((item) => item.dataset), ...contents.husks]
   const isHeld = (name: string) =>
     contents.orphans.some((orphan) => `${pool.path}/${orphan}`.startsWith(`${name}@`))
@@ -187,7 +187,11 @@ function checkNothingOpen(pool: PoolConfig, contents: Contents): void {
 }
 
 /** Destroys the zpool if it was made for this pool and holds nothing else, or our part of it. */
-async function takeApart(context: ZfsContext, pool: PoolConfig, contents: Contents): Promise<void> {
+async function takeApart(
+  context: ZfsContext,
+  pool: PoolConfig,
+  contents: ZfsPoolContents,
+): Promise<void> {
   const { base, datasets } = contents
   if (datasets.length > 1) {
     await runZfsTool(context.runner, 'zfs', ['inherit', PROPERTIES.pool, base.name])

@@ -4,7 +4,7 @@
  */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { isThin } from '@keelson/shared/model'
-import { checkSnapshot, checkUid, missingSnapshot, sameSnapshot } from '../checks.ts'
+import { checkSnapshot, checkUid, missingSnapshotError, sameSnapshot } from '../checks.ts'
 import {
   type CallOptions,
   type PoolConfig,
@@ -12,9 +12,9 @@ import {
   type SnapshotConfig,
   type SnapshotState,
 } from '../driver.ts'
-import { createStillRunner } from '../fs-freeze.ts'
+import { createFreezingRunner } from '../fs-freeze.ts'
 import { runZfsTool } from './command.ts'
-import type { Contents, StoredSnapshot } from './contents.ts'
+import type { StoredSnapshot, ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
 import { createVolume } from './create.ts'
 import { readKernelDevice, waitForDevice } from './device.ts'
@@ -54,7 +54,7 @@ export async function createSnapshot(
   // A volume that owns its space must be able to rewrite every block the snapshot keeps.
   const neededBytes = isThin(pool.kind) ? 0 : dataset.referencedBytes
   const device = await readKernelDevice(dataset.name)
-  const still = await createStillRunner(context.runner, device === undefined ? [] : [device])
+  const still = await createFreezingRunner(context.runner, device === undefined ? [] : [device])
   await withSpace(context, pool, contents, { what: `snapshot ${snapshot.name}`, neededBytes }, () =>
     runZfsTool(
       still ?? context.runner,
@@ -69,7 +69,7 @@ export async function createSnapshot(
   throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed outside Keelson`)
 }
 
-function findSnapshot(contents: Contents, uid: string): StoredSnapshot | undefined {
+function findSnapshot(contents: ZfsPoolContents, uid: string): StoredSnapshot | undefined {
   return contents.snapshots.find((snapshot) => snapshot.uid === uid)
 }
 
@@ -82,9 +82,9 @@ export async function readSnapshot(
 ): Promise<void> {
   const contents = await openPool(context, pool)
   const snapshot = findSnapshot(contents, uid)
-  if (snapshot === undefined) throw missingSnapshot(pool, uid)
+  if (snapshot === undefined) throw missingSnapshotError(pool, uid)
   const cloneUid = `${SCRATCH_PREFIX}${uid}`
-  const findClone = ({ volumes }: Contents) => volumes.find((one) => one.uid === cloneUid)
+  const findClone = ({ volumes }: ZfsPoolContents) => volumes.find((one) => one.uid === cloneUid)
   if (!findClone(contents)) {
     const { sizeBytes } = describeSnapshot(snapshot)
     const clone = { uid: cloneUid, name: cloneUid, sizeBytes, sourceSnapshotUid: uid }
@@ -93,7 +93,7 @@ export async function readSnapshot(
   }
   try {
     const clone = findClone(await openPool(context, pool))
-    if (clone === undefined) throw missingSnapshot(pool, uid)
+    if (clone === undefined) throw missingSnapshotError(pool, uid)
     await read(await waitForDevice(context, clone.dataset, undefined))
   } finally {
     await removeVolume(context, pool, cloneUid, {})

@@ -11,9 +11,9 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import type { PoolConfig, ReclaimResult } from '../driver.ts'
-import { EVER, type SpaceRequest, takeSpace } from '../space.ts'
+import { ALL_TRASH_CUTOFF, type SpaceRequest, takeSpace } from '../space.ts'
 import { runZfsTool } from './command.ts'
-import { type Contents, clonesOf, snapshotsOn } from './contents.ts'
+import { clonesOf, snapshotsOn, type ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
 import type { Dataset } from './dataset.ts'
 import { huskName, zpoolOf } from './names.ts'
@@ -23,7 +23,7 @@ const DESTROY_TRIES = 5
 const BUSY_MS = 100
 
 /** Space the trash holds. */
-export function trashBytes(contents: Contents): number {
+export function trashBytes(contents: ZfsPoolContents): number {
   return contents.trash.reduce((sum, item) => sum + item.dataset.ownBytes, 0)
 }
 
@@ -49,7 +49,7 @@ export function emptyTrash(
 
 async function emptyOnce(
   context: ZfsContext,
-  contents: Contents,
+  contents: ZfsPoolContents,
   removedUntil: number,
   signal: AbortSignal | undefined,
 ) {
@@ -84,7 +84,7 @@ async function emptyOnce(
 /** Gets rid of a removed volume, or of as much of it as its snapshots allow. */
 async function discard(
   context: ZfsContext,
-  contents: Contents,
+  contents: ZfsPoolContents,
   dataset: Dataset,
   snapshots: readonly Dataset[],
   isHusk: boolean,
@@ -146,7 +146,7 @@ async function succeeds(context: ZfsContext, args: readonly string[]): Promise<b
 export async function withSpace<T>(
   context: ZfsContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: ZfsPoolContents,
   request: SpaceRequest,
   action: () => Promise<T>,
 ): Promise<T> {
@@ -156,7 +156,7 @@ export async function withSpace<T>(
 
 /** Empties the trash and waits until ZFS has given back the space, which it does afterwards. */
 async function freeSpace(context: ZfsContext, pool: PoolConfig): Promise<ReclaimResult> {
-  const reclaimed = await emptyTrash(context, pool, EVER)
+  const reclaimed = await emptyTrash(context, pool, ALL_TRASH_CUTOFF)
   await runZfsTool(context.runner, 'zpool', ['wait', '-t', 'free', zpoolOf(pool.path)])
   return reclaimed
 }

@@ -6,7 +6,7 @@ import { checkDeviceLink, ensureDeviceLink, removeDeviceLink } from '../device-l
 import type { CallOptions, PoolConfig, VolumeConfig, VolumeState } from '../driver.ts'
 import { forgetVolume, recordVolume } from '../volume-records.ts'
 import { runZfsTool } from './command.ts'
-import type { Contents, StoredVolume } from './contents.ts'
+import type { StoredVolume, ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
 import { createVolume } from './create.ts'
 import { waitForDevice, whileUnused, zvolPath } from './device.ts'
@@ -54,7 +54,7 @@ export async function ensureVolume(
   return describeVolume(context, pool, stored)
 }
 
-function findVolume(contents: Contents, uid: string): StoredVolume | undefined {
+function findVolume(contents: ZfsPoolContents, uid: string): StoredVolume | undefined {
   return contents.volumes.find((volume) => volume.uid === uid)
 }
 
@@ -72,7 +72,7 @@ async function readVolume(
 async function adjustVolume(
   context: ZfsContext,
   pool: PoolConfig,
-  contents: Contents,
+  contents: ZfsPoolContents,
   { dataset }: StoredVolume,
   volume: VolumeConfig,
   { signal }: CallOptions,

@@ -5,8 +5,8 @@
  */
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import type { CallOptions, PoolConfig, StorageDriver } from '../driver.ts'
-import { type DriverOptions, driverContext, driverOf } from '../driver-base.ts'
-import { shareCalls } from '../share-calls.ts'
+import { assembleStorageDriver, type DriverOptions, driverContext } from '../driver-base.ts'
+import { coalesceCalls } from '../share-calls.ts'
 import { scanSnapshot } from './changed-ranges.ts'
 import type { ZfsContext } from './context.ts'
 import { listTree } from './listing.ts'
@@ -19,12 +19,12 @@ import { ensureVolume, removeVolume } from './volumes.ts'
 export function createZfsStorage(options: DriverOptions): StorageDriver {
   const context: ZfsContext = {
     ...driverContext(options),
-    listTree: shareCalls((name) => listTree(options.runner, name)),
+    listTree: coalesceCalls((name) => listTree(options.runner, name)),
     trashQueue: createKeyedQueue(Number.POSITIVE_INFINITY),
     knownDevices: new Map(),
     capacities: new Map(),
   }
-  return driverOf(context, {
+  return assembleStorageDriver(context, {
     preparePool,
     removePool,
     listPool,

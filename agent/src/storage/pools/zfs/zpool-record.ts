@@ -7,7 +7,7 @@ import { mkdir, readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'
 import type { PoolConfig } from '../driver.ts'
-import { attempt, ifExists } from '../errno.ts'
+import { ifExists, wrapSystemErrors } from '../errno.ts'
 import { readJsonFile } from '../pool-record.ts'
 import type { ZfsContext } from './context.ts'
 
@@ -64,7 +64,7 @@ export async function forgetZpool(context: ZfsContext, pool: PoolConfig): Promis
 }
 
 async function write(context: ZfsContext, pool: PoolConfig, record: ZpoolRecord): Promise<void> {
-  await attempt(`record the zpool of pool ${pool.name}`, async () => {
+  await wrapSystemErrors(`record the zpool of pool ${pool.name}`, async () => {
     await mkdir(context.stateDirectory, { recursive: true, mode: 0o700 })
     await writeFileDurably(recordPath(context, pool), `${JSON.stringify(record)}\n`)
   })

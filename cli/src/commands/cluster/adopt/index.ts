@@ -10,9 +10,9 @@ import { createKubectl } from '../../../kubectl/index.ts'
 import { type Column, renderTable, toYaml } from '../../../output/index.ts'
 import { defineVerb, required, text, toggle } from '../../../verb/index.ts'
 import { readCozystack } from './kubectl.ts'
-import { planAdoption, type Verdict } from './plan.ts'
+import { type AdoptionVerdict, planAdoption } from './plan.ts'
 
-const COLUMNS: readonly Column<Verdict>[] = [
+const COLUMNS: readonly Column<AdoptionVerdict>[] = [
   { title: 'KIND', cell: ({ kind }) => kind },
   { title: 'NAMESPACE', cell: ({ namespace }) => namespace },
   { title: 'NAME', cell: ({ name }) => name },
@@ -58,7 +58,7 @@ export const adopt = defineVerb({
   },
 })
 
-async function writeFiles(directory: string, verdicts: readonly Verdict[]): Promise<void> {
+async function writeFiles(directory: string, verdicts: readonly AdoptionVerdict[]): Promise<void> {
   const tenants = verdicts.filter(({ object }) => object)
   await mkdir(directory, { recursive: true })
   const write = (file: string, content: string) => writeFileDurably(join(directory, file), content)
@@ -69,7 +69,7 @@ async function writeFiles(directory: string, verdicts: readonly Verdict[]): Prom
 }
 
 /** Has Flux leave the releases of tenants alone, or keep them again; nothing else changes. */
-function scriptOf(tenants: readonly Verdict[], suspend: boolean): string {
+function scriptOf(tenants: readonly AdoptionVerdict[], suspend: boolean): string {
   const patch = JSON.stringify({ spec: { suspend } })
   const lines = tenants.map(
     ({ name, namespace }) =>

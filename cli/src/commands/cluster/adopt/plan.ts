@@ -16,14 +16,14 @@ export interface KubeObject {
 }
 
 /** The objects read from the cluster. */
-export interface Found {
+export interface CozystackObjects {
   readonly releases: readonly KubeObject[]
   readonly claims: readonly KubeObject[]
   readonly volumes: readonly KubeObject[]
 }
 
 /** Whether and how one resource can be adopted. */
-export interface Verdict {
+export interface AdoptionVerdict {
   readonly kind: string
   readonly namespace: string
   readonly name: string
@@ -65,14 +65,18 @@ export function appOf({ metadata }: KubeObject): App | undefined {
 }
 
 /** What becomes of each, tenants from the root on. */
-export function planAdoption({ claims, releases, volumes }: Found): readonly Verdict[] {
+export function planAdoption({
+  claims,
+  releases,
+  volumes,
+}: CozystackObjects): readonly AdoptionVerdict[] {
   const drivers = new Map(
     volumes.map(({ metadata, spec }) => [metadata.name, spec?.csi?.driver ?? 'another driver']),
   )
   const byClaim = new Map(
     claims.map((claim) => [`${claim.metadata.namespace}/${claim.metadata.name}`, claim]),
   )
-  const verdicts = releases.flatMap((release): Verdict[] => {
+  const verdicts = releases.flatMap((release): AdoptionVerdict[] => {
     const app = appOf(release)
     const namespace = release.metadata.namespace ?? ''
     if (!app) return []
@@ -98,19 +102,19 @@ export function planAdoption({ claims, releases, volumes }: Found): readonly Ver
 
 const ORDER = ['Tenant', 'VMDisk', 'VMInstance', 'VirtualMachine']
 
-function rankOf({ kind }: Verdict): number {
+function rankOf({ kind }: AdoptionVerdict): number {
   const at = ORDER.indexOf(kind)
   return at < 0 ? ORDER.length : at
 }
 
 /** A tenant needs the namespace that its parent makes. */
-function depthOf({ namespace }: Verdict): number {
+function depthOf({ namespace }: AdoptionVerdict): number {
   return namespace === 'tenant-root' ? 0 : namespace.split('-').length
 }
 
-type Thing = Pick<Verdict, 'kind' | 'name' | 'namespace'>
+type Thing = Pick<AdoptionVerdict, 'kind' | 'name' | 'namespace'>
 
-function tenantVerdict(thing: Thing, { spec }: KubeObject): Verdict {
+function tenantVerdict(thing: Thing, { spec }: KubeObject): AdoptionVerdict {
   const values = spec?.values ?? {}
   const quotas = Object.entries(values.resourceQuotas ?? {})
   const quota = quotas.map(([name, amount]) => `${name} ${amount}`).join(', ')
@@ -131,7 +135,7 @@ function diskVerdict(
   thing: Thing,
   claim: KubeObject | undefined,
   driver: string | undefined,
-): Verdict {
+): AdoptionVerdict {
   const size = claim?.spec?.resources?.requests?.storage ?? 'unknown size'
   if (driver === DRIVER)
     return { ...thing, outcome: 'stays', message: `${size}, already a Keelson volume` }

@@ -9,8 +9,8 @@ import {
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { describe } from '../../../output/index.ts'
-import { outcomeView, present } from '../../../resource/index.ts'
-import { defineVerb, mutating, type Session, toggle, waiting } from '../../../verb/index.ts'
+import { outcomeView, requireResponseField } from '../../../resource/index.ts'
+import { defineVerb, mutationFlags, type Session, toggle, waitFlags } from '../../../verb/index.ts'
 import { fetchStatus, stageText, statusView } from './status.ts'
 import { trustBundle } from './trust.ts'
 
@@ -23,7 +23,7 @@ export const rotate = defineVerb({
   description:
     'Both CAs are trusted until you run "cluster ca retire", so existing clients keep working. ' +
     'Your CLI context is updated. If a rotation is in progress, the command waits for that one.',
-  flags: { ...mutating, ...waiting },
+  flags: { ...mutationFlags, ...waitFlags },
   examples: ['cluster ca rotate', 'cluster ca rotate --no-wait'],
   async run({ flags: { dryRun, wait }, session }) {
     const client = await session.client()
@@ -47,7 +47,7 @@ export const retire = defineVerb({
   flags: {
     ignoreNodes: toggle('proceed despite pending nodes, which must then be enrolled again'),
     ignoreClients: toggle('proceed despite clients that are not known to trust the new CA'),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: ['cluster ca retire --dry-run', 'cluster ca retire --ignore-clients'],
   async run({ flags: { dryRun, ignoreClients, ignoreNodes }, session }) {
@@ -57,7 +57,7 @@ export const retire = defineVerb({
     const request = { dryRun, ignoreClients, ignoreNodes }
     const response = await client.call(ClusterServiceService.retireCa, request)
     if (!dryRun) await updateContext(session)
-    const { pendingNodes } = present(response.status, 'CA status')
+    const { pendingNodes } = requireResponseField(response.status, 'CA status')
     await session.print({
       json: RetireCaResponse.toJSON(response),
       names: ['cluster/ca'],

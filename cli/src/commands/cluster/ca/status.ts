@@ -10,7 +10,7 @@ import {
   GetCaStatusResponse,
 } from '@keelson/shared/api'
 import { describe, timestamp, type View } from '../../../output/index.ts'
-import { present } from '../../../resource/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
 import { defineVerb, type Session } from '../../../verb/index.ts'
 
 /** `cluster ca status`. */
@@ -26,7 +26,10 @@ export const status = defineVerb({
 /** The current status. */
 export async function fetchStatus(session: Session): Promise<CaStatus> {
   const client = await session.client()
-  return present((await client.call(ClusterServiceService.getCaStatus, {})).status, 'CA status')
+  return requireResponseField(
+    (await client.call(ClusterServiceService.getCaStatus, {})).status,
+    'CA status',
+  )
 }
 
 /** The stage, for people. */

@@ -5,7 +5,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
 import { readText } from '../../../files/index.ts'
 import { outcomeView } from '../../../resource/index.ts'
-import { defineVerb, mutating, type Session } from '../../../verb/index.ts'
+import { defineVerb, mutationFlags, type Session } from '../../../verb/index.ts'
 
 /** `cluster ca bundle`. */
 export const bundle = defineVerb({
@@ -28,7 +28,7 @@ export const trust = defineVerb({
   name: 'trust',
   summary: 'save the current CA certificates in your CLI context',
   description: 'Run it during a rotation to add the new CA, and afterward to remove the old one.',
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['cluster ca trust'],
   async run({ flags: { dryRun }, session }) {
     const source = await trustBundle(session, dryRun)

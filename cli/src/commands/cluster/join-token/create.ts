@@ -2,7 +2,7 @@
 import { ClusterServiceService, CreateJoinTokenResponse } from '@keelson/shared/api'
 import { count } from '../../../output/index.ts'
 import { outcomeView } from '../../../resource/index.ts'
-import { defineVerb, durationMs, mutating, text, wholeNumber } from '../../../verb/index.ts'
+import { defineVerb, durationMs, mutationFlags, text, wholeNumber } from '../../../verb/index.ts'
 import { secretView } from '../secret.ts'
 
 /** `cluster join-token create`. */
@@ -18,7 +18,7 @@ export const create = defineVerb({
       [1, 1_000_000],
     ),
     node: text('name', 'restrict the token to this node name'),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'cluster join-token create',

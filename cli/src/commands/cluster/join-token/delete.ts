@@ -2,7 +2,7 @@
 import { ClusterServiceService, DeleteJoinTokenResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { deletionView } from '../../../resource/index.ts'
-import { argument, defineVerb, mutating } from '../../../verb/index.ts'
+import { argument, defineVerb, mutationFlags } from '../../../verb/index.ts'
 
 /** `cluster join-token delete`. */
 export const remove = defineVerb({
@@ -10,7 +10,7 @@ export const remove = defineVerb({
   summary: 'revoke a join token',
   description: 'Nodes that have already joined are not affected.',
   args: { id: argument('id of the token', 'join-token') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['cluster join-token delete 5f3a9c'],
   async run({ args: { id }, flags: { dryRun }, session }) {
     const client = await session.client()

@@ -1,8 +1,8 @@
 /** `keelson cluster replication set`: change the replica replacement and resync settings. */
 import { ReplicationServiceService, UpdateReplicationSettingsResponse } from '@keelson/shared/api'
 import { usageError } from '../../../errors/index.ts'
-import { present } from '../../../resource/index.ts'
-import { choice, defineVerb, durationMs, mutating, wholeNumber } from '../../../verb/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
+import { choice, defineVerb, durationMs, mutationFlags, wholeNumber } from '../../../verb/index.ts'
 import { settingsView } from './view.ts'
 
 /** `cluster replication set`. */
@@ -26,7 +26,7 @@ export const set = defineVerb({
       'whether pools on failing disks are evacuated automatically',
     ),
     resyncs: choice(['on', 'off'], 'pause or resume all resyncs in the cluster'),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'cluster replication set --heal off',
@@ -51,7 +51,7 @@ export const set = defineVerb({
       evacuateFailingDisks: evacuateFailingDisks && evacuateFailingDisks === 'on',
       dryRun,
     })
-    const settings = present(response.settings, 'settings')
+    const settings = requireResponseField(response.settings, 'settings')
     const json = UpdateReplicationSettingsResponse.toJSON(response)
     await session.print(settingsView(settings, json, dryRun ? 'The settings would be:' : ''))
   },

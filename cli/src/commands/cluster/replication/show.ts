@@ -1,6 +1,6 @@
 /** `keelson cluster replication show`: show the replica replacement and resync settings. */
 import { GetReplicationSettingsResponse, ReplicationServiceService } from '@keelson/shared/api'
-import { present } from '../../../resource/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
 import { defineVerb } from '../../../verb/index.ts'
 import { settingsView } from './view.ts'
 
@@ -12,7 +12,7 @@ export const show = defineVerb({
   async run({ session }) {
     const client = await session.client()
     const response = await client.call(ReplicationServiceService.getReplicationSettings, {})
-    const settings = present(response.settings, 'settings')
+    const settings = requireResponseField(response.settings, 'settings')
     await session.print(settingsView(settings, GetReplicationSettingsResponse.toJSON(response)))
   },
 })

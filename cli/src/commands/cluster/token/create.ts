@@ -1,7 +1,14 @@
 /** `keelson cluster token create`: create an API token for a user. */
 import { ClusterServiceService, CreateUserTokenResponse, Role } from '@keelson/shared/api'
 import { outcomeView } from '../../../resource/index.ts'
-import { choice, defineVerb, durationMs, mutating, required, text } from '../../../verb/index.ts'
+import {
+  choice,
+  defineVerb,
+  durationMs,
+  mutationFlags,
+  required,
+  text,
+} from '../../../verb/index.ts'
 import { secretView } from '../secret.ts'
 
 const ROLES = {
@@ -27,7 +34,7 @@ export const create = defineVerb({
       'restrict the token to this tenant and its descendants (default: the whole cluster)',
     ),
     validFor: durationMs('token lifetime, such as 30d (default: no expiry)'),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'cluster token create --user ada --role admin',

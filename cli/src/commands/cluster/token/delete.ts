@@ -2,7 +2,7 @@
 import { ClusterServiceService, DeleteUserTokenResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { deletionView } from '../../../resource/index.ts'
-import { argument, defineVerb, mutating } from '../../../verb/index.ts'
+import { argument, defineVerb, mutationFlags } from '../../../verb/index.ts'
 
 /** `cluster token delete`. */
 export const remove = defineVerb({
@@ -10,7 +10,7 @@ export const remove = defineVerb({
   summary: 'revoke an API token immediately',
   description: 'The last admin token cannot be revoked, because that would lock you out.',
   args: { id: argument('id of the token', 'user-token') },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['cluster token delete 5f3a9c'],
   async run({ args: { id }, flags: { dryRun }, session }) {
     const client = await session.client()

@@ -5,7 +5,7 @@ import {
   roleToJSON,
   type UserToken,
 } from '@keelson/shared/api'
-import { age, type Column, renderTable, until, word } from '../../../output/index.ts'
+import { age, type Column, enumLabel, renderTable, until } from '../../../output/index.ts'
 import { listJson } from '../../../resource/index.ts'
 import { defineVerb } from '../../../verb/index.ts'
 
@@ -29,7 +29,7 @@ function columns(nowMs: number): readonly Column<UserToken>[] {
   return [
     { title: 'ID', cell: ({ id }) => id },
     { title: 'USER', cell: ({ user }) => user },
-    { title: 'ROLE', cell: ({ role }) => word(roleToJSON(role), 'ROLE_').toLowerCase() },
+    { title: 'ROLE', cell: ({ role }) => enumLabel(roleToJSON(role), 'ROLE_').toLowerCase() },
     { title: 'TENANT', cell: ({ tenant }) => tenant ?? '' },
     { title: 'AGE', cell: ({ createdAt }) => age(createdAt, nowMs) },
     { title: 'ENDS', cell: ({ expiresAt }) => until(expiresAt, nowMs) || 'never' },

@@ -1,4 +1,4 @@
-import { MACHINE } from '@keelson/shared/model'
+import { SERVER_MODEL_PART } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { outliers } from './compare.ts'
 
@@ -8,7 +8,7 @@ describe('outliers', () => {
       new Map(
         kernels.map((kernel, index) => [
           `n${index + 1}`,
-          new Map([[MACHINE, 'R660'], ...(kernel ? [['kernel', kernel] as const] : [])]),
+          new Map([[SERVER_MODEL_PART, 'R660'], ...(kernel ? [['kernel', kernel] as const] : [])]),
         ]),
       ),
     )

@@ -2,16 +2,16 @@
 import type { HardwareInventory } from '@keelson/shared/api'
 import { hardwareInventoryCodec } from '@keelson/shared/codec'
 import {
-  comparable,
+  comparableSections,
   type HardwareSection,
-  MACHINE,
   NO_PART,
   type Parts,
+  SERVER_MODEL_PART,
 } from '@keelson/shared/model'
 
 /** The inventory sections that can be compared between nodes, as model types. */
 export function sectionsOf(report: HardwareInventory): readonly HardwareSection[] {
-  return comparable(hardwareInventoryCodec.read(report, 'hardware').sections)
+  return comparableSections(hardwareInventoryCodec.read(report, 'hardware').sections)
 }
 
 /** A component in which a node differs from most nodes of its model. */
@@ -30,8 +30,11 @@ export interface Outlier {
  * Nodes that differ from more than half of the nodes of the same server model. With only two,
  * neither can be identified as the outlier.
  */
-export function outliers(hosts: ReadonlyMap<string, Parts>): readonly Outlier[] {
-  const kinds = Map.groupBy([...hosts], ([, parts]) => parts.get(MACHINE) ?? 'an unknown model')
+export function outliers(nodes: ReadonlyMap<string, Parts>): readonly Outlier[] {
+  const kinds = Map.groupBy(
+    [...nodes],
+    ([, parts]) => parts.get(SERVER_MODEL_PART) ?? 'an unknown model',
+  )
   return [...kinds].flatMap(([machine, alike]) => {
     const parts = new Set(alike.flatMap(([, own]) => [...own.keys()]))
     return [...parts].flatMap((part) => {

@@ -8,7 +8,7 @@ import {
   type NumaFacts,
   type NumaNode,
 } from '@keelson/shared/api'
-import { type Column, count, type Description, size, word } from '../../../output/index.ts'
+import { type Column, count, type Description, enumLabel, size } from '../../../output/index.ts'
 
 /** Sockets, caches, features, vulnerabilities. */
 export function describeCpu(
@@ -94,7 +94,7 @@ function cachesByKind(caches: readonly CpuCache[]): readonly CacheGroup[] {
 
 const cacheColumns: readonly Column<CacheGroup>[] = [
   { title: 'LEVEL', cell: ({ level }) => `L${level}` },
-  { title: 'KIND', cell: ({ kind }) => word(cpuCacheKindToJSON(kind), 'CPU_CACHE_KIND_') },
+  { title: 'KIND', cell: ({ kind }) => enumLabel(cpuCacheKindToJSON(kind), 'CPU_CACHE_KIND_') },
   { title: 'SIZE', cell: ({ sizeBytes }) => size(sizeBytes), right: true },
   { title: 'COUNT', cell: (group) => count(group.count), right: true },
 ]
@@ -102,10 +102,10 @@ const cacheColumns: readonly Column<CacheGroup>[] = [
 /** Memory and CPUs by NUMA node. */
 export function describeNuma(
   numa: NumaFacts,
-  readings: HardwareReadings | undefined,
+  metrics: HardwareReadings | undefined,
   to: Description,
 ): void {
-  const free = new Map(readings?.numa.map(({ id, freeBytes }) => [id, freeBytes]))
+  const free = new Map(metrics?.numa.map(({ id, freeBytes }) => [id, freeBytes]))
   const columns: Column<NumaNode>[] = [
     { title: 'NODE', cell: ({ id }) => count(id), right: true },
     { title: 'MEMORY', cell: ({ memoryBytes }) => size(memoryBytes), right: true },

@@ -10,8 +10,8 @@ import {
   partsOf,
 } from '@keelson/shared/model'
 import { type Column, renderTable, timestamp } from '../../../output/index.ts'
-import { present } from '../../../resource/index.ts'
-import { parseMoment, type Session } from '../../../verb/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
+import { parsePastTime, type Session } from '../../../verb/index.ts'
 import { sectionsOf } from './compare.ts'
 
 /** Two lists of parts with their names, and what to say if they are equal. */
@@ -33,7 +33,7 @@ export async function printDifferences(
 ): Promise<void> {
   const { alike, here, there } = other.startsWith('@')
     ? await thenAndNow(session, sections, node, other.slice(1))
-    : await twoHosts(session, sections, node, other)
+    : await twoNodes(session, sections, node, other)
   const found = partDifferences(here[1], there[1])
   const columns: Column<PartDifference>[] = [
     { title: 'PART', cell: ({ part }) => part },
@@ -55,7 +55,7 @@ export async function printDifferences(
   })
 }
 
-async function twoHosts(
+async function twoNodes(
   session: Session,
   sections: readonly string[],
   here: string,
@@ -65,7 +65,7 @@ async function twoHosts(
   const read = async (node: string) => {
     const request = { node, sections: [...sections] }
     const { hardware } = await client.call(NodeServiceService.getNodeHardware, request)
-    return partsOf(sectionsOf(present(hardware, `hardware of node "${node}"`)))
+    return partsOf(sectionsOf(requireResponseField(hardware, `hardware of node "${node}"`)))
   }
   const [own, other] = await Promise.all([read(here), read(there)])
   return {
@@ -82,7 +82,7 @@ async function thenAndNow(
   moment: string,
 ): Promise<Comparison> {
   const now = session.terminal.clock.now()
-  const at = parseMoment(moment, now)
+  const at = parsePastTime(moment, now)
   const client = await session.client()
   const response = await client.call(NodeServiceService.getHardwareHistory, {
     node,

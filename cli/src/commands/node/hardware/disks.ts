@@ -17,18 +17,18 @@ import {
 } from '@keelson/shared/api'
 import {
   type Column,
-  capitals,
   count,
   type Description,
+  enumLabel,
   size,
-  word,
+  upperCaseEnumLabel,
   yesNo,
 } from '../../../output/index.ts'
 
 /** All disks, their health data, and then all partitions. */
 export function describeDisks(
   { controllerDisks, disks }: DiskFacts,
-  readings: HardwareReadings | undefined,
+  metrics: HardwareReadings | undefined,
   to: Description,
 ): void {
   if (disks.length === 0) return to.line('no disks')
@@ -38,7 +38,7 @@ export function describeDisks(
     ...disks.map(({ kernelName, uid }) => [uid, kernelName] as const),
     ...controllerDisks.map(({ device, uid }) => [uid, device] as const),
   ])
-  const told = (readings?.disks ?? []).map((reading) => ({
+  const told = (metrics?.disks ?? []).map((reading) => ({
     ...reading,
     name: names.get(reading.uid) ?? reading.uid,
   }))
@@ -58,7 +58,7 @@ const diskColumns: readonly Column<PhysicalDisk>[] = [
   { title: 'MOUNT', cell: ({ mountPoint }) => mountPoint ?? '' },
   {
     title: 'TRANSPORT',
-    cell: ({ transport }) => capitals(diskTransportToJSON(transport), 'DISK_TRANSPORT_'),
+    cell: ({ transport }) => upperCaseEnumLabel(diskTransportToJSON(transport), 'DISK_TRANSPORT_'),
   },
   { title: 'MEDIUM', cell: mediumOf },
   { title: 'SECTORS', cell: sectorsOf },
@@ -67,7 +67,7 @@ const diskColumns: readonly Column<PhysicalDisk>[] = [
   { title: 'FIRMWARE', cell: ({ firmware }) => firmware ?? '' },
   {
     title: 'KNOWN-BY',
-    cell: ({ identity }) => word(diskIdentityToJSON(identity), 'DISK_IDENTITY_').toLowerCase(),
+    cell: ({ identity }) => enumLabel(diskIdentityToJSON(identity), 'DISK_IDENTITY_').toLowerCase(),
   },
   { title: 'BAY', cell: ({ bay }) => (bay ? `${bay.enclosure}/${bay.slot}` : ''), wide: true },
   { title: 'NUMA', cell: ({ numaNode }) => count(numaNode), right: true, wide: true },
@@ -114,7 +114,7 @@ function celsius(value: number | undefined): string {
 /** What a disk is used for, as a word in capitals. */
 export function usageOf({ usage }: PhysicalDisk): string {
   if (usage === DiskUsage.DISK_USAGE_UNSPECIFIED) return 'not-known'
-  return capitals(diskUsageToJSON(usage), 'DISK_USAGE_')
+  return upperCaseEnumLabel(diskUsageToJSON(usage), 'DISK_USAGE_')
 }
 
 /** What the data is on: "flash", "7200rpm", … */
@@ -124,7 +124,7 @@ export function mediumOf({ rotational, rpm, zoning, raid }: PhysicalDisk): strin
   const spin = rpm === undefined ? 'spinning' : `${rpm}rpm`
   return [
     rotational === undefined ? '' : rotational ? spin : 'flash',
-    zoned ? word(diskZoningToJSON(zoning), 'DISK_ZONING_') : '',
+    zoned ? enumLabel(diskZoningToJSON(zoning), 'DISK_ZONING_') : '',
     raid?.level ?? '',
   ]
     .filter((part) => part !== '')
@@ -146,7 +146,10 @@ function pathsOf({ paths }: PhysicalDisk): string {
 
 function holdersOf(holders: readonly DiskHolder[]): string {
   return holders
-    .map(({ kind, name }) => `${capitals(diskHolderKindToJSON(kind), 'DISK_HOLDER_KIND_')}:${name}`)
+    .map(
+      ({ kind, name }) =>
+        `${upperCaseEnumLabel(diskHolderKindToJSON(kind), 'DISK_HOLDER_KIND_')}:${name}`,
+    )
     .join(',')
 }
 

@@ -9,7 +9,7 @@ import { type Client, listPages } from '../../../client/index.ts'
 const AT_ONCE = 16
 
 /** A node with its reported inventory. */
-export interface ReportedHost {
+export interface ReportedNode {
   readonly node: Node
   readonly sections: readonly HardwareSection[]
 }
@@ -18,7 +18,7 @@ export interface ReportedHost {
 export async function readFleet(
   client: Client,
   labelSelector: string,
-): Promise<readonly ReportedHost[]> {
+): Promise<readonly ReportedNode[]> {
   const { items } = await listPages(
     (pageSize, pageToken) =>
       client.call(
@@ -27,7 +27,7 @@ export async function readFleet(
       ),
     (page) => page.nodes,
   )
-  const hosts: ReportedHost[] = []
+  const nodes: ReportedNode[] = []
   for (let start = 0; start < items.length; start += AT_ONCE) {
     const answers = await Promise.all(
       items.slice(start, start + AT_ONCE).map(async (node) => {
@@ -38,7 +38,7 @@ export async function readFleet(
         return [{ node, sections }]
       }),
     )
-    hosts.push(...answers.flat())
+    nodes.push(...answers.flat())
   }
-  return hosts
+  return nodes
 }

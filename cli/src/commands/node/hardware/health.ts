@@ -10,7 +10,12 @@ import {
   type PartHealth,
 } from '@keelson/shared/api'
 import { isMemoryController } from '@keelson/shared/model'
-import { type Column, capitals, type Description, type Tone } from '../../../output/index.ts'
+import {
+  type Column,
+  type Description,
+  type Tone,
+  upperCaseEnumLabel,
+} from '../../../output/index.ts'
 
 interface JudgedPart extends PartHealth {
   readonly kind: string
@@ -48,7 +53,7 @@ const columns: readonly Column<JudgedPart>[] = [
 
 /** The verdict as a word in capitals. */
 export function verdictOf(verdict: HealthVerdict): string {
-  return capitals(healthVerdictToJSON(verdict), 'HEALTH_VERDICT_')
+  return upperCaseEnumLabel(healthVerdictToJSON(verdict), 'HEALTH_VERDICT_')
 }
 
 /** The colour of a verdict's word. */
@@ -66,7 +71,7 @@ const TONES: Readonly<Record<string, Tone>> = {
 /** What it is and where it is reached, then what it measures. */
 export function describeBmc(
   bmc: BmcFacts,
-  readings: HardwareReadings | undefined,
+  metrics: HardwareReadings | undefined,
   to: Description,
 ): void {
   if (!bmc.present) return to.line('no BMC is accessible from the kernel')
@@ -78,9 +83,9 @@ export function describeBmc(
     ['MAC', bmc.mac ?? ''],
     ['VLAN', bmc.vlanId ? String(bmc.vlanId) : ''],
     ['IPMI', bmc.ipmiVersion ?? ''],
-    ['Event log', eventLogOf(readings?.bmc)],
+    ['Event log', eventLogOf(metrics?.bmc)],
   ])
-  to.table(sensorColumns, readings?.bmc?.sensors ?? [])
+  to.table(sensorColumns, metrics?.bmc?.sensors ?? [])
 }
 
 function eventLogOf(reading: BmcReading | undefined): string {

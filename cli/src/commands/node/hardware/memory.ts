@@ -6,10 +6,10 @@ import { hugePagesOf } from './cpu.ts'
 /** Totals, what is free at present, modules. */
 export function describeMemory(
   memory: MemoryFacts,
-  readings: HardwareReadings | undefined,
+  metrics: HardwareReadings | undefined,
   to: Description,
 ): void {
-  const now = readings?.memory
+  const now = metrics?.memory
   to.fields([
     ['Usable', size(memory.totalBytes)],
     ['Installed', size(memory.installedBytes)],
@@ -22,7 +22,7 @@ export function describeMemory(
     ['Slots', slots(memory)],
   ])
   to.table(columns, memory.dimms)
-  const faulty = (readings?.memoryModules ?? []).filter(
+  const faulty = (metrics?.memoryModules ?? []).filter(
     ({ correctableErrors, uncorrectableErrors }) => correctableErrors + uncorrectableErrors > 0n,
   )
   to.section('Errors since boot:', (inner) => inner.table(errorColumns, faulty))

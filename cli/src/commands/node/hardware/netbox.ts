@@ -7,7 +7,7 @@
 import type { NetworkLink } from '@keelson/shared/model'
 import { RACK_LABEL, sectionFacts } from '@keelson/shared/model'
 import type { CsvRow } from '../../../output/index.ts'
-import type { ReportedHost } from './fleet.ts'
+import type { ReportedNode } from './fleet.ts'
 import { inventoryRows } from './inventory-rows.ts'
 
 /** Device fields that NetBox requires and a node cannot report. */
@@ -17,7 +17,7 @@ export interface NetboxPlace {
 }
 
 /** Devices. */
-export function netboxDevices({ node, sections }: ReportedHost, place: NetboxPlace): CsvRow[] {
+export function netboxDevices({ node, sections }: ReportedNode, place: NetboxPlace): CsvRow[] {
   const system = sectionFacts({ node: '', collectedAt: 0, sections }, 'system')
   return [
     {
@@ -34,7 +34,7 @@ export function netboxDevices({ node, sections }: ReportedHost, place: NetboxPla
 }
 
 /** Interfaces: ports and bonds, bonds first because ports refer to them. */
-export function netboxInterfaces({ node, sections }: ReportedHost): CsvRow[] {
+export function netboxInterfaces({ node, sections }: ReportedNode): CsvRow[] {
   const links = linksOf(sections)
   const bonds = new Set(links.filter(({ kind }) => kind === 'BOND').map(({ name }) => name))
   return links
@@ -53,7 +53,7 @@ export function netboxInterfaces({ node, sections }: ReportedHost): CsvRow[] {
 }
 
 /** Hardware addresses, which are things of their own since NetBox 4.2. */
-export function netboxMacAddresses({ node, sections }: ReportedHost): CsvRow[] {
+export function netboxMacAddresses({ node, sections }: ReportedNode): CsvRow[] {
   return linksOf(sections).flatMap(({ kind, mac, name, permanentMac }) => {
     const address = permanentMac ?? mac
     // A bond borrows the address of one of its ports.
@@ -64,7 +64,7 @@ export function netboxMacAddresses({ node, sections }: ReportedHost): CsvRow[] {
 }
 
 /** Inventory items: what is inside the device. */
-export function netboxInventoryItems({ node, sections }: ReportedHost): CsvRow[] {
+export function netboxInventoryItems({ node, sections }: ReportedNode): CsvRow[] {
   return inventoryRows(node.meta?.name ?? '', sections)
     .filter(({ kind }) => kind !== 'machine' && kind !== 'port')
     .map(({ firmware, kind, model, node: device, place, serial, vendor }) => ({
@@ -79,7 +79,7 @@ export function netboxInventoryItems({ node, sections }: ReportedHost): CsvRow[]
     }))
 }
 
-function linksOf(sections: ReportedHost['sections']): readonly NetworkLink[] {
+function linksOf(sections: ReportedNode['sections']): readonly NetworkLink[] {
   const facts = sectionFacts({ node: '', collectedAt: 0, sections }, 'nics')
   return (facts?.links ?? []).filter(({ kind }) => kind === 'PHYSICAL' || kind === 'BOND')
 }

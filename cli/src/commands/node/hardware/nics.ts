@@ -6,7 +6,7 @@ import {
   type NetworkLink,
   type NicFacts,
 } from '@keelson/shared/api'
-import { type Column, count, type Description, word, yesNo } from '../../../output/index.ts'
+import { type Column, count, type Description, enumLabel, yesNo } from '../../../output/index.ts'
 
 /** All links, with what they belong to and what belongs to them. */
 export function describeNics({ links }: NicFacts, to: Description): void {
@@ -16,7 +16,7 @@ export function describeNics({ links }: NicFacts, to: Description): void {
 
 const columns: readonly Column<NetworkLink>[] = [
   { title: 'LINK', cell: ({ name }) => name },
-  { title: 'KIND', cell: ({ kind }) => word(linkKindToJSON(kind), 'LINK_KIND_') },
+  { title: 'KIND', cell: ({ kind }) => enumLabel(linkKindToJSON(kind), 'LINK_KIND_') },
   {
     title: 'STATE',
     cell: stateOf,

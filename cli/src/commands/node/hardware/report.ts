@@ -9,7 +9,7 @@ import {
   SectionStatus,
   sectionStatusToJSON,
 } from '@keelson/shared/api'
-import { age, type Description, word } from '../../../output/index.ts'
+import { age, type Description, enumLabel } from '../../../output/index.ts'
 import { describeCpu, describeNuma } from './cpu.ts'
 import { describeDisks } from './disks.ts'
 import { describeBmc, describeVerdicts } from './health.ts'
@@ -55,7 +55,7 @@ export interface HardwareStyle {
 /** Writes the report. */
 export function describeHardware(
   report: HardwareInventory,
-  readings: HardwareReadings | undefined,
+  metrics: HardwareReadings | undefined,
   to: Description,
   style: HardwareStyle,
 ): void {
@@ -63,7 +63,7 @@ export function describeHardware(
     (SECTIONS as readonly string[]).indexOf(section.meta?.name ?? '')
   for (const section of [...report.sections].sort((a, b) => position(a) - position(b))) {
     to.section(titleOf(section, style.nowMs), (inner) => {
-      describeFacts(section, readings, inner, style)
+      describeFacts(section, metrics, inner, style)
       for (const { path, reason } of section.meta?.gaps ?? [])
         inner.line(`not readable: ${path}: ${reason}`, 'warning')
     })
@@ -77,13 +77,13 @@ function titleOf({ meta }: HardwareSection, nowMs: number): string {
   const remark =
     status === SectionStatus.SECTION_STATUS_OK
       ? ''
-      : `, ${word(sectionStatusToJSON(status), 'SECTION_STATUS_').toLowerCase()}`
+      : `, ${enumLabel(sectionStatusToJSON(status), 'SECTION_STATUS_').toLowerCase()}`
   return `${TITLES[name] ?? name} (read ${age(meta?.collectedAt, nowMs)} ago${remark})`
 }
 
 function describeFacts(
   { facts }: HardwareSection,
-  readings: HardwareReadings | undefined,
+  metrics: HardwareReadings | undefined,
   to: Description,
   style: HardwareStyle,
 ): void {
@@ -93,19 +93,19 @@ function describeFacts(
     case 'cpu':
       return describeCpu(facts.value, to, style)
     case 'numa':
-      return describeNuma(facts.value, readings, to)
+      return describeNuma(facts.value, metrics, to)
     case 'memory':
-      return describeMemory(facts.value, readings, to)
+      return describeMemory(facts.value, metrics, to)
     case 'disks':
-      return describeDisks(facts.value, readings, to)
+      return describeDisks(facts.value, metrics, to)
     case 'nics':
       return describeNics(facts.value, to)
     case 'pci':
       return describePci(facts.value, to)
     case 'os':
-      return describeOs(facts.value, readings, to)
+      return describeOs(facts.value, metrics, to)
     case 'bmc':
-      return describeBmc(facts.value, readings, to)
+      return describeBmc(facts.value, metrics, to)
     case 'health':
       return describeVerdicts(facts.value, to, style)
     case undefined:

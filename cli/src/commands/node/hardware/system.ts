@@ -8,7 +8,7 @@ import {
   type OsFacts,
   type SystemFacts,
 } from '@keelson/shared/api'
-import { type Column, type Description, duration, word, yesNo } from '../../../output/index.ts'
+import { type Column, type Description, duration, enumLabel, yesNo } from '../../../output/index.ts'
 
 /** Maker, firmware, board, case. */
 export function describeSystem(system: SystemFacts, to: Description): void {
@@ -52,10 +52,10 @@ function startedBy(mode: BootMode): string {
 /** Kernel, clock, virtualization and relevant modules. */
 export function describeOs(
   os: OsFacts,
-  readings: HardwareReadings | undefined,
+  metrics: HardwareReadings | undefined,
   to: Description,
 ): void {
-  const { load, uptimeSeconds, clock } = readings ?? {}
+  const { load, uptimeSeconds, clock } = metrics ?? {}
   to.fields([
     ['Host name', os.hostname ?? ''],
     ['System', os.prettyName ?? joined(os.distribution, os.distributionVersion)],
@@ -87,7 +87,7 @@ const moduleColumns: readonly Column<KernelModule>[] = [
     cell: ({ state }) =>
       state === KernelModuleState.KERNEL_MODULE_STATE_UNSPECIFIED
         ? 'not-known'
-        : word(kernelModuleStateToJSON(state), 'KERNEL_MODULE_STATE_'),
+        : enumLabel(kernelModuleStateToJSON(state), 'KERNEL_MODULE_STATE_'),
     tone: (text) => (text === 'Missing' ? 'warning' : 'plain'),
   },
   { title: 'VERSION', cell: ({ version }) => version ?? '' },

@@ -9,7 +9,7 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
 import type { Client } from '../../../client/index.ts'
-import { present } from '../../../resource/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
 import { isRunning, operationPhase } from '../../operation/kind.ts'
 import {
   type Health,
@@ -19,7 +19,7 @@ import {
   watchHealth,
 } from '../agent-health.ts'
 import { supportsMaintenance } from '../maintenance-mode.ts'
-import { formatMark, type Mark, markOf, REBOOT_LABEL } from './mark.ts'
+import { formatRebootMarker, REBOOT_LABEL, type RebootMarker, rebootMarkerOf } from './mark.ts'
 import type { Fleet } from './run.ts'
 
 /** What the fleet needs. */
@@ -44,7 +44,7 @@ export interface FleetOptions {
 /** The nodes for `rebootAll`. */
 export interface ClusterFleet extends Fleet {
   /** Removes the markers of finished nodes, once no other command needs them. */
-  forget(hosts: readonly string[]): Promise<void>
+  forget(nodes: readonly string[]): Promise<void>
 }
 
 /** Creates a fleet that tracks the previously ready volumes and the drain operations. */
@@ -60,15 +60,15 @@ export function createFleet({
   const volumesBefore = new Map<string, ReadyVolumes>()
   const watches = new Map<string, () => Promise<Health>>()
 
-  async function find(name: string): Promise<{ node: Node; bootId: string; mark?: Mark }> {
+  async function find(name: string): Promise<{ node: Node; bootId: string; mark?: RebootMarker }> {
     const answer = await client.call(NodeServiceService.getNode, { name })
-    const node = present(answer.node, `node "${name}"`)
+    const node = requireResponseField(answer.node, `node "${name}"`)
     const bootId = node.status?.bootId ?? ''
-    const mark = markOf(node.meta?.labels ?? {}, bootId, clock.now())
+    const mark = rebootMarkerOf(node.meta?.labels ?? {}, bootId, clock.now())
     return { node, bootId, ...(mark && { mark }) }
   }
 
-  async function update(name: string, mark: Mark | undefined, schedulable?: boolean) {
+  async function update(name: string, mark: RebootMarker | undefined, schedulable?: boolean) {
     await client.call(NodeServiceService.updateNode, {
       name,
       schedulable,
@@ -76,7 +76,7 @@ export function createFleet({
       profile: undefined,
       setTaints: [],
       removeTaints: [],
-      setLabels: mark ? { [REBOOT_LABEL]: formatMark(mark) } : {},
+      setLabels: mark ? { [REBOOT_LABEL]: formatRebootMarker(mark) } : {},
       removeLabels: mark ? [] : [REBOOT_LABEL],
     })
   }
@@ -86,7 +86,7 @@ export function createFleet({
     const drain = drains.get(name)
     if (!drain) return ''
     const answer = await client.call(OperationServiceService.getOperation, { name: drain })
-    const operation = present(answer.operation, `operation "${drain}"`)
+    const operation = requireResponseField(answer.operation, `operation "${drain}"`)
     const { message, progressPercent } = operation
     if (isRunning(operation)) return `${progressPercent}%: ${message}`
     if (operationPhase(operation) === 'Succeeded') return ''
@@ -160,8 +160,8 @@ export function createFleet({
       await update(name, mark.bootId === bootId ? undefined : { ...mark, duty: 'done' })
     },
 
-    async forget(hosts) {
-      for (const name of hosts) await update(name, undefined)
+    async forget(nodes) {
+      for (const name of nodes) await update(name, undefined)
     },
   }
 }

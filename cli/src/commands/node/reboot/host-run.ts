@@ -3,7 +3,7 @@ import type { KeelsonError } from '@keelson/shared/errors'
 import type { Stage } from './plan.ts'
 
 /** A node and its progress. */
-export interface HostRun {
+export interface NodeRebootProgress {
   readonly name: string
   stage: Stage
   /** What it waits for; may be empty. */

@@ -7,7 +7,7 @@
 export const REBOOT_LABEL = 'reboot.keelson.io/from'
 
 /** The contents of the label. */
-export interface Mark {
+export interface RebootMarker {
   /** The node's boot ID before the reboot. */
   readonly bootId: string
   /** When its turn began, in epoch milliseconds. */
@@ -23,7 +23,7 @@ export interface Mark {
 const LIFE_MS = 86_400_000
 
 /** The label's value: "<boot id>.<seconds>.<duty>". */
-export function formatMark({ beganAt, bootId, duty }: Mark): string {
+export function formatRebootMarker({ beganAt, bootId, duty }: RebootMarker): string {
   return `${bootId}.${Math.floor(beganAt / 1_000)}.${duty}`
 }
 
@@ -31,15 +31,15 @@ export function formatMark({ beganAt, bootId, duty }: Mark): string {
  * The mark of a node that runs the boot `bootId`; undefined without one. Of a mark that is a day
  * old only what is left to do with scheduling counts.
  */
-export function markOf(
+export function rebootMarkerOf(
   labels: Readonly<Record<string, string>>,
   bootId: string,
   now: number,
-): Mark | undefined {
+): RebootMarker | undefined {
   const found = /^([\da-f-]+)\.(\d+)\.(uncordon|keep|done)$/.exec(labels[REBOOT_LABEL] ?? '')
   if (!found) return undefined
   const beganAt = Number(found[2]) * 1_000
-  const duty = found[3] as Mark['duty']
+  const duty = found[3] as RebootMarker['duty']
   if (now - beganAt <= LIFE_MS) return { bootId: found[1]!, beganAt, duty }
   return duty === 'done' ? undefined : { bootId, beganAt, duty }
 }

@@ -1,17 +1,18 @@
 import { describe, expect, it } from 'vitest'
-import { formatMark, type Mark, markOf, REBOOT_LABEL } from './mark.ts'
-import { nextStep, type Sight, type Stage, stageOf } from './plan.ts'
+import { formatRebootMarker, REBOOT_LABEL, type RebootMarker, rebootMarkerOf } from './mark.ts'
+import { type NodeObservation, nextStep, type Stage, stageOf } from './plan.ts'
 
 const HOUR_MS = 3_600_000
 
 describe('the mark on a node', () => {
-  const mark: Mark = { bootId: 'b0-01', beganAt: 1_000_000, duty: 'uncordon' }
-  const read = (one: Mark, now: number) => markOf({ [REBOOT_LABEL]: formatMark(one) }, 'b0-02', now)
+  const mark: RebootMarker = { bootId: 'b0-01', beganAt: 1_000_000, duty: 'uncordon' }
+  const read = (one: RebootMarker, now: number) =>
+    rebootMarkerOf({ [REBOOT_LABEL]: formatRebootMarker(one) }, 'b0-02', now)
 
   it('is read as it was written', () => {
     expect(read(mark, 1_000_000 + HOUR_MS)).toEqual(mark)
-    expect(markOf({}, 'b0-01', 0)).toBeUndefined()
-    expect(markOf({ [REBOOT_LABEL]: 'mine' }, 'b0-01', 0)).toBeUndefined()
+    expect(rebootMarkerOf({}, 'b0-01', 0)).toBeUndefined()
+    expect(rebootMarkerOf({ [REBOOT_LABEL]: 'mine' }, 'b0-01', 0)).toBeUndefined()
   })
 
   it('means a new reboot after a day, and still that the host is to be used again', () => {
@@ -22,9 +23,9 @@ describe('the mark on a node', () => {
 })
 
 describe('the stage of a host', () => {
-  const mark: Mark = { bootId: 'old', beganAt: 0, duty: 'uncordon' }
-  const seen: Sight = { bootId: 'old', isOnline: true, mark, pending: '' }
-  const cases: [stage: Stage, orders: string, change: Partial<Sight>][] = [
+  const mark: RebootMarker = { bootId: 'old', beganAt: 0, duty: 'uncordon' }
+  const seen: NodeObservation = { bootId: 'old', isOnline: true, mark, pending: '' }
+  const cases: [stage: Stage, orders: string, change: Partial<NodeObservation>][] = [
     ['waiting', '', { mark: undefined }],
     ['waiting', '', {}],
     ['emptying', 'begun', { pending: '2 moves left' }],
@@ -66,10 +67,10 @@ describe('the next step', () => {
     ['away waiting', 2, 'wait', true],
   ]
   it.each(cases)('of %s with %d at once is %s', (stages, maxUnavailable, text, isStopping) => {
-    const hosts = stages
+    const nodes = stages
       .split(' ')
       .map((stage, index) => ({ name: `n${index + 1}`, stage: stage as Stage }))
-    const step = nextStep(hosts, { isStopping: isStopping ?? false, maxUnavailable })
+    const step = nextStep(nodes, { isStopping: isStopping ?? false, maxUnavailable })
     const about = 'hosts' in step ? step.hosts : 'host' in step ? [step.host] : []
     expect([step.type, ...about].join(' ')).toBe(text)
   })

@@ -1,5 +1,5 @@
 /** Chooses the next step of a rolling reboot from the state of the nodes. Pure. */
-import type { Mark } from './mark.ts'
+import type { RebootMarker } from './mark.ts'
 
 /** The stages of a node's reboot, in order. */
 export type Stage =
@@ -20,27 +20,27 @@ export type Stage =
   | 'done'
 
 /** The coordinator's view of a node. */
-export interface Sight {
+export interface NodeObservation {
   readonly bootId: string
   readonly isOnline: boolean
-  readonly mark: Mark | undefined
+  readonly mark: RebootMarker | undefined
   /** What it waits for: moves before its reboot, volumes after it. Empty when for nothing. */
   readonly pending: string
 }
 
 /** The actions that this command has taken on a node. */
-export interface Orders {
+export interface IssuedActions {
   readonly isBegun: boolean
   readonly isTold: boolean
 }
 
 /** For a node that this command has not touched. */
-export const NO_ORDERS: Orders = { isBegun: false, isTold: false }
+export const NO_ISSUED_ACTIONS: IssuedActions = { isBegun: false, isTold: false }
 
 /** A node's current stage. */
 export function stageOf(
-  { bootId, isOnline, mark, pending }: Sight,
-  { isBegun, isTold }: Orders,
+  { bootId, isOnline, mark, pending }: NodeObservation,
+  { isBegun, isTold }: IssuedActions,
 ): Stage {
   if (mark === undefined) return 'waiting'
   if (mark.duty === 'done') return 'done'
@@ -52,7 +52,7 @@ export function stageOf(
 }
 
 /** A node as input to the planner. */
-export interface Standing {
+export interface NodeRebootState {
   readonly name: string
   readonly stage: Stage
 }
@@ -69,7 +69,7 @@ export type Step =
   | { readonly type: 'end' }
 
 /** Whether a node is cordoned but has not rebooted yet. */
-export function isSpared(stage: Stage): boolean {
+export function canSkipReboot(stage: Stage): boolean {
   return stage === 'emptying' || stage === 'cordoned'
 }
 
@@ -86,13 +86,15 @@ const CHANGING: ReadonlySet<Stage> = new Set(['leaving', 'returning'])
  * possible, and awaited otherwise.
  */
 export function nextStep(
-  hosts: readonly Standing[],
+  nodes: readonly NodeRebootState[],
   { isStopping, maxUnavailable }: { readonly isStopping: boolean; readonly maxUnavailable: number },
 ): Step {
-  const underWay = hosts.filter(({ stage }) => isUnderWay(stage))
-  const finished = underWay.find(({ stage }) => stage === 'back' || (isStopping && isSpared(stage)))
+  const underWay = nodes.filter(({ stage }) => isUnderWay(stage))
+  const finished = underWay.find(
+    ({ stage }) => stage === 'back' || (isStopping && canSkipReboot(stage)),
+  )
   if (finished) return { type: 'release', host: finished.name }
-  const next = isStopping ? undefined : hosts.find(({ stage }) => stage === 'waiting')
+  const next = isStopping ? undefined : nodes.find(({ stage }) => stage === 'waiting')
   if (next && underWay.length < maxUnavailable) return { type: 'begin', host: next.name }
   if (underWay.length === 0) return { type: 'end' }
   const cordoned = underWay.filter(({ stage }) => stage === 'cordoned')

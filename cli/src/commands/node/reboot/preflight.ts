@@ -3,12 +3,12 @@ import { PlanMaintenanceResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Column, describe, renderTable, type Tone, type View } from '../../../output/index.ts'
 import { describeSteps } from '../maintenance-view.ts'
-import { NO_ORDERS, type Sight, stageOf } from './plan.ts'
+import { NO_ISSUED_ACTIONS, type NodeObservation, stageOf } from './plan.ts'
 
 /** The facts gathered about a node. */
-export interface Found {
+export interface RebootPreflightFacts {
   readonly name: string
-  readonly sight: Sight
+  readonly sight: NodeObservation
   /** Why it cannot be logged in to; empty if it can. */
   readonly unreachable: string
   /** Why a reboot would do harm now, or what cannot leave if it is to be emptied. */
@@ -25,11 +25,11 @@ export interface RebootCheck {
 }
 
 /** All checks, node by node. */
-export function checkHosts(hosts: readonly Found[]): RebootCheck[] {
-  const stages = hosts.map(({ sight }) => stageOf(sight, NO_ORDERS))
+export function checkNodes(nodes: readonly RebootPreflightFacts[]): RebootCheck[] {
+  const stages = nodes.map(({ sight }) => stageOf(sight, NO_ISSUED_ACTIONS))
   // Moves and reboots that an earlier command began speak against others, until they are over.
-  const isGoingOn = hosts.some(({ sight }, index) => sight.mark && stages[index] !== 'done')
-  return hosts.flatMap(({ name: node, reasons, sight, unreachable }, index): RebootCheck[] => {
+  const isGoingOn = nodes.some(({ sight }, index) => sight.mark && stages[index] !== 'done')
+  return nodes.flatMap(({ name: node, reasons, sight, unreachable }, index): RebootCheck[] => {
     const check = (result: RebootCheck['result'], text: string, isHarm = false) => ({
       node,
       result,
@@ -47,12 +47,12 @@ export function checkHosts(hosts: readonly Found[]): RebootCheck[] {
 }
 
 /** Raises FAILED_PRECONDITION if anything fails. */
-export function refuseFailed(checks: readonly RebootCheck[]): void {
+export function requireChecksPassed(checks: readonly RebootCheck[]): void {
   const failed = checks.filter(({ result }) => result === 'fails')
   if (failed.length === 0) return
-  const hosts = new Set(failed.map(({ node }) => node))
+  const nodes = new Set(failed.map(({ node }) => node))
   const isHarm = failed.every((check) => check.isHarm)
-  const message = `${[...hosts].join(', ')} cannot be rebooted now; nothing was done to any node`
+  const message = `${[...nodes].join(', ')} cannot be rebooted now; nothing was done to any node`
   throw new KeelsonError('FAILED_PRECONDITION', message, {
     ...(isHarm && { reason: 'breaks-redundancy' as const }),
     details: failed.map(({ node, text }) => `${node}: ${text}`),

@@ -3,7 +3,7 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { createProgress, noPaint } from '../../../output/index.ts'
 import { createTestTerminal } from '../../../testing/index.ts'
-import type { Mark } from './mark.ts'
+import type { RebootMarker } from './mark.ts'
 import { type Fleet, rebootAll } from './run.ts'
 import { describeRest } from './texts.ts'
 
@@ -14,9 +14,9 @@ const NOTICED = 15
 const BOOT = 60
 const RESYNC = 20
 
-interface FakeHost {
+interface FakeNode {
   bootId: string
-  mark?: Mark
+  mark?: RebootMarker
   /** When it was told to reboot. */
   toldAt?: number
 }
@@ -34,7 +34,7 @@ interface Troubles {
 /** Hosts that keep the copies of each other: two that are not as before at once would do harm. */
 function createFakeFleet(names: readonly string[], troubles: Troubles = {}) {
   const clock = createFakeClock({ now: 0 })
-  const hosts = new Map(names.map((name): [string, FakeHost] => [name, { bootId: `${name}-1` }]))
+  const hosts = new Map(names.map((name): [string, FakeNode] => [name, { bootId: `${name}-1` }]))
   const log: string[] = []
   const tell = (text: string) => log.push(`${clock.now() / SECOND_MS} ${text}`)
   const secondsSince = (at = Number.NEGATIVE_INFINITY) => (clock.now() - at) / SECOND_MS
@@ -65,29 +65,29 @@ function createFakeFleet(names: readonly string[], troubles: Troubles = {}) {
       return { bootId: hosts.get(name)!.bootId, isOnline: isOnline(name), mark, pending }
     },
     async begin(name) {
-      const host = ask(name)
-      host.mark = { bootId: host.bootId, beganAt: clock.now(), duty: 'uncordon' }
+      const node = ask(name)
+      node.mark = { bootId: node.bootId, beganAt: clock.now(), duty: 'uncordon' }
       tell(`cordon ${name}`)
     },
     async reboot(name) {
-      const host = ask(name)
+      const node = ask(name)
       if (troubles.harm?.[name]) return [troubles.harm[name]]
       const known = names.filter((other) => other !== name && (!isOnline(other) || !isWell(other)))
       if (known.length > 0) return [`${known.join()} lacks changes`]
       if (!isUp(name)) throw new KeelsonError('UNAVAILABLE', 'no ssh connection')
       // Told again while it shuts down it still reboots once.
-      if (secondsSince(host.toldAt) < SHUTDOWN) return []
-      host.toldAt = clock.now()
+      if (secondsSince(node.toldAt) < SHUTDOWN) return []
+      node.toldAt = clock.now()
       tell(`reboot ${name}`)
       // The property that all of this is for.
       expect(names.filter((other) => !isWell(other))).toEqual([])
       return []
     },
     async release(name) {
-      const host = ask(name)
+      const node = ask(name)
       tell(`release ${name}`)
-      if (host.mark?.bootId === host.bootId) delete host.mark
-      else if (host.mark) host.mark = { ...host.mark, duty: 'done' }
+      if (node.mark?.bootId === node.bootId) delete node.mark
+      else if (node.mark) node.mark = { ...node.mark, duty: 'done' }
     },
   }
   return { clock, fleet, hosts, log }

@@ -2,12 +2,12 @@
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import { duration, type Progress } from '../../../output/index.ts'
-import type { HostRun } from './host-run.ts'
+import type { NodeRebootProgress } from './host-run.ts'
 import {
-  isSpared,
+  canSkipReboot,
   isUnderWay,
+  type NodeObservation,
   nextStep,
-  type Sight,
   type Stage,
   type Step,
   stageOf,
@@ -16,13 +16,13 @@ import { doneText, progressText, STAGE_TEXTS } from './texts.ts'
 
 /** What a rolling reboot needs of the world. Every call may be repeated. */
 export interface Fleet {
-  look(host: string): Promise<Sight>
+  look(node: string): Promise<NodeObservation>
   /** Cordons a node and, if requested, starts draining it. */
-  begin(host: string): Promise<void>
+  begin(node: string): Promise<void>
   /** Reboots a node, or returns why that is currently unsafe. */
-  reboot(host: string): Promise<readonly string[]>
+  reboot(node: string): Promise<readonly string[]>
   /** Restores a node's previous schedulability. */
-  release(host: string): Promise<void>
+  release(node: string): Promise<void>
 }
 
 /** How it is done. */
@@ -39,7 +39,7 @@ const LOOK_MS = 1_000
 
 /** What every step needs. */
 interface Work {
-  readonly runs: readonly HostRun[]
+  readonly runs: readonly NodeRebootProgress[]
   readonly fleet: Fleet
   readonly options: RunOptions
 }
@@ -52,14 +52,14 @@ export async function rebootAll(
   names: readonly string[],
   fleet: Fleet,
   options: RunOptions,
-): Promise<readonly HostRun[]> {
+): Promise<readonly NodeRebootProgress[]> {
   const { clock, maxUnavailable, progress, signal } = options
-  const runs = names.map((name): HostRun => {
+  const runs = names.map((name): NodeRebootProgress => {
     const flags = { isBegun: false, isTold: false, isLeft: false }
     return { name, stage: 'waiting', text: '', changedAt: clock.now(), ...flags }
   })
   const work = { runs, fleet, options }
-  let moving: readonly HostRun[] = runs
+  let moving: readonly NodeRebootProgress[] = runs
   while (!signal.aborted) {
     let isSeen = true
     for (const run of moving) if (!run.isLeft) isSeen = (await look(run, work)) && isSeen
@@ -71,7 +71,7 @@ export async function rebootAll(
     await carryOut(step, work)
     if (isSeen) {
       // The others wait for their turn, or are done.
-      const isTouched = ({ name }: HostRun) => 'host' in step && step.host === name
+      const isTouched = ({ name }: NodeRebootProgress) => 'host' in step && step.host === name
       moving = open.filter((run) => isUnderWay(run.stage) || isTouched(run))
       progress.show(progressText(runs, maxUnavailable))
     }
@@ -81,7 +81,7 @@ export async function rebootAll(
   return runs
 }
 
-function look(run: HostRun, { fleet, options }: Work): Promise<boolean> {
+function look(run: NodeRebootProgress, { fleet, options }: Work): Promise<boolean> {
   return attempt(run, options, async () => {
     const sight = await fleet.look(run.name)
     const stage = stageOf(sight, run)
@@ -90,13 +90,13 @@ function look(run: HostRun, { fleet, options }: Work): Promise<boolean> {
   })
 }
 
-function change(run: HostRun, stage: Stage, text: string, clock: Clock): void {
+function change(run: NodeRebootProgress, stage: Stage, text: string, clock: Clock): void {
   if (run.stage === stage && run.text === text) return
   Object.assign(run, { stage, text, changedAt: clock.now() })
 }
 
 async function carryOut(step: Step, work: Work): Promise<void> {
-  const find = (host: string) => work.runs.find(({ name }) => name === host)!
+  const find = (node: string) => work.runs.find(({ name }) => name === node)!
   switch (step.type) {
     case 'begin':
       return begin(find(step.host), work)
@@ -107,7 +107,7 @@ async function carryOut(step: Step, work: Work): Promise<void> {
   }
 }
 
-async function begin(run: HostRun, work: Work): Promise<void> {
+async function begin(run: NodeRebootProgress, work: Work): Promise<void> {
   if (run.beganAt === undefined) run.beganAt = run.changedAt = work.options.clock.now()
   await attempt(run, work.options, async () => {
     await work.fleet.begin(run.name)
@@ -121,8 +121,11 @@ async function begin(run: HostRun, work: Work): Promise<void> {
  * Reboots the first eligible node. That invalidates the coordinator's checks of the others, even if
  * the outcome is unknown.
  */
-async function rebootOne(hosts: readonly HostRun[], { fleet, options }: Work): Promise<void> {
-  for (const run of hosts) {
+async function rebootOne(
+  nodes: readonly NodeRebootProgress[],
+  { fleet, options }: Work,
+): Promise<void> {
+  for (const run of nodes) {
     const isKnown = await attempt(run, options, async () => {
       const reasons = await fleet.reboot(run.name)
       run.isTold = reasons.length === 0
@@ -133,7 +136,7 @@ async function rebootOne(hosts: readonly HostRun[], { fleet, options }: Work): P
   }
 }
 
-async function release(run: HostRun, { fleet, options, runs }: Work): Promise<void> {
+async function release(run: NodeRebootProgress, { fleet, options, runs }: Work): Promise<void> {
   await attempt(run, options, async () => {
     await fleet.release(run.name)
     if (run.stage !== 'back') return
@@ -147,7 +150,7 @@ async function release(run: HostRun, { fleet, options, runs }: Work): Promise<vo
  * because the coordinator may run on the rebooting node.
  */
 async function attempt(
-  run: HostRun,
+  run: NodeRebootProgress,
   { clock, patienceMs, progress, signal }: RunOptions,
   act: () => Promise<void>,
 ): Promise<boolean> {
@@ -167,7 +170,11 @@ async function attempt(
   return problem === undefined
 }
 
-function tooLate({ name, stage, text }: HostRun, patienceMs: number, cause: unknown): KeelsonError {
+function tooLate(
+  { name, stage, text }: NodeRebootProgress,
+  patienceMs: number,
+  cause: unknown,
+): KeelsonError {
   const message = `node/${name} ${STAGE_TEXTS[stage]}, with no progress for ${duration(patienceMs)}`
   return new KeelsonError('DEADLINE_EXCEEDED', message, {
     details: text === '' ? [] : [text],
@@ -175,8 +182,8 @@ function tooLate({ name, stage, text }: HostRun, patienceMs: number, cause: unkn
   })
 }
 
-function fail(run: HostRun, failure: KeelsonError): void {
+function fail(run: NodeRebootProgress, failure: KeelsonError): void {
   // One that has not rebooted yet is spared, unless that has failed, too.
-  run.isLeft = run.failure !== undefined || !isSpared(run.stage)
+  run.isLeft = run.failure !== undefined || !canSkipReboot(run.stage)
   run.failure ??= failure
 }

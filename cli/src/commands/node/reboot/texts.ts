@@ -1,6 +1,6 @@
 /** The progress and summary messages of a rolling reboot. */
 import { duration } from '../../../output/index.ts'
-import type { HostRun } from './host-run.ts'
+import type { NodeRebootProgress } from './host-run.ts'
 import { isUnderWay, type Stage } from './plan.ts'
 
 /** Each stage as the end of a sentence about the node. */
@@ -25,19 +25,23 @@ const REMEDIES: Readonly<Partial<Record<Stage, (name: string) => string>>> = {
 }
 
 /** One line about all that goes on. */
-export function progressText(runs: readonly HostRun[], maxUnavailable: number): string {
+export function progressText(runs: readonly NodeRebootProgress[], maxUnavailable: number): string {
   const active = runs.filter(({ isLeft, stage }) => isUnderWay(stage) && !isLeft)
   const texts = active.map((run) => `node/${run.name} ${standing(run)}`)
   return [...texts, ...share(runs, maxUnavailable)].join('; ')
 }
 
 /** "is back after 2m10s; 1 of 4 done, about 7m left", for a finished node. */
-export function doneText(run: HostRun, runs: readonly HostRun[], maxUnavailable: number): string {
+export function doneText(
+  run: NodeRebootProgress,
+  runs: readonly NodeRebootProgress[],
+  maxUnavailable: number,
+): string {
   const took = run.beganAt === undefined ? '' : ` after ${duration(run.changedAt - run.beganAt)}`
   return [`is back${took}`, ...share(runs, maxUnavailable)].join('; ')
 }
 
-function share(runs: readonly HostRun[], maxUnavailable: number): string[] {
+function share(runs: readonly NodeRebootProgress[], maxUnavailable: number): string[] {
   const done = runs.filter(({ stage }) => stage === 'done')
   if (runs.length === 1 || done.length === 0) return []
   const times = done.flatMap(({ beganAt, changedAt }) =>
@@ -49,12 +53,12 @@ function share(runs: readonly HostRun[], maxUnavailable: number): string[] {
   return [`${done.length} of ${runs.length} done${left}`]
 }
 
-function standing({ stage, text }: HostRun): string {
+function standing({ stage, text }: NodeRebootProgress): string {
   return `${STAGE_TEXTS[stage]}${text === '' ? '' : `: ${text}`}`
 }
 
 /** How far everything is after a run that did not end well, and how to go on: a line each. */
-export function describeRest(runs: readonly HostRun[]): string[] {
+export function describeRest(runs: readonly NodeRebootProgress[]): string[] {
   const named = (stage: Stage) => runs.filter((run) => run.stage === stage).map(({ name }) => name)
   const [done, waiting] = [named('done'), named('waiting')]
   return [
@@ -65,7 +69,7 @@ export function describeRest(runs: readonly HostRun[]): string[] {
   ]
 }
 
-function describeLeft(run: HostRun): string {
+function describeLeft(run: NodeRebootProgress): string {
   const remedy = REMEDIES[run.stage]?.(run.name)
   return `${run.name} ${standing(run)}${remedy ? `; ${remedy}` : ''}`
 }

@@ -4,7 +4,7 @@
 import { PlacementPolicy, PlacementServiceService } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import { renderTable, timestamp } from '../../../output/index.ts'
-import { present } from '../../../resource/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
 import { defineVerb } from '../../../verb/index.ts'
 import { explainAbsence, scopeFlags, scopeOf, subjectOf } from './scope.ts'
 
@@ -20,7 +20,7 @@ export const history = defineVerb({
     const get = async (version: bigint) => {
       const request = { ...whose, version, effective: false }
       const response = await client.call(PlacementServiceService.getPolicy, request)
-      return present(response.policy, `policy of ${subjectOf(whose)}`)
+      return requireResponseField(response.policy, `policy of ${subjectOf(whose)}`)
     }
     const versions = [await get(0n).catch(explainAbsence)]
     for (let version = versions[0]!.version - 1n; version > 0n; version--) {

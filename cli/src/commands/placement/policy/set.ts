@@ -8,7 +8,7 @@ import {
 import { usageError } from '../../../errors/index.ts'
 import { readDocument } from '../../../files/index.ts'
 import { describe, type View } from '../../../output/index.ts'
-import { defineVerb, mutating, required, text, wholeNumber } from '../../../verb/index.ts'
+import { defineVerb, mutationFlags, required, text, wholeNumber } from '../../../verb/index.ts'
 import { labelOf } from '../label.ts'
 import { nameOf } from '../verify.ts'
 import { subjectOf } from './scope.ts'
@@ -27,7 +27,7 @@ export const set = defineVerb({
       'expected current version of the policy (default: the version in the file)',
       [0, Number.MAX_SAFE_INTEGER],
     ),
-    ...mutating,
+    ...mutationFlags,
   },
   examples: [
     'placement policy set --file policy.yaml',
@@ -55,10 +55,10 @@ export async function readPolicy(path: string): Promise<PlacementPolicy> {
   if (value === null || typeof value !== 'object' || Array.isArray(value))
     throw usageError(`${path} has no policy in it`)
   // It reads the whole contract, which other verbs need not wait for.
-  const { findFieldProblem, withFullWords } = await import('@keelson/shared/fields')
+  const { findFieldProblem, expandEnumNames } = await import('@keelson/shared/fields')
   const problem = findFieldProblem('keelson.v1.PlacementPolicy', value)
   if (problem !== undefined) throw usageError(`${path}: ${problem}`)
-  const { guarantees, ...policy } = withFullWords('keelson.v1.PlacementPolicy', value) as {
+  const { guarantees, ...policy } = expandEnumNames('keelson.v1.PlacementPolicy', value) as {
     readonly guarantees?: readonly Record<string, unknown>[] | null
   }
   return PlacementPolicy.fromJSON({ ...policy, guarantees: guarantees?.map(withFullLabel) ?? [] })

@@ -1,6 +1,6 @@
 /** `keelson placement policy show`: show a placement policy. */
 import { PlacementPolicy, PlacementServiceService } from '@keelson/shared/api'
-import { present } from '../../../resource/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
 import { defineVerb, toggle, wholeNumber } from '../../../verb/index.ts'
 import { explainAbsence, policyView, scopeFlags, scopeOf, subjectOf } from './scope.ts'
 
@@ -31,7 +31,7 @@ export const show = defineVerb({
     const response = await client
       .call(PlacementServiceService.getPolicy, request)
       .catch(explainAbsence)
-    const policy = present(response.policy, `policy of ${subjectOf(whose)}`)
+    const policy = requireResponseField(response.policy, `policy of ${subjectOf(whose)}`)
     await session.print(policyView(policy, PlacementPolicy.toJSON(policy)))
   },
 })

@@ -6,18 +6,18 @@ import {
   RebalancePlan,
 } from '@keelson/shared/api'
 import { usageError } from '../../../errors/index.ts'
-import { present } from '../../../resource/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
 import {
   defineVerb,
-  mutating,
+  mutationFlags,
   optionalArgument,
   type Session,
   sizeBytes,
-  waiting,
+  waitFlags,
   wholeNumber,
 } from '../../../verb/index.ts'
 import { waitForOperation } from '../../operation/index.ts'
-import { askForPlan, type PlanWishes, planFlags } from './planning.ts'
+import { planFlags, type RebalanceFlagValues, requestRebalancePlan } from './planning.ts'
 import { planView, rebalanceView } from './view.ts'
 
 /** `placement rebalance apply`. */
@@ -34,8 +34,8 @@ export const apply = defineVerb({
     movesPerNode: wholeNumber('count', 'maximum concurrent moves per node', [1, 64]),
     movesPerDomain: wholeNumber('count', 'maximum concurrent moves per rack', [1, 1024]),
     bandwidth: sizeBytes('bandwidth limit in bytes per second, such as 100MiB'),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'placement rebalance apply plan-0f9d5c1e',
@@ -57,20 +57,23 @@ export const apply = defineVerb({
       limits: limitsOf(flags),
       dryRun: flags.dryRun,
     })
-    let rebalance = present(response.rebalance, 'the rebalance')
+    let rebalance = requireResponseField(response.rebalance, 'the rebalance')
     if (!flags.dryRun && flags.wait) {
       const { operation } = rebalance
       await waitForOperation(session, operation)
       const after = await client.call(PlacementServiceService.getRebalance, { operation })
-      rebalance = present(after.rebalance, `rebalance "${operation}"`)
+      rebalance = requireResponseField(after.rebalance, `rebalance "${operation}"`)
     }
     await session.print(rebalanceView(rebalance, ApplyRebalanceResponse.toJSON({ rebalance })))
   },
 })
 
 /** Id of a plan made and shown now; undefined if it has no moves, which is shown too. */
-async function planAndShow(session: Session, wishes: PlanWishes): Promise<string | undefined> {
-  const plan = await askForPlan(session, wishes)
+async function planAndShow(
+  session: Session,
+  wishes: RebalanceFlagValues,
+): Promise<string | undefined> {
+  const plan = await requestRebalancePlan(session, wishes)
   const forPeople = session.format === 'table' || session.format === 'wide'
   const useless = plan.moves.length === 0
   if (forPeople || useless)

@@ -4,8 +4,8 @@ import {
   PlacementServiceService,
   ResumeRebalanceResponse,
 } from '@keelson/shared/api'
-import { outcomeView, present } from '../../../resource/index.ts'
-import { defineVerb, mutating, optionalArgument } from '../../../verb/index.ts'
+import { outcomeView, requireResponseField } from '../../../resource/index.ts'
+import { defineVerb, mutationFlags, optionalArgument } from '../../../verb/index.ts'
 
 /** `placement rebalance pause`. */
 export const pause = defineVerb({
@@ -15,13 +15,13 @@ export const pause = defineVerb({
   args: {
     operation: optionalArgument('operation name (default: the running rebalance)', 'operation'),
   },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['placement rebalance pause', 'placement rebalance pause --dry-run'],
   async run({ args: { operation = '' }, flags: { dryRun }, session }) {
     const client = await session.client()
     const { pauseRebalance } = PlacementServiceService
     const response = await client.call(pauseRebalance, { operation, dryRun })
-    const { operation: name } = present(response.rebalance, 'the rebalance')
+    const { operation: name } = requireResponseField(response.rebalance, 'the rebalance')
     const json = PauseRebalanceResponse.toJSON(response)
     const outcome = dryRun ? 'would pause' : 'pauses once its running moves have finished'
     await session.print(outcomeView(`operation/${name}`, outcome, json))
@@ -35,13 +35,13 @@ export const resume = defineVerb({
   args: {
     operation: optionalArgument('operation name (default: the paused rebalance)', 'operation'),
   },
-  flags: mutating,
+  flags: mutationFlags,
   examples: ['placement rebalance resume'],
   async run({ args: { operation = '' }, flags: { dryRun }, session }) {
     const client = await session.client()
     const { resumeRebalance } = PlacementServiceService
     const response = await client.call(resumeRebalance, { operation, dryRun })
-    const { operation: name } = present(response.rebalance, 'the rebalance')
+    const { operation: name } = requireResponseField(response.rebalance, 'the rebalance')
     const json = ResumeRebalanceResponse.toJSON(response)
     await session.print(outcomeView(`operation/${name}`, dryRun ? 'would resume' : 'resumed', json))
   },

@@ -1,7 +1,7 @@
 /** `keelson placement rebalance plan`: plan a rebalance and show its moves and their cost. */
 import { RebalancePlan } from '@keelson/shared/api'
 import { defineVerb } from '../../../verb/index.ts'
-import { askForPlan, planFlags } from './planning.ts'
+import { planFlags, requestRebalancePlan } from './planning.ts'
 import { planView } from './view.ts'
 
 /** `placement rebalance plan`. */
@@ -17,7 +17,7 @@ export const plan = defineVerb({
     'placement rebalance plan --objective capacity --budget 200GiB --max-moves 20',
   ],
   async run({ flags, session }) {
-    const found = await askForPlan(session, flags)
+    const found = await requestRebalancePlan(session, flags)
     await session.print(planView(found, { plan: RebalancePlan.toJSON(found) }))
   },
 })

@@ -5,7 +5,7 @@ import {
   type RebalanceObjective,
   type RebalancePlan,
 } from '@keelson/shared/api'
-import { present } from '../../../resource/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
 import { choice, type Session, sizeBytes, text, wholeNumber } from '../../../verb/index.ts'
 
 const OBJECTIVES = {
@@ -31,7 +31,7 @@ export const planFlags = {
 } as const
 
 /** The values of `planFlags`. */
-export interface PlanWishes {
+export interface RebalanceFlagValues {
   readonly objective: ObjectiveWord | undefined
   readonly budget: bigint | undefined
   readonly maxMoves: number | undefined
@@ -39,9 +39,9 @@ export interface PlanWishes {
 }
 
 /** Asks the coordinator for a plan. */
-export async function askForPlan(
+export async function requestRebalancePlan(
   session: Session,
-  { budget, maxMoves, objective, selector }: PlanWishes,
+  { budget, maxMoves, objective, selector }: RebalanceFlagValues,
 ): Promise<RebalancePlan> {
   const client = await session.client()
   const { plan } = await client.call(PlacementServiceService.planRebalance, {
@@ -50,5 +50,5 @@ export async function askForPlan(
     maxMoves: maxMoves ?? 0,
     labelSelector: selector ?? '',
   })
-  return present(plan, 'the plan')
+  return requireResponseField(plan, 'the plan')
 }

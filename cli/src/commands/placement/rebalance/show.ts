@@ -1,6 +1,6 @@
 /** `keelson placement rebalance show`: show a rebalance's progress and why moves are waiting. */
 import { GetRebalanceResponse, PlacementServiceService } from '@keelson/shared/api'
-import { present } from '../../../resource/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
 import { defineVerb, optionalArgument } from '../../../verb/index.ts'
 import { rebalanceView } from './view.ts'
 
@@ -15,7 +15,7 @@ export const show = defineVerb({
   async run({ args: { operation = '' }, session }) {
     const client = await session.client()
     const response = await client.call(PlacementServiceService.getRebalance, { operation })
-    const rebalance = present(response.rebalance, 'the rebalance')
+    const rebalance = requireResponseField(response.rebalance, 'the rebalance')
     await session.print(rebalanceView(rebalance, GetRebalanceResponse.toJSON(response)))
   },
 })

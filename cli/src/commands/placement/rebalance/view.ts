@@ -11,16 +11,16 @@ import {
 import {
   type Column,
   describe,
+  enumLabel,
   size,
   toneOf,
   until,
   type View,
-  word,
 } from '../../../output/index.ts'
 
 const moveColumns: readonly Column<Move>[] = [
   { title: 'NO', cell: ({ number }) => String(number), right: true },
-  { title: 'KIND', cell: ({ kind }) => word(moveKindToJSON(kind), 'MOVE_KIND_') },
+  { title: 'KIND', cell: ({ kind }) => enumLabel(moveKindToJSON(kind), 'MOVE_KIND_') },
   { title: 'SUBJECT', cell: ({ subject }) => subject },
   { title: 'FROM', cell: ({ fromNode, fromPool }) => place(fromNode, fromPool) },
   { title: 'TO', cell: ({ toNode, toPool }) => place(toNode, toPool) },
@@ -63,7 +63,7 @@ const statusColumns: readonly Column<FollowedMove>[] = [
   ),
   {
     title: 'PHASE',
-    cell: ({ status }) => word(movePhaseToJSON(status?.phase ?? 0), 'MOVE_PHASE_'),
+    cell: ({ status }) => enumLabel(movePhaseToJSON(status?.phase ?? 0), 'MOVE_PHASE_'),
     tone: toneOf,
   },
   { title: 'MESSAGE', cell: ({ status }) => status?.message ?? '' },
@@ -77,7 +77,7 @@ export function rebalanceView(rebalance: Rebalance, json: unknown): View {
     human({ paint, wide }) {
       const to = describe(paint, wide)
       const { limits, operation, plan } = rebalance
-      const phase = word(rebalancePhaseToJSON(rebalance.phase), 'REBALANCE_PHASE_')
+      const phase = enumLabel(rebalancePhaseToJSON(rebalance.phase), 'REBALANCE_PHASE_')
       const rate = limits?.bandwidthBytesPerSecond ?? 0n
       to.fields([
         ['Operation', operation],

@@ -12,7 +12,7 @@ import {
 import { isCode } from '@keelson/shared/errors'
 import { formatSize, localName, qualifiedName, scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../../errors/index.ts'
-import { present, rowView } from '../../../resource/index.ts'
+import { requireResponseField, rowView } from '../../../resource/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import { verifiedSha256 } from '../../image/upload.ts'
 import { waitForOperation } from '../../operation/index.ts'
@@ -108,7 +108,10 @@ async function createVm(
 async function getVm({ session, vm }: Import): Promise<VirtualMachine> {
   const client = await session.client()
   const name = qualifiedName(vm.tenant, vm.name)
-  return present((await client.call(getVirtualMachine, { name })).virtualMachine, `VM "${name}"`)
+  return requireResponseField(
+    (await client.call(getVirtualMachine, { name })).virtualMachine,
+    `VM "${name}"`,
+  )
 }
 
 async function planImages({ flags, ova, session, vm }: Import): Promise<DiskImages> {
@@ -130,7 +133,7 @@ async function createFromImages(job: Import, images: DiskImages): Promise<Virtua
   }
   const { migrationWarning, virtualMachine } = await createVm(job, sources, false)
   if (migrationWarning) session.progress.warn(migrationWarning)
-  return present(virtualMachine, `VM "${vm.name}"`)
+  return requireResponseField(virtualMachine, `VM "${vm.name}"`)
 }
 
 /** The VM of an earlier run of the same command. Raises for any other VM of that name. */

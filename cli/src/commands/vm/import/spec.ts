@@ -12,7 +12,7 @@ import {
   choice,
   type Flag,
   labels,
-  mutating,
+  mutationFlags,
   required,
   sizeBytes,
   text,
@@ -54,7 +54,7 @@ export const importFlags = {
   maxDiskSize: sizeBytes('refuse a disk that expands to more (default: its declared capacity)'),
   tenant: text('name', "owning tenant (default: the token's tenant)", { complete: 'tenant' }),
   label: labels('labels to set; may be repeated'),
-  ...mutating,
+  ...mutationFlags,
 } as const
 
 /** Their values. */

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { CreateImageRequest, ImageServiceService } from '@keelson/shared/api'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { localName, qualifiedName } from '@keelson/shared/model'
-import { present } from '../../../resource/index.ts'
+import { requireResponseField } from '../../../resource/index.ts'
 import type { Session } from '../../../verb/index.ts'
 import { uploadRange, verifiedSha256 } from '../../image/upload.ts'
 import { waitForImage } from '../../image/wait.ts'
@@ -54,7 +54,11 @@ export async function stageImage(
   })
   const { image } = await client.call(ImageServiceService.createImage, request)
   try {
-    const { status } = await waitForImage(session, present(image, `image "${name}"`), 'ready')
+    const { status } = await waitForImage(
+      session,
+      requireResponseField(image, `image "${name}"`),
+      'ready',
+    )
     return Number(status?.sizeBytes)
   } catch (error) {
     if (!isCode(error, 'FAILED_PRECONDITION')) throw error

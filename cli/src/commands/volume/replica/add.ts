@@ -1,7 +1,7 @@
 /** `keelson volume replica add`: add a replica to a volume and synchronize it online. */
 import { AddReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
-import { present, rowView } from '../../../resource/index.ts'
-import { argument, defineVerb, mutating, text, waiting } from '../../../verb/index.ts'
+import { requireResponseField, rowView } from '../../../resource/index.ts'
+import { argument, defineVerb, mutationFlags, text, waitFlags } from '../../../verb/index.ts'
 import { waitForOperation } from '../../operation/index.ts'
 import { volumeKind } from '../kind.ts'
 import { placementView } from '../placement.ts'
@@ -16,8 +16,8 @@ export const add = defineVerb({
   flags: {
     node: text('name', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
     pool: text('name', 'target pool (default: any eligible pool)', { complete: 'pool' }),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'volume replica add data',
@@ -40,7 +40,7 @@ export const add = defineVerb({
     if (!flags.wait) return session.print(rowView(volumeKind, response.volume, json))
     await waitForOperation(session, response.operation)
     const after = await client.call(VolumeServiceService.getVolume, { name })
-    const volume = present(after.volume, `volume "${name}"`)
+    const volume = requireResponseField(after.volume, `volume "${name}"`)
     const added = AddReplicaResponse.toJSON({ ...response, volume })
     await session.print(rowView(volumeKind, volume, added))
   },

@@ -1,7 +1,14 @@
 /** `keelson volume replica remove`: remove a replica from a volume. */
 import { RemoveReplicaResponse, VolumeServiceService } from '@keelson/shared/api'
-import { outcomeView, present, rowView } from '../../../resource/index.ts'
-import { argument, defineVerb, mutating, required, text, waiting } from '../../../verb/index.ts'
+import { outcomeView, requireResponseField, rowView } from '../../../resource/index.ts'
+import {
+  argument,
+  defineVerb,
+  mutationFlags,
+  required,
+  text,
+  waitFlags,
+} from '../../../verb/index.ts'
 import { waitForOperation } from '../../operation/index.ts'
 import { volumeKind } from '../kind.ts'
 import { replicasOf } from '../replicas.ts'
@@ -17,8 +24,8 @@ export const remove = defineVerb({
   args: { name: argument('name of the volume', 'volume') },
   flags: {
     node: required(text('name', 'node of the replica', { complete: 'node' })),
-    ...mutating,
-    ...waiting,
+    ...mutationFlags,
+    ...waitFlags,
   },
   examples: [
     'volume replica remove data --node n2',
@@ -33,7 +40,7 @@ export const remove = defineVerb({
       const outcome = `would lose its replica on ${node}`
       return session.print(outcomeView(`volume/${name}`, outcome, json))
     }
-    const asked = present(response.volume, `volume "${name}"`)
+    const asked = requireResponseField(response.volume, `volume "${name}"`)
     const without: VolumeGoal = {
       what: `rid of its replica on ${node}`,
       isReached: (now) => replicasOf(now).every((replica) => replica.node !== node),

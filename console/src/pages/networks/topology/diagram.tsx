@@ -1,6 +1,6 @@
 /** Draws the graph, and marks the resources that a trace passes. */
 import type { JSX } from 'preact'
-import { cut } from '../../../format.ts'
+import { truncateLabel } from '../../../format.ts'
 import { hrefOf } from '../../../words.ts'
 import type { Box } from './graph.ts'
 import { assignRows } from './layout.ts'
@@ -58,10 +58,10 @@ export function Diagram({
             <title>{`${box.id}: ${mark ?? box.details}`}</title>
             <rect x={x} y={y} width={WIDTH} height={HEIGHT} rx={4} />
             <text class="strong" x={x + 10} y={y + 18}>
-              {cut(box.name, 20)}
+              {truncateLabel(box.name, 20)}
             </text>
             <text class="dim" x={x + 10} y={y + 35}>
-              {cut(box.details, 28)}
+              {truncateLabel(box.details, 28)}
             </text>
             {mark && (
               <text x={x + WIDTH - 18} y={y + 18}>

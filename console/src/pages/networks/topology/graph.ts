@@ -1,6 +1,6 @@
 /** Loads a tenant's network resources as the vertices of a graph. */
 import { listLoadBalancers, listVirtualMachines } from '@keelson/shared/web'
-import { useAnswer } from '../../../data/index.ts'
+import { useQuery } from '../../../data/index.ts'
 import {
   isExternal,
   useNetworks,
@@ -26,9 +26,9 @@ export function useGraph(
   const query = useOwnedQuery(values)
   const networks = useNetworks(values)
   const routers = useRouters(values)
-  const balancers = useAnswer(listLoadBalancers, query, { on: ['loadBalancer'] }).value
+  const balancers = useQuery(listLoadBalancers, query, { on: ['loadBalancer'] }).value
     ?.loadBalancers
-  const vms = useAnswer(listVirtualMachines, { ...query, pageSize: MAX_VMS }, { on: ['vm'] }).value
+  const vms = useQuery(listVirtualMachines, { ...query, pageSize: MAX_VMS }, { on: ['vm'] }).value
   if (!networks || !routers || !balancers || !vms) return undefined
   const floatingIps = new Map(
     routers

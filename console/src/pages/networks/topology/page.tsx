@@ -3,8 +3,8 @@ import type { TraceStep, TrafficProtocol } from '@keelson/shared/model'
 import { listTenants, type TracePacketsResponse, tracePackets } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { hasPorts, PROTOCOL_FIELD } from '../../../actions/index.ts'
-import { type Address, setQuery } from '../../../address.ts'
-import { useAnswer } from '../../../data/index.ts'
+import { type HashRoute, setQuery } from '../../../address.ts'
+import { useQuery } from '../../../data/index.ts'
 import {
   cli,
   type Field,
@@ -17,12 +17,12 @@ import {
   useVmOptions,
   validateFields,
 } from '../../../forms/index.ts'
-import { Answered, CopyCommand, Glyph, Section, State, Subject } from '../../../parts/index.ts'
+import { CopyCommand, Glyph, QueryView, Section, State, Subject } from '../../../parts/index.ts'
 import { Diagram, type Marks } from './diagram.tsx'
 import { MAX_VMS, useGraph } from './graph.ts'
 
 const useTenantOptions: UseOptions = () =>
-  useAnswer(listTenants, FULL_PAGE, { on: ['tenant'] }).value?.tenants.map(({ meta }) =>
+  useQuery(listTenants, FULL_PAGE, { on: ['tenant'] }).value?.tenants.map(({ meta }) =>
     optionOf(meta),
   )
 
@@ -56,7 +56,7 @@ const FIELDS: readonly Field[] = [
 
 const TRACED_KINDS = ['vm', 'network', 'router', 'securityGroup', 'loadBalancer', 'hostItem']
 
-export function Topology({ query }: Address): JSX.Element {
+export function Topology({ query }: HashRoute): JSX.Element {
   const values = submittedValues(FIELDS, { ...initialValues(FIELDS), ...Object.fromEntries(query) })
   const errors = validateFields(FIELDS, values)
   const { from, port, protocol = '', tenant } = values
@@ -65,7 +65,7 @@ export function Topology({ query }: Address): JSX.Element {
     from && to && !errors.port
       ? { from, to, protocol: protocol as TrafficProtocol, port: Number(port) }
       : undefined
-  const trace = useAnswer(tracePackets, request, { on: TRACED_KINDS })
+  const trace = useQuery(tracePackets, request, { on: TRACED_KINDS })
   const graph = useGraph(values)
   const command = request
     ? cli('network trace', [request.from, request.to], {
@@ -97,9 +97,9 @@ export function Topology({ query }: Address): JSX.Element {
           <Fields id="trace" of={FIELDS} values={values} errors={errors} onChange={setQuery} />
           <div aria-live="polite">
             {request && (
-              <Answered of={trace}>
+              <QueryView of={trace}>
                 {({ arrives, steps }) => <Steps of={steps} arrives={arrives} />}
-              </Answered>
+              </QueryView>
             )}
           </div>
         </Section>

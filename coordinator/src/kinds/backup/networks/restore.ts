@@ -10,13 +10,13 @@ import {
   type NetworkSpec,
   type RouterSpec,
 } from '@keelson/shared/model'
-import { reachingHosts } from '../../../placement/index.ts'
+import { reachingNodes } from '../../../placement/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import type { BackupRecord } from '../../backup-job/records.ts'
 import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
-import { derivedUid, include } from '../../common/compose.ts'
+import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { newMeta } from '../../common/lookup.ts'
-import { forbid } from '../../common/refuse.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
 import { decideCreateBalancer } from '../../load-balancer/balancer.ts'
 import { admitLoadBalancerSpec } from '../../load-balancer/resource.ts'
 import { admitNetworkSpec } from '../../network/admit.ts'
@@ -24,7 +24,7 @@ import { decideCreateNetwork } from '../../network/network.ts'
 import { admitRouterSpec } from '../../router/resource.ts'
 import { decideCreateRouter, decideUpdateRouter } from '../../router/router.ts'
 import { admitSecurityGroupSpec } from '../../security-group/resource.ts'
-import type { Saved, SavedVm } from './save.ts'
+import type { SavedObject, SavedVm } from './save.ts'
 
 /** A restore that is being decided. */
 export interface RestoreContext {
@@ -46,14 +46,14 @@ export function restoreNetworks(context: RestoreContext, vm: SavedVm): boolean {
   for (const { network: name } of vm.spec.interfaces) {
     if (draft.get('network', name)) continue
     const saved = vm.networks.find((one) => one.name === name)
-    if (!saved && !command.isTenant && reachingHosts(draft.state, name).length > 0) continue
+    if (!saved && !command.isTenant && reachingNodes(draft.state, name).length > 0) continue
     if (!saved || !canCreateNetwork(context, saved))
-      forbid(
+      refusePrecondition(
         `cannot restore VM "${vm.name}": network "${name}" does not exist`,
         'an administrator must create it first, because it is external or has another owner',
         'or restore single disks with --disk',
       )
-    include(draft, (state) => createNetwork(state, context, saved))
+    includeDecision(draft, (state) => createNetwork(state, context, saved))
     notes.add(`creates network "${name}"`)
     isRecovery = true
   }
@@ -100,20 +100,20 @@ export function restoreRouting(
   }
 }
 
-function mayChange({ command, tenant }: RestoreContext, saved: Saved<unknown>): boolean {
+function mayChange({ command, tenant }: RestoreContext, saved: SavedObject<unknown>): boolean {
   return !command.isTenant || saved.tenant === tenant
 }
 
 /** VLAN and flat networks depend on the cabling of a site. */
-function canCreateNetwork(context: RestoreContext, saved: Saved<NetworkSpec>): boolean {
+function canCreateNetwork(context: RestoreContext, saved: SavedObject<NetworkSpec>): boolean {
   return saved.spec.kind === 'Geneve' && mayChange(context, saved)
 }
 
 function creationOf(
   { draft: { stamp } }: RestoreContext,
   noun: string,
-  { labels, name, tenant }: Saved<unknown>,
-): Omit<Saved<unknown>, 'spec'> & { readonly stamp: Stamp } {
+  { labels, name, tenant }: SavedObject<unknown>,
+): Omit<SavedObject<unknown>, 'spec'> & { readonly stamp: Stamp } {
   return {
     stamp: { ...stamp, uid: derivedUid(stamp.uid, `${noun}/${name}`) },
     name: checkScopedName(noun, name),
@@ -125,7 +125,7 @@ function creationOf(
 function createNetwork(
   state: StateView,
   context: RestoreContext,
-  saved: Saved<NetworkSpec>,
+  saved: SavedObject<NetworkSpec>,
 ): Decision {
   return decideCreateNetwork(state, {
     type: 'CreateNetwork',
@@ -142,8 +142,8 @@ function attempt(
 ): void {
   try {
     if (draft.decision({ name: '' }).writes.length > MAX_WRITES)
-      forbid('the restore creates too many objects')
-    include(draft, decide)
+      refusePrecondition('the restore creates too many objects')
+    includeDecision(draft, decide)
     notes.add(`creates ${subject}`)
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
@@ -152,7 +152,11 @@ function attempt(
   }
 }
 
-function restoreRouter(context: RestoreContext, vm: SavedVm, router: Saved<RouterSpec>): void {
+function restoreRouter(
+  context: RestoreContext,
+  vm: SavedVm,
+  router: SavedObject<RouterSpec>,
+): void {
   const { command, draft, notes } = context
   const { exit, networks, peers = [] } = router.spec
   const exists = (network: string): boolean => draft.get('network', network) !== undefined
@@ -186,7 +190,7 @@ function restoreFloatingIp(
   attempt(context, `floating IP ${address}`, (state) => {
     const { meta, spec } = state.table('router').get(name) ?? {}
     if (!spec?.exit || (context.command.isTenant && meta?.tenant !== context.tenant))
-      forbid(`router "${name}" has no NAT gateway`)
+      refusePrecondition(`router "${name}" has no NAT gateway`)
     const floatingAddresses = [...spec.exit.floatingAddresses, { virtualMachine, address }]
     return decideUpdateRouter(state, {
       type: 'UpdateRouter',

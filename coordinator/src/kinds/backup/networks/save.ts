@@ -14,7 +14,7 @@ import type { StateView, VmRecord } from '../../../state/index.ts'
 import type { Labels } from '../../common/command.ts'
 
 /** An object as a manifest for `apply` would describe it. Names are IDs. */
-export interface Saved<Spec> {
+export interface SavedObject<Spec> {
   readonly name: string
   /** Empty for the administrator. */
   readonly tenant: string
@@ -23,18 +23,24 @@ export interface Saved<Spec> {
 }
 
 /** A VM with the addresses it had, and the network objects around it. */
-export interface SavedVm extends Saved<VirtualMachineSpec> {
+export interface SavedVm extends SavedObject<VirtualMachineSpec> {
   /** Absent for version 1. */
   readonly hardwareVersion?: number
   readonly addresses: readonly Pick<VirtualMachineInterface, 'macAddress' | 'ipAddresses'>[]
-  readonly networks: readonly Saved<NetworkSpec>[]
-  readonly routers: readonly Saved<RouterSpec>[]
-  readonly securityGroups: readonly Saved<SecurityGroupSpec>[]
-  readonly loadBalancers: readonly Saved<LoadBalancerSpec>[]
+  readonly networks: readonly SavedObject<NetworkSpec>[]
+  readonly routers: readonly SavedObject<RouterSpec>[]
+  readonly securityGroups: readonly SavedObject<SecurityGroupSpec>[]
+  readonly loadBalancers: readonly SavedObject<LoadBalancerSpec>[]
 }
 
 /** The part of a record that a restore needs. */
-export function save<Spec>({ meta, spec }: { meta: ObjectMeta; spec: Spec }): Saved<Spec> {
+export function toSavedObject<Spec>({
+  meta,
+  spec,
+}: {
+  meta: ObjectMeta
+  spec: Spec
+}): SavedObject<Spec> {
   return { name: meta.name, tenant: meta.tenant ?? '', labels: meta.labels, spec }
 }
 
@@ -50,21 +56,25 @@ export function saveVm(state: StateView, vm: VmRecord): SavedVm {
     meta.tenant === vm.meta.tenant && parseSelector(spec.machineSelector)(vm.meta.labels)
   const groups = [...state.table('securityGroup').values()].filter(selectsVm)
   return {
-    ...save(vm),
+    ...toSavedObject(vm),
     ...(vm.hardwareVersion && { hardwareVersion: vm.hardwareVersion }),
     addresses: vm.status.interfaces.map(({ ipAddresses, macAddress }) => ({
       macAddress,
       ipAddresses,
     })),
-    networks: [...networks].flatMap((name) => state.table('network').get(name) ?? []).map(save),
+    networks: [...networks]
+      .flatMap((name) => state.table('network').get(name) ?? [])
+      .map(toSavedObject),
     routers: routers.map(({ meta, spec, status: { floatingAddresses } }) => {
       const exit = spec.exit && { exit: { ...spec.exit, floatingAddresses } }
-      return save({ meta, spec: { ...spec, ...exit } })
+      return toSavedObject({ meta, spec: { ...spec, ...exit } })
     }),
-    securityGroups: withReferencedGroups(state, groups).map(save),
+    securityGroups: withReferencedGroups(state, groups).map(toSavedObject),
     loadBalancers: [...state.table('loadBalancer').values()]
       .filter(selectsVm)
-      .map(({ meta, spec, status }) => save({ meta, spec: { ...spec, address: status.address } })),
+      .map(({ meta, spec, status }) =>
+        toSavedObject({ meta, spec: { ...spec, address: status.address } }),
+      ),
   }
 }
 
