@@ -13,7 +13,7 @@ import { planMigration } from '../agent/src/vms/migration/plan.ts'
 import type { OutgoingMigrationState } from '../agent/src/vms/migration-state.ts'
 import type { VmPlan, VmPlanInput } from '../agent/src/vms/plan-context.ts'
 import type { VmRunRecord } from '../agent/src/vms/records.ts'
-import { deriveDesiredState } from '../coordinator/src/dispatch/index.ts'
+import { deriveDesiredState } from '../coordinator/src/nodes/dispatch/index.ts'
 import {
   createPopulatedWorld,
   helloOf,

@@ -1,5 +1,5 @@
 /**
- * The house rules that no compiler checks: directions of imports, cycles, pure rooms, sizes, doc
+ * The house rules that no compiler checks: directions of imports, cycles, pure modules, sizes, doc
  * comments. A failure names file and line; a rule that is wrong is changed in test/tidy, with a
  * reason, not worked around.
  */
@@ -48,19 +48,19 @@ describe('imports', () => {
     expect(missing.map(({ from, specifier }) => `${from.path} imports ${specifier}`)).toEqual([])
   })
 
-  it('have no cycles, between files or between rooms, not even of types', () => {
-    const { files, rooms } = importEdges(imports)
+  it('have no cycles, between files or between modules, not even of types', () => {
+    const { files, modules } = importEdges(imports)
     expect(cyclesOf(files)).toEqual([])
-    expect(cyclesOf(rooms)).toEqual([])
+    expect(cyclesOf(modules)).toEqual([])
   })
 })
 
-describe('every directory under src', () => {
+describe('every directory of a module', () => {
   it('has an index.ts, or a main.ts', () => {
     const directories = new Set(
       code
-        .map(({ path }) => path.slice(0, path.lastIndexOf('/')))
-        .filter((path) => path.includes('/src/')),
+        .filter(({ module }) => module !== '')
+        .map(({ path }) => path.slice(0, path.lastIndexOf('/'))),
     )
     const doors = new Set(code.map(({ path }) => path))
     const closed = [...directories].filter(
@@ -73,11 +73,11 @@ describe('every directory under src', () => {
 describe('the rules themselves', () => {
   const decide = 'coordinator/src/kinds/x.ts'
   const offences: [rule: string, path: string, text: string][] = [
-    ['a pure room', decide, 'const now = Date.now()'],
-    ['a pure room', decide, `const id = \`\${Math.random()}\``],
-    ['a pure room', decide, "import { readFile } from 'node:fs'"],
-    ['a pure room', decide, 'await nothing'],
-    ['a pure room', 'agent/src/storage/volumes/plan.ts', 'setTimeout(f, 1)'],
+    ['a pure module', decide, 'const now = Date.now()'],
+    ['a pure module', decide, `const id = \`\${Math.random()}\``],
+    ['a pure module', decide, "import { readFile } from 'node:fs'"],
+    ['a pure module', decide, 'await nothing'],
+    ['a pure module', 'agent/src/storage/volumes/plan.ts', 'setTimeout(f, 1)'],
     ['a line', decide, `// ${'x'.repeat(100)}`],
     ['a line', decide, `const x = ${'x'.repeat(100)}`],
     ['no literal', decide, 'const x = { ...{ a, b: [1] }, c }'],
@@ -101,9 +101,9 @@ describe('the rules themselves', () => {
   })
 
   const fine: [rule: string, path: string, text: string][] = [
-    ['a pure room', decide, "// Date.now() is for others.\nconst text = 'await'"],
-    ['a pure room', decide, 'new Date(at).toISOString()'],
-    ['a pure room', 'agent/src/storage/volumes/executor.ts', 'await work()'],
+    ['a pure module', decide, "// Date.now() is for others.\nconst text = 'await'"],
+    ['a pure module', decide, 'new Date(at).toISOString()'],
+    ['a pure module', 'agent/src/storage/volumes/executor.ts', 'await work()'],
     ['no literal', decide, 'const x = [...[a, b].map(f), ...([a] as const).map(f)]'],
     ['no literal', decide, 'const x = { ...(a && { a }), ...(b ? { b } : {}) }'],
     ['no literal', decide, 'const f = (...[a, b]) => a + b'],
@@ -139,11 +139,11 @@ describe('the rules themselves', () => {
     ['shared/src/exec/x.ts', 'node:child_process', false],
     ['coordinator/src/kinds/x.ts', '../state/index.ts', false],
     ['coordinator/src/kinds/x.ts', '../state/table.ts', true],
-    ['coordinator/src/kinds/x.ts', '../commit/index.ts', true],
+    ['coordinator/src/kinds/x.ts', '../store/commit/index.ts', true],
     ['coordinator/src/state/x.ts', '../placement/index.ts', true],
-    ['coordinator/src/commit/x.ts', '../testing/index.ts', true],
-    ['coordinator/src/commit/x.test.ts', '../testing/index.ts', false],
-    ['coordinator/src/terms.ts', './api/index.ts', false],
+    ['coordinator/src/store/commit/x.ts', '../../testing/index.ts', true],
+    ['coordinator/src/store/commit/x.test.ts', '../../testing/index.ts', false],
+    ['coordinator/src/server/terms.ts', '../api/index.ts', false],
     ['test/sim/main.ts', '@keelson/coordinator/state', false],
   ]
   it.each(directions)('%s importing %s is wrong: %s', (from, specifier, wrong) => {

@@ -27,12 +27,12 @@ async function main(invocation: Invocation): Promise<number> {
       print(`${(await import('./agent/index.ts')).AGENT_VERSION}\n`)
       return 0
     case 'inventory':
-      return (await import('./inventory-command.ts')).runInventoryCommand(
+      return (await import('./commands/inventory.ts')).runInventoryCommand(
         [...invocation.args],
         print,
       )
     case 'record-fixture':
-      return (await import('./record-command.ts')).runRecordCommand([...invocation.args], print)
+      return (await import('./commands/record.ts')).runRecordCommand([...invocation.args], print)
     // Which the agent starts itself, in other network namespaces.
     case 'hand-over': {
       const [address = '', port] = invocation.args
@@ -40,9 +40,9 @@ async function main(invocation: Invocation): Promise<number> {
       return 0
     }
     case 'plan':
-      await (await import('./plan-command.ts')).runPlanCommand(invocation.options, print)
+      await (await import('./commands/plan.ts')).runPlanCommand(invocation.options, print)
       return 0
     case 'run':
-      return (await import('./run-command.ts')).runAgent(invocation.options)
+      return (await import('./commands/run.ts')).runAgent(invocation.options)
   }
 }

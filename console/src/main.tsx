@@ -1,7 +1,7 @@
 /** Entry point of the web console. */
 import { render } from 'preact'
 import { followChanges } from './data/index.ts'
-import { Console } from './frame/index.ts'
+import { Console } from './layout/index.ts'
 
 const [root, toasts] = [document.createElement('div'), document.createElement('div')]
 root.id = 'console'

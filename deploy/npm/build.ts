@@ -15,10 +15,10 @@ const PACKED: readonly string[] = JSON.parse(readFileSync(join(ROOT, 'package.js
 /** Programs, and what they start as threads, by the names they have in the package. */
 const MODULES: Readonly<Record<string, string>> = {
   coordinator: 'coordinator/src/main.ts',
-  fencer: 'coordinator/src/fencer/main.ts',
+  fencer: 'coordinator/src/nodes/fencer/main.ts',
   kubernetes: 'kubernetes/src/main.ts',
-  'health-probe': 'coordinator/src/health-probe.ts',
-  worker: 'coordinator/src/aside/worker.ts',
+  'health-probe': 'coordinator/src/server/health-probe.ts',
+  worker: 'coordinator/src/server/placement-worker/worker.ts',
   'etcd-lease-thread': 'coordinator/src/store/etcd/lease-thread.ts',
   'port-thread': 'shared/src/port/port-thread.ts',
   'lmdb-thread': 'coordinator/src/store/lmdb/thread.ts',

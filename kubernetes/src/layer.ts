@@ -13,6 +13,7 @@ import {
   type ObjectKind,
   pathOf,
 } from './api-server/index.ts'
+import { createAppRequestHandlers, serveAppRequests } from './app-requests/index.ts'
 import type { Cluster } from './cluster/index.ts'
 import { runControllers } from './controllers/index.ts'
 import { type ExtenderState, serveScheduler } from './extender/index.ts'
@@ -26,7 +27,6 @@ import {
   watchNodeMapping,
 } from './kinds/index.ts'
 import { createMirror, type Mirror } from './mirror/index.ts'
-import { createAppRequestHandlers, serveAppRequests } from './questions/index.ts'
 
 /** What it needs. */
 export interface LayerOptions {

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { expect, it } from 'vitest'
 import { openConsoles } from '../../agent/src/vms/consoles/index.ts'
-import { createConsoles } from '../../coordinator/src/dispatch/index.ts'
+import { createConsoles } from '../../coordinator/src/nodes/dispatch/index.ts'
 import { temporaryDirectory } from '../programs/index.ts'
 
 function openDisplay(directory: string) {

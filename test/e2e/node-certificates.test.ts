@@ -21,8 +21,8 @@ import {
   createIdentityStore,
 } from '../../agent/src/connection/identity/index.ts'
 import { createGrpcTransport } from '../../agent/src/connection/transport/index.ts'
-import { openDataDirectory, parseInvocation } from '../../coordinator/src/config/index.ts'
-import { type Coordinator, startCoordinator } from '../../coordinator/src/coordinator.ts'
+import { openDataDirectory, parseInvocation } from '../../coordinator/src/server/config/index.ts'
+import { type Coordinator, startCoordinator } from '../../coordinator/src/server/coordinator.ts'
 import { collect } from '../../shared/src/grpc/fixture.ts'
 import { access, temporaryDirectory } from '../programs/index.ts'
 import { execute } from './cluster.ts'

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { createLocalRunner } from '@keelson/shared/exec'
 import type { BmcCommand, BmcResult } from '@keelson/shared/model'
 import { stringify } from 'yaml'
-import { runBmcCommand } from '../../coordinator/src/fencer/command.ts'
-import { readConfig } from '../../coordinator/src/fencer/config.ts'
+import { runBmcCommand } from '../../coordinator/src/nodes/fencer/command.ts'
+import { readConfig } from '../../coordinator/src/nodes/fencer/config.ts'
 import { type Access, type Program, start } from '../programs/index.ts'
 
 async function writeConfig(directory: string, nodes: object): Promise<string> {

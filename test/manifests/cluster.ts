@@ -7,8 +7,8 @@ import { expect } from 'vitest'
 import { parseSimInvocation, startSimulation } from '../../agent/src/sim/index.ts'
 import { runCli } from '../../cli/src/app/index.ts'
 import { createTestTerminal, type Outcome } from '../../cli/src/testing/index.ts'
-import { openDataDirectory, parseInvocation } from '../../coordinator/src/config/index.ts'
-import { startCoordinator } from '../../coordinator/src/coordinator.ts'
+import { openDataDirectory, parseInvocation } from '../../coordinator/src/server/config/index.ts'
+import { startCoordinator } from '../../coordinator/src/server/coordinator.ts'
 import { temporaryDirectory, until } from '../programs/index.ts'
 
 /** A cluster with the nodes sim-a-01, sim-b-01 and sim-c-01, and nothing else. */

@@ -5,8 +5,8 @@
 
 import { networkModule as room } from '@keelson/agent/networks/ovn'
 import { startRunner } from '@keelson/agent/reconcile'
-import { deriveDesiredState } from '@keelson/coordinator/dispatch'
 import { admitNetworkSpec, admitRouterSpec, tracePackets } from '@keelson/coordinator/kinds'
+import { deriveDesiredState } from '@keelson/coordinator/nodes/dispatch'
 import {
   convergedReport,
   createPopulatedWorld,

@@ -3,7 +3,7 @@
  * and what it answered. Nothing that is there is replaced: what was released does not change.
  */
 import { execFileSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { existsSync, globSync } from 'node:fs'
 import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -51,7 +51,9 @@ async function record(checkout: string, out: string): Promise<void> {
   await keep('etcd.json', json(await inEtcd(checkout, data, temporary.path)))
   // The sample has no metrics history, so the answers must not depend on it.
   await rm(join(data, 'readings'), { recursive: true, force: true })
-  const { startCoordinator } = await import(join(checkout, 'coordinator/src/coordinator.ts'))
+  // Releases up to 0.3.0 have no server folder.
+  const [entry] = globSync('coordinator/src/{,server/}coordinator.ts', { cwd: checkout })
+  const { startCoordinator } = await import(join(checkout, entry!))
   await using served = await serveStored(startCoordinator, data)
   await keep('answers.json', json(await askAll(served)))
 }

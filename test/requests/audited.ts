@@ -8,15 +8,15 @@ import type { CallContext } from '@keelson/shared/grpc'
 import type { AuditEntry } from '@keelson/shared/model'
 import type { Identity } from '@keelson/shared/pki'
 import { seededRng } from '@keelson/shared/runtime'
-import { rpcMethodName } from '../../coordinator/src/api/access.ts'
+import { rpcMethodName } from '../../coordinator/src/api/authorization.ts'
 import { servedMethods } from '../../coordinator/src/api/fixture.ts'
 import {
   createRateLimit,
   createRecorder,
   withInterceptors,
 } from '../../coordinator/src/api/index.ts'
-import { runQueryInline } from '../../coordinator/src/aside/index.ts'
-import { openUploads } from '../../coordinator/src/uploads/index.ts'
+import { runQueryInline } from '../../coordinator/src/server/placement-worker/index.ts'
+import { openUploads } from '../../coordinator/src/store/uploads/index.ts'
 import type { TestCluster } from './cluster.ts'
 
 /** Calls are the administrator's by default. A stream is read up to its first message. */

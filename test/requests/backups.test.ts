@@ -1,7 +1,7 @@
 /** The life of a volume's backups in a whole coordinator: chains, faults and cleanup. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { asRestored } from '../../coordinator/src/offline.ts'
 import { provisionableBytes } from '../../coordinator/src/placement/index.ts'
+import { asRestored } from '../../coordinator/src/server/offline-store.ts'
 import { type BackupCluster, SECRETS, startBackupCluster } from './backup-cluster.ts'
 import { vm } from './examples.ts'
 

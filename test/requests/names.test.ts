@@ -4,7 +4,7 @@ import { flatName, type ObjectMeta } from '@keelson/shared/model'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { NAME_FIELDS } from '../../coordinator/src/api/names/fields.ts'
 import { RULES } from '../../coordinator/src/api/tenancy/index.ts'
-import { deriveDesiredState } from '../../coordinator/src/dispatch/index.ts'
+import { deriveDesiredState } from '../../coordinator/src/nodes/dispatch/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { network, nic, vm } from './examples.ts'
 

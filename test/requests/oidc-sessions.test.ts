@@ -1,7 +1,7 @@
 /** Single sign-on sessions are limited in number, and removed when they end. */
 import type { OidcSettings, UserToken } from '@keelson/shared/model'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { decideCreateOidcSession } from '../../coordinator/src/kinds/oidc/sessions.ts'
+import { decideCreateOidcSession } from '../../coordinator/src/kinds/cluster/oidc/sessions.ts'
 import { oidcProviderOf, type StateView } from '../../coordinator/src/state/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 

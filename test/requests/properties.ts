@@ -1,7 +1,7 @@
 /** What has to hold after every accepted request, beside what the agents validate. */
 import { checkName, isWithin, type ObjectMeta } from '@keelson/shared/model'
-import { isImageCopy } from '../../coordinator/src/kinds/image-copy/index.ts'
 import { backendVms } from '../../coordinator/src/kinds/index.ts'
+import { isImageCopy } from '../../coordinator/src/kinds/storage/image-copy/index.ts'
 import type { RecordTypes, StateView } from '../../coordinator/src/state/index.ts'
 import type { TestCluster } from './cluster.ts'
 import { RESOURCES } from './random-requests.ts'

@@ -1,6 +1,6 @@
 /** A coordinator that was restored from a backup learns where VMs run before it starts any. */
 import { expect, it } from 'vitest'
-import { asRestored } from '../../coordinator/src/offline.ts'
+import { asRestored } from '../../coordinator/src/server/offline-store.ts'
 import { type Records, startCluster, type TestCluster } from './cluster.ts'
 import { network, nic, vm } from './examples.ts'
 

@@ -4,7 +4,7 @@
  */
 import type { SessionLink, SessionTransport } from '@keelson/agent/connection/session'
 import type { CurrentTerm } from '@keelson/coordinator/api'
-import type { AgentSession } from '@keelson/coordinator/dispatch'
+import type { AgentSession } from '@keelson/coordinator/nodes/dispatch'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { AgentMessage, CoordinatorMessage } from '@keelson/shared/model'
 import type { Clock, Rng } from '@keelson/shared/runtime'

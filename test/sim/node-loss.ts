@@ -1,6 +1,6 @@
 /** Destroys a node for good, and plays the administrator who cleans up afterward. */
 import { sleep } from '@keelson/shared/runtime'
-import { nodeLossImpact } from '../../coordinator/src/kinds/node/forget.ts'
+import { nodeLossImpact } from '../../coordinator/src/kinds/cluster/node/remove-lost.ts'
 import { type Expectations, request } from './request.ts'
 import type { World } from './world.ts'
 

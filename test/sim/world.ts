@@ -15,7 +15,7 @@ import { createMemoryDisk, type MemoryDisk, openMemoryStore } from '@keelson/coo
 import { KeelsonError } from '@keelson/shared/errors'
 import { createLogger } from '@keelson/shared/logging'
 import { type Rng, seededRng } from '@keelson/shared/runtime'
-import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/terms.ts'
+import { DEFAULT_LIMITS, startTerms, type Terms } from '../../coordinator/src/server/terms.ts'
 import { createHost, type Originals, type SimulatedHost } from './host.ts'
 import { createNetwork, type Network } from './network.ts'
 import { createVirtualClock, type VirtualClock } from './virtual-clock.ts'

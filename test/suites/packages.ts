@@ -48,7 +48,7 @@ const COMMON_TOOLS: readonly Tool[] = [
   ['/usr/lib/python3/dist-packages/grpc', 'python3-grpcio', [WALKTHROUGHS]],
   ['/usr/lib/python3/dist-packages/google/protobuf', 'python3-protobuf', [WALKTHROUGHS]],
   ['chromium', 'chromium', ['test/console']],
-  ['promtool', 'prometheus', ['coordinator/src/metrics', 'test/console/console']],
+  ['promtool', 'prometheus', ['coordinator/src/telemetry/metrics', 'test/console/console']],
   ['ssh-keygen', 'openssh-client', ['cli/src/commands/cloud-init']],
   ['sshd', 'openssh-server', ['shared/src/exec', 'test/e2e', 'test/lab']],
 ]

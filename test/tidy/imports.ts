@@ -1,6 +1,6 @@
 /** Who imports whom, and in which directions that is allowed. */
 import { posix } from 'node:path'
-import { codeOf, roomOf, type Source } from './source.ts'
+import { codeOf, moduleOf, type Source } from './source.ts'
 
 /** What a file imports. */
 export interface Import {
@@ -36,57 +36,57 @@ function importLines(text: string): string {
   return (text.match(/^(import|export)\b[^']*'[^']+'$/gm) ?? []).join('\n')
 }
 
-/** Rooms of the coordinator with the rooms each may use; files of src itself may use all. */
+/** Modules of the coordinator with the modules each may use; files outside modules may use all. */
 const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
-  config: ['audit', 'store'],
+  'server/config': ['telemetry/audit', 'store'],
   state: [],
   store: [],
   placement: ['state'],
   operations: ['state'],
   kinds: ['operations', 'placement', 'state'],
-  commit: ['kinds', 'state', 'store'],
-  oidc: ['kinds', 'state'],
-  audit: ['commit', 'kinds', 'state'],
-  authority: ['commit', 'state'],
-  readings: ['state'],
-  uploads: [],
-  layer: [],
-  fencer: [],
-  power: ['commit', 'kinds'],
-  forwarding: [],
-  dispatch: ['commit', 'kinds', 'readings', 'state'],
-  'cluster-backups': ['config', 'kinds', 'store'],
+  'store/commit': ['kinds', 'state', 'store'],
+  'auth/oidc': ['kinds', 'state'],
+  'telemetry/audit': ['store/commit', 'kinds', 'state'],
+  'auth/authority': ['store/commit', 'state'],
+  'telemetry/metrics-history': ['state'],
+  'store/uploads': [],
+  'api/kubernetes-client': [],
+  'nodes/fencer': [],
+  'nodes/power': ['store/commit', 'kinds'],
+  'nodes/forwarding': [],
+  'nodes/dispatch': ['store/commit', 'kinds', 'telemetry/metrics-history', 'state'],
+  'store/cluster-backups': ['server/config', 'kinds', 'store'],
   controllers: [
-    'aside',
-    'cluster-backups',
-    'commit',
-    'dispatch',
+    'server/placement-worker',
+    'store/cluster-backups',
+    'store/commit',
+    'nodes/dispatch',
     'kinds',
-    'readings',
+    'telemetry/metrics-history',
     'state',
     'store',
   ],
-  findings: ['kinds', 'state'],
-  metrics: ['api', 'findings', 'kinds', 'state', 'store'],
-  aside: ['placement', 'state'],
+  'telemetry/findings': ['kinds', 'state'],
+  'telemetry/metrics': ['api', 'telemetry/findings', 'kinds', 'state', 'store'],
+  'server/placement-worker': ['placement', 'state'],
   api: [
-    'aside',
-    'audit',
-    'oidc',
-    'authority',
-    'commit',
+    'server/placement-worker',
+    'telemetry/audit',
+    'auth/oidc',
+    'auth/authority',
+    'store/commit',
     'controllers',
-    'dispatch',
-    'findings',
+    'nodes/dispatch',
+    'telemetry/findings',
     'kinds',
     'placement',
     'state',
-    'forwarding',
-    'layer',
-    'power',
-    'readings',
+    'nodes/forwarding',
+    'api/kubernetes-client',
+    'nodes/power',
+    'telemetry/metrics-history',
     'store',
-    'uploads',
+    'store/uploads',
   ],
 }
 
@@ -124,7 +124,7 @@ const MAY_IMPORT: readonly {
   {
     what: /\/gen\/(?!model\/)/,
     only: /^shared\/src\/(codec|grpc|web|[a-z]+-api|api)\//,
-    why: 'generated code stays behind codec, grpc and the api rooms',
+    why: 'generated code stays behind codec, grpc and the api modules',
   },
   { what: /^pino/, only: /^shared\/src\/logging\//, why: 'only shared/src/logging knows pino' },
   {
@@ -134,7 +134,7 @@ const MAY_IMPORT: readonly {
   },
 ]
 
-/** Second doors of rooms: what a pure planner may know of a room that is not pure itself. */
+/** Second doors of modules: what a pure planner may know of a module that is not pure itself. */
 const DOORS = new Set(['agent/src/storage/pools/driver.ts'])
 
 /** Why an import of the product, or of the help of its tests, is wrong; undefined if it is not. */
@@ -150,31 +150,31 @@ export function wrongDirection({ from, specifier, target }: Import): string | un
   if (from.workspace === 'shared') return 'shared uses no other workspace, and itself by paths'
   if (from.workspace !== 'test' && workspace !== 'shared')
     return 'programs use shared and never each other; nobody uses test'
-  // A room may have help for tests, which is no part of what it offers programs.
-  const room = from.workspace === 'test' ? rest.replace(/(?<=.)\/testing$/, '') : rest
-  return room === `/${roomOf(`${workspace}/src${room}/index.ts`)}`
+  // A module may have help for tests, which is no part of what it offers programs.
+  const module = from.workspace === 'test' ? rest.replace(/(?<=.)\/testing$/, '') : rest
+  return module === `/${moduleOf(`${workspace}/src${module}/index.ts`)}`
     ? undefined
-    : 'a package is entered by one of its rooms'
+    : 'a package is entered by one of its modules'
 }
 
 function wrongRelative(from: Source, target: string): string | undefined {
   if (from.workspace !== 'test' && !target.startsWith(`${from.workspace}/src/`))
     return 'a relative import stays in its workspace'
   if (from.kind !== 'product') return undefined
-  const room = roomOf(target)
-  if (room === '' || room === from.room) return undefined
-  if (room === 'testing') return 'the product does not use the help of its tests'
-  if (!target.endsWith('/index.ts') && room !== 'gen' && !DOORS.has(target))
-    return 'a room is entered by its index.ts'
-  if (from.workspace === 'agent' && from.room !== '') return wrongLayer(from.room, room)
-  if (from.workspace !== 'coordinator' || from.room === '') return undefined
-  if (COORDINATOR[from.room]?.includes(room)) return undefined
-  return `${from.room} may use ${COORDINATOR[from.room]?.join(', ') || 'no other room'}`
+  const module = moduleOf(target)
+  if (module === '' || module === from.module) return undefined
+  if (module === 'testing') return 'the product does not use the help of its tests'
+  if (!target.endsWith('/index.ts') && module !== 'gen' && !DOORS.has(target))
+    return 'a module is entered by its index.ts'
+  if (from.workspace === 'agent' && from.module !== '') return wrongLayer(from.module, module)
+  if (from.workspace !== 'coordinator' || from.module === '') return undefined
+  if (COORDINATOR[from.module]?.includes(module)) return undefined
+  return `${from.module} may use ${COORDINATOR[from.module]?.join(', ') || 'no other module'}`
 }
 
 function wrongLayer(from: string, to: string): string | undefined {
-  const layerOf = (room: string) => AGENT_LAYERS.indexOf(room.split('/')[0]!)
-  const unknown = [from, to].find((room) => layerOf(room) < 0)
+  const layerOf = (module: string) => AGENT_LAYERS.indexOf(module.split('/')[0]!)
+  const unknown = [from, to].find((module) => layerOf(module) < 0)
   if (unknown !== undefined) return `${unknown} is not listed in AGENT_LAYERS`
   return layerOf(to) > layerOf(from) ? `${to} is a higher layer than ${from}` : undefined
 }
@@ -200,31 +200,33 @@ export function cyclesOf(edges: ReadonlyMap<string, ReadonlySet<string>>): strin
   return found
 }
 
-/** The room of a kind that a file is in. */
+/** The module of a kind that a file is in. */
 function kindOf(path: string): string | undefined {
-  return /^coordinator\/src\/kinds\/[a-z-]+(?=\/)/.exec(path)?.[0]
+  return /^coordinator\/src\/kinds\/((backups|cluster|networks|storage|vms)\/)?[a-z-]+(?=\/)/.exec(
+    path,
+  )?.[0]
 }
 
-/** Edges between files, and between the rooms of a workspace. Type imports count as well. */
+/** Edges between files, and between the modules of a workspace. Type imports count as well. */
 export function importEdges(imports: readonly Import[]): {
   readonly files: Map<string, Set<string>>
-  readonly rooms: Map<string, Set<string>>
+  readonly modules: Map<string, Set<string>>
 } {
   const files = new Map<string, Set<string>>()
-  const rooms = new Map<string, Set<string>>()
+  const modules = new Map<string, Set<string>>()
   const add = (edges: Map<string, Set<string>>, from: string, to: string) =>
     edges.set(from, (edges.get(from) ?? new Set()).add(to))
   for (const { from, target, started } of imports) {
     if (target === undefined || started) continue
     add(files, from.path, target)
     const [workspace] = target.split('/')
-    const room = roomOf(target)
-    const isRoom = room !== '' && from.room !== '' && from.room !== room
-    // Tests, and the help of tests, look into rooms that use theirs.
-    if (isRoom && from.kind === 'product')
-      add(rooms, `${from.workspace}/${from.room}`, `${workspace}/${room}`)
+    const module = moduleOf(target)
+    const isModule = module !== '' && from.module !== '' && from.module !== module
+    // Tests, and the help of tests, look into modules that use theirs.
+    if (isModule && from.kind === 'product')
+      add(modules, `${from.workspace}/${from.module}`, `${workspace}/${module}`)
     const [own, other] = [kindOf(from.path), kindOf(target)]
-    if (own && other && own !== other && from.kind === 'product') add(rooms, own, other)
+    if (own && other && own !== other && from.kind === 'product') add(modules, own, other)
   }
-  return { files, rooms }
+  return { files, modules }
 }

@@ -27,7 +27,7 @@ function linesOfText(pattern: RegExp, what: string): Rule['offences'] {
 
 const LONGEST_LINE = 100
 
-/** Code without time, chance or I/O: three rooms, and the planners of the agent. */
+/** Code without time, chance or I/O: three modules, and the planners of the agent. */
 const PURE =
   /^coordinator\/src\/(state|operations|kinds|placement)\/|^agent\/src\/storage\/volumes\/(plan[\w-]*|step|view|observed-items)\.ts$/
 
@@ -63,7 +63,7 @@ const UNOWNED = hidden(String.raw`\bTO|DO\b(?!\([a-z][\w-]*\): )`, String.raw`\b
 /** Every rule about single files. */
 export const RULES: readonly Rule[] = [
   {
-    name: 'a pure room knows neither time, chance nor I/O',
+    name: 'a pure module knows neither time, chance nor I/O',
     applies: (source) => isProduct(source) && PURE.test(source.path),
     offences: (source) => [
       ...linesOfCode(IMPURE_CODE, 'is not pure')(source),
@@ -81,7 +81,7 @@ export const RULES: readonly Rule[] = [
     offences: spreadLiterals,
   },
   {
-    name: 'an index.ts or main.ts begins by saying what the room is for',
+    name: 'an index.ts or main.ts begins by saying what the module is for',
     applies: ({ path }) => /\/src\/(.*\/)?(index|main)\.ts$/.test(path),
     offences: ({ text }) =>
       /^(#!.*\n)?\/\*\*[^*]/.test(text) ? [] : ['1: no comment that states the purpose'],

@@ -14,7 +14,7 @@ export interface Source {
   /** First directory: "shared", "agent", …; empty for files at the root. */
   readonly workspace: string
   /** Directory below src: "decide"; empty for files in src itself and outside of it. */
-  readonly room: string
+  readonly module: string
 }
 
 /** Directories that hold what tools made, what was recorded, or what is not ours. */
@@ -49,14 +49,23 @@ export function sourceOf(path: string, text: string): Source {
     text,
     kind: kindOf(path),
     workspace: parts.length > 1 ? workspace : '',
-    room: roomOf(path),
+    module: moduleOf(path),
   }
 }
 
-/** The module of a file. Three folders of the agent only group the modules inside them. */
-export function roomOf(path: string): string {
-  const grouped = /^agent\/src\/((?:connection|networks|storage)\/[^/]+)\//.exec(path)
-  return (grouped ?? /^[^/]+\/src\/([^/]+)\//.exec(path))?.[1] ?? ''
+/** Folders that only group modules. Files directly in them assemble a program. */
+const GROUPS =
+  /^(agent\/src\/(commands|connection|networks|storage)|coordinator\/src\/(auth|nodes|server|telemetry))\//
+
+/** Modules with import rules of their own inside another module's folder. */
+const NESTED =
+  /^coordinator\/src\/(api\/kubernetes-client|store\/(cluster-backups|commit|uploads))\//
+
+/** The module of a file, such as "state" or "nodes/dispatch"; empty for a file outside modules. */
+export function moduleOf(path: string): string {
+  const [, src, ...folders] = path.split('/').slice(0, -1)
+  const depth = GROUPS.test(path) || NESTED.test(path) ? 2 : 1
+  return src === 'src' && folders.length >= depth ? folders.slice(0, depth).join('/') : ''
 }
 
 function kindOf(path: string): Kind {

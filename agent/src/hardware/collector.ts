@@ -24,10 +24,10 @@ import {
   type ToolProbe,
 } from './health/index.ts'
 import { isLinkFlapping } from './health/link-flaps.ts'
+import { sampleNodeMetrics } from './metrics.ts'
 import { collectNics, createOvsReader, linkAddresses, linkNames } from './nics/index.ts'
 import { collectPci, type GpuDetails } from './pci.ts'
-import { sampleNodeMetrics } from './readings.ts'
-import type { InventorySources } from './source-kinds.ts'
+import type { InventorySources } from './source-types.ts'
 import { openSources } from './sources.ts'
 import { collectSection, type SectionCollector } from './sysfs/index.ts'
 import {

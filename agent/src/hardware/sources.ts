@@ -6,8 +6,8 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock } from '@keelson/shared/runtime'
 import { createDeviceProbe } from './disks/index.ts'
 import { readGpuDetails } from './graphics.ts'
-import { readRecordedOutputs, replayRecordedOutputs } from './recording/answers.ts'
-import type { InventorySources } from './source-kinds.ts'
+import { readRecordedOutputs, replayRecordedOutputs } from './recording/recorded-outputs.ts'
+import type { InventorySources } from './source-types.ts'
 import { createSysReader } from './sysfs/index.ts'
 
 /** The sources of the live system ("/") or of a recorded tree. */

@@ -27,7 +27,7 @@ import {
 import { type Collector, createCollector } from './collector.ts'
 import { watchDiskNodes } from './disks/index.ts'
 import type { GuestUsage } from './guest-usage.ts'
-import type { InventorySources } from './source-kinds.ts'
+import type { InventorySources } from './source-types.ts'
 
 /** Sections that change while the node runs. */
 const LIVELY: readonly SectionName[] = ['disks', 'nics', 'os', 'health']

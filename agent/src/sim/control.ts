@@ -8,9 +8,9 @@ import { createConnection, createServer, type Socket } from 'node:net'
 import { join, relative } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type Code, KeelsonError } from '@keelson/shared/errors'
-import type { SimulatedNode, SimulatedNodeState } from './host.ts'
+import { isHardwareFault } from './hardware-faults.ts'
+import type { SimulatedNode, SimulatedNodeState } from './node.ts'
 import type { NodeCommand } from './options.ts'
-import { isHardwareFault } from './troubles.ts'
 
 /** What can be asked for. */
 export type ControlRequest =

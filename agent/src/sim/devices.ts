@@ -7,7 +7,7 @@ import type {
   PhysicalDisk,
 } from '@keelson/shared/model'
 import type { Rng } from '@keelson/shared/runtime'
-import type { ServerModel, ServerModelDisks } from './shapes.ts'
+import type { ServerModel, ServerModelDisks } from './server-models.ts'
 
 /** 0, 1, … up to `count` numbers. */
 export function range(count: number): number[] {

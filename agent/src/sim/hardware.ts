@@ -18,16 +18,16 @@ import type {
 import { NO_METRICS, SECTION_NAMES } from '@keelson/shared/model'
 import { type Rng, seededRng } from '@keelson/shared/runtime'
 import { range, serial, simulateDisks, simulateNics, simulatePci } from './devices.ts'
-import { simulateBmc, simulateDiskMetrics, simulateHealth } from './health.ts'
-import { simulateSensors } from './sensors.ts'
-import { DEFAULT_SERVER_MODELS, type ServerModel } from './shapes.ts'
 import {
   correctedErrors,
   gapsOf,
   type HardwareFault,
   withHardwareFaults,
   withWear,
-} from './troubles.ts'
+} from './hardware-faults.ts'
+import { simulateBmc, simulateDiskMetrics, simulateHealth } from './health.ts'
+import { simulateSensors } from './sensors.ts'
+import { DEFAULT_SERVER_MODELS, type ServerModel } from './server-models.ts'
 
 /** A simulated server. */
 export interface SimulatedHardware {

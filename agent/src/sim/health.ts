@@ -9,7 +9,7 @@ import type {
   NicFacts,
 } from '@keelson/shared/model'
 import type { Rng } from '@keelson/shared/runtime'
-import type { ServerModel } from './shapes.ts'
+import type { ServerModel } from './server-models.ts'
 
 /** The node's BMC. */
 export function simulateBmc({ vendor }: ServerModel, rng: Rng): BmcFacts {

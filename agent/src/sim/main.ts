@@ -1,6 +1,6 @@
 /** Entry point of keelson-sim-agent. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import type { SimulatedNodeState } from './host.ts'
+import type { SimulatedNodeState } from './node.ts'
 import { parseSimInvocation, SIM_HELP, type SimInvocation, type SimOptions } from './options.ts'
 
 /** A stop that takes longer is stuck. */

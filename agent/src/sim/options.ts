@@ -5,7 +5,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { LogLevel } from '@keelson/shared/logging'
 import { checkName, parseSize } from '@keelson/shared/model'
 import { checkServers, type Environment, parseLogLevel } from '../config/index.ts'
-import { HARDWARE_FAULTS, type HardwareFault } from './troubles.ts'
+import { HARDWARE_FAULTS, type HardwareFault } from './hardware-faults.ts'
 
 /** Commands for a single running node. */
 const NODE_COMMANDS = [

@@ -15,11 +15,11 @@ import {
 } from '../storage/pools/index.ts'
 import { sendControlRequest } from './control.ts'
 import { openPersistentFakeDisk } from './disk-file.ts'
-import { withSimulatedFill } from './guests.ts'
 import { simulateHardware } from './hardware.ts'
+import type { HardwareFault } from './hardware-faults.ts'
 import { parseSimInvocation, type SimOptions, simulatedNodeNames } from './options.ts'
 import { type Simulation, startSimulation } from './simulation.ts'
-import type { HardwareFault } from './troubles.ts'
+import { withSimulatedFill } from './volume-usage.ts'
 
 const MIB = 2 ** 20
 const GIB = 2 ** 30

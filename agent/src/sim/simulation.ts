@@ -8,7 +8,7 @@ import { readJoinToken } from '../connection/identity/index.ts'
 import { createFakeReplicationNetwork } from '../storage/drbd/index.ts'
 import { createFakeTransferNetwork } from '../storage/transfer/index.ts'
 import { type ControlServer, openControl } from './control.ts'
-import { createSimulatedNode, type SimulatedNode } from './host.ts'
+import { createSimulatedNode, type SimulatedNode } from './node.ts'
 import { type SimOptions, simulatedNodeNames } from './options.ts'
 
 /** What a simulation is given. */

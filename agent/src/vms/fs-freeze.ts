@@ -5,7 +5,7 @@
 
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { Environment } from '../reconcile/index.ts'
-import type { FirmwareStateStore } from './firmware.ts'
+import type { FirmwareStateStore } from './firmware-state.ts'
 import type { Libvirt } from './libvirt/index.ts'
 import type { VmRecordStore } from './records.ts'
 

@@ -2,7 +2,7 @@
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 import { type AffinityGuest, createCpuAffinity } from './cpu-affinity.ts'
-import type { FirmwareStateStore } from './firmware.ts'
+import type { FirmwareStateStore } from './firmware-state.ts'
 import type { TrackedVm } from './inspect.ts'
 import { oomScoresByPriority, setOomScore } from './oom.ts'
 import type { VmRecordStore } from './records.ts'

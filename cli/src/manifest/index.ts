@@ -1,5 +1,5 @@
 /** Declarative manifests: reads them, compares them with the cluster and applies them. */
-export * from './carry-out.ts'
+export * from './apply-plans.ts'
 export * from './compare.ts'
 export * from './merge.ts'
 export { withExactNames } from './namesakes.ts'

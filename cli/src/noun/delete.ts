@@ -18,7 +18,7 @@ import {
   waitFlags,
 } from '../verb/index.ts'
 import { withArticle } from './article.ts'
-import { chosenNames, runForEachResource, selectionFlags } from './choose.ts'
+import { chosenNames, runForEachResource, selectionFlags } from './select.ts'
 
 /** `delete`: by name, or by selector with confirmation. */
 export function deleteVerb<R extends ResourceName>(definition: Resource<R>): Verb {

@@ -13,7 +13,7 @@ import {
   waitFlags,
 } from '../verb/index.ts'
 import { withArticle } from './article.ts'
-import { getOne } from './choose.ts'
+import { getOne } from './select.ts'
 
 const HINT =
   '# Save to apply your changes, or leave the file unchanged to cancel. Removed fields are unset.\n'

@@ -12,7 +12,7 @@ import {
   parseLabel,
   type Verb,
 } from '../verb/index.ts'
-import { chosenNames, runForEachResource, selectionFlags } from './choose.ts'
+import { chosenNames, runForEachResource, selectionFlags } from './select.ts'
 
 /** `label`: sets labels and removes them. */
 export function labelVerb<R extends ResourceName>(definition: Resource<R>): Verb {

@@ -14,8 +14,8 @@ import {
   type Session,
   type Verb,
 } from '../verb/index.ts'
-import { getOne, listAll } from './choose.ts'
 import { watchResources } from './follow.ts'
+import { getOne, listAll } from './select.ts'
 import { sortItems } from './sort.ts'
 
 /** `list`: every page, or as many items as asked for; then their changes, if wanted. */

@@ -9,7 +9,7 @@ import { type Description, describe, type View } from '../output/index.ts'
 import { listJson, type Resource, subjectOf } from '../resource/index.ts'
 import { defineVerb, optionalArguments, type Session, type Verb } from '../verb/index.ts'
 import { withArticle } from './article.ts'
-import { chosenNames, getOne, selectionFlags } from './choose.ts'
+import { chosenNames, getOne, selectionFlags } from './select.ts'
 
 /** `show`: all there is to say about one, or about several. */
 export function showVerb<R extends ResourceName>(definition: Resource<R>): Verb {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { age, count, distinct, duration, exactSize, labels, size, until, yesNo } from './format.ts'
-import { enumLabel, upperCaseEnumLabel } from './words.ts'
+import { enumLabel, upperCaseEnumLabel } from './status-tone.ts'
 
 const NOW = Date.UTC(2026, 4, 1)
 const at = (seconds: number) => new Date(NOW + seconds * 1_000)

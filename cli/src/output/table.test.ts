@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import type { TextStream } from '../terminal/index.ts'
 import { describe as description } from './fields.ts'
+import { toneOf } from './status-tone.ts'
 import { noPaint, paintFor, printable } from './style.ts'
 import { type Column, createTable, plainTable, renderTable } from './table.ts'
-import { toneOf } from './words.ts'
 
 interface Disk {
   readonly name: string

@@ -7,8 +7,8 @@ import type { Gap, HardwareInventory, SectionName } from '@keelson/shared/model'
 import type { TalosResponses } from './client.ts'
 import { diskFacts } from './disks.ts'
 import { nicFacts } from './links.ts'
-import { cpuFacts, memoryFacts, osFacts, pciFacts, systemFacts } from './machine.ts'
 import { textOf } from './spec.ts'
+import { cpuFacts, memoryFacts, osFacts, pciFacts, systemFacts } from './system.ts'
 import type { TalosView } from './view.ts'
 
 /** When the query started and finished, in epoch milliseconds. */

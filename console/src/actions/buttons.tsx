@@ -2,8 +2,8 @@
 
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { toast } from '../components/index.ts'
 import { useIdentity, whyForbidden } from '../data/index.ts'
-import { toast } from '../parts/index.ts'
 import type { Action, Managed } from './action.ts'
 import { openAction } from './open.tsx'
 

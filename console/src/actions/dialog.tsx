@@ -1,10 +1,10 @@
 /** The dialog of an action on one or more resources: shows the dry run, then runs the action. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { CopyCommand, Dialog, State } from '../components/index.ts'
 import { type Named, refetchQueries } from '../data/index.ts'
 import { countWithNoun, percent } from '../format.ts'
 import { Fields } from '../forms/index.ts'
-import { CopyCommand, Dialog, State } from '../parts/index.ts'
-import { hrefOf } from '../words.ts'
+import { hrefOf } from '../status-labels.ts'
 import type { Action, Managed, Outcome } from './action.ts'
 import { useFormState } from './form-state.ts'
 import { runAll } from './outcomes.ts'

@@ -2,11 +2,11 @@
 import type { Event, ReadingSeries } from '@keelson/shared/model'
 import { getResourceReadings } from '@keelson/shared/web'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { currentRoute, setQuery } from '../address.ts'
+import { QueryView, Section } from '../components/index.ts'
 import { useEvents, useQuery } from '../data/index.ts'
 import { clock, formatDateTime, humanizeName } from '../format.ts'
-import { QueryView, Section } from '../parts/index.ts'
-import { type ChartDefinition, chartDefinitionsOf, type Subject } from './measured.ts'
+import { currentRoute, setQuery } from '../route.ts'
+import { type ChartDefinition, chartDefinitionsOf, type Subject } from './chart-definitions.ts'
 import type { Plot } from './plot.ts'
 
 interface Period {

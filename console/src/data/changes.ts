@@ -1,7 +1,7 @@
 /** Follows the coordinator's change stream across failovers, sleep and expired sessions. */
 import { ApiCallError, CODE, follow, watchChanges } from '@keelson/shared/web'
-import { invalidateQueries } from './answers.ts'
 import { connection } from './connection.ts'
+import { invalidateQueries } from './queries.ts'
 
 /** Each attempt of a signed-out page is a denial in the audit log. */
 const RETRY_MS = { first: 500, longest: 5_000, longestSignedOut: 3_600_000 }

@@ -8,7 +8,7 @@ import {
   summarizeNodes,
   verifyGuarantees,
 } from '@keelson/shared/web'
-import { mapQueryResult, useQuery } from './answers.ts'
+import { mapQueryResult, useQuery } from './queries.ts'
 
 const GIB = 2 ** 30
 const FLAVORS = [

@@ -1,6 +1,6 @@
 /** The signed-in user and their permissions, which pages check before offering an action. */
 import { type GetIdentityResponse, getIdentity } from '@keelson/shared/web'
-import { type QueryResult, useQuery } from './answers.ts'
+import { type QueryResult, useQuery } from './queries.ts'
 
 /** The user. */
 export function useIdentity(): QueryResult<GetIdentityResponse> {

@@ -1,7 +1,7 @@
 /** Fetches the rows of a long list in pages, around the visible range. */
 import type { Method } from '@keelson/shared/web'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { type QueryDependencies, type QueryResult, useQuery } from './answers.ts'
+import { type QueryDependencies, type QueryResult, useQuery } from './queries.ts'
 
 /** What every List request takes. */
 export interface PagedListRequest {

@@ -4,11 +4,11 @@
  */
 
 import type { NodeSummary } from '@keelson/shared/model'
-import { routeHref } from '../address.ts'
+import { Bar, CopyCommand, QueryView, Section, State } from '../components/index.ts'
 import { useFailureImpact, useRacks, useRemainingCapacity } from '../data/index.ts'
 import { count, percent } from '../format.ts'
-import { Bar, CopyCommand, QueryView, Section, State } from '../parts/index.ts'
-import { lossState, nodeState, stopCount } from '../words.ts'
+import { routeHref } from '../route.ts'
+import { lossState, nodeState, stopCount } from '../status-labels.ts'
 import { WhatIf } from './what-if.tsx'
 
 /** Above this count, only nodes whose failure would cause an outage are shown. */

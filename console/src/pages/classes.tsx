@@ -2,7 +2,7 @@
 import { getStorageClass, listStorageClasses } from '@keelson/shared/web'
 import { CLASS_ACTIONS, CREATE_CLASS } from '../actions/index.ts'
 import { diskLimits, humanizeName } from '../format.ts'
-import { resourcePage } from './listed/index.ts'
+import { resourcePage } from './resource-list/index.ts'
 
 export const Classes = resourcePage({
   page: 'classes',

@@ -3,9 +3,9 @@ import type { CaCertificate, CaStage, CaStatus } from '@keelson/shared/model'
 import { getCaStatus } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { ActionButtons, NEW_RESOURCE, RETIRE_CA, REVOKE_NODE, ROTATE_CA } from '../actions/index.ts'
+import { type Column, Facts, QueryView, Section, Table } from '../components/index.ts'
 import { useQuery } from '../data/index.ts'
 import { formatDateTime } from '../format.ts'
-import { type Column, Facts, QueryView, Section, Table } from '../parts/index.ts'
 
 const STAGES: Readonly<Record<CaStage, string>> = {
   Stable: 'None in progress',

@@ -3,10 +3,10 @@ import type { ClusterStatus, CoordinatorMember, StoreMember } from '@keelson/sha
 import { getClusterStatus } from '@keelson/shared/web'
 import type { ComponentChildren, JSX } from 'preact'
 import { ActionButtons, FORGET_COORDINATOR } from '../actions/index.ts'
-import { routeHref } from '../address.ts'
+import { type Column, CopyCommand, QueryView, Section, State, Table } from '../components/index.ts'
 import { useQuery } from '../data/index.ts'
 import { bytes } from '../format.ts'
-import { type Column, CopyCommand, QueryView, Section, State, Table } from '../parts/index.ts'
+import { routeHref } from '../route.ts'
 
 /** Coordinators come and go without a change to any record. */
 const REFRESH_MS = 3_000

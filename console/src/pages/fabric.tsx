@@ -2,10 +2,10 @@
 import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
 import { summarizeNodes } from '@keelson/shared/web'
 import type { ComponentChildren } from 'preact'
-import { type HashRoute, routeHref, setQuery } from '../address.ts'
+import { CopyCommand, QueryView, Section, State } from '../components/index.ts'
 import { useQuery, useRacks } from '../data/index.ts'
 import { countWithNoun } from '../format.ts'
-import { CopyCommand, QueryView, Section, State } from '../parts/index.ts'
+import { type HashRoute, routeHref, setQuery } from '../route.ts'
 import { type Attachment, fabricOf, GroupCard, useWiring } from './fabric/index.ts'
 
 export function FabricPage({ query }: HashRoute) {

@@ -9,10 +9,10 @@ import {
   IMAGE_ACTIONS,
   NEW_RESOURCE,
 } from '../actions/index.ts'
+import { Facts, Section } from '../components/index.ts'
 import { ago, bytes } from '../format.ts'
-import { Facts, Section } from '../parts/index.ts'
-import type { StatusLabel } from '../words.ts'
-import { resourcePage } from './listed/index.ts'
+import type { StatusLabel } from '../status-labels.ts'
+import { resourcePage } from './resource-list/index.ts'
 
 const PHASES: Readonly<Record<Image['status']['phase'], StatusLabel>> = {
   Pending: ['work', 'Importing'],

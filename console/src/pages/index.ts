@@ -1,6 +1,6 @@
 /** The console's pages. All but the overview are loaded on first use. */
-import { lazy, type Page } from '../parts/index.ts'
-import { SUBJECT_PAGES } from '../words.ts'
+import { lazy, type Page } from '../components/index.ts'
+import { SUBJECT_PAGES } from '../status-labels.ts'
 import { NETWORK_PAGES } from './networks/index.ts'
 import { Overview } from './overview.tsx'
 
@@ -52,7 +52,7 @@ export const PAGES: readonly Page[] = [
     subjects: ['node', 'pool', 'disk'],
     title: 'Nodes',
     key: 'h',
-    view: lazy(async () => (await import('./host.tsx')).NodePage),
+    view: lazy(async () => (await import('./node.tsx')).NodePage),
     needs: 'GetNode',
     within: 'racks',
     icon: '',
@@ -62,7 +62,7 @@ export const PAGES: readonly Page[] = [
     subjects: ['vm'],
     title: 'VMs',
     key: 'm',
-    view: lazy(async () => (await import('./machines.tsx')).Vms),
+    view: lazy(async () => (await import('./vms.tsx')).Vms),
     needs: 'ListVirtualMachines',
     icon: 'M2 3h12v8H2zM6 14h4M8 11v3',
   },

@@ -3,10 +3,10 @@
  */
 import type { BundleComponent, ComponentState, Violation } from '@keelson/shared/model'
 import { listBundleComponents, verifyCluster } from '@keelson/shared/web'
+import { CopyCommand, QueryView, Section, State, Subject, Table } from '../components/index.ts'
 import { mapQueryResult, useQuery } from '../data/index.ts'
 import { countWithNoun } from '../format.ts'
-import { CopyCommand, QueryView, Section, State, Subject, Table } from '../parts/index.ts'
-import type { StatusLabel } from '../words.ts'
+import type { StatusLabel } from '../status-labels.ts'
 
 /** What the Kubernetes layer reports when one side has what the other lacks. */
 const DISAGREEMENT = 'kubernetes-agrees'

@@ -2,10 +2,10 @@
 import { type Node, RACK_LABEL } from '@keelson/shared/model'
 import { getNode, listNodes } from '@keelson/shared/web'
 import { NODE_ACTIONS } from '../actions/index.ts'
-import { routeHref } from '../address.ts'
 import { bytes } from '../format.ts'
-import type { StatusLabel } from '../words.ts'
-import { Conditions, resourcePage } from './listed/index.ts'
+import { routeHref } from '../route.ts'
+import type { StatusLabel } from '../status-labels.ts'
+import { Conditions, resourcePage } from './resource-list/index.ts'
 
 function stateOf({ spec, status }: Node): StatusLabel {
   if (status.phase === 'Offline') return ['bad', 'Offline']

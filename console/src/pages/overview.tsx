@@ -1,7 +1,7 @@
 /** The overview page: risks, findings, running work, remaining capacity and failure tolerance. */
 
+import { Events, lazy, Section } from '../components/index.ts'
 import { useEvents, useStatus } from '../data/index.ts'
-import { Events, lazy, Section } from '../parts/index.ts'
 import {
   Losses,
   RackMap,
@@ -11,7 +11,7 @@ import {
   UrgentFindings,
 } from './overview/index.ts'
 
-const FirstSteps = lazy<object>(async () => (await import('./machine/index.ts')).FirstSteps)
+const FirstSteps = lazy<object>(async () => (await import('./vm/index.ts')).FirstSteps)
 
 export function Overview() {
   const counts = useStatus().value?.counts

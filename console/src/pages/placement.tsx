@@ -9,9 +9,9 @@ import {
   explainVolume,
   type Method,
 } from '@keelson/shared/web'
-import { type HashRoute, routeHref, setQuery } from '../address.ts'
+import { CopyCommand, QueryView, usePageKeys } from '../components/index.ts'
 import { useQuery, useRacks } from '../data/index.ts'
-import { CopyCommand, QueryView, usePageKeys } from '../parts/index.ts'
+import { type HashRoute, routeHref, setQuery } from '../route.ts'
 import { type Candidate, FilterMatrix, Ranking, Verdict } from './explain/index.ts'
 
 const GIB = 2 ** 30

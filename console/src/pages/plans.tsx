@@ -1,6 +1,7 @@
 /** The page for reviewing and approving drain and rebalance plans. */
-import { type HashRoute, routeHref, setQuery } from '../address.ts'
-import { CopyCommand } from '../parts/index.ts'
+
+import { CopyCommand } from '../components/index.ts'
+import { type HashRoute, routeHref, setQuery } from '../route.ts'
 import { Drain, Rebalance } from './plan/index.ts'
 
 const SPEEDS_MIB = [100, 300, 1000]

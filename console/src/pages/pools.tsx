@@ -3,8 +3,8 @@ import { hasUnsavedKey, isLocked, type StoragePool } from '@keelson/shared/model
 import { getStoragePool, listStoragePools } from '@keelson/shared/web'
 import { CREATE_POOL, formatLabels, POOL_ACTIONS, poolRequest } from '../actions/index.ts'
 import { bytes } from '../format.ts'
-import { type StatusLabel, VOLUME_PHASES } from '../words.ts'
-import { Conditions, resourcePage } from './listed/index.ts'
+import { type StatusLabel, VOLUME_PHASES } from '../status-labels.ts'
+import { Conditions, resourcePage } from './resource-list/index.ts'
 
 /** A pool's own name is unique only on its node. */
 const withNode = (pool: StoragePool): StoragePool => ({

@@ -4,11 +4,11 @@
 
 import { byName, type DomainSummary, type GuaranteeCheck } from '@keelson/shared/model'
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { type HashRoute, setQuery } from '../address.ts'
+import { CopyCommand, Glyph, QueryView, usePageKeys } from '../components/index.ts'
 import { useFailureImpact, useRacks } from '../data/index.ts'
 import { countWithNoun } from '../format.ts'
-import { CopyCommand, Glyph, QueryView, usePageKeys } from '../parts/index.ts'
-import { stopCount } from '../words.ts'
+import { type HashRoute, setQuery } from '../route.ts'
+import { stopCount } from '../status-labels.ts'
 import {
   COLOURINGS,
   type Colouring,

@@ -3,8 +3,8 @@ import type { Setting } from '@keelson/shared/model'
 import { callApi, getSettings, updateSettings } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { type Action, ActionButtons } from '../actions/index.ts'
+import { type Column, CopyCommand, QueryView, Section, Table } from '../components/index.ts'
 import { type Named, useQuery } from '../data/index.ts'
-import { type Column, CopyCommand, QueryView, Section, Table } from '../parts/index.ts'
 
 type Row = Setting & Named
 

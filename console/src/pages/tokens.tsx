@@ -10,9 +10,9 @@ import {
   REVOKE_JOIN_TOKEN,
   REVOKE_TOKEN,
 } from '../actions/index.ts'
+import { type Column, CopyCommand, QueryView, Section, Table } from '../components/index.ts'
 import { useQuery } from '../data/index.ts'
 import { formatDateTime } from '../format.ts'
-import { type Column, CopyCommand, QueryView, Section, Table } from '../parts/index.ts'
 import { ClusterCa } from './cluster-ca.tsx'
 
 function typeOf({ oidcSubject, parentId }: UserToken): string {

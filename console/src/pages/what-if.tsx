@@ -1,11 +1,11 @@
 /** Simulates the loss of a rack or node on a copy of the cluster state. */
 import { type Impact, type ImpactKind, RACK_LABEL, type WhatIfResult } from '@keelson/shared/model'
 import { whatIf } from '@keelson/shared/web'
-import { routeHref, setQuery, useRoute } from '../address.ts'
+import { Bar, CopyCommand, Glyph, QueryView, Section, Subject, Table } from '../components/index.ts'
 import { useQuery, useRacks } from '../data/index.ts'
 import { bytes, count, countWithNoun } from '../format.ts'
-import { Bar, CopyCommand, Glyph, QueryView, Section, Subject, Table } from '../parts/index.ts'
-import type { StatusLabel } from '../words.ts'
+import { routeHref, setQuery, useRoute } from '../route.ts'
+import type { StatusLabel } from '../status-labels.ts'
 
 /** The worst first. */
 const IMPACTS: Readonly<Record<ImpactKind, StatusLabel>> = {

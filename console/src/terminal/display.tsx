@@ -1,6 +1,6 @@
 /** A VM's graphical console, in a dialog. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { CopyCommand, Dialog } from '../parts/index.ts'
+import { CopyCommand, Dialog } from '../components/index.ts'
 import { describeFailure } from './relay.ts'
 import type { Viewer } from './vnc.ts'
 

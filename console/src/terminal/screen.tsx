@@ -2,8 +2,8 @@
 import type { VirtualMachine } from '@keelson/shared/model'
 import { captureScreen } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
+import { Section } from '../components/index.ts'
 import { useIdentity, useQuery, whyForbidden } from '../data/index.ts'
-import { Section } from '../parts/index.ts'
 import { DisplayDialog } from './display.tsx'
 import { TerminalDialog } from './terminal.tsx'
 

@@ -1,7 +1,7 @@
 /** A VM's serial console, in a dialog. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { CopyCommand, Dialog } from '../parts/index.ts'
-import { openSerialSession, type SerialSession } from './seat.ts'
+import { CopyCommand, Dialog } from '../components/index.ts'
+import { openSerialSession, type SerialSession } from './serial-session.ts'
 import type { PageTerminal } from './tty.ts'
 
 type State = { readonly is: 'Opening' | 'Open' } | { readonly is: 'Over'; readonly why: string }

@@ -15,9 +15,9 @@ import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceMethods, UnaryHandler } from '@keelson/shared/grpc'
 import type { PlacementReport } from '@keelson/shared/model'
 import { createKeyedQueue } from '@keelson/shared/runtime'
-import { createScratchPipeline } from '../commit/index.ts'
 import { checkLength, refuseField } from '../kinds/index.ts'
-import { requireReadAccess, rpcMethodName } from './access.ts'
+import { createScratchPipeline } from '../store/commit/index.ts'
+import { requireReadAccess, rpcMethodName } from './authorization.ts'
 import type { CurrentTerm } from './term.ts'
 
 /** Services with their handlers, behind the rules for tenants. */

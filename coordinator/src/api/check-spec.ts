@@ -6,7 +6,7 @@ import { expandEnumNames, findFieldProblem, typeOf } from '@keelson/shared/field
 import type { UnaryHandler } from '@keelson/shared/grpc'
 import type { ObjectMeta } from '@keelson/shared/model'
 import { canonicalSpec, findResource, refuseField, requireFound } from '../kinds/index.ts'
-import { requireReadAccess } from './access.ts'
+import { requireReadAccess } from './authorization.ts'
 import { callerOf, presentMessage, resolveSpec } from './names/index.ts'
 import type { CurrentTerm } from './term.ts'
 

@@ -7,7 +7,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import type { ObjectMeta } from '@keelson/shared/model'
 import { findResource } from '../kinds/index.ts'
-import { authorizeMutation } from './changing.ts'
+import { authorizeMutation } from './mutation.ts'
 import { ROLE_LABEL_PREFIXES } from './roles.ts'
 import type { CurrentTerm } from './term.ts'
 

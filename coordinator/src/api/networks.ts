@@ -18,9 +18,9 @@ import {
   tracePackets,
 } from '../kinds/index.ts'
 import type { Port } from '../state/index.ts'
-import { requireReadAccess } from './access.ts'
-import { authorizeMutation } from './changing.ts'
+import { requireReadAccess } from './authorization.ts'
 import { decodeToken, encodeToken, pageSize } from './listing/index.ts'
+import { authorizeMutation } from './mutation.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from './resource.ts'
 import { visibleTraceSteps } from './tenancy/trace.ts'
 import type { CurrentTerm } from './term.ts'

@@ -18,7 +18,6 @@ import {
   type ObjectMeta,
   parseSelector,
 } from '@keelson/shared/model'
-import type { Committed } from '../commit/index.ts'
 import {
   type AnyResource,
   admitNamed,
@@ -30,9 +29,10 @@ import {
   requireFound,
 } from '../kinds/index.ts'
 import type { ReadonlyTable, RecordKind, RecordTypes } from '../state/index.ts'
-import { requireReadAccess } from './access.ts'
-import { authorizeMutation } from './changing.ts'
+import type { Committed } from '../store/commit/index.ts'
+import { requireReadAccess } from './authorization.ts'
 import { pageOf, parseListQuery, watch } from './listing/index.ts'
+import { authorizeMutation } from './mutation.ts'
 import { presentWatchStep } from './present.ts'
 import type { CurrentTerm, Term } from './term.ts'
 

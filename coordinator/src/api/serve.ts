@@ -20,9 +20,8 @@ import {
 import { contractOf } from '@keelson/shared/contract'
 import type { Server } from '@keelson/shared/grpc'
 import type { UserIdentity } from '@keelson/shared/pki'
-import type { RunPlacementQuery } from '../aside/index.ts'
 import { KINDS, type ProfileLibrary } from '../kinds/index.ts'
-import { rpcMethodName } from './access.ts'
+import type { RunPlacementQuery } from '../server/placement-worker/index.ts'
 import {
   AGENT_SERVICE,
   type AgentApiOptions,
@@ -32,6 +31,7 @@ import {
 } from './agents/index.ts'
 import { appHandlers, layerHandlers } from './apps/index.ts'
 import { auditHandlers } from './audit/index.ts'
+import { rpcMethodName } from './authorization.ts'
 import { checkChangesHandler, type Services } from './check-changes.ts'
 import { checkSpecHandler } from './check-spec.ts'
 import {
@@ -43,7 +43,7 @@ import {
   operationHandlers,
   settingHandlers,
 } from './cluster/index.ts'
-import { withDurableNotFound } from './durable.ts'
+import { withDurableNotFound } from './durable-not-found.ts'
 import { type Health, serveHealth } from './health.ts'
 import { labelHandlers } from './labels.ts'
 import { withScopedNames } from './names/index.ts'
@@ -58,9 +58,9 @@ import {
   nodeHandlers,
 } from './nodes/index.ts'
 import { placementHandlers } from './placement/index.ts'
+import { withQuotaReclaim } from './quota-reclaim.ts'
 import { serveReflection } from './reflection.ts'
 import { resourceHandlers } from './resource.ts'
-import { withQuotaReclaim } from './returned-quota.ts'
 import { isOfferedInConsole } from './roles.ts'
 import {
   backupHandlers,

@@ -6,7 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { isWithin } from '@keelson/shared/model'
 import { usageRows } from '../kinds/index.ts'
-import { requireReadAccess } from './access.ts'
+import { requireReadAccess } from './authorization.ts'
 import { decodeToken, encodeToken, pageSize } from './listing/index.ts'
 import type { CurrentTerm } from './term.ts'
 

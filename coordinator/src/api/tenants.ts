@@ -10,7 +10,7 @@ import {
   checkTenantName,
   tenants,
 } from '../kinds/index.ts'
-import { authorizeMutation } from './changing.ts'
+import { authorizeMutation } from './mutation.ts'
 import { presentCommitted, resourceHandlers } from './resource.ts'
 import { tenantUsageHandlers } from './tenant-usage.ts'
 import type { CurrentTerm } from './term.ts'

@@ -4,15 +4,15 @@
  * answers UNAVAILABLE.
  */
 import type { CallContext } from '@keelson/shared/grpc'
-import type { AuditLog } from '../audit/index.ts'
-import type { Pipeline } from '../commit/index.ts'
 import type { Controllers } from '../controllers/index.ts'
-import type { Dispatcher } from '../dispatch/index.ts'
 import type { Admission } from '../kinds/index.ts'
-import type { LayerConnections } from '../layer/index.ts'
-import type { PowerControl } from '../power/index.ts'
+import type { Dispatcher } from '../nodes/dispatch/index.ts'
+import type { PowerControl } from '../nodes/power/index.ts'
 import type { StateView } from '../state/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 import type { Store } from '../store/index.ts'
+import type { AuditLog } from '../telemetry/audit/index.ts'
+import type { LayerConnections } from './kubernetes-client/index.ts'
 
 /** Everything of one term. */
 export interface Term {

@@ -1,7 +1,7 @@
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { createAdmission, createPipeline, loadState } from '../commit/index.ts'
+import { createAdmission, createPipeline, loadState } from '../store/commit/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import { convergedReport, createStamps, initializeCluster, populate } from '../testing/index.ts'
 import { expireAttachments } from './attachments.ts'

@@ -1,9 +1,9 @@
 /** Controller that ends expired dual-primary attachments and finishes deferred detaches. */
 import { isDetaching, type Volume } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import type { Pipeline } from '../commit/index.ts'
 import { type Admission, expiredAttachment } from '../kinds/index.ts'
 import { createSelection } from '../state/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */

@@ -1,6 +1,7 @@
 /** Drives target scans, backups, verifications, restores and the cleanup of their snapshots. */
-import type { Change, Pipeline } from '../commit/index.ts'
+
 import { type Admission, activeBackups, volumesToSweep } from '../kinds/index.ts'
+import type { Change, Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** What the controller needs. */

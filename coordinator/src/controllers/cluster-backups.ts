@@ -1,8 +1,8 @@
 /** Uploads the cluster state for the schedules that wait for it. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { Schedule } from '@keelson/shared/model'
-import { uploadClusterBackup } from '../cluster-backups/index.ts'
 import { awaitsClusterBackup, type CommandFields, requireFound } from '../kinds/index.ts'
+import { uploadClusterBackup } from '../store/cluster-backups/index.ts'
 import type { Store } from '../store/index.ts'
 import type { ScheduleDeps } from './schedules.ts'
 

@@ -3,9 +3,9 @@ import { type GuaranteeMode, NO_RULES, RACK_LABEL } from '@keelson/shared/model'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { afterEach, describe, expect, it } from 'vitest'
-import { createAdmission, createPipeline } from '../commit/index.ts'
 import type { Command, NodePresence } from '../kinds/index.ts'
 import { createClusterState } from '../state/index.ts'
+import { createAdmission, createPipeline } from '../store/commit/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import {
   convergedEngineReport,

@@ -1,7 +1,7 @@
 /** Controller that drains pools on failing disks and removes old disk tasks. */
 import type { Clock } from '@keelson/shared/runtime'
-import type { Pipeline } from '../commit/index.ts'
 import { type Admission, expiredDiskTasks, poolsToDrain } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, isolate, submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */

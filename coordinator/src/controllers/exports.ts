@@ -1,7 +1,7 @@
 /** Controller that advances volume exports. */
 import type { Clock } from '@keelson/shared/runtime'
-import type { Pipeline } from '../commit/index.ts'
 import type { Admission } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
 
 interface ExportDeps extends IsolationDeps {

@@ -1,14 +1,14 @@
 /** Controller that checks nodes against their hardware profiles, and the disk health of pools. */
 import type { Clock } from '@keelson/shared/runtime'
-import type { Pipeline } from '../commit/index.ts'
 import {
   type Admission,
   isConformanceStale,
   isPoolHealthStale,
   nodesToRecheck,
 } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
+import { findInBatches } from './batching.ts'
 import { type IsolationDeps, inspect, submitInBatches } from './isolation.ts'
-import { findInBatches } from './turns.ts'
 
 /** What the controller needs. */
 export interface HardwareDeps extends IsolationDeps {

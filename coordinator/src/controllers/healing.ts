@@ -1,6 +1,5 @@
 /** Controller that replaces the replicas of long-offline nodes and removes lost nodes. */
 import type { Clock } from '@keelson/shared/runtime'
-import type { Pipeline } from '../commit/index.ts'
 import {
   type Admission,
   isHealingConditionStale,
@@ -9,8 +8,9 @@ import {
   underReplicatedVolumes,
   whyNotHealing,
 } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
+import { createRoundRobin } from './batching.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
-import { createRoundRobin } from './turns.ts'
 
 /** What the controller needs. */
 export interface HealingDeps extends IsolationDeps {

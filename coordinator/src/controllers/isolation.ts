@@ -1,8 +1,8 @@
 /** Keeps a record that a controller cannot process from blocking the other records. */
 import { errorChain } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
-import type { Pipeline } from '../commit/index.ts'
 import type { Command } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 
 /** What isolation needs from a controller's parts. */
 export interface IsolationDeps {

@@ -1,7 +1,7 @@
 /** Controller that marks nodes Offline when their heartbeats stop. */
 import type { Clock } from '@keelson/shared/runtime'
-import type { Pipeline } from '../commit/index.ts'
 import { type Admission, type NodePresence, SETTINGS } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 
 /** What the controller needs. */
 export interface LivenessDeps {

@@ -1,6 +1,7 @@
 /** Controller that removes the records of data in lost pools. */
-import type { Pipeline } from '../commit/index.ts'
+
 import { type Admission, lostPools } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** What the controller needs. */

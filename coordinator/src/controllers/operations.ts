@@ -1,8 +1,9 @@
 /** Controller that advances long-running operations. */
-import type { Pipeline } from '../commit/index.ts'
+
 import { type Admission, steppedOperations } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
+import { createRoundRobin } from './batching.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
-import { createRoundRobin } from './turns.ts'
 
 /** Operations checked per pass; a node failure may cause thousands. */
 const AT_ONCE = 500

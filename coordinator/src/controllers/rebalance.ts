@@ -1,6 +1,7 @@
 /** Controller that executes rebalance and drain plans. */
-import type { Pipeline } from '../commit/index.ts'
+
 import { type Admission, isActive } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** What the controller needs. */

@@ -1,7 +1,8 @@
 /** Controller that lets VMs start again after a cluster restore. */
-import type { Pipeline } from '../commit/index.ts'
+
 import type { Admission } from '../kinds/index.ts'
 import { awaitedNodes, heldVms } from '../state/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** What the controller needs. */

@@ -1,7 +1,7 @@
 /** Controller for the DRBD resync queue. Resync speeds are kept only in memory. */
 import type { Resync } from '@keelson/shared/model'
-import type { Pipeline } from '../commit/index.ts'
 import { type Admission, type QueuedResync, resyncQueue, staleResyncWaits } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 
 /** What the controller needs. */
 export interface ResyncDeps {

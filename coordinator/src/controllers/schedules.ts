@@ -1,8 +1,8 @@
 /** Advances the runs of schedules, and deletes the scratch volumes of restore tests. */
 import { isRestoring } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
-import type { Pipeline } from '../commit/index.ts'
 import { type Admission, isScheduleActive, unusedScratchVolumes } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
 
 /** What the controller needs. */

@@ -1,8 +1,8 @@
 /** Controllers that create missing tenant records and record tenant usage. */
 import type { ObjectMeta } from '@keelson/shared/model'
-import type { Pipeline } from '../commit/index.ts'
 import { type Admission, countedTenants, missingTenants } from '../kinds/index.ts'
 import { type RecordKind, type StateView, storedSchemaVersions } from '../state/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, submitInBatches } from './isolation.ts'
 
 /** What the controller needs. */

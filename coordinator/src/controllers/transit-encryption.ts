@@ -1,6 +1,7 @@
 /** Controller that rolls out WireGuard encryption between nodes. */
-import type { Pipeline } from '../commit/index.ts'
+
 import type { Admission } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
 
 interface Parts {
   readonly pipeline: Pipeline

@@ -1,9 +1,9 @@
 /** Controller that refreshes the phases and placement compliance of volumes. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Pipeline } from '../commit/index.ts'
 import { type Admission, misplacedTiebreaker, needsRefresh } from '../kinds/index.ts'
+import type { Pipeline } from '../store/commit/index.ts'
+import { createRoundRobin } from './batching.ts'
 import { type IsolationDeps, inspect, isolate, submitInBatches } from './isolation.ts'
-import { createRoundRobin } from './turns.ts'
 
 /** What the controller needs. */
 export interface VolumeStateDeps extends IsolationDeps {

@@ -7,14 +7,14 @@ import type {
   VolumeSpec,
 } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'
-import { planDisks } from './disk/plan.ts'
+import { admitTenantSpec } from './cluster/tenant/admit.ts'
 import type { AnyResource } from './kind.ts'
-import { admitNetworkSpec } from './network/index.ts'
-import { admitPoolSpec } from './pool/admit.ts'
-import { admitVolumeSpec } from './replica/admit.ts'
-import { admitTenantSpec } from './tenant/admit.ts'
-import { admitVmSpec } from './vm/admit.ts'
-import { completeVmSpec } from './vm/complete.ts'
+import { admitNetworkSpec } from './networks/network/index.ts'
+import { planDisks } from './storage/disk/plan.ts'
+import { admitPoolSpec } from './storage/pool/admit.ts'
+import { admitVolumeSpec } from './storage/replica/admit.ts'
+import { admitVmSpec } from './vms/vm/admit.ts'
+import { completeVmSpec } from './vms/vm/spec-defaults.ts'
 
 type Canonicalise = (spec: never, name: string, state: StateView) => object
 

@@ -3,15 +3,15 @@
 import { KeelsonError, suggestion } from '@keelson/shared/errors'
 import { checkLabels, type ObjectMeta } from '@keelson/shared/model'
 import { createDraft, type ReadonlyTable, type StateView } from '../state/index.ts'
+import { decideUpdateNode } from './cluster/node/node.ts'
 import type { CommandOf, Decision, Labels } from './common/command.ts'
 import { checkVersion, requireFound } from './common/lookup.ts'
 import { refusePrecondition } from './common/refuse.ts'
 import { isScratchVolume } from './common/scratch-volume.ts'
 import type { AnyResource } from './kind.ts'
-import { decideUpdateNode } from './node/node.ts'
 import { KINDS } from './registry.ts'
-import { decideUpdateVirtualMachine } from './vm/change.ts'
-import { findVmSnapshot, volumeSnapshotsOf } from './vm-snapshot/status.ts'
+import { decideUpdateVirtualMachine } from './vms/vm/update.ts'
+import { findVmSnapshot, volumeSnapshotsOf } from './vms/vm-snapshot/status.ts'
 
 declare module './common/command.ts' {
   interface Commands {

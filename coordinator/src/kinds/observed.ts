@@ -10,11 +10,11 @@ import type { ObservedState } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../state/index.ts'
 import { recordItems } from './assignments/index.ts'
 import type { CommandOf, Decision } from './common/command.ts'
-import { recordDiskTask } from './disk/task.ts'
-import { recordPool } from './pool/report.ts'
-import { recordIoSuspension } from './snapshot/moment.ts'
-import { recordSnapshot } from './snapshot/report.ts'
-import { recordReplica } from './volume/report.ts'
+import { recordDiskTask } from './storage/disk/task.ts'
+import { recordPool } from './storage/pool/report.ts'
+import { recordIoSuspension } from './storage/snapshot/consistency-group.ts'
+import { recordSnapshot } from './storage/snapshot/report.ts'
+import { recordReplica } from './storage/volume/report.ts'
 
 declare module './common/command.ts' {
   interface Commands {

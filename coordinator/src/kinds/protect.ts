@@ -3,7 +3,7 @@ import { createDraft, type StateView } from '../state/index.ts'
 import type { CommandOf, Decision } from './common/command.ts'
 import { findVm, findVolume, refuseStillDeleting } from './common/lookup.ts'
 import { refusePrecondition } from './common/refuse.ts'
-import { isImageCopy } from './image-copy/index.ts'
+import { isImageCopy } from './storage/image-copy/index.ts'
 
 declare module './common/command.ts' {
   interface Commands {

@@ -1,6 +1,6 @@
 import type { OperationWait } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { operationTroubles } from '../findings/operations.ts'
+import { operationTroubles } from '../telemetry/findings/operations.ts'
 import { type ModelCluster, prepareCluster } from '../testing/operations/index.ts'
 
 const MOVE = 'volume move v --from a --to d'

@@ -8,6 +8,7 @@ import type {
   VolumeDemand,
 } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
+import { chooseWithinGuarantees } from './enforce-guarantees.ts'
 import {
   createNodeEvaluator,
   createPoolEvaluator,
@@ -17,9 +18,8 @@ import {
   whyNot,
 } from './explain/index.ts'
 import type { Fleet, PlacementChoice } from './fleet/index.ts'
-import { chooseWithinGuarantees } from './keep-guarantees.ts'
 import { compileVm, compileVolume } from './rules/index.ts'
-import { createTiebreakerChooser } from './tie-breaker.ts'
+import { createTiebreakerChooser } from './tiebreaker.ts'
 import { demandOfVm, demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 
 /** How much is explained. */

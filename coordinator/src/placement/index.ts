@@ -3,16 +3,15 @@
  * Pure and deterministic.
  */
 export * from './balance/index.ts'
-export * from './contract.ts'
 export * from './explain/index.ts'
 export * from './explanation.ts'
+export * from './failover-nodes.ts'
 export {
   assignStandbys,
   breachesOfChoice,
   type GuaranteeBreach,
   verifyLoss,
 } from './guarantee/index.ts'
-export { type BrokenRule, brokenVolumeRules } from './judge-volume.ts'
 export {
   findVolumePlaces,
   placeVm,
@@ -20,8 +19,8 @@ export {
   placeVolume,
   type VmToPlace,
 } from './place.ts'
-export { brokenRules, checkRules, rescheduleVm, rescheduleVmOn } from './place-again.ts'
 export * from './policy/index.ts'
+export { brokenRules, checkRules, rescheduleVm, rescheduleVmOn } from './reschedule.ts'
 export {
   type AffinitySubject,
   type CompiledVm,
@@ -44,8 +43,8 @@ export {
   whyMtuTooLarge,
   whyUnreachable,
 } from './rules/index.ts'
-export * from './standbys.ts'
-export { betterTiebreaker, placeTiebreaker } from './tie-breaker.ts'
+export { betterTiebreaker, placeTiebreaker } from './tiebreaker.ts'
+export * from './types.ts'
 export {
   bridgeNamed,
   bridgeTo,
@@ -61,6 +60,7 @@ export {
   provisionableBytes,
   reservationFor,
 } from './view/index.ts'
+export { type BrokenRule, brokenVolumeRules } from './volume-compliance.ts'
 export * from './warnings.ts'
 export {
   type CapacityQuery,

@@ -3,8 +3,8 @@ import { NO_RULES, RACK_LABEL, type VolumeDemand } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createClusterState, type StateView } from '../state/index.ts'
-import type { PoolLocation, VolumePlacement } from './contract.ts'
 import { placeVolume } from './place.ts'
+import type { PoolLocation, VolumePlacement } from './types.ts'
 
 const GIB = 2 ** 30
 

@@ -11,17 +11,10 @@ import type {
 import type { StateView } from '../state/index.ts'
 import { placeBatch } from './batch/index.ts'
 import { applyChoice, type Chooser, createChooser } from './choose/index.ts'
-import type {
-  PlacementSubject,
-  PlaceOptions,
-  PoolLocation,
-  VmPlacement,
-  VolumePlacement,
-} from './contract.ts'
+import type { GuaranteedChoice } from './enforce-guarantees.ts'
 import { vmReport, volumeReport } from './explain/index.ts'
 import type { Fleet, PlacementChoice } from './fleet/index.ts'
-import type { GuaranteedChoice } from './keep-guarantees.ts'
-import { chooseWithMutualAffinity } from './keep-parts.ts'
+import { chooseWithMutualAffinity } from './mutual-affinity.ts'
 import {
   assignCpus,
   assignDevices,
@@ -33,7 +26,14 @@ import {
   fitNuma,
   type PlacedAffinitySubject,
 } from './rules/index.ts'
-import { createTiebreakerChooser } from './tie-breaker.ts'
+import { createTiebreakerChooser } from './tiebreaker.ts'
+import type {
+  PlacementSubject,
+  PlaceOptions,
+  PoolLocation,
+  VmPlacement,
+  VolumePlacement,
+} from './types.ts'
 import { type FleetView, fleetView, reservationFor } from './view/index.ts'
 
 /** A VM to be placed. */

@@ -2,7 +2,6 @@
 import type { VirtualMachineDemand, VolumeDemand } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
 import { applyChoice } from './choose/index.ts'
-import type { PlacementSubject, VmPlacement } from './contract.ts'
 import type { Fleet, PlacementChoice } from './fleet/index.ts'
 import {
   createDomains,
@@ -14,6 +13,7 @@ import {
 } from './guarantee/index.ts'
 import { guaranteedLabels } from './policy/index.ts'
 import { compileVm, standbyMode } from './rules/index.ts'
+import type { PlacementSubject, VmPlacement } from './types.ts'
 import { type FleetView, fleetView, withoutVm } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
 

@@ -22,14 +22,13 @@ import type {
   VirtualMachine,
   Volume,
 } from '@keelson/shared/model'
-import { createNodeIndex, isIndexed, type NodeIndex, type WritableNodeIndex } from './host-index.ts'
 import { createJournal, type Journal } from './journal.ts'
 import {
   createNetworkIndex,
   type NetworkIndex,
   type WritableNetworkIndex,
 } from './network-index.ts'
-import { RECORD_KINDS } from './record-forms.ts'
+import { createNodeIndex, isIndexed, type NodeIndex, type WritableNodeIndex } from './node-index.ts'
 import type {
   CaRecord,
   ClusterInfo,
@@ -42,6 +41,7 @@ import type {
   RecordTypes,
   Write,
 } from './records.ts'
+import { RECORD_KINDS } from './schema-versions.ts'
 import { createFactSharing } from './shared-facts.ts'
 import { createTable, type ReadonlyTable, type Table } from './table.ts'
 import { createTenantIndex, type TenantIndex, type WritableTenantIndex } from './tenant-index.ts'

@@ -6,7 +6,6 @@ export * from './amounts.ts'
 export * from './cluster-state.ts'
 export * from './draft.ts'
 export * from './held-compute.ts'
-export type { NodeIndex, PoolCandidate } from './host-index.ts'
 export * from './invariants.ts'
 export type { Change, Journal } from './journal.ts'
 export {
@@ -15,12 +14,13 @@ export {
   type Port,
   tunnelAddressOf,
 } from './network-index.ts'
+export type { NodeIndex, PoolCandidate } from './node-index.ts'
 export * from './oidc.ts'
 export * from './quorum.ts'
-export * from './record-forms.ts'
 export * from './records.ts'
 export * from './recovery.ts'
-export * from './replicating.ts'
+export * from './replication.ts'
+export * from './schema-versions.ts'
 export * from './selections.ts'
 export { createTable, lowerBound, type ReadonlyTable } from './table.ts'
 export {

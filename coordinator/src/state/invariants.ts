@@ -10,11 +10,11 @@ import {
   snapshotPhase,
 } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { VM_INVARIANTS } from './machine-invariants.ts'
 import { NETWORK_INVARIANTS } from './network-invariants.ts'
 import { poolId } from './records.ts'
 import { REPLICATION_INVARIANTS } from './replication-invariants.ts'
 import { TENANT_INVARIANTS } from './tenant-invariants.ts'
+import { VM_INVARIANTS } from './vm-invariants.ts'
 
 type Report = (rule: string, subject: string, message: string) => void
 type Rule = (state: StateView, report: Report) => void

@@ -1,5 +1,5 @@
 /** A map from keys to reference-counted sets, for indexes. */
-import { createOverlayMap, type MapLike } from './rows.ts'
+import { createOverlayMap, type MapLike } from './overlay-map.ts'
 
 /** Sets by key. Two records may name the same pair for a moment: it stays until both have gone. */
 export interface Multimap<V> {

@@ -11,9 +11,9 @@ import {
   type VirtualMachine,
   type VirtualMachineInterfaceStatus,
 } from '@keelson/shared/model'
+import { createOverlayMap, type MapLike } from './overlay-map.ts'
 import type { Write } from './records.ts'
 import type { NodeRecord } from './recovery.ts'
-import { createOverlayMap, type MapLike } from './rows.ts'
 
 /** An interface of a VM in a network of ours. */
 export interface Port {

@@ -1,7 +1,7 @@
 /** Determines whether a volume uses DRBD quorum, and which replicas vote. */
 import type { QuorumMode, Replica, Volume } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { connectedReplicas, replicationProfileOf } from './replicating.ts'
+import { connectedReplicas, replicationProfileOf } from './replication.ts'
 
 /** Quorum is enabled only if every node supports it, and by default from three voters on. */
 export function needsQuorum(state: StateView, volume: Volume): boolean {

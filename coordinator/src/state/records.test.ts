@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { parseRecordKey, RECORD_KINDS } from './record-forms.ts'
 import { eventId, poolId, recordKey } from './records.ts'
+import { parseRecordKey, RECORD_KINDS } from './schema-versions.ts'
 
 describe('keys', () => {
   it.each(RECORD_KINDS)('of kind %s can be read back, also with slashes in the id', (kind) => {

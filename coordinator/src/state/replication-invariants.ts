@@ -2,7 +2,7 @@
 import type { Volume } from '@keelson/shared/model'
 import { contentUidOf, countedReplicas } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
-import { connectedReplicas, isLimitedToTwoNodes, parkedNode } from './replicating.ts'
+import { connectedReplicas, isLimitedToTwoNodes, parkedNode } from './replication.ts'
 
 type Report = (rule: string, subject: string, message: string) => void
 

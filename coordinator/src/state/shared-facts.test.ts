@@ -1,7 +1,7 @@
 import type { HardwareSection } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { createClusterState } from './cluster-state.ts'
-import { RECORD_SCHEMAS } from './record-forms.ts'
+import { RECORD_SCHEMAS } from './schema-versions.ts'
 import { createSectionParser } from './shared-facts.ts'
 
 function createNodes() {

@@ -1,5 +1,5 @@
 /** The in-memory table of the records of one kind. */
-import { createOverlayMap } from './rows.ts'
+import { createOverlayMap } from './overlay-map.ts'
 
 /** Read access to the records of one kind. */
 export interface ReadonlyTable<T> {

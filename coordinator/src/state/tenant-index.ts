@@ -18,8 +18,8 @@ import {
 } from '@keelson/shared/model'
 import { type Amounts, addTo, amountsOf, classKey, deviceKey } from './amounts.ts'
 import { heldCompute } from './held-compute.ts'
+import { createOverlayMap, type MapLike } from './overlay-map.ts'
 import type { Write } from './records.ts'
-import { createOverlayMap, type MapLike } from './rows.ts'
 
 /** The quota that one record uses. */
 export interface RecordUsage {

@@ -11,8 +11,8 @@ import {
   walks,
 } from '../testing/index.ts'
 import { createClusterState, createTrialState, type StateView } from './cluster-state.ts'
-import { RECORD_KINDS } from './record-forms.ts'
 import type { Write } from './records.ts'
+import { RECORD_KINDS } from './schema-versions.ts'
 import type { ReadonlyTable } from './table.ts'
 
 const inOrder = <T>(table: ReadonlyTable<T>) => table.sortedIds().map((id) => table.get(id)!)

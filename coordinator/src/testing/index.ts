@@ -2,13 +2,13 @@
  * Test helpers for the coordinator: a small in-memory cluster, golden scripts and simulated agent
  * reports.
  */
-export { pendingAssignments } from './carriers.ts'
+export { pendingAssignments } from './assignments.ts'
 export { convergedEngineReport } from './engine.ts'
 export { fingerprint } from './fingerprint.ts'
 export { drbdOf } from './replicated.ts'
 export * from './report.ts'
-export { newDisk, vmSpec, volumeDisk } from './script-machines.ts'
 export { createDecideScript } from './script-verbs.ts'
+export { newDisk, vmSpec, volumeDisk } from './script-vms.ts'
 export * from './show.ts'
 export { type Action, NODES, VOLUMES, walkRunOptions, walks } from './walk.ts'
 export {

@@ -1,7 +1,7 @@
 /** The items of a script's `observed` line: `volume/data=Ready,size=1GiB`. */
 import type { ItemPhase, ObservedState, SnapshotMethod } from '@keelson/shared/model'
 import { contentUidOf, parseSize } from '@keelson/shared/model'
-import { deriveDesiredState } from '../dispatch/index.ts'
+import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import type { StateView } from '../state/index.ts'
 import { replicationState } from './replicated.ts'
 import { observedPool, observedReplica, observedSnapshot, replicationItem } from './report.ts'

@@ -12,7 +12,7 @@ import type {
   ReplicationState,
 } from '@keelson/shared/model'
 import { validFields } from '@keelson/shared/node-items'
-import { deriveDesiredState } from '../dispatch/index.ts'
+import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import type { StateView } from '../state/index.ts'
 import { replicationState } from './replicated.ts'
 

@@ -7,7 +7,7 @@
  *     failed a1 no such device                     the host can make none of it
  */
 import type { ScriptCommand } from '@keelson/shared/testing'
-import { deriveDesiredState } from '../dispatch/index.ts'
+import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import { reportOf } from './report.ts'
 import { list, record, submit, type Verb } from './script-tools.ts'
 

@@ -37,9 +37,9 @@ import {
   routersNeedingFailover,
   tracePackets,
 } from '../kinds/index.ts'
-import { admitLoadBalancerSpec } from '../kinds/load-balancer/resource.ts'
-import { admitSecurityGroupSpec } from '../kinds/security-group/resource.ts'
-import { pendingAssignments } from './carriers.ts'
+import { admitLoadBalancerSpec } from '../kinds/networks/load-balancer/resource.ts'
+import { admitSecurityGroupSpec } from '../kinds/networks/security-group/resource.ts'
+import { pendingAssignments } from './assignments.ts'
 import { convergedReport } from './report.ts'
 import { list, pairs, submit, type Verb } from './script-tools.ts'
 

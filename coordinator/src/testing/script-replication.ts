@@ -20,8 +20,8 @@ import type {
   StoragePoolSpec,
 } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
-import { deriveDesiredState } from '../dispatch/index.ts'
 import { whyNotReboot } from '../kinds/index.ts'
+import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import { peersOf } from '../state/index.ts'
 import { drbdOf } from './replicated.ts'
 import { helloOf } from './report.ts'

@@ -9,8 +9,8 @@ import type {
   Volume,
 } from '@keelson/shared/model'
 import { formatSize, formatTaint, isDiskful } from '@keelson/shared/model'
-import { deriveDesiredState } from '../dispatch/index.ts'
 import { type Decision, withUsageTotals } from '../kinds/index.ts'
+import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import { amountsOf, type StateView } from '../state/index.ts'
 
 /** A decision's outcome and events, and the nodes whose desired state changes. */

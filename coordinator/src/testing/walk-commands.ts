@@ -18,8 +18,8 @@ import type { ReadonlyTable, StateView } from '../state/index.ts'
 import { drbdOf } from './replicated.ts'
 import { convergedReport, helloOf, observedPool } from './report.ts'
 import { type Action, CLASSES, NODES, VOLUMES } from './walk.ts'
-import { vmCommand } from './walk-machines.ts'
 import { replicationCommand } from './walk-replication.ts'
+import { vmCommand } from './walk-vms.ts'
 import {
   type CommandContext,
   createWorld,

@@ -2,7 +2,7 @@
 import type { KeelsonError } from '@keelson/shared/errors'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import { createQueue } from './queue.ts'
-import { createTimeSlicer } from './turns.ts'
+import { createTimeSlicer } from './time-slicing.ts'
 
 /** Reconciles the objects of one kind. */
 export interface Controller {

@@ -4,7 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { backoffMs, type Clock, type Rng, type Timer } from '@keelson/shared/runtime'
-import type { TimeSlicer } from './turns.ts'
+import type { TimeSlicer } from './time-slicing.ts'
 
 /** How keys are looked at. */
 export interface QueueOptions {

@@ -7,7 +7,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { parseSelector } from '@keelson/shared/model'
 import type { Cluster } from '../cluster/index.ts'
 import { parseClassParameters } from './request.ts'
-import { storageClassRules } from './settle.ts'
+import { storageClassRules } from './wait.ts'
 
 /** Creates the handler. */
 export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods>, 'getCapacity'> {

@@ -6,8 +6,8 @@ import {
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Cluster } from '../cluster/index.ts'
 import { capacityHandlers } from './capacity.ts'
+import { publishHandlers } from './publish.ts'
 import { snapshotHandlers } from './snapshots.ts'
-import { publishHandlers } from './use.ts'
 import { volumeHandlers } from './volumes.ts'
 
 const CAPABILITIES = [

@@ -7,7 +7,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Cluster } from '../cluster/index.ts'
 import { pageOf } from './page.ts'
 import { nameFor } from './request.ts'
-import { waitForDeletion, waitForResource } from './settle.ts'
+import { waitForDeletion, waitForResource } from './wait.ts'
 
 type Handlers = Pick<
   ServiceHandlers<Methods>,

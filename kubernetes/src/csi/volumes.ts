@@ -27,8 +27,8 @@ import {
   parseClassParameters,
   sizeFor,
 } from './request.ts'
-import { statefulSetSpread } from './set.ts'
-import { storageClassRules, waitForDeletion, waitForResource } from './settle.ts'
+import { statefulSetSpread } from './statefulset-spread.ts'
+import { storageClassRules, waitForDeletion, waitForResource } from './wait.ts'
 
 type Handlers = Pick<
   ServiceHandlers<Methods>,

@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { Node } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type ClaimLookup, type Pod, volumesOf } from '../kinds/index.ts'
-import { localityScores, whyCannotMount } from './judge.ts'
+import { localityScores, whyCannotMount } from './scoring.ts'
 
 /** The cached state that the extender answers from. */
 export interface ExtenderState {

@@ -8,6 +8,7 @@ import {
   type GroupKindModule,
   SDN_GROUP,
 } from './apps-group/index.ts'
+import type { ControllerContext } from './context.ts'
 import { hosts } from './host/index.ts'
 import { createInstallController } from './installed/index.ts'
 import {
@@ -39,7 +40,6 @@ import { VIRTUAL_MACHINES } from './virtual-machine/index.ts'
 import { DISKS } from './vm-disk/index.ts'
 import { createInstanceGuestResolver, INSTANCES } from './vm-instance/index.ts'
 import { volumes } from './volume/index.ts'
-import type { ControllerContext } from './world.ts'
 
 /** Records of the coordinator that are shown as objects. */
 const PUBLISHED = [publishKind(hosts), publishKind(pools), publishKind(volumes)]

@@ -50,4 +50,4 @@ export {
   protobufPackage,
 } from '../gen/keelson/v1/common.ts'
 export * from '../gen/public-api.ts'
-export * from './words.ts'
+export * from './enum-labels.ts'

@@ -4,11 +4,11 @@ import { KeelsonError, suggestion } from '../errors/index.ts'
 import { credentialsRole } from './credentials-role.ts'
 import { isMap, type Scope, type Types, ValueNotReady, type Variables } from './expressions.ts'
 import { shortenObjectName, withFunctions } from './functions.ts'
-import { readData, type YamlDiagnostic } from './mistakes.ts'
 import { type Monitoring, monitoringObjects } from './monitoring.ts'
 import { createKeyring, formerUsers } from './passwords.ts'
 import { type AppSchema, expandSchema, toCelValueWithDefaults, typeOf } from './schema.ts'
 import { createTemplates } from './template.ts'
+import { readData, type YamlDiagnostic } from './yaml-diagnostics.ts'
 
 /** An object of Kubernetes that an app becomes. */
 export interface AppObject {

@@ -1,6 +1,6 @@
 /** Compiles the CEL expressions in app templates: type-checked once, evaluated many times. */
 import { type Environment, EvaluationError, Optional } from '@marcbachmann/cel-js'
-import type { Path, YamlDiagnostic } from './mistakes.ts'
+import type { Path, YamlDiagnostic } from './yaml-diagnostics.ts'
 
 /** Variables of a template, and whatever else has keys. */
 export type Scope = Readonly<Record<string, unknown>>

@@ -5,10 +5,10 @@
  */
 export * from './annotations.ts'
 export * from './app.ts'
-export { type CrdValidator, createCrdValidator, type Definition } from './definitions.ts'
+export { type CrdValidator, createCrdValidator, type Definition } from './crd-validation.ts'
 export { isMap, type Scope } from './expressions.ts'
 export { deepMergeMaps } from './functions.ts'
-export { type DataFile, type Path, readData, type YamlDiagnostic } from './mistakes.ts'
 export { amountOf } from './quantity.ts'
 export { type AppSchema, findIgnoredFields, unknownFields } from './schema.ts'
 export { createTemplates, type Render } from './template.ts'
+export { type DataFile, type Path, readData, type YamlDiagnostic } from './yaml-diagnostics.ts'

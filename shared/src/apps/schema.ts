@@ -4,9 +4,9 @@
  */
 import type { Environment } from '@marcbachmann/cel-js'
 import { suggestion } from '../errors/index.ts'
-import type { Path, YamlDiagnostic } from './mistakes.ts'
 import { asNamedList } from './named-list.ts'
 import { PRESETS } from './presets.ts'
+import type { Path, YamlDiagnostic } from './yaml-diagnostics.ts'
 
 /** A structural schema as the API server has it, as far as apps need one. */
 export interface AppSchema {

@@ -20,7 +20,7 @@ import {
   ValueNotReady,
   type Variables,
 } from './expressions.ts'
-import type { Path, YamlDiagnostic } from './mistakes.ts'
+import type { Path, YamlDiagnostic } from './yaml-diagnostics.ts'
 
 const CONTROL = /^\$(?:if (?<condition>.+)|for (?<first>\w+)(?:, (?<second>\w+))? in (?<over>.+))$/s
 

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { loadApp } from '../apps/index.ts'
 import { loadBundle } from './bundle.ts'
-import { selectComponents } from './choose.ts'
+import { selectComponents } from './select-components.ts'
 import { NO_BUNDLE_OPTIONS } from './settings.ts'
 
 const BUNDLES = fileURLToPath(new URL('../../../bundles/', import.meta.url))

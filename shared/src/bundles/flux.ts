@@ -1,8 +1,8 @@
 /** Renders a bundle as Flux sources and HelmReleases, in dependency order. */
 import type { Scope } from '../apps/index.ts'
 import type { Bundle } from './bundle.ts'
-import type { SelectedComponent } from './choose.ts'
-import type { ChartLocation } from './place.ts'
+import type { ChartLocation } from './chart-location.ts'
+import type { SelectedComponent } from './select-components.ts'
 
 /** An object of Kubernetes. */
 export interface KubeObject {

@@ -4,8 +4,12 @@
  * docs/how-to/kubernetes/bundles.md.
  */
 export { type Bundle, type Component, loadBundle, type Setting } from './bundle.ts'
-export { type BundleOptions, type SelectedComponent, selectComponents } from './choose.ts'
 export * from './flux.ts'
 export * from './plan.ts'
+export {
+  type BundleOptions,
+  type SelectedComponent,
+  selectComponents,
+} from './select-components.ts'
 export * from './settings.ts'
 export * from './status.ts'

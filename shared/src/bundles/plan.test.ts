@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { loadBundle } from './bundle.ts'
-import { selectComponents } from './choose.ts'
 import type { KubeObject } from './flux.ts'
 import { type BundleClusterState, planBundle } from './plan.ts'
+import { selectComponents } from './select-components.ts'
 import { NO_BUNDLE_OPTIONS, readSettings, writeSettings } from './settings.ts'
 import { statusOf } from './status.ts'
 

@@ -2,18 +2,18 @@
 import { isMap } from '../apps/index.ts'
 import type { Bundle, Component } from './bundle.ts'
 import {
-  type BundleOptions,
-  requiredComponentNames,
-  type SelectedComponent,
-  selectComponents,
-} from './choose.ts'
-import {
   BUNDLE_LABEL,
   BUNDLE_NAMESPACE,
   type KubeObject,
   prerequisiteObjects,
   releasesOf,
 } from './flux.ts'
+import {
+  type BundleOptions,
+  requiredComponentNames,
+  type SelectedComponent,
+  selectComponents,
+} from './select-components.ts'
 import { writeSettings } from './settings.ts'
 
 /** A cluster, as far as bundles look at it. */

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { loadBundle } from './bundle.ts'
-import type { BundleOptions } from './choose.ts'
 import type { KubeObject } from './flux.ts'
 import { type BundleClusterState, type BundlePlan, keyOf, planBundle } from './plan.ts'
+import type { BundleOptions } from './select-components.ts'
 import { NO_BUNDLE_OPTIONS } from './settings.ts'
 
 const read = (path: string): string =>

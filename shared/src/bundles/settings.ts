@@ -3,7 +3,7 @@ import { parse, stringify } from 'yaml'
 import type { Scope } from '../apps/index.ts'
 import { KeelsonError } from '../errors/index.ts'
 import type { Bundle } from './bundle.ts'
-import type { BundleOptions } from './choose.ts'
+import type { BundleOptions } from './select-components.ts'
 
 /** Content of a ConfigMap. */
 export type Settings = Readonly<Record<string, string>>

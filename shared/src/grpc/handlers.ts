@@ -4,7 +4,6 @@ import { CODES, KeelsonError } from '../errors/index.ts'
 import type { Logger } from '../logging/index.ts'
 import type { CallHead, PortCallStream } from '../port/index.ts'
 import { COORDINATORS_HEADER, isServerAddress } from './address-book.ts'
-import type { EncodedResponse } from './answers.ts'
 import type {
   CallRunner,
   ForwardingLink,
@@ -15,6 +14,7 @@ import type {
 } from './calls.ts'
 import { createDuplexSession, drained } from './duplex.ts'
 import type { Method } from './methods.ts'
+import type { EncodedResponse } from './response-size.ts'
 import { failureOf, type ReportCodec } from './status.ts'
 import { TRAILER_LIMIT_HEADER, trailerLimit } from './trailers.ts'
 

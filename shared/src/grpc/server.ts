@@ -16,7 +16,6 @@ import {
   type StartedPort,
   startPortHere,
 } from '../port/index.ts'
-import { withResponseLimit } from './answers.ts'
 import {
   type CallRunner,
   createCallRunner,
@@ -30,6 +29,7 @@ import type { CertificateSource } from './certificates.ts'
 import { type CallArrival, dispatchCall, type ServedMethod } from './handlers.ts'
 import { KEEPALIVE, type LimitOptions, MESSAGE_LIMIT_BYTES, transportLimits } from './limits.ts'
 import type { DuplexMethod, Method, ServiceMethods, StreamMethod, UnaryMethod } from './methods.ts'
+import { withResponseLimit } from './response-size.ts'
 import type { ReportCodec } from './status.ts'
 import { dispatchWebRequest, type WebListener } from './web.ts'
 

@@ -15,8 +15,8 @@ import { createIncomingCall } from './call.ts'
 import { type ForwardTarget, forward, mayForward } from './forward.ts'
 import { createLines } from './lines.ts'
 import { readMessage, writeMessage } from './message.ts'
-import type { Pages } from './pages.ts'
 import { createReply, type Reply } from './reply.ts'
+import type { Pages } from './static-files.ts'
 import { HttpError } from './status.ts'
 
 /** What the API does not know by itself. */

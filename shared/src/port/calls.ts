@@ -10,7 +10,7 @@ import {
   type sendUnaryData,
   status,
 } from '@grpc/grpc-js'
-import { type CallHead, type Failure, type PortMethod, pack } from './notes.ts'
+import { type CallHead, type Failure, type PortMethod, pack } from './frames.ts'
 import type { Client, Relay } from './relay.ts'
 
 type Unary = ServerUnaryCall<Buffer, Buffer>

@@ -2,12 +2,12 @@
 import { once } from 'node:events'
 import { KeelsonError } from '../errors/index.ts'
 import type { KeyPairPem } from '../pki/index.ts'
-import { openPortCallStream, type PortCallStream, type PortCallStreams } from './lane.ts'
-import type { CallHead, FromPort, PortConfig, RequestHead, ToPort } from './notes.ts'
-import { unpack } from './notes.ts'
+import { createAdmissionQueue } from './admission-queue.ts'
+import { openPortCallStream, type PortCallStream, type PortCallStreams } from './call-stream.ts'
+import { createFrameSender } from './frame-batching.ts'
+import type { CallHead, FromPort, PortConfig, RequestHead, ToPort } from './frames.ts'
+import { unpack } from './frames.ts'
 import type { StartedPort } from './start.ts'
-import { createAdmissionQueue } from './turns.ts'
-import { createFrameSender } from './wire.ts'
 
 /** The handlers of incoming calls and requests. */
 export interface PortHandlers {

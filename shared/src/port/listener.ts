@@ -13,9 +13,9 @@ import {
 } from 'node:tls'
 import type { KeyPairPem } from '../pki/index.ts'
 import { systemClock } from '../runtime/index.ts'
+import { createAdmissionQueue } from './admission-queue.ts'
+import type { PortConfig } from './frames.ts'
 import { createHandshakeLimiter } from './handshakes.ts'
-import type { PortConfig } from './notes.ts'
-import { createAdmissionQueue } from './turns.ts'
 
 /** What a listener needs. */
 export interface ListenerOptions

@@ -3,8 +3,8 @@
  */
 import type { OutgoingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
-import { type Failure, type FromPort, pack, type ServerFrame, unpack } from './notes.ts'
-import { FLOW_WINDOW_STEP, type SendFrame } from './wire.ts'
+import { FLOW_WINDOW_STEP, type SendFrame } from './frame-batching.ts'
+import { type Failure, type FromPort, pack, type ServerFrame, unpack } from './frames.ts'
 
 /** The way to a client, by whichever protocol. */
 export interface Client {

@@ -4,13 +4,13 @@ import { createSecureContext, type SecureContext } from 'node:tls'
 import type { MessagePort } from 'node:worker_threads'
 import { Server, ServerCredentials } from '@grpc/grpc-js'
 import { addMethod } from './calls.ts'
+import { createFrameSender } from './frame-batching.ts'
+import type { FromPort, PortConfig, ToPort } from './frames.ts'
 import { createListener, type Listener } from './listener.ts'
-import type { FromPort, PortConfig, ToPort } from './notes.ts'
-import { type HeartbeatCounter, sendThreadHeartbeats } from './pulse.ts'
 import { createRelay } from './relay.ts'
+import { type HeartbeatCounter, sendThreadHeartbeats } from './thread-heartbeat.ts'
 import { ignoreLongTimeouts } from './timeouts.ts'
 import { createWeb, passRequest } from './web.ts'
-import { createFrameSender } from './wire.ts'
 
 /** Serves the other end of `line` until either side closes it. */
 export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {

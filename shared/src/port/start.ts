@@ -4,8 +4,8 @@
  */
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
 import type { Logger } from '../logging/index.ts'
-import { createThreadHeartbeat, type ThreadHeartbeat } from './pulse.ts'
 import { servePort } from './serve.ts'
+import { createThreadHeartbeat, type ThreadHeartbeat } from './thread-heartbeat.ts'
 
 /** A port that waits to be opened. It ends with its line. */
 export interface StartedPort {

@@ -8,9 +8,9 @@ import {
   type HardwareProfileSpec,
   parseSize,
 } from '../model/index.ts'
+import { describeExpectation, normalizeExpectation } from './expectation.ts'
 import { factOf } from './facts.ts'
 import { API_VERSION, FILE_SCHEMA, type Schema } from './schema.ts'
-import { describeExpectation, normalizeExpectation } from './wish.ts'
 
 /** Far more than is needed to describe a node's components. */
 const LARGEST_PROFILE_BYTES = 64 * 1024

@@ -7,13 +7,13 @@ import {
   type HardwareSection,
   type Severity,
 } from '../model/index.ts'
-import { type Device, devicesOf, type Fact, factOf, ROLE_FACTS, valueAt } from './facts.ts'
 import {
   describeExpectation,
   describeValue,
   meetsExpectation,
   normalizeExpectation,
-} from './wish.ts'
+} from './expectation.ts'
+import { type Device, devicesOf, type Fact, factOf, ROLE_FACTS, valueAt } from './facts.ts'
 
 /** One fact that is not as expected. */
 export interface Deviation {

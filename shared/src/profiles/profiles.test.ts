@@ -8,10 +8,10 @@ import type {
 } from '../model/index.ts'
 import { checkProfileFile, checkProfileSpec } from './check.ts'
 import { deviations } from './compare.ts'
+import { describeExpectation, matchesWildcard, meetsExpectation } from './expectation.ts'
 import type { FactKind } from './facts.ts'
 import { matchingProfiles, resolveProfile } from './resolve.ts'
 import { API_VERSION } from './schema.ts'
-import { describeExpectation, matchesWildcard, meetsExpectation } from './wish.ts'
 
 const GIB = 2 ** 30
 

@@ -1,11 +1,11 @@
 /** The metrics reference, from a scrape of a sample cluster and the hardware readings messages. */
 import assert from 'node:assert'
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
-import { renderMetrics, timeCommits } from '@keelson/coordinator/metrics'
+import { renderMetrics, timeCommits } from '@keelson/coordinator/telemetry/metrics'
 import type { HardwareReadings } from '@keelson/shared/model'
-import { clusterMetrics } from '../../../coordinator/src/metrics/cluster.ts'
-import { formatExposition } from '../../../coordinator/src/metrics/exposition.ts'
-import { nodeHardwareMetrics } from '../../../coordinator/src/metrics/readings.ts'
+import { clusterMetrics } from '../../../coordinator/src/telemetry/metrics/cluster.ts'
+import { formatExposition } from '../../../coordinator/src/telemetry/metrics/exposition.ts'
+import { nodeHardwareMetrics } from '../../../coordinator/src/telemetry/metrics/node-hardware.ts'
 import { code, escapeText, type Page, table } from './page.ts'
 import type { Api } from './proto.ts'
 import { sampleTerm } from './sample-cluster.ts'
@@ -32,7 +32,7 @@ export async function metricsPage(api: Api): Promise<Page> {
   return {
     path: 'metrics.md',
     title: 'Metrics',
-    source: 'coordinator/src/metrics and proto/keelson/v1/hardware.proto',
+    source: 'coordinator/src/telemetry/metrics and proto/keelson/v1/hardware.proto',
     blocks: [
       'See [monitoring](../how-to/cluster/monitoring.md) for how to scrape these metrics. A metric with no values is omitted.',
       '## Coordinator',

@@ -1,3 +1,3 @@
 /** Operations on physical disks: switching locate LEDs and wiping. */
-export * from './host-disks.ts'
+export * from './node-disks.ts'
 export * from './task-records.ts'

@@ -10,8 +10,8 @@ import { type CollectContext, compact, type SysReader } from '../sysfs/index.ts'
 import { hasManagementController } from '../system/index.ts'
 import { type AdapterInfos, readAdapterInfos } from './adapter-info.ts'
 import { type BmcQueryResult, queryBmc } from './bmc.ts'
-import { createSmartPoller, type SmartPoller } from './disk-watch.ts'
 import { type LldpNeighbours, queryLldpNeighbours } from './lldp.ts'
+import { createSmartPoller, type SmartPoller } from './smart-poller.ts'
 
 /** One periodic tool query. */
 export interface ToolProbe {

@@ -4,8 +4,8 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { createCounterHistory } from '../counter-history.ts'
 import { createSysReader } from '../sysfs/reader.ts'
-import { createSmartPoller } from './disk-watch.ts'
 import { parseSmart } from './smart.ts'
+import { createSmartPoller } from './smart-poller.ts'
 
 describe('smartctl', () => {
   const read = (answer: object) => parseSmart(JSON.stringify(answer))

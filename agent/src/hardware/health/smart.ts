@@ -7,7 +7,7 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import type { ControllerDisk } from '@keelson/shared/model'
 import { compact } from '../sysfs/index.ts'
 import { type DiskExceptions, exceptionsOf } from './disk-exceptions.ts'
-import { parseSmartMetrics, type SmartMetrics } from './smart-reading.ts'
+import { parseSmartMetrics, type SmartMetrics } from './smart-metrics.ts'
 import { type Json, parseJson } from './tool-json.ts'
 
 /** A disk's SMART data. */

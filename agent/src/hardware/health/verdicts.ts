@@ -21,9 +21,9 @@ import type { CounterHistory } from '../counter-history.ts'
 import { portLimits } from '../pci.ts'
 import { type CollectContext, compact, type SysReader } from '../sysfs/index.ts'
 import type { BmcQueryResult } from './bmc.ts'
-import { type SmartPoller, whyNoSmartData } from './disk-watch.ts'
 import { omitErrorFreeControllers, readMemoryErrors } from './edac.ts'
 import { assessLinkHealth } from './links.ts'
+import { type SmartPoller, whyNoSmartData } from './smart-poller.ts'
 
 /** The node's components; a section that was not read is absent. */
 export interface KnownComponents {

@@ -8,7 +8,7 @@ import { createCounterHistory } from '../counter-history.ts'
 import { collectPci } from '../pci.ts'
 import { createSysReader } from '../sysfs/reader.ts'
 import { tempTree } from '../test-trees.ts'
-import { createSmartPoller } from './disk-watch.ts'
+import { createSmartPoller } from './smart-poller.ts'
 
 const HOUR_MS = 3_600_000
 

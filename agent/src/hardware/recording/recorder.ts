@@ -5,14 +5,14 @@
 import { lstatSync, readlinkSync, statSync } from 'node:fs'
 import { posix } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { InventorySources } from '../source-kinds.ts'
+import type { InventorySources } from '../source-types.ts'
 import type { SysReader } from '../sysfs/index.ts'
 import {
   type RecordedOutputs,
   type RecordedProbe,
   type RecordedToolResult,
   recordedProbe,
-} from './answers.ts'
+} from './recorded-outputs.ts'
 import { trimFile, trimOutput } from './trim.ts'
 
 /** A recording of a node. Paths are absolute, as on the node, and contain no symlinks. */

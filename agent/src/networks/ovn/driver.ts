@@ -17,6 +17,8 @@ import {
   type NetworkKind,
   readDesiredNetworking,
 } from './desired-state.ts'
+import { changingNetworks, NORTHBOUND, northboundRows } from './northbound/index.ts'
+import { createOvn, type Databases, tablesOf } from './ovn.ts'
 import {
   type ChassisConfig,
   missingBridges,
@@ -24,11 +26,9 @@ import {
   planSwitchSetup,
   SWITCH,
   SWITCH_COLUMNS,
-} from './host-switch.ts'
-import { changingNetworks, NORTHBOUND, northboundRows } from './northbound/index.ts'
-import { createOvn, type Databases, tablesOf } from './ovn.ts'
+} from './ovs-config.ts'
 import { createOvnProgress, type Items } from './progress.ts'
-import { networksIn, rowChanges } from './rows.ts'
+import { networksIn, rowChanges } from './row-diff.ts'
 import {
   hasChassis,
   pluggedPorts,

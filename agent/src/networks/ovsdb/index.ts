@@ -4,6 +4,6 @@
  */
 export * from './connection.ts'
 export * from './database.ts'
-export * from './marks.ts'
 export * from './operations.ts'
+export * from './ownership-tags.ts'
 export * from './values.ts'

@@ -2,4 +2,4 @@
 export * from './drbd-driver.ts'
 export * from './driver.ts'
 export * from './fake/index.ts'
-export type { DrbdNode } from './module.ts'
+export type { DrbdNode } from './kernel-module.ts'

@@ -5,9 +5,9 @@ import { ensureDeviceLink } from '../pools/index.ts'
 import { adjust } from './adjust.ts'
 import { configure, takeDown } from './configure.ts'
 import { type ResourceContext, retryKeyOf } from './context.ts'
+import { makeMetadata } from './create-metadata.ts'
 import { confirmFirstSync, isUnwritten, resolveDispute } from './handshake.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
-import { makeMetadata } from './make-metadata.ts'
 import { setSyncPaused, verify } from './peer-steps.ts'
 import {
   canAutoResolveSplitBrain,

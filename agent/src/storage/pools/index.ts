@@ -1,4 +1,6 @@
 /** Storage pools: the StorageDriver interface, with file, LVM, ZFS and fake implementations. */
+
+export { batchCalls } from './batch-calls.ts'
 export * from './by-kind.ts'
 export * from './device-link.ts'
 export * from './device-size.ts'
@@ -10,7 +12,6 @@ export * from './fake-disk.ts'
 export * from './file/index.ts'
 export * from './filesystem.ts'
 export { createFreezingRunner, syncFilesystems } from './fs-freeze.ts'
-export { batchCalls } from './gather-calls.ts'
 export { describeHolders, findHolders } from './holders.ts'
 export * from './luks/index.ts'
 export * from './lvm/index.ts'

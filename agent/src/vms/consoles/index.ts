@@ -1,4 +1,4 @@
 /** Remote access to this node's VMs: serial consoles, VNC and screenshots. */
 export * from './consoles.ts'
 export * from './png.ts'
-export * from './screens.ts'
+export * from './screenshots.ts'

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isSea } from 'node:sea'
 import type { DriverModule } from '../../reconcile/index.ts'
-import { createMetadataDriver } from './metadata.ts'
+import { createMetadataDriver } from './driver.ts'
 
 /** Reads the items of other drivers, and reports none. */
 export const metadataModule: DriverModule = {

@@ -5,10 +5,10 @@
 import type { MissingPrerequisite } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { defineVerb, mutationFlags, type Session, waitFlags } from '../../verb/index.ts'
-import { awaitReady, executeBundlePlan } from './carry-out.ts'
+import { awaitReady, executeBundlePlan } from './execute-plan.ts'
+import { bundleArgument } from './options.ts'
 import { bundlePlanFlags, type PlanFlags, prepareBundlePlan } from './prepare.ts'
 import { planView } from './views.ts'
-import { bundleArgument } from './wishes.ts'
 
 /** `bundle plan`. */
 export const plan = defineVerb({

@@ -15,7 +15,7 @@ import {
   bundleOptionsOf,
   readBundle,
   storedBundleSettings,
-} from './wishes.ts'
+} from './options.ts'
 
 /** The flag of every verb that needs a cluster. */
 export const kubernetesClusterFlags = {

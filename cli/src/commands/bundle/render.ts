@@ -2,7 +2,7 @@
 import { prerequisiteObjects, releasesOf, selectComponents } from '@keelson/shared/bundles'
 import { toYaml } from '../../output/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'
-import { bundleOptionFlags, bundleOptionsOf, readBundle } from './wishes.ts'
+import { bundleOptionFlags, bundleOptionsOf, readBundle } from './options.ts'
 
 /** `bundle render`. */
 export const render = defineVerb({

@@ -2,7 +2,7 @@
 import type { Bundle, Component } from '@keelson/shared/bundles'
 import { type Column, describe, renderTable } from '../../output/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'
-import { BUNDLE_NAMES, readBundle } from './wishes.ts'
+import { BUNDLE_NAMES, readBundle } from './options.ts'
 
 const BUNDLES: readonly Column<Bundle>[] = [
   { title: 'NAME', cell: ({ name }) => name },

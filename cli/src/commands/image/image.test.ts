@@ -1,8 +1,8 @@
 import { Image, ImagePhase, VirtualMachineSpec } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import type { Session } from '../../verb/index.ts'
-import { disksOf } from '../demand/index.ts'
-import { disksWithImage, hasImage, imageDiskFlags } from './begin.ts'
+import { disksOf } from '../workload-flags/index.ts'
+import { disksWithImage, hasImage, imageDiskFlags } from './from-image.ts'
 import { imageKind } from './kind.ts'
 
 const GIB = 2n ** 30n

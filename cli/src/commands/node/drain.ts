@@ -28,10 +28,10 @@ import {
 } from '../../verb/index.ts'
 import { drainView, finishDrain } from '../drain-view.ts'
 import { setSchedulable } from './cordon.ts'
-import { nodesOrRack } from './host-of.ts'
 import { nodeKind } from './kind.ts'
 import { supportsMaintenance } from './maintenance-mode.ts'
 import { describeSteps, requireNoBlockers } from './maintenance-view.ts'
+import { nodesOrRack } from './targets.ts'
 
 /** `node drain`. */
 export const drain = defineVerb({

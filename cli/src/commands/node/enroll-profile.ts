@@ -6,8 +6,8 @@ import { ConditionStatus, type Node, NodeServiceService } from '@keelson/shared/
 import { KeelsonError } from '@keelson/shared/errors'
 import { CONFORMANT } from '@keelson/shared/model'
 import { type Clock, sleep } from '@keelson/shared/runtime'
-import type { Check } from '../../hosts/index.ts'
 import type { Progress } from '../../output/index.ts'
+import type { Check } from '../../ssh/index.ts'
 import type { Session } from '../../verb/index.ts'
 import { findNode } from './agent-health.ts'
 

@@ -9,6 +9,7 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import { checkName, nodeNameOf } from '@keelson/shared/model'
+import { rowView } from '../../resource/index.ts'
 import {
   agentFlag,
   checkServer,
@@ -34,8 +35,7 @@ import {
   TOKEN_FILE,
   writeService,
   writeToken,
-} from '../../hosts/index.ts'
-import { rowView } from '../../resource/index.ts'
+} from '../../ssh/index.ts'
 import {
   argument,
   defineVerb,

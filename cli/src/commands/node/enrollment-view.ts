@@ -1,13 +1,6 @@
 /** Formats the preflight results and remaining steps of a node's enrollment. */
 
 import {
-  type Check,
-  STEP_TEXTS,
-  type Step,
-  type Survey,
-  type SurveyedDisk,
-} from '../../hosts/index.ts'
-import {
   type Column,
   describe,
   noPaint,
@@ -16,6 +9,13 @@ import {
   type Tone,
   type View,
 } from '../../output/index.ts'
+import {
+  type Check,
+  STEP_TEXTS,
+  type Step,
+  type Survey,
+  type SurveyedDisk,
+} from '../../ssh/index.ts'
 
 /** A node that is being enrolled. */
 export interface Enrollment {

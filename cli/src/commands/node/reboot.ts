@@ -4,15 +4,15 @@ import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
 import type { Client } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
+import { plainTable, renderTable } from '../../output/index.ts'
+import { listView } from '../../resource/index.ts'
 import {
   connectHost,
   readBootId,
   restartHost,
   type SshLoginValues,
   sshLoginFlags,
-} from '../../hosts/index.ts'
-import { plainTable, renderTable } from '../../output/index.ts'
-import { listView } from '../../resource/index.ts'
+} from '../../ssh/index.ts'
 import {
   defineVerb,
   mutationFlags,
@@ -22,7 +22,6 @@ import {
   wholeNumber,
 } from '../../verb/index.ts'
 import { findNode } from './agent-health.ts'
-import { addressOfNode, chosenNodes } from './host-of.ts'
 import { nodeKind } from './kind.ts'
 import {
   checkColumns,
@@ -38,6 +37,7 @@ import {
   requireChecksPassed,
   stageOf,
 } from './reboot/index.ts'
+import { addressOfNode, chosenNodes } from './targets.ts'
 
 /** Servers test their memory before they boot. */
 const PATIENCE_MS = 600_000

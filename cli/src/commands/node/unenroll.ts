@@ -11,6 +11,7 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { type Client, listPages } from '../../client/index.ts'
+import { outcomeView } from '../../resource/index.ts'
 import {
   connectHost,
   listTaggedStorage,
@@ -19,11 +20,10 @@ import {
   type SurveyedAgent,
   sshLoginFlags,
   surveyHost,
-} from '../../hosts/index.ts'
-import { outcomeView } from '../../resource/index.ts'
+} from '../../ssh/index.ts'
 import { argument, defineVerb, mutationFlags } from '../../verb/index.ts'
 import { findNode } from './agent-health.ts'
-import { addressOfNode } from './host-of.ts'
+import { addressOfNode } from './targets.ts'
 
 const PATIENCE_MS = 120_000
 

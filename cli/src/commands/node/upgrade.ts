@@ -2,6 +2,7 @@
 import { ClusterServiceService, type Node, NodePhase } from '@keelson/shared/api'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { RemoteHost } from '@keelson/shared/exec'
+import { listView } from '../../resource/index.ts'
 import {
   AGENT_DIRECTORY,
   agentFlag,
@@ -16,8 +17,7 @@ import {
   sshLoginFlags,
   startAgent,
   surveyHost,
-} from '../../hosts/index.ts'
-import { listView } from '../../resource/index.ts'
+} from '../../ssh/index.ts'
 import {
   defineVerb,
   mutationFlags,
@@ -26,8 +26,8 @@ import {
   toggle,
 } from '../../verb/index.ts'
 import { findNode, type ReadyVolumes, readyVolumes, untilHealthy } from './agent-health.ts'
-import { addressOfNode, chosenNodes } from './host-of.ts'
 import { nodeKind } from './kind.ts'
+import { addressOfNode, chosenNodes } from './targets.ts'
 import { requireExpectedNode } from './unenroll.ts'
 
 const PATIENCE_MS = 300_000

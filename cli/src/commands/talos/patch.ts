@@ -2,7 +2,7 @@
 import { usageError } from '../../errors/index.ts'
 import { talosPatch } from '../../talos/index.ts'
 import { choices, defineVerb, text, toggle } from '../../verb/index.ts'
-import { readBundle } from '../bundle/wishes.ts'
+import { readBundle } from '../bundle/options.ts'
 import { POOL_KINDS } from '../pool/kind.ts'
 
 /** `talos patch`. */

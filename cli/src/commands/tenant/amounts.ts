@@ -5,7 +5,7 @@ import { parseSize } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { count, size } from '../../output/index.ts'
 import { decimal, repeated, sizeBytes, valueFlag, wholeNumber } from '../../verb/index.ts'
-import { parseBandwidthLimit } from '../demand/index.ts'
+import { parseBandwidthLimit } from '../workload-flags/index.ts'
 
 /** What a tenant may use; what is left out stays, or has no bound. */
 export const amountFlags = {

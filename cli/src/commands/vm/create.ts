@@ -26,6 +26,8 @@ import {
   wholeNumber,
 } from '../../verb/index.ts'
 import { cloudInitFlags, cloudInitOf } from '../cloud-init/index.ts'
+import { disksWithImage, hasImage, imageDiskFlags } from '../image/from-image.ts'
+import { placementView } from '../volume/index.ts'
 import {
   type ComputeValues,
   computeFlags,
@@ -44,9 +46,7 @@ import {
   type RuleValues,
   ruleFlags,
   rulesOf,
-} from '../demand/index.ts'
-import { disksWithImage, hasImage, imageDiskFlags } from '../image/begin.ts'
-import { placementView } from '../volume/index.ts'
+} from '../workload-flags/index.ts'
 import { vmKind } from './kind.ts'
 import { readSpec } from './spec-file.ts'
 

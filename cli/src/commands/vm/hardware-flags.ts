@@ -8,7 +8,7 @@ import {
   type InterfaceChange,
   interfaceChanges,
   parseBus,
-} from '../demand/index.ts'
+} from '../workload-flags/index.ts'
 
 interface BusChange {
   readonly name: string

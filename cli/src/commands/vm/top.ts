@@ -13,7 +13,7 @@ import {
   text,
   toggle,
 } from '../../verb/index.ts'
-import { type CurrentVmUsage, fetchVmUsage } from './use.ts'
+import { type CurrentVmUsage, fetchVmUsage } from './usage.ts'
 
 /** The interval at which nodes sample VM usage. */
 const PERIOD_MS = 15_000

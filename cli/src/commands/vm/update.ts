@@ -23,6 +23,7 @@ import {
   texts,
   wholeNumber,
 } from '../../verb/index.ts'
+import { placementView } from '../volume/index.ts'
 import {
   diskFlags,
   disksOf,
@@ -30,8 +31,7 @@ import {
   interfacesOf,
   type NewInterfaceRequest,
   network,
-} from '../demand/index.ts'
-import { placementView } from '../volume/index.ts'
+} from '../workload-flags/index.ts'
 import { hardwareFlags, withHardwareChanges } from './hardware-flags.ts'
 import { vmKind } from './kind.ts'
 import { readSpec } from './spec-file.ts'

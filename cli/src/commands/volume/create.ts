@@ -14,8 +14,8 @@ import {
   waitFlags,
   wholeNumber,
 } from '../../verb/index.ts'
-import { ruleFlags, rulesOf, spreadBy } from '../demand/index.ts'
-import { sizeOfImage } from '../image/begin.ts'
+import { sizeOfImage } from '../image/from-image.ts'
+import { ruleFlags, rulesOf, spreadBy } from '../workload-flags/index.ts'
 import { volumeKind } from './kind.ts'
 import { placementView } from './placement.ts'
 import { waitForVolume } from './wait.ts'

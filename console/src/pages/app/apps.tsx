@@ -2,9 +2,9 @@
 import type { App } from '@keelson/shared/model'
 import { type ListAppsResponse, listApps } from '@keelson/shared/web'
 import { appRequestFields, CreateAppMenu, DELETE_APP } from '../../actions/index.ts'
+import { State } from '../../components/index.ts'
 import { ago, formatDateTime } from '../../format.ts'
-import { State } from '../../parts/index.ts'
-import type { ListDefinition } from '../listed/index.ts'
+import type { ListDefinition } from '../resource-list/index.ts'
 import { AppDetail } from './detail.tsx'
 import { appStatusLabel, readyOf } from './state.ts'
 

@@ -3,8 +3,8 @@ import type { App, AppSecretEntry } from '@keelson/shared/model'
 import { ApiCallError, callApi, getAppSecret } from '@keelson/shared/web'
 import { useState } from 'preact/hooks'
 import { appRequestFields } from '../../actions/index.ts'
+import { Facts, Section, toast } from '../../components/index.ts'
 import { useIdentity, whyForbidden } from '../../data/index.ts'
-import { Facts, Section, toast } from '../../parts/index.ts'
 
 export function Secrets({ names, of }: { readonly of: App; readonly names: readonly string[] }) {
   if (names.length === 0) return null

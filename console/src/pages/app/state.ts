@@ -1,7 +1,7 @@
 /** Derives an app's status label from its conditions. */
 import type { App, AppPhase, Condition } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
-import type { StatusLabel } from '../../words.ts'
+import type { StatusLabel } from '../../status-labels.ts'
 
 const PHASES: Readonly<Record<AppPhase, StatusLabel>> = {
   Ready: ['ok', 'Ready'],

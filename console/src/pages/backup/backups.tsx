@@ -2,9 +2,9 @@
 import type { Backup, BackupDisk } from '@keelson/shared/model'
 import { getBackup, listBackups } from '@keelson/shared/web'
 import type { JSX } from 'preact'
+import { type Column, Facts, Section, Table } from '../../components/index.ts'
 import { ago, bytes, formatDateTime } from '../../format.ts'
-import { type Column, Facts, Section, Table } from '../../parts/index.ts'
-import { resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
+import { resourcePage, TENANT_PROPERTY } from '../resource-list/index.ts'
 import { BACKUP_ACTIONS, CREATE_BACKUP } from './backup-actions.ts'
 import { agoOrNever, backupSize, backupState } from './state.ts'
 

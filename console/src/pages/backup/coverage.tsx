@@ -2,10 +2,6 @@
 import type { BackupCoverage, BackupSummary } from '@keelson/shared/model'
 import { listBackupCoverage } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { type HashRoute, setQuery } from '../../address.ts'
-import { useQuery } from '../../data/index.ts'
-import { count } from '../../format.ts'
-import { cli } from '../../forms/index.ts'
 import {
   type Column,
   CopyCommand,
@@ -14,9 +10,13 @@ import {
   Section,
   Subject,
   Table,
-} from '../../parts/index.ts'
-import type { StatusLabel } from '../../words.ts'
-import { Status } from '../listed/index.ts'
+} from '../../components/index.ts'
+import { useQuery } from '../../data/index.ts'
+import { count } from '../../format.ts'
+import { cli } from '../../forms/index.ts'
+import { type HashRoute, setQuery } from '../../route.ts'
+import type { StatusLabel } from '../../status-labels.ts'
+import { Status } from '../resource-list/index.ts'
 import { agoOrNever } from './state.ts'
 
 const PAGE_SIZE = 200

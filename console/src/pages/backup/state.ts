@@ -1,7 +1,7 @@
 /** Values that several backup pages show. */
 import type { Backup, BackupPhase } from '@keelson/shared/model'
 import { ago, bytes } from '../../format.ts'
-import type { StatusLabel } from '../../words.ts'
+import type { StatusLabel } from '../../status-labels.ts'
 
 const PHASES: Readonly<Record<BackupPhase, StatusLabel>> = {
   Pending: ['work', 'Pending'],

@@ -2,8 +2,8 @@
 import type { BackupTarget } from '@keelson/shared/model'
 import { getBackupTarget, listBackupTargets } from '@keelson/shared/web'
 import { bytes } from '../../format.ts'
-import type { StatusLabel } from '../../words.ts'
-import { resourcePage } from '../listed/index.ts'
+import type { StatusLabel } from '../../status-labels.ts'
+import { resourcePage } from '../resource-list/index.ts'
 import { agoOrNever } from './state.ts'
 import { CREATE_TARGET, TARGET_ACTIONS } from './target-actions.tsx'
 

@@ -1,7 +1,7 @@
 /** Explains in numbers why a node was chosen or rejected, and ranks the closest candidates. */
 import type { NodeVerdict, WhyNot } from '@keelson/shared/model'
-import { routeHref } from '../../address.ts'
-import { Bar, Section, State, Table } from '../../parts/index.ts'
+import { Bar, Section, State, Table } from '../../components/index.ts'
+import { routeHref } from '../../route.ts'
 import { needOf, ruleName } from './rules.ts'
 
 const SHOWN = 8

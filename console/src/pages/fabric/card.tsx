@@ -1,7 +1,8 @@
 /** A card for one group of switches and the bonds connected to them. */
-import { routeHref } from '../../address.ts'
+
+import { Glyph, Table } from '../../components/index.ts'
 import { countWithNoun } from '../../format.ts'
-import { Glyph, Table } from '../../parts/index.ts'
+import { routeHref } from '../../route.ts'
 import { type Attachment, type FabricLink, type SwitchGroup, speed } from './fabric.ts'
 
 /** A row for each bond, a column for each switch. */

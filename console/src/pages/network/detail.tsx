@@ -2,14 +2,14 @@
 import type { Network } from '@keelson/shared/model'
 import { getNetwork } from '@keelson/shared/web'
 import { ActionButtons, NETWORK_ACTIONS } from '../../actions/index.ts'
+import { Facts, QueryView, Section, Table } from '../../components/index.ts'
 import { useEvents, useQuery } from '../../data/index.ts'
 import { count } from '../../format.ts'
-import { Facts, QueryView, Section, Table } from '../../parts/index.ts'
-import { Conditions, Detail, History } from '../listed/index.ts'
-import { NetworkNodes } from './hosts.tsx'
+import { Conditions, Detail, History } from '../resource-list/index.ts'
+import { AddressUsage } from './address-usage.tsx'
+import { NetworkNodes } from './nodes.tsx'
 import { Ports } from './ports.tsx'
 import { describeSegment, networkStatusLabel } from './state.ts'
-import { AddressUsage } from './taken.tsx'
 
 /** The selected network: its segment, addresses, nodes and attached VMs. */
 export function NetworkDetail({ name }: { readonly name: string }) {

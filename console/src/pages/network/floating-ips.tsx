@@ -8,8 +8,8 @@ import {
   NEW_RESOURCE,
   type Values,
 } from '../../actions/index.ts'
-import { routeHref } from '../../address.ts'
-import { type Column, Table } from '../../parts/index.ts'
+import { type Column, Table } from '../../components/index.ts'
+import { routeHref } from '../../route.ts'
 
 const COLUMNS: readonly Column<FloatingIp>[] = [
   ['Address', ({ address }) => address, 'strong'],

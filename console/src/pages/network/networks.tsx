@@ -2,12 +2,12 @@
 import type { Network } from '@keelson/shared/model'
 import { type ListNetworksResponse, listNetworks } from '@keelson/shared/web'
 import { CREATE_NETWORK, NETWORK_ACTIONS } from '../../actions/index.ts'
+import { State } from '../../components/index.ts'
 import { count, countWithNoun } from '../../format.ts'
-import { State } from '../../parts/index.ts'
-import type { ListDefinition } from '../listed/index.ts'
+import type { ListDefinition } from '../resource-list/index.ts'
+import { AddressUsage, allocatedFraction } from './address-usage.tsx'
 import { NetworkDetail } from './detail.tsx'
 import { describeSegment, networkStatusLabel } from './state.ts'
-import { AddressUsage, allocatedFraction } from './taken.tsx'
 
 const dash = <span class="faint">–</span>
 

@@ -1,10 +1,10 @@
 /** The ports of a network, with their VMs and addresses. */
 import { CODE, listNetworkPorts } from '@keelson/shared/web'
-import { routeHref } from '../../address.ts'
+import { QueryView, Section, Table } from '../../components/index.ts'
 import { useQuery } from '../../data/index.ts'
 import { count } from '../../format.ts'
-import { QueryView, Section, Table } from '../../parts/index.ts'
-import { NodeLink } from '../listed/index.ts'
+import { routeHref } from '../../route.ts'
+import { NodeLink } from '../resource-list/index.ts'
 import { DroppedPackets, Rate } from './traffic.tsx'
 
 /** The rest are on the VM page. */

@@ -1,6 +1,6 @@
 /** Derives a network's status label and segment description. */
 import type { Network, Router } from '@keelson/shared/model'
-import type { StatusLabel } from '../../words.ts'
+import type { StatusLabel } from '../../status-labels.ts'
 
 const PHASES: Readonly<Record<Network['status']['phase'], StatusLabel>> = {
   Pending: ['work', 'Being set up'],

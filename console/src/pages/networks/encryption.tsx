@@ -3,8 +3,8 @@ import type { NodeTransitEncryption, TransitEncryptionPhase } from '@keelson/sha
 import { callApi, getTransitEncryption, setTransitEncryption } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { type Action, ActionButtons, NEW_RESOURCE } from '../../actions/index.ts'
+import { type Column, CopyCommand, QueryView, Section, Table } from '../../components/index.ts'
 import { type Named, useQuery } from '../../data/index.ts'
-import { type Column, CopyCommand, QueryView, Section, Table } from '../../parts/index.ts'
 
 const COLUMNS: readonly Column<NodeTransitEncryption>[] = [
   ['Node', ({ node }) => node, 'strong'],

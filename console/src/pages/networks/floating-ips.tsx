@@ -7,9 +7,9 @@ import {
   floatingIpsOf,
   NEW_RESOURCE,
 } from '../../actions/index.ts'
+import { CopyCommand, QueryView } from '../../components/index.ts'
 import { useQuery } from '../../data/index.ts'
 import { FULL_PAGE } from '../../forms/index.ts'
-import { CopyCommand, QueryView } from '../../parts/index.ts'
 import { FloatingIpTable } from '../network/index.ts'
 
 export function FloatingIps(): JSX.Element {

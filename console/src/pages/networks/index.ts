@@ -1,5 +1,5 @@
 /** The networking section of the console. */
-import { lazy, type Page } from '../../parts/index.ts'
+import { lazy, type Page } from '../../components/index.ts'
 
 /** In the order of the navigation. */
 export const NETWORK_PAGES: readonly Page[] = [

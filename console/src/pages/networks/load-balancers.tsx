@@ -2,10 +2,10 @@
 import type { LoadBalancer } from '@keelson/shared/model'
 import { getLoadBalancer, listLoadBalancers } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { routeHref } from '../../address.ts'
-import { Section, Table } from '../../parts/index.ts'
-import type { StatusLabel } from '../../words.ts'
-import { resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
+import { Section, Table } from '../../components/index.ts'
+import { routeHref } from '../../route.ts'
+import type { StatusLabel } from '../../status-labels.ts'
+import { resourcePage, TENANT_PROPERTY } from '../resource-list/index.ts'
 import { CREATE_LOAD_BALANCER, LOAD_BALANCER_ACTIONS } from './load-balancer-actions.ts'
 
 export const LoadBalancers = resourcePage({

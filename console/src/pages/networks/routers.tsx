@@ -3,9 +3,9 @@ import type { Router } from '@keelson/shared/model'
 import { getRouter, listRouters } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { floatingIpsOf } from '../../actions/index.ts'
-import { Facts, Section } from '../../parts/index.ts'
-import { resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
+import { Facts, Section } from '../../components/index.ts'
 import { FloatingIpTable, NewFloatingIp, networkStatusLabel } from '../network/index.ts'
+import { resourcePage, TENANT_PROPERTY } from '../resource-list/index.ts'
 import { CREATE_ROUTER, ROUTER_ACTIONS } from './router-actions.ts'
 
 export const Routers = resourcePage({

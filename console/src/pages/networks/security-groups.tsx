@@ -3,10 +3,10 @@ import type { SecurityGroup } from '@keelson/shared/model'
 import { getSecurityGroup, listSecurityGroups, listVirtualMachines } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { CREATE_SECURITY_GROUP, ruleRow, SECURITY_GROUP_ACTIONS } from '../../actions/index.ts'
+import { Section, Table } from '../../components/index.ts'
 import { useQuery } from '../../data/index.ts'
 import { countWithNoun } from '../../format.ts'
-import { Section, Table } from '../../parts/index.ts'
-import { Links, resourcePage, TENANT_PROPERTY } from '../listed/index.ts'
+import { Links, resourcePage, TENANT_PROPERTY } from '../resource-list/index.ts'
 
 const MAX_MEMBERS = 50
 

@@ -1,9 +1,9 @@
 /** Remaining capacity. */
 
-import { routeHref } from '../../address.ts'
+import { QueryView, Section, Table } from '../../components/index.ts'
 import { useRemainingCapacity } from '../../data/index.ts'
 import { count } from '../../format.ts'
-import { QueryView, Section, Table } from '../../parts/index.ts'
+import { routeHref } from '../../route.ts'
 
 /** How many more VMs of each flavor fit. */
 export function RemainingCapacity() {

@@ -2,11 +2,11 @@
 
 import type { Finding, GuaranteeCheck } from '@keelson/shared/model'
 import { serverNow } from '@keelson/shared/web'
-import { routeHref } from '../../address.ts'
+import { CopyCommand, Glyph, QueryView, Section, Subject } from '../../components/index.ts'
 import { useFailureImpact, useStatus } from '../../data/index.ts'
 import { countWithNoun, duration } from '../../format.ts'
-import { CopyCommand, Glyph, QueryView, Section, Subject } from '../../parts/index.ts'
-import { urgencyTone } from '../../words.ts'
+import { routeHref } from '../../route.ts'
+import { urgencyTone } from '../../status-labels.ts'
 
 const SHOWN_FINDINGS = 6
 

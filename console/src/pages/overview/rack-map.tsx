@@ -1,11 +1,11 @@
 /** A small map of all racks and their nodes. */
 
 import type { DomainSummary, NodeSummary } from '@keelson/shared/model'
-import { routeHref } from '../../address.ts'
+import { Glyph, QueryView, Section } from '../../components/index.ts'
 import { useRacks } from '../../data/index.ts'
 import { countWithNoun, percent } from '../../format.ts'
-import { Glyph, QueryView, Section } from '../../parts/index.ts'
-import { nodeState, type Tone } from '../../words.ts'
+import { routeHref } from '../../route.ts'
+import { nodeState, type Tone } from '../../status-labels.ts'
 import { heat } from '../racks/index.ts'
 
 /** More racks are a map. */

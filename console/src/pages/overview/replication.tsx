@@ -1,9 +1,9 @@
 /** Replication health of all volumes. */
 import { serverNow } from '@keelson/shared/web'
-import { routeHref } from '../../address.ts'
+import { Bar, Section, Table } from '../../components/index.ts'
 import { useResyncs, useStatus } from '../../data/index.ts'
 import { bytes, count, countWithNoun, duration } from '../../format.ts'
-import { Bar, Section, Table } from '../../parts/index.ts'
+import { routeHref } from '../../route.ts'
 
 /** Volume counts by state, and the resyncs in progress. */
 export function ReplicationHealth() {

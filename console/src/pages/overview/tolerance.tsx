@@ -6,10 +6,10 @@ import type {
   ToleranceGap,
 } from '@keelson/shared/model'
 import type { JSX } from 'preact'
-import { routeHref } from '../../address.ts'
+import { type Column, QueryView, Section, State, Subject, Table } from '../../components/index.ts'
 import { useFailureImpact, useTolerance } from '../../data/index.ts'
-import { type Column, QueryView, Section, State, Subject, Table } from '../../parts/index.ts'
-import { lossState, type StatusLabel, stopCount } from '../../words.ts'
+import { routeHref } from '../../route.ts'
+import { lossState, type StatusLabel, stopCount } from '../../status-labels.ts'
 
 const SHOWN_RACKS = 4
 

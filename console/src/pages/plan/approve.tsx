@@ -1,8 +1,8 @@
 /** The button that starts the displayed plan, until the plan expires on the coordinator. */
 import { serverNow } from '@keelson/shared/web'
 import type { ComponentChildren } from 'preact'
+import { Action, State } from '../../components/index.ts'
 import { duration } from '../../format.ts'
-import { Action, State } from '../../parts/index.ts'
 
 export function Approve({
   again,

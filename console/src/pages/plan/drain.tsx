@@ -1,9 +1,9 @@
 /** Previews the moves of a node drain. */
 import { callApi, drainNode } from '@keelson/shared/web'
-import { routeHref } from '../../address.ts'
+import { QueryView, Section, State, Subject, Table } from '../../components/index.ts'
 import { useIdentity, useQuery, whyForbidden } from '../../data/index.ts'
 import { countWithNoun } from '../../format.ts'
-import { QueryView, Section, State, Subject, Table } from '../../parts/index.ts'
+import { routeHref } from '../../route.ts'
 import { Approve } from './approve.tsx'
 import { Costs, Moves } from './moves.tsx'
 

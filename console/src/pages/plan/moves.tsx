@@ -1,9 +1,9 @@
 /** Shows a plan's moves: their cost, their order and the resulting node utilization. */
 import type { MoveKind } from '@keelson/shared/model'
 import type { ComponentChildren } from 'preact'
+import { Section, Subject, Table } from '../../components/index.ts'
 import { useRacks } from '../../data/index.ts'
 import { bytes, countWithNoun, duration, percent } from '../../format.ts'
-import { Section, Subject, Table } from '../../parts/index.ts'
 
 /** One move, of a rebalance or of a drain. */
 export interface PlannedMoveRow {

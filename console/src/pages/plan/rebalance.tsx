@@ -10,9 +10,9 @@ import {
   planRebalance,
   resumeRebalance,
 } from '@keelson/shared/web'
+import { Action, Bar, QueryView, Section, State } from '../../components/index.ts'
 import { useIdentity, useQuery, whyForbidden } from '../../data/index.ts'
 import { bytes, countWithNoun } from '../../format.ts'
-import { Action, Bar, QueryView, Section, State } from '../../parts/index.ts'
 import { Approve } from './approve.tsx'
 import { Costs, Moves } from './moves.tsx'
 

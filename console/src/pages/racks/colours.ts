@@ -1,7 +1,7 @@
 /** The metrics by which nodes in a rack can be coloured, with their scales and labels. */
 import type { NodeSummary, NodeUse } from '@keelson/shared/model'
 import { count, percent, watts } from '../../format.ts'
-import { nodeState } from '../../words.ts'
+import { nodeState } from '../../status-labels.ts'
 
 /** A node's data, including the impact of its failure. */
 export interface RackNodeData {

@@ -1,4 +1,5 @@
 /** Components of the racks page: elevations, colouring and the selected node. */
-export * from './chosen.tsx'
+
 export * from './colours.ts'
 export * from './elevation.tsx'
+export * from './node-panel.tsx'

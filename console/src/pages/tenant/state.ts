@@ -1,6 +1,6 @@
 /** Derives a tenant's status label. */
 import type { Tenant } from '@keelson/shared/model'
-import type { StatusLabel } from '../../words.ts'
+import type { StatusLabel } from '../../status-labels.ts'
 
 /** A tenant's status label. */
 export function tenantStatusLabel({ status }: Tenant): StatusLabel {

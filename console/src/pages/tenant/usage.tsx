@@ -1,9 +1,9 @@
 /** A tenant's daily resource usage, for billing. */
 import type { TenantUsage } from '@keelson/shared/model'
 import { listTenantUsage, serverNow } from '@keelson/shared/web'
+import { CopyCommand, Section } from '../../components/index.ts'
 import { useQuery } from '../../data/index.ts'
 import { roundedNumber } from '../../format.ts'
-import { CopyCommand, Section } from '../../parts/index.ts'
 
 const DAY_MS = 86_400_000
 const SHOWN_DAYS = 30

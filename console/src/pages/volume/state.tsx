@@ -1,9 +1,9 @@
 /** Derives a volume's status label, ready replicas and resync progress. */
 import { isDiskful, type Resync, type Volume } from '@keelson/shared/model'
+import { State } from '../../components/index.ts'
 import { useResyncs } from '../../data/index.ts'
 import { percent } from '../../format.ts'
-import { State } from '../../parts/index.ts'
-import { type StatusLabel, VOLUME_PHASES } from '../../words.ts'
+import { type StatusLabel, VOLUME_PHASES } from '../../status-labels.ts'
 
 /** Copies that are there and equal. */
 export const readyCopies = ({ status }: Volume) =>

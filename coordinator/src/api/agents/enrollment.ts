@@ -15,10 +15,10 @@ import {
   verifiedRequestKey,
   verifyRenewal,
 } from '@keelson/shared/pki'
-import type { Keyring, NodeSessions } from '../../authority/index.ts'
+import type { Keyring, NodeSessions } from '../../auth/authority/index.ts'
 import { enrollNodeCommand, findNode, isRevoked } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { requireAgentCaller } from '../access.ts'
+import { requireAgentCaller } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 
 const FINGERPRINT = /^[0-9a-f]{64}$/

@@ -2,7 +2,7 @@
 import { App, type AppPhase, AppServiceService } from '@keelson/shared/api'
 import type { UnaryMethod } from '@keelson/shared/grpc'
 import { expect, it } from 'vitest'
-import type { ForwardedLayerRequest } from '../../layer/index.ts'
+import type { ForwardedLayerRequest } from '../kubernetes-client/index.ts'
 import { startCluster } from '../tenancy/fixture.ts'
 
 const DB = { kind: 'Postgres', namespace: 'tenant-shop', name: 'db' }

@@ -1,7 +1,7 @@
 /** LayerService: the stream over which the coordinator sends requests to the Kubernetes layer. */
 import type { LayerServiceService } from '@keelson/shared/api'
 import type { CallContext, ServiceHandlers, UnaryMethod } from '@keelson/shared/grpc'
-import { requireWriteAccess, rpcMethodName } from '../access.ts'
+import { requireWriteAccess, rpcMethodName } from '../authorization.ts'
 import { tenantOf } from '../tenancy/index.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 

@@ -1,7 +1,7 @@
 /** Applies auditing and rate limiting to every call, whether it arrives as gRPC or as JSON. */
 import type { CallContext, Server } from '@keelson/shared/grpc'
-import { currentCall } from '../../audit/index.ts'
-import { rpcMethodName } from '../access.ts'
+import { currentCall } from '../../telemetry/audit/index.ts'
+import { rpcMethodName } from '../authorization.ts'
 import { mayCall } from '../roles.ts'
 import type { Message } from '../tenancy/index.ts'
 import type { RateLimit } from './rate-limit.ts'

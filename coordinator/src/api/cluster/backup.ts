@@ -7,7 +7,7 @@ import type { ClusterServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
 import { writeBackup } from '../../store/index.ts'
-import { requireWriteAccess } from '../access.ts'
+import { requireWriteAccess } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 
 const BACKUP_PIECE_BYTES = 512 * 1024

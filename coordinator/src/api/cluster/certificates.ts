@@ -19,10 +19,10 @@ import {
   type NodeSessions,
   replicationKeyOf,
   trustedCaBundle,
-} from '../../authority/index.ts'
+} from '../../auth/authority/index.ts'
 import { needsCaBackup, pendingNodes, revokedNodes } from '../../kinds/index.ts'
-import { requireReadAccess, requireWriteAccess } from '../access.ts'
-import { authorizeMutation } from '../changing.ts'
+import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
+import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** What the handlers need. */

@@ -3,7 +3,7 @@ import type { ClusterServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import type { RecordKind } from '../../state/index.ts'
-import { requireReadAccess } from '../access.ts'
+import { requireReadAccess } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** Changes within this interval are coalesced, because faster list updates are unreadable. */

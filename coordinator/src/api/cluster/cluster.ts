@@ -3,7 +3,6 @@ import type { ClusterServiceService } from '@keelson/shared/api'
 import { clusterStatusCodec, violationCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Clock } from '@keelson/shared/runtime'
-import { findingsOf } from '../../findings/index.ts'
 import { backupCoverage, failureTolerance, summarizeCoverage } from '../../kinds/index.ts'
 import {
   checkInvariants,
@@ -11,7 +10,8 @@ import {
   type StateView,
   storedSchemaVersions,
 } from '../../state/index.ts'
-import { requireReadAccess, requireWriteAccess } from '../access.ts'
+import { findingsOf } from '../../telemetry/findings/index.ts'
+import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
 import { locateControlPlane } from '../control-plane.ts'
 import { backupHandlers } from './backup.ts'
 import { type CertificateApiOptions, certificateHandlers } from './certificates.ts'

@@ -2,7 +2,7 @@
 import type { ClusterServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { requireWriteAccess } from '../access.ts'
+import { requireWriteAccess } from '../authorization.ts'
 import { readControlPlane } from '../control-plane.ts'
 import type { CurrentTerm } from '../term.ts'
 

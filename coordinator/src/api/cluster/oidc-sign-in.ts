@@ -6,16 +6,16 @@ import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import { sessionCookie } from '@keelson/shared/http'
 import { checkName, type OidcGroup, type UserToken } from '@keelson/shared/model'
 import { createUserToken } from '@keelson/shared/pki'
-import { currentCall } from '../../audit/index.ts'
-import { chooseGrant, grantsOf } from '../../kinds/index.ts'
 import {
   createSignInLimit,
   loadOidcClient,
   openFlow,
   type Person,
   sealFlow,
-} from '../../oidc/index.ts'
+} from '../../auth/oidc/index.ts'
+import { chooseGrant, grantsOf } from '../../kinds/index.ts'
 import { type OidcProvider, oidcProviderOf } from '../../state/index.ts'
+import { currentCall } from '../../telemetry/audit/index.ts'
 import { clientAddress } from '../audit/index.ts'
 import { cookieClusterId, type SignInOptions } from './sign-in.ts'
 

@@ -3,8 +3,8 @@ import type { SettingServiceService } from '@keelson/shared/api'
 import { settingCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { currentSettings, parseSettings, presentSettings } from '../../kinds/index.ts'
-import { requireReadAccess } from '../access.ts'
-import { authorizeMutation } from '../changing.ts'
+import { requireReadAccess } from '../authorization.ts'
+import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** The handlers. */

@@ -13,7 +13,7 @@ import type { UserToken } from '@keelson/shared/model'
 import { createUserToken, parseUserToken, type UserIdentity } from '@keelson/shared/pki'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { Command } from '../../kinds/index.ts'
-import { requireReadAccess } from '../access.ts'
+import { requireReadAccess } from '../authorization.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** What signing in needs. */

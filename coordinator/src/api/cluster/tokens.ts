@@ -7,8 +7,8 @@ import { createJoinToken, createUserToken } from '@keelson/shared/pki'
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import { createJoinTokenCommand, createUserTokenCommand } from '../../kinds/index.ts'
 import { isEndedOidcSession, type ReadonlyTable } from '../../state/index.ts'
-import { requireWriteAccess } from '../access.ts'
-import { authorizeMutation } from '../changing.ts'
+import { requireWriteAccess } from '../authorization.ts'
+import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** What tokens are made with. */

@@ -1,7 +1,7 @@
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { createPipeline } from '../../commit/index.ts'
 import { createClusterState } from '../../state/index.ts'
+import { createPipeline } from '../../store/commit/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
 import { createStamps, initializeCluster, populate } from '../../testing/index.ts'
 import { verifyStore } from './verify.ts'

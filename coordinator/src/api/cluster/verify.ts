@@ -1,6 +1,5 @@
 /** Verifies that the store matches the in-memory state. */
 import type { Violation } from '@keelson/shared/model'
-import type { Pipeline } from '../../commit/index.ts'
 import {
   parseRecordKey,
   RECORD_KINDS,
@@ -8,6 +7,7 @@ import {
   type RecordTypes,
   recordKey,
 } from '../../state/index.ts'
+import type { Pipeline } from '../../store/commit/index.ts'
 import type { Store } from '../../store/index.ts'
 
 /** What a comparison of store and memory found. */

@@ -4,9 +4,9 @@ import type { ListRequest } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
 import { localName, type ObjectMeta, parseSelector, qualifiedName } from '@keelson/shared/model'
 import type { ReadonlyTable } from '../../state/index.ts'
-import type { ListQuery, SortOrder } from './choice.ts'
-import { isBefore, partialSort, type SortKey } from './order.ts'
-import { type CachedRows, cachedRowsOf, type Field } from './rows.ts'
+import { type CachedRows, cachedRowsOf, type Field } from './column-cache.ts'
+import type { ListQuery, SortOrder } from './list-query.ts'
+import { isBefore, partialSort, type SortKey } from './partial-sort.ts'
 
 /** A page of records. */
 export interface Page<T> {

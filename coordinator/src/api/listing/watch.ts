@@ -1,7 +1,7 @@
 /** Watches, the same for every kind. */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { Change, Pipeline } from '../../commit/index.ts'
 import type { ReadonlyTable, RecordKind } from '../../state/index.ts'
+import type { Change, Pipeline } from '../../store/commit/index.ts'
 
 /** One step of a watch, before it is encoded. */
 export interface WatchStep<T> {

@@ -15,12 +15,12 @@ import {
   tasksOf,
   whyNotPull,
 } from '../../kinds/index.ts'
-import { requireReadAccess } from '../access.ts'
-import { authorizeMutation } from '../changing.ts'
-import { busyVolumes } from '../in-use.ts'
+import { requireReadAccess } from '../authorization.ts'
 import { decodeToken, encodeToken, pageSize } from '../listing/index.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { presentDrain } from '../present.ts'
 import type { CurrentTerm, Term } from '../term.ts'
+import { busyVolumes } from '../volume-in-use.ts'
 
 const DAY_SECONDS = 24 * 3_600
 /** A node that has not responded by then no longer wipes the disk. */

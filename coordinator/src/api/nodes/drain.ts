@@ -11,12 +11,12 @@ import {
   estimateDrainTime,
   nodes,
 } from '../../kinds/index.ts'
-import { authorizeMutation } from '../changing.ts'
-import { busyVolumes } from '../in-use.ts'
-import { type CachedPlan, createPlanCache, type PlanCache } from '../plan-book.ts'
+import { authorizeMutation } from '../mutation.ts'
+import { type CachedPlan, createPlanCache, type PlanCache } from '../plan-cache.ts'
 import { presentDrain } from '../present.ts'
 import { presentCommitted } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
+import { busyVolumes } from '../volume-in-use.ts'
 
 /** What a program says of pods is for people, and stays short. */
 const MAXIMUM_MESSAGE_LENGTH = 200

@@ -10,8 +10,8 @@ import {
   type ProfileLibrary,
   requireFound,
 } from '../../kinds/index.ts'
-import { requireReadAccess } from '../access.ts'
-import { authorizeMutation } from '../changing.ts'
+import { requireReadAccess } from '../authorization.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 

@@ -10,7 +10,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { knownParts } from '@keelson/shared/model'
 import { findNode } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { requireReadAccess } from '../access.ts'
+import { requireReadAccess } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 
 type HardwareHandlers = Pick<

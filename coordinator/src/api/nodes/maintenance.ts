@@ -8,7 +8,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { parseSelector } from '@keelson/shared/model'
 import { type MaintenanceStep, planMaintenance } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { requireReadAccess } from '../access.ts'
+import { requireReadAccess } from '../authorization.ts'
 import { readControlPlane } from '../control-plane.ts'
 import type { CurrentTerm } from '../term.ts'
 

@@ -10,9 +10,9 @@ import {
   whyNotReboot,
   whyNotRebootInMaintenance,
 } from '../../kinds/index.ts'
-import { requireReadAccess } from '../access.ts'
-import { authorizeMutation } from '../changing.ts'
+import { requireReadAccess } from '../authorization.ts'
 import { readControlPlane } from '../control-plane.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 import { drainHandlers } from './drain.ts'

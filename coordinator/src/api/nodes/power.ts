@@ -11,10 +11,10 @@ import {
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkName } from '@keelson/shared/model'
 import { controlPlaneBlockers, findNode, isOnline, nodes, whyNotReboot } from '../../kinds/index.ts'
-import type { FencerSession } from '../../power/index.ts'
-import { requireReadAccess, requireWriteAccess } from '../access.ts'
-import { authorizeMutation } from '../changing.ts'
+import type { FencerSession } from '../../nodes/power/index.ts'
+import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
 import { readControlPlane } from '../control-plane.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { presentRecord } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 

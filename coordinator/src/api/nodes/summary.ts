@@ -13,10 +13,10 @@ import {
   parseSelector,
   RACK_LABEL,
 } from '@keelson/shared/model'
-import { type NodeFindingReason, worstFindingByNode } from '../../findings/index.ts'
 import { diskHealthOf, disksOf } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { requireReadAccess } from '../access.ts'
+import { type NodeFindingReason, worstFindingByNode } from '../../telemetry/findings/index.ts'
+import { requireReadAccess } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** Labels that identify a rack; the first that any node has is used. */

@@ -15,7 +15,7 @@ import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { findVolume, requireFound } from '../../kinds/index.ts'
 import { explainVm, explainVolume, type WhyNot } from '../../placement/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { requireReadAccess } from '../access.ts'
+import { requireReadAccess } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 import { admitVmDemand, admitVolumeDemand } from './demand.ts'
 

@@ -7,7 +7,7 @@ import type { PlacementPolicy, PolicyScope } from '@keelson/shared/model'
 import { requireFound } from '../../kinds/index.ts'
 import { effectivePolicy } from '../../placement/index.ts'
 import { policyId, type StateView } from '../../state/index.ts'
-import { requireReadAccess, requireWriteAccess } from '../access.ts'
+import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /**

@@ -9,12 +9,12 @@ import {
 } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Rebalance, RebalanceLimits, RebalancePlan } from '@keelson/shared/model'
-import type { RunPlacementQuery } from '../../aside/index.ts'
 import { findRebalance, MAXIMUM_MOVES, nextMoves, requireFound } from '../../kinds/index.ts'
 import { checkLimits } from '../../placement/index.ts'
+import type { RunPlacementQuery } from '../../server/placement-worker/index.ts'
 import type { RebalanceRecord, StateView } from '../../state/index.ts'
-import { requireReadAccess, requireWriteAccess } from '../access.ts'
-import { createPlanCache } from '../plan-book.ts'
+import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
+import { createPlanCache } from '../plan-cache.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 type Handlers = Required<ServiceHandlers<typeof PlacementServiceService>>

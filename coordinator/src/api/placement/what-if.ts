@@ -9,10 +9,10 @@ import {
   type WhatIfResult,
   type WhatIfStep,
 } from '@keelson/shared/model'
-import type { RunPlacementQuery } from '../../aside/index.ts'
 import { withFieldPath } from '../../kinds/index.ts'
 import { checkPolicy } from '../../placement/index.ts'
-import { requireReadAccess } from '../access.ts'
+import type { RunPlacementQuery } from '../../server/placement-worker/index.ts'
+import { requireReadAccess } from '../authorization.ts'
 import type { CurrentTerm } from '../term.ts'
 import { admitFlavor } from './demand.ts'
 import { truncateGuaranteeCheck } from './guarantees.ts'

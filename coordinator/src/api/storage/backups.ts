@@ -2,7 +2,7 @@
 import type { BackupServiceService, BackupTargetServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { backups, backupTargets, virtualMachines, volumes } from '../../kinds/index.ts'
-import { authorizeMutation } from '../changing.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 

@@ -28,9 +28,13 @@ import {
   UNUSED_FILE_MS,
   type UploadProgress,
   type UploadStore,
-} from '../../uploads/index.ts'
-import { requireAgentCaller, requireCoordinatorCaller, requireWriteAccess } from '../access.ts'
-import { authorizeMutation } from '../changing.ts'
+} from '../../store/uploads/index.ts'
+import {
+  requireAgentCaller,
+  requireCoordinatorCaller,
+  requireWriteAccess,
+} from '../authorization.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 import { requireUploadQuota } from './upload-quota.ts'

@@ -10,7 +10,7 @@ import {
   requireRevealable,
   requireUnlockable,
 } from '../../kinds/index.ts'
-import { authorizeMutation } from '../changing.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 

@@ -15,8 +15,8 @@ import {
   transitEncryptionStatus,
   updateReplicationSettingsCommand,
 } from '../../kinds/index.ts'
-import { requireReadAccess } from '../access.ts'
-import { authorizeMutation } from '../changing.ts'
+import { requireReadAccess } from '../authorization.ts'
+import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** ReplicationService. */

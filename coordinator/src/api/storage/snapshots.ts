@@ -13,10 +13,10 @@ import {
   snapshots,
   volumes,
 } from '../../kinds/index.ts'
-import { authorizeMutation } from '../changing.ts'
-import { refuseInUse } from '../in-use.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
+import { refuseInUse } from '../volume-in-use.ts'
 
 /** SnapshotService. */
 export function snapshotHandlers(

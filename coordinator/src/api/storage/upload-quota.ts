@@ -9,7 +9,7 @@ import {
   tenantsSharingQuota,
 } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import type { StoredFile, UploadStore } from '../../uploads/index.ts'
+import type { StoredFile, UploadStore } from '../../store/uploads/index.ts'
 
 const QUOTA = 'storageBytes'
 const MAX_PENDING_FILES = 32

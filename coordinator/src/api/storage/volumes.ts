@@ -3,7 +3,6 @@ import type { CreateVolumeRequest, VolumeServiceService } from '@keelson/shared/
 import { int64, placementReportCodec, required, volumeSpecCodec } from '@keelson/shared/codec'
 import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import type { Committed } from '../../commit/index.ts'
 import {
   checkDualPrimaryMs,
   cloneVolumeCommand,
@@ -13,10 +12,11 @@ import {
   resizeVolumeCommand,
   volumes,
 } from '../../kinds/index.ts'
-import { authorizeMutation, type MutationContext } from '../changing.ts'
-import { refuseInUse, whyVolumeBusy } from '../in-use.ts'
+import type { Committed } from '../../store/commit/index.ts'
+import { authorizeMutation, type MutationContext } from '../mutation.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
+import { refuseInUse, whyVolumeBusy } from '../volume-in-use.ts'
 
 /** Most creations in one batch. */
 const LARGEST_BATCH = 256

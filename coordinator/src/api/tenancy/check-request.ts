@@ -2,8 +2,8 @@
 import { type DescField, type DescMessage, ScalarType, typeOf } from '@keelson/shared/fields'
 import { sameData } from '@keelson/shared/model'
 import { FIELD_RULES, type FieldRules, PLAIN_FIELDS, STORED_SPECS } from './field-rules.ts'
-import type { TenantScope } from './reach.ts'
 import { administratorOnly, type Field, type FieldRule, type Message, plain } from './references.ts'
+import type { TenantScope } from './scope.ts'
 
 /** Raises PERMISSION_DENIED, NOT_FOUND or ALREADY_EXISTS for the first field that is refused. */
 export function checkRequest(

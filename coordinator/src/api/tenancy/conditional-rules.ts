@@ -16,7 +16,7 @@ import {
   refuseTakenName,
   use,
 } from './references.ts'
-import { guardDescendantTenant } from './tenant-holds.ts'
+import { guardDescendantTenant } from './tenant-guards.ts'
 
 /** MAC addresses of router ports begin with this. */
 const ROUTER_MAC_PREFIX = '06:'

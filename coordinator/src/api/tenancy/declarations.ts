@@ -9,7 +9,7 @@ import {
   type OwnedKind,
   type Reference,
 } from '../../kinds/index.ts'
-import { rpcMethodName } from '../access.ts'
+import { rpcMethodName } from '../authorization.ts'
 
 /** Values by message name and field name. */
 export type FieldTable<T> = Readonly<Record<string, Readonly<Record<string, T>>>>

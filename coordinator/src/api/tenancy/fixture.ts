@@ -9,13 +9,13 @@ import { messagesOf } from '@keelson/shared/contract'
 import type { CallContext } from '@keelson/shared/grpc'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock, type FakeClock } from '@keelson/shared/testing'
-import { createAdmission, createPipeline } from '../../commit/index.ts'
 import { createMissingTenants } from '../../controllers/tenants.ts'
 import { operationsDueAfterReport } from '../../kinds/index.ts'
-import { createLayerConnections, type LayerConnections } from '../../layer/index.ts'
-import type { MetricsHistory } from '../../readings/index.ts'
 import { createClusterState, RECORD_SCHEMAS, type StateView } from '../../state/index.ts'
+import { createAdmission, createPipeline } from '../../store/commit/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
+import { openUploads } from '../../store/uploads/index.ts'
+import type { MetricsHistory } from '../../telemetry/metrics-history/index.ts'
 import {
   convergedReport,
   createStamps,
@@ -24,9 +24,9 @@ import {
   replicatingHello,
   stampedCommand,
 } from '../../testing/index.ts'
-import { openUploads } from '../../uploads/index.ts'
-import { rpcMethodName } from '../access.ts'
+import { rpcMethodName } from '../authorization.ts'
 import { type Call, type Method, servedMethods } from '../fixture.ts'
+import { createLayerConnections, type LayerConnections } from '../kubernetes-client/index.ts'
 import type { Term } from '../term.ts'
 
 /** The caller; an administrator if it has no tenant. */

@@ -2,19 +2,19 @@
 
 import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers, ServiceMethods } from '@keelson/shared/grpc'
-import { requireWriteAccess, rpcMethodName } from '../access.ts'
+import { requireWriteAccess, rpcMethodName } from '../authorization.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 import { checkRequest } from './check-request.ts'
-import type { TenantScope } from './reach.ts'
-import type { Message } from './references.ts'
-import { RULES, type TenantMethodRule } from './rules.ts'
-import { tenantOf, tenantViewOf } from './view.ts'
 import {
   redactRefusal,
   redactResponse,
   redactTenantError,
   refuseHiddenFieldQuery,
-} from './words.ts'
+} from './redaction.ts'
+import type { Message } from './references.ts'
+import { RULES, type TenantMethodRule } from './rules.ts'
+import type { TenantScope } from './scope.ts'
+import { tenantOf, tenantViewOf } from './view.ts'
 
 type Handler = (request: unknown, context: CallContext) => unknown
 type Answers = Promise<unknown> & AsyncIterable<unknown>

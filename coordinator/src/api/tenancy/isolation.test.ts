@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import { findingsOf } from '../../findings/index.ts'
 import { desiredItems, staleAssignments } from '../../kinds/index.ts'
 import { SCOPED_NAMES_SCHEMA } from '../../state/index.ts'
+import { findingsOf } from '../../telemetry/findings/index.ts'
 import { createStamps, replicatingHello, stampedCommand } from '../../testing/index.ts'
 import { type Cluster, startCluster, type TestCaller } from './fixture.ts'
 

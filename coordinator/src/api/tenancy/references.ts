@@ -9,7 +9,7 @@ import {
   type Reference,
   requireFound,
 } from '../../kinds/index.ts'
-import type { TenantScope } from './reach.ts'
+import type { TenantScope } from './scope.ts'
 
 /** A decoded protobuf message. */
 export type Message = Readonly<Record<string, unknown>>

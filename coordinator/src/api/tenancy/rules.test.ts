@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url'
 import type { CallContext } from '@keelson/shared/grpc'
 import { playScript } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { rpcMethodName } from '../access.ts'
+import { rpcMethodName } from '../authorization.ts'
 import { mayCallMethod, NO_COORDINATOR, servedMethods } from '../fixture.ts'
 import { RULES } from './rules.ts'
 

@@ -4,10 +4,10 @@
  */
 import { ClusterStatus, type GetClusterStatusResponse } from '@keelson/shared/api'
 import type { MethodAccess } from '../../kinds/index.ts'
-import { guardAppWrite, guardExistingApp } from './app-holds.ts'
+import { guardAppWrite, guardExistingApp } from './app-guards.ts'
 import { DECLARED_METHODS } from './declarations.ts'
-import type { RequestGuard } from './reach.ts'
-import { guardDescendantTenant, guardNewTenant, guardUsageQuery } from './tenant-holds.ts'
+import type { RequestGuard } from './scope.ts'
+import { guardDescendantTenant, guardNewTenant, guardUsageQuery } from './tenant-guards.ts'
 import { guardPacketTrace } from './trace.ts'
 
 /** Makes of a request what is carried out. */

@@ -3,7 +3,7 @@ import type { TracePacketsRequest } from '@keelson/shared/api'
 import type { TraceStep } from '@keelson/shared/model'
 import { findResource, findVm, parseIpAddress, splitSubject } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import type { RequestGuard } from './reach.ts'
+import type { RequestGuard } from './scope.ts'
 
 /** Allows traces between the tenant's VMs, or to an address. */
 export const guardPacketTrace: RequestGuard<Pick<TracePacketsRequest, 'from' | 'to'>> = (

@@ -4,7 +4,6 @@
  */
 import type { CallContext } from '@keelson/shared/grpc'
 import { isWithin } from '@keelson/shared/model'
-import type { Change, Commit, Feed } from '../../commit/index.ts'
 import { OWNED_KINDS, ownerOf } from '../../kinds/index.ts'
 import {
   RECORD_KINDS,
@@ -13,6 +12,7 @@ import {
   type RecordTypes,
   type StateView,
 } from '../../state/index.ts'
+import type { Change, Commit, Feed } from '../../store/commit/index.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** Says whose a record is; undefined for the operator's. */

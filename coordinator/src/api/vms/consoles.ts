@@ -4,9 +4,9 @@ import type { ConsoleServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import { MAX_CONSOLE_INPUT_BYTES, type VirtualMachine } from '@keelson/shared/model'
-import type { Console } from '../../dispatch/index.ts'
 import { findVm, PHASES_ON_NODE } from '../../kinds/index.ts'
-import { requireWriteAccess } from '../access.ts'
+import type { Console } from '../../nodes/dispatch/index.ts'
+import { requireWriteAccess } from '../authorization.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
 /** ConsoleService. */

@@ -2,8 +2,8 @@
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { parseSetting, SETTINGS } from '../../kinds/index.ts'
-import { requireReadAccess } from '../access.ts'
-import { authorizeMutation } from '../changing.ts'
+import { requireReadAccess } from '../authorization.ts'
+import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** The handlers. */

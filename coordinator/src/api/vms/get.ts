@@ -2,7 +2,7 @@
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { failoverVerdict, requireFound, virtualMachines } from '../../kinds/index.ts'
-import { requireReadAccess } from '../access.ts'
+import { requireReadAccess } from '../authorization.ts'
 import { presentRecord } from '../resource.ts'
 import type { CurrentTerm } from '../term.ts'
 

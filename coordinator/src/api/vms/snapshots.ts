@@ -2,12 +2,12 @@
 import type { VirtualMachineServiceService, VmSnapshotServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { checkLabels } from '@keelson/shared/model'
-import type { Committed } from '../../commit/index.ts'
 import { operationOfRequest, virtualMachines, vmSnapshots } from '../../kinds/index.ts'
-import { authorizeMutation } from '../changing.ts'
-import { refuseInUse } from '../in-use.ts'
+import type { Committed } from '../../store/commit/index.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
+import { refuseInUse } from '../volume-in-use.ts'
 
 /** VmSnapshotService. */
 export function vmSnapshotHandlers(

@@ -12,8 +12,8 @@ import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { createAdmission, createPipeline } from '../../commit/index.ts'
 import { createClusterState } from '../../state/index.ts'
+import { createAdmission, createPipeline } from '../../store/commit/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
 import {
   convergedReport,

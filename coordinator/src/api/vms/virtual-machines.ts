@@ -19,7 +19,6 @@ import {
 import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { PlacementReport, VirtualMachineSpec } from '@keelson/shared/model'
-import type { Committed } from '../../commit/index.ts'
 import {
   type CommandOf,
   completeVmSpec,
@@ -32,7 +31,8 @@ import {
   virtualMachines,
 } from '../../kinds/index.ts'
 import { nodeOfUnmanaged } from '../../state/index.ts'
-import { authorizeMutation } from '../changing.ts'
+import type { Committed } from '../../store/commit/index.ts'
+import { authorizeMutation } from '../mutation.ts'
 import { presentCommitted, presentRecord, resourceHandlers } from '../resource.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 import { vmDefaultsHandlers } from './defaults.ts'

@@ -2,7 +2,7 @@
 import { assert } from '@keelson/shared/errors'
 import type { ItemKind } from '@keelson/shared/node-items'
 import type { StateView } from '../../state/index.ts'
-import type { Assignment } from '../common/host-item.ts'
+import type { Assignment } from '../common/assignment.ts'
 import type { OnNodes, TrackedOnNodes } from '../common/on-nodes.ts'
 import { KINDS } from '../registry.ts'
 

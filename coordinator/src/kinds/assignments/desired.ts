@@ -2,7 +2,7 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import type { ItemKind } from '@keelson/shared/node-items'
 import type { StateView } from '../../state/index.ts'
-import { type Assignment, subjectOf } from '../common/host-item.ts'
+import { type Assignment, subjectOf } from '../common/assignment.ts'
 import type { DesiredResource, OnFault, OnNodes } from '../common/on-nodes.ts'
 import { assignmentsOn, ON_NODES } from './declarations.ts'
 

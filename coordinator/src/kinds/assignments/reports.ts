@@ -3,7 +3,7 @@ import { errorChain } from '@keelson/shared/errors'
 import type { ObservedItem } from '@keelson/shared/model'
 import { decodeItem } from '@keelson/shared/node-items'
 import type { Draft } from '../../state/index.ts'
-import { type Assignment, assignmentRecordId, subjectOf } from '../common/host-item.ts'
+import { type Assignment, assignmentRecordId, subjectOf } from '../common/assignment.ts'
 import type { OnNodes, Report } from '../common/on-nodes.ts'
 import { assignmentsOn, isTracked, ON_NODES, trackedKind } from './declarations.ts'
 

@@ -3,13 +3,13 @@
  * of a thousand nodes, so a controller does this, a few nodes per transaction.
  */
 import { createDraft, type StateView } from '../../state/index.ts'
-import type { CommandOf, Decision } from '../common/command.ts'
 import {
   type AssignedResource,
   type AssignmentRecord,
   assignmentRecordId,
   subjectOf,
-} from '../common/host-item.ts'
+} from '../common/assignment.ts'
+import type { CommandOf, Decision } from '../common/command.ts'
 import { checksumOf, type OnFault } from '../common/on-nodes.ts'
 import { trackedKind } from './declarations.ts'
 import { presentItems } from './desired.ts'

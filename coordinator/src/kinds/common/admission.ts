@@ -4,7 +4,7 @@
  */
 import { checkLabels, checkName, type KubernetesObject } from '@keelson/shared/model'
 import type { Command, CommandOf, Labels, Stamp } from './command.ts'
-import { admitKubernetesObject } from './elsewhere.ts'
+import { admitKubernetesObject } from './kubernetes-owned.ts'
 import type { ResourceOrigin } from './lookup.ts'
 
 /** What a command says besides its type and stamp. */

@@ -1,7 +1,7 @@
 /** What the decisions of all kinds are made with: commands, lookups and refusals. */
 export * from './admission.ts'
+export { subjectOf } from './assignment.ts'
 export * from './command.ts'
-export { subjectOf } from './host-item.ts'
 export * from './ids.ts'
 export * from './item-size.ts'
 export {

@@ -8,7 +8,7 @@ import type {
   PresentItem,
 } from '@keelson/shared/node-items'
 import type { Draft, RecordKind, StateView } from '../../state/index.ts'
-import type { Assignment, AssignmentRecord } from './host-item.ts'
+import type { Assignment, AssignmentRecord } from './assignment.ts'
 import type { NamedKind } from './tenancy.ts'
 
 /** Called for a record that is left out because it cannot be processed. */

@@ -5,13 +5,13 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, sameData, type VirtualMachine } from '@keelson/shared/model'
 import { createTrialState, type StateView, type Write } from '../../state/index.ts'
-import { requireSeedFits, seedBytes, vmsSentTo } from '../cloud-init/index.ts'
 import { itemBytes, STORAGE_ITEM_BYTES } from '../common/item-size.ts'
-import { networkItem } from '../network/desired-items.ts'
-import { securityGroupItems } from '../network/firewall.ts'
-import { mayUseNetwork } from '../network/records.ts'
-import { routedNetworks } from '../network/routed-networks.ts'
-import { nodesNeeding, routerItem } from '../network/routing.ts'
+import { networkItem } from '../networks/network/desired-items.ts'
+import { mayUseNetwork } from '../networks/network/records.ts'
+import { routedNetworks } from '../networks/network/routed-networks.ts'
+import { nodesNeeding, routerItem } from '../networks/network/routing.ts'
+import { securityGroupItems } from '../networks/network/security-groups.ts'
+import { requireSeedFits, seedBytes, vmsSentTo } from '../vms/cloud-init/index.ts'
 
 /** A message holds 4 MiB. */
 const MAX_NODE_BYTES = 3.5 * 2 ** 20

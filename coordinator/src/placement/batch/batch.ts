@@ -1,12 +1,12 @@
 /** Places a batch of different VMs as one optimization problem. */
 
-import { createSeededRandom } from '../chance.ts'
 import type { ChooseWeights } from '../choose/index.ts'
 import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
-import { type BatchWorkspace, createBatchWorkspace } from './board.ts'
+import { createSeededRandom } from '../seeded-random.ts'
 import { placeByBranching } from './branch.ts'
 import { hardestFirst } from './order.ts'
 import { repairBatch } from './repair.ts'
+import { type BatchWorkspace, createBatchWorkspace } from './workspace.ts'
 
 /** How a batch is placed. */
 export interface BatchOptions {

@@ -1,6 +1,6 @@
 /** Backtracking search over the placements of a few requests, within a budget. */
 import type { PlacementChoice } from '../fleet/index.ts'
-import type { BatchWorkspace } from './board.ts'
+import type { BatchWorkspace } from './workspace.ts'
 
 /** The extra cost of a node that was already tried. */
 const AVERSION = 1e4

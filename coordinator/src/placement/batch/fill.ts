@@ -1,13 +1,13 @@
 /** Places as many identical VMs as fit. */
 import { assert } from '@keelson/shared/errors'
-import { createSeededRandom } from '../chance.ts'
 import type { ChooseWeights } from '../choose/index.ts'
 import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
-import { type BatchWorkspace, createBatchWorkspace } from './board.ts'
+import { createSeededRandom } from '../seeded-random.ts'
 import { type PairsFound, searchPairs } from './pair-search.ts'
 import { choicesOf, pairProblemOf } from './pair-shape.ts'
 import type { PairProblem } from './pairs.ts'
 import { repairBatch } from './repair.ts'
+import { type BatchWorkspace, createBatchWorkspace } from './workspace.ts'
 
 /** How a fleet is filled. */
 export interface FillOptions {

@@ -2,7 +2,6 @@
  * Test fixture: small random fleets and requests, and an independent check of all placement rules.
  */
 
-import { createSeededRandom } from '../chance.ts'
 import { applyChoice, createChooser } from '../choose/index.ts'
 import {
   createFleet,
@@ -13,6 +12,7 @@ import {
   type VmRequest,
   type VolumeRequest,
 } from '../fleet/index.ts'
+import { createSeededRandom } from '../seeded-random.ts'
 
 /** Draws from a seed. */
 export interface TestRandom {

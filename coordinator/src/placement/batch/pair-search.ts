@@ -2,7 +2,7 @@
  * Maximizes the number of pairs (see `pairs.ts`): prices choose the primary nodes, a maximum flow
  * the failover nodes, and local search repairs the plan.
  */
-import { createFailoverFlow, type FailoverFlow } from './cover.ts'
+import { createFailoverFlow, type FailoverFlow } from './failover-flow.ts'
 import { createPairPlan, type PairPlan, type PairProblem } from './pairs.ts'
 import { createPrices } from './prices.ts'
 

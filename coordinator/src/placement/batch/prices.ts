@@ -7,7 +7,7 @@
  * polytope has integer vertices.
  */
 import { createDilation, type Dilation } from './dilation.ts'
-import { createNodeSubproblems } from './market.ts'
+import { createNodeSubproblems } from './node-subproblems.ts'
 import type { PairProblem } from './pairs.ts'
 
 /** Prices of a problem. */

@@ -3,7 +3,7 @@
  * unplaced request first. Keeps any result that is no worse.
  */
 import type { PlacementChoice } from '../fleet/index.ts'
-import type { BatchWorkspace } from './board.ts'
+import type { BatchWorkspace } from './workspace.ts'
 
 /** Most requests that are taken away at once. */
 const MOST_TAKEN = 4

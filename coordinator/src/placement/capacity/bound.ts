@@ -13,8 +13,8 @@
  */
 
 import { createPrices, isPair, pairProblemOf } from '../batch/index.ts'
-import { createSeededRandom } from '../chance.ts'
 import type { DomainRule, Fleet, VmRequest, VolumeRequest } from '../fleet/index.ts'
+import { createSeededRandom } from '../seeded-random.ts'
 
 /** What a bound is about. */
 export interface BoundOptions {

@@ -3,7 +3,7 @@ import type { Fleet, PlacementChoice, VmRequest, VolumeRequest } from '../fleet/
 import { costFromSteps, createCosts } from './cost.ts'
 import { poolsFound } from './replicas.ts'
 import { createSearchContext, searchCheapestChoice } from './search.ts'
-import { createShapeCache } from './shape.ts'
+import { createShapeCache } from './shape-cache.ts'
 import { type ChooseWeights, standaloneVolumeWeights } from './weights.ts'
 
 /**

@@ -3,7 +3,7 @@ import { createFleet, type Fleet, type VmRequest } from '../fleet/index.ts'
 import { applyChoice, createChooser } from './chooser.ts'
 import { costFromSteps, createCosts, vmScoreParts, volumeScoreParts } from './cost.ts'
 import { createTestRandom, randomFleet, randomVm } from './fixture.ts'
-import { fragmentationCost, resourceScalesOf } from './stock.ts'
+import { fragmentationCost, resourceScalesOf } from './resource-scale.ts'
 import { standaloneVolumeWeights } from './weights.ts'
 
 const sumOf = (parts: readonly { readonly value: number; readonly weight: number }[]) =>

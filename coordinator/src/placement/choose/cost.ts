@@ -20,7 +20,7 @@ import {
   type ResourceScale,
   resourceScalesOf,
   utilizationWith,
-} from './stock.ts'
+} from './resource-scale.ts'
 import { type ChooseWeights, type CostTerm, completeWeights } from './weights.ts'
 
 /** Costs are whole multiples of this part of 1, so that sums do not depend on their order. */

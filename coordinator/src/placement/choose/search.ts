@@ -6,7 +6,7 @@ import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
 import type { Costs } from './cost.ts'
 import { createRanking, type Ranking } from './ranking.ts'
 import { poolsFound, type VolumeView } from './replicas.ts'
-import { type PricedShape, viewWithout } from './shape.ts'
+import { type PricedShape, viewWithout } from './shape-cache.ts'
 
 /** What a search works on. */
 export interface SearchContext {

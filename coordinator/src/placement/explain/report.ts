@@ -6,8 +6,8 @@ import {
   type PlacementReport,
   type VerdictGroup,
 } from '@keelson/shared/model'
-import type { PlaceOptions } from '../contract.ts'
-import type { CandidateEvaluator } from './judge.ts'
+import type { PlaceOptions } from '../types.ts'
+import type { CandidateEvaluator } from './evaluate.ts'
 import { normalizeScores, weightedTotal } from './scores.ts'
 
 /** The limit for a short report, which must fit in a gRPC error trailer. */

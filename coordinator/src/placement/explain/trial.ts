@@ -11,7 +11,7 @@ import {
 } from '../fleet/index.ts'
 import { type CompiledVm, type CompiledVolume, compileVm, compileVolume } from '../rules/index.ts'
 import { demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
-import type { CandidateEvaluator } from './judge.ts'
+import type { CandidateEvaluator } from './evaluate.ts'
 
 /** How many things are moved away on trial before giving up. */
 const MOST_TRIALS = 8

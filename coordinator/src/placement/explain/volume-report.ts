@@ -1,10 +1,10 @@
 /** Builds the placement report for a volume. */
 import { formatSize, type PlacementReport } from '@keelson/shared/model'
-import type { PlaceOptions } from '../contract.ts'
 import type { Fleet, VolumeRequest } from '../fleet/index.ts'
 import { type CompiledVolume, volumeContradictions } from '../rules/index.ts'
+import type { PlaceOptions } from '../types.ts'
 import type { FleetView } from '../view/index.ts'
-import { type CandidateEvaluator, createPoolEvaluator } from './judge.ts'
+import { type CandidateEvaluator, createPoolEvaluator } from './evaluate.ts'
 import {
   buildPlacementReport,
   closestRejected,

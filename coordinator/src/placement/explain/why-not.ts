@@ -1,6 +1,6 @@
 /** Explains rule by rule why a node was not chosen. */
 import type { NodeVerdict, PlacementReport, ScorePart } from '@keelson/shared/model'
-import type { CandidateEvaluator } from './judge.ts'
+import type { CandidateEvaluator } from './evaluate.ts'
 
 /** What one filter says of one node. */
 export interface FilterResult {

@@ -1,10 +1,10 @@
 /** The fleet: the scheduler's model of node and pool capacity and usage, in typed arrays. */
 import { assert } from '@keelson/shared/errors'
 import { createChanges, type NodeChanges } from './changes.ts'
+import { createFailoverReserve, type FailoverReserve } from './failover-reserve.ts'
 import { layoutOf } from './layout.ts'
+import { createNameMap, type NameMap, type ReadonlyNameMap } from './name-map.ts'
 import type { Amount } from './request.ts'
-import { createNameMap, type NameMap, type ReadonlyNameMap } from './roster.ts'
-import { createFailoverReserve, type FailoverReserve } from './standby.ts'
 
 /** One countable resource of all nodes. */
 export interface Column {

@@ -1,6 +1,6 @@
 /** Checks whether a placement would violate a failure-domain guarantee. */
 import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
-import { domainName, formatColumnAmount } from './words.ts'
+import { domainName, formatColumnAmount } from './format.ts'
 
 /** A violation that a choice would cause. */
 export interface GuaranteeBreach {

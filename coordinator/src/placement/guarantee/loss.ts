@@ -1,13 +1,13 @@
 /** Evaluates the effect on VMs and volumes of losing a set of nodes at once. */
 import { type Impact, plural, type Shortage } from '@keelson/shared/model'
 import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
-import { type FailoverPlacement, findFailoverCapacity } from './find-room.ts'
-import { countedColumns, type DisplacedVm, needsOf } from './refit.ts'
+import { type FailoverPlacement, findFailoverCapacity } from './failover-capacity.ts'
+import { formatColumnAmount } from './format.ts'
+import { countedColumns, type DisplacedVm, needsOf } from './repack.ts'
+import { whyCannotRestart } from './restart-blockers.ts'
 import type { PlacedRules } from './rules.ts'
-import { shortagesOf } from './short.ts'
-import { whyCannotRestart } from './stopped.ts'
+import { shortagesOf } from './shortages.ts'
 import { nodesWithData, type Survival, survivalOf } from './survival.ts'
-import { formatColumnAmount } from './words.ts'
 
 /** Nodes that are lost together, with what stands on them. */
 export interface NodeSetLoss {

@@ -1,9 +1,9 @@
 /** Proves for every failure domain, or every set of them, that its loss is survived. */
 import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
 import { createDomains, type Domain, type Domains } from './domains.ts'
+import { domainName } from './format.ts'
 import { evaluateLoss, type LossVerdict, lostNodeMask, type NodeSetLoss } from './loss.ts'
 import type { PlacedRules } from './rules.ts'
-import { domainName } from './words.ts'
 
 /** The verdict on one loss. */
 export interface LossCheck extends LossVerdict {

@@ -2,7 +2,7 @@
  * The second phase of the rebalance search: simulated annealing. Any single step unbalances even
  * counts, so swaps are tried too. Slightly worse steps are accepted with decreasing probability.
  */
-import type { SeededRandom } from '../chance.ts'
+import type { SeededRandom } from '../seeded-random.ts'
 import {
   bytesTo,
   costTo,

@@ -2,7 +2,7 @@
  * Per-node counters for the terms of a rebalance objective, and each unit's contribution to them.
  */
 import type { Fleet } from '../fleet/index.ts'
-import { MAX_TOUCHED_NODES, type TouchedNodeCounts } from './gauge.ts'
+import { MAX_TOUCHED_NODES, type TouchedNodeCounts } from './incremental-score.ts'
 import type { Measure, ObjectiveTerm, ReferenceVmSize } from './objective.ts'
 import type { MoveUnit } from './units.ts'
 

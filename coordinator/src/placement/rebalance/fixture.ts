@@ -1,7 +1,7 @@
 /** Test fixture: fleets to rebalance, and an independent check of the rules. */
 
-import { createSeededRandom } from '../chance.ts'
 import { createFleet, type Fleet } from '../fleet/index.ts'
+import { createSeededRandom } from '../seeded-random.ts'
 import type { Objective } from './objective.ts'
 import type { MoveRules } from './units.ts'
 

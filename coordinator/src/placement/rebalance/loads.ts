@@ -1,6 +1,6 @@
 /** Tracks the load of nodes and pools during the rebalance search, and checks whether more fits. */
 import type { Fleet } from '../fleet/index.ts'
-import { createFailoverTable, type FailoverTable } from './loss-book.ts'
+import { createFailoverTable, type FailoverTable } from './failover-table.ts'
 import type { MoveUnit, UnitPlacement } from './units.ts'
 
 /** Loads of nodes and pools while one unit is lifted off them. */

@@ -4,15 +4,15 @@
  * moves therefore come first.
  */
 
-import { createSeededRandom } from '../chance.ts'
 import type { Fleet } from '../fleet/index.ts'
+import { createSeededRandom } from '../seeded-random.ts'
+import { createAllowedPlacements } from './allowed-placements.ts'
 import { anneal, applyUnitPlacements } from './anneal.ts'
-import { createRebalanceState } from './board.ts'
 import { descend, SMALLEST_GAIN } from './descend.ts'
 import { numberMoves, type PlannedMove, type Step } from './moves.ts'
 import type { Objective } from './objective.ts'
 import { takeSteps } from './order.ts'
-import { createAllowedPlacements } from './reach.ts'
+import { createRebalanceState } from './search-state.ts'
 import { costTo, type RebalanceSearch } from './targets.ts'
 import { type MoveRules, unitsOf, writePlace } from './units.ts'
 

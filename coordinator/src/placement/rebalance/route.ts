@@ -2,8 +2,9 @@
  * Finds the steps that take a unit from one placement to another without breaking a rule: migrating
  * its VM, changing its failover node or moving replicas.
  */
-import type { RebalanceState } from './board.ts'
-import type { AllowedPlacements } from './reach.ts'
+
+import type { AllowedPlacements } from './allowed-placements.ts'
+import type { RebalanceState } from './search-state.ts'
 import { alignReplicaOrder, type MoveUnit, samePlace, type UnitPlacement } from './units.ts'
 
 /** Replicas that move from one node to another, with their targets. */

@@ -1,10 +1,10 @@
 /** Generates the placements that are one step from a unit's current one. */
 
-import type { SeededRandom } from '../chance.ts'
 import { MEMORY } from '../fleet/index.ts'
-import type { RebalanceState } from './board.ts'
+import type { SeededRandom } from '../seeded-random.ts'
+import type { AllowedPlacements } from './allowed-placements.ts'
 import { amountOf } from './counters.ts'
-import type { AllowedPlacements } from './reach.ts'
+import type { RebalanceState } from './search-state.ts'
 import { copiedBytes, type MoveUnit, type UnitPlacement } from './units.ts'
 
 /** Everything a search works with. */

@@ -8,7 +8,7 @@ import type {
 } from '@keelson/shared/model'
 import type { VmRecord } from '../../state/index.ts'
 import { dedicatedCpus, deviceColumn, type FleetView } from '../view/index.ts'
-import type { PlacedAffinitySubject } from './neighbours.ts'
+import type { PlacedAffinitySubject } from './affinity.ts'
 
 /** What is assigned on a node, from the view of one VM. */
 export interface Assignments {

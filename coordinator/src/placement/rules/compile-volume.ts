@@ -12,10 +12,11 @@ import {
   whyPoolClosed,
 } from '@keelson/shared/model'
 import { replicationProblem } from '../../state/index.ts'
-import type { PlacementSubject } from '../contract.ts'
 import type { DomainRule } from '../fleet/index.ts'
 import { type EffectivePolicy, guaranteeRules, isEnforced } from '../policy/index.ts'
+import type { PlacementSubject } from '../types.ts'
 import type { FleetView, Rule } from '../view/index.ts'
+import { compileAffinityRules, shortLabel } from './affinity.ts'
 import {
   type CompiledVolume,
   type CompileOptions,
@@ -24,8 +25,7 @@ import {
   weighPreferences,
 } from './compiled.ts'
 import { ruleContradictions } from './contradictions.ts'
-import { nodeRules, selectionRules, taintPreferences } from './host-rules.ts'
-import { compileAffinityRules, shortLabel } from './neighbours.ts'
+import { nodeRules, selectionRules, taintPreferences } from './node-rules.ts'
 import { restrictToTenantNodes, volumeIsolation } from './tenant-rules.ts'
 
 /** A demand with the rules of its class where it leaves a choice. */

@@ -3,8 +3,8 @@ import type { ReplicaRule, ScorePart } from '@keelson/shared/model'
 import type { VmRequest, VolumeRequest } from '../fleet/index.ts'
 import type { EffectivePolicy } from '../policy/index.ts'
 import { computeMask, type Mask, type MaskCache, type Rule } from '../view/index.ts'
-import type { Preference } from './host-rules.ts'
-import type { PlacedAffinitySubject } from './neighbours.ts'
+import type { PlacedAffinitySubject } from './affinity.ts'
+import type { Preference } from './node-rules.ts'
 
 /** What a demand is compiled beside. */
 export interface CompileOptions {

@@ -1,9 +1,9 @@
 /** Explains placement rules that no amount of free capacity could satisfy. */
 import { formatSize, type PlacementRules, type ReplicaRule } from '@keelson/shared/model'
 import type { FleetView } from '../view/index.ts'
+import { shortLabel } from './affinity.ts'
 import type { CompiledVolume } from './compiled.ts'
-import { abbreviateNames } from './host-rules.ts'
-import { shortLabel } from './neighbours.ts'
+import { abbreviateNames } from './node-rules.ts'
 
 /** What the rules of one demand say against each other. */
 export function ruleContradictions(

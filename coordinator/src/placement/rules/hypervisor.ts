@@ -1,6 +1,6 @@
 /** Whether a node has a working hypervisor for the engine that runs a VM. */
 import { engineOf, type StateView, vmEngineStatus } from '../../state/index.ts'
-import type { PlacementSubject } from '../contract.ts'
+import type { PlacementSubject } from '../types.ts'
 import type { FleetView } from '../view/index.ts'
 
 /** Label of nodes that may emulate guests, which is ten times slower than KVM. */

@@ -2,23 +2,23 @@
  * Named placement rules: the filters that exclude nodes and pools, their messages, and preferences.
  */
 
-export { assignCpus, assignDevices, assignmentsOn } from './assignments.ts'
-export * from './compile-machine.ts'
-export { compileVolume, domainRule, volumeRules, withClass } from './compile-volume.ts'
-export * from './compiled.ts'
-export * from './contradictions.ts'
-export { commonModel, cpuOf, modelObstacle, type NodeCpuInfo } from './cpu-models.ts'
-export { EMULATION_LABEL } from './hypervisor.ts'
-export { staticVmRules } from './machine-rules.ts'
-export { whyMtuTooLarge } from './mtu.ts'
 export {
   type AffinitySubject,
   compileAffinityRules,
   idOf,
   type PlacedAffinitySubject,
   shortLabel,
-} from './neighbours.ts'
+} from './affinity.ts'
+export { assignCpus, assignDevices, assignmentsOn } from './assignments.ts'
+export * from './compile-vm.ts'
+export { compileVolume, domainRule, volumeRules, withClass } from './compile-volume.ts'
+export * from './compiled.ts'
+export * from './contradictions.ts'
+export { commonModel, cpuOf, modelObstacle, type NodeCpuInfo } from './cpu-models.ts'
+export { EMULATION_LABEL } from './hypervisor.ts'
+export { whyMtuTooLarge } from './mtu.ts'
 export { linkRule, reachingNodes, SHARED_SWITCH, SWITCH_LABEL, whyUnreachable } from './networks.ts'
 export * from './numa.ts'
 export { sharedVolumeCheck, sharesVolume } from './shared-volumes.ts'
-export { compileTiebreaker, type TiebreakerRequest } from './tie-breaker.ts'
+export { compileTiebreaker, type TiebreakerRequest } from './tiebreaker.ts'
+export { staticVmRules } from './vm-rules.ts'

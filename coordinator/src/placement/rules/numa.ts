@@ -2,8 +2,8 @@
 
 import { type ComputeDemand, formatSize, type NumaReservation } from '@keelson/shared/model'
 import { cpuMillis, dedicatedCpus, type FleetView, overheadBytes } from '../view/index.ts'
+import type { PlacedAffinitySubject } from './affinity.ts'
 import { assignmentsOn, freeCpus } from './assignments.ts'
-import type { PlacedAffinitySubject } from './neighbours.ts'
 
 /** What a NUMA node has left. */
 interface FreeCell {

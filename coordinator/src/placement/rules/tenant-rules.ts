@@ -2,7 +2,7 @@
 import { type IsolationLevel, type PlacementRules, tenantAncestry } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
-import type { PlacedAffinitySubject } from './neighbours.ts'
+import type { PlacedAffinitySubject } from './affinity.ts'
 
 /** A demand that some tenant makes. */
 interface Owned {

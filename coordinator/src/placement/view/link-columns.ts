@@ -12,7 +12,6 @@ import type {
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'
 import type { Amount, Fleet, NodeInput } from '../fleet/index.ts'
 import { LINK_COLUMN, UNLIMITED } from '../fleet/index.ts'
-import { memoizeBySection, NETWORK_LABEL_PREFIX } from './host-facts.ts'
 import {
   bridgeTo,
   type EgressPath,
@@ -21,6 +20,7 @@ import {
   type mappedEgressPaths,
   TUNNEL_PATH,
 } from './networks.ts'
+import { memoizeBySection, NETWORK_LABEL_PREFIX } from './node-facts.ts'
 import { onlyUplink, type Uplink, uplinksOf, type Wiring } from './uplinks.ts'
 
 /** Node label that says which device tunnels use, for nodes with several links. */

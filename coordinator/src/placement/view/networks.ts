@@ -1,7 +1,7 @@
 /** Determines a network's egress path on a node: a bridge, or tunnels. */
 import { parseSelector } from '@keelson/shared/model'
 import type { RecordTypes, StateView } from '../../state/index.ts'
-import { NETWORK_LABEL_PREFIX } from './host-facts.ts'
+import { NETWORK_LABEL_PREFIX } from './node-facts.ts'
 
 /** Labels of a node. */
 export type Labels = Readonly<Record<string, string>>

@@ -2,7 +2,7 @@
 import type { ComputeDemand, HostReservation } from '@keelson/shared/model'
 import type { Amount, Fleet } from '../fleet/index.ts'
 import { CPU, MEMORY } from '../fleet/index.ts'
-import { deviceColumn, hugepageColumn } from './host-facts.ts'
+import { deviceColumn, hugepageColumn } from './node-facts.ts'
 
 const MIB = 2 ** 20
 

@@ -4,9 +4,9 @@ import { sameData } from '@keelson/shared/model'
 import type { Change, PoolCandidate, StateView } from '../../state/index.ts'
 import { createFleet, type Fleet, type NodeInput, type PoolInput } from '../fleet/index.ts'
 import { enforcedForVms } from '../policy/index.ts'
-import { type NodeFacts, readNodeFacts, vmCapacity } from './host-facts.ts'
 import { buildLinkColumns, type LinkColumns, readNodeEgressPaths } from './link-columns.ts'
 import { egressPathOf, isMappedPath, mappedEgressPaths } from './networks.ts'
+import { type NodeFacts, readNodeFacts, vmCapacity } from './node-facts.ts'
 
 /** What stays for the life of a view. */
 export interface ViewStructure {

@@ -9,16 +9,16 @@ import {
 import { type Chooser, createChooser } from '../choose/index.ts'
 import type { Fleet } from '../fleet/index.ts'
 import { type EffectivePolicy, effectivePolicy, type PolicySubject } from '../policy/index.ts'
-import type { NodeFacts } from './host-facts.ts'
 import {
   applyRecordChange,
   cloneViewDataForTrial,
   loadAllRecords,
   type ViewData,
-} from './keeping.ts'
+} from './incremental-update.ts'
 import type { LinkColumns } from './link-columns.ts'
 import { createMaskCache, type MaskCache } from './masks.ts'
-import { canRemapAfter, remapViewData } from './moving.ts'
+import type { NodeFacts } from './node-facts.ts'
+import { canRemapAfter, remapViewData } from './remap-rows.ts'
 import { keepsStructure, readStructure, resizeFleet } from './structure.ts'
 
 /** The cluster as placement sees it. It follows its state; ask `fleetView` for it each time. */

@@ -16,7 +16,7 @@ import {
 import { type ClusterState, createClusterState, type Write } from '../../state/index.ts'
 import { createFleet, type Fleet, MEMORY } from '../fleet/index.ts'
 import { rulesOf, type VmRules, type VolumeRules } from '../guarantee/fixture.ts'
-import type { ClusterModel, CompiledFlavor } from './world.ts'
+import type { ClusterModel, CompiledFlavor } from './cluster-model.ts'
 
 /** The settings of a model besides its fleet. */
 export interface ClusterModelOptions {

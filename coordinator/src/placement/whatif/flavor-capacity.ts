@@ -25,7 +25,7 @@ import {
 } from '../fleet/index.ts'
 import { assignStandbys, compareNatural, domainName } from '../guarantee/index.ts'
 import type { FleetView } from '../view/index.ts'
-import { compileFlavor, placedRules } from './state-world.ts'
+import { compileFlavor, placedRules } from './model-from-state.ts'
 
 /** What is counted where. */
 export interface CapacityQuery {

@@ -20,14 +20,14 @@ import {
   tiebreakerVolumesOn,
   whyCannotRestart,
 } from '../guarantee/index.ts'
+import { rebuildReplicas } from './rebuild-replicas.ts'
 import {
   addMove,
   addShortages,
   rememberOriginalPlacement,
   type StepEffects,
   type WhatIfSimulation,
-} from './play.ts'
-import { rebuildReplicas } from './remake.ts'
+} from './simulation.ts'
 
 /** What a change concerns. */
 export interface AffectedWorkloads {

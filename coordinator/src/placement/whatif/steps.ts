@@ -16,17 +16,17 @@ import {
   survivingDataNodes,
   whyCannotRestart,
 } from '../guarantee/index.ts'
-import { type DrainLeftovers, simulateNodeDrain } from './empty.ts'
+import type { CompiledFlavor } from './cluster-model.ts'
+import { type DrainLeftovers, simulateNodeDrain } from './drain.ts'
 import { affectedBy, simulateHealing } from './heal.ts'
+import { retryUnplaced, simulateNodeReturn } from './node-return.ts'
 import {
   markNodeCordoned,
   markNodeFailed,
   type StepEffects,
   switchClusterModel,
   type WhatIfSimulation,
-} from './play.ts'
-import { retryUnplaced, simulateNodeReturn } from './return.ts'
-import type { CompiledFlavor } from './world.ts'
+} from './simulation.ts'
 
 /** A step's result besides its recorded effects. */
 export interface StepOutcome {

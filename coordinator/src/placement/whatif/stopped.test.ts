@@ -2,8 +2,8 @@ import { type PlacementRules, RACK_LABEL } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { createPlacementFixture, GIB, type PlacementFixture } from '../fixture.ts'
 import { createFleetView } from '../view/index.ts'
-import { checkGuarantee, simulateSteps } from './play-steps.ts'
-import { clusterModelOf, placedRules } from './state-world.ts'
+import { clusterModelOf, placedRules } from './model-from-state.ts'
+import { checkGuarantee, simulateSteps } from './simulate.ts'
 
 const SPREAD: Partial<PlacementRules> = {
   groups: [

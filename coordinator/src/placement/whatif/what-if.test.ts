@@ -7,8 +7,8 @@ import { createFleet, type Fleet } from '../fleet/index.ts'
 import { fleetOf, GIB, type NodeLine, putVm, putVolume } from '../guarantee/fixture.ts'
 import { verifyLoss } from '../guarantee/index.ts'
 import { type ClusterModelOptions, createTestClusterModel, flavorOf, lossOfOne } from './fixture.ts'
-import { createStepEffects, createWhatIfSimulation } from './play.ts'
-import { simulateSteps } from './play-steps.ts'
+import { simulateSteps } from './simulate.ts'
+import { createStepEffects, createWhatIfSimulation } from './simulation.ts'
 import { simulateStep } from './steps.ts'
 
 const SIX: readonly NodeLine[] = [

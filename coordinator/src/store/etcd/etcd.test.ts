@@ -11,7 +11,7 @@ import { openEtcdFixture, startEtcd, type TestEtcd } from './fixture.ts'
 import { createSharedStore } from './leader-store.ts'
 import { startLeaseThread } from './lease.ts'
 import { createLeaseLength } from './lease-length.ts'
-import type { RecordCopier } from './replica.ts'
+import type { RecordCopier } from './standby-copy.ts'
 
 let etcd: TestEtcd
 let clients: EtcdClient[] = []

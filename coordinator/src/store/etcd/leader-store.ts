@@ -11,7 +11,7 @@ import { campaign, type ElectionOptions, type Leadership } from './election.ts'
 import { openEtcdStore } from './etcd.ts'
 import { createLeaseLength } from './lease-length.ts'
 import { listRegistered, unregister } from './registry.ts'
-import { type RecordCopier, type StandbyCopy, startStandbyCopy } from './replica.ts'
+import { type RecordCopier, type StandbyCopy, startStandbyCopy } from './standby-copy.ts'
 
 /** A store that its owner may lose. */
 export interface OwnedStore<T = unknown> {

@@ -8,8 +8,8 @@ import {
   type Replica,
   wasProvisioned,
 } from '@keelson/shared/model'
-import { deriveDesiredState } from '../../dispatch/index.ts'
 import { isOnline } from '../../kinds/index.ts'
+import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { replicationState } from '../replicated.ts'
 import { convergedReport } from '../report.ts'

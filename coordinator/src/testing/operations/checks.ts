@@ -1,8 +1,8 @@
 /** What must hold while operations meet faults, stated independently of the code under test. */
 import { contentUidOf, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { expect } from 'vitest'
-import { deriveDesiredState } from '../../dispatch/index.ts'
 import { isOnline } from '../../kinds/index.ts'
+import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
 import type { StateView } from '../../state/index.ts'
 import { isUpToDate } from './agents.ts'
 import type { CommandCheck } from './cluster.ts'

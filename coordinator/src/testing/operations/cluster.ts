@@ -25,7 +25,7 @@ import {
   storedSchemaVersions,
   type Write,
 } from '../../state/index.ts'
-import { pendingAssignments } from '../carriers.ts'
+import { pendingAssignments } from '../assignments.ts'
 import { createDecideScript } from '../script-verbs.ts'
 import { healingCommands } from '../walk-commands.ts'
 import { createStamps, type Fields, stampedCommand, type World } from '../world.ts'

@@ -1,7 +1,7 @@
 /** Finds why an app is stuck, in its claims, pods, events and quota. */
 import { amountOf } from '@keelson/shared/apps'
 import type { KubeObject } from '../../api-server/index.ts'
-import type { Cause } from './parts.ts'
+import type { Cause } from './objects.ts'
 import type { ObjectCondition, Observed } from './rollout.ts'
 
 type Amounts = Readonly<Record<string, string>>

@@ -1,9 +1,9 @@
 /** Deletes the objects of a deleted app that Kubernetes' garbage collector does not find. */
 import type { Selection } from '@keelson/shared/apps'
 import type { KubeObject } from '../../api-server/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 import { appObjectKey, type LiveObjects } from './live.ts'
-import { isOwnedBy, type Owner, prune } from './parts.ts'
+import { isOwnedBy, type Owner, prune } from './objects.ts'
 
 const NOTHING = { objects: new Map(), waiting: new Map() } as const
 

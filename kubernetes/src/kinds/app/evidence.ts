@@ -2,11 +2,11 @@
 import { APP_KIND, APP_NAME } from '@keelson/shared/apps'
 import { isCode } from '@keelson/shared/errors'
 import { EVENTS, type KubeObject, type ObjectKind, PODS } from '../../api-server/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 import type { Claim, Evidence, Pod, Quota, Warning } from './causes.ts'
 import type { LiveObjects } from './live.ts'
-import { cachedRequest } from './once.ts'
-import type { Owner } from './parts.ts'
+import type { Owner } from './objects.ts'
+import { cachedRequest } from './request-cache.ts'
 
 const CLAIMS = { ...PODS, kind: 'PersistentVolumeClaim', plural: 'persistentvolumeclaims' }
 const QUOTAS = { ...PODS, kind: 'ResourceQuota', plural: 'resourcequotas' }

@@ -9,10 +9,10 @@ import {
   readyPath,
   type Schema,
 } from '../apps-group/index.ts'
-import { createAppController } from './keep.ts'
+import { createAppController } from './controller.ts'
 
-export { cachedRequest, discoverKinds } from './once.ts'
-export { createCustomAppController, MANAGED_APPS } from './own.ts'
+export { createCustomAppController, MANAGED_APPS } from './custom-apps.ts'
+export { cachedRequest, discoverKinds } from './request-cache.ts'
 
 /** The apps whose files are in a directory. Raises INVALID_ARGUMENT for one with mistakes. */
 export async function readApps(directory: URL): Promise<readonly ManagedApp[]> {

@@ -2,8 +2,8 @@
 import { APP_KIND, APP_NAME, type AppObject } from '@keelson/shared/apps'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { Mirror } from '../../mirror/index.ts'
-import type { ControllerContext } from '../world.ts'
-import { discoverKinds } from './once.ts'
+import type { ControllerContext } from '../context.ts'
+import { discoverKinds } from './request-cache.ts'
 
 /** Kinds whose contents are read when they are needed, and not kept: Secrets are among them. */
 const READ: Readonly<Record<string, ObjectKind>> = Object.fromEntries(

@@ -4,7 +4,7 @@
  */
 import type { Rendered } from '@keelson/shared/apps'
 import { type KubeObject, type OwnerReference, SECRETS } from '../../api-server/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 
 /** Annotation with the app's users as a JSON list, to notice when one is removed. */
 const USERS = 'apps.keelson.io/users'

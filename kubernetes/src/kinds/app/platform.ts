@@ -1,8 +1,8 @@
 /** The values that all app templates get: cluster settings and the tenant's services. */
 import { NAMESPACES } from '../../api-server/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { readSettings } from '../settings/index.ts'
-import type { ControllerContext } from '../world.ts'
-import { cachedRequest, discoverKinds } from './once.ts'
+import { cachedRequest, discoverKinds } from './request-cache.ts'
 
 /** Namespace labels that give the location of its tenant's services, and its DNS domain. */
 const SERVICE = 'namespace.cozystack.io/'

@@ -2,7 +2,7 @@
  * CloudNativePG creates the Job of a new replica before its claim. If a quota refuses the claim,
  * the operator waits for that Job forever, even after the quota is raised.
  */
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 import { type Evidence, hasClaims } from './causes.ts'
 
 const JOBS = { apiVersion: 'batch/v1', kind: 'Job', plural: 'jobs', namespaced: true }

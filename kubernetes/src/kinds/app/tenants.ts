@@ -1,7 +1,7 @@
 /** The tenants that have rights in a namespace. */
 import { NAMESPACES } from '../../api-server/index.ts'
-import type { ControllerContext } from '../world.ts'
-import { cachedRequest } from './once.ts'
+import type { ControllerContext } from '../context.ts'
+import { cachedRequest } from './request-cache.ts'
 
 const LABEL_PREFIX = 'tenant.cozystack.io/'
 

@@ -4,10 +4,10 @@
  */
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { type InstallManifest, install } from '../installed/index.ts'
 import { DEFINITIONS } from '../published/index.ts'
-import type { ControllerContext } from '../world.ts'
-import { type GroupOwnerWatch, watchGroupOwner } from './served.ts'
+import { type GroupOwnerWatch, watchGroupOwner } from './group-owner.ts'
 import { fieldWarnings } from './warnings.ts'
 
 /** A kind of one of the groups, with all that belongs to it. */

@@ -1,7 +1,7 @@
 /** Writes the status and conditions of Cozystack-compatible objects. */
 import { sameData } from '@keelson/shared/model'
 import { type KubeObject, keyOf, type ObjectKind } from '../../api-server/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 
 /** A condition without its transition time. */
 export interface ConditionInput {

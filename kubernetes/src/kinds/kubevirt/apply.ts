@@ -1,6 +1,6 @@
 /** Applies a Kubernetes object only if its desired or live version has changed. */
 import { digestOf, type KubeObject, keyOf, type ObjectKind } from '../../api-server/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 
 /** Even objects that seem unchanged are reapplied after this time. */
 const TRUSTED_MS = 600_000

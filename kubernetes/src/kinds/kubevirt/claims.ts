@@ -6,9 +6,9 @@ import type { Volume } from '@keelson/shared/api'
 import { ifFound, isCode } from '@keelson/shared/errors'
 import type { KubeMeta, KubeObject } from '../../api-server/index.ts'
 import { claimOf, isReplicated } from '../../cluster/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { CLAIMS, type Claim, labelsOfClaimed } from '../persistent-volume/index.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
-import type { ControllerContext } from '../world.ts'
 import { DATA_VOLUMES } from './objects.ts'
 
 /** A claim for a volume. */

@@ -1,8 +1,8 @@
 /** Detects whether KubeVirt is installed, and watches its VMs. */
 import { recordName, VM_NAME_LABEL } from '../../cluster/index.ts'
 import type { Mirror } from '../../mirror/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { DEFINITIONS } from '../published/index.ts'
-import type { ControllerContext } from '../world.ts'
 import {
   hasEnded,
   INSTANCES,

@@ -2,8 +2,8 @@
 import type { VirtualMachine } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import type { Controller } from '../../controllers/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { DEFINITIONS } from '../published/index.ts'
-import type { ControllerContext } from '../world.ts'
 import { VIRTUAL_MACHINES } from './objects.ts'
 import { ENGINE } from './report.ts'
 

@@ -8,8 +8,8 @@ import { EVICTS_LABEL } from '@keelson/shared/model'
 import { type ApiServer, type KubeObject, type ObjectKind, PODS } from '../../api-server/index.ts'
 import { vmOfPod } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import type { ControllerContext } from '../world.ts'
-import { NODES, watchNodeMapping } from './hosts.ts'
+import type { ControllerContext } from '../context.ts'
+import { NODES, watchNodeMapping } from './node-mapping.ts'
 
 const ATTACHMENTS: ObjectKind = {
   apiVersion: 'storage.k8s.io/v1',

@@ -1,6 +1,6 @@
 import { ConditionStatus, Node } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { hostOf } from './hosts.ts'
+import { hostOf } from './node-mapping.ts'
 import { type KubeNode, planNodePatch } from './plan.ts'
 
 const RACK = 'topology.kubernetes.io/rack'

@@ -1,7 +1,7 @@
 /** Finds the Keelson volumes that a pod uses. */
 import type { Volume } from '@keelson/shared/api'
 import type { KubeObject } from '../../api-server/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 import {
   CLAIMS,
   type Claim,

@@ -3,7 +3,7 @@ import { sameData } from '@keelson/shared/model'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { Resource } from '../../mirror/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 import { definitionOf, MANAGED_BY_LABEL, objectOf, type View } from './view.ts'
 
 interface Shown extends KubeObject {

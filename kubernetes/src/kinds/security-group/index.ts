@@ -1,7 +1,7 @@
 /** SecurityGroups: ingress and egress rules for the pods of apps. */
 import type { GroupKindModule } from '../apps-group/index.ts'
+import { createSecurityGroupController } from './controller.ts'
 import { DEFINITION } from './definition.ts'
-import { createSecurityGroupController } from './keep.ts'
 import { createGroupMemberController } from './members.ts'
 
 /** The kind, with all that belongs to it. */

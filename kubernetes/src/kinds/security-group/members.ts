@@ -2,11 +2,11 @@
 import { ifFound } from '@keelson/shared/errors'
 import { type KubeObject, PODS } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { watchPods } from '../pod/index.ts'
-import type { ControllerContext } from '../world.ts'
-import { appFinder } from './app-of.ts'
 import { KIND, type SecurityGroup } from './definition.ts'
 import { labelChange } from './labels.ts'
+import { appFinder } from './pod-app.ts'
 
 /** Creates the controller; its keys are those of pods in namespaces that have groups. */
 export function createGroupMemberController(world: ControllerContext): Controller {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { ciliumPolicies } from './cilium.ts'
 import type { IngressRule, SecurityGroup } from './definition.ts'
-import { ciliumOnlyFields, standardNetworkPolicies } from './plain.ts'
+import { ciliumOnlyFields, standardNetworkPolicies } from './network-policy.ts'
 
 const groupOf = (spec: SecurityGroup['spec'], name = 'db'): SecurityGroup => ({
   metadata: { name, namespace: 'tenant-shop', uid: 'u' },

@@ -1,6 +1,6 @@
 /** Cluster-wide settings, which the Helm chart or an administrator writes to a ConfigMap. */
 import { CONFIG_MAPS, type KubeObject } from '../../api-server/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 
 /** The ConfigMap is polled at this interval, so that the layer need not cache all ConfigMaps. */
 export const SETTINGS_POLL_MS = 10_000

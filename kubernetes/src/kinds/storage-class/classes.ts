@@ -5,8 +5,8 @@ import { DRIVER } from '@keelson/shared/csi'
 import { sameData } from '@keelson/shared/model'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
-import type { ControllerContext } from '../world.ts'
 
 /** StorageClasses. */
 export const KIND: ObjectKind = {

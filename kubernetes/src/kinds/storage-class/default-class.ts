@@ -1,8 +1,8 @@
 /** Makes the class in the setting `defaultStorageClass` the default, unless there is another. */
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { readSettings, SETTINGS_POLL_MS } from '../settings/index.ts'
-import type { ControllerContext } from '../world.ts'
 import { KIND } from './classes.ts'
 
 const DEFAULT = 'storageclass.kubernetes.io/is-default-class'

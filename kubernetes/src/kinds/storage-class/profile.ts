@@ -5,7 +5,7 @@
 import { DRIVER } from '@keelson/shared/csi'
 import { digestOf, type KubeObject, type ObjectKind } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 import { KIND, type KubeClass } from './classes.ts'
 
 const PROFILES: ObjectKind = {

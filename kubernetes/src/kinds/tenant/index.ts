@@ -1,13 +1,13 @@
 /** Tenants: owners of resources, each with a namespace of its own. */
 import type { GroupKindModule } from '../apps-group/index.ts'
+import { createTenantController } from './controller.ts'
 import { DEFINITION } from './definition.ts'
-import { createTenantController } from './keep.ts'
 import { createLogOutputController } from './log-outputs.ts'
 import { GUARD_POLICIES } from './policies.ts'
+import { createTenantPublisher } from './publish.ts'
 import { createGrant, createQuotaController } from './quota.ts'
 import { TENANT_ROLES } from './roles.ts'
-import { createRootDomainController } from './root-host.ts'
-import { createTenantPublisher } from './shown.ts'
+import { createRootDomainController } from './root-domain.ts'
 
 export {
   type Direction,

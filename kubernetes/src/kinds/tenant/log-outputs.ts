@@ -5,11 +5,11 @@
 import { CONFIG_MAPS } from '../../api-server/index.ts'
 import { ROOT_NAMESPACE } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
 import type { ConfigMap } from '../settings/index.ts'
-import type { ControllerContext } from '../world.ts'
 import { KIND } from './definition.ts'
-import { namespaceOfTenant, resolveTenant, type Tenant, type Tenants } from './seat.ts'
+import { namespaceOfTenant, resolveTenant, type Tenant, type Tenants } from './hierarchy.ts'
 
 const NAMESPACE = 'cozy-monitoring'
 const NAME = 'tenant-log-outputs'

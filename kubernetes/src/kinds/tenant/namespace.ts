@@ -1,8 +1,8 @@
 /** Builds a tenant's Namespace, whose labels identify its owner. */
 import { tenantNameOf } from '../../cluster/index.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
+import { type ResolvedTenant, SERVICES } from './hierarchy.ts'
 import { GUARDED } from './policies.ts'
-import { type ResolvedTenant, SERVICES } from './seat.ts'
 
 /** Every namespace within a tenant has it: its own, and those of all tenants below it. */
 export function tenantLabel(namespace: string): string {

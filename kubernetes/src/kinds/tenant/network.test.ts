@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { ancestorsOf } from '../../cluster/index.ts'
+import type { ResolvedTenant } from './hierarchy.ts'
 import { namespaceLabels } from './namespace.ts'
 import { ciliumRules, limitLabel, networkPolicies } from './network.ts'
-import type { ResolvedTenant } from './seat.ts'
 
 const seat = (namespace: string): ResolvedTenant => ({
   namespace,

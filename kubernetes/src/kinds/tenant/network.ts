@@ -7,8 +7,8 @@
 import type { ObjectKind } from '../../api-server/index.ts'
 import { ROOT_NAMESPACE } from '../../cluster/index.ts'
 import type { InstallManifest } from '../installed/index.ts'
+import type { ResolvedTenant } from './hierarchy.ts'
 import { tenantLabel } from './namespace.ts'
-import type { ResolvedTenant } from './seat.ts'
 
 /** Policies that every network of Kubernetes knows. */
 export const NETWORK_POLICIES: ObjectKind = {

@@ -1,7 +1,7 @@
 import { type GrantQuotaRequest, TenantResources } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import type { KubeObject } from '../../api-server/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 import { createGrant } from './quota.ts'
 
 /** An API server with one namespace, and a coordinator that answers with what there is to give. */

@@ -5,7 +5,7 @@ import { sameData } from '@keelson/shared/model'
 import { type Cluster, parentOf, ROOT_NAMESPACE, tenantNameOf } from '../../cluster/index.ts'
 import { isManagedByKeelson } from '../published/index.ts'
 import { KIND } from './definition.ts'
-import { namespaceOfTenant, type Tenant } from './seat.ts'
+import { namespaceOfTenant, type Tenant } from './hierarchy.ts'
 import { toCoordinatorSpec } from './spec.ts'
 
 /** How the coordinator refers to a Tenant. */

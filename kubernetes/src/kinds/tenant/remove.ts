@@ -5,12 +5,12 @@
 import { ifFound } from '@keelson/shared/errors'
 import { type KubeObject, NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
 import { tenantNameOf } from '../../cluster/index.ts'
-import type { ControllerContext } from '../world.ts'
+import type { ControllerContext } from '../context.ts'
 import { KIND } from './definition.ts'
+import { namespaceOfTenant, type Tenant, type Tenants } from './hierarchy.ts'
 import { GONE, GUARDED } from './policies.ts'
+import { isReadOnly } from './publish.ts'
 import { isRecordManagedBy } from './record.ts'
-import { namespaceOfTenant, type Tenant, type Tenants } from './seat.ts'
-import { isReadOnly } from './shown.ts'
 
 /** Kinds that others of the group live on, in the order of going: disks, then services. */
 const LAST = ['vmdisks', 'etcds', 'ingresses', 'monitorings', 'seaweedfses', 'infos']

@@ -1,10 +1,10 @@
 /** Reconciles VirtualMachine, the single-disk VM of older Cozystack versions. */
 import type { Controller } from '../../controllers/index.ts'
 import { type GroupKindModule, updateObjectStatus } from '../apps-group/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { createClaimLookup } from '../persistent-volume/index.ts'
 import { resolveDiskSource, VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
 import type { VmInstance } from '../vm-instance/index.ts'
-import type { ControllerContext } from '../world.ts'
 import { SIMPLE_VM_DEFINITION, SIMPLE_VMS, type SimpleVm } from './definition.ts'
 import { diskOf, instanceOf, isForeign } from './plan.ts'
 

@@ -6,6 +6,7 @@ import { ownerReference } from '../../api-server/index.ts'
 import { tenantOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { updateObjectStatus } from '../apps-group/index.ts'
+import type { ControllerContext } from '../context.ts'
 import {
   createClaimer,
   DATA_VOLUMES,
@@ -15,10 +16,9 @@ import {
   isInstalled,
 } from '../kubevirt/index.ts'
 import { createClaimLookup } from '../persistent-volume/index.ts'
-import type { ControllerContext } from '../world.ts'
 import { DISK_PREFIX, VM_DISKS, type VmDisk } from './definition.ts'
-import { createDiskDeleter } from './dispose.ts'
-import { createDiskResizer } from './grow.ts'
+import { createDiskDeleter } from './delete.ts'
+import { createDiskResizer } from './resize.ts'
 import { type ResolvedDiskSource, resolveDiskSource } from './source.ts'
 import { diskReadyCondition, diskStatusFields, type NotReadyReason, progressOf } from './status.ts'
 import { CLASSES, type DiskClass, findClass } from './storage-class.ts'

@@ -3,10 +3,10 @@
 import { isCode } from '@keelson/shared/errors'
 import { type ObjectKind, SECRETS, SERVICES } from '../../api-server/index.ts'
 import { cachedRequest } from '../app/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { createApplier } from '../kubevirt/index.ts'
 import { isManagedByKeelson } from '../published/index.ts'
 import { VM_INSTANCES } from '../vm-disk/index.ts'
-import type { ControllerContext } from '../world.ts'
 import type { VmInstance } from './definition.ts'
 import { type Service, secretsOf, serviceOf } from './objects.ts'
 

@@ -1,9 +1,9 @@
 /** Builds the KubeVirt guest configuration of a VMInstance. */
 import { ownerReference } from '../../api-server/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { hasPreference } from '../instance-type/index.ts'
 import type { GuestResolver } from '../kubevirt/index.ts'
 import { DISK_PREFIX, VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
-import type { ControllerContext } from '../world.ts'
 import type { VmInstance } from './definition.ts'
 import { networksOf } from './networks.ts'
 import { fullName, secretNames, selectorOf, uuidOf } from './objects.ts'

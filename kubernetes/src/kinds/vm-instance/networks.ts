@@ -3,8 +3,8 @@ import type { VirtualMachine } from '@keelson/shared/api'
 import { ifFound } from '@keelson/shared/errors'
 import { isWithin, qualifiedName, tenantAncestry } from '@keelson/shared/model'
 import { tenantOf } from '../../cluster/index.ts'
+import type { ControllerContext } from '../context.ts'
 import { NETWORK_ATTACHMENTS, portsOf } from '../kubevirt/index.ts'
-import type { ControllerContext } from '../world.ts'
 import type { VmInstance } from './definition.ts'
 
 /** Names of all networks of an object, by their present field or the old one. */

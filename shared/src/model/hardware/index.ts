@@ -1,7 +1,7 @@
 /** Hardware reports, health, history, profiles and metrics. */
 export { SOUND_CONDITION } from './health.ts'
 export * from './history.ts'
+export * from './metric-values.ts'
 export * from './parts.ts'
 export * from './profile.ts'
-export * from './reading-values.ts'
 export * from './report.ts'

@@ -15,7 +15,7 @@ import type {
 } from '../../gen/model/index.ts'
 import { formatSize } from '../quantity.ts'
 import { describeHealth } from './health.ts'
-import { memoryPart } from './readings.ts'
+import { memoryPart } from './metrics.ts'
 import type { HardwareSection } from './report.ts'
 
 /** A part, or a setting, and what it is: "memory slot A1" and "64GiB DDR5 4800MT/s". */

@@ -19,7 +19,7 @@ import type {
 import type { SectionName } from '../words.ts'
 
 export * from './health.ts'
-export * from './readings.ts'
+export * from './metrics.ts'
 
 /** Facts by name of their section. */
 export interface FactsBySection {

@@ -9,7 +9,7 @@ import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { type CreateDriver, startRunner } from '../../../reconcile/index.ts'
 import { createBridgeDriver } from '../driver.ts'
 import { readNodeLinks } from '../host-links.ts'
-import type { AgentOptions, TestAgentInput, TestAgentReport } from './host-fixture.ts'
+import type { AgentOptions, TestAgentInput, TestAgentReport } from './node-fixture.ts'
 
 const options = JSON.parse(process.argv[2]!) as AgentOptions
 if (readlinkSync('/proc/self/ns/net') === options.forbiddenNamespace)

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { ObservedItem } from '@keelson/shared/model'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { absentBridgeItem, bridgeItem } from '../agent-fixture.ts'
-import { createTrialNode, type TrialNode } from './host-fixture.ts'
+import { createTrialNode, type TrialNode } from './node-fixture.ts'
 
 let node: TrialNode
 /** What eth0 has when it is in no bridge. */

@@ -1,6 +1,6 @@
 /** Bandwidth limits of ports. OVN turns each QoS rule into a meter, which drops the excess. */
 import type { Network } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 
 /** Covers TCP's retransmission timeout, so that a sender which has lost packets catches up. */
 const BURST_SECONDS = 0.5

@@ -2,7 +2,7 @@
 import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
 import type { DhcpSpec, SubnetSpec } from '@keelson/shared/node-items'
 import type { Network } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 import { NAME_SERVER } from './dns.ts'
 import { METADATA_ADDRESS } from './metadata.ts'
 import { derivedMac, stripPrefixLength } from './ports.ts'

@@ -1,7 +1,7 @@
 /** Builds the OVN northbound rows for VM DNS names. Each node answers its own guests. */
 import { isIPv4 } from 'node:net'
 import type { Network } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 import { derivedMac } from './ports.ts'
 
 /**

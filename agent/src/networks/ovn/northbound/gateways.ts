@@ -6,7 +6,7 @@ import { isIPv4 } from 'node:net'
 import type { NatGatewaySpec } from '@keelson/shared/node-items'
 import { chassisOf } from '../chassis.ts'
 import type { Router } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 import { balancerMarks } from './load-balancers.ts'
 import {
   derivedMac,

@@ -4,7 +4,7 @@
  */
 import { isIPv4 } from 'node:net'
 import type { Network } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 import { marksOf } from './ports.ts'
 
 /** Above whatever security groups let pass. */

@@ -5,7 +5,7 @@
 import { isIP, isIPv6 } from 'node:net'
 import type { BalancedPortSpec, BalancerSpec } from '@keelson/shared/node-items'
 import type { Router, RouterInterface } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 import { marksOf } from './ports.ts'
 
 /** Three questions without an answer, and a guest gets nothing; two answers, and it does. */

@@ -1,6 +1,6 @@
 /** Builds the OVN port on which each node serves instance metadata to its own guests. */
 import type { Network } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 import { derivedMac } from './ports.ts'
 
 /** Where clouds answer their guests. */

@@ -6,7 +6,7 @@
 import { decodeStringMap, type OvsTables, UID_KEY } from '../../ovsdb/index.ts'
 import { chassisOf } from '../chassis.ts'
 import type { DesiredNetworking, Network, Port, Router } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 import { bandwidthRows } from './bandwidth.ts'
 import { dhcpFor, dhcpRows } from './dhcp.ts'
 import { dnsPortTag, dnsRows, dnsRowTag } from './dns.ts'

@@ -3,7 +3,7 @@
  * leave it on the other router's network.
  */
 import type { Router } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 import { derivedMac, routeRows, routerPortRow, stripPrefixLength } from './ports.ts'
 
 /** Both ends of every peering link, lower number first. Not visible elsewhere. */

@@ -1,6 +1,6 @@
 /** Shared builders for OVN northbound rows: switch ports, router ports and routes. */
 import { isIP } from 'node:net'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 
 /** Endpoints whose MAC address is derived from a number, and is the same on every node. */
 const ROLES = {

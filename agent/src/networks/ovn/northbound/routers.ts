@@ -1,7 +1,7 @@
 /** Builds the OVN northbound rows of distributed routers: each node routes for its own guests. */
 
 import type { Router, RouterInterface } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 import { gatewayRoutes, gatewayRows, transitNetworkRows, transitPortRow } from './gateways.ts'
 import { balancedAddresses, balancerRows } from './load-balancers.ts'
 import { peerRows } from './peering.ts'

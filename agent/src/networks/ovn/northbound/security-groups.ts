@@ -2,7 +2,7 @@
 import { isIPv4 } from 'node:net'
 import type { GroupRuleSpec } from '@keelson/shared/node-items'
 import type { DesiredSecurityGroup } from '../desired-state.ts'
-import type { Row } from '../rows.ts'
+import type { Row } from '../row-diff.ts'
 import { marksOf, stripPrefixLength } from './ports.ts'
 
 /** Priorities of what is let through, and of the rest. */

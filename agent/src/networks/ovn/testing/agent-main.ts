@@ -8,7 +8,7 @@ import { sameData } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { startRunner } from '../../../reconcile/index.ts'
 import { createOvnDriver } from '../driver.ts'
-import type { TestAgentConfig, TestAgentInput, TestAgentReport } from './hosts.ts'
+import type { TestAgentConfig, TestAgentInput, TestAgentReport } from './nodes.ts'
 
 const node = JSON.parse(process.argv[2]!) as TestAgentConfig
 const log = { debug() {}, info() {}, warn() {} }

@@ -3,6 +3,6 @@
  * own Open vSwitch and OVN driver.
  */
 export * from './guests.ts'
-export * from './hosts.ts'
 export * from './items.ts'
+export * from './nodes.ts'
 export * from './tenants.ts'

@@ -2,7 +2,7 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import type { DhcpSpec, NetworkSpec, PortSpec } from '@keelson/shared/node-items'
 import type { Guest } from './guests.ts'
-import type { TestNode } from './hosts.ts'
+import type { TestNode } from './nodes.ts'
 
 /** Identifies a node in items. */
 export type TestNodeRef = Pick<TestNode, 'node' | 'tunnelAddress'>

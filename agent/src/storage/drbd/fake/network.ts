@@ -8,7 +8,14 @@ import type { FakeDisk } from '../../pools/index.ts'
 import type { ReplicationDriver, ResourceState } from '../driver.ts'
 import { profileOf } from '../versions.ts'
 import { createFakeDriver, type FakeReplicationOptions, listFakeResources } from './driver.ts'
-import { connectedTo, type Fabric, groupOf, isUpToDate, type Kernel, type Member } from './group.ts'
+import {
+  connectedTo,
+  type Fabric,
+  groupOf,
+  isUpToDate,
+  type Kernel,
+  type Member,
+} from './replica-group.ts'
 import { pairOf, removeMember, settle } from './settle.ts'
 import { write } from './writes.ts'
 

@@ -7,7 +7,7 @@ import {
   nodeOf,
   type ReplicaGroup,
   reachableFrom,
-} from './group.ts'
+} from './replica-group.ts'
 
 /** Recomputes quorum on every node. Diskless nodes go last, because they follow their peers. */
 export function updateQuorum(group: ReplicaGroup): void {

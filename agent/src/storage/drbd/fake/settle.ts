@@ -3,6 +3,8 @@
  * and pending writes.
  */
 import { KeelsonError } from '@keelson/shared/errors'
+import { compareGenerations } from './metadata.ts'
+import { updateQuorum } from './quorum.ts'
 import {
   allowsDualPrimary,
   attachedMetadataOf,
@@ -19,9 +21,7 @@ import {
   type ReplicaGroup,
   reachesData,
   suspendedBy,
-} from './group.ts'
-import { compareGenerations } from './metadata.ts'
-import { updateQuorum } from './quorum.ts'
+} from './replica-group.ts'
 import { advanceResyncs, runSyncHandshake, stopSync } from './sync.ts'
 import { advanceWrites, failWrites, outdateOthers } from './writes.ts'
 

@@ -2,7 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { FakeVolume } from '../../pools/index.ts'
 import type { ResourceConfig } from '../driver.ts'
-import { dataBytes } from '../metadata.ts'
+import { dataBytes } from '../metadata-size.ts'
 import {
   canAutoResolveSplitBrain,
   findRecordUpdates,
@@ -11,6 +11,13 @@ import {
 } from '../plan.ts'
 import { acceptsOutdatedData, needsForcedDemotion, overridesQuorum } from '../plan-role.ts'
 import type { ResourceRecord } from '../records.ts'
+import {
+  beginGeneration,
+  dirtyBlockBytes,
+  dirtyBlocksFor,
+  makeMetadata,
+  readMetadata,
+} from './metadata.ts'
 import {
   allowsDualPrimary,
   attachedMetadataOf,
@@ -23,14 +30,7 @@ import {
   peerOf,
   type ReplicaGroup,
   reachableFrom,
-} from './group.ts'
-import {
-  beginGeneration,
-  dirtyBlockBytes,
-  dirtyBlocksFor,
-  makeMetadata,
-  readMetadata,
-} from './metadata.ts'
+} from './replica-group.ts'
 import { dropLink, forceSecondary, removeMember, settle } from './settle.ts'
 import { beginVerify, runSyncHandshake } from './sync.ts'
 

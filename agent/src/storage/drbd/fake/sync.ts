@@ -1,4 +1,15 @@
 /** Simulates DRBD resync: its direction, blocks and duration. */
+
+import {
+  addDirtyBlocks,
+  BLOCK_BYTES,
+  compareGenerations,
+  copyContent,
+  type DirtyBlocks,
+  dirtyBlockBytes,
+  dirtyBlocksFor,
+  type FakeMetadata,
+} from './metadata.ts'
 import {
   attachedMetadataOf,
   type Fabric,
@@ -12,17 +23,7 @@ import {
   peerOf,
   type ReplicaGroup,
   type Write,
-} from './group.ts'
-import {
-  addDirtyBlocks,
-  BLOCK_BYTES,
-  compareGenerations,
-  copyContent,
-  type DirtyBlocks,
-  dirtyBlockBytes,
-  dirtyBlocksFor,
-  type FakeMetadata,
-} from './metadata.ts'
+} from './replica-group.ts'
 
 /** What a handshake decides. */
 export type HandshakeResult = 'connected' | 'refused'

@@ -2,6 +2,7 @@
 import type { DesiredPeer } from '@keelson/shared/model'
 import type { KernelPeer, KernelResource } from '../kernel/index.ts'
 import { connectedPeers } from '../render.ts'
+import { dirtyBlockBytes } from './metadata.ts'
 import {
   attachedMetadataOf,
   type Fabric,
@@ -11,8 +12,7 @@ import {
   peerOf,
   type ReplicaGroup,
   suspendedBy,
-} from './group.ts'
-import { dirtyBlockBytes } from './metadata.ts'
+} from './replica-group.ts'
 import { outOfSyncBytes } from './sync.ts'
 
 /** The resource as kernel events would describe it. */

@@ -3,6 +3,7 @@
  * suspended without quorum.
  */
 import { KeelsonError } from '@keelson/shared/errors'
+import { beginGeneration, dirtyBlocksFor } from './metadata.ts'
 import {
   attachedMetadataOf,
   connectedTo,
@@ -16,8 +17,7 @@ import {
   reachableFrom,
   suspendedBy,
   type Write,
-} from './group.ts'
-import { beginGeneration, dirtyBlocksFor } from './metadata.ts'
+} from './replica-group.ts'
 
 /** Writes on `primary`; resolves when it is acknowledged. */
 export function write(

@@ -1,5 +1,5 @@
 /** Activates and deactivates logical volumes. */
-import { batchCalls } from '../gather-calls.ts'
+import { batchCalls } from '../batch-calls.ts'
 import type { LvmContext } from './context.ts'
 import { devicePath } from './device.ts'
 

@@ -6,16 +6,16 @@ import { volumeDeviceName } from '../device-owner.ts'
 import type { CallOptions, PoolConfig, VolumeConfig } from '../driver.ts'
 import { listRecords } from '../volume-records.ts'
 import { withActiveSnapshot } from './activation.ts'
-import type { LvmPoolContents, StoredItem } from './contents.ts'
-import type { LvmContext } from './context.ts'
-import { copyDevice, zeroDevice } from './device.ts'
 import {
   allocateThickVolume,
   createFilledVolume,
   createThinSnapshot,
   createThinVolume,
   type NewVolume,
-} from './make.ts'
+} from './allocate.ts'
+import type { LvmPoolContents, StoredItem } from './contents.ts'
+import type { LvmContext } from './context.ts'
+import { copyDevice, zeroDevice } from './device.ts'
 import type { LogicalVolume } from './report.ts'
 import { sizeOf, sizeTagOf, takenBytes } from './sizes.ts'
 import type { LvmTags } from './tags.ts'

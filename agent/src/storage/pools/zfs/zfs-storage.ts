@@ -4,9 +4,9 @@
  * destroyed with the pool.
  */
 import { createKeyedQueue } from '@keelson/shared/runtime'
+import { coalesceCalls } from '../coalesce-calls.ts'
 import type { CallOptions, PoolConfig, StorageDriver } from '../driver.ts'
 import { assembleStorageDriver, type DriverOptions, driverContext } from '../driver-base.ts'
-import { coalesceCalls } from '../share-calls.ts'
 import { scanSnapshot } from './changed-ranges.ts'
 import type { ZfsContext } from './context.ts'
 import { listTree } from './listing.ts'

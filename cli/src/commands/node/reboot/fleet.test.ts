@@ -12,7 +12,7 @@ import {
   TOKEN,
 } from '../../../testing/index.ts'
 import { createFleet } from './fleet.ts'
-import { REBOOT_LABEL } from './mark.ts'
+import { REBOOT_LABEL } from './progress-label.ts'
 
 let cluster: FakeCluster
 let client: Client

@@ -19,7 +19,12 @@ import {
   watchHealth,
 } from '../agent-health.ts'
 import { supportsMaintenance } from '../maintenance-mode.ts'
-import { formatRebootMarker, REBOOT_LABEL, type RebootMarker, rebootMarkerOf } from './mark.ts'
+import {
+  formatRebootMarker,
+  REBOOT_LABEL,
+  type RebootMarker,
+  rebootMarkerOf,
+} from './progress-label.ts'
 import type { Fleet } from './run.ts'
 
 /** What the fleet needs. */

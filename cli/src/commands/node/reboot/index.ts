@@ -1,6 +1,6 @@
 /** Rolling reboots: preflight checks, planning and execution. */
 export * from './fleet.ts'
-export type { NodeRebootProgress } from './host-run.ts'
+export type { NodeRebootProgress } from './node-progress.ts'
 export * from './plan.ts'
 export * from './preflight.ts'
 export * from './run.ts'

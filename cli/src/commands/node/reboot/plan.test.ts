@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { formatRebootMarker, REBOOT_LABEL, type RebootMarker, rebootMarkerOf } from './mark.ts'
 import { type NodeObservation, nextStep, type Stage, stageOf } from './plan.ts'
+import {
+  formatRebootMarker,
+  REBOOT_LABEL,
+  type RebootMarker,
+  rebootMarkerOf,
+} from './progress-label.ts'
 
 const HOUR_MS = 3_600_000
 

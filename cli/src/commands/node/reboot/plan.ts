@@ -1,5 +1,5 @@
 /** Chooses the next step of a rolling reboot from the state of the nodes. Pure. */
-import type { RebootMarker } from './mark.ts'
+import type { RebootMarker } from './progress-label.ts'
 
 /** The stages of a node's reboot, in order. */
 export type Stage =

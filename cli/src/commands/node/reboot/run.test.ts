@@ -3,7 +3,7 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { createProgress, noPaint } from '../../../output/index.ts'
 import { createTestTerminal } from '../../../testing/index.ts'
-import type { RebootMarker } from './mark.ts'
+import type { RebootMarker } from './progress-label.ts'
 import { type Fleet, rebootAll } from './run.ts'
 import { describeRest } from './texts.ts'
 

@@ -2,7 +2,7 @@
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import { duration, type Progress } from '../../../output/index.ts'
-import type { NodeRebootProgress } from './host-run.ts'
+import type { NodeRebootProgress } from './node-progress.ts'
 import {
   canSkipReboot,
   isUnderWay,

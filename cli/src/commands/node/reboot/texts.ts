@@ -1,6 +1,6 @@
 /** The progress and summary messages of a rolling reboot. */
 import { duration } from '../../../output/index.ts'
-import type { NodeRebootProgress } from './host-run.ts'
+import type { NodeRebootProgress } from './node-progress.ts'
 import { isUnderWay, type Stage } from './plan.ts'
 
 /** Each stage as the end of a sentence about the node. */

@@ -27,7 +27,7 @@ import {
   interfacesOf,
   network,
   parseBus,
-} from '../../demand/index.ts'
+} from '../../workload-flags/index.ts'
 import type { Ova } from './ova.ts'
 
 /** The flags of `vm import`. */

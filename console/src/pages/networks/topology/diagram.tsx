@@ -1,7 +1,7 @@
 /** Draws the graph, and marks the resources that a trace passes. */
 import type { JSX } from 'preact'
 import { truncateLabel } from '../../../format.ts'
-import { hrefOf } from '../../../words.ts'
+import { hrefOf } from '../../../status-labels.ts'
 import type { Box } from './graph.ts'
 import { assignRows } from './layout.ts'
 

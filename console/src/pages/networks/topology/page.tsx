@@ -3,7 +3,14 @@ import type { TraceStep, TrafficProtocol } from '@keelson/shared/model'
 import { listTenants, type TracePacketsResponse, tracePackets } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { hasPorts, PROTOCOL_FIELD } from '../../../actions/index.ts'
-import { type HashRoute, setQuery } from '../../../address.ts'
+import {
+  CopyCommand,
+  Glyph,
+  QueryView,
+  Section,
+  State,
+  Subject,
+} from '../../../components/index.ts'
 import { useQuery } from '../../../data/index.ts'
 import {
   cli,
@@ -17,7 +24,7 @@ import {
   useVmOptions,
   validateFields,
 } from '../../../forms/index.ts'
-import { CopyCommand, Glyph, QueryView, Section, State, Subject } from '../../../parts/index.ts'
+import { type HashRoute, setQuery } from '../../../route.ts'
 import { Diagram, type Marks } from './diagram.tsx'
 import { MAX_VMS, useGraph } from './graph.ts'
 

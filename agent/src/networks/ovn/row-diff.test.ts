@@ -1,0 +1,126 @@
+import { execFileSync, spawn } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { toolPath } from '@keelson/shared/exec'
+import type { DesiredItem } from '@keelson/shared/model'
+import { seededRng, systemClock } from '@keelson/shared/runtime'
+import fc from 'fast-check'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import {
+  decodeStringMap,
+  membersOf,
+  type OvsDatabase,
+  openOvsDatabase,
+  UID_KEY,
+} from '../ovsdb/index.ts'
+import { readDesiredNetworking } from './desired-state.ts'
+import { NORTHBOUND, NORTHBOUND_COLUMNS, northboundRows } from './northbound/northbound.ts'
+import { rowChanges } from './row-diff.ts'
+import { createTenant, gatewayVia, groupItem, routerItem } from './testing/index.ts'
+
+const h1 = { node: 'h1', tunnelAddress: '10.77.0.1' }
+const h2 = { node: 'h2', tunnelAddress: '10.77.0.2' }
+const tenants = [createTenant('red', 51, 1), createTenant('blue', 52, 2)]
+const ALL = new Set(tenants.map(({ uid }) => uid))
+
+const node = fc.constantFrom(h1, h2)
+const some = <T>(...values: readonly T[]) => fc.subarray([...values])
+const rule = fc.record({
+  direction: fc.constantFrom('Ingress' as const, 'Egress' as const),
+  protocol: fc.constantFrom('Any' as const, 'Tcp' as const),
+  fromPort: fc.constant(0),
+  toPort: fc.constantFrom(0, 80),
+  peers: some('10.1.0.0/24', '10.2.0.7', 'fd00:1::7'),
+})
+const special = fc.record({
+  isolatePorts: fc.boolean(),
+  allowSpoofing: fc.boolean(),
+  physical: fc.constantFrom(undefined, { bridge: 'br-lan', vlanId: 7 }),
+})
+/** Documents of a host with up to two networks, and everything that can be in them. */
+const document: fc.Arbitrary<readonly DesiredItem[]> = fc
+  .record({
+    networks: some(...tenants),
+    special,
+    ports: fc.dictionary(fc.constantFrom('11', '12', '13'), node),
+    exit: fc.option(node),
+    hasRouter: fc.boolean(),
+    rules: fc.array(fc.array(rule)),
+  })
+  .map(({ exit, hasRouter, networks, ports, rules, special }) => {
+    const plugged = networks.flatMap(({ port }) =>
+      Object.entries(ports).map(([number, where]) => port(Number(number), where)),
+    )
+    return [
+      ...networks.map(({ network }) => network(h1, JSON.parse(JSON.stringify(special)))),
+      ...plugged,
+      ...(hasRouter ? [routerItem(71, networks, h1, exit ? gatewayVia(exit, 81) : undefined)] : []),
+      ...rules.map((own, index) => groupItem(index, plugged.slice(index), own)),
+    ]
+  })
+
+const directory = mkdtempSync(join(tmpdir(), 'keelson-rows-'))
+const [file, path] = [join(directory, 'nb.db'), join(directory, 'nb.sock')]
+const env = { ...process.env, PATH: toolPath(), OVS_RUNDIR: directory }
+let server: ReturnType<typeof spawn>
+let database: OvsDatabase
+beforeAll(() => {
+  execFileSync('ovsdb-tool', ['create', file, '/usr/share/ovn/ovn-nb.ovsschema'], { env })
+  server = spawn('ovsdb-server', [file, `--remote=punix:${path}`], { env, stdio: 'ignore' })
+  database = openOvsDatabase({
+    path,
+    name: NORTHBOUND,
+    columns: NORTHBOUND_COLUMNS,
+    clock: systemClock,
+    rng: seededRng(1),
+    onChange: () => undefined,
+  })
+})
+afterAll(async () => {
+  await database.stop()
+  server.kill('SIGKILL')
+  rmSync(directory, { recursive: true })
+})
+
+/** Writes what differs, and nothing else: a second look finds no difference. */
+async function bring(items: readonly DesiredItem[]): Promise<void> {
+  const rows = northboundRows(readDesiredNetworking(items, 'h1'), 'h1')
+  const changes = rowChanges(database.tables()!, rows, ALL)
+  if (changes.length > 0) await database.transact(changes)
+  expect(rowChanges(database.tables()!, rows, ALL)).toEqual([])
+}
+
+/** What is in the database, with marks in place of the numbers that rows have by chance. */
+function content(): readonly string[] {
+  const tables = [...database.tables()!]
+  const marks = new Map(
+    tables.flatMap(([, rows]) =>
+      [...rows].map(([uuid, row]) => [uuid, decodeStringMap(row.external_ids).get(UID_KEY)]),
+    ),
+  )
+  const textOf = (value: unknown) => {
+    const members = [...membersOf(value), ...decodeStringMap(value)]
+    return members.map((member) => marks.get(String(member)) ?? String(member)).toSorted()
+  }
+  return tables
+    .flatMap(([table, rows]) =>
+      [...rows.values()].map((row) => JSON.stringify([table, Object.values(row).map(textOf)])),
+    )
+    .toSorted()
+}
+
+it('comes to the same, whatever the document said before', async () => {
+  await expect.poll(() => database.tables()).toBeDefined()
+  await fc.assert(
+    fc.asyncProperty(document, document, async (before, after) => {
+      await bring(before)
+      await bring(after)
+      const changed = content()
+      await bring([])
+      await bring(after)
+      expect(content()).toEqual(changed)
+    }),
+    { seed: 1, numRuns: 20 },
+  )
+})

@@ -1,0 +1,200 @@
+/**
+ * Two nodes for live migration tests, each with libvirt, a killable agent and a certificate. They
+ * share volumes, as with DRBD. The guest writes a counter to disk, which exposes a duplicate or
+ * rewound VM.
+ */
+import { execFileSync } from 'node:child_process'
+import {
+  closeSync,
+  copyFileSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { toolPath } from '@keelson/shared/exec'
+import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
+import {
+  createAuthority,
+  createSigningRequest,
+  loadAuthority,
+  signAgentCertificate,
+} from '@keelson/shared/pki'
+import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { createIdentityStore } from '../../connection/identity/index.ts'
+import type { PeerEndpoint } from '../../connection/peers/index.ts'
+import { createTestSwitch, type TestSwitch } from '../../networks/bridges/switch-fixture.ts'
+import { createTestAgent, type TestAgent } from './agent.ts'
+import { makeGuestImage } from './guest-image.ts'
+import { createLibvirtNode, type LibvirtNode } from './libvirt-node.ts'
+
+/** One of the two nodes. */
+export interface MigrationTestNode {
+  readonly place: PeerEndpoint
+  readonly libvirt: LibvirtNode
+  /** Has the bridge br0. */
+  readonly vswitch: TestSwitch
+  /** Sends the agent a desired state, starting the agent if necessary. */
+  want(...items: readonly DesiredItem[]): void
+  readonly tell: TestAgent['tell']
+  /** The VM status that the agent has reported since the latest desired state. */
+  told(other?: string): ObservedItem | undefined
+  readonly agentPid: TestAgent['pid']
+  readonly killAgent: TestAgent['killAgent']
+  /** Restarts libvirt and the agent if they have exited; the agent keeps its desired state. */
+  revive(): void
+  /** The VM's state in libvirt; empty if it does not exist. */
+  state(): string
+}
+
+/** Both, and what the guest does. */
+export interface TwoNodes {
+  readonly hosts: readonly [MigrationTestNode, MigrationTestNode]
+  /** How far the guest has counted. */
+  counted(): number
+  /** The longest time without a new number since the last call, in milliseconds. */
+  longestGapMs(): number
+  /** Numbers that came after a higher one: two guests write, or one that is old. */
+  readonly setbacks: readonly string[]
+  stop(): Promise<void>
+}
+
+const CLUSTER = 'cluster-1'
+const LOOK_MS = 4
+
+/** Gives both nodes certificates from a new cluster CA, which is then the only one they trust. */
+export async function issueIdentities(directory: string): Promise<void> {
+  const options = { clock: systemClock, rng: systemRng }
+  const authority = await loadAuthority(
+    await createAuthority({ name: 'test', ...options }),
+    options,
+  )
+  for (const node of ['n1', 'n2']) {
+    const { csrPem, privateKeyPem } = createSigningRequest(node)
+    const request = { nodeName: node, nodeUid: `uid-${node}`, clusterId: CLUSTER }
+    await createIdentityStore(join(directory, node), systemRng).save({
+      node,
+      clusterId: CLUSTER,
+      joinTokenId: '',
+      privateKeyPem,
+      authorityPem: authority.certificatePem,
+      certificatePem: await signAgentCertificate(authority, csrPem, request),
+    })
+  }
+}
+
+/** Makes both; `directory` is theirs. */
+export async function createTwoNodes(directory: string, uid: string): Promise<TwoNodes> {
+  const place = (...names: string[]) => join(directory, ...names)
+  const env = { ...process.env, PATH: toolPath() }
+  for (const name of ['image', 'devices', 'n1', 'n2']) mkdirSync(place(name), { recursive: true })
+  copyFileSync(makeGuestImage(place('image')), place('boot'))
+  writeFileSync(place('data'), '')
+  truncateSync(place('data'), 2 ** 20)
+  const loops = ['boot', 'data'].map((name) => {
+    const args = ['--find', '--show', place(name)]
+    const device = execFileSync('losetup', args, { env, encoding: 'utf8' }).trim()
+    symlinkSync(device, place('devices', name))
+    return device
+  })
+  await issueIdentities(directory)
+
+  async function createNode(node: string, number: number): Promise<MigrationTestNode> {
+    const root = place(node)
+    const vswitch = await createTestSwitch()
+    await vswitch.start('server')
+    vswitch.vsctl('--no-wait', 'init')
+    await vswitch.start('daemon')
+    vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
+    const libvirt = await createLibvirtNode(join(root, 'libvirt'), vswitch.pid)
+    const agent = createTestAgent(
+      {
+        node,
+        libvirtDirectory: join(root, 'libvirt/lib'),
+        libvirtRoot: `/proc/${libvirt.pid}/root`,
+        sysroot: '/',
+        libvirtUri: libvirt.uri,
+        deviceDirectory: place('devices'),
+        notesDirectory: join(root, 'notes'),
+        runDirectory: join(root, 'run'),
+        switchSocket: vswitch.socket,
+        identityDirectory: root,
+        isEmulatorSound: true,
+      },
+      vswitch.pid,
+    )
+    return {
+      libvirt,
+      vswitch,
+      want: agent.want,
+      tell: agent.tell,
+      agentPid: agent.pid,
+      killAgent: agent.killAgent,
+      place: { node, uid: `uid-${node}`, address: `192.0.2.${number}` },
+      told: (other = uid) => agent.told(other),
+      revive() {
+        try {
+          libvirt.virsh('version')
+        } catch {
+          libvirt.startDaemon()
+        }
+        agent.tell({})
+      },
+      state() {
+        try {
+          return libvirt.virsh('domstate', uid, '--reason').trim()
+        } catch {
+          return ''
+        }
+      },
+    }
+  }
+
+  const hosts = [await createNode('n1', 1), await createNode('n2', 2)] as const
+  const [left, right] = hosts.map(({ vswitch }) => `name cluster netns ${vswitch.pid}`)
+  execFileSync('ip', `link add ${left} type veth peer ${right}`.split(' '), { env })
+  for (const node of hosts) {
+    node.libvirt.run('ip', 'address', 'add', `${node.place.address}/24`, 'dev', 'cluster')
+    node.libvirt.run('ip', 'link', 'set', 'cluster', 'up')
+  }
+  const [data, line] = [openSync(place('data'), 'r'), Buffer.alloc(32)]
+  const counted = () => {
+    readSync(data, line, { position: 0 })
+    return Number(line.toString().split('\n', 1)[0]!.replaceAll('\0', ''))
+  }
+  const setbacks: string[] = []
+  let [last, since, gapMs] = [0, Date.now(), 0]
+  const watch = setInterval(() => {
+    const now = counted()
+    if (now < last) setbacks.push(`${now} after ${last}`)
+    if (now === last) return
+    gapMs = Math.max(gapMs, Date.now() - since)
+    last = now
+    since = Date.now()
+  }, LOOK_MS)
+  return {
+    counted,
+    hosts,
+    setbacks,
+    longestGapMs() {
+      const longest = gapMs
+      gapMs = 0
+      return longest
+    },
+    async stop() {
+      clearInterval(watch)
+      closeSync(data)
+      for (const node of hosts) {
+        await node.killAgent()
+        await node.libvirt.stop()
+        await node.vswitch.stop()
+      }
+      for (const device of loops) execFileSync('losetup', ['--detach', device], { env })
+      rmSync(directory, { recursive: true })
+    },
+  }
+}

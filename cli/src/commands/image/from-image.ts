@@ -1,0 +1,77 @@
+/** Flags and helpers for creating volumes and VM disks from an image. */
+import { ImageServiceService, type VirtualMachineSpec, VolumeSpec } from '@keelson/shared/api'
+import { isCode } from '@keelson/shared/errors'
+import { checkScopedName, qualifiedName } from '@keelson/shared/model'
+import { requireResponseField } from '../../resource/index.ts'
+import { repeated, type Session, text } from '../../verb/index.ts'
+import { diskFlags, type NewDiskRequest } from '../workload-flags/index.ts'
+
+const IMAGE = /,image=([^,]*)/
+const SMALLEST_BYTES = 2n ** 20n
+
+/** Flags for a VM's new volumes. */
+export const imageDiskFlags = {
+  image: text(
+    'name',
+    "image to create the first disk from; the disk has the image's size unless --disk sets one",
+    {
+      complete: 'image',
+    },
+  ),
+  disk: repeated(
+    'size[,…]',
+    'add a disk on a new volume: size, then optional name=, image=, replicas=, class=, pool=, ' +
+      'bus=virtio|scsi|sata, keep; may be repeated',
+    (value): NewDiskRequest => {
+      const image = IMAGE.exec(value)?.[1]
+      const [disk] = diskFlags.disk.parse(value.replace(IMAGE, ''), [])
+      if (image === undefined) return disk!
+      return { ...disk!, spec: { ...disk!.spec, image: checkScopedName('image', image) } }
+    },
+  ),
+} as const
+
+/** The disks to make, of which the first begins with the image; without one it is made for it. */
+export async function disksWithImage(
+  session: Session,
+  {
+    disk,
+    image,
+    tenant,
+  }: {
+    readonly disk: readonly NewDiskRequest[]
+    readonly image: string | undefined
+    readonly tenant?: string | undefined
+  },
+): Promise<readonly NewDiskRequest[]> {
+  if (image === undefined) return disk
+  const [first, ...others] = disk
+  if (first) return [{ ...first, spec: { ...first.spec, image } }, ...others]
+  const spec = VolumeSpec.fromPartial({
+    sizeBytes: await sizeOfImage(session, image, tenant),
+    image,
+  })
+  return [{ name: '', keep: false, spec }]
+}
+
+/** Size of the smallest volume that can begin with an image. */
+export async function sizeOfImage(session: Session, name: string, tenant = ''): Promise<bigint> {
+  const client = await session.client()
+  const get = (id: string) => client.call(ImageServiceService.getImage, { name: id })
+  // As in the spec, the owner's image takes precedence.
+  const own = qualifiedName(tenant, name)
+  const response = await get(own).catch((error) => {
+    if (own === name || !isCode(error, 'NOT_FOUND')) throw error
+    return get(name)
+  })
+  const { status } = requireResponseField(response.image, `image "${name}"`)
+  // If the size is not known yet, the coordinator explains why.
+  return status?.sizeBytes || SMALLEST_BYTES
+}
+
+/** Whether any of the VM's disks is created from an image. */
+export function hasImage({ disks }: Pick<VirtualMachineSpec, 'disks'>): boolean {
+  return disks.some(
+    ({ source }) => source?.$case === 'newVolume' && source.value.spec?.image !== undefined,
+  )
+}

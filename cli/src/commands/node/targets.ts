@@ -1,0 +1,72 @@
+/** Resolves which nodes a command acts on, and their SSH addresses. */
+import { ListNodesRequest, type Node, NodeServiceService } from '@keelson/shared/api'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { SshAddress } from '@keelson/shared/exec'
+import { RACK_LABEL } from '@keelson/shared/model'
+import { listPages } from '../../client/index.ts'
+import { usageError } from '../../errors/index.ts'
+import { parseSshAddress, readKnownHosts } from '../../ssh/index.ts'
+import type { Session } from '../../verb/index.ts'
+import { findNode } from './agent-health.ts'
+
+/**
+ * A node's SSH address: the one used to enroll it from here, or else root at the address known to
+ * the coordinator. Throws NOT_FOUND if neither exists.
+ */
+export async function addressOfNode(session: Session, name: string): Promise<SshAddress> {
+  const known = (await readKnownHosts(session.terminal)).find(({ node }) => node === name)
+  if (known) return parseSshAddress(known.ssh)
+  const node = await findNode(await session.client(), name)
+  const address = node?.status?.address
+  if (address) return { user: 'root', host: address, port: 22 }
+  throw new KeelsonError('NOT_FOUND', `no SSH address is known for node "${name}"`, {
+    details: ['run keelson node enroll ssh://… to record it'],
+  })
+}
+
+/** The named nodes, deduplicated, or all nodes. Throws INVALID_ARGUMENT for both or neither. */
+export async function chosenNodes(
+  session: Session,
+  names: readonly string[],
+  isAll: boolean,
+): Promise<string[]> {
+  if (isAll === names.length > 0) throw usageError('specify node names or --all')
+  if (!isAll) return [...new Set(names)]
+  // Simulated nodes have no server to log in to.
+  return namesOf((await nodesBy(session, '')).filter(({ status }) => !status?.simulated))
+}
+
+/**
+ * The named nodes, deduplicated, or those in a rack. Throws INVALID_ARGUMENT for both or neither,
+ * and NOT_FOUND for an empty rack.
+ */
+export async function nodesOrRack(
+  session: Session,
+  names: readonly string[],
+  rack: string | undefined,
+): Promise<string[]> {
+  if ((rack !== undefined) === names.length > 0) throw usageError('specify node names or --rack')
+  if (rack === undefined) return [...new Set(names)]
+  const found = namesOf(await nodesBy(session, `${RACK_LABEL}=${rack}`))
+  if (found.length > 0) return found
+  throw new KeelsonError('NOT_FOUND', `no node is in rack "${rack}"`, {
+    details: ['keelson node list shows the rack of each'],
+  })
+}
+
+function namesOf(nodes: readonly Node[]): string[] {
+  return nodes.map(({ meta }) => meta?.name ?? '')
+}
+
+async function nodesBy(session: Session, labelSelector: string): Promise<readonly Node[]> {
+  const client = await session.client()
+  const { items } = await listPages(
+    (pageSize, pageToken) =>
+      client.call(
+        NodeServiceService.listNodes,
+        ListNodesRequest.fromPartial({ labelSelector, pageSize, pageToken }),
+      ),
+    ({ nodes }) => nodes,
+  )
+  return items
+}

@@ -1,8 +1,0 @@
-/** Shared components of resource list pages: filtering, sorting, selection and bulk actions. */
-
-export * from './detail.tsx'
-export * from './history.tsx'
-export * from './kind.ts'
-export * from './links.tsx'
-export * from './listed.tsx'
-export * from './resource-page.tsx'

@@ -1,0 +1,10 @@
+/** The sections of the node page. Each loads its own data. */
+export * from './board.tsx'
+export * from './cables.tsx'
+export * from './drive-bays.tsx'
+export * from './hardware.ts'
+export * from './history.tsx'
+export { Hypervisor } from './hypervisor.tsx'
+export * from './power.tsx'
+export * from './reboot.tsx'
+export * from './workloads.tsx'

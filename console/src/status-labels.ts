@@ -1,0 +1,94 @@
+/** Display labels and colours for API states, and links to the subjects of events. */
+import type {
+  Finding,
+  GuaranteeCheck,
+  NodePhase,
+  NodeSummary,
+  OperationPhase,
+  VolumePhase,
+} from '@keelson/shared/model'
+import { routeHref } from './route.ts'
+
+/** What is well, works on something, should be looked at, is bad, is off, or waits. */
+export type Tone = 'ok' | 'work' | 'warn' | 'bad' | 'off' | 'hold'
+
+/** A state's label and tone. */
+export type StatusLabel = readonly [tone: Tone, word: string]
+
+/** By the reason of the finding. */
+const TROUBLES: Readonly<Record<string, StatusLabel>> = {
+  HostOffline: ['bad', 'Offline'],
+  HostUnsound: ['bad', 'Failing part'],
+  PoolUnsound: ['bad', 'Disk failing'],
+  PoolFull: ['bad', 'Pool full'],
+  PoolLocked: ['bad', 'Pool locked'],
+  PoolKeyUnsaved: ['warn', 'Save pool key'],
+  HostDeviates: ['warn', 'Deviates'],
+  BmcUnusable: ['warn', 'Check fencing'],
+  PartSuspect: ['warn', 'Check a part'],
+  LinkDown: ['warn', 'Link lost'],
+  LinkUnsteady: ['warn', 'Link flapping'],
+  OneSwitch: ['warn', 'Single switch'],
+}
+
+const PHASES: Readonly<Record<NodePhase, StatusLabel>> = {
+  Online: ['ok', 'Online'],
+  Offline: ['bad', 'Offline'],
+  Pending: ['hold', 'Not seen yet'],
+}
+
+/** A node's most severe condition. */
+export function nodeState({ phase, schedulable, trouble }: NodeSummary): StatusLabel {
+  const found = TROUBLES[trouble]
+  if (found) return found
+  if (phase === 'Online' && !schedulable) return ['hold', 'Cordoned']
+  return PHASES[phase]
+}
+
+/** A volume; one that is copied somewhere else moves. */
+export const VOLUME_PHASES: Readonly<Record<VolumePhase, StatusLabel>> = {
+  Pending: ['work', 'Being created'],
+  Ready: ['ok', 'Ready'],
+  Degraded: ['warn', 'Degraded'],
+  Failed: ['bad', 'Unavailable'],
+  Deleting: ['work', 'Being deleted'],
+}
+
+/** How far an operation is. */
+export const OPERATION_PHASES: Readonly<Record<OperationPhase, StatusLabel>> = {
+  Running: ['work', 'Running'],
+  Succeeded: ['ok', 'Done'],
+  Failed: ['bad', 'Failed'],
+  Cancelled: ['off', 'Cancelled'],
+}
+
+/** How urgently a finding needs attention. */
+export const urgencyTone = ({ urgency }: Pick<Finding, 'urgency'>): Tone =>
+  urgency === 'Now' ? 'bad' : 'warn'
+
+/** Page names by kind of subject, filled in from the pages' own declarations. */
+export const SUBJECT_PAGES = new Map<string, string>()
+
+/** Where a subject of an event, an operation or a finding is shown. */
+export function hrefOf(subject: string): string | undefined {
+  const [kind = '', name = '', ...rest] = subject.split('/')
+  // "app/tenant-shop/Postgres/db"
+  if (kind === 'app') return routeHref('apps', [name, ...rest].join('/'))
+  const page = SUBJECT_PAGES.get(kind)
+  // "pool/n1/local" is shown with its node; "vm/shop/web" has its own page.
+  const id = page === 'hosts' ? name : [name, ...rest].join('/')
+  return page && id ? routeHref(page, id) : undefined
+}
+
+/** The number of VMs and replicated volumes that a loss would stop. */
+export function stopCount({ breakCount, unprotectedCount = 0 }: GuaranteeCheck): number {
+  return breakCount + unprotectedCount
+}
+
+/** The worst outcome of these losses. Large clusters are checked only for capacity. */
+export function lossState(checks: readonly GuaranteeCheck[]): StatusLabel {
+  const stops = Math.max(0, ...checks.map(stopCount))
+  if (stops > 0) return ['bad', `stops ${stops}`]
+  if (checks.some((check) => check.manualFailoverCount)) return ['warn', 'needs manual fencing']
+  return ['ok', checks[0]?.manualFailoverCount === undefined ? 'enough capacity' : 'VMs fail over']
+}

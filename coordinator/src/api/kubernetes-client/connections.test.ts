@@ -1,0 +1,85 @@
+import { KeelsonError } from '@keelson/shared/errors'
+import { createFakeClock } from '@keelson/shared/testing'
+import { expect, it } from 'vitest'
+import { createLayerConnections, type ForwardedLayerRequest } from './connections.ts'
+
+type Asked = ForwardedLayerRequest & { readonly id: number }
+
+const QUESTION = { method: 'GetApp', request: Buffer.from('q'), tenant: 'shop' }
+
+function start() {
+  const clock = createFakeClock()
+  const layers = createLayerConnections(clock)
+  const call = (hasRoom = true) => {
+    const asked: Asked[] = []
+    const closed: KeelsonError[] = []
+    const answering = layers.accept({
+      offer: (question) => hasRoom && asked.push(question) > 0,
+      close: (error) => void closed.push(error),
+    })
+    return { ...answering, asked, closed }
+  }
+  return { call, clock, layers }
+}
+
+it('asks the layer that came last, and the one before when that has gone', async () => {
+  const { call, layers } = start()
+  await expect(layers.ask(QUESTION)).rejects.toMatchObject({
+    code: 'FAILED_PRECONDITION',
+    message: 'no Kubernetes layer is connected',
+  })
+  const [older, newer] = [call(), call()]
+  const answer = layers.ask(QUESTION)
+  expect(older.asked).toEqual([])
+  const { id } = newer.asked[0]!
+  expect(newer.asked).toEqual([{ ...QUESTION, id }])
+  // Another layer cannot answer for it.
+  older.answered({ id, response: Buffer.from('wrong') })
+  newer.answered({ id, response: Buffer.from('right') })
+  expect(String(await answer)).toBe('right')
+  newer.ended()
+  layers.ask(QUESTION).catch(() => undefined)
+  expect(older.asked).toHaveLength(1)
+})
+
+it('passes refusals on with what helps', async () => {
+  const { call, layers } = start()
+  const layer = call()
+  const refused = (code: number) => {
+    const answer = layers.ask(QUESTION)
+    const { id } = layer.asked.at(-1)!
+    layer.answered({ id, refusal: { code, message: 'no', lines: ['do this'] } })
+    return answer.catch((error) => error)
+  }
+  expect(await refused(5)).toMatchObject({ code: 'NOT_FOUND', message: 'no', details: ['do this'] })
+  expect(await refused(14)).toMatchObject({ code: 'UNAVAILABLE', reason: 'outcome-unknown' })
+  expect(await refused(99)).toMatchObject({ code: 'UNKNOWN' })
+})
+
+it('says that nobody knows what was done when no answer comes', async () => {
+  const { call, clock, layers } = start()
+  const layer = call()
+  const unknown = { code: 'UNAVAILABLE', reason: 'outcome-unknown' }
+  const late = expect(layers.ask(QUESTION)).rejects.toMatchObject(unknown)
+  clock.advance(20_000)
+  await late
+  const cut = expect(layers.ask(QUESTION)).rejects.toMatchObject(unknown)
+  layer.ended()
+  await cut
+  const over = new KeelsonError('UNAVAILABLE', 'this coordinator is no longer the leader')
+  const [one, other] = [call(), call()]
+  const last = expect(layers.ask(QUESTION)).rejects.toMatchObject(unknown)
+  layers.stop(over)
+  await last
+  expect([one.closed, other.closed]).toEqual([[over], [over]])
+})
+
+it('refuses more questions than people have, and those that nobody reads', async () => {
+  const { call, layers } = start()
+  call()
+  for (let count = 0; count < 256; count++) layers.ask(QUESTION).catch(() => undefined)
+  await expect(layers.ask(QUESTION)).rejects.toThrow('has 256 pending requests; try again later')
+  const { call: callDeaf, layers: deaf } = start()
+  callDeaf(false)
+  await expect(deaf.ask(QUESTION)).rejects.toThrow('has stopped reading requests')
+})

@@ -1,0 +1,69 @@
+import { CA_ROTATION_CAPABILITY } from '@keelson/shared/model'
+import { createAuthority } from '@keelson/shared/pki'
+import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { expect, it } from 'vitest'
+import { canReissue, pendingNodes } from '../../kinds/index.ts'
+import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
+import { RECORD_SCHEMAS } from '../../state/index.ts'
+import { createPopulatedWorld, helloOf } from '../../testing/index.ts'
+import { replicationKeyOf } from './derived-secrets.ts'
+
+const newKeys = () => createAuthority({ clock: systemClock, rng: systemRng, name: 'test' })
+
+it('keeps every desired state, with its DRBD secrets, through two rotations', async () => {
+  const { run, state } = createPopulatedWorld()
+  state.apply([{ kind: 'authority', id: 'ca', value: await newKeys() }], state.revision + 1)
+  const spec = {
+    storageClass: '',
+    pool: '',
+    replicas: 2,
+    nodes: ['n0', 'n1'],
+    sourceSnapshot: '',
+    sizeBytes: 2 ** 30,
+  }
+  run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
+  const before = deriveDesiredState(state, 'n0')
+  expect(before.replicas[0]?.replication?.secret).toHaveLength(32)
+
+  for (const fingerprint of ['second', 'third']) {
+    const old = state.authority.get('ca')!
+    run('RotateCa', 'test', { next: { ...(await newKeys()), fingerprint } })
+    const trust = { issuer: fingerprint, trusted: [fingerprint] }
+    for (const node of state.nodes.sortedIds()) run('RecordNodeTrust', node, { node, trust })
+    run('ReissueCertificates', 'test', {})
+    run('RecordBackup', 'test', { revision: state.revision })
+    run('RetireCa', 'test', {
+      adminToken: undefined,
+      ignoreNodes: false,
+      pendingClients: [],
+      replicationKey: replicationKeyOf(old),
+    })
+    expect(JSON.stringify(state.authority.get('ca'))).not.toContain(
+      JSON.stringify(old.privateKeyPem),
+    )
+    expect(deriveDesiredState(state, 'n0')).toEqual(before)
+  }
+})
+
+it('issues nothing from the new CA while an online node does not trust it', async () => {
+  const { run, state } = createPopulatedWorld()
+  run('RotateCa', 'test', { next: { ...(await newKeys()), fingerprint: 'new' } })
+  const trust = { issuer: 'old', trusted: ['old', 'new'] }
+  for (const node of state.nodes.sortedIds().slice(1)) run('RecordNodeTrust', node, { node, trust })
+  expect(pendingNodes(state)).toMatchObject([
+    { name: 'n0', reason: 'its agent is too old; upgrade it' },
+  ])
+  const hello = helloOf('n0', { capabilities: [CA_ROTATION_CAPABILITY] })
+  run('RecordHello', 'n0', { hello, address: '' })
+  expect(pendingNodes(state)).toMatchObject([{ name: 'n0', progressing: true }])
+  expect(canReissue(state)).toBe(false)
+  run('SetNodePhase', 'test', { node: 'n0', phase: 'Offline', reason: '' })
+  expect(canReissue(state)).toBe(true)
+})
+
+it.each([
+  ['authority', { next: {} }],
+  ['machine', { certificateGeneration: 1 }],
+] as const)('stores no %s %j that an older coordinator would ignore', (kind, value) => {
+  expect(() => RECORD_SCHEMAS.encode({ kind, value }, 17)).toThrow('all coordinators are upgraded')
+})

@@ -1,0 +1,83 @@
+/** The stored records of backups. Their names must sort after "cluster", hence the prefix. */
+import type { BackupLayer } from '@keelson/shared/backup-format'
+import type { Backup, BackupTarget, RunPolicy } from '@keelson/shared/model'
+import type { ItemPart, ItemSpec } from '@keelson/shared/node-items'
+
+declare module '../../../state/records.ts' {
+  interface RecordTypes {
+    readonly dataBackup: BackupRecord
+    readonly dataBackupTarget: BackupTarget
+    /** By the name of the target. */
+    readonly dataBackupSecret: BackupSecrets
+    /** By `<owner>/<step>`. */
+    readonly dataBackupJob: BackupJob
+    /** By the name of its operation. */
+    readonly dataBackupRestore: RestoreRecord
+  }
+}
+
+/** Its value is the flat name of the schedule whose retention rules apply. */
+export const SCHEDULE_LABEL = 'keelson.io/schedule'
+
+/** Kept apart from the target, so that no listing can contain them. */
+export interface BackupSecrets {
+  readonly recoveryKey: string
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+}
+
+/** A backup, with the fields that the API does not show. */
+export interface BackupRecord extends Backup {
+  readonly repository: string
+  /** The manifest's `record`; see `backup/source.ts`. */
+  readonly source: Readonly<Record<string, unknown>>
+  /** In the order of `status.disks`. Empty for a backup that a scan imported. */
+  readonly uploads: readonly DiskUpload[]
+  /** The target may hold data of this backup, which a failure or deletion has to remove. */
+  readonly hasData: boolean
+  /** Its repository has damage, so the next backup must be a full one. */
+  readonly endsChain?: true
+  /** See `interrupted.ts`. */
+  readonly isInterrupted?: true
+}
+
+/** How one disk gets into the target. */
+export interface DiskUpload {
+  readonly snapshot: string
+  readonly snapshotOperation: string
+  /** The disk's chain; set if the snapshot can be the base of the next backup. */
+  readonly layers?: readonly BackupLayer[] | undefined
+}
+
+/** A task that one node runs against a target, with the node's last report. */
+export interface BackupJob {
+  readonly id: string
+  readonly uid: string
+  readonly node: string
+  readonly target: string
+  /** Contains secrets. */
+  readonly spec: ItemSpec<'backupJob'>
+  /** A cancelled job remains until its node confirms that it has stopped. */
+  readonly phase: 'Pending' | 'Ready' | 'Failed' | 'Cancelled'
+  readonly message: string
+  readonly status: ItemPart<'backupJob', 'status'>
+  readonly updatedAt: number
+}
+
+/** A restore in progress. After a failure it remains until its objects are being deleted. */
+export interface RestoreRecord {
+  readonly operation: string
+  readonly backup: string
+  readonly volumes: readonly RestoredVolume[]
+  /** See `interrupted.ts`. */
+  readonly isInterrupted?: true
+  readonly vm?: { readonly name: string; readonly runPolicy: RunPolicy }
+}
+
+/** A new volume, and the node that writes a disk of the backup to it. */
+export interface RestoredVolume {
+  readonly disk: string
+  readonly name: string
+  readonly uid: string
+  readonly node: string
+}

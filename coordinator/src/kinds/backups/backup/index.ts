@@ -1,0 +1,62 @@
+/** Backups of volumes and VMs: create, restore, verify and delete. */
+import type { BackupSpec } from '@keelson/shared/model'
+import type { Labels } from '../../common/command.ts'
+import { defineKind } from '../../kind.ts'
+import { decidePruneBackup } from './advance.ts'
+import { decideCreateBackup } from './create.ts'
+import { decideDeleteBackup } from './delete.ts'
+import { backups, tenancy } from './resource.ts'
+import { decideRestoreBackup } from './restore.ts'
+import { decideCleanUpRestore } from './restore-steps.ts'
+import { decideSweepSnapshots } from './sweep.ts'
+import { decideVerifyBackup } from './verify.ts'
+
+export { activeBackups } from './advance.ts'
+export { volumesToSweep } from './sweep.ts'
+export { backups }
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    readonly CreateBackup: BackupSpec & { readonly name: string; readonly labels: Labels }
+    readonly RestoreBackup: {
+      readonly backup: string
+      /** In the backup's tenant; empty for the name of the source. */
+      readonly name: string
+      readonly disk: string
+      readonly storageClass: string
+      readonly pool: string
+      readonly replicas: number
+      readonly start: boolean
+      readonly labels: Labels
+      /** The caller has a tenant's token, and gets nothing that only administrators can set. */
+      readonly isTenant?: boolean
+    }
+    readonly VerifyBackup: { readonly name: string }
+    readonly DeleteBackup: { readonly name: string }
+    readonly PruneBackup: { readonly name: string }
+    /** `name` is that of the restore's operation. */
+    readonly CleanUpRestore: { readonly name: string }
+    /** `name` is that of a volume. */
+    readonly SweepSnapshots: { readonly name: string }
+  }
+
+  interface DecisionOutcome {
+    /** What a restore creates besides its object, and how that differs from the source. */
+    readonly notes?: readonly string[]
+  }
+}
+
+/** The kind. */
+export const backup = defineKind({
+  resource: backups,
+  tenancy,
+  decisions: {
+    CreateBackup: decideCreateBackup,
+    RestoreBackup: decideRestoreBackup,
+    VerifyBackup: decideVerifyBackup,
+    DeleteBackup: decideDeleteBackup,
+    PruneBackup: decidePruneBackup,
+    CleanUpRestore: decideCleanUpRestore,
+    SweepSnapshots: decideSweepSnapshots,
+  },
+})

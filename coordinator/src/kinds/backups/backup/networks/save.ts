@@ -1,0 +1,89 @@
+/** A VM and the network objects around it, as a manifest stores them; see `../source.ts`. */
+import type {
+  LoadBalancerSpec,
+  NetworkSpec,
+  ObjectMeta,
+  RouterSpec,
+  SecurityGroup,
+  SecurityGroupSpec,
+  VirtualMachineInterface,
+  VirtualMachineSpec,
+} from '@keelson/shared/model'
+import { parseSelector } from '@keelson/shared/model'
+import type { StateView, VmRecord } from '../../../../state/index.ts'
+import type { Labels } from '../../../common/command.ts'
+
+/** An object as a manifest for `apply` would describe it. Names are IDs. */
+export interface SavedObject<Spec> {
+  readonly name: string
+  /** Empty for the administrator. */
+  readonly tenant: string
+  readonly labels: Labels
+  readonly spec: Spec
+}
+
+/** A VM with the addresses it had, and the network objects around it. */
+export interface SavedVm extends SavedObject<VirtualMachineSpec> {
+  /** Absent for version 1. */
+  readonly hardwareVersion?: number
+  readonly addresses: readonly Pick<VirtualMachineInterface, 'macAddress' | 'ipAddresses'>[]
+  readonly networks: readonly SavedObject<NetworkSpec>[]
+  readonly routers: readonly SavedObject<RouterSpec>[]
+  readonly securityGroups: readonly SavedObject<SecurityGroupSpec>[]
+  readonly loadBalancers: readonly SavedObject<LoadBalancerSpec>[]
+}
+
+/** The part of a record that a restore needs. */
+export function toSavedObject<Spec>({
+  meta,
+  spec,
+}: {
+  meta: ObjectMeta
+  spec: Spec
+}): SavedObject<Spec> {
+  return { name: meta.name, tenant: meta.tenant ?? '', labels: meta.labels, spec }
+}
+
+/** Saves a VM with its networks, and with the objects that route or filter its traffic. */
+export function saveVm(state: StateView, vm: VmRecord): SavedVm {
+  const attached = vm.spec.interfaces.map(({ network }) => network)
+  const routers = [...state.table('router').values()].filter(
+    ({ meta, spec }) =>
+      meta.deletionRequestedAt === undefined && spec.networks.some((one) => attached.includes(one)),
+  )
+  const networks = new Set([...attached, ...routers.flatMap(({ spec }) => spec.networks)])
+  const selectsVm = ({ meta, spec }: { meta: ObjectMeta; spec: { machineSelector: string } }) =>
+    meta.tenant === vm.meta.tenant && parseSelector(spec.machineSelector)(vm.meta.labels)
+  const groups = [...state.table('securityGroup').values()].filter(selectsVm)
+  return {
+    ...toSavedObject(vm),
+    ...(vm.hardwareVersion && { hardwareVersion: vm.hardwareVersion }),
+    addresses: vm.status.interfaces.map(({ ipAddresses, macAddress }) => ({
+      macAddress,
+      ipAddresses,
+    })),
+    networks: [...networks]
+      .flatMap((name) => state.table('network').get(name) ?? [])
+      .map(toSavedObject),
+    routers: routers.map(({ meta, spec, status: { floatingAddresses } }) => {
+      const exit = spec.exit && { exit: { ...spec.exit, floatingAddresses } }
+      return toSavedObject({ meta, spec: { ...spec, ...exit } })
+    }),
+    securityGroups: withReferencedGroups(state, groups).map(toSavedObject),
+    loadBalancers: [...state.table('loadBalancer').values()]
+      .filter(selectsVm)
+      .map(({ meta, spec, status }) =>
+        toSavedObject({ meta, spec: { ...spec, address: status.address } }),
+      ),
+  }
+}
+
+function withReferencedGroups(state: StateView, groups: readonly SecurityGroup[]): SecurityGroup[] {
+  const all = new Set(groups)
+  for (const { spec } of all)
+    for (const name of spec.rules.flatMap((rule) => rule.groups)) {
+      const group = state.table('securityGroup').get(name)
+      if (group) all.add(group)
+    }
+  return [...all]
+}

@@ -1,0 +1,273 @@
+/**
+ * The steps of a restore: attach each new volume, write it, detach it, and release all together.
+ * If the operation ends in any other way, the new objects are deleted: they hold partial data.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import { isRestoring, RESTORING, type Volume } from '@keelson/shared/model'
+import {
+  type Claim,
+  type OperationType,
+  recordProgress,
+  type StepResult,
+  type Wait,
+} from '../../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { enforceQuotas } from '../../cluster/tenant/quota.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { includeDecision } from '../../common/compose.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
+import { putVolume, volumeClaim, withStatus } from '../../storage/replica/volume-record.ts'
+import { replicaWaits } from '../../storage/replica/waits.ts'
+import { decideAttachVolume, detachFrom } from '../../storage/volume/attach.ts'
+import { markDeleting } from '../../storage/volume/volume.ts'
+import { decideDeleteVirtualMachine } from '../../vms/vm/delete.ts'
+import { decideUpdateVirtualMachine } from '../../vms/vm/update.ts'
+import { INTERRUPTED } from '../backup-job/interrupted.ts'
+import {
+  endJobs,
+  JOB_NODE_TIMEOUT_MS,
+  jobError,
+  jobsOf,
+  jobWaits,
+  progressOf,
+  REPOSITORY_WAIT,
+  repositoryOf,
+  startJob,
+} from '../backup-job/jobs.ts'
+import type { BackupRecord, RestoredVolume, RestoreRecord } from '../backup-job/records.ts'
+import { putBackup, targetClaim } from './lookup.ts'
+import { isPruning } from './prune.ts'
+import { recordDamage } from './verify.ts'
+
+/** The state machine of a restore. `decideCleanUpRestore` undoes one that did not succeed. */
+export const backupRestore: OperationType<RestoreRecord, 'Running'> = {
+  kind: 'BackupRestore',
+  find: (draft, { meta }) => draft.get('dataBackupRestore', meta.name),
+  put: (draft, restore) => draft.put('dataBackupRestore', restore.operation, restore),
+  stageOf: () => 'Running',
+  stages: {
+    Running: {
+      Failed: failOnError,
+      Succeeded: finishWhenWritten,
+      Cancelled: (_, restore) => [restore],
+    },
+  },
+  claims,
+  awaitingCleanup: endedRestores,
+  waitingFor,
+  onNodeLost: {
+    Running(_, restore, { cause, message, node }) {
+      const isPeer = restore.volumes.every((one) => one.node !== node)
+      return isPeer && cause === 'deleted'
+        ? { action: 'continue', record: restore }
+        : { action: 'fail', record: restore, message }
+    },
+  },
+  nodeTimeoutMs: () => JOB_NODE_TIMEOUT_MS,
+  advance: startWrites,
+}
+
+/** The volumes stay claimed after a failure, because they hold partial data. */
+function claims(restore: RestoreRecord, state: StateView): readonly Claim[] {
+  const volumes = restore.volumes
+    .flatMap(({ name }) => state.volumes.get(name) ?? [])
+    .filter(isRestoring)
+    .map((volume) => volumeClaim(volume, 'restoring', 'it is being restored from a backup'))
+  const backup = state.table('dataBackup').get(restore.backup)
+  if (!backup || state.operations.get(restore.operation)?.phase !== 'Running') return volumes
+  const description = 'it is being restored'
+  return [
+    ...volumes,
+    targetClaim(backup),
+    { subject: `backup/${restore.backup}`, activity: 'reading', description },
+  ]
+}
+
+/** A job starts when all replicas are Ready. From then on, only the writing node matters. */
+function waitingFor(state: StateView, { operation, volumes }: RestoreRecord): readonly Wait[] {
+  return volumes.flatMap(({ disk, name, node }) => {
+    const job = state.table('dataBackupJob').get(`${operation}/${disk}`)
+    const volume = state.volumes.get(name)
+    if (!job) return [...(volume ? replicaWaits(state, volume) : []), REPOSITORY_WAIT]
+    if (job.phase !== 'Ready') return jobWaits([job])
+    const isClosed = volume && isOnline(state, node) && !isUsedOn(volume, node)
+    return isClosed ? [] : { reason: `${node} to close volume "${name}"`, node }
+  })
+}
+
+/** The operations of failed and cancelled restores whose volumes still exist. */
+export function endedRestores(state: StateView): readonly string[] {
+  return state
+    .table('dataBackupRestore')
+    .sortedIds()
+    .filter((name) => state.operations.get(name)?.phase !== 'Running')
+}
+
+/** Deletes what a failed or cancelled restore has created, once its nodes have closed it. */
+export function decideCleanUpRestore(
+  state: StateView,
+  { name, stamp }: CommandOf<'CleanUpRestore'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const restore = state.table('dataBackupRestore').get(name)
+  if (!restore || state.operations.get(name)?.phase === 'Running') return draft.decision({ name })
+  if (restore.isInterrupted) release(draft, restore)
+  else undo(draft, restore)
+  return draft.decision({ name })
+}
+
+/** Undefined once the volume is being deleted. */
+function volumeOf(draft: Draft, { name, uid }: RestoredVolume): Volume | undefined {
+  const volume = draft.get('volume', name)
+  const isAlive = volume?.meta.uid === uid && volume.meta.deletionRequestedAt === undefined
+  return isAlive && isRestoring(volume) ? volume : undefined
+}
+
+function failOnError(draft: Draft, restore: RestoreRecord): StepResult<RestoreRecord> {
+  if (restore.isInterrupted) {
+    // The volumes may be complete and in use by now, so they are neither written nor deleted.
+    release(draft, restore)
+    return [
+      restore,
+      `${INTERRUPTED}; unless it had completed, delete its volumes and restore again`,
+    ]
+  }
+  const jobs = jobsOf(draft.state, restore.operation)
+  const failure =
+    restore.volumes.map((one) => volumeFailure(draft, one)).find(Boolean) ?? jobError(jobs)
+  if (!failure) return undefined
+  recordDamage(draft, draft.get('dataBackup', restore.backup)!, jobs)
+  return [restore, failure]
+}
+
+function startWrites(draft: Draft, restore: RestoreRecord): void {
+  const backup = draft.get('dataBackup', restore.backup)!
+  const delay = restore.volumes.map((one) => startWrite(draft, restore, backup, one)).find(Boolean)
+  const progress = progressOf(draft.state, 'restoring', jobsOf(draft.state, restore.operation))
+  recordProgress(draft, restore.operation, { ...progress, message: delay ?? progress.message })
+}
+
+function volumeFailure(draft: Draft, restored: RestoredVolume): string | undefined {
+  const { name, node } = restored
+  const volume = volumeOf(draft, restored)
+  if (!volume) return `volume "${name}" was deleted`
+  const replica = volume.status.replicas.find((one) => one.node === node)
+  if (!replica || replica.phase === 'Deleting')
+    return `volume "${name}" lost its replica on ${node}`
+  return undefined
+}
+
+/** Starts the volume's job if it has none. Returns what it still waits for. */
+function startWrite(
+  draft: Draft,
+  restore: RestoreRecord,
+  backup: BackupRecord,
+  { disk, name, node, uid }: RestoredVolume,
+): string | undefined {
+  const { stamp, state } = draft
+  const id = `${restore.operation}/${disk}`
+  if (draft.get('dataBackupJob', id)) return undefined
+  if (isPruning(state, backup)) return 'waiting for the deletion of another backup'
+  const unready = state.volumes.get(name)!.status.replicas.find(({ phase }) => phase !== 'Ready')
+  if (unready)
+    return `waiting for volume "${name}" on ${unready.node}: ${unready.message || unready.phase}`
+  const attach = { stamp, volume: name, node, sharedMs: 0, force: false }
+  const refusal = refusalOf(draft, (trial) =>
+    decideAttachVolume(trial, { type: 'AttachVolume', ...attach }),
+  )
+  if (refusal) return refusal
+  const repository = repositoryOf(state, backup)
+  const job = { id, node, target: backup.spec.target }
+  startJob(draft, job, {
+    type: 'Restore',
+    repository,
+    backup: backup.meta.uid,
+    disk,
+    volumeUid: uid,
+  })
+  return undefined
+}
+
+function refusalOf(draft: Draft, decide: (state: StateView) => Decision): string | undefined {
+  try {
+    includeDecision(draft, decide)
+    return undefined
+  } catch (error) {
+    if (error instanceof KeelsonError) return error.message
+    throw error
+  }
+}
+
+/** Returns whether the writing nodes have closed all volumes. */
+function detachAll(draft: Draft, { volumes }: RestoreRecord): boolean {
+  let areClosed = true
+  for (const restored of volumes) {
+    const volume = volumeOf(draft, restored)
+    if (!volume || !isOnline(draft.state, restored.node)) continue
+    if (isUsedOn(volume, restored.node)) areClosed = false
+    detachFrom(draft, restored.name, restored.node)
+  }
+  return areClosed
+}
+
+function finishWhenWritten(draft: Draft, restore: RestoreRecord): StepResult<RestoreRecord> {
+  const { state } = draft
+  const written = jobsOf(state, restore.operation).filter(({ phase }) => phase === 'Ready')
+  const areOnline = restore.volumes.every(({ node }) => isOnline(state, node))
+  if (written.length < restore.volumes.length || !areOnline || !detachAll(draft, restore))
+    return undefined
+  const backup = draft.get('dataBackup', restore.backup)!
+  release(draft, restore)
+  // One good disk says nothing about the others.
+  if (restore.volumes.length === backup.status.disks.length)
+    putBackup(draft, backup, { restoredAt: draft.stamp.now, damaged: false, message: '' })
+  const refusal = startVm(draft, restore)
+  const stopped = refusal ? `, but the VM cannot start: ${refusal}` : ''
+  return [restore, `restored backup "${restore.backup}"${stopped}`]
+}
+
+function release(draft: Draft, restore: RestoreRecord): void {
+  for (const volume of restore.volumes.flatMap((one) => volumeOf(draft, one) ?? [])) {
+    const conditions = volume.status.conditions.filter(({ type }) => type !== RESTORING)
+    putVolume(draft, withStatus(volume, { conditions }))
+  }
+  endJobs(draft, restore.operation)
+  draft.remove('dataBackupRestore', restore.operation)
+}
+
+function startVm(draft: Draft, { vm }: RestoreRecord): string | undefined {
+  if (!vm || vm.runPolicy === 'Halted') return undefined
+  return refusalOf(draft, (state) => {
+    const decision = decideUpdateVirtualMachine(state, {
+      type: 'UpdateVirtualMachine',
+      stamp: draft.stamp,
+      name: vm.name,
+      runPolicy: vm.runPolicy,
+      setLabels: {},
+      removeLabels: [],
+      expectedResourceVersion: 0,
+    })
+    enforceQuotas(state, decision.writes)
+    return decision
+  })
+}
+
+function undo(draft: Draft, restore: RestoreRecord): void {
+  const { stamp } = draft
+  endJobs(draft, restore.operation)
+  if (!detachAll(draft, restore)) return
+  const { vm } = restore
+  const volumes = restore.volumes.flatMap((one) => volumeOf(draft, one) ?? [])
+  // A later restore can reuse the VM's name and UID, but not these volumes.
+  const isOwn =
+    vm && volumes.some(({ meta }) => draft.state.nodeIndex.vmsOf(meta.name).has(vm.name))
+  if (isOwn) {
+    const deletion = { stamp, name: vm.name, keepVolumes: true, force: true }
+    includeDecision(draft, (state) =>
+      decideDeleteVirtualMachine(state, { type: 'DeleteVirtualMachine', ...deletion }),
+    )
+  }
+  for (const volume of volumes) markDeleting(draft, volume)
+  draft.remove('dataBackupRestore', restore.operation)
+}

@@ -1,0 +1,152 @@
+/**
+ * Creates the stopped VM of a restore. Under its original name it replaces the source, and gets its
+ * UUID and addresses back, so cloud-init does not run again. Under another name it is a copy.
+ */
+import {
+  localName,
+  type VirtualMachine,
+  type VirtualMachineDisk,
+  type VirtualMachineInterface,
+  type VirtualMachineSpec,
+} from '@keelson/shared/model'
+import { maxPriorityOf, type StateView } from '../../../state/index.ts'
+import { derivedUid, includeDecision } from '../../common/compose.ts'
+import { idFor } from '../../common/ids.ts'
+import { assignableRanges, overlaps, parseIpAddress } from '../../networks/network/subnets.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
+import { admitVmSpec } from '../../vms/vm/admit.ts'
+import { decideCreateVirtualMachine } from '../../vms/vm/create.ts'
+import { asExistingVolume } from '../../vms/vm/from-volumes.ts'
+import { withHardwareVersion } from '../../vms/vm/layout.ts'
+import {
+  type RestoreContext,
+  restoreNetworks,
+  restoreRouting,
+  type SavedVm,
+} from './networks/index.ts'
+import { restoredLabels, restoredRules, restoredVolumeSpec } from './restore-specs.ts'
+import { sourceOf } from './source.ts'
+
+/** Adds the VM, its empty volumes and its missing networks to the draft. */
+export function createRestoredVm(
+  context: RestoreContext,
+  saved: SavedVm,
+  name: string,
+): VirtualMachine {
+  const { backup, command, draft, tenant } = context
+  const { sourceUid } = backup.status
+  const isReplacement = localName(name) === localName(saved.name)
+  const uid = isReplacement && isUnusedUid(draft.state, sourceUid) ? sourceUid : draft.stamp.uid
+  const isRecovery = restoreNetworks(context, saved)
+  const disks = saved.spec.disks.map((disk, index) =>
+    newDisk(context, disk, index, name, isReplacement),
+  )
+  const { deletionProtection: _, priority, rules, ...unchanged } = saved.spec
+  const spec: VirtualMachineSpec = admitVmSpec(name, {
+    ...unchanged,
+    runPolicy: 'Halted',
+    priority: command.isTenant ? Math.min(priority, maxPriorityOf(draft.state, tenant)) : priority,
+    rules: restoredRules(context, rules),
+    disks: disks.map((disk, index) =>
+      saved.spec.disks[index]!.source.type === 'Volume' ? asExistingVolume(disk) : disk,
+    ),
+    interfaces: saved.spec.interfaces.map((one, index) =>
+      isReplacement
+        ? withFreeAddresses(context, { ...one, ...saved.addresses[index] })
+        : { ...one, macAddress: '', ipAddresses: [] },
+    ),
+  })
+  // All disks count as new, so that placement finds a node that can use them together.
+  includeDecision(draft, (state) =>
+    decideCreateVirtualMachine(state, {
+      type: 'CreateVirtualMachine',
+      stamp: { ...draft.stamp, uid },
+      name,
+      labels: restoredLabels(context, saved),
+      tenant,
+      spec: { ...spec, disks },
+      volumeUids: disks.map((disk) => derivedUid(draft.stamp.uid, `disk/${disk.name}`)),
+    }),
+  )
+  const created = inSavedForm(draft.get('virtualMachine', name)!, saved.spec)
+  const vm = withHardwareVersion(created, saved.hardwareVersion)
+  draft.put('virtualMachine', name, vm)
+  labelVolumes(context, vm)
+  restoreRouting(context, saved, isRecovery, isReplacement ? name : undefined)
+  return vm
+}
+
+/** A node that was offline during a forced deletion may still have the source. */
+function isUnusedUid(state: StateView, uid: string): boolean {
+  return (
+    ![...state.virtualMachines.values()].some(({ meta }) => meta.uid === uid) &&
+    ![...state.table('hostItem').values()].some((item) => item.uid === uid)
+  )
+}
+
+function newDisk(
+  context: RestoreContext,
+  disk: VirtualMachineDisk,
+  index: number,
+  vm: string,
+  isReplacement: boolean,
+): VirtualMachineDisk {
+  const { draft, tenant } = context
+  const unique = `${derivedUid(draft.stamp.uid, disk.name).slice(0, 8)}-${disk.name}`
+  const candidates = [
+    ...(isReplacement ? [localName(volumeOf(disk))] : []),
+    `${localName(vm)}-${disk.name}`,
+    `${localName(vm)}-${unique}`,
+    `restored-${unique.slice(0, 8)}`,
+  ]
+  const name = candidates
+    .filter((one) => one.length <= 63)
+    .map((one) => idFor(draft.state, 'volume', tenant, one))
+    .find((id) => !draft.get('volume', id))!
+  const keep = disk.source.type === 'Volume' || disk.source.newVolume.keep
+  const newVolume = { name, keep, spec: restoredVolumeSpec(context, index) }
+  return { ...disk, source: { type: 'NewVolume', newVolume } }
+}
+
+function withFreeAddresses(
+  { draft, notes }: RestoreContext,
+  wanted: VirtualMachineInterface,
+): VirtualMachineInterface {
+  const { plugged } = draft.state
+  const ranges = draft.get('network', wanted.network)?.spec.subnets.flatMap(assignableRanges)
+  const taken = new Set(plugged.of(wanted.network).addresses)
+  const ipAddresses = wanted.ipAddresses.filter(
+    (one) =>
+      !ranges || (!taken.has(one) && ranges.some((range) => overlaps(range, parseIpAddress(one)!))),
+  )
+  const macAddress = plugged.vmsWithMac(wanted.macAddress).length > 0 ? '' : wanted.macAddress
+  for (const address of [wanted.macAddress, ...wanted.ipAddresses])
+    if (address !== macAddress && !ipAddresses.includes(address))
+      notes.add(`${address} is not available, so interface ${wanted.name} gets another address`)
+  return { ...wanted, macAddress, ipAddresses }
+}
+
+/** Assigned addresses stay in the status only, and attached volumes outlive the VM as before. */
+function inSavedForm(vm: VirtualMachine, saved: VirtualMachineSpec): VirtualMachine {
+  const disks = vm.spec.disks.map((disk, index) =>
+    saved.disks[index]!.source.type === 'Volume' ? asExistingVolume(disk) : disk,
+  )
+  const interfaces = vm.spec.interfaces.map((one, index) => {
+    const { ipAddresses, macAddress } = saved.interfaces[index]!
+    return {
+      ...one,
+      macAddress: macAddress && one.macAddress,
+      ipAddresses: ipAddresses.length > 0 ? one.ipAddresses : [],
+    }
+  })
+  return { ...vm, spec: { ...vm.spec, disks, interfaces } }
+}
+
+function labelVolumes(context: RestoreContext, { spec }: VirtualMachine): void {
+  const { backup, draft } = context
+  for (const [index, name] of spec.disks.map(volumeOf).entries()) {
+    const volume = draft.get('volume', name)!
+    const labels = restoredLabels(context, sourceOf(backup).volumes[index]!)
+    draft.put('volume', name, { ...volume, meta: { ...volume.meta, labels } })
+  }
+}

@@ -1,0 +1,112 @@
+/** Starts a restore: creates empty volumes, with their VM. `restore-steps.ts` fills them. */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  checkLabels,
+  checkName,
+  localName,
+  RESTORING,
+  scopeOf,
+  setCondition,
+} from '@keelson/shared/model'
+import { startOperation } from '../../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { derivedUid, includeDecision } from '../../common/compose.ts'
+import { idFor } from '../../common/ids.ts'
+import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
+import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { putVolume, withStatus } from '../../storage/replica/volume-record.ts'
+import { decideCreateVolume } from '../../storage/volume/volume.ts'
+import { canRunJobs } from '../backup-job/jobs.ts'
+import type { BackupRecord, RestoredVolume } from '../backup-job/records.ts'
+import { findReadyBackup } from './lookup.ts'
+import type { RestoreContext } from './networks/index.ts'
+import { restoredLabels, restoredVolumeSpec } from './restore-specs.ts'
+import { createRestoredVm } from './restore-vm.ts'
+import { sourceOf } from './source.ts'
+
+/** Restores a backup to a new volume or VM of the backup's tenant. */
+export function decideRestoreBackup(
+  state: StateView,
+  command: CommandOf<'RestoreBackup'>,
+): Decision {
+  checkLabels(command.labels)
+  const backup = findReadyBackup(state, command.backup)
+  const draft = createDraft(state, command.stamp)
+  const { tenant, vm: source } = sourceOf(backup)
+  const context: RestoreContext = { draft, command, backup, tenant, notes: new Set() }
+  const saved = command.disk === '' ? source : undefined
+  const vm = saved && createRestoredVm(context, saved, newId(context, 'virtualMachine', saved.name))
+  const disks = vm?.status.disks ?? [createRestoredVolume(context)]
+  const volumes = disks.map((disk) => markRestoring(draft, backup, disk))
+  const name = vm?.meta.name ?? volumes[0]!.name
+  const subject = `${vm ? 'vm' : 'volume'}/${name}`
+  const message = `restoring backup "${backup.meta.name}"`
+  const operation = startOperation(draft, 'BackupRestore', subject, message)
+  const runPolicy = saved && command.start ? saved.spec.runPolicy : 'Halted'
+  draft.put('dataBackupRestore', operation, {
+    operation,
+    backup: backup.meta.name,
+    volumes,
+    ...(vm && { vm: { name, runPolicy } }),
+  })
+  draft.event('Normal', 'BackupRestoreStarted', subject, [message, ...context.notes].join('; '))
+  return draft.decision({ name, operation, notes: [...context.notes] })
+}
+
+function newId(
+  { command, draft, tenant }: RestoreContext,
+  kind: 'volume' | 'virtualMachine',
+  original: string,
+): string {
+  const noun = kind === 'volume' ? 'volume' : 'VM'
+  if (!['', tenant].includes(scopeOf(command.name)))
+    refuseInvalid(`name: a restored ${noun} belongs to the owner of its backup`)
+  const id = idFor(draft.state, kind, tenant, checkName(noun, localName(command.name || original)))
+  if (draft.get(kind, id))
+    throw new KeelsonError('ALREADY_EXISTS', `${noun} "${id}" exists`, {
+      details: ['a restore never overwrites data: choose another name with --to'],
+    })
+  return id
+}
+
+interface NewDisk {
+  readonly name: string
+  readonly volume: string
+}
+
+function createRestoredVolume(context: RestoreContext): NewDisk {
+  const { backup, command, draft, tenant } = context
+  const disks = backup.status.disks.map(({ name }) => name)
+  const index = command.disk === '' ? 0 : disks.indexOf(command.disk)
+  if (index < 0) refuseInvalid(`disk: backup "${backup.meta.name}" has only ${disks.join(', ')}`)
+  const saved = sourceOf(backup).volumes[index]!
+  const name = newId(context, 'volume', saved.name)
+  refuseImageCacheName(name)
+  const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, name) }
+  const labels = restoredLabels(context, saved)
+  const spec = restoredVolumeSpec(context, index)
+  includeDecision(draft, (state) =>
+    decideCreateVolume(state, { type: 'CreateVolume', stamp, name, labels, tenant, spec }),
+  )
+  return { name: disks[index]!, volume: name }
+}
+
+function markRestoring(draft: Draft, backup: BackupRecord, disk: NewDisk): RestoredVolume {
+  const volume = draft.get('volume', disk.volume)!
+  const nodes = dataReplicas(volume).map(({ node }) => node)
+  const node =
+    nodes.find((one) => canRunJobs(draft.state, one)) ??
+    refuseVolume(
+      volume,
+      `cannot be restored: restic is not installed on ${nodes.join(', ')}`,
+      'install restic there, or upgrade the agent',
+    )
+  const message = `from backup "${backup.meta.name}"`
+  const condition = { type: RESTORING, status: 'True', reason: 'BackupRestore', message } as const
+  const conditions = setCondition(volume.status.conditions, condition, draft.stamp.now)
+  // Any value of `filesystem` keeps the storage class from ever formatting the volume.
+  putVolume(draft, withStatus(volume, { conditions, filesystem: '' }))
+  return { disk: disk.name, name: disk.volume, uid: volume.meta.uid, node }
+}

@@ -1,0 +1,131 @@
+/**
+ * Deletes expendable snapshots, those of backups and schedules, that have outlived their purpose.
+ * Moves and deletions ignore them, so this is what removes their copies afterwards.
+ */
+import {
+  isConsistencyGroupOpen,
+  isExpendable,
+  type Snapshot,
+  type SnapshotReplica,
+  snapshotCopies,
+  type Volume,
+} from '@keelson/shared/model'
+import { provisionableBytes } from '../../../placement/index.ts'
+import {
+  createDraft,
+  createSelection,
+  createTally,
+  type Draft,
+  poolId,
+  type StateView,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { restoreInProgress } from '../../storage/replica/snapshot-copies.ts'
+import { abortSnapshot } from '../../storage/snapshot/consistency-group.ts'
+import { putSnapshot } from '../../storage/snapshot/records.ts'
+import { removeVolume } from '../../storage/volume/report.ts'
+import { baseOf, hasReplicaAt, isBackupSnapshot, withBackup } from './base.ts'
+import { isInProgress } from './lookup.ts'
+
+/** Snapshots that one transaction changes. */
+const BATCH = 16
+
+const expendableByVolume = createTally((one: Snapshot) =>
+  isExpendable(one) ? one.spec.volume : '',
+)
+const withoutReplicas = createSelection(({ status }: Volume) => status.replicas.length === 0)
+
+/** A snapshot, with the copies that stay. */
+interface Trimmed {
+  readonly snapshot: Snapshot
+  readonly kept: readonly SnapshotReplica[]
+}
+
+/** The volumes for which `SweepSnapshots` has something to do. */
+export function volumesToSweep(state: StateView): readonly string[] {
+  const holders = [...expendableByVolume(state.snapshots).keys()]
+    .flatMap((name) => state.volumes.get(name) ?? [])
+    .filter((volume) => planSweep(state, volume).length > 0)
+  const deleted = withoutReplicas(state.volumes).filter((volume) => isGone(state, volume))
+  return [...holders, ...deleted].map(({ meta }) => meta.name)
+}
+
+/** Deletes a volume's next unwanted snapshot copies, and a deleted volume after the last one. */
+export function decideSweepSnapshots(
+  state: StateView,
+  { name, stamp }: CommandOf<'SweepSnapshots'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const volume = state.volumes.get(name)
+  if (volume && isGone(state, volume)) removeVolume(draft, name)
+  else if (volume) for (const one of planSweep(state, volume).slice(0, BATCH)) trim(draft, one)
+  return draft.decision({ name })
+}
+
+function isGone(state: StateView, { meta, status }: Volume): boolean {
+  const isEmpty = status.replicas.length === 0 && state.nodeIndex.snapshotsOf(meta.name).size === 0
+  return isEmpty && meta.deletionRequestedAt !== undefined
+}
+
+function planSweep(state: StateView, volume: Volume): readonly Trimmed[] {
+  const all = [...state.nodeIndex.snapshotsOf(volume.meta.name)].map(
+    (id) => state.snapshots.get(id)!,
+  )
+  return all.filter(isExpendable).flatMap((snapshot) => {
+    const copies = snapshotCopies(snapshot)
+    const kept = copies.filter((copy) =>
+      isBackupSnapshot(snapshot)
+        ? isNeededByBackup(state, volume, snapshot, copy, all)
+        : volume.meta.deletionRequestedAt === undefined && hasReplicaAt(volume, copy),
+    )
+    const mustWait = kept.length > 0 && isConsistencyGroupOpen(snapshot)
+    if (kept.length === copies.length || mustWait || restoreInProgress(state, snapshot)) return []
+    return { snapshot, kept }
+  })
+}
+
+function isNeededByBackup(
+  state: StateView,
+  volume: Volume,
+  snapshot: Snapshot,
+  copy: SnapshotReplica,
+  siblings: readonly Snapshot[],
+): boolean {
+  const own = withBackup(state, snapshot)
+  if (!own) return false
+  const isDeleted = volume.meta.deletionRequestedAt !== undefined
+  const { phase } = own.backup.status
+  // A manual backup finishes even if its volume is deleted: it may be the user's last copy.
+  if (phase === 'Pending') return !isDeleted || snapshot.status.phase === 'Ready'
+  if (phase === 'Running') return true
+  const others = siblings.filter((one) => one !== snapshot && isBackupSnapshot(one))
+  const backups = others.flatMap((one) => withBackup(state, one)?.backup ?? [])
+  if (own.layers && backups.some(isInProgress)) return true
+  if (isDeleted || baseOf(state, volume, own.backup)?.snapshot !== snapshot) return false
+  // A base must not take the space that the next backup needs for its own snapshot.
+  const pool = state.nodeIndex.candidate(poolId(copy.node, copy.pool))
+  const isSpaceComing = others.some((one) => {
+    const backup = withBackup(state, one)?.backup
+    return !backup || baseOf(state, volume, backup)?.snapshot !== one
+  })
+  return !pool || isSpaceComing || provisionableBytes(pool) >= volume.spec.sizeBytes
+}
+
+function trim(draft: Draft, { kept, snapshot }: Trimmed): void {
+  if (kept.length === 0) {
+    const why = 'its volume was moved or deleted'
+    if (!isBackupSnapshot(snapshot))
+      draft.event('Normal', 'SnapshotDeleting', `snapshot/${snapshot.meta.name}`, why)
+    // The operation of a group belongs to its first member.
+    const first =
+      isConsistencyGroupOpen(snapshot) &&
+      draft.get('snapshot', snapshot.status.moment!.snapshots[0]!)
+    return abortSnapshot(draft, first || snapshot, 'the volume or backup was deleted')
+  }
+  const replicas = snapshot.status.replicas.map((copy): SnapshotReplica => {
+    if (kept.includes(copy)) return copy
+    draft.touchNode(copy.node)
+    return { ...copy, phase: 'Deleting' }
+  })
+  putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas } })
+}

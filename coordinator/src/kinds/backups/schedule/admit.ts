@@ -1,0 +1,80 @@
+/** Validates the spec of a schedule. */
+import { checkName, parseSelector, type ScheduleSpec } from '@keelson/shared/model'
+import { checkLength, refuseField, withFieldPath } from '../../common/rules.ts'
+import { dueAfter } from './cron.ts'
+import { KEEP_RULES } from './retention.ts'
+
+const MAX_KEPT = 1_000
+const MAX_TENANTS = 64
+const MAX_CRON_LENGTH = 256
+/** Croner also accepts dates and further fields. */
+const CRON_SHAPE = /^(@[a-z]+|[\w*,/#+?-]+( [\w*,/#+?-]+){4})$/
+
+/** The spec with its defaults. Raises INVALID_ARGUMENT with the path of the field. */
+export function admitScheduleSpec(spec: ScheduleSpec): ScheduleSpec {
+  const cron = admitCron(spec.cron)
+  const timeZone = admitTimeZone(spec.timeZone || 'UTC')
+  checkSources(spec)
+  checkTarget(spec)
+  checkRetention(spec)
+  return { ...spec, cron, timeZone }
+}
+
+function admitCron(text: string): string {
+  if (text.length > MAX_CRON_LENGTH)
+    refuseField('spec.cron', `the limit is ${MAX_CRON_LENGTH} characters`)
+  const cron = text.trim().replace(/\s+/g, ' ')
+  const problem = cronProblem(cron)
+  if (problem) refuseField('spec.cron', `"${cron}" ${problem}`)
+  return cron
+}
+
+function cronProblem(cron: string): string | undefined {
+  if (!CRON_SHAPE.test(cron))
+    return 'must have five fields (minute, hour, day, month, weekday), such as "0 2 * * *"'
+  try {
+    return dueAfter({ cron, timeZone: 'UTC' }, 0) === undefined ? 'matches no date' : undefined
+  } catch (error) {
+    return `is not a cron expression: ${(error as Error).message.replace(/^Cron\w*: /, '')}`
+  }
+}
+
+function admitTimeZone(timeZone: string): string {
+  try {
+    Intl.DateTimeFormat('en-US', { timeZone })
+    return timeZone
+  } catch {
+    const shown = timeZone.slice(0, 80)
+    refuseField('spec.time_zone', `"${shown}" is not an IANA time zone such as "Europe/Berlin"`)
+  }
+}
+
+function checkSources({ action, selector, sources, sourceTenants }: ScheduleSpec): void {
+  withFieldPath('spec.selector', () => parseSelector(selector))
+  checkLength('spec.source_tenants', sourceTenants, MAX_TENANTS)
+  for (const [index, tenant] of sourceTenants.entries())
+    withFieldPath(`spec.source_tenants[${index}]`, () => checkName('tenant', tenant))
+  const selects = selector !== '' || sources !== 'All' || sourceTenants.length > 0
+  if (action === 'ClusterBackup' && selects)
+    refuseField('spec.selector', 'a cluster backup cannot select VMs, volumes or tenants')
+}
+
+function checkTarget({ action, target }: ScheduleSpec): void {
+  if (target === '') {
+    if (action === 'Backup' || action === 'ClusterBackup')
+      refuseField('spec.target', 'a backup schedule needs a backup target')
+  } else if (action === 'Snapshot')
+    refuseField('spec.target', 'snapshots stay in their pool and have no backup target')
+  else withFieldPath('spec.target', () => checkName('backup target', target))
+}
+
+function checkRetention(spec: ScheduleSpec): void {
+  for (const rule of KEEP_RULES) {
+    const path = `spec.${rule.replace('keep', 'keep_').toLowerCase()}`
+    if (spec[rule] > MAX_KEPT) refuseField(path, `${spec[rule]} exceeds the limit of ${MAX_KEPT}`)
+    if (spec[rule] > 0 && spec.action === 'RestoreTest')
+      refuseField(path, 'a restore test keeps nothing, so it has no retention rules')
+  }
+  if (spec.action !== 'RestoreTest' && KEEP_RULES.every((rule) => spec[rule] === 0))
+    refuseField('spec.keep_last', 'set at least one retention rule: last, daily, weekly or monthly')
+}

@@ -1,0 +1,87 @@
+/** Which VMs and volumes have a backup, how old it is, and when one was last restored. */
+import type { BackupCoverage, BackupSummary, ObjectMeta, Schedule } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { dueBefore } from './cron.ts'
+import { goodBackups } from './recovery-points.ts'
+import { allSources, isExcluded, type Source, selectorOf, vmsWithDisk } from './sources.ts'
+
+/** The coverage of a source, with the source. */
+export type Coverage = BackupCoverage & Source
+
+interface Expectation {
+  selects(source: Source): boolean
+  isOverdue(source: Source): boolean
+}
+
+/** A suspended schedule counts too, so that a forgotten suspension is noticed. */
+function expectationOf(state: StateView, schedule: Schedule, now: number): Expectation {
+  // The run of the latest due time may still be in progress.
+  const [, deadline = 0] = dueBefore(schedule.spec, now, 2)
+  const isOlder = ({ createdAt }: ObjectMeta): boolean => createdAt < deadline
+  return {
+    selects: selectorOf(state, schedule),
+    isOverdue: (source) =>
+      isOlder(schedule.meta) &&
+      isOlder((goodBackups(state, source, schedule.spec.target)[0] ?? source).meta),
+  }
+}
+
+/**
+ * The coverage of the sources in `visible`, which may be a tenant's view of `state`, in order of
+ * subject. A VM's disk is listed only if it has backups or a schedule of its own.
+ */
+export function backupCoverage(state: StateView, now: number, visible = state): Coverage[] {
+  const expectations = [...state.table('schedule').values()]
+    .filter(({ spec }) => spec.action === 'Backup')
+    .map((schedule) => expectationOf(state, schedule, now))
+  const rows: Coverage[] = []
+  for (const source of allSources(visible)) {
+    if (isExcluded(source.meta)) continue
+    const backups = goodBackups(state, source)
+    const expected = expectations.filter(({ selects }) => selects(source))
+    if (backups.length + expected.length === 0 && vmsWithDisk(state, source).length > 0) continue
+    rows.push({
+      kind: source.kind,
+      subject: source.subject,
+      meta: source.meta,
+      tenant: source.meta.tenant ?? '',
+      backupCount: backups.length,
+      ...knownTimes(
+        backups[0]?.meta.createdAt,
+        latest(backups.map(({ status }) => status.restoredAt)),
+      ),
+      scheduled: expected.length > 0,
+      overdue: expected.some(({ isOverdue }) => isOverdue(source)),
+    })
+  }
+  return rows
+}
+
+/** The totals. */
+export function summarizeCoverage(rows: readonly BackupCoverage[]): BackupSummary {
+  const covered = rows.filter(({ backupCount }) => backupCount > 0)
+  return {
+    sources: rows.length,
+    missing: rows.length - covered.length,
+    overdue: rows.filter(({ overdue }) => overdue).length,
+    untested: covered.filter(({ lastRestoreAt }) => lastRestoreAt === undefined).length,
+    ...knownTimes(
+      latest(covered.map(({ lastBackupAt }) => lastBackupAt)),
+      latest(covered.map(({ lastRestoreAt }) => lastRestoreAt)),
+    ),
+  }
+}
+
+function knownTimes(
+  lastBackupAt?: number,
+  lastRestoreAt?: number,
+): Pick<BackupSummary, 'lastBackupAt' | 'lastRestoreAt'> {
+  return {
+    ...(lastBackupAt !== undefined && { lastBackupAt }),
+    ...(lastRestoreAt !== undefined && { lastRestoreAt }),
+  }
+}
+
+function latest(times: readonly (number | undefined)[]): number | undefined {
+  return times.reduce((newest, time) => ((time ?? 0) > (newest ?? 0) ? time : newest), undefined)
+}

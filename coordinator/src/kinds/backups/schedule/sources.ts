@@ -1,0 +1,84 @@
+/** The VMs and volumes that a schedule selects. */
+import {
+  isImageCopy,
+  isWithin,
+  type ObjectMeta,
+  parseSelector,
+  type Schedule,
+  type VirtualMachine,
+} from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { isScratchVolume } from '../../common/scratch-volume.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
+import { writableDisks } from '../../vms/vm-snapshot/disks.ts'
+import type { ScheduleTask } from './records.ts'
+
+/** A VM or volume with data of its own. */
+export interface Source {
+  readonly kind: 'vm' | 'volume'
+  /** "vm/ID" or "volume/ID". */
+  readonly subject: string
+  readonly meta: ObjectMeta
+}
+
+/** Whether its owner has declared that a VM or volume needs no backup. */
+export function isExcluded({ labels }: ObjectMeta): boolean {
+  return labels['keelson.io/no-backup'] === 'true'
+}
+
+function sourceAt(state: StateView, subject: string): Source | undefined {
+  const kind = subject.startsWith('vm/') ? 'vm' : 'volume'
+  const id = subject.slice(kind.length + 1)
+  const vm = kind === 'vm' ? state.virtualMachines.get(id) : undefined
+  const meta = kind === 'vm' ? vm?.meta : state.volumes.get(id)?.meta
+  if (!meta || meta.deletionRequestedAt !== undefined) return undefined
+  if (state.runningOperation('BackupRestore', subject)) return undefined
+  const hasData = vm
+    ? writableDisks(vm.spec).length > 0
+    : !isImageCopy(id) && !isScratchVolume(meta)
+  return hasData ? { kind, subject, meta } : undefined
+}
+
+/** The source of a task, unless it has been deleted. */
+export function sourceOfTask(state: StateView, task: ScheduleTask): Source | undefined {
+  const source = sourceAt(state, task.subject)
+  return source?.meta.uid === task.sourceUid ? source : undefined
+}
+
+/** The sources whose subject sorts after `cursor`, in order. */
+export function* allSources(state: StateView, cursor = ''): Generator<Source> {
+  const tables = { vm: state.virtualMachines, volume: state.volumes }
+  for (const [kind, table] of Object.entries(tables))
+    for (const id of table.sortedIds()) {
+      const subject = `${kind}/${id}`
+      const source = subject > cursor && sourceAt(state, subject)
+      if (source) yield source
+    }
+}
+
+/** The VMs that have this source as a writable disk. */
+export function vmsWithDisk(state: StateView, { kind, meta }: Source): VirtualMachine[] {
+  if (kind === 'vm') return []
+  return [...state.nodeIndex.vmsOf(meta.name)]
+    .flatMap((name) => state.virtualMachines.get(name) ?? [])
+    .filter(({ spec }) => writableDisks(spec).some((disk) => volumeOf(disk) === meta.name))
+}
+
+/** Returns a test for whether the schedule selects a source. */
+export function selectorOf(state: StateView, schedule: Schedule): (source: Source) => boolean {
+  const { action, selector, sources, sourceTenants } = schedule.spec
+  if (action === 'ClusterBackup') return () => false
+  const hasLabels = parseSelector(selector)
+  const owner = schedule.meta.tenant
+  const isExempt = (meta: ObjectMeta): boolean => action !== 'Snapshot' && isExcluded(meta)
+  function matches({ labels, tenant }: ObjectMeta): boolean {
+    const belongsTo = (ancestor: string): boolean => !!tenant && isWithin(tenant, ancestor)
+    if (owner !== undefined && !belongsTo(owner)) return false
+    return (sourceTenants.length === 0 || sourceTenants.some(belongsTo)) && hasLabels(labels)
+  }
+  return (source) => {
+    if (!matches(source.meta) || isExempt(source.meta)) return false
+    if (sources !== 'All') return source.kind === (sources === 'Vms' ? 'vm' : 'volume')
+    return !vmsWithDisk(state, source).some(({ meta }) => matches(meta))
+  }
+}

@@ -1,4 +1,0 @@
-/** Cloud-init data for a guest's first boot. */
-export * from './admit.ts'
-export * from './room.ts'
-export * from './seed.ts'

@@ -1,0 +1,28 @@
+/** Records user actions on managed apps as events. The apps themselves are stored in Kubernetes. */
+
+import { createDraft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { defineKind } from '../../kind.ts'
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    readonly RecordAppDeed: {
+      /** "app/tenant-shop/Postgres/db". */
+      readonly subject: string
+      readonly reason: 'AppChanged' | 'AppDeleted' | 'AppOrdered' | 'AppSecretRead'
+      readonly message: string
+    }
+  }
+}
+
+/** The kind. */
+export const app = defineKind({ decisions: { RecordAppDeed: decideRecordAppDeed } })
+
+function decideRecordAppDeed(
+  state: StateView,
+  { message, reason, stamp, subject }: CommandOf<'RecordAppDeed'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  draft.event('Normal', reason, subject, message)
+  return draft.decision({ name: subject })
+}

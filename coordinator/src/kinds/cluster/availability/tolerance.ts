@@ -1,0 +1,177 @@
+/** Combines capacity, replication, fencing and the control plane into a verdict on a failure. */
+import {
+  type FailureTolerance,
+  type GuaranteeCheck,
+  type Impact,
+  isDiskful,
+  plural,
+  type Tolerance,
+  type ToleranceGap,
+} from '@keelson/shared/model'
+import { fleetView, placedRules, verifyLoss } from '../../../placement/index.ts'
+import { needsQuorum, type StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { isImageCopy } from '../../storage/image-copy/index.ts'
+import { needsPlacement } from '../../vms/vm/phase.ts'
+import { keepsMajority, verdictOnLoss } from '../fencing/failover.ts'
+import { hasSurvivor } from '../fencing/policy.ts'
+import { type ControlPlane, outagesWithout } from '../node/control-plane.ts'
+
+/** The evaluation visits every VM and volume on the main thread. */
+const MAX_NODES = 200
+const MAX_VMS_AND_VOLUMES = 5_000
+const MAX_SUBJECTS = 10
+
+type Cause = Pick<ToleranceGap, 'problem' | 'reason' | 'remedy'>
+type Exposure = Cause & { readonly subject: string }
+
+const CAUSES = {
+  SingleReplica: ['only one replica', 'add a replica'],
+  NoCurrentReplica: [
+    'only one replica is online and up to date',
+    'bring the others back, or wait for the resync',
+  ],
+  NoVolumeQuorum: ['DRBD would lose quorum', 'bring back or add a replica or tiebreaker'],
+  NotMovable: ['pinned, blocked from eviction or not yet started', 'see "keelson vm show"'],
+  NotReplicated: ['no disks that stay available on another node', 'replicate all disks'],
+  NoCapacity: ['no other node fits', 'see "keelson placement verify --domain node"'],
+  NoControlPlane: ['the control plane fails with the same node', 'make it highly available'],
+  NoFencing: [
+    'failover waits for "keelson node confirm-off"',
+    'set up fencing, or use DRBD 9 with quorum',
+  ],
+} as const
+
+type Reason = keyof typeof CAUSES
+
+/** The worst outcome if any one server failed now; undefined for an empty or large cluster. */
+export function failureTolerance(
+  state: StateView,
+  plane: ControlPlane,
+): FailureTolerance | undefined {
+  if (state.nodes.size === 0 || isTooLarge(state)) return undefined
+  const view = fleetView(state)
+  const { checks } = verifyLoss(view.fleet, placedRules(view), '')
+  const online = state.nodes.sortedIds().filter((node) => isOnline(state, node))
+  const breaks = checks.flatMap((check) => check.breaks)
+  const servers = new Set([...plane.coordinators, ...plane.voters].map(({ server }) => server))
+  const outages = [...servers].flatMap((server) => {
+    const subject = `${state.nodes.has(server) ? 'node' : 'server'}/${server}`
+    return outagesWithout(plane, [server]).map((outage) => ({ ...outage, subject }))
+  })
+  return {
+    data: summarize(online.flatMap((node) => exposedVolumes(state, node))),
+    vms: summarize(online.flatMap((node) => exposedVms(state, plane, [node], breaks))),
+    controlPlane: summarize(outages),
+  }
+}
+
+/** Adds the VMs that would not restart automatically to the capacity check of one domain. */
+export function withFailover(
+  state: StateView,
+  plane: ControlPlane,
+  check: GuaranteeCheck,
+): GuaranteeCheck {
+  if (isTooLarge(state) || check.domains.length !== 1) return check
+  const label = check.guarantee.failureDomain
+  const lost = fleetView(state)
+    .fleet.nodes.filter(
+      ({ labels, name }) => (label === '' ? name : (labels[label] ?? '')) === check.domains[0],
+    )
+    .map(({ name }) => name)
+    .filter((node) => isOnline(state, node))
+  const broken = new Set(check.breaks.map(({ subject }) => subject))
+  const exposed = exposedVms(state, plane, lost, []).filter(({ subject }) => !broken.has(subject))
+  const manualFailoverCount = exposed.filter(isManual).length
+  const unprotectedCount = exposed.length - manualFailoverCount
+  const parts = [check.summary]
+  if (manualFailoverCount > 0)
+    parts.push(`${plural(manualFailoverCount, 'VM needs', 'VMs need')} manual fencing first`)
+  if (exposed.some(({ reason }) => reason === 'NoControlPlane'))
+    parts.push('but the control plane fails too, so nothing restarts until it returns')
+  return { ...check, summary: parts.join('; '), manualFailoverCount, unprotectedCount }
+}
+
+function isTooLarge({ nodes, virtualMachines, volumes }: StateView): boolean {
+  return nodes.size > MAX_NODES || virtualMachines.size + volumes.size > MAX_VMS_AND_VOLUMES
+}
+
+function exposure(subject: string, reason: Reason): Exposure {
+  const [problem, remedy] = CAUSES[reason]
+  return { subject, reason, problem, remedy }
+}
+
+function isManual({ reason }: Cause): boolean {
+  return reason === 'NoFencing'
+}
+
+function exposedVolumes(state: StateView, node: string): readonly Exposure[] {
+  return [...state.nodeIndex.volumesOn(node)].flatMap((name) => {
+    const reason = whyUnavailable(state, name, node)
+    return reason ? exposure(`volume/${name}`, reason) : []
+  })
+}
+
+function whyUnavailable(state: StateView, name: string, node: string): Reason | undefined {
+  const volume = state.volumes.get(name)
+  // A cached image is downloaded again when it is needed.
+  if (!volume || isImageCopy(name) || volume.meta.deletionRequestedAt !== undefined)
+    return undefined
+  const diskful = volume.status.replicas.filter(isDiskful)
+  if (diskful.some((replica) => replica.node === node) && !hasSurvivor(state, volume, node))
+    return diskful.length === 1 ? 'SingleReplica' : 'NoCurrentReplica'
+  return needsQuorum(state, volume) && !keepsMajority(state, volume, [node])
+    ? 'NoVolumeQuorum'
+    : undefined
+}
+
+function exposedVms(
+  state: StateView,
+  plane: ControlPlane,
+  lost: readonly string[],
+  breaks: readonly Impact[],
+): readonly Exposure[] {
+  const hasControlPlane = outagesWithout(plane, lost).length === 0
+  const broken = new Set(breaks.map(({ subject }) => subject))
+  function reasonOf(name: string, node: string): Reason | undefined {
+    const vm = state.virtualMachines.get(name)!
+    const { meta, spec, status } = vm
+    if (status.node !== node || meta.deletionRequestedAt !== undefined || !needsPlacement(spec))
+      return undefined
+    // A VM also stops with another node, if it reads its only replica from there.
+    const stopsWith = (volume: string): boolean =>
+      state.volumes.get(volume)?.status.replicas.filter(isDiskful).length === 1
+    if (status.disks.some(({ volume }) => stopsWith(volume) || whyUnavailable(state, volume, node)))
+      return 'NotReplicated'
+    const { automatic, reason } = verdictOnLoss(state, vm, lost, () => !broken.has(`vm/${name}`))
+    if (!automatic && reason !== 'NoFencing') return reason as Reason
+    if (!hasControlPlane) return 'NoControlPlane'
+    return automatic ? undefined : 'NoFencing'
+  }
+  return lost.flatMap((node) =>
+    [...state.nodeIndex.vmsOn(node)].flatMap((name) => {
+      const reason = reasonOf(name, node)
+      return reason ? exposure(`vm/${name}`, reason) : []
+    }),
+  )
+}
+
+function summarize(exposures: readonly Exposure[]): Tolerance {
+  const groups = Map.groupBy(exposures, ({ problem, remedy }) => `${problem} ${remedy}`)
+  const gaps = [...groups.values()].map((group): ToleranceGap => {
+    const { problem, reason, remedy } = group[0]!
+    const subjects = [...new Set(group.map(({ subject }) => subject))].sort()
+    return {
+      reason,
+      problem,
+      remedy,
+      subjects: subjects.slice(0, MAX_SUBJECTS),
+      count: subjects.length,
+    }
+  })
+  if (gaps.length === 0) return { outcome: 'Survives', gaps }
+  return {
+    outcome: gaps.every(isManual) ? 'Manual' : 'Stops',
+    gaps: gaps.toSorted((a, b) => Number(isManual(a)) - Number(isManual(b))),
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * CA rotation. Nodes first trust the new CA, and only then get certificates from it, so they always
+ * accept each other. Coordinators serve under the old CA until it is retired.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  CA_ROTATION_CAPABILITY,
+  type CaPendingNode,
+  type Node,
+  sameData,
+} from '@keelson/shared/model'
+import { type CaRecord, createDraft, MAXIMUM_WRITES, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { requireFound } from '../../common/lookup.ts'
+
+const SUBJECT = 'cluster/authority'
+const MAX_LISTED = 20
+
+/** Starts a rotation, unless one is in progress. */
+export function decideRotateCa(state: StateView, { next, stamp }: CommandOf<'RotateCa'>): Decision {
+  const ca = findCa(state)
+  const draft = createDraft(state, stamp)
+  if (!ca.next) {
+    draft.put('authority', 'ca', {
+      ...ca,
+      next: { ...next, startedAt: stamp.now, stage: 'Trusting' },
+    })
+    draft.event('Normal', 'CaRotationStarted', SUBJECT, `the new CA is sha256:${next.fingerprint}`)
+  }
+  return draft.decision({ name: 'ca' })
+}
+
+/** Records the CAs that an agent has stored. */
+export function decideRecordNodeTrust(
+  state: StateView,
+  { node, stamp, trust }: CommandOf<'RecordNodeTrust'>,
+): Decision {
+  const key = requireFound(state.hostKeys.get(node), 'node', node)
+  const draft = createDraft(state, stamp)
+  if (!sameData(key.trust, trust)) draft.put('machine', node, { ...key, trust })
+  return draft.decision({ name: node })
+}
+
+/** Whether the stage Trusting is complete. Offline nodes catch up when they return. */
+export function canReissue(state: StateView): boolean {
+  if (state.authority.get('ca')?.next?.stage !== 'Trusting') return false
+  return laggingNodes(state).every(({ status }) => status.phase !== 'Online')
+}
+
+/** Makes the new CA the issuer of node certificates, if `canReissue`. */
+export function decideReissueCertificates(
+  state: StateView,
+  { stamp }: CommandOf<'ReissueCertificates'>,
+): Decision {
+  const ca = findCa(state)
+  const draft = createDraft(state, stamp)
+  if (ca.next && canReissue(state)) {
+    draft.put('authority', 'ca', { ...ca, next: { ...ca.next, stage: 'Reissuing' } })
+    draft.event('Normal', 'CaTrusted', SUBJECT, 'the new CA now issues node certificates')
+  }
+  return draft.decision({ name: 'ca' })
+}
+
+/** Replaces the old CA, and deletes its key and the join tokens that pin it. */
+export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>): Decision {
+  const { adminToken, replicationKey, stamp } = command
+  const { next } = findCa(state)
+  if (!next)
+    throw new KeelsonError('FAILED_PRECONDITION', 'no CA rotation is in progress', {
+      details: ['start one with: keelson cluster ca rotate'],
+    })
+  const isTrusting = next.stage === 'Trusting'
+  const nodes = command.ignoreNodes && !isTrusting ? [] : pendingNodes(state)
+  const details = [
+    ...(isTrusting ? ['all online nodes must trust the new CA first'] : []),
+    ...withAdvice(
+      nodes.map(({ name, reason }) => `node ${name}: ${reason}`),
+      'wait for these nodes, or pass --ignore-nodes and enroll the offline ones again later',
+    ),
+    ...withAdvice(
+      command.pendingClients.map(
+        ({ reason, tokenId, user }) => `token ${tokenId} of ${user}: ${reason}`,
+      ),
+      'give these clients the new CA (keelson cluster ca trust or bundle), or pass --ignore-clients',
+    ),
+    ...(needsCaBackup(state) ? ['no backup has the new CA; run: keelson cluster backup FILE'] : []),
+  ]
+  if (details.length > 0)
+    throw new KeelsonError('FAILED_PRECONDITION', 'the old CA cannot be retired yet', { details })
+
+  const { certificatePem, fingerprint, privateKeyPem } = next
+  const draft = createDraft(state, stamp)
+  const rotated = { fingerprint, replicationKey }
+  draft.put('authority', 'ca', { certificatePem, privateKeyPem, rotated })
+  draft.event('Normal', 'CaRetired', SUBJECT, `only sha256:${fingerprint} is trusted now`)
+  if (adminToken) {
+    const { id } = adminToken
+    draft.put('userToken', id, {
+      ...adminToken,
+      user: 'admin',
+      role: 'admin',
+      createdAt: stamp.now,
+    })
+    draft.event('Normal', 'UserTokenCreated', `userToken/${id}`, 'admin token for --cli-context')
+  }
+  // Tokens that do not fit in the transaction are the first to expire.
+  const tokens = [...state.joinTokens.values()].sort((a, b) => b.expiresAt - a.expiresAt)
+  for (const { id } of tokens.slice(0, MAXIMUM_WRITES - 20)) draft.remove('joinToken', id)
+  return draft.decision({ name: 'ca' })
+}
+
+/** Nodes that have not completed the current stage, or that the last rotation left behind. */
+export function pendingNodes(state: StateView): readonly CaPendingNode[] {
+  const isRotating = state.authority.get('ca')?.next !== undefined
+  return laggingNodes(state).map(({ meta: { name }, status }) => {
+    const online = status.phase === 'Online'
+    const stuck = (reason: string) => ({ name, reason, online, progressing: false })
+    if (!online) return stuck(isRotating ? 'offline' : 'missed the CA rotation; enroll it again')
+    if (!status.capabilities.includes(CA_ROTATION_CAPABILITY))
+      return stuck('its agent is too old; upgrade it')
+    return { name, reason: 'has not renewed its certificate yet', online, progressing: true }
+  })
+}
+
+/** Whether a rotation has started since the last backup. */
+export function needsCaBackup(state: StateView): boolean {
+  const next = state.authority.get('ca')?.next
+  return next !== undefined && (state.cluster.get('info')?.lastBackupAt ?? 0) <= next.startedAt
+}
+
+function laggingNodes(state: StateView): readonly Node[] {
+  const { next, rotated } = state.authority.get('ca') ?? {}
+  const fingerprint = (next ?? rotated)?.fingerprint
+  if (fingerprint === undefined) return []
+  const isLagging = (name: string) => {
+    const { revokedAt, trust } = state.hostKeys.get(name) ?? {}
+    if (revokedAt !== undefined) return false
+    if (next?.stage === 'Trusting') return !trust?.trusted.includes(fingerprint)
+    return trust?.issuer !== fingerprint
+  }
+  return state.nodes
+    .sortedIds()
+    .filter(isLagging)
+    .map((name) => state.nodes.get(name)!)
+}
+
+function withAdvice(lines: readonly string[], advice: string): readonly string[] {
+  if (lines.length === 0) return []
+  const more = lines.length > MAX_LISTED ? [`and ${lines.length - MAX_LISTED} more`] : []
+  return [...lines.slice(0, MAX_LISTED), ...more, advice]
+}
+
+function findCa(state: StateView): CaRecord {
+  return requireFound(state.authority.get('ca'), 'cluster', 'authority')
+}

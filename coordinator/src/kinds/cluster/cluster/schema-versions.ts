@@ -1,0 +1,32 @@
+/** Changes the store's schema version and rewrites records in it. */
+import { createDraft, type StateView, storedSchemaVersions } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { requireFound } from '../../common/lookup.ts'
+
+/** Starts writing another schema version, or records that no older one is left. */
+export function decideSetRecordForms(
+  state: StateView,
+  { forms, stamp }: CommandOf<'SetRecordForms'>,
+): Decision {
+  const info = requireFound(state.cluster.get('info'), 'cluster', 'info')
+  const draft = createDraft(state, stamp)
+  draft.put('cluster', 'info', { ...info, forms })
+  if (forms.written !== storedSchemaVersions(info).written) {
+    const message = `the store now uses schema version ${forms.written}; older coordinators can no longer lead`
+    draft.event('Normal', 'RecordFormChanged', 'cluster/info', message)
+  }
+  return draft.decision({ name: info.clusterId })
+}
+
+/** Writes what is still there of some records once more, and changes nothing. */
+export function decideRewriteRecords(
+  state: StateView,
+  { ids, kind, stamp }: CommandOf<'RewriteRecords'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  for (const id of ids) {
+    const record = state.table(kind).get(id)
+    if (record !== undefined) draft.put(kind, id, record)
+  }
+  return draft.decision({ name: kind })
+}

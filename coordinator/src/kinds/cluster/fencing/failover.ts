@@ -1,0 +1,121 @@
+/** Predicts whether a VM would restart elsewhere if its node failed now. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { FailoverVerdict, VirtualMachine, Volume } from '@keelson/shared/model'
+import { sharesVolume } from '../../../placement/index.ts'
+import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
+import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
+import { needsPlacement } from '../../vms/vm/phase.ts'
+import { placeExistingVm } from '../../vms/vm/place.ts'
+import { hasSelfFencing } from '../../vms/vm/quorum-failover.ts'
+import { exceedsOfflineLimit, hasSurvivor } from './policy.ts'
+
+/**
+ * Undefined for a VM without a node. Runs the scheduler, so it is too slow for lists. Tenants read
+ * the message, which therefore names no BMC and no other workload.
+ */
+export function failoverVerdict(state: StateView, vm: VirtualMachine): FailoverVerdict | undefined {
+  const { node } = vm.status
+  if (node === '') return undefined
+  return verdictOnLoss(state, vm, [node], () => fitsElsewhere(state, vm))
+}
+
+/** The verdict if the VM's node fails together with the others in `lost`. */
+export function verdictOnLoss(
+  state: StateView,
+  vm: VirtualMachine,
+  lost: readonly string[],
+  hasCapacity: () => boolean,
+): FailoverVerdict {
+  const { node } = vm.status
+  const immovable = whyNotMovable(vm)
+  if (immovable) return no('NotMovable', immovable)
+  const unreplicated = whyNotReplicated(state, vm)
+  if (unreplicated) return no('NotReplicated', unreplicated)
+  if (sharesVolume(state, vm.meta.name))
+    return no(
+      'NoCapacity',
+      'it shares a volume with other VMs, and restarts only if it fits on the node that the first of them gets',
+    )
+  if (!hasCapacity())
+    return no('NoCapacity', 'no other node has the capacity and satisfies its placement rules')
+  const unfenced = whyNoFencing(state, node, lost)
+  if (!unfenced) return { automatic: true, reason: 'Fencing', message: `after ${node} is fenced` }
+  if (isProtectedByQuorum(state, vm, lost))
+    return { automatic: true, reason: 'Quorum', message: `after ${node} has lost DRBD quorum` }
+  return no('NoFencing', `${unfenced}, and DRBD quorum does not protect the VM`)
+}
+
+function no(reason: string, message: string): FailoverVerdict {
+  return { automatic: false, reason, message }
+}
+
+function whyNotMovable({ meta, spec, status }: VirtualMachine): string | undefined {
+  if (meta.deletionRequestedAt !== undefined) return 'it is being deleted'
+  if (!needsPlacement(spec)) return 'it is being stopped'
+  if (spec.rules.pinned) return 'it is pinned to its node'
+  if (spec.evictionPolicy === 'Block') return 'its eviction policy is Block'
+  return status.engine ? undefined : 'it has not started yet'
+}
+
+function whyNotReplicated(state: StateView, { status }: VirtualMachine): string | undefined {
+  if (status.disks.length === 0) return 'it has no replicated disk'
+  const exposed = status.disks.find((disk) => {
+    const volume = state.volumes.get(disk.volume)
+    return !volume || !hasSurvivor(state, volume, status.node)
+  })
+  return exposed && `disk "${exposed.name}" has no up-to-date replica on another online node`
+}
+
+function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
+  try {
+    return placeExistingVm(state, vm, { excludedNodes: [vm.status.node] }, false).node !== ''
+  } catch (error) {
+    // The scheduler rejects contradictory rules, such as excluding the only allowed node.
+    if (error instanceof KeelsonError) return false
+    throw error
+  }
+}
+
+function whyNoFencing(state: StateView, name: string, lost: readonly string[]): string | undefined {
+  const node = state.nodes.get(name)
+  if (currentOffConfirmation(node)) return undefined
+  const power = node?.status.power
+  if (!power) return `no fencer is configured for ${name}`
+  if (!power.automatic) return `automatic fencing is disabled for ${name}`
+  if (power.poweredOnAt !== undefined) return `${name} is not fenced while it boots`
+  if (power.problem !== '') return `${name} fails its fencing check`
+  return exceedsOfflineLimit(state, ...lost) ? 'too many nodes are offline for fencing' : undefined
+}
+
+function isProtectedByQuorum(
+  state: StateView,
+  vm: VirtualMachine,
+  lost: readonly string[],
+): boolean {
+  const written = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
+  return (
+    hasSelfFencing(state, vm) &&
+    written.length > 0 &&
+    written.every((name) => keepsQuorum(state, state.volumes.get(name), lost))
+  )
+}
+
+function keepsQuorum(
+  state: StateView,
+  volume: Volume | undefined,
+  lost: readonly string[],
+): boolean {
+  if (!volume || !needsQuorum(state, volume)) return false
+  if (state.classes.get(volume.spec.storageClass)?.spec.replication?.protocol === 'A') return false
+  return keepsMajority(state, volume, lost)
+}
+
+/** Whether most of the volume's voters are Ready on online nodes other than `lost`. */
+export function keepsMajority(state: StateView, volume: Volume, lost: readonly string[]): boolean {
+  const voters = votersOf(state, volume)
+  const left = voters.filter(
+    ({ node, phase }) => !lost.includes(node) && phase === 'Ready' && isOnline(state, node),
+  )
+  return left.length * 2 > voters.length
+}

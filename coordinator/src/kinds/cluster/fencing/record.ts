@@ -1,0 +1,66 @@
+/** Decisions that record the state of a BMC and authorize power changes. */
+import { type Node, type NodePower, sameData } from '@keelson/shared/model'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findNode, isOnline } from '../../common/lookup.ts'
+import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
+import { isBooting, isNodeAlive, whyNotFence } from './policy.ts'
+
+const UNCHECKED: NodePower = {
+  state: 'Unknown',
+  bmcAddress: '',
+  fencers: [],
+  automatic: false,
+  problem: '',
+  notFencedReason: '',
+}
+
+/** Writes nothing if nothing changes, or if the node was deleted in the meantime. */
+export function decideRecordNodePower(
+  state: StateView,
+  { node: name, power: change, stamp }: CommandOf<'RecordNodePower'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const node = state.nodes.get(name)
+  if (!node) return draft.decision({ name })
+  const before = node.status.power ?? UNCHECKED
+  const { poweredOnAt: _, ...booted } = before
+  const power = change && { ...(isBooting(node, stamp.now) ? before : booted), ...change }
+  if (!sameData(power, node.status.power)) putPower(draft, node, power)
+  if (power?.problem && before.problem === '')
+    draft.event('Warning', 'BmcUnusable', `node/${name}`, power.problem)
+  return draft.decision({ name })
+}
+
+/** FAILED_PRECONDITION if the change is unsafe. */
+export function decideBeginPowerChange(
+  state: StateView,
+  { action, force, node: name, stamp }: CommandOf<'BeginPowerChange'>,
+): Decision {
+  const node = findNode(state, name)
+  const { phase, power = UNCHECKED } = node.status
+  const draft = createDraft(state, stamp)
+  if (action === 'Fence') {
+    const obstacle = phase === 'Offline' ? whyNotFence(state, node, stamp.now) : `it is ${phase}`
+    if (obstacle !== undefined) refusePrecondition(`node "${name}" cannot be fenced: ${obstacle}`)
+    draft.event('Warning', 'NodeFencing', `node/${name}`, `power off through ${power.bmcAddress}`)
+    return draft.decision({ name })
+  }
+  if (action !== 'On' && !force && isNodeAlive(state, name))
+    refuseOccupied(
+      `node "${name}" ${isOnline(state, name) ? 'is Online' : 'still replicates with other nodes'}: ` +
+        'cutting its power stops its workloads without a shutdown',
+      `to move them first: keelson node drain ${name}`,
+      'to cut the power anyway, use --force',
+    )
+  const { poweredOnAt: _, ...notBooting } = power
+  putPower(draft, node, action === 'Off' ? notBooting : { ...power, poweredOnAt: stamp.now })
+  const message = `power ${action.toLowerCase()} through ${power.bmcAddress}`
+  draft.event('Normal', 'NodePowerRequested', `node/${name}`, message)
+  return draft.decision({ name })
+}
+
+function putPower(draft: Draft, node: Node, power: NodePower | undefined): void {
+  const { power: _, ...status } = node.status
+  draft.put('node', node.meta.name, { ...node, status: power ? { ...status, power } : status })
+}

@@ -1,0 +1,14 @@
+/** Validates a node's enrollment request. */
+import { checkLabels, checkName } from '@keelson/shared/model'
+import type { Admission, CommandFields } from '../../common/admission.ts'
+import type { CommandOf } from '../../common/command.ts'
+
+/** A node that wants to join. */
+export function enrollNodeCommand(
+  admission: Admission,
+  request: CommandFields<'EnrollNode'>,
+): CommandOf<'EnrollNode'> {
+  checkName('node', request.node)
+  checkLabels(request.labels)
+  return admission.plain('EnrollNode', `node/${request.node}`, request)
+}

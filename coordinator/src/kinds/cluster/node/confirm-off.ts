@@ -1,0 +1,74 @@
+/**
+ * Manual fencing: records that an offline node is powered off. Without that it could be partitioned
+ * and still writing, so its volumes cannot be used elsewhere. The confirmation ends when the agent
+ * reconnects.
+ */
+import type { Node } from '@keelson/shared/model'
+import { createDraft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision, ReleasedWorkloads } from '../../common/command.ts'
+import { currentOffConfirmation, findNode } from '../../common/lookup.ts'
+import { refuseInvalid, refuseOccupied } from '../../common/refuse.ts'
+import { connectedPeerOf, isUsedOn } from '../../storage/replica/unreachable-node.ts'
+import { nodeLossImpact } from './remove-lost.ts'
+
+const MAXIMUM_REASON_LENGTH = 200
+/** Until its session has ended, and the last connection of DRBD. */
+const JUST_NOW = 'if it was switched off just now, try again in 15 s'
+
+/** Releases the node's workloads; FAILED_PRECONDITION if the node is still reachable. */
+export function decideConfirmNodeOff(
+  state: StateView,
+  { node: name, stamp, why }: CommandOf<'ConfirmNodeOff'>,
+): Decision {
+  if (why.length > MAXIMUM_REASON_LENGTH)
+    refuseInvalid(`reason: ${why.length} characters, at most ${MAXIMUM_REASON_LENGTH} are possible`)
+  const node = findNode(state, name)
+  refuseHeard(state, node)
+  const draft = createDraft(state, stamp)
+  const released = workloadsReleasedBy(state, name)
+  if (currentOffConfirmation(node)) return draft.decision({ name, released })
+  const { offlineSince = stamp.now } = node.status
+  const { actor, now } = stamp
+  const confirmedOff = { confirmedAt: now, actor, reason: why, offlineSince }
+  draft.put('node', name, { ...node, status: { ...node.status, confirmedOff } })
+  const { volumes, waiting } = released
+  const counts = `volumes released for failover: ${volumes.length}, waiting for the node: ${waiting.length}`
+  const message = why === '' ? counts : `${why}; ${counts}`
+  draft.event('Normal', 'NodeConfirmedOff', `node/${name}`, message)
+  return draft.decision({ name, released })
+}
+
+function refuseHeard(state: StateView, { meta, status }: Node): void {
+  const { name } = meta
+  if (status.phase !== 'Offline') {
+    const ready = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionAt
+    const since = ready === undefined ? '' : ` since ${new Date(ready).toISOString()}`
+    const from = status.address === '' ? '' : `, connected from ${status.address}`
+    refuseOccupied(
+      `node "${name}" is ${status.phase}${since}${from}: it is not off`,
+      `to move its VMs and replicas: keelson node drain ${name}`,
+      JUST_NOW,
+    )
+  }
+  for (const volume of [...state.nodeIndex.volumesOn(name)].sort()) {
+    const witness = connectedPeerOf(state, state.volumes.get(volume)!, name)
+    if (witness === undefined) continue
+    refuseOccupied(
+      `node "${name}" is not off: its agent is unreachable, but ${witness} still replicates ` +
+        `volume "${volume}" with it`,
+      JUST_NOW,
+    )
+  }
+}
+
+/** What a confirmation that the node is off would release. */
+export function workloadsReleasedBy(state: StateView, node: string): ReleasedWorkloads {
+  const { lost: waiting } = nodeLossImpact(state, node)
+  const isHeld = (name: string) => {
+    const volume = state.volumes.get(name)!
+    const isElsewhere = volume.status.attachments?.every((one) => one.node !== node) ?? false
+    return isUsedOn(volume, node) && !isElsewhere && !waiting.includes(name)
+  }
+  const volumes = [...state.nodeIndex.volumesOn(node)].sort().filter(isHeld)
+  return { volumes, waiting, machines: [...state.nodeIndex.vmsOn(node)].sort() }
+}

@@ -1,0 +1,75 @@
+/** Whether a coordinator and etcd's quorum remain when servers are lost. */
+import type { StateView } from '../../../state/index.ts'
+
+/** A coordinator, or a voting member of etcd. */
+export interface ControlPlaneMember {
+  readonly address: string
+  /** Its node, or its host name if it does not run on a node. */
+  readonly server: string
+  readonly isDown: boolean
+}
+
+/** Where the control plane runs. */
+export interface ControlPlane {
+  readonly coordinators: readonly ControlPlaneMember[]
+  /** Empty with the embedded store. */
+  readonly voters: readonly ControlPlaneMember[]
+}
+
+/** Why the control plane would stop. */
+export interface Outage {
+  readonly reason: 'NoCoordinator' | 'NoEtcdQuorum'
+  readonly problem: string
+  readonly remedy: string
+}
+
+/** Empty if the control plane keeps working without these servers. */
+export function outagesWithout(
+  { coordinators, voters }: ControlPlane,
+  lost: readonly string[],
+): readonly Outage[] {
+  const isLost = ({ server }: ControlPlaneMember): boolean => lost.includes(server)
+  const remains = (member: ControlPlaneMember): boolean => !member.isDown && !isLost(member)
+  function remedy(members: readonly ControlPlaneMember[], otherwise: string): string {
+    const down = members.filter((member) => member.isDown && !isLost(member))
+    return down.length > 0
+      ? `bring ${down.map(({ address }) => address).join(', ')} back`
+      : otherwise
+  }
+  const outages: Outage[] = []
+  if (coordinators.some(isLost) && !coordinators.some(remains))
+    outages.push({
+      reason: 'NoCoordinator',
+      problem: 'no coordinator would be left',
+      remedy: remedy(coordinators, 'run coordinators on three servers, with etcd'),
+    })
+  const votes = voters.filter(remains).length
+  if (voters.some(isLost) && votes * 2 <= voters.length)
+    outages.push({
+      reason: 'NoEtcdQuorum',
+      problem: `etcd would lose quorum, with ${votes} of ${voters.length} members left`,
+      remedy: remedy(voters, 'run one etcd member on each of three servers'),
+    })
+  return outages
+}
+
+/**
+ * Reasons against a reboot. A part that runs entirely on this node does not block it, because
+ * waiting would never help. Members on offline nodes count as down: they may be shutting down.
+ */
+export function controlPlaneBlockers(
+  state: StateView,
+  plane: ControlPlane,
+  node: string,
+): readonly string[] {
+  function redundant(members: readonly ControlPlaneMember[]): readonly ControlPlaneMember[] {
+    if (members.every(({ server }) => server === node)) return []
+    return members.map((member) =>
+      state.nodes.get(member.server)?.status.phase === 'Offline'
+        ? { ...member, isDown: true }
+        : member,
+    )
+  }
+  const checked = { coordinators: redundant(plane.coordinators), voters: redundant(plane.voters) }
+  return outagesWithout(checked, [node]).map(({ problem, remedy }) => `${problem}; ${remedy} first`)
+}

@@ -1,0 +1,51 @@
+import type { Move } from '@keelson/shared/model'
+import { expect, it } from 'vitest'
+import { convergedEngineReport, createPopulatedWorld, vmSpec } from '../../../testing/index.ts'
+import { moveWithoutTarget } from './drain-plan.ts'
+import { estimateDrainTime } from './drain-time.ts'
+
+const MIB = 2 ** 20
+
+function begin(names: readonly string[]) {
+  const world = createPopulatedWorld()
+  const follow = (name: string) =>
+    world.run(
+      'ReportVirtualMachine',
+      name,
+      convergedEngineReport(world.state.virtualMachines.get(name)!),
+    )
+  for (const name of names) {
+    const fields = { name, labels: {}, spec: vmSpec(), volumeUids: [] }
+    world.run('CreateVirtualMachine', name, fields)
+    if (name !== 'off') follow(name)
+  }
+  return { ...world, follow }
+}
+const numbered = (moves: readonly Move[]) => moves.map((one, at) => ({ ...one, number: at + 1 }))
+
+it('goes by the guests that moved lately, as many at once as there are turns', () => {
+  const names = ['a', 'b', 'c', 'off']
+  const { advance, follow, run, state } = begin(names)
+  const moves = numbered(names.map((name) => moveWithoutTarget(`vm/${name}`, 'n0', 0)))
+  expect(estimateDrainTime(state, moves, {}).isAssumed).toBe(true)
+  run('MoveVirtualMachine', 'a', { name: 'a', toNode: '' })
+  advance(9_000)
+  follow('a')
+  const { finishedAt, meta } = [...state.operations.values()].at(-1)!
+  const tookMs = finishedAt! - meta.createdAt
+  const times = [1, 2, 64].map((concurrency) => estimateDrainTime(state, moves, { concurrency }))
+  expect(times).toEqual(
+    [3, 2, 1].map((turns) => ({ durationMs: turns * tookMs, isAssumed: false })),
+  )
+})
+
+it('lets copies wait for what comes before them, and for their bandwidth', () => {
+  const { state } = begin([])
+  const copy = moveWithoutTarget('volume/a', 'n0', 1_000 * MIB)
+  const timeOf = (moves: Move[], pace = {}) =>
+    estimateDrainTime(state, numbered(moves), pace).durationMs
+  const oneMs = timeOf([copy])
+  expect(timeOf([copy, copy])).toBe(oneMs)
+  expect(timeOf([copy, { ...copy, after: [1] }]) / oneMs).toBeCloseTo(2)
+  expect(timeOf([copy, copy], { bandwidthBytesPerSecond: MIB })).toBe(1_000_000 + oneMs)
+})

@@ -1,0 +1,31 @@
+/** Maintenance mode: the replicas of a cordoned node wait for it instead of being rebuilt. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Node } from '@keelson/shared/model'
+import type { Draft } from '../../../state/index.ts'
+
+const DEFAULT_SECONDS = 2 * 3_600
+const MAX_SECONDS = 7 * 24 * 3_600
+
+/** Enters the mode or sets a new end. With 0 seconds, a later end that is already set stays. */
+export function enterMaintenance(draft: Draft, name: string, seconds: number): void {
+  if (seconds > MAX_SECONDS)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      'maintenance mode can hold rebuilds back for at most 7 days',
+      {
+        details: [`for a longer absence, move the replicas too: keelson node drain ${name}`],
+      },
+    )
+  const node = draft.get('node', name)!
+  const end = draft.stamp.now + (seconds || DEFAULT_SECONDS) * 1_000
+  const maintenanceUntil = seconds > 0 ? end : Math.max(end, node.status.maintenanceUntil ?? 0)
+  draft.put('node', name, { ...node, status: { ...node.status, maintenanceUntil } })
+  const message = `its replicas are not rebuilt before ${new Date(maintenanceUntil).toISOString()}`
+  draft.event('Normal', 'NodeInMaintenance', `node/${name}`, message)
+}
+
+/** The node after it has left the mode. */
+export function withoutMaintenance(node: Node): Node {
+  const { maintenanceUntil: _, ...status } = node.status
+  return { ...node, status }
+}

@@ -1,0 +1,329 @@
+/** Enrolls, updates and deletes nodes, and records their sessions and liveness. */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  certificateRevoked,
+  checkLabels,
+  checkTaints,
+  formatTaint,
+  type Hello,
+  type JoinToken,
+  type Node,
+  sameData,
+  setCondition,
+  type Taint,
+} from '@keelson/shared/model'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findNode, newMeta, requireFound } from '../../common/lookup.ts'
+import { checkNetworkLabels } from '../../networks/network/physical.ts'
+import { checkCanEncrypt } from '../../networks/transit-encryption/checks.ts'
+import { REPLACED } from '../../storage/volume/heal.ts'
+import { adoptProfiles } from '../profile/profile.ts'
+import { endDrain } from '../rebalance/operation-type.ts'
+import { deleteInventory } from './hardware.ts'
+import { withoutMaintenance } from './maintenance-mode.ts'
+import { isRevoked, readmitNode } from './revocation.ts'
+
+/** Lets a node in for a join token. The certificate is signed only after this is durable. */
+export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNode'>): Decision {
+  const { node: name, stamp } = command
+  const draft = createDraft(state, stamp)
+  const known = state.nodes.has(name)
+  const same = state.hostKeys.get(name)?.machineKeySha256 === command.machineKeySha256
+  // A node retries if the first response was lost; that counts as one use of the token, not two.
+  const again = known && same
+  const token = usableToken(state, command, again)
+  // A token valid for any node may have leaked together with the node key.
+  if (state.hostKeys.get(name)?.certificateGeneration && token.node !== name)
+    throw certificateRevoked(name)
+  if (isRevoked(state, name)) return readmitNode(state, command, token)
+  if (known && !same)
+    throw new KeelsonError(
+      'ALREADY_EXISTS',
+      `another server has already joined as node "${name}"`,
+      {
+        details: [
+          `if this is that server, reinstalled, it keeps its data with: keelson node enroll ADDRESS --name ${name} --reinstalled`,
+          `without SSH: keelson node revoke ${name}, then join with a new token from keelson cluster join-token create --node ${name}`,
+          `if that server is permanently gone: keelson node delete ${name}`,
+        ],
+      },
+    )
+  if (again) return draft.decision({ name })
+  draft.put('node', name, newNode(command))
+  draft.event('Normal', 'NodeEnrolled', `node/${name}`, `joined with token ${token.id}`)
+  draft.put('machine', name, { machineKeySha256: command.machineKeySha256 })
+  if (token.usesLeft !== undefined)
+    draft.put('joinToken', token.id, { ...token, usesLeft: token.usesLeft - 1 })
+  return draft.decision({ name })
+}
+
+function usableToken(
+  state: StateView,
+  command: CommandOf<'EnrollNode'>,
+  again: boolean,
+): JoinToken {
+  const token = state.joinTokens.get(command.joinTokenId)
+  // One message for an unknown id and a wrong secret: a guess learns nothing.
+  if (!token || token.secretSha256 !== command.joinSecretSha256)
+    throw new KeelsonError('UNAUTHENTICATED', 'the join token is not known')
+  if (token.expiresAt <= command.stamp.now)
+    throw new KeelsonError(
+      'UNAUTHENTICATED',
+      `the join token expired at ${new Date(token.expiresAt).toISOString()}`,
+    )
+  if (token.usesLeft === 0 && !again)
+    throw new KeelsonError('UNAUTHENTICATED', 'the join token has been used up')
+  if (token.node !== '' && token.node !== command.node)
+    throw new KeelsonError('PERMISSION_DENIED', `the join token is for node "${token.node}"`)
+  return token
+}
+
+function newNode({ node, labels, stamp }: CommandOf<'EnrollNode'>): Node {
+  return {
+    meta: newMeta(node, labels, stamp),
+    spec: { schedulable: true, profile: '' },
+    status: {
+      phase: 'Pending',
+      conditions: [],
+      agentVersion: '',
+      address: '',
+      desiredGeneration: 0,
+      appliedGeneration: 0,
+      capabilities: [],
+      os: '',
+      simulated: false,
+      bootId: '',
+    },
+  }
+}
+
+/** An agent has opened a session: its node is online. */
+export function decideRecordHello(state: StateView, command: CommandOf<'RecordHello'>): Decision {
+  const { hello, address, stamp } = command
+  const node = state.nodes.get(hello.node)
+  if (!node || node.meta.deletionRequestedAt !== undefined)
+    throw new KeelsonError('PERMISSION_DENIED', `node "${hello.node}" is not enrolled here`, {
+      details: ['it was deleted; join it again with a new token'],
+    })
+  if (isRevoked(state, hello.node)) throw certificateRevoked(hello.node)
+  const cluster = state.cluster.get('info')
+  if (hello.clusterId !== '' && hello.clusterId !== cluster?.clusterId)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `node "${hello.node}" holds data of cluster ${hello.clusterId}, but this is cluster ${cluster?.clusterId}`,
+    )
+  const draft = createDraft(state, stamp)
+  if (node.status.bootId !== '' && node.status.bootId !== hello.bootId)
+    draft.event('Normal', 'NodeRebooted', `node/${hello.node}`, `boot id ${hello.bootId}`)
+  keepAhead(draft, hello)
+  if (hasReplicationChanged(node, hello) && state.nodeIndex.volumesOn(hello.node).size > 0)
+    draft.touchNode(hello.node)
+  const connected = withHello(node, hello, address)
+  checkCanEncrypt(state, connected)
+  putPhase(draft, connected, 'Online', 'the agent is connected')
+  return draft.decision({ name: hello.node })
+}
+
+/** Reports that a second agent uses a node's identity; has no other effect. */
+export function decideReportClone(
+  state: StateView,
+  { addresses: [stays, refused], node, stamp }: CommandOf<'ReportClone'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  draft.event(
+    'Warning',
+    'NodeCloned',
+    `node/${node}`,
+    `two agents use this node's identity: ${stays} stays connected and ${refused} is rejected; ` +
+      'stop the cloned agent, remove its data directory and join it under a new name',
+  )
+  return draft.decision({ name: node })
+}
+
+/**
+ * After a restore from backup, a node may hold a newer desired state than the coordinator knows.
+ * Its generation is skipped, never reused, or the node would reject all further updates.
+ */
+function keepAhead(draft: Draft, { node, ledgerGeneration }: Hello): void {
+  const known = draft.state.generations.get(node)?.generation ?? 0
+  if (ledgerGeneration <= known) return
+  draft.put('generation', node, { generation: ledgerGeneration + 1 })
+  draft.event(
+    'Warning',
+    'NodeAhead',
+    `node/${node}`,
+    `the node has desired-state generation ${ledgerGeneration}, but the coordinator has ` +
+      `${known}: restored from a backup?`,
+  )
+}
+
+function withHello(node: Node, hello: Hello, address: string): Node {
+  const { agentVersion, capabilities, os, simulated, bootId, cpuCount, memoryBytes } = hello
+  const capacity = { cpuMillis: cpuCount * 1000, memoryBytes, storageBytes: 0 }
+  const { replication: _, transferAddress: __, hypervisor: known, ...status } = node.status
+  // A restarted agent connects before it has probed libvirt.
+  const isRestart = agentVersion === status.agentVersion && bootId === status.bootId
+  const hypervisor = hello.hypervisor ?? (isRestart ? known : undefined)
+  const makes = [...new Set([...capabilities, ...(hello.itemKinds ?? [])])]
+  return {
+    ...node,
+    status: {
+      ...status,
+      agentVersion,
+      capabilities: makes,
+      os,
+      simulated,
+      bootId,
+      address,
+      capacity,
+      ...(hypervisor && { hypervisor }),
+      ...(hello.replication && { replication: hello.replication }),
+      ...(hello.transferAddress && { transferAddress: hello.transferAddress }),
+    },
+  }
+}
+
+/**
+ * Whether a node reports different replication details than before. That changes its peers' desired
+ * states too, which may exceed one transaction and so follow by RefreshDocuments.
+ */
+export function hasReplicationChanged({ status }: Node, { replication }: Hello): boolean {
+  return !sameData(status.replication, replication)
+}
+
+/** Increments the generation of nodes whose desired state changed because of a peer. */
+export function decideRefreshDocuments(
+  state: StateView,
+  command: CommandOf<'RefreshDocuments'>,
+): Decision {
+  const draft = createDraft(state, command.stamp)
+  for (const node of command.nodes) if (state.nodes.has(node)) draft.touchNode(node)
+  return draft.decision({ name: '' })
+}
+
+/** Liveness as the node controller judges it. */
+export function decideSetNodePhase(state: StateView, command: CommandOf<'SetNodePhase'>): Decision {
+  const draft = createDraft(state, command.stamp)
+  const node = state.nodes.get(command.node)
+  if (node && node.status.phase !== command.phase)
+    putPhase(draft, node, command.phase, command.reason)
+  return draft.decision({ name: command.node })
+}
+
+function putPhase(draft: Draft, node: Node, phase: Node['status']['phase'], why: string): void {
+  const { name } = node.meta
+  const conditions = setCondition(
+    phase === 'Online'
+      ? node.status.conditions.filter(({ type }) => type !== REPLACED)
+      : node.status.conditions,
+    {
+      type: 'Ready',
+      status: phase === 'Online' ? 'True' : 'False',
+      reason: phase === 'Online' ? 'AgentOnline' : 'AgentSilent',
+      message: why,
+    },
+    draft.stamp.now,
+  )
+  if (draft.state.nodes.get(name)?.status.phase !== phase)
+    draft.event(phase === 'Offline' ? 'Warning' : 'Normal', `Node${phase}`, `node/${name}`, why)
+  const { confirmedOff: _, offlineSince = draft.stamp.now, ...status } = node.status
+  const silent = phase === 'Offline' && { offlineSince }
+  const next = { ...node, status: { ...status, phase, conditions, ...silent } }
+  if (!sameData(next, draft.state.nodes.get(name))) draft.put('node', name, next)
+}
+
+/** Labels, taints and scheduling. */
+export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNode'>): Decision {
+  const { node: name, stamp } = command
+  const node = findNode(state, name)
+  const labels: Record<string, string> = { ...node.meta.labels, ...command.setLabels }
+  for (const key of command.removeLabels) delete labels[key]
+  checkLabels(labels)
+  const schedulable = command.schedulable ?? node.spec.schedulable
+  const taints = changedTaints(node.spec.taints ?? [], command)
+  const draft = createDraft(state, stamp)
+  const tainted = !sameData(taints, node.spec.taints ?? [])
+  const profile = namedProfile(draft, node, command)
+  const labelled = !sameData(labels, node.meta.labels)
+  if (labelled) checkNetworkLabels(state, node, labels)
+  const profiled = profile !== node.spec.profile
+  if (schedulable === node.spec.schedulable && !labelled && !tainted && !profiled)
+    return draft.decision({ name })
+  const { taints: _, ...others } = node.spec
+  draft.put('node', name, {
+    ...(schedulable ? withoutMaintenance(node) : node),
+    meta: { ...node.meta, labels, generation: node.meta.generation + 1 },
+    spec: { ...others, profile, schedulable, ...(taints.length > 0 && { taints }) },
+  })
+  if (schedulable && node.status.maintenanceUntil !== undefined)
+    endDrain(draft, `node/${name}`, 'Cancelled', `${name} is back in service`)
+  if (schedulable !== node.spec.schedulable)
+    draft.event(
+      'Normal',
+      schedulable ? 'NodeUncordoned' : 'NodeCordoned',
+      `node/${name}`,
+      schedulable ? 'marked schedulable' : 'marked unschedulable',
+    )
+  if (tainted)
+    draft.event(
+      'Normal',
+      'NodeTainted',
+      `node/${name}`,
+      taints.map(formatTaint).join(', ') || 'all taints removed',
+    )
+  if (labelled) draft.event('Normal', 'NodeLabelled', `node/${name}`, JSON.stringify(labels))
+  if (profiled) draft.event('Normal', 'NodeProfileSet', `node/${name}`, profile || 'none')
+  return draft.decision({ name })
+}
+
+/** The hardware profile to assign to the node; NOT_FOUND if none has that name. */
+function namedProfile(
+  draft: Draft,
+  { spec }: Node,
+  { adopted = [], profile }: CommandOf<'UpdateNode'>,
+): string {
+  if (profile === undefined || profile === '') return profile ?? spec.profile
+  adoptProfiles(draft, adopted)
+  requireFound(draft.get('hardwareProfile', profile), 'hardware profile', profile)
+  return profile
+}
+
+/** Removed by key, set by key and effect, in order of both, so that equal taints are equal. */
+function changedTaints(
+  before: readonly Taint[],
+  { removeTaints = [], setTaints = [] }: CommandOf<'UpdateNode'>,
+): readonly Taint[] {
+  checkTaints(setTaints)
+  const identity = ({ effect, key }: Taint) => `${key}:${effect}`
+  const kept = before.filter(({ key }) => !removeTaints.includes(key))
+  const all = new Map([...kept, ...setTaints].map((taint) => [identity(taint), taint]))
+  return checkTaints([...all.keys()].sort().map((key) => all.get(key)!))
+}
+
+/** Forgets a node that carries nothing. Its generation number stays, so that it never goes back. */
+export function decideDeleteNode(state: StateView, command: CommandOf<'DeleteNode'>): Decision {
+  const { node: name, stamp } = command
+  const node = findNode(state, name)
+  const pools = state.nodeIndex.poolsOn(name).size
+  const replicas = state.nodeIndex.volumesOn(name).size
+  const vms = state.nodeIndex.vmsOn(name).size
+  if (pools + replicas + vms > 0)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `node "${name}" still has ${pools} pools, ${replicas} replicas and ${vms} VMs`,
+      { reason: 'in-use', details: ['delete or move them first'] },
+    )
+  if (node.status.phase === 'Online')
+    throw new KeelsonError('FAILED_PRECONDITION', `node "${name}" is Online`, {
+      reason: 'in-use',
+      details: ['stop its agent before deleting the node'],
+    })
+  const draft = createDraft(state, stamp)
+  endDrain(draft, `node/${name}`, 'Succeeded', `${name} is empty`)
+  draft.remove('node', name)
+  draft.remove('machine', name)
+  deleteInventory(draft, name)
+  draft.event('Normal', 'NodeDeleted', `node/${name}`, 'forgotten')
+  return draft.decision({ name })
+}

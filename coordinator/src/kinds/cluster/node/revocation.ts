@@ -1,0 +1,53 @@
+/** Revoking a node's certificates, and readmitting the node. */
+import type { JoinToken } from '@keelson/shared/model'
+import { createDraft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { requireFound } from '../../common/lookup.ts'
+
+/** Whether the node was revoked and has not been readmitted. */
+export function isRevoked(state: StateView, node: string): boolean {
+  return state.hostKeys.get(node)?.revokedAt !== undefined
+}
+
+/** The names of all such nodes. */
+export function revokedNodes(state: StateView): readonly string[] {
+  return state.hostKeys.sortedIds().filter((node) => isRevoked(state, node))
+}
+
+/** Revokes every certificate that the node has had, and the join tokens restricted to it. */
+export function decideRevokeNodeCertificate(
+  state: StateView,
+  { node, stamp }: CommandOf<'RevokeNodeCertificate'>,
+): Decision {
+  const key = requireFound(state.hostKeys.get(node), 'node', node)
+  const draft = createDraft(state, stamp)
+  // A plain counter would repeat itself after a restore from a backup.
+  const certificateGeneration = Math.max(Math.ceil(stamp.now), (key.certificateGeneration ?? 0) + 1)
+  draft.put('machine', node, { ...key, certificateGeneration, revokedAt: stamp.now })
+  for (const token of state.joinTokens.values())
+    if (token.node === node && token.expiresAt > stamp.now) draft.remove('joinToken', token.id)
+  draft.event('Warning', 'NodeCertificateRevoked', `node/${node}`, 'its agent is refused')
+  return draft.decision({ name: node })
+}
+
+/** Readmits a revoked node. It may present a new node key, in case the old one has leaked. */
+export function readmitNode(
+  state: StateView,
+  { machineKeySha256, node, stamp }: CommandOf<'EnrollNode'>,
+  token: JoinToken,
+): Decision {
+  const { revokedAt: _, ...key } = requireFound(state.hostKeys.get(node), 'node', node)
+  const draft = createDraft(state, stamp)
+  // A reinstalled agent does not remember its pools, and its disks may have other names.
+  const wipedPoolUids = [...state.nodeIndex.poolsOn(node)]
+    .sort()
+    .map((id) => state.pools.get(id)!)
+    .filter(({ spec }) => spec.wipe)
+    .map(({ meta }) => meta.uid)
+  const hasWiped = wipedPoolUids.length > 0
+  draft.put('machine', node, { ...key, machineKeySha256, ...(hasWiped && { wipedPoolUids }) })
+  if (hasWiped) draft.touchNode(node)
+  if (token.usesLeft) draft.put('joinToken', token.id, { ...token, usesLeft: token.usesLeft - 1 })
+  draft.event('Normal', 'NodeReadmitted', `node/${node}`, `joined with token ${token.id}`)
+  return draft.decision({ name: node })
+}

@@ -1,0 +1,69 @@
+/** Decisions on the provider's settings. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { OidcGroup, OidcSettings } from '@keelson/shared/model'
+import { createDraft, OIDC_PROVIDER, oidcProviderOf, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { requireFound } from '../../common/lookup.ts'
+import { refuseInvalid } from '../../common/refuse.ts'
+
+const MAX_SECRET_LENGTH = 4096
+
+function isSameClient(a: OidcSettings, b: OidcSettings): boolean {
+  return a.issuer === b.issuer && a.clientId === b.clientId
+}
+
+function hasGroup({ groups }: OidcSettings, { name, role, tenant }: OidcGroup): boolean {
+  return groups.some((one) => one.name === name && one.role === role && one.tenant === tenant)
+}
+
+/** Whether the new settings still grant what the old ones did. */
+function keepsAccess(before: OidcSettings, after: OidcSettings): boolean {
+  return (
+    isSameClient(before, after) &&
+    before.groupsClaim === after.groupsClaim &&
+    before.groups.every((group) => hasGroup(after, group))
+  )
+}
+
+/** Stores the settings, and starts a new epoch if they may take access away. */
+export function decideSetOidcSettings(
+  state: StateView,
+  command: CommandOf<'SetOidcSettings'>,
+): Decision {
+  const { settings, stamp } = command
+  const before = oidcProviderOf(state)
+  const keepsSecret = command.clientSecret === undefined && before && before.clientSecret !== ''
+  if (keepsSecret && !isSameClient(before.settings, settings))
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      'the stored client secret belongs to another issuer or client ID',
+      { details: ['pass --client-secret-file, or --public-client'] },
+    )
+  const clientSecret = command.clientSecret ?? before?.clientSecret ?? ''
+  if (clientSecret.length > MAX_SECRET_LENGTH)
+    refuseInvalid(`the client secret is longer than ${MAX_SECRET_LENGTH} characters`)
+  const added = settings.groups.filter((group) => !before || !hasGroup(before.settings, group))
+  for (const { tenant } of added)
+    if (tenant !== '') requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
+  const { epoch, flowKey } =
+    before && keepsAccess(before.settings, settings)
+      ? before
+      : { epoch: stamp.uid, flowKey: command.flowKey }
+  const draft = createDraft(state, stamp)
+  draft.put('oidcProvider', OIDC_PROVIDER, { settings, clientSecret, flowKey, epoch })
+  draft.event('Normal', 'OidcConfigured', 'cluster/info', `single sign-on with ${settings.issuer}`)
+  return draft.decision({ name: OIDC_PROVIDER })
+}
+
+/** Turns single sign-on off, if it is on. */
+export function decideDeleteOidcSettings(
+  state: StateView,
+  { stamp }: CommandOf<'DeleteOidcSettings'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  if (oidcProviderOf(state)) {
+    draft.remove('oidcProvider', OIDC_PROVIDER)
+    draft.event('Normal', 'OidcDisabled', 'cluster/info', 'single sign-on is off')
+  }
+  return draft.decision({ name: OIDC_PROVIDER })
+}

@@ -1,0 +1,57 @@
+/** The commands that advance and cancel operations. */
+import type { ObservedState } from '@keelson/shared/model'
+import { advanceOperation, cancelOperation } from '../../../operations/index.ts'
+import { createDraft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { requireFound } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { consistencyGroupOperation } from '../../storage/snapshot/consistency-group.ts'
+import { NODE_LOSS_POLICY } from '../../storage/volume/heal.ts'
+
+/** Takes the next step of an operation; asking for one that is not due writes nothing. */
+export function decideAdvanceOperation(
+  state: StateView,
+  { name, stamp }: CommandOf<'AdvanceOperation'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const operation = state.operations.get(name)
+  if (operation?.phase === 'Running') advanceOperation(draft, operation, NODE_LOSS_POLICY)
+  return draft.decision({ name })
+}
+
+/** Undoes a running operation, or says why it is past undoing. */
+export function decideCancelOperation(
+  state: StateView,
+  { name, stamp }: CommandOf<'CancelOperation'>,
+): Decision {
+  const operation = requireFound(state.operations.get(name), 'operation', name)
+  if (operation.phase !== 'Running')
+    refusePrecondition(`operation "${name}" has ended: ${operation.phase}`)
+  const draft = createDraft(state, stamp)
+  cancelOperation(draft, operation)
+  return draft.decision({ name })
+}
+
+/** The names of the running operations, the oldest first. */
+export function steppedOperations(state: StateView): string[] {
+  return state
+    .runningOperations()
+    .map(({ meta }) => meta.name)
+    .sort()
+}
+
+/** The operations whose next step may be due after a node's report. */
+export function operationsDueAfterReport(
+  state: StateView,
+  observed: ObservedState,
+): readonly string[] {
+  const names = new Set<string | undefined>()
+  for (const { uid } of [...(observed.holds ?? []), ...observed.snapshots])
+    names.add(consistencyGroupOperation(state, uid))
+  for (const { volumeUid } of observed.replicas) {
+    const subject = `volume/${state.nodeIndex.volumeByUid(volumeUid)}`
+    for (const kind of ['VolumeClone', 'VolumeRollback'] as const)
+      names.add(state.runningOperation(kind, subject)?.meta.name)
+  }
+  return [...names].flatMap((name) => name ?? [])
+}

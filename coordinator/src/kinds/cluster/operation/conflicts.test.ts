@@ -1,0 +1,108 @@
+/** Every pair of operations on one volume or VM, with neither or either of them cancelled. */
+import { OPERATION_KINDS, type OperationKind } from '@keelson/shared/model'
+import { beforeAll, describe, expect, it } from 'vitest'
+import { expectRecovered, keepsData } from '../../../testing/operations/checks.ts'
+import {
+  loadCluster,
+  type ModelCluster,
+  prepareCluster,
+  runSteps,
+  SCENARIOS,
+  type StoredCluster,
+} from '../../../testing/operations/index.ts'
+
+const stores = new Map<string, StoredCluster>()
+const usesVm = (kind: OperationKind): boolean => kind.startsWith('VirtualMachine')
+
+beforeAll(async () => {
+  for (const hasVm of [false, true]) {
+    const kinds = OPERATION_KINDS.filter((kind) => hasVm || !usesVm(kind))
+    const prepare = [...new Set(kinds.flatMap((kind) => SCENARIOS[kind][0].prepare ?? []))]
+    stores.set(String(hasVm), (await prepareCluster({ prepare })).save())
+  }
+})
+
+/** Returns the new operation; undefined if the request is refused or joins a running one. */
+async function start(cluster: ModelCluster, kind: OperationKind): Promise<string | undefined> {
+  const known = new Set(cluster.state.operations.sortedIds())
+  await runSteps(cluster, SCENARIOS[kind][0].start).catch((error: Error & { code?: string }) => {
+    expect(`${error.code} ${error.message}`).toMatch(/FAILED_PRECONDITION|ALREADY_EXISTS/)
+  })
+  return cluster.state
+    .runningOperations()
+    .find((one) => one.kind === kind && !known.has(one.meta.name))?.meta.name
+}
+
+async function runPair(
+  first: OperationKind,
+  second: OperationKind,
+  cancelled?: 0 | 1,
+): Promise<string> {
+  const cluster = loadCluster(stores.get(String(usesVm(first) || usesVm(second)))!, keepsData)
+  const names = [await start(cluster, first), await start(cluster, second)]
+  if (!names[0]) return 'impossible'
+  if (!names[1]) return 'excludes'
+  const isPreempted = cluster.state.operations.get(names[0])!.phase !== 'Running'
+  if (cancelled !== undefined) cluster.attempt('CancelOperation', { name: names[cancelled]! })
+  cluster.settle()
+  cluster.wait(1)
+  expectRecovered(cluster.state)
+  return isPreempted ? 'yields to' : 'allows'
+}
+
+it('every pair of operations is refused, or both end', { timeout: 300_000 }, async () => {
+  const lines: string[] = []
+  for (const first of OPERATION_KINDS) {
+    const results = new Map<OperationKind, string>()
+    for (const second of OPERATION_KINDS)
+      for (const cancelled of [undefined, 0, 1] as const) {
+        const result = await runPair(first, second, cancelled).catch((cause: Error) => {
+          throw new Error(`${first}, then ${second}, cancelling ${cancelled}`, { cause })
+        })
+        results.set(second, result)
+        if (result === 'excludes') break
+      }
+    for (const relation of ['excludes', 'yields to']) {
+      const kinds = OPERATION_KINDS.filter(
+        (kind) => kind !== first && results.get(kind) === relation,
+      )
+      if (kinds.length > 0) lines.push(`${first} ${relation} ${kinds.join(', ')}`)
+    }
+  }
+  expect(lines.join('\n')).toMatchInlineSnapshot(`
+    "SnapshotCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone
+    VolumeResize excludes SnapshotCreate, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport
+    VolumeClone excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone
+    ReplicaAdd excludes SnapshotCreate, VolumeClone, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone, VolumeExport
+    VolumeVerify yields to VolumeResize, ReplicaAdd, VolumeMove, VolumeRollback
+    VolumeMove excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeRollback, Rebalance, NodeDrain, PoolDrain, BackupCreate, VirtualMachineRollback, VirtualMachineClone, VolumeExport
+    VolumeRollback excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, Rebalance, NodeDrain, PoolDrain, BackupCreate, VolumeExport
+    VirtualMachineMove excludes VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone
+    BackupCreate excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, VirtualMachineRollback, VirtualMachineClone
+    VirtualMachineRollback excludes VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineMove, VirtualMachineClone
+    VirtualMachineClone excludes SnapshotCreate, VolumeResize, VolumeClone, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, PoolDrain, BackupCreate, VirtualMachineRollback, VolumeExport
+    VolumeExport excludes VolumeResize, ReplicaAdd, VolumeVerify, VolumeMove, VolumeRollback, Rebalance, NodeDrain, PoolDrain, VirtualMachineRollback, VirtualMachineClone"
+  `)
+})
+
+describe('a verify', () => {
+  it('fails without a result when a replica is removed', async () => {
+    const { script, settle, state } = await prepareCluster({})
+    await script('volume verify v', 'replica remove v --node b')
+    settle()
+    expect([...state.operations.values()]).toMatchObject([
+      { phase: 'Failed', message: 'interrupted by the removal of the replica on b' },
+    ])
+    expect(state.volumes.get('v')!.status.verification).toBeUndefined()
+  })
+
+  it('names the lost replica that it did not compare', async () => {
+    const { script, settle, state } = await prepareCluster({})
+    await script('volume verify v', 'node offline b', 'node lose b')
+    settle()
+    expect([...state.operations.values()][0]).toMatchObject({
+      phase: 'Failed',
+      message: 'b is lost, so its replica was not compared',
+    })
+  })
+})

@@ -1,0 +1,23 @@
+/** Long-running operations: advancing and cancelling them. */
+
+import { defineKind } from '../../kind.ts'
+import { decideAdvanceOperation, decideCancelOperation } from './advance.ts'
+import { operations } from './resource.ts'
+import './types.ts'
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    readonly CancelOperation: { readonly name: string }
+    /** Goes on with what has several steps; nothing if it has to wait. */
+    readonly AdvanceOperation: { readonly name: string }
+  }
+}
+
+/** The kind. */
+export const operation = defineKind({
+  resource: operations,
+  decisions: {
+    CancelOperation: decideCancelOperation,
+    AdvanceOperation: decideAdvanceOperation,
+  },
+})

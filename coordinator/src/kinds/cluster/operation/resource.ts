@@ -1,0 +1,28 @@
+/** Defines the API resource for operations. */
+import { operationCodec } from '@keelson/shared/codec'
+import type { Operation } from '@keelson/shared/model'
+import { matchesSubject } from '../../common/ids.ts'
+import { defineResource } from '../../kind.ts'
+
+/** Operations in the API. */
+export const operations = defineResource({
+  message: 'Operation',
+  kind: 'operation',
+  noun: 'operation',
+  codec: operationCodec,
+  selects: ({ subject = '' }) =>
+    subject === '' ? undefined : (operation) => isAbout(operation, subject),
+  // A leader before 0.4.0 leaves the wait in place when it ends an operation.
+  present(operation) {
+    const { waiting, ...ended } = operation
+    return waiting && operation.phase !== 'Running' ? ended : operation
+  },
+  derived: ['waiting'],
+  newestFirst: true,
+})
+
+function isAbout({ meta, subject }: Operation, filter: string): boolean {
+  // Pools and disks have a node where other subjects have a tenant.
+  const hasNode = meta.tenant === undefined && subject.split('/').length > 2
+  return hasNode ? subject === filter : matchesSubject(filter, subject, meta.tenant)
+}

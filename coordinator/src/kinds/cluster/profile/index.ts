@@ -1,0 +1,46 @@
+/** Hardware profiles: the expected hardware of nodes, and conformance to it. */
+import type { HardwareProfileSpec } from '@keelson/shared/model'
+import type { AdoptedProfile, Labels } from '../../common/command.ts'
+import { defineKind } from '../../kind.ts'
+import { decideJudgeHardware } from './evaluate.ts'
+import {
+  decideCreateHardwareProfile,
+  decideDeleteHardwareProfile,
+  decideUpdateHardwareProfile,
+} from './profile.ts'
+import { hardwareProfiles } from './resource.ts'
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    readonly CreateHardwareProfile: {
+      readonly name: string
+      readonly labels: Labels
+      readonly spec: HardwareProfileSpec
+      /** Created if they do not exist. */
+      readonly adopted: readonly AdoptedProfile[]
+    }
+    readonly UpdateHardwareProfile: {
+      readonly name: string
+      /** The whole new spec. */
+      readonly spec: HardwareProfileSpec
+      /** Created if they do not exist. */
+      readonly adopted: readonly AdoptedProfile[]
+      /** 0 does not check. */
+      readonly expectedResourceVersion: number
+    }
+    readonly DeleteHardwareProfile: { readonly name: string }
+    /** Compares up to 50 nodes with their hardware profiles. */
+    readonly JudgeHardware: { readonly nodes: readonly string[] }
+  }
+}
+
+/** The kind. */
+export const profile = defineKind({
+  resource: hardwareProfiles,
+  decisions: {
+    CreateHardwareProfile: decideCreateHardwareProfile,
+    UpdateHardwareProfile: decideUpdateHardwareProfile,
+    DeleteHardwareProfile: decideDeleteHardwareProfile,
+    JudgeHardware: decideJudgeHardware,
+  },
+})

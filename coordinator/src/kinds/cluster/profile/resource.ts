@@ -1,0 +1,11 @@
+/** Defines the API resource for hardware profiles. */
+import { hardwareProfileCodec } from '@keelson/shared/codec'
+import { defineResource } from '../../kind.ts'
+
+/** Hardware profiles in the API. */
+export const hardwareProfiles = defineResource({
+  message: 'HardwareProfile',
+  kind: 'hardwareProfile',
+  noun: 'profile',
+  codec: hardwareProfileCodec,
+})

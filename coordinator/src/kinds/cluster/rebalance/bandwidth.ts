@@ -1,0 +1,43 @@
+/**
+ * Limits a rebalance's average bandwidth with a leaky bucket. Starting a move adds its bytes as
+ * debt, which shrinks at the current time window's rate. The next move starts when the debt is
+ * zero, whatever the speed of each copy.
+ */
+import type { RebalanceLimits } from '@keelson/shared/model'
+import type { RebalanceRecord } from '../../../state/index.ts'
+
+/** What is owed since when. */
+export type BandwidthDebt = RebalanceRecord['owed']
+
+const MINUTE_MS = 60_000
+const MINUTES_OF_DAY = 24 * 60
+
+/** Bytes per second at a time; 0 allows none, Infinity any. The first matching window counts. */
+export function bandwidthAt(
+  { bandwidthBytesPerSecond, windows }: RebalanceLimits,
+  time: number,
+): number {
+  const minute = Math.floor(time / MINUTE_MS) % MINUTES_OF_DAY
+  const window = windows.find(({ endMinute, startMinute }) =>
+    startMinute < endMinute
+      ? startMinute <= minute && minute < endMinute
+      : startMinute <= minute || minute < endMinute,
+  )
+  if (window) return window.bandwidthBytesPerSecond
+  return bandwidthBytesPerSecond === 0 ? Number.POSITIVE_INFINITY : bandwidthBytesPerSecond
+}
+
+/** What is still owed at `now`. */
+export function remainingDebt(
+  debt: BandwidthDebt,
+  limits: RebalanceLimits,
+  now: number,
+): BandwidthDebt {
+  let { at, bytes } = debt
+  while (bytes > 0 && at < now) {
+    const end = Math.min(now, (Math.floor(at / MINUTE_MS) + 1) * MINUTE_MS)
+    bytes -= (bandwidthAt(limits, at) * (end - at)) / 1000
+    at = end
+  }
+  return { bytes: Math.max(0, bytes), at: now }
+}

@@ -1,0 +1,124 @@
+/**
+ * Starts, pauses and resumes a rebalance. Each move starts in the transaction that records it, so
+ * none starts twice after a coordinator restart. `AdvanceRebalance` is submitted repeatedly and
+ * writes only changes.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { MoveStatus, RebalanceLimits } from '@keelson/shared/model'
+import { requireNoConflict, startOperation } from '../../../operations/index.ts'
+import { effectivePolicy } from '../../../placement/index.ts'
+import { createDraft, type RebalanceRecord, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
+import { requireFound } from '../../common/lookup.ts'
+import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
+import { nextMoves } from './next-moves.ts'
+import { countRunningMoves, putRebalance } from './progress.ts'
+import { beginMove } from './step.ts'
+
+/** Most moves of a plan: all of them are in one record, which every step writes again. */
+export const MAXIMUM_MOVES = 1000
+
+const SUBJECT = 'cluster'
+const DEFAULT_MOVES_PER_NODE = 1
+const DEFAULT_MOVES_PER_DOMAIN = 4
+
+/** Begins to carry a plan out; FAILED_PRECONDITION while another is under way. */
+export function decideApplyRebalance(
+  state: StateView,
+  { dryRun = false, limits, plan, stamp }: CommandOf<'ApplyRebalance'>,
+): Decision {
+  requireNoConflict(state, SUBJECT, 'plan', 'cannot start another rebalance')
+  if (plan.moves.length === 0) refusePrecondition(`plan "${plan.id}" has no moves: ${plan.summary}`)
+  if (plan.moves.length > MAXIMUM_MOVES)
+    refuseInvalid(
+      `the plan has ${plan.moves.length} moves, but a rebalance is limited to ${MAXIMUM_MOVES}`,
+    )
+  const draft = createDraft(state, stamp)
+  const operation = startOperation(draft, 'Rebalance', SUBJECT, plan.summary)
+  const record: RebalanceRecord = {
+    operation,
+    plan,
+    phase: 'Running',
+    limits: completeLimits(state, limits),
+    moves: plan.moves.map(({ number }) => waiting(number)),
+    owed: { bytes: 0, at: stamp.now },
+  }
+  draft.put('rebalance', operation, dryRun ? judged(state, record, stamp) : record)
+  return draft.decision({ name: operation, operation })
+}
+
+function waiting(number: number): MoveStatus {
+  return { number, phase: 'Waiting', copiedBytes: 0, message: '' }
+}
+
+function completeLimits(state: StateView, own: RebalanceLimits): RebalanceLimits {
+  const policy = effectivePolicy(state).rebalanceLimits
+  return {
+    movesPerNode: own.movesPerNode || policy?.movesPerNode || DEFAULT_MOVES_PER_NODE,
+    movesPerDomain: own.movesPerDomain || policy?.movesPerDomain || DEFAULT_MOVES_PER_DOMAIN,
+    failureDomain: own.failureDomain || policy?.failureDomain || '',
+    bandwidthBytesPerSecond: own.bandwidthBytesPerSecond || policy?.bandwidthBytesPerSecond || 0,
+    windows: own.windows.length > 0 ? own.windows : (policy?.windows ?? []),
+  }
+}
+
+/** The record with every move skipped that would be refused now, if it waits for no other. */
+function judged(state: StateView, record: RebalanceRecord, stamp: Stamp): RebalanceRecord {
+  const pointless = new Map(
+    nextMoves(state, record, stamp.now).skip.map(({ number, why }) => [number, why]),
+  )
+  const moves = record.plan.moves.map((move): MoveStatus => {
+    const { after, number } = move
+    const why =
+      pointless.get(number) ??
+      (after.length > 0 ? undefined : beginMove(createDraft(state, stamp), move))
+    return why === undefined
+      ? waiting(number)
+      : { ...waiting(number), phase: 'Skipped', message: why }
+  })
+  return { ...record, moves }
+}
+
+/** The rebalance of that operation; without a name the one under way. */
+export function findRebalance(state: StateView, operation: string): RebalanceRecord {
+  if (operation !== '') return requireFound(state.rebalances.get(operation), 'rebalance', operation)
+  const running = state.runningOperation('Rebalance', SUBJECT)
+  const record = running && state.rebalances.get(running.meta.name)
+  if (record) return record
+  throw new KeelsonError('NOT_FOUND', 'no rebalance is in progress')
+}
+
+/** Lets moves under way end and begins no further one. */
+export function decidePauseRebalance(
+  state: StateView,
+  { operation, stamp }: CommandOf<'PauseRebalance'>,
+): Decision {
+  const record = findRebalance(state, operation)
+  const draft = createDraft(state, stamp)
+  refuseDone(record)
+  if (record.phase === 'Running') {
+    const phase = countRunningMoves(record) > 0 ? 'Pausing' : 'Paused'
+    putRebalance(draft, { ...record, phase })
+    draft.event('Normal', 'RebalancePaused', SUBJECT, `by ${stamp.actor}`)
+  }
+  return draft.decision({ name: record.operation })
+}
+
+/** Goes on. */
+export function decideResumeRebalance(
+  state: StateView,
+  { operation, stamp }: CommandOf<'ResumeRebalance'>,
+): Decision {
+  const record = findRebalance(state, operation)
+  const draft = createDraft(state, stamp)
+  refuseDone(record)
+  if (record.phase !== 'Running') {
+    putRebalance(draft, { ...record, phase: 'Running' })
+    draft.event('Normal', 'RebalanceResumed', SUBJECT, `by ${stamp.actor}`)
+  }
+  return draft.decision({ name: record.operation })
+}
+
+function refuseDone({ operation, phase }: RebalanceRecord): void {
+  if (phase === 'Done') refusePrecondition(`rebalance "${operation}" has already ended`)
+}

@@ -1,0 +1,30 @@
+/** Finds the drains that take priority over a schedule's work. */
+import { createSelection, type RebalanceRecord, type StateView } from '../../../state/index.ts'
+import { drainTargetName, drainTargetOf } from './drain-target.ts'
+
+/** How long a scheduled snapshot may delay a drain. A copy-on-write snapshot needs less. */
+export const DRAIN_GRACE_MS = 30_000
+
+const runningDrains = createSelection(
+  (record: RebalanceRecord) => record.phase === 'Running' && drainTargetOf(record) !== undefined,
+)
+
+/** The node or pool whose drain has yet to move one of these volumes, or a VM or pod using it. */
+export function drainAwaiting(state: StateView, volumes: readonly string[]): string | undefined {
+  const drain = runningDrains(state.rebalances).find((record) =>
+    volumes.some((volume) => awaits(state, record, volume)),
+  )
+  return drain && drainTargetName(drainTargetOf(drain)!)
+}
+
+function awaits(state: StateView, drain: RebalanceRecord, volume: string): boolean {
+  const attachments = state.volumes.get(volume)?.status.attachments ?? []
+  if (drain.eviction) return attachments.some(({ node }) => node === drainTargetOf(drain)!.node)
+  const vms = [...state.nodeIndex.vmsOf(volume)].map((name) => `vm/${name}`)
+  const subjects = new Set([`volume/${volume}`, ...vms])
+  return drain.moves.some(
+    ({ phase }, index) =>
+      (phase === 'Waiting' || phase === 'Running') &&
+      subjects.has(drain.plan.moves[index]!.subject),
+  )
+}

@@ -1,0 +1,103 @@
+/** Updates the record of a VM to the node, volumes and addresses that it was found with. */
+import { contentUidOf, type Replica, type Volume } from '@keelson/shared/model'
+import type { Draft, StateView, VmRecord } from '../../../state/index.ts'
+import { assignableRanges, overlaps, parseIpAddress } from '../../networks/network/subnets.ts'
+import { newReplica } from '../../storage/replica/allocation.ts'
+import { putVolume, withStatus } from '../../storage/replica/volume-record.ts'
+import { isReplicated } from '../../storage/volume/attach.ts'
+import { LIBVIRT } from '../../vms/vm/libvirt.ts'
+import { endMigration } from '../../vms/vm/migration.ts'
+import { placeRunningVm, withPlacement } from '../../vms/vm/place.ts'
+import { reservationFromSpec } from '../../vms/vm/reservation.ts'
+import type { FoundVm } from './found.ts'
+import { recordOnNode } from './nodes.ts'
+
+/** The VM on that node; undefined, with nothing written, if the node has none of its replicas. */
+export function moveRecord(
+  draft: Draft,
+  before: VmRecord,
+  node: string,
+  found: FoundVm,
+): VmRecord | undefined {
+  const { stamp, state } = draft
+  const { name, uid } = before.meta
+  const volumes = before.status.disks.map(({ volume }) =>
+    usableOn(state, draft.get('volume', volume), node, found),
+  )
+  if (!volumes.every((volume) => volume !== undefined)) return undefined
+  for (const volume of volumes.filter(isReplicated)) {
+    putVolume(draft, withStatus(volume, { attachments: [{ node, attachedAt: stamp.now }] }))
+    for (const replica of volume.status.replicas) draft.touchNode(replica.node)
+  }
+  const end = before.status.targetNode === node ? 'Succeeded' : 'Failed'
+  const { spec, status } = endMigration(draft, before, end, `found on ${node}`)
+  const phase = found.claim === 'Running' ? 'Running' : 'Starting'
+  const vm: VmRecord = {
+    ...before,
+    spec: spec.runPolicy === 'Halted' ? { ...spec, runPolicy: 'Always' } : spec,
+    status: { ...status, engine: { name: LIBVIRT, phase, node, message: '', addresses: [] } },
+  }
+  recordOnNode(draft, { kind: 'machine', name, node, uid, isLeaving: false })
+  const was = status.node === '' ? 'stopped' : `on ${status.node}`
+  draft.event(
+    'Warning',
+    'VirtualMachineFound',
+    `vm/${name}`,
+    `on ${node}; the backup had it ${was}`,
+  )
+  const place = placeRunningVm(state, vm, node) ?? {
+    node,
+    reserved: reservationFromSpec(state, vm),
+    standbyNode: '',
+  }
+  return withPlacement(state, vm, place, stamp.now)
+}
+
+/** The volume with a replica on the node, which may be a diskless one added after the backup. */
+function usableOn(
+  state: StateView,
+  volume: Volume | undefined,
+  node: string,
+  { clients }: FoundVm,
+): Volume | undefined {
+  if (!volume || volume.status.rollback) return undefined
+  const { replicas } = volume.status
+  const own = replicas.find((replica) => replica.node === node)
+  if (own) return own.phase === 'Deleting' ? undefined : volume
+  const { drbdMinor, drbdNodeId, drbdPort } =
+    clients.find(({ volumeUid }) => volumeUid === contentUidOf(volume)) ?? {}
+  if (drbdMinor === undefined || drbdNodeId === undefined || drbdPort === undefined)
+    return undefined
+  const isTaken =
+    replicas.some((replica) => replica.drbdNodeId === drbdNodeId) ||
+    state.nodeIndex.minorsOn(node).has(drbdMinor) ||
+    state.nodeIndex.portsOn(node).has(drbdPort)
+  if (isTaken || !isReplicated(volume)) return undefined
+  const blank = newReplica(state, { node, pool: '' }, drbdNodeId)
+  const client: Replica = { ...blank, role: 'Diskless', drbdMinor, drbdPort }
+  return withStatus(volume, { replicas: [...replicas, client] })
+}
+
+/** The VM with the addresses that its interfaces have now, where the network can assign them. */
+export function withFoundAddresses(state: StateView, vm: VmRecord, { ports }: FoundVm): VmRecord {
+  const changed = new Map<string, readonly string[]>()
+  for (const { ipAddresses, name, network } of vm.status.interfaces) {
+    const port = ports.find((one) => one.id === `${vm.meta.uid}-${name}` && one.network === network)
+    const added = port?.addresses.filter((address) => !ipAddresses.includes(address)) ?? []
+    if (port && added.length > 0 && added.every((address) => isFree(state, network, address)))
+      changed.set(name, port.addresses)
+  }
+  const update = <T extends { readonly name: string }>(nic: T): T =>
+    changed.has(nic.name) ? { ...nic, ipAddresses: changed.get(nic.name) } : nic
+  return {
+    ...vm,
+    spec: { ...vm.spec, interfaces: vm.spec.interfaces.map(update) },
+    status: { ...vm.status, interfaces: vm.status.interfaces.map(update) },
+  }
+}
+
+function isFree(state: StateView, network: string, address: string): boolean {
+  const ranges = state.table('network').get(network)!.spec.subnets.flatMap(assignableRanges)
+  const isAssignable = ranges.some((range) => overlaps(range, parseIpAddress(address)!))
+  return isAssignable && !state.plugged.of(network).addresses.has(address)
+}

@@ -1,0 +1,113 @@
+/** Reads a node's first report after a restore. Agents of 0.2.0 report only uids and states. */
+
+import type { DesiredItem, DesiredReplica, ObjectMeta, ObservedState } from '@keelson/shared/model'
+import { specField, type VmState, validFields } from '@keelson/shared/node-items'
+import type { ReadonlyTable, StateView } from '../../../state/index.ts'
+import { type AssignedResource, assignmentRecordId } from '../../common/assignment.ts'
+
+/** An interface of a VM, in a network that the restored records have. */
+export interface FoundPort {
+  readonly id: string
+  readonly network: string
+  readonly addresses: readonly string[]
+}
+
+/** A VM on a node. */
+export interface FoundVm {
+  readonly uid: string
+  /** Empty if it is not known. */
+  readonly name: string
+  /** Assigned: the node is to run it, which may be outdated. InTransit: it migrates or stops. */
+  readonly claim: 'Running' | 'Assigned' | 'InTransit'
+  readonly starts: number
+  readonly ports: readonly FoundPort[]
+  /** The node's diskless replicas of the VM's volumes. */
+  readonly clients: readonly DesiredReplica[]
+}
+
+/** What a node has, compared with the records. */
+export interface FoundOnNode {
+  readonly vms: readonly FoundVm[]
+  /** VMs that the node was given and no longer has. */
+  readonly missing: readonly string[]
+  /** Networks and routers that have a record. */
+  readonly networkItems: readonly (AssignedResource & { readonly uid: string })[]
+  /** Segments of the networks that have none. */
+  readonly segments: readonly number[]
+}
+
+const CLAIMS: Readonly<Partial<Record<VmState, FoundVm['claim']>>> = {
+  Running: 'Running',
+  Arriving: 'InTransit',
+  Migrating: 'InTransit',
+  Stopping: 'InTransit',
+}
+
+/** Compares a full report with the records. */
+export function findOnNode(state: StateView, node: string, observed: ObservedState): FoundOnNode {
+  const stored = observed.stored?.items ?? []
+  const reported = (observed.items ?? []).filter(({ phase }) => phase !== 'Absent')
+  const uidsOf = (kind: string) =>
+    new Set([...stored, ...reported].flatMap((item) => (item.kind === kind ? item.uid : [])))
+  const networks = namesByUid(state.table('network'), uidsOf('network'))
+  const routers = namesByUid(state.table('router'), uidsOf('router'))
+  const uids = uidsOf('machine')
+  const names = namesByUid(state.virtualMachines, uids, state.nodeIndex.vmsOn(node))
+  const ports = stored.flatMap((item) => portOf(item, networks))
+  const vms = [...uids].map((uid): FoundVm => {
+    const spec = validFields('machine', 'summary', stored.find((item) => item.uid === uid)?.spec)
+    const status = validFields(
+      'machine',
+      'status',
+      reported.find((item) => item.uid === uid)?.status,
+    )
+    return {
+      uid,
+      name: names.get(uid) ?? spec.name ?? '',
+      claim: (status.state && CLAIMS[status.state]) ?? 'Assigned',
+      starts: spec.starts ?? 0,
+      ports: ports.filter(({ id }) => id.startsWith(`${uid}-`)),
+      clients:
+        observed.stored?.replicas.filter(({ volume }) => spec.volumes?.includes(volume)) ?? [],
+    }
+  })
+  return {
+    vms,
+    missing: [...state.nodeIndex.vmsOn(node)].filter((name) => {
+      const given = state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name }))
+      return given !== undefined && !uids.has(given.uid)
+    }),
+    networkItems: [
+      ...[...networks].map(([uid, name]) => ({ kind: 'network' as const, name, uid })),
+      ...[...routers].map(([uid, name]) => ({ kind: 'router' as const, name, uid })),
+    ],
+    segments: stored
+      .filter(({ kind, uid }) => kind === 'network' && !networks.has(uid))
+      .flatMap(({ spec }) => specField('network', spec, 'key') ?? []),
+  }
+}
+
+function portOf(
+  { kind, spec, uid }: DesiredItem,
+  networks: ReadonlyMap<string, string>,
+): FoundPort[] {
+  const { addresses = [], network: networkUid = '' } = validFields('port', 'spec', spec)
+  const network = networks.get(networkUid)
+  return kind === 'port' && network !== undefined ? [{ id: uid, network, addresses }] : []
+}
+
+/** Looks at the `likely` records first, and scans the table only for the rest. */
+function namesByUid(
+  table: ReadonlyTable<{ readonly meta: ObjectMeta }>,
+  uids: ReadonlySet<string>,
+  likely: Iterable<string> = [],
+): ReadonlyMap<string, string> {
+  const names = new Map<string, string>()
+  for (const candidates of [likely, table.sortedIds()])
+    for (const name of candidates) {
+      if (names.size === uids.size) return names
+      const { uid } = table.get(name)!.meta
+      if (uids.has(uid)) names.set(uid, name)
+    }
+  return names
+}

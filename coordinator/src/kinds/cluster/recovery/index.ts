@@ -1,0 +1,42 @@
+/**
+ * Recovery after a restore from a backup, when VMs may have moved. Every node and VM is marked; a
+ * node reports what it has before it gets a desired state; a VM is recorded where it is found, and
+ * is not started while it could be on a node that has not reported.
+ */
+import type { AssignedResource } from '../../common/assignment.ts'
+import { defineKind } from '../../kind.ts'
+import type { FoundVm } from './found.ts'
+import { decideBeginRecovery, decideEndNodeRecovery, decideRecoverNetworkItem } from './nodes.ts'
+import { decideDeleteUnmanagedVm } from './unmanaged.ts'
+import { decideMarkVmMissing, decideRecoverVm, decideReleaseVm } from './vms.ts'
+
+export { findOnNode } from './found.ts'
+export { markRestored } from './nodes.ts'
+
+export { withRecovery } from './on-nodes.ts'
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    readonly BeginRecovery: { readonly kind: 'node' | 'virtualMachine'; readonly name: string }
+    readonly RecoverVm: { readonly node: string; readonly found: FoundVm }
+    readonly MarkVmMissing: { readonly node: string; readonly name: string }
+    readonly RecoverNetworkItem: AssignedResource & { readonly node: string; readonly uid: string }
+    readonly EndNodeRecovery: { readonly node: string; readonly segments: readonly number[] }
+    /** Ends the hold on a VM once all nodes have reported. */
+    readonly ReleaseVm: { readonly name: string }
+    readonly DeleteUnmanagedVm: { readonly uid: string }
+  }
+}
+
+/** The decisions. */
+export const recovery = defineKind({
+  decisions: {
+    BeginRecovery: decideBeginRecovery,
+    RecoverVm: decideRecoverVm,
+    MarkVmMissing: decideMarkVmMissing,
+    RecoverNetworkItem: decideRecoverNetworkItem,
+    EndNodeRecovery: decideEndNodeRecovery,
+    ReleaseVm: decideReleaseVm,
+    DeleteUnmanagedVm: decideDeleteUnmanagedVm,
+  },
+})

@@ -1,0 +1,80 @@
+/** The beginning of a recovery, and its end for each node. */
+import {
+  createDraft,
+  type Draft,
+  type NodeRecord,
+  type StateView,
+  type VmRecord,
+} from '../../../state/index.ts'
+import { type AssignmentRecord, assignmentRecordId } from '../../common/assignment.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findNode } from '../../common/lookup.ts'
+import { LIBVIRT } from '../../vms/vm/libvirt.ts'
+
+/** A record as a restore leaves it; the same object if recovery does not concern it. */
+export function markRestored(kind: 'node' | 'virtualMachine', record: object): object {
+  return kind === 'node' ? markNode(record as NodeRecord) : markVm(record as VmRecord)
+}
+
+function markNode(node: NodeRecord): NodeRecord {
+  // A node that was confirmed off may have come back since.
+  const { confirmedOff: _, ...status } = node.status
+  // Agents that support VMs have "machine-move" even while libvirt does not answer.
+  const mayRunVms = status.capabilities.some((one) => one === 'machine' || one === 'machine-move')
+  return mayRunVms ? { ...node, status, awaitsReport: true } : node
+}
+
+function markVm(vm: VmRecord): VmRecord {
+  const isKubeVirt = vm.status.engine ? vm.status.engine.name !== LIBVIRT : vm.meta.kubernetes
+  return isKubeVirt || vm.recovery ? vm : { ...vm, recovery: 'Unconfirmed' }
+}
+
+/** Marks one record of a store that was rolled back without `keelson-coordinator restore`. */
+export function decideBeginRecovery(
+  state: StateView,
+  { kind, name, stamp }: CommandOf<'BeginRecovery'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const record = draft.get(kind, name)
+  const marked = record && markRestored(kind, record)
+  if (marked !== record) draft.put(kind, name, marked as never)
+  return draft.decision({ name })
+}
+
+/** Records that a node has an item. The assignment controller then updates or removes it. */
+export function recordOnNode(
+  draft: Draft,
+  item: Pick<AssignmentRecord, 'kind' | 'name' | 'node' | 'uid' | 'isLeaving'>,
+): void {
+  draft.put('hostItem', assignmentRecordId(item.node, item), {
+    ...item,
+    told: '',
+    phase: 'Pending',
+    message: '',
+  })
+  draft.touchNode(item.node)
+}
+
+/** Records a network or router that a node got after the backup. */
+export function decideRecoverNetworkItem(
+  state: StateView,
+  { kind, name, node, stamp, uid }: CommandOf<'RecoverNetworkItem'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  if (!draft.get('hostItem', assignmentRecordId(node, { kind, name })))
+    recordOnNode(draft, { kind, name, node, uid, isLeaving: false })
+  return draft.decision({ name })
+}
+
+/** Everything that the node has reported is recorded. */
+export function decideEndNodeRecovery(
+  state: StateView,
+  { node: name, segments, stamp }: CommandOf<'EndNodeRecovery'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const { awaitsReport: _, ...node }: NodeRecord = findNode(state, name)
+  const unmanagedSegments = [...new Set(segments.concat(node.unmanagedSegments ?? []))]
+  draft.put('node', name, { ...node, ...(segments.length > 0 && { unmanagedSegments }) })
+  draft.touchNode(name)
+  return draft.decision({ name })
+}

@@ -1,0 +1,38 @@
+/** After a restore, keeps nodes from starting VMs that may be running elsewhere. */
+import type { ItemSpec, MigrationOrder } from '@keelson/shared/node-items'
+import type { Command } from '../../common/command.ts'
+import type { TrackedOnNodes } from '../../common/on-nodes.ts'
+import type { Kind } from '../../kind.ts'
+import { onNodes as vms } from '../../vms/vm/on-nodes.ts'
+import { removeUnmanaged } from './unmanaged.ts'
+import { recoverVm } from './vms.ts'
+
+/** An agent keeps such a VM running if it does, and does not start it. */
+const HOLD: MigrationOrder = { role: 'Waits', peer: { node: 'another node' } }
+
+const onNodes: TrackedOnNodes<'machine'> = {
+  ...vms,
+  desired(state, name, node) {
+    const desired = vms.desired(state, name, node)
+    if (!desired || !state.table('virtualMachine').get(name)?.recovery) return desired
+    // The order of a migration stays: it never starts a guest either.
+    const { move = HOLD, ...rest } = desired.spec
+    const spec: ItemSpec<'machine'> = { move, ...rest }
+    return { uid: desired.uid, spec }
+  },
+  observed(draft, assignment, report) {
+    const { name, node, uid } = assignment
+    if (report.status.state === 'Running' && draft.get('virtualMachine', name)?.recovery)
+      recoverVm(draft, node, { uid, name, claim: 'Running', starts: 0, ports: [], clients: [] })
+    vms.observed(draft, assignment, report)
+  },
+  removed(draft, assignment) {
+    removeUnmanaged(draft, assignment.node, assignment.uid)
+    vms.removed?.(draft, assignment)
+  },
+}
+
+/** Extends the VM kind, which cannot import this module because recovery builds on it. */
+export function withRecovery<T extends Command['type']>(virtualMachine: Kind<T>): Kind<T> {
+  return { ...virtualMachine, onNodes }
+}

@@ -1,0 +1,40 @@
+/** Defines a cluster setting, and stores its value unless the setting has its own storage. */
+import type { Draft, StateView } from '../../../state/index.ts'
+import type { SettingValue, ValueType } from './value-types.ts'
+
+interface Declaration<T extends SettingValue> {
+  /** "area.name". It is part of the API and of the stored data. */
+  readonly name: string
+  readonly description: string
+  readonly type: ValueType<T>
+  readonly default: NoInfer<T>
+}
+
+/** Reads and writes the value of a setting. */
+export interface SettingStorage<T extends SettingValue> {
+  read(state: StateView): T
+  /** Called only with a changed value. Records an event, or throws to refuse the value. */
+  write(draft: Draft, value: T): void
+}
+
+/** A cluster setting. */
+export type SettingDefinition<T extends SettingValue = SettingValue> = Declaration<T> &
+  SettingStorage<T>
+
+/** By default, a value is stored in the cluster record while it differs from the default. */
+export function defineSetting<T extends SettingValue>(
+  declaration: Declaration<T> & Partial<SettingStorage<NoInfer<T>>>,
+): SettingDefinition<T> {
+  const { default: defaultValue, name, type } = declaration
+  return {
+    read: (state) => (state.cluster.get('info')?.settings?.[name] as T | undefined) ?? defaultValue,
+    write(draft, value) {
+      const { settings: stored, ...info } = draft.get('cluster', 'info')!
+      const settings = { ...stored, [name]: value }
+      if (value === defaultValue) delete settings[name]
+      draft.put('cluster', 'info', Object.keys(settings).length > 0 ? { ...info, settings } : info)
+      draft.event('Normal', 'SettingsChanged', 'cluster/info', `${name} ${type.format(value)}`)
+    },
+    ...declaration,
+  }
+}

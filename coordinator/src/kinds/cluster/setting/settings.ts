@@ -1,0 +1,84 @@
+/**
+ * All cluster settings. The API, the CLI, manifests and the web console are driven by this list,
+ * so a new setting needs only an entry here.
+ */
+
+import {
+  isTransitEncryptionOn,
+  setTransitEncryption,
+} from '../../networks/transit-encryption/rollout.ts'
+import { replicationField } from '../../storage/replication/settings.ts'
+import { defaultCpuModel, HOST_MODEL, setDefaultCpuModel } from '../../vms/vm/cpu-model.ts'
+import { setVmEngine } from '../../vms/vm/engine-setting.ts'
+import { defineSetting } from './define.ts'
+import { duration, identifier, ON_OFF, oneOf, wholeNumber } from './value-types.ts'
+
+/** Read a value with, for example, `SETTINGS.nodeOfflineAfterMs.read(state)`. */
+export const SETTINGS = {
+  transitEncryption: defineSetting({
+    name: 'network.transit-encryption',
+    description: 'Send DRBD and overlay traffic through WireGuard',
+    type: ON_OFF,
+    default: false,
+    read: isTransitEncryptionOn,
+    write: setTransitEncryption,
+  }),
+  nodeOfflineAfterMs: defineSetting({
+    name: 'node.offline-after',
+    description: 'Time without a heartbeat before a node is Offline',
+    type: duration('7s', '10m'),
+    default: 7_000,
+  }),
+  evacuateFailingDisks: defineSetting({
+    name: 'replication.evacuate-failing-disks',
+    description: 'Move replicas off pools on failing disks',
+    type: ON_OFF,
+    ...replicationField('evacuateFailingDisks'),
+  }),
+  heal: defineSetting({
+    name: 'replication.heal',
+    description: 'Replace lost replicas automatically',
+    type: ON_OFF,
+    ...replicationField('heal'),
+  }),
+  healAfterMs: defineSetting({
+    name: 'replication.heal-after',
+    description: 'Time a node is Offline before its replicas are replaced',
+    type: duration('1m'),
+    ...replicationField('healAfterMs'),
+  }),
+  healMaximumOfflinePercent: defineSetting({
+    name: 'replication.heal-maximum-offline',
+    description: 'Percentage of offline nodes above which replacement pauses',
+    type: wholeNumber(0, 100),
+    ...replicationField('healMaximumOfflinePercent'),
+  }),
+  resyncPaused: defineSetting({
+    name: 'replication.pause-resyncs',
+    description: 'Pause all resyncs',
+    type: ON_OFF,
+    ...replicationField('resyncPaused'),
+  }),
+  resyncsPerNode: defineSetting({
+    name: 'replication.resyncs-per-node',
+    description: 'Maximum concurrent resyncs per node',
+    type: wholeNumber(1, 64),
+    ...replicationField('resyncsPerNode'),
+  }),
+  vmCpuModel: defineSetting({
+    name: 'vm.cpu-model',
+    description: 'CPU model of new VMs that name none',
+    type: identifier('baseline, host-model, host-passthrough or a model name'),
+    default: HOST_MODEL,
+    read: defaultCpuModel,
+    write: setDefaultCpuModel,
+  }),
+  vmEngine: defineSetting({
+    name: 'vm.engine',
+    description: 'Engine that runs new VMs',
+    type: oneOf('auto', 'libvirt', 'KubeVirt'),
+    default: 'auto',
+    read: (state) => state.cluster.get('info')?.vmEngine ?? 'auto',
+    write: setVmEngine,
+  }),
+} as const

@@ -1,0 +1,119 @@
+/**
+ * Grants part of a tenant's quota to its Kubernetes namespace, where a ResourceQuota enforces it.
+ * The amount is deducted before the ResourceQuota is written, and is returned only once a lower
+ * ResourceQuota is in force.
+ */
+import type { KubernetesGrant, Tenant } from '@keelson/shared/model'
+import {
+  type Amounts,
+  amountsOf,
+  createDraft,
+  resourcesOf,
+  type StateView,
+  unusedGrantOf,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { describeDifferences } from '../../common/lookup.ts'
+import { limitedQuotaKeys, nearestQuota, tenantsSharingQuota, unusedGrantsUnder } from './quota.ts'
+import { findTenant } from './tenant.ts'
+
+/** What a ResourceQuota cannot hold back: the coordinator itself is asked for these. */
+const OWN_KEYS: ReadonlySet<string> = new Set([
+  'snapshotBytes',
+  'virtualMachines',
+  'volumes',
+  'snapshots',
+  'networks',
+  'outsideAddresses',
+])
+
+/** What the spec of a namespace's ResourceQuota may say, and what stays granted. */
+interface Granting {
+  readonly limits: Amounts
+  readonly granted: Amounts
+}
+
+/** Takes what a namespace may use out of the quota of its tenant. */
+export function decideGrantQuota(state: StateView, command: CommandOf<'GrantQuota'>): Decision {
+  const { enforced, stamp, used } = command
+  const tenant = findTenant(state, command.tenant)
+  const draft = createDraft(state, stamp)
+  const { granted, limits } = grant(state, tenant, amountsOf(enforced), amountsOf(used), stamp.now)
+  const kubernetesGrant: KubernetesGrant = { granted: resourcesOf(granted), used }
+  const before = tenant.status.kubernetesGrant
+  if (!before || describeDifferences(before, kubernetesGrant).length > 0)
+    draft.put('tenant', command.tenant, {
+      ...tenant,
+      status: { ...tenant.status, kubernetesGrant },
+    })
+  return draft.decision({ name: command.tenant, limits: resourcesOf(limits) })
+}
+
+function grant(
+  state: StateView,
+  { meta: { name } }: Tenant,
+  enforced: Amounts,
+  used: Amounts,
+  now: number,
+): Granting {
+  const limits = new Map<string, number>()
+  const granted = new Map<string, number>()
+  const standing = state.tenancy.standing(name)
+  for (const key of limitedQuotaKeys(state, name)) {
+    if (OWN_KEYS.has(key)) continue
+    const bound = nearestQuota(state, name, key)!
+    const drawn = standing.drawn.get(key) ?? 0
+    const needed = Math.max(used.get(key) ?? 0, drawn)
+    const had = Math.max(standing.granted.get(key) ?? 0, drawn)
+    const left = bound.left + had - needed
+    const share = shareOf(state, { key, left, now, owner: bound.tenant, tenant: name })
+    const limit = needed + Math.max(0, Math.min(left, share))
+    limits.set(key, limit)
+    // Without a bound in force the namespace uses what it likes, and that is known.
+    granted.set(key, Math.max(limit, enforced.get(key) ?? 0))
+  }
+  return { granted, limits }
+}
+
+/** A quota that a namespace shares with others. */
+interface Sharing {
+  readonly tenant: string
+  readonly key: string
+  /** Whose quota. */
+  readonly owner: string
+  /** What is left of it beside what the namespace uses. */
+  readonly left: number
+  readonly now: number
+}
+
+/**
+ * A namespace's allowance beyond its usage. Namespaces that share a quota get equal parts of the
+ * unused amount, minus the amount held back for waiting requests.
+ */
+function shareOf(state: StateView, { key, left, now, owner, tenant }: Sharing): number {
+  const others =
+    unusedGrantsUnder(state, owner, key) - unusedGrantOf(state.tenancy.standing(tenant), key)
+  const idle = left + others - heldBack(state, owner, key, now)
+  const sharers = tenantsSharingQuota(state, owner, key).filter(
+    (name) => name === tenant || state.table('tenant').get(name)?.status.kubernetesGrant,
+  )
+  return Math.floor(idle / sharers.length)
+}
+
+function heldBack(state: StateView, owner: string, key: string, now: number): number {
+  const held = state.table('tenant').get(owner)?.status.heldBack
+  return held && held.until > now ? (amountsOf(held.amounts).get(key) ?? 0) : 0
+}
+
+/** Makes namespaces return quota that a request is waiting for. */
+export function decideHoldBack(state: StateView, command: CommandOf<'HoldBackQuota'>): Decision {
+  const { amount, forMs, key, stamp } = command
+  const tenant = findTenant(state, command.tenant)
+  const draft = createDraft(state, stamp)
+  const before = tenant.status.heldBack
+  const known = before && before.until > stamp.now ? amountsOf(before.amounts) : new Map()
+  const amounts = resourcesOf(new Map([...known, [key, (known.get(key) ?? 0) + amount]]))
+  const heldBack = { amounts, until: stamp.now + forMs }
+  draft.put('tenant', command.tenant, { ...tenant, status: { ...tenant.status, heldBack } })
+  return draft.decision({ name: command.tenant })
+}

@@ -1,0 +1,181 @@
+/** Creates, updates and deletes tenants. */
+import {
+  checkLabels,
+  parentTenant,
+  ROOT_TENANT,
+  sameData,
+  type Tenant,
+  type TenantSpec,
+  tenantAncestry,
+} from '@keelson/shared/model'
+import {
+  type Amounts,
+  allowedClasses,
+  amountsOf,
+  createDraft,
+  type Draft,
+  type StateView,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
+import {
+  checkVersion,
+  describeDifferences,
+  newMeta,
+  refuseConflictingSpec,
+  requireFound,
+} from '../../common/lookup.ts'
+import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
+import { NO_AMOUNTS, withoutUsageTotals } from './present.ts'
+import { formatQuotaAmount, quotaKeyLabel, refuseOverQuota } from './quota.ts'
+
+/** The tenant of that name; the root exists from the start. */
+export function findTenant(state: StateView, name: string): Tenant {
+  return requireFound(state.table('tenant').get(name), 'tenant', name)
+}
+
+/** Creates a tenant below one that exists. */
+export function decideCreateTenant(state: StateView, command: CommandOf<'CreateTenant'>): Decision {
+  const { kubernetes, labels, name, spec, stamp } = command
+  const draft = createDraft(state, stamp)
+  const existing = state.table('tenant').get(name)
+  if (existing) {
+    const changed = describeDifferences<object>(existing.spec, {
+      isolationLevel: undefined,
+      maxPriority: undefined,
+      interfaceLimitBitsPerSecond: undefined,
+      ...spec,
+    })
+    if (changed.length > 0) refuseConflictingSpec('tenant', name, changed)
+    if (kubernetes && kubernetes.uid !== existing.meta.kubernetes?.uid)
+      refuseConflictingSpec('tenant', name, ['it does not belong to this Kubernetes object'])
+    return draft.decision({ name })
+  }
+  findTenant(state, spec.parent)
+  checkQuota(state, name, new Map(), amountsOf(spec.quota))
+  checkClasses(state, spec)
+  const meta = { ...newMeta(name, labels, stamp), ...(kubernetes && { kubernetes }) }
+  put(draft, { meta, spec, status: withoutUsageTotals() })
+  draft.event('Normal', 'TenantCreated', `tenant/${name}`, `below ${spec.parent}`)
+  return draft.decision({ name })
+}
+
+function put(draft: Draft, tenant: Tenant): void {
+  draft.put('tenant', tenant.meta.name, tenant)
+}
+
+/** Rejects a quota that does not fit in the ancestors' quotas. */
+function checkQuota(state: StateView, name: string, before: Amounts, after: Amounts): void {
+  const parent = parentTenant(name)
+  if (parent === '') return
+  for (const [key, quota] of after) {
+    const load = state.tenancy.load(name, key)
+    const more = Math.max(quota, load) - Math.max(before.get(key) ?? 0, load)
+    if (more > 0) refuseOverQuota(state, parent, key, more)
+  }
+}
+
+/** Classes have to exist, and be among those of the parent. */
+function checkClasses(state: StateView, { allowedStorageClasses, parent }: TenantSpec): void {
+  for (const name of allowedStorageClasses) requireFound(state.classes.get(name), 'class', name)
+  if (parent === '') return
+  const allowed = allowedClasses(state, parent)
+  const odd = allowed && allowedStorageClasses.find((name) => !allowed.has(name))
+  if (odd !== undefined)
+    refusePrecondition(`tenant "${parent}" and its descendants may not use class "${odd}"`)
+}
+
+/** Changes labels and spec. A quota may go below the use: that stops only what is new. */
+export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateTenant'>): Decision {
+  const { kubernetes, name, removeLabels, setLabels, stamp } = command
+  const before = findTenant(state, name)
+  // A caller that names the Kubernetes object takes over the tenant, as the Kubernetes layer does.
+  if (command.spec && !kubernetes) refuseKubernetesOwned('tenant', before.meta, stamp, 'edit')
+  checkVersion('tenant', name, before.meta, command.expectedResourceVersion)
+  const labels: Record<string, string> = { ...before.meta.labels, ...setLabels }
+  for (const key of removeLabels) delete labels[key]
+  checkLabels(labels)
+  const spec = command.spec ?? before.spec
+  const [had, has] = [before.spec, spec].map(({ quota }) => amountsOf(quota))
+  checkQuota(state, name, had!, has!)
+  checkClasses(state, spec)
+  const draft = createDraft(state, stamp)
+  const isChanged = !sameData(before.spec, spec)
+  const generation = before.meta.generation + (isChanged ? 1 : 0)
+  const meta = { ...before.meta, labels, generation, ...(kubernetes && { kubernetes }) }
+  if (!isChanged && describeDifferences(before.meta, meta).length === 0)
+    return draft.decision({ name })
+  put(draft, { ...before, meta, spec })
+  const below = [...has!].flatMap(([key, quota]) => {
+    const over = state.tenancy.load(name, key) - quota
+    return over > 0
+      ? `usage of ${quotaKeyLabel(key)} exceeds the quota by ${formatQuotaAmount(key, over)}`
+      : []
+  })
+  const message =
+    below.length > 0 ? `${below.join(', ')}: existing resources are kept, new ones are blocked` : ''
+  const type = below.length > 0 ? 'Warning' : 'Normal'
+  draft.event(type, 'TenantUpdated', `tenant/${name}`, message || `generation ${generation}`)
+  return draft.decision({ name })
+}
+
+const MOST_NAMED = 3
+
+/** Deletes a tenant, unless it has children or `owned` lists any of its objects. */
+export function decideDeleteTenant(
+  state: StateView,
+  command: CommandOf<'DeleteTenant'>,
+  owned: readonly string[],
+): Decision {
+  const { force, name, stamp } = command
+  if (name === ROOT_TENANT) refusePrecondition('the root tenant cannot be deleted')
+  const { meta } = findTenant(state, name)
+  const help = `if the Kubernetes cluster no longer exists: keelson tenant delete ${name} --force`
+  if (!force) refuseKubernetesOwned('tenant', meta, stamp, 'delete', help)
+  const children = [...state.tenancy.childrenOf(name)]
+  if (children.length > 0)
+    refuseOccupied(`tenant "${name}" has children: ${listed(children)}`, 'delete those first')
+  if (owned.length > 0)
+    refuseOccupied(`tenant "${name}" owns ${listed(owned)}`, 'delete those first')
+  const draft = createDraft(state, stamp)
+  draft.remove('tenant', name)
+  draft.event('Normal', 'TenantDeleted', `tenant/${name}`, 'deleted')
+  return draft.decision({ name })
+}
+
+function listed(names: readonly string[]): string {
+  const more = names.length - MOST_NAMED
+  return `${names.slice(0, MOST_NAMED).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+}
+
+/** Tenants without a record: the root, resource owners and their ancestors, ancestors first. */
+export function missingTenants(state: StateView): readonly string[] {
+  const missing = new Set<string>()
+  const table = state.table('tenant')
+  for (const name of [ROOT_TENANT, ...state.tenancy.names()])
+    for (const one of tenantAncestry(name)) if (!table.has(one)) missing.add(one)
+  const depth = (name: string) => tenantAncestry(name).length
+  return [...missing].sort((a, b) => depth(a) - depth(b) || (a < b ? -1 : 1))
+}
+
+/** Makes tenants that have a name only, without a quota. */
+export function decideMakeTenants(state: StateView, command: CommandOf<'MakeTenants'>): Decision {
+  const draft = createDraft(state, command.stamp)
+  for (const { name, uid } of command.tenants) {
+    if (state.table('tenant').has(name)) continue
+    const spec: TenantSpec = {
+      parent: parentTenant(name),
+      quota: NO_AMOUNTS,
+      nodeSelector: '',
+      allowedStorageClasses: [],
+    }
+    put(draft, {
+      meta: newMeta(name, {}, { ...command.stamp, uid }),
+      spec,
+      status: withoutUsageTotals(),
+    })
+    const why = name === ROOT_TENANT ? 'the first' : 'for existing resources that name it'
+    draft.event('Normal', 'TenantCreated', `tenant/${name}`, why)
+  }
+  return draft.decision({ name: '' })
+}

@@ -1,0 +1,191 @@
+/**
+ * What tenants used over time, for billing: amounts times hours, added up by day. Usage
+ * is counted periodically and just before it changes, so it is constant between two counts.
+ */
+import { ROOT_TENANT, sameData, type TenantUsage } from '@keelson/shared/model'
+import {
+  type Amounts,
+  createDraft,
+  type Draft,
+  MAXIMUM_WRITES,
+  quotaUsageOf,
+  type RecordUsage,
+  type StateView,
+  splitKey,
+  usedBy,
+  type Write,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
+
+/** One month of a tenant. */
+export interface MonthlyUsage {
+  /** Everything up to here is counted. */
+  readonly countedUntil: number
+  /** Whether it may have used anything since then. */
+  readonly isUsing: boolean
+  /** Amounts times milliseconds by day, such as "2026-12-24", and by sort. */
+  readonly days: Readonly<Record<string, Readonly<Record<string, number>>>>
+}
+
+const DAY_MS = 24 * 3_600_000
+const HOUR_MS = 3_600_000
+/** Changes within this time share one count, so that a burst of requests writes little. */
+const RESOLUTION_MS = 1_000
+const GIB = 2 ** 30
+
+/** "2026-12-24". */
+export function dayOf(time: number): string {
+  return new Date(time).toISOString().slice(0, 10)
+}
+
+/** Key of the month that a day is in. */
+export function usageId(tenant: string, day: string): string {
+  return `${tenant}/${day.slice(0, 7)}`
+}
+
+/** Counts what tenants use, from the last time on until now. */
+export function decideRecordUsage(
+  state: StateView,
+  { stamp, tenants }: CommandOf<'RecordTenantUsage'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  for (const tenant of tenants) countUntilNow(draft, tenant, false)
+  return draft.decision({ name: '' })
+}
+
+/** Adds the counts of the tenants whose billed usage the decision changes. */
+export function withUsageCounted(state: StateView, stamp: Stamp, decision: Decision): Decision {
+  // Without the root tenant, a coordinator that cannot read usage records may still lead.
+  if (!state.table('tenant').has(ROOT_TENANT)) return decision
+  const tenants = new Set(decision.writes.flatMap((write) => billedTenant(state, write) ?? []))
+  if (tenants.size === 0) return decision
+  const draft = createDraft(state, stamp)
+  // A count that spans the end of a month takes two writes. The periodic count takes the rest.
+  const spare = Math.max(0, Math.floor((MAXIMUM_WRITES - decision.writes.length) / 2))
+  for (const tenant of [...tenants].slice(0, spare)) {
+    const newest = newestMonth(state, tenant)
+    if (!newest?.isUsing || stamp.now - newest.countedUntil >= RESOLUTION_MS)
+      countUntilNow(draft, tenant, true)
+  }
+  return { ...decision, writes: [...decision.writes, ...draft.decision(decision.outcome).writes] }
+}
+
+/** The tenant whose billed usage a write changes. */
+function billedTenant(state: StateView, write: Write): string | undefined {
+  const { id, kind, value } = write
+  if (kind === 'tenant') {
+    const used = state.table(kind).get(id)?.status.kubernetesGrant?.used
+    return sameData(used, value?.status.kubernetesGrant?.used) ? undefined : id
+  }
+  const before = quotaUsageOf({ kind, value: state.table(kind).get(id) } as Write)
+  const after = quotaUsageOf(write)
+  const billed = (use: RecordUsage | undefined) =>
+    use ? [...use.direct, ...use.drawn].filter(([key]) => isBilled(key)) : []
+  return sameData(billed(before), billed(after)) ? undefined : (after ?? before)?.tenant
+}
+
+function countUntilNow(draft: Draft, tenant: string, isChanging: boolean): void {
+  const { stamp, state } = draft
+  const newest = newestMonth(state, tenant)
+  const used = new Map([...usedBy(state.tenancy.standing(tenant))].filter(([key]) => isBilled(key)))
+  const isUsing = used.size > 0
+  let from = isUsing && newest?.isUsing ? Math.min(newest.countedUntil, stamp.now) : stamp.now
+  do {
+    const until = Math.min(stamp.now, (Math.floor(from / DAY_MS) + 1) * DAY_MS)
+    const day = dayOf(from)
+    const id = usageId(tenant, day)
+    const { days = {} } = draft.get('tenantUsage', id) ?? {}
+    draft.put('tenantUsage', id, {
+      countedUntil: until,
+      isUsing: isUsing || isChanging,
+      days: until > from ? { ...days, [day]: grown(days[day], used, until - from) } : days,
+    })
+    from = until
+  } while (from < stamp.now)
+}
+
+function newestMonth(state: StateView, tenant: string): MonthlyUsage | undefined {
+  const months = state.table('tenantUsage')
+  const newest = months.idsWithPrefix(`${tenant}/`).at(-1)
+  return newest === undefined ? undefined : months.get(newest)
+}
+
+/** Tenants whose use is to be counted: they use something, or did at the last look. */
+export function countedTenants(state: StateView): readonly string[] {
+  return state
+    .table('tenant')
+    .sortedIds()
+    .filter(
+      (name) =>
+        newestMonth(state, name)?.isUsing ||
+        [...usedBy(state.tenancy.standing(name)).keys()].some(isBilled),
+    )
+}
+
+function grown(
+  day: Readonly<Record<string, number>> = {},
+  used: Amounts,
+  forMs: number,
+): Readonly<Record<string, number>> {
+  const next: Record<string, number> = { ...day }
+  for (const [key, amount] of used) next[key] = (next[key] ?? 0) + amount * forMs
+  return next
+}
+
+const BILLED: ReadonlySet<string> = new Set([
+  'cpuMillis',
+  'memoryBytes',
+  'storageBytes',
+  'classStorageBytes',
+  'snapshotBytes',
+  'devices',
+])
+
+function isBilled(key: string): boolean {
+  return BILLED.has(splitKey(key)[0])
+}
+
+/** Rows of a tenant with all below it, or of all tenants, for the days from one to another. */
+export function* usageRows(
+  state: StateView,
+  { fromDay, isMeant, toDay }: UsageQuery,
+): Generator<TenantUsage> {
+  const months = state.table('tenantUsage')
+  for (const id of months.sortedIds()) {
+    const tenant = id.slice(0, id.lastIndexOf('/'))
+    if (!isMeant(tenant)) continue
+    for (const [day, sums] of Object.entries(months.get(id)!.days).sort())
+      if (day >= fromDay && day <= toDay) yield rowOf(tenant, day, sums)
+  }
+}
+
+/** Which rows are asked for. */
+export interface UsageQuery {
+  readonly fromDay: string
+  readonly toDay: string
+  isMeant(tenant: string): boolean
+}
+
+function rowOf(tenant: string, day: string, sums: Readonly<Record<string, number>>): TenantUsage {
+  const storageGibHours: Record<string, number> = {}
+  const deviceHours: Record<string, number> = {}
+  let classed = 0
+  for (const [key, sum] of Object.entries(sums)) {
+    const [group, name = ''] = splitKey(key)
+    if (group === 'devices') deviceHours[name] = sum / HOUR_MS
+    if (group !== 'classStorageBytes') continue
+    storageGibHours[name] = sum / GIB / HOUR_MS
+    classed += sum
+  }
+  const rest = (sums.storageBytes ?? 0) - classed
+  if (rest > 0) storageGibHours[''] = rest / GIB / HOUR_MS
+  return {
+    tenant,
+    day,
+    storageGibHours,
+    deviceHours,
+    cpuHours: (sums.cpuMillis ?? 0) / 1000 / HOUR_MS,
+    memoryGibHours: (sums.memoryBytes ?? 0) / GIB / HOUR_MS,
+    snapshotGibHours: (sums.snapshotBytes ?? 0) / GIB / HOUR_MS,
+  }
+}

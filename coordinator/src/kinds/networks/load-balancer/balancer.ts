@@ -1,0 +1,109 @@
+/** Load balancers are created, changed and deleted. */
+import { KeelsonError } from '@keelson/shared/errors'
+import { type LoadBalancerSpec, plural, sameData } from '@keelson/shared/model'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { allocateHealthCheckAddresses } from '../network/health-checks.ts'
+import { chooseAddress } from '../network/port-allocation.ts'
+import type { RouterRecord } from '../network/records.ts'
+import { externalSubnet } from '../network/routing.ts'
+import { parseCidrRange, parseIpAddress } from '../network/subnets.ts'
+
+/** Creates a load balancer, with an address of its own. */
+export function decideCreateBalancer(
+  state: StateView,
+  command: CommandOf<'CreateLoadBalancer'>,
+): Decision {
+  const { labels, name, spec, stamp, tenant = '' } = command
+  const draft = createDraft(state, stamp)
+  if (isRepeatedCreate('load-balancer', state.table('loadBalancer').get(name), spec, tenant))
+    return draft.decision({ name })
+  const router = routerFor(state, tenant, spec)
+  const place = placeOf(router, spec)
+  const meta = newMeta(name, labels, stamp, command)
+  const address = takeAddress(draft, place, spec.address)
+  if (!spec.unchecked) allocateHealthCheckAddresses(draft, spec.router, address)
+  draft.put('loadBalancer', name, { meta, spec, place, status: { address, machines: [] } })
+  const subject = `load-balancer/${name}`
+  draft.event('Normal', 'LoadBalancerCreated', subject, describe(address, spec))
+  return draft.decision({ name })
+}
+
+/** Replaces the spec; the address stays unless another one is named. */
+export function decideUpdateBalancer(
+  state: StateView,
+  command: CommandOf<'UpdateLoadBalancer'>,
+): Decision {
+  const { expectedResourceVersion, name, spec, stamp } = command
+  const before = requireFound(state.table('loadBalancer').get(name), 'load-balancer', name)
+  checkVersion('load-balancer', name, before.meta, expectedResourceVersion)
+  for (const field of ['router', 'network'] as const)
+    if (spec[field] !== before.spec[field])
+      refusePrecondition(
+        `load balancer "${name}": ${field} is immutable (currently ${before.spec[field] || 'unset'})`,
+      )
+  const draft = createDraft(state, stamp)
+  if (sameData(spec, before.spec)) return draft.decision({ name })
+  const isSame = spec.address === '' || spec.address === before.status.address
+  const address = isSame ? before.status.address : takeAddress(draft, before.place, spec.address)
+  if (!spec.unchecked) allocateHealthCheckAddresses(draft, spec.router, address)
+  const meta = { ...before.meta, generation: before.meta.generation + 1 }
+  draft.put('loadBalancer', name, { ...before, meta, spec, status: { address, machines: [] } })
+  const subject = `load-balancer/${name}`
+  draft.event('Normal', 'LoadBalancerUpdated', subject, describe(address, spec))
+  return draft.decision({ name })
+}
+
+/** Deletes a load balancer; its address is free. */
+export function decideDeleteBalancer(
+  state: StateView,
+  { name, stamp }: CommandOf<'DeleteLoadBalancer'>,
+): Decision {
+  const { status } = requireFound(state.table('loadBalancer').get(name), 'load-balancer', name)
+  const draft = createDraft(state, stamp)
+  draft.remove('loadBalancer', name)
+  const subject = `load-balancer/${name}`
+  draft.event('Normal', 'LoadBalancerDeleted', subject, `${status.address} is free`)
+  return draft.decision({ name })
+}
+
+function describe(address: string, { ports }: LoadBalancerSpec): string {
+  return `${address}, ${plural(ports.length, 'port')}`
+}
+
+function routerFor(state: StateView, tenant: string, { router }: LoadBalancerSpec): RouterRecord {
+  const known = state.table('router').get(router)
+  const isOwn = (known?.meta.tenant ?? '') === tenant
+  if (known && isOwn && known.meta.deletionRequestedAt === undefined) return known
+  throw new KeelsonError('NOT_FOUND', `router "${router}" does not exist`)
+}
+
+/** The network that the address is in. */
+function placeOf({ meta, spec }: RouterRecord, { network }: LoadBalancerSpec): string {
+  if (network !== '' && !spec.networks.includes(network))
+    return refusePrecondition(`network "${network}" is not attached to router "${meta.name}"`)
+  if (network === '' && !spec.exit)
+    return refusePrecondition(
+      `router "${meta.name}" has no external network; specify one of its networks for the virtual IP`,
+    )
+  return network || spec.exit!.network
+}
+
+function takeAddress(draft: Draft, place: string, wish: string): string {
+  const network = draft.get('network', place)!
+  const family = parseIpAddress(wish)?.family
+  const isOutside = network.spec.kind !== 'Geneve'
+  const subnet = isOutside
+    ? externalSubnet(network)
+    : network.spec.subnets.find(({ cidr }) => !family || parseCidrRange(cidr)!.family === family)
+  if (!subnet) return refusePrecondition(`network "${place}" has no subnet for the virtual IP`)
+  const taken = draft.state.plugged.of(place).addresses
+  const address = chooseAddress(network, subnet, taken, wish)
+  if (wish === '') {
+    const addresses = { ...network.last.addresses, [subnet.cidr]: address }
+    draft.put('network', place, { ...network, last: { ...network.last, addresses } })
+  }
+  return address
+}

@@ -1,0 +1,15 @@
+/** Tenancy rules for load balancers. */
+import { ref, type Tenancy } from '../../common/tenancy.ts'
+
+/** Tenant access to load balancers. A selector matches only VMs of the same owner. */
+export const tenancy: Tenancy = {
+  fields: {
+    LoadBalancerSpec: {
+      router: ref('own', 'router'),
+      network: ref('own', 'network'),
+      address: 'plain',
+      machineSelector: 'plain',
+    },
+    LoadBalancerMachine: { name: ref('see', 'virtualMachine') },
+  },
+}

@@ -1,0 +1,88 @@
+/** What routers and VMs need from their networks. Checked when either changes. */
+import type { NetworkSpec } from '@keelson/shared/model'
+import type { Draft, StateView } from '../../../state/index.ts'
+import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
+import { mayUseNetwork, type NetworkRecord, type RouterRecord } from './records.ts'
+import { externalSubnet } from './routing.ts'
+import { overlaps, parseCidrRange, parseIpAddress } from './subnets.ts'
+
+/** A draft, or the stored records. */
+export type NetworkRecordSource = Pick<Draft, 'get'>
+
+/** The stored records, for the checks in this module. */
+export function storedRecords(state: StateView): NetworkRecordSource {
+  return { get: (kind, id) => state.table(kind).get(id) }
+}
+
+/** The gateway that a host with this address uses; empty if its subnet has none. */
+export function gatewayFor(spec: NetworkSpec | undefined, address: string): string {
+  const family = parseIpAddress(address)?.family
+  return spec?.subnets.find(({ cidr }) => parseCidrRange(cidr)?.family === family)?.gateway ?? ''
+}
+
+/** FAILED_PRECONDITION if a router cannot route between its networks. */
+export function checkRouterNetworks(
+  { get }: NetworkRecordSource,
+  { meta, spec }: RouterRecord,
+): void {
+  if (meta.deletionRequestedAt !== undefined) return
+  const external = spec.exit && get('network', spec.exit.network)
+  if (external && !externalSubnet(external))
+    refuseOccupied(
+      `router "${meta.name}" needs an IPv4 gateway in its external network "${external.meta.name}"`,
+      'give the network a gateway, or disconnect the router from it first',
+    )
+  const subnets = spec.networks.concat(spec.exit?.network ?? []).flatMap((name) => {
+    const own = get('network', name)?.spec.subnets ?? []
+    return own.map(({ cidr }) => ({ cidr, name, range: parseCidrRange(cidr)! }))
+  })
+  for (const [index, one] of subnets.entries())
+    for (const other of subnets.slice(index + 1))
+      if (overlaps(one.range, other.range))
+        refusePrecondition(`${one.cidr} of "${one.name}" overlaps ${other.cidr} of "${other.name}"`)
+}
+
+/** FAILED_PRECONDITION if a floating IP, or that of the VM `only`, has nothing to forward to. */
+export function checkFloatingIps(
+  { get }: NetworkRecordSource,
+  router: RouterRecord,
+  only?: string,
+): void {
+  for (const { address, virtualMachine } of router.status.floatingAddresses) {
+    if (only !== undefined && virtualMachine !== only) continue
+    const nic = get('virtualMachine', virtualMachine)?.status.interfaces.find(
+      ({ ipAddresses, network }) =>
+        router.spec.networks.includes(network) && ipAddresses.some((one) => !one.includes(':')),
+    )
+    if (!nic || gatewayFor(get('network', nic.network)?.spec, address) === '')
+      refuseOccupied(
+        `floating IP ${address} of router "${router.meta.name}" needs VM "${virtualMachine}" in one of the router's IPv4 subnets with a gateway`,
+        'remove the floating IP from the router first',
+      )
+  }
+}
+
+/** FAILED_PRECONDITION if the network, as the draft has it, no longer serves its users. */
+export function checkDependents(draft: Draft, before: NetworkRecord): void {
+  const { state } = draft
+  const { name } = before.meta
+  const network = draft.get('network', name)!
+  const tenants = new Set([...state.plugged.of(name).ports.values()].map(({ tenant }) => tenant))
+  for (const router of state.table('router').values()) {
+    const { meta, spec } = router
+    const isInternal = spec.networks.includes(name)
+    const isUser = isInternal || spec.exit?.network === name
+    if (!isUser || meta.deletionRequestedAt !== undefined) continue
+    tenants.add(meta.tenant ?? '')
+    checkRouterNetworks(draft, router)
+    if (isInternal) checkFloatingIps(draft, router)
+  }
+  const excluded = [...tenants].find(
+    (one) => mayUseNetwork(one, before) && !mayUseNetwork(one, network),
+  )
+  if (excluded !== undefined)
+    refuseOccupied(
+      `network "${name}" must stay shared while tenant "${excluded}" uses it`,
+      "disconnect the tenant's VMs and routers first",
+    )
+}

@@ -1,0 +1,81 @@
+/** Adds the derived status to a network: its nodes and address usage. */
+import type { Condition, NetworkNode, NetworkSpec, SubnetUsage } from '@keelson/shared/model'
+import { bridgeTo, reachingNodes } from '../../../placement/index.ts'
+import type { NetworkAllocations, StateView } from '../../../state/index.ts'
+import { assignmentRecordId } from '../../common/assignment.ts'
+import { INTEGRATION_BRIDGE, type NetworkRecord } from './records.ts'
+import { nodesNeeding } from './routing.ts'
+import {
+  assignableRanges,
+  countAddresses,
+  overlaps,
+  parseCidrRange,
+  parseIpAddress,
+} from './subnets.ts'
+
+/** The network with its nodes and how much of it is used. */
+export function presentNetwork(state: StateView, network: NetworkRecord): NetworkRecord {
+  const { meta, spec, status } = network
+  const { ports } = state.plugged.of(meta.name)
+  const own = { kind: 'network', name: meta.name } as const
+  const nodes = nodesNeeding(state, own).map((node): NetworkNode => {
+    const said = state.table('hostItem').get(assignmentRecordId(node, own))
+    const isOnline = state.nodes.get(node)?.status.phase === 'Online'
+    const labels = state.nodes.get(node)?.meta.labels ?? {}
+    return {
+      node,
+      bridge: spec.kind === 'Geneve' ? INTEGRATION_BRIDGE : (bridgeTo(spec, labels) ?? ''),
+      ready: isOnline && said?.phase === 'Ready',
+      message: isOnline ? (said?.message ?? '') : 'the node is offline',
+    }
+  })
+  const ill = nodes.filter(({ ready }) => !ready)
+  const isNew = ill.length === nodes.length && ill.every(({ message }) => message === '')
+  const phase = ill.length === 0 ? 'Ready' : isNew ? 'Pending' : 'Degraded'
+  const ready: Condition = {
+    type: 'Ready',
+    status: phase === 'Ready' ? 'True' : 'False',
+    reason: phase === 'Ready' ? 'EveryHostHasIt' : 'HostsLackIt',
+    message: ill.map(({ message, node }) => `${node}: ${message || 'not yet'}`).join('; '),
+    lastTransitionAt: meta.createdAt,
+  }
+  return {
+    ...network,
+    status: {
+      ...status,
+      ...(meta.deletionRequestedAt === undefined && { phase, conditions: [ready] }),
+      nodes,
+      reachableNodeCount: reachingNodes(state, meta.name).length,
+      portCount: ports.size,
+      subnets: subnetUsage(state, network),
+    },
+  }
+}
+
+const counted = new WeakMap<NetworkAllocations, readonly [NetworkSpec, readonly SubnetUsage[]]>()
+
+/** How many addresses of each subnet are taken, counted once until one comes or goes. */
+export function subnetUsage(
+  state: StateView,
+  { meta, spec }: Pick<NetworkRecord, 'meta' | 'spec'>,
+): readonly SubnetUsage[] {
+  const plugged = state.plugged.of(meta.name)
+  const [of, known] = counted.get(plugged) ?? []
+  if (known && of === spec) return known
+  const usage = spec.subnets.map((subnet) => usageOf(subnet, plugged.addresses))
+  counted.set(plugged, [spec, usage])
+  return usage
+}
+
+function usageOf(
+  subnet: NetworkRecord['spec']['subnets'][number],
+  taken: ReadonlySet<string>,
+): SubnetUsage {
+  const whole = parseCidrRange(subnet.cidr)!
+  const total = countAddresses(assignableRanges(subnet))
+  return {
+    cidr: subnet.cidr,
+    totalAddresses: Math.min(Number(total), Number.MAX_SAFE_INTEGER),
+    usedAddresses: [...taken].filter((one) => overlaps(whole, parseIpAddress(one)!)).length,
+  }
+}

@@ -1,0 +1,15 @@
+/** Defines the API resource for networks. */
+import { networkCodec } from '@keelson/shared/codec'
+import { defineResource, selectByTenant } from '../../kind.ts'
+import { presentNetwork } from './present.ts'
+
+/** Networks in the API, each with its nodes and how much of it is used. */
+export const networks = defineResource({
+  message: 'Network',
+  kind: 'network',
+  noun: 'network',
+  codec: networkCodec,
+  selects: selectByTenant,
+  derived: ['status'],
+  present: (network, { state }) => presentNetwork(state, network),
+})

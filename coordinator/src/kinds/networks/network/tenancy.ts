@@ -1,0 +1,18 @@
+/** Tenancy rules for networks. */
+import { ref, type Tenancy } from '../../common/tenancy.ts'
+import { mayUseNetwork, type NetworkRecord } from './records.ts'
+
+/** Tenant access to networks. */
+export const tenancy: Tenancy = {
+  isSharedWith: (tenant, network: NetworkRecord) => mayUseNetwork(tenant, network),
+  methods: { ListNetworkPorts: 'read' },
+  fields: {
+    ListNetworkPortsRequest: { network: ref('own', 'network') },
+    TracePacketsRequest: { from: ref('see', 'virtualMachine'), to: ref('see', 'virtualMachine') },
+    NetworkSpec: { domain: 'plain' },
+    Subnet: { cidr: 'plain', gateway: 'plain', excludedRanges: 'plain' },
+    DhcpOptions: { dnsServers: 'plain', searchDomains: 'plain', ntpServers: 'plain' },
+    Route: { destination: 'plain', nextHop: 'plain' },
+    NetworkPort: { virtualMachine: ref('see', 'virtualMachine') },
+  },
+}

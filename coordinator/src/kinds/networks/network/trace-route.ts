@@ -1,0 +1,129 @@
+/** The switching, routing and NAT between the two ends of a trace. */
+import type { TraceStep } from '@keelson/shared/model'
+import type { Port, StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { gatewayFor } from './dependents.ts'
+import type { RouterRecord } from './records.ts'
+import { vmAddressIn } from './routing.ts'
+
+/** One end of a trace: the port of a VM, or only an address. */
+export interface TraceEndpoint {
+  /** Empty for an address outside all networks that the source can reach. */
+  readonly network: string
+  readonly address: string
+  readonly port?: Port
+}
+
+function routerOf(state: StateView, network: string): RouterRecord | undefined {
+  return state.table('router').get(state.plugged.of(network).router)
+}
+
+/** The external network of the router that a network is connected to. */
+export function externalNetworkOf(state: StateView, network: string): string | undefined {
+  return routerOf(state, network)?.spec.exit?.network
+}
+
+/** The source of packets after they have left through its router's NAT gateway. */
+export function afterSnat(state: StateView, from: TraceEndpoint): TraceEndpoint {
+  const router = routerOf(state, from.network)
+  if (!router?.spec.exit) return from
+  const { exit, networks } = router.spec
+  const floating = router.status.floatingAddresses.find(
+    ({ virtualMachine }) => vmAddressIn(state, networks, virtualMachine) === from.address,
+  )
+  const address = floating?.address ?? (exit.keepSources ? from.address : router.status.exitAddress)
+  return { network: exit.network, address }
+}
+
+/** The VM behind a floating IP; undefined for any other destination. */
+export function afterDnat(
+  state: StateView,
+  to: TraceEndpoint,
+): { readonly step: TraceStep; readonly end: TraceEndpoint } | undefined {
+  for (const { meta, spec, status } of state.table('router').values()) {
+    const floating = status.floatingAddresses.find(({ address }) => address === to.address)
+    if (!floating || spec.exit?.network !== to.network) continue
+    const address = vmAddressIn(state, spec.networks, floating.virtualMachine) ?? ''
+    const end = findPort(state, spec.networks, address)
+    const passes = end !== undefined && isOnline(state, status.exitNode)
+    const message = `${passes ? 'forwards' : 'cannot forward'} floating IP ${to.address} to ${floating.virtualMachine}`
+    return { step: { subject: `router/${meta.name}`, passes, message }, end: end ?? to }
+  }
+  return undefined
+}
+
+/** The VM port with this address in one of the networks. */
+export function findPort(
+  state: StateView,
+  networks: Iterable<string>,
+  address: string,
+): TraceEndpoint | undefined {
+  for (const network of networks)
+    for (const port of state.plugged.of(network).ports.values())
+      if (port.ipAddresses.includes(address)) return { network, address, port }
+  return undefined
+}
+
+/** How the networks of both ends are connected. */
+export function routeStep(state: StateView, from: TraceEndpoint, to: TraceEndpoint): TraceStep {
+  const { spec } = state.table('network').get(from.network)!
+  const subject = `network/${from.network}`
+  if (from.network === to.network) {
+    if (spec.isolatePorts && to.port)
+      return { subject, passes: false, message: 'its VMs are isolated from each other' }
+    return { subject, passes: true, message: `${from.address} to ${to.address}` }
+  }
+  const router = routerOf(state, from.network)
+  const gateway = gatewayFor(spec, from.address)
+  const leavesCluster =
+    spec.kind !== 'Geneve' && state.table('network').get(to.network)?.spec.kind !== 'Geneve'
+  if (leavesCluster && gateway !== '')
+    return { subject, passes: true, message: `through its external gateway ${gateway}` }
+  if (!router) {
+    const target = to.network === '' ? to.address : `"${to.network}"`
+    return { subject, passes: false, message: `no router connects it to ${target}` }
+  }
+  return missingGateway(state, from) ?? routerStep(state, router, from, to)
+}
+
+function routerStep(
+  state: StateView,
+  router: RouterRecord,
+  from: TraceEndpoint,
+  to: TraceEndpoint,
+): TraceStep {
+  const { meta, spec, status } = router
+  const subject = `router/${meta.name}`
+  const next = state.plugged.of(to.network).router
+  if (next === meta.name || status.connectedPeers?.includes(next)) {
+    const message =
+      next === meta.name ? `from "${from.network}" to "${to.network}"` : `over router "${next}"`
+    return missingGateway(state, to) ?? { subject, passes: true, message }
+  }
+  if (state.table('network').get(to.network)?.spec.kind === 'Geneve')
+    return { subject, passes: false, message: `it is not attached to "${to.network}"` }
+  if (!spec.exit || from.address.includes(':'))
+    return { subject, passes: false, message: `it has no external route to ${to.address}` }
+  if (!isOnline(state, status.exitNode))
+    return { subject, passes: false, message: 'it has no gateway node that is online' }
+  const message = `leaves through gateway node ${status.exitNode} as ${afterSnat(state, from).address}`
+  return { subject, passes: true, message }
+}
+
+function missingGateway(
+  state: StateView,
+  { address, network }: TraceEndpoint,
+): TraceStep | undefined {
+  if (gatewayFor(state.table('network').get(network)?.spec, address) !== '') return undefined
+  const message = `the subnet of ${address} has no gateway`
+  return { subject: `network/${network}`, passes: false, message }
+}
+
+/** Stops packets to an address of an overlay network that neither a VM nor a router has. */
+export function unassignedStep(state: StateView, to: TraceEndpoint): TraceStep | undefined {
+  const spec = state.table('network').get(to.network)?.spec
+  if (to.port || spec?.kind !== 'Geneve' || spec.allowSpoofing) return undefined
+  if (routerOf(state, to.network) && gatewayFor(spec, to.address) === to.address) return undefined
+  const message = `no VM or router has the address ${to.address}`
+  return { subject: `network/${to.network}`, passes: false, message }
+}

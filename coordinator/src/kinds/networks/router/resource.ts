@@ -1,0 +1,74 @@
+/** Defines the API resource for routers and validates their spec. */
+import { routerCodec, routerSpecCodec } from '@keelson/shared/codec'
+import { checkScopedName, type RouterSpec } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { assignmentRecordId } from '../../common/assignment.ts'
+import { checkLength, refuseField, withFieldPath } from '../../common/rules.ts'
+import { defineResource, selectByTenant } from '../../kind.ts'
+import type { RouterRecord } from '../network/records.ts'
+import { nodesNeeding } from '../network/routing.ts'
+import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
+
+const MOST_NETWORKS = 64
+/** For nodes that have not reported. */
+const NOT_YET = 'not yet'
+const MOST_ADDRESSES = 1_000
+const MOST_PEERS = 16
+
+/** Routers in the API, with what their nodes say. */
+export const routers = defineResource({
+  message: 'Router',
+  kind: 'router',
+  noun: 'router',
+  codec: routerCodec,
+  selects: selectByTenant,
+  derived: ['status.phase', 'status.message'],
+  present: (router, { state }) => presentRouter(state, router),
+  written: {
+    codec: routerSpecCodec,
+    admit: admitRouterSpec,
+    creates: 'CreateRouter',
+    updates: 'UpdateRouter',
+    deletes: 'DeleteRouter',
+  },
+})
+
+/** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
+export function admitRouterSpec({ exit, networks, peers = [] }: RouterSpec): RouterSpec {
+  checkLength('spec.networks', networks, MOST_NETWORKS)
+  for (const [index, name] of networks.entries())
+    withFieldPath(`spec.networks[${index}]`, () => checkScopedName('network', name))
+  const all = [...new Set(networks)].sort()
+  checkLength('spec.peers', peers, MOST_PEERS)
+  for (const [index, name] of peers.entries())
+    withFieldPath(`spec.peers[${index}]`, () => checkScopedName('router', name))
+  const others = peers.length > 0 ? { peers: [...new Set(peers)].sort() } : {}
+  if (!exit) return { networks: all, ...others }
+  withFieldPath('spec.exit.network', () => checkScopedName('network', exit.network))
+  const path = 'spec.exit.floating_addresses'
+  checkLength(path, exit.floatingAddresses, MOST_ADDRESSES)
+  const floatingAddresses = exit.floatingAddresses.map(({ address, virtualMachine }, index) => {
+    withFieldPath(`${path}[${index}].virtual_machine`, () => checkScopedName('VM', virtualMachine))
+    if (address !== '' && parseIpAddress(address)?.family !== 4)
+      refuseField(`${path}[${index}].address`, `"${address.slice(0, 80)}" is not an IPv4 address`)
+    return { virtualMachine, address: address && canonicalIpAddress(address) }
+  })
+  return { networks: all, exit: { ...exit, floatingAddresses }, ...others }
+}
+
+function presentRouter(state: StateView, router: RouterRecord): RouterRecord {
+  const { meta, spec, status } = router
+  if (meta.deletionRequestedAt !== undefined) return router
+  const own = { kind: 'router', name: meta.name } as const
+  const ill = nodesNeeding(state, own).flatMap((node) => {
+    const said = state.table('hostItem').get(assignmentRecordId(node, own))
+    return said?.phase === 'Ready' ? [] : { node, message: said?.message }
+  })
+  const isStranded = spec.exit !== undefined && status.exitNode === ''
+  const problems = ill.map(({ message, node }) => `${node}: ${message || NOT_YET}`)
+  if (isStranded)
+    problems.unshift(`no online node is connected to external network "${spec.exit.network}"`)
+  const isNew = !isStranded && ill.every(({ message }) => !message)
+  const phase = problems.length === 0 ? 'Ready' : isNew ? 'Pending' : 'Degraded'
+  return { ...router, status: { ...status, phase, message: problems.join('; ') } }
+}

@@ -1,0 +1,10 @@
+/** Tenancy rules for security groups. */
+import { ref, type Tenancy } from '../../common/tenancy.ts'
+
+/** Tenant access to security groups. Selectors and rules match only objects of the same owner. */
+export const tenancy: Tenancy = {
+  fields: {
+    SecurityGroupSpec: { machineSelector: 'plain' },
+    SecurityRule: { cidrs: 'plain', groups: ref('see', 'securityGroup') },
+  },
+}

@@ -1,0 +1,18 @@
+/** Encryption in transit: a WireGuard mesh for DRBD and overlay traffic. */
+import { defineKind } from '../../kind.ts'
+import { onNodes } from './on-nodes.ts'
+import { decideAdvanceTransitEncryption } from './rollout.ts'
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    readonly AdvanceTransitEncryption: object
+  }
+}
+
+/** The kind. */
+export const transitEncryption = defineKind({
+  onNodes,
+  decisions: {
+    AdvanceTransitEncryption: decideAdvanceTransitEncryption,
+  },
+})

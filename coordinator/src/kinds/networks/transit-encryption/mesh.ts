@@ -1,0 +1,61 @@
+/** The nodes of the WireGuard mesh, and their records. */
+import type { Node, TransitEncryptionPhase } from '@keelson/shared/model'
+import type { ItemSpec, ItemStatus } from '@keelson/shared/node-items'
+import { type StateView, tunnelAddressOf } from '../../../state/index.ts'
+import { checksumOf } from '../../common/on-nodes.ts'
+
+declare module '../../../state/records.ts' {
+  interface RecordTypes {
+    /** By the node's UID, so that a new node of the same name does not inherit the key. */
+    readonly wireguard: TunnelRecord
+  }
+}
+
+/** A node's end of the mesh. */
+export interface TunnelRecord {
+  /** Whether the node is to encrypt what it sends. */
+  readonly encrypts: boolean
+  /** The version of the mesh that it was last sent. */
+  readonly sentMesh: string
+  readonly reported: ItemStatus<'wireguard'>
+  /** Why the node cannot set up the tunnel; empty if it can. */
+  readonly failure: string
+}
+
+/** A node with its record. */
+export interface Member {
+  readonly node: Node
+  readonly tunnel: TunnelRecord
+}
+
+/** The cluster's phase. */
+export function phaseOf(state: StateView): TransitEncryptionPhase {
+  return state.cluster.get('info')?.transitEncryption ?? 'Disabled'
+}
+
+/** A node that joins an encrypted cluster encrypts from its first desired state on. */
+export function tunnelOf(state: StateView, uid: string): TunnelRecord {
+  const stored = state.table('wireguard').get(uid)
+  return (
+    stored ?? { encrypts: phaseOf(state) === 'Enabled', sentMesh: '', reported: {}, failure: '' }
+  )
+}
+
+/** The nodes that have ever connected, by name. */
+export function membersOf(state: StateView): readonly Member[] {
+  return state.nodes
+    .sortedIds()
+    .map((name) => state.nodes.get(name)!)
+    .filter(({ meta, status }) => status.agentVersion !== '' && !meta.deletionRequestedAt)
+    .map((node) => ({ node, tunnel: tunnelOf(state, node.meta.uid) }))
+}
+
+/** The members that have reported a key, and a checksum of them. */
+export function meshOf(members: readonly Member[]): Pick<ItemSpec<'wireguard'>, 'mesh' | 'peers'> {
+  const peers = members.flatMap(({ node, tunnel }) => {
+    const { publicKey } = tunnel.reported
+    return publicKey ? { node: node.meta.name, address: tunnelAddressOf(node), publicKey } : []
+  })
+  const mesh = checksumOf([{ kind: 'wireguard', uid: '', intent: 'Present', spec: { peers } }])
+  return { peers, mesh }
+}

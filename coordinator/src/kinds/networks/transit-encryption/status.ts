@@ -1,0 +1,30 @@
+/** Encryption in transit as the API, findings and metrics show it. */
+import type { TransitEncryption } from '@keelson/shared/model'
+import { WIREGUARD_PORT } from '@keelson/shared/node-items'
+import { type StateView, tunnelAddressOf } from '../../../state/index.ts'
+import { type Member, membersOf, phaseOf } from './mesh.ts'
+
+/** Lists no nodes while encryption is disabled. */
+export function transitEncryptionStatus(state: StateView): TransitEncryption {
+  const phase = phaseOf(state)
+  const members = phase === 'Disabled' ? [] : membersOf(state)
+  return {
+    phase,
+    nodes: members.map((member) => ({
+      node: member.node.meta.name,
+      address: tunnelAddressOf(member.node),
+      publicKey: member.tunnel.reported.publicKey ?? '',
+      encrypted: member.tunnel.reported.encrypts ?? false,
+      problem: problemOf(state, member),
+    })),
+  }
+}
+
+function problemOf(state: StateView, { node, tunnel }: Member): string {
+  if (node.status.phase !== 'Online') return 'the node is offline'
+  if (tunnel.failure !== '') return tunnel.failure
+  const { unreached = [] } = tunnel.reported
+  const online = unreached.filter((name) => state.nodes.get(name)?.status.phase === 'Online')
+  if (online.length === 0) return ''
+  return `waiting for a handshake on UDP port ${WIREGUARD_PORT} with ${online.join(', ')}`
+}

@@ -1,0 +1,19 @@
+/** Defines the API resource for storage classes. */
+import { classCodec, classSpecCodec } from '@keelson/shared/codec'
+import { defineResource } from '../../kind.ts'
+import { admitClassSpec } from './admit.ts'
+
+/** Storage classes in the API. */
+export const storageClasses = defineResource({
+  message: 'StorageClass',
+  kind: 'class',
+  noun: 'class',
+  codec: classCodec,
+  written: {
+    codec: classSpecCodec,
+    admit: admitClassSpec,
+    creates: 'CreateClass',
+    updates: 'UpdateClass',
+    deletes: 'DeleteClass',
+  },
+})

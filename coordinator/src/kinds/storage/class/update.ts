@@ -1,0 +1,61 @@
+/** Updates the spec of a storage class. */
+
+import { KeelsonError } from '@keelson/shared/errors'
+import { canonicalJson } from '@keelson/shared/hardware'
+import { VM_TUNING } from '@keelson/shared/node-items'
+import { createDraft, engineOf, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { checkVersion, requireFound } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+
+/**
+ * Fields that nodes read from the class for existing volumes; they are fixed once there is data.
+ */
+const OF_ITS_VOLUMES = ['replication', 'filesystem'] as const
+
+/** Replaces the rules for all that is decided from then on. */
+export function decideUpdateClass(state: StateView, command: CommandOf<'UpdateClass'>): Decision {
+  const { expectedResourceVersion, name, spec, stamp } = command
+  const { meta, spec: before } = requireFound(state.classes.get(name), 'class', name)
+  checkVersion('class', name, meta, expectedResourceVersion)
+  const draft = createDraft(state, stamp)
+  if (canonicalJson(before) === canonicalJson(spec)) return draft.decision({ name })
+  const bound = OF_ITS_VOLUMES.filter(
+    (part) => canonicalJson(before[part]) !== canonicalJson(spec[part]),
+  )
+  const users = [...state.volumes.values()].filter((volume) => volume.spec.storageClass === name)
+  if (bound.length > 0 && users.length > 0)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `spec.${bound[0]}: it cannot change while ${users.length} volumes use class "${name}"`,
+      { reason: 'in-use', details: ['create another class and clone the volumes into it'] },
+    )
+  if (before.encrypted && !spec.encrypted && users.length > 0)
+    refusePrecondition(`spec.encrypted: it cannot be turned off while volumes use class "${name}"`)
+  if (spec.vmDiskLimits && !before.vmDiskLimits)
+    for (const volume of users) checkLimitable(state, name, volume.meta.name)
+  const generation = meta.generation + 1
+  draft.put('class', name, { meta: { ...meta, generation }, spec })
+  draft.event('Normal', 'ClassUpdated', `class/${name}`, `version ${generation}`)
+  return draft.decision({ name })
+}
+
+/** FAILED_PRECONDITION if a VM that uses the volume would ignore disk limits. */
+function checkLimitable(state: StateView, storageClass: string, volume: string): void {
+  for (const name of state.nodeIndex.vmsOf(volume)) {
+    const vm = state.virtualMachines.get(name)!
+    const { node } = vm.status
+    const refusal = `class "${storageClass}" cannot have disk limits: VM "${name}" uses it`
+    if (engineOf(state, vm) === 'KubeVirt')
+      refusePrecondition(
+        `${refusal}, and KubeVirt cannot limit disk I/O`,
+        'use a separate class for libvirt VMs',
+      )
+    const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
+    if (capabilities.includes('machine') && !capabilities.includes(VM_TUNING))
+      refusePrecondition(
+        `${refusal}, and the agent of ${node} is too old`,
+        `keelson node upgrade ${node}`,
+      )
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Plans what creating a pool does to each disk, from the node's last inventory. This gives early
+ * errors and a preview; the agent checks again before it writes.
+ */
+import {
+  describeHealth,
+  isFailing,
+  isFile,
+  type PhysicalDisk,
+  type StoragePoolSpec,
+} from '@keelson/shared/model'
+import { poolId, type StateView } from '../../../state/index.ts'
+import type { DiskPlan } from '../../common/command.ts'
+import { describeDisk, diskHealthOf, diskMatchesName, disksOf } from './lookup.ts'
+
+/** Plans for the disks of a spec, in its order; `name` is that of the pool. */
+export function planDisks(state: StateView, name: string, spec: StoragePoolSpec): DiskPlan[] {
+  const { disks = [], node } = spec
+  const known = disksOf(state, node)
+  const health = diskHealthOf(state, node)
+  const found = disks.map((asked) => known?.find((disk) => diskMatchesName(disk, asked)))
+  return disks.map((asked, index) => {
+    const disk = found[index]
+    if (!disk) {
+      const problem = known ? `${node} has no such disk` : `${node} has not reported its disks yet`
+      return { disk: asked, path: asked, description: '', sizeBytes: 0, action: '', problem }
+    }
+    const twice = found.indexOf(disk) < index
+    const owner = otherPoolOf(state, disk, name, spec)
+    const problem = twice
+      ? 'is named twice'
+      : owner !== undefined
+        ? `is part of pool ${owner}`
+        : whyDiskUnusable(disk, spec.wipe === true)
+    const verdict = health.get(disk.uid)
+    const warning =
+      verdict && isFailing(verdict)
+        ? `; nothing will be placed there, because it is ${describeHealth(verdict)}`
+        : ''
+    return {
+      disk: asked,
+      path: stablePath(disk),
+      description: describeDisk(disk),
+      sizeBytes: disk.sizeBytes ?? 0,
+      action: problem === '' ? `${plannedDiskAction(disk, spec)}${warning}` : '',
+      problem,
+    }
+  })
+}
+
+/** Kernel names change with reboots; links by what the disk itself says do not. */
+export function stablePath({ kernelName, links }: PhysicalDisk): string {
+  return links.find((link) => link.includes('/by-id/')) ?? `/dev/${kernelName}`
+}
+
+/** A pool on the node that was created from the disk. */
+function otherPoolOf(
+  state: StateView,
+  disk: PhysicalDisk,
+  name: string,
+  { node }: StoragePoolSpec,
+): string | undefined {
+  const own = poolId(node, name)
+  return [...state.nodeIndex.poolsOn(node)]
+    .sort()
+    .find(
+      (id) =>
+        id !== own && state.pools.get(id)?.spec.disks?.some((one) => diskMatchesName(disk, one)),
+    )
+}
+
+/** A disk's current use, as the end of a sentence about it; empty if unused. */
+export function describeDiskUse({ holders, mountPoint, partitions, usage }: PhysicalDisk): string {
+  if (mountPoint !== undefined) return `is mounted at ${mountPoint}`
+  const mounted = partitions.find((partition) => partition.mountPoint !== undefined)
+  if (mounted) return `has a partition that is mounted at ${mounted.mountPoint}`
+  const [holder] = [...holders, ...partitions.flatMap((partition) => partition.holders)]
+  if (holder) return `is in use by ${holder.kind} ${holder.name}`
+  return usage === 'OS' ? 'has the operating system on it' : ''
+}
+
+/** A disk in use is always refused. One with only old signatures can be taken on request. */
+export function whyDiskUnusable(disk: PhysicalDisk, wipe: boolean): string {
+  const { partitions, readOnly, signature, usage, zoning } = disk
+  const use = describeDiskUse(disk)
+  if (use !== '') return use
+  if (partitions.length > 0)
+    return `has ${partitions.length} partition${partitions.length > 1 ? 's' : ''}; delete them first`
+  if (readOnly) return 'is read-only'
+  if (zoning === 'HOST_MANAGED') return 'is a zoned disk that does not support random writes'
+  if (usage === 'FREE' || wipe) return ''
+  if (usage === undefined) return 'could not be examined; use wipe to take it anyway'
+  return `is not empty: it contains ${signature || usage}, which wipe would destroy`
+}
+
+/** What making it part of a pool does to a disk. */
+export function plannedDiskAction(
+  { signature, usage }: PhysicalDisk,
+  { encryption, kind, path }: StoragePoolSpec,
+): string {
+  const [group = ''] = path.split('/')
+  const part = kind.startsWith('ZFS') ? 'part of ZFS pool' : 'a physical volume of'
+  const loses = usage === 'FREE' ? '' : `loses ${signature || 'its contents'}, then `
+  const encrypted = encryption ? 'gets encrypted and ' : ''
+  return isFile(kind) ? '' : `${loses}${encrypted}becomes ${part} ${group}`
+}

@@ -1,0 +1,28 @@
+/** Checks whether a disk can be removed from its node safely. */
+import { type PhysicalDisk, plural } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { workloadsOn } from '../../cluster/rebalance/drain-target.ts'
+import { poolsOnDisk } from './lookup.ts'
+import { describeDiskUse } from './plan.ts'
+
+/** Reasons against pulling the disk, one sentence each; none if it does no harm. */
+export function whyNotPull(state: StateView, node: string, disk: PhysicalDisk): readonly string[] {
+  const place = `${node}/${disk.kernelName}`
+  const pools = poolsOnDisk(state, node, disk)
+  if (pools.length === 0) {
+    const use = describeDiskUse(disk)
+    return use === '' ? [] : [`it ${use}`]
+  }
+  return pools.map((id) => {
+    const name = id.slice(node.length + 1)
+    const volumes = workloadsOn(state, { node, pool: name }).length
+    const snapshots = [...state.nodeIndex.snapshotsOn(node)].filter((snapshot) =>
+      state.snapshots.get(snapshot)?.status.replicas.some((one) => one.pool === name),
+    ).length
+    if (volumes > 0)
+      return `pool ${id} holds ${plural(volumes, 'volume')}; drain it: keelson disk drain ${place}`
+    if (snapshots > 0)
+      return `pool ${id} holds ${plural(snapshots, 'snapshot')}, to be deleted first`
+    return `pool ${id} uses the disk; delete the pool: keelson pool delete ${name} --node ${node}`
+  })
+}

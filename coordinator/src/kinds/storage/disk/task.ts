@@ -1,0 +1,169 @@
+/**
+ * Disk tasks, such as wipe and locate. A task expires: a node never runs it after its deadline,
+ * however long it was offline.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { ObservedDiskTask, PhysicalDisk } from '@keelson/shared/model'
+import {
+  canStoreTaskOperations,
+  requireNoConflict,
+  startOperation,
+} from '../../../operations/index.ts'
+import {
+  createDraft,
+  type DiskTask,
+  type Draft,
+  diskTaskId,
+  poolId,
+  type StateView,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findPool } from '../../common/lookup.ts'
+import { describeDisk, disksOf, findDisk, poolsOnDisk } from './lookup.ts'
+import { describeDiskUse, plannedDiskAction, stablePath, whyDiskUnusable } from './plan.ts'
+import { diskSubject, followWipe } from './wipe.ts'
+
+/** How long it is remembered how a task ended. */
+const REMEMBERED_MS = 10 * 60_000
+
+/** Starts a disk task on the node; throws FAILED_PRECONDITION if it is unsafe. */
+export function decideStartDiskTask(
+  state: StateView,
+  { disk: asked, node, periodMs, stamp, task: type }: CommandOf<'StartDiskTask'>,
+): Decision {
+  const disk = findDisk(state, node, asked)
+  const draft = createDraft(state, stamp)
+  if (type === 'Wipe') refuseInUse(state, node, disk)
+  const before = tasksOf(state, node).find(
+    (task) => task.diskUid === disk.uid && task.type === type && task.until > stamp.now,
+  )
+  // A new period replaces the previous one; repeated requests wipe a disk only once.
+  if (before && type === 'Wipe' && before.phase === 'Pending')
+    return draft.decision({ name: node, diskTask: before.id })
+  if (!before && periodMs === 0) return draft.decision({ name: node })
+  if (before) draft.put('diskTask', diskTaskId(before), { ...before, until: stamp.now })
+  draft.touchNode(node)
+  if (periodMs === 0) return draft.decision({ name: node })
+  const { now, uid: id } = stamp
+  const task: DiskTask = {
+    id,
+    node,
+    diskUid: disk.uid,
+    type,
+    until: now + periodMs,
+    phase: 'Pending',
+    message: '',
+  }
+  draft.put('diskTask', diskTaskId(task), task)
+  if (type === 'Wipe') {
+    const what = `${disk.kernelName} (${describeDisk(disk)})`
+    const content = disk.signature || disk.usage || 'unknown contents'
+    draft.event('Warning', 'DiskWipeAsked', `node/${node}`, `${what} loses ${content}`)
+    followWipe(draft, task)
+    if (canStoreTaskOperations(state))
+      startOperation(draft, 'DiskWipe', diskSubject(task), `wiping ${what}`)
+  }
+  return draft.decision({ name: node, diskTask: id })
+}
+
+function refuseInUse(state: StateView, node: string, disk: PhysicalDisk): void {
+  const [pool] = poolsOnDisk(state, node, disk)
+  const use = pool === undefined ? describeDiskUse(disk) : `is part of pool ${pool}`
+  if (use === '') return
+  throw new KeelsonError('FAILED_PRECONDITION', `disk ${disk.kernelName} of ${node} ${use}`, {
+    reason: 'in-use',
+    details: pool === undefined ? [] : ['drain and delete the pool first'],
+  })
+}
+
+/** Tasks of a node's disks, in no order that means anything. */
+export function tasksOf(state: StateView, node: string): readonly DiskTask[] {
+  return state.diskTasks.idsWithPrefix(`${node}/`).map((id) => state.diskTasks.get(id)!)
+}
+
+/** Notes how a task fares. */
+export function recordDiskTask(draft: Draft, node: string, item: ObservedDiskTask): void {
+  const key = diskTaskId({ node, id: item.id })
+  const task = draft.get('diskTask', key)
+  if (task?.phase !== 'Pending') return
+  const { message, phase } = item
+  if (phase !== 'Ready' && phase !== 'Failed') return
+  draft.put('diskTask', key, { ...task, phase: phase === 'Ready' ? 'Done' : 'Failed', message })
+  if (task.type !== 'Wipe') return
+  draft.touchNode(node)
+  const subject = `node/${node}`
+  const disk = disksOf(draft.state, node)?.find(({ uid }) => uid === task.diskUid)
+  const name = disk ? `${disk.kernelName} (${describeDisk(disk)})` : task.diskUid
+  if (phase === 'Ready') draft.event('Normal', 'DiskWiped', subject, `${name} is empty`)
+  else draft.event('Warning', 'DiskNotWiped', subject, `${name}: ${message}`)
+  followWipe(draft, task)
+}
+
+/** The IDs of tasks that are old enough to remove. */
+export function expiredDiskTasks(state: StateView, now: number): readonly string[] {
+  return state.diskTasks
+    .sortedIds()
+    .filter((id) => state.diskTasks.get(id)!.until + REMEMBERED_MS < now)
+}
+
+/** Forgets tasks; their nodes have ended them by themselves. */
+export function decideForgetDiskTasks(
+  state: StateView,
+  { stamp, tasks }: CommandOf<'ForgetDiskTasks'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  for (const id of tasks) {
+    const task = state.diskTasks.get(id)
+    if (!task) continue
+    followWipe(draft, task)
+    draft.remove('diskTask', id)
+    if (state.nodes.has(task.node)) draft.touchNode(task.node)
+  }
+  return draft.decision({ name: '' })
+}
+
+/** Makes a free disk part of a pool; the node does it when it next looks. */
+export function decideAdoptDisk(
+  state: StateView,
+  { disk: asked, node, pool: name, stamp }: CommandOf<'AdoptDisk'>,
+): Decision {
+  const disk = findDisk(state, node, asked)
+  const pool = findPool(state, name, node)
+  const id = poolId(node, name)
+  const refuse = (problem: string, ...details: string[]): never => {
+    throw new KeelsonError('FAILED_PRECONDITION', problem, { details })
+  }
+  const { disks, path } = pool.spec
+  const draft = createDraft(state, stamp)
+  const plan = {
+    disk: asked,
+    path: stablePath(disk),
+    description: describeDisk(disk),
+    sizeBytes: disk.sizeBytes ?? 0,
+    action: plannedDiskAction(disk, pool.spec),
+    problem: '',
+  }
+  const owners = poolsOnDisk(state, node, disk)
+  if (owners.includes(id)) return draft.decision({ name: id, diskPlans: [plan] })
+  if (!disks)
+    refuse(
+      `pool "${id}" uses storage that Keelson did not create`,
+      `add the disk to ${path} by hand; the pool grows with it`,
+    )
+  if (pool.status.phase === 'Deleting') refuse(`pool "${id}" is being deleted`)
+  if (owners[0]) refuse(`disk ${disk.kernelName} of ${node} is part of pool ${owners[0]}`)
+  requireNoConflict(state, diskSubject({ node, diskUid: disk.uid }), 'update', 'cannot join a pool')
+  const problem = whyDiskUnusable(disk, false)
+  if (problem !== '')
+    refuse(
+      `disk ${disk.kernelName} of ${node} ${problem}`,
+      ...(describeDiskUse(disk) === ''
+        ? [`to erase it: keelson disk wipe ${node}/${disk.kernelName}`]
+        : []),
+    )
+  const spec = { ...pool.spec, disks: [...(disks ?? []), plan.path] }
+  draft.put('pool', id, { ...pool, spec })
+  draft.touchNode(node)
+  draft.event('Normal', 'DiskAdopted', `pool/${id}`, `${plan.description} ${plan.action}`)
+  return draft.decision({ name: id, diskPlans: [plan] })
+}

@@ -1,0 +1,50 @@
+/** Which files on the coordinator belong to which images. */
+import type { Image } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { requireFound } from '../../common/lookup.ts'
+
+/** Identifies a file in the upload store. */
+export interface ImageFile {
+  /** Tenant UID; empty for the administrator. */
+  readonly owner: string
+  readonly sha256: string
+}
+
+/** The owner of a tenant's uploads. Raises NOT_FOUND for an unknown tenant. */
+export function fileOwnerOf(state: StateView, tenant = ''): string {
+  return tenant && requireFound(state.table('tenant').get(tenant), 'tenant', tenant).meta.uid
+}
+
+/** The file that an image needs on the coordinator, if any. */
+export function imageFileOf(state: StateView, image: Image): ImageFile | undefined {
+  const { meta, spec, status } = image
+  const sha256 = status.sha256 ?? spec.sha256
+  if (sha256 === '' || spec.url !== '' || status.phase === 'Deleting') return undefined
+  return { owner: fileOwnerOf(state, meta.tenant), sha256 }
+}
+
+/** The files that images need on the coordinator. */
+export function imageFiles(state: StateView): readonly ImageFile[] {
+  return [...state.table('image').values()].flatMap((image) => imageFileOf(state, image) ?? [])
+}
+
+/** The upload ID under which the file of an image from a volume is received. */
+export function uploadIdOf({ meta }: Image): string {
+  return meta.uid.replaceAll('-', '')
+}
+
+/** Checksums and upload IDs of the files that the images of one owner need. */
+export function checksumsInUse(state: StateView, owner: string): Set<string> {
+  const ids = new Set<string>()
+  for (const image of state.table('image').values()) {
+    const file = imageFileOf(state, image)
+    if (file?.owner === owner) ids.add(file.sha256)
+    if (
+      image.spec.volume &&
+      image.status.phase === 'Pending' &&
+      fileOwnerOf(state, image.meta.tenant) === owner
+    )
+      ids.add(uploadIdOf(image))
+  }
+  return ids
+}

@@ -1,0 +1,133 @@
+/** Creates and deletes disk images. */
+import { formatSize, type Image, isHidden } from '@keelson/shared/model'
+import { requireNoConflict } from '../../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { nearestQuota } from '../../cluster/tenant/quota.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import {
+  findVolume,
+  isOnline,
+  isRepeatedCreate,
+  newMeta,
+  requireFound,
+} from '../../common/lookup.ts'
+import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
+import { IMAGE_SANDBOX_CAPABILITY } from '../image-copy/index.ts'
+import { refuseWithSnapshots } from '../replica/busy.ts'
+import { markDeleting } from '../volume/volume.ts'
+import { endExport, startExport } from '../volume-export/export.ts'
+
+/** Nodes refuse larger images. */
+const MAX_IMAGE_BYTES = 16 * 2 ** 40
+
+/**
+ * Has a node get and check an image. The same name with the same parameters is the same image; if
+ * its node is away, another one gets it.
+ */
+export function decideCreateImage(state: StateView, command: CommandOf<'CreateImage'>): Decision {
+  const { labels, name, spec, stamp, fileBytes, tenant = '' } = command
+  const draft = createDraft(state, stamp)
+  const existing = state.table('image').get(name)
+  const before = isRepeatedCreate('image', existing, spec, tenant) ? existing : undefined
+  if (spec.volume !== undefined) {
+    if (!before) createFromVolume(draft, command, spec.volume)
+    return draft.decision({ name })
+  }
+  if (before && (before.status.phase === 'Ready' || isOnline(state, before.status.node)))
+    return draft.decision({ name })
+  const node = checkerOf(state, tenant !== '' || spec.maxSizeBytes !== undefined)
+  const quota = nearestQuota(state, tenant, 'storageBytes')
+  const status: Image['status'] = {
+    phase: 'Pending',
+    message: '',
+    sizeBytes: 0,
+    format: '',
+    node,
+    copies: [],
+    ...(fileBytes !== undefined && { fileBytes }),
+    ...(quota && { quotaBytes: Math.max(0, quota.left + (before?.status.fileBytes ?? 0)) }),
+  }
+  draft.put('image', name, {
+    ...(before ?? { meta: newMeta(name, labels, stamp, { tenant }), spec }),
+    status,
+  })
+  draft.touchNode(node)
+  draft.event(
+    'Normal',
+    'ImageCreated',
+    `image/${name}`,
+    `${node} is downloading it from ${spec.url || 'the coordinator'}`,
+  )
+  return draft.decision({ name })
+}
+
+function createFromVolume(draft: Draft, command: CommandOf<'CreateImage'>, source: string): void {
+  const { labels, name, spec, stamp, tenant = '' } = command
+  const volume = findVolume(draft.state, source)
+  const owner = volume.meta.tenant
+  if (owner !== undefined && tenant === '' && !spec.private)
+    refusePrecondition(
+      `volume "${source}" belongs to tenant "${owner}", and image "${name}" would be shared with all tenants`,
+      `add --tenant ${owner} or --private`,
+    )
+  const { sizeBytes } = volume.spec
+  const limitBytes = Math.min(spec.maxSizeBytes ?? MAX_IMAGE_BYTES, MAX_IMAGE_BYTES)
+  if (sizeBytes > limitBytes)
+    refuseInvalid(
+      `volume "${source}" has ${formatSize(sizeBytes)}, but the image is limited to ${formatSize(limitBytes)}`,
+    )
+  const { message } = startExport(draft, volume, name)
+  draft.put('image', name, {
+    meta: newMeta(name, labels, stamp, { tenant }),
+    spec,
+    status: { phase: 'Pending', message, sizeBytes, format: '', node: '', copies: [] },
+  })
+  draft.event('Normal', 'ImageCreated', `image/${name}`, `copying volume/${source}`)
+}
+
+/** Selects the node to check an image: the one with the fewest checks. */
+function checkerOf(state: StateView, needsSandbox: boolean): string {
+  const busy = [...state.table('image').values()].map(({ status }) => status.node)
+  const able = state.nodes.sortedIds().filter((id) => {
+    const { spec, status } = state.nodes.get(id)!
+    return isOnline(state, id) && spec.schedulable && status.capabilities.includes('image')
+  })
+  const load = (node: string) => busy.filter((one) => one === node).length
+  const sandboxed = able.filter((id) =>
+    state.nodes.get(id)!.status.capabilities.includes(IMAGE_SANDBOX_CAPABILITY),
+  )
+  if (needsSandbox && able.length > 0 && sandboxed.length === 0)
+    refusePrecondition(
+      'cannot import the image: the agents are too old to limit its conversion',
+      'upgrade the agents',
+    )
+  const [node] = (sandboxed.length > 0 ? sandboxed : able).toSorted((a, b) => load(a) - load(b))
+  if (node !== undefined) return node
+  refusePrecondition(
+    'cannot import the image: no online node has qemu-img',
+    'on each node with pools for VMs: apt-get install qemu-utils',
+  )
+}
+
+/** Deletes an image with its copies; what began with it stays. */
+export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteImage'>): Decision {
+  const { name, stamp } = command
+  const image = requireFound(state.table('image').get(name), 'image', name)
+  const draft = createDraft(state, stamp)
+  if (image.status.phase === 'Deleting') return draft.decision({ name })
+  requireNoConflict(state, `image/${name}`, 'delete', 'cannot be deleted')
+  const copies = image.status.copies.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+  for (const { meta } of copies)
+    if (![...state.nodeIndex.snapshotsOf(meta.name)].every(isHidden))
+      refuseWithSnapshots(state, meta.name)
+  if (image.status.node !== '') draft.touchNode(image.status.node)
+  endExport(draft, image.meta.uid)
+  if (copies.length === 0) draft.remove('image', name)
+  else {
+    const meta = { ...image.meta, deletionRequestedAt: stamp.now }
+    draft.put('image', name, { ...image, meta, status: { ...image.status, phase: 'Deleting' } })
+  }
+  for (const copy of copies) if (!copy.meta.deletionRequestedAt) markDeleting(draft, copy)
+  draft.event('Normal', 'ImageDeleting', `image/${name}`, 'its cached copies are deleted too')
+  return draft.decision({ name })
+}

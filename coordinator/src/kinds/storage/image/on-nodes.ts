@@ -1,0 +1,124 @@
+/** Images on nodes: one node verifies an image, and nodes with cache volumes write it to them. */
+
+import { contentUidOf, formatSize, type Image, sameData } from '@keelson/shared/model'
+import type { ItemSpec } from '@keelson/shared/node-items'
+import { type Draft, imageBytes, type StateView } from '../../../state/index.ts'
+import { nearestQuota } from '../../cluster/tenant/quota.ts'
+import type { DirectOnNodes, Report } from '../../common/on-nodes.ts'
+import { pendingImageWrites, removeImageCacheEntry } from '../image-copy/index.ts'
+
+/** The images that a node has to verify or write. */
+export function imagesOn(state: StateView, node: string): readonly Image[] {
+  return [...state.table('image').values()].filter(
+    (image) =>
+      image.status.phase !== 'Deleting' &&
+      (image.status.node === node || pendingImageWrites(state, image, node).length > 0),
+  )
+}
+
+/** An image is never sent as Absent: nodes expire their cached files themselves. */
+export const onNodes: DirectOnNodes<'image'> = {
+  item: 'image',
+  assignedTo: (state, node) =>
+    imagesOn(state, node).map(({ meta: { name, uid } }) => ({
+      kind: 'image',
+      name,
+      node,
+      uid,
+      isLeaving: false,
+    })),
+  desired(state, name, node) {
+    const image = state.table('image').get(name)
+    if (!image) return undefined
+    const { maxSizeBytes, sha512, url } = image.spec
+    const volumes = pendingImageWrites(state, image, node).map((volume) => ({
+      uid: contentUidOf(volume),
+      name: volume.meta.name,
+    }))
+    const { quotaBytes, sha256 = image.spec.sha256 } = image.status
+    const spec: ItemSpec<'image'> = { url, sha256, sha512, volumes, maxSizeBytes, quotaBytes }
+    return { uid: image.meta.uid, spec }
+  },
+  observed(draft, { name, node }, report) {
+    const image = draft.get('image', name)
+    if (image) recordImage(draft, node, image, report)
+  },
+  forgetNode(draft, node) {
+    // Its volumes went before it.
+    for (const { status } of draft.state.table('image').values())
+      for (const { volume } of status.copies)
+        if (!draft.state.volumes.has(volume)) removeImageCacheEntry(draft, volume)
+    for (const id of draft.state.table('image').sortedIds()) {
+      const image = draft.get('image', id)
+      if (image?.status.node !== node) continue
+      const message = `node ${node} was removed while verifying the image; create the image again`
+      draft.put('image', id, { ...image, status: { ...image.status, node: '', message } })
+    }
+  },
+}
+
+function recordImage(
+  draft: Draft,
+  node: string,
+  image: Image,
+  { message, phase, status: reported }: Report<'image'>,
+): void {
+  const { compression, format = '', sizeBytes = 0, written = [] } = reported
+  const { name } = image.meta
+  const here = new Map(
+    pendingImageWrites(draft.state, image, node).map((one) => [one.meta.name, contentUidOf(one)]),
+  )
+  const copies = image.status.copies.map((copy) => {
+    const uid = here.get(copy.volume)
+    if (uid === undefined) return copy
+    const isWritten = written.includes(uid)
+    return { ...copy, written: isWritten, message: isWritten ? '' : message }
+  })
+  const isChecker = image.status.node === node
+  const isReady = isChecker && sizeBytes > 0
+  const excess = isReady ? quotaExcess(draft, image, sizeBytes) : undefined
+  if (excess) return failImage(draft, image, excess)
+  const status: Image['status'] = {
+    ...image.status,
+    copies,
+    ...(isChecker && { phase: phase === 'Failed' ? 'Failed' : 'Pending', message }),
+    ...(isReady && { phase: 'Ready', message: '', node: '', sizeBytes, format }),
+    ...(isReady && compression && { compression }),
+  }
+  if (sameData(status, image.status)) return
+  draft.put('image', name, { ...image, status })
+  if (isReady || copies.some((copy, index) => copy.written !== image.status.copies[index]!.written))
+    draft.touchNode(node)
+  if (status.phase === image.status.phase) return
+  if (isReady)
+    draft.event('Normal', 'ImageReady', `image/${name}`, `${format}, ${formatSize(sizeBytes)}`)
+  if (status.phase === 'Failed') draft.event('Warning', 'ImageFailed', `image/${name}`, message)
+}
+
+/** Ends the import of an image. Repeating the create request starts it again. */
+function failImage(draft: Draft, image: Image, message: string): void {
+  const { meta, status } = image
+  draft.put('image', meta.name, {
+    ...image,
+    status: { ...status, phase: 'Failed', message, node: '' },
+  })
+  if (status.node !== '') draft.touchNode(status.node)
+  draft.event('Warning', 'ImageFailed', `image/${meta.name}`, message)
+}
+
+/** The virtual size is known only now, and other objects may have taken the quota meanwhile. */
+function quotaExcess(draft: Draft, { meta, status }: Image, sizeBytes: number): string | undefined {
+  const { state } = draft
+  const quotaOf = (tenant = '') => nearestQuota(state, tenant, 'storageBytes')
+  const quota = quotaOf(meta.tenant)
+  if (!quota) return undefined
+  let leftBytes = quota.left + (status.fileBytes ?? 0)
+  // One report can complete several images.
+  for (const [id, stored] of state.table('image').entries()) {
+    const drafted = draft.get('image', id) ?? stored
+    if (drafted !== stored && quotaOf(stored.meta.tenant)?.tenant === quota.tenant)
+      leftBytes -= imageBytes(drafted) - imageBytes(stored)
+  }
+  if (sizeBytes <= leftBytes) return undefined
+  return `its disk has ${formatSize(sizeBytes)}, but only ${formatSize(Math.max(0, leftBytes))} are left in the storage quota`
+}

@@ -1,0 +1,75 @@
+/** Defines the API resource for images and validates their spec. */
+import { imageCodec, imageSpecCodec } from '@keelson/shared/codec'
+import { checkScopedName, type ImageSpec } from '@keelson/shared/model'
+import { refuseField, withFieldPath } from '../../common/rules.ts'
+import { defineResource, selectByTenant } from '../../kind.ts'
+
+const MOST_CHARACTERS = 2_000
+
+/** Images in the API. */
+export const images = defineResource({
+  message: 'Image',
+  kind: 'image',
+  noun: 'image',
+  codec: imageCodec,
+  selects: selectByTenant,
+  present(image, { isTenant }) {
+    // Tenants see no nodes, and neither an image's source nor the locations of its copies.
+    if (!isTenant) return image
+    const isOwnFile = image.meta.tenant !== undefined && image.spec.url === ''
+    const { volume: _, ...shared } = image.spec
+    const spec = isOwnFile ? image.spec : { ...shared, url: '' }
+    const message = isOwnFile ? image.status.message : ''
+    return { ...image, spec, status: { ...image.status, message, node: '', copies: [] } }
+  },
+  written: {
+    codec: imageSpecCodec,
+    admit: admitImageSpec,
+    creates: 'CreateImage',
+    deletes: 'DeleteImage',
+  },
+})
+
+/** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
+export function admitImageSpec(spec: ImageSpec): ImageSpec {
+  const { maxSizeBytes, volume } = spec
+  return {
+    ...(volume ? admitVolume(spec, volume) : admitSource(spec)),
+    ...(maxSizeBytes && { maxSizeBytes }),
+    ...(spec.private && { private: true }),
+  }
+}
+
+function admitVolume({ sha256, sha512, url }: ImageSpec, volume: string): ImageSpec {
+  if (url || sha256 || sha512)
+    refuseField('spec.volume', 'cannot be combined with a URL or checksum')
+  withFieldPath('spec.volume', () => checkScopedName('volume', volume))
+  return { url, sha256, sha512, volume }
+}
+
+function admitSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
+  if (url === '' && sha256 !== '' && sha512 === '')
+    return { url, sha256: admitSum('spec.sha256', sha256, 64), sha512 }
+  const parsed = URL.canParse(url) ? new URL(url) : undefined
+  if (!parsed || !/^https?:$/.test(parsed.protocol) || url.length > MOST_CHARACTERS)
+    refuseField('spec.url', 'is not a URL such as "https://example.com/debian-13.qcow2"')
+  // The credentials would be visible to every user who can read the image.
+  if (parsed.username !== '' || parsed.password !== '')
+    refuseField(
+      'spec.url',
+      'must not contain a user or password; use a URL that needs no credentials',
+    )
+  if ((sha256 === '') === (sha512 === ''))
+    refuseField('spec', 'a checksum is required: set one of sha256 and sha512')
+  return {
+    url: parsed.href,
+    sha256: admitSum('spec.sha256', sha256, 64),
+    sha512: admitSum('spec.sha512', sha512, 128),
+  }
+}
+
+function admitSum(path: string, text: string, digits: number): string {
+  const sum = text.trim().toLowerCase()
+  if (text === '' || (/^[0-9a-f]+$/.test(sum) && sum.length === digits)) return sum
+  return refuseField(path, `"${sum.slice(0, 80)}" is not ${digits} hexadecimal digits`)
+}

@@ -1,0 +1,14 @@
+/** Tenancy rules for images. */
+import type { Image } from '@keelson/shared/model'
+import { ref, type Tenancy } from '../../common/tenancy.ts'
+
+/** Tenant access to images. The administrator's images are shared unless they are private. */
+export const tenancy: Tenancy = {
+  isSharedWith: (_, { meta, spec }: Image) => meta.tenant === undefined && !spec.private,
+  methods: { UploadImageFile: 'create' },
+  fields: {
+    // A checksum is looked up only among the uploads of the image's owner.
+    ImageSpec: { sha256: 'plain', sha512: 'plain', volume: ref('own', 'volume') },
+    UploadImageFileRequest: { sha256: 'plain', uploadId: 'plain' },
+  },
+}

@@ -1,0 +1,111 @@
+/** Validates and normalizes the spec of a storage pool. */
+import { isAbsolute, normalize } from 'node:path'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { StoragePoolKind, StoragePoolSpec } from '@keelson/shared/model'
+import { checkName, isFile, isThin } from '@keelson/shared/model'
+import { type Admission, admitNamed, type NamedRequest } from '../../common/admission.ts'
+import type { CommandOf } from '../../common/command.ts'
+import { admitEncryption } from './encryption.ts'
+
+const DEFAULT_OVERCOMMIT_PERCENT = 200
+const MAXIMUM_OVERCOMMIT_PERCENT = 10_000
+const MOST_DISKS = 256
+
+/**
+ * The canonical spec of a new pool; its location is named after the pool by default. Raises
+ * INVALID_ARGUMENT.
+ */
+export function admitPoolSpec(name: string, spec: StoragePoolSpec): StoragePoolSpec {
+  const { kind, node, wipe } = spec
+  const disks = checkDisks(spec)
+  const encryption = admitEncryption(spec)
+  const path = spec.path === '' && disks.length > 0 ? defaultPlace(kind, name) : spec.path
+  return {
+    node,
+    kind,
+    path: isFile(kind) ? directory(path) : place(kind, path),
+    overcommitPercent: overcommit(spec),
+    ...(disks.length > 0 && { disks }),
+    ...(wipe && { wipe }),
+    ...(encryption && { encryption }),
+  }
+}
+
+function checkDisks({ disks = [], kind, wipe }: StoragePoolSpec): readonly string[] {
+  if (isFile(kind) && disks.length > 0)
+    throw invalid(`a ${kind} pool is a directory; specify a path instead of disks`)
+  if (wipe && disks.length === 0) throw invalid('wipe applies only to pools created on disks')
+  if (disks.length > MOST_DISKS)
+    throw invalid(`${disks.length} disks, at most ${MOST_DISKS} are possible`)
+  const twice = disks.find((disk, index) => disks.indexOf(disk) !== index)
+  if (twice !== undefined) throw invalid(`disk "${twice}" is named twice`)
+  const odd = disks.find((disk) => !/^[!-~]+$/.test(disk) || disk.startsWith('-'))
+  if (odd !== undefined) throw invalid(`${JSON.stringify(odd)} is not a disk path or serial number`)
+  return disks
+}
+
+function defaultPlace(kind: StoragePoolKind, name: string): string {
+  return `keelson-${name}${kind === 'LVM_THIN' ? '/thin' : ''}`
+}
+
+function directory(path: string): string {
+  if (!isAbsolute(path)) throw invalid(`pool path "${path}" is not absolute`)
+  const clean = normalize(path).replace(/\/+$/, '')
+  if (clean === '') throw invalid('the root directory cannot be a pool')
+  if (/^\/(proc|sys|dev)(\/|$)/.test(clean))
+    throw invalid(`"${clean}" is on a kernel pseudo file system and cannot hold a pool`)
+  return clean
+}
+
+/** What a place of the kind is called, and what its parts may look like. */
+const PLACES = {
+  LVM: { words: 'the name of a volume group', parts: [1, 1] },
+  LVM_THIN: { words: 'a volume group and a thin pool, such as "fast/thin"', parts: [2, 2] },
+  ZFS: { words: 'a ZFS pool or a dataset in it, such as "tank/keelson"', parts: [1, 16] },
+} as const
+
+/** As strict as both LVM and ZFS, and without what either keeps for itself. */
+const PART = /^[a-zA-Z][a-zA-Z0-9_.-]{0,99}$/
+const RESERVED_GROUP = /^(mirror|raidz|draid|spare|log|c[0-9])/
+const RESERVED_VOLUME =
+  /^(snapshot|pvmove)|_([ctv]data|[ct]meta|[cv]orig|mlog|mimage|pmspare|rimage|rmeta)/
+
+function place(kind: StoragePoolKind, path: string): string {
+  const { parts, words } = kind === 'LVM' || kind === 'LVM_THIN' ? PLACES[kind] : PLACES.ZFS
+  const names = path.split('/')
+  if (path === '') throw invalid(`path is missing: specify ${words}, or disks for a new pool`)
+  if (names.length < parts[0] || names.length > parts[1] || !names.every((one) => PART.test(one)))
+    throw invalid(`path "${path}" is not ${words}`)
+  const [first = '', second = ''] = names
+  if (kind === 'LVM_THIN' && RESERVED_VOLUME.test(second))
+    throw invalid(`the name "${second}" is reserved by LVM`)
+  if (kind.startsWith('ZFS') && RESERVED_GROUP.test(first))
+    throw invalid(`the name "${first}" starts with a prefix reserved by ZFS`)
+  return path
+}
+
+function overcommit({ kind, overcommitPercent }: StoragePoolSpec): number {
+  if (!isThin(kind)) {
+    if (overcommitPercent === 0 || overcommitPercent === 100) return 100
+    throw invalid(`a ${kind} pool cannot be overcommitted`)
+  }
+  const percent = overcommitPercent || DEFAULT_OVERCOMMIT_PERCENT
+  if (percent >= 100 && percent <= MAXIMUM_OVERCOMMIT_PERCENT) return percent
+  throw invalid(`overcommit ${percent} % is outside 100 to ${MAXIMUM_OVERCOMMIT_PERCENT} %`)
+}
+
+function invalid(problem: string): KeelsonError {
+  return new KeelsonError('INVALID_ARGUMENT', problem)
+}
+
+/** A pool to make. */
+export function createPoolCommand(
+  admission: Admission,
+  actor: string,
+  named: NamedRequest,
+  spec: StoragePoolSpec,
+): CommandOf<'CreatePool'> {
+  checkName('pool', named.name)
+  const wanted = admitPoolSpec(named.name, spec)
+  return admission.plain('CreatePool', actor, { ...admitNamed(named), spec: wanted })
+}

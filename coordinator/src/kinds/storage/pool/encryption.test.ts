@@ -1,0 +1,46 @@
+import type { PoolEncryption, StoragePoolSpec } from '@keelson/shared/model'
+import { replay } from '@keelson/shared/testing'
+import { expect, it } from 'vitest'
+import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
+import { RECORD_SCHEMAS } from '../../../state/index.ts'
+import { createDecideScript, createWorld } from '../../../testing/index.ts'
+import { admitPoolSpec } from './admit.ts'
+
+const SERVER = { url: 'http://tang.example.com', thumbprint: 'a'.repeat(43) }
+const TPM: PoolEncryption = { tpm: true, tang: [] }
+const SPEC: StoragePoolSpec = {
+  node: 'n1',
+  kind: 'LVM',
+  path: 'vault',
+  overcommitPercent: 0,
+  disks: ['/dev/sdb'],
+}
+const withTang = (...tang: PoolEncryption['tang']) => ({ encryption: { tpm: false, tang } })
+
+it.each<[string, Partial<StoragePoolSpec>]>([
+  ['created on disks', { disks: [], encryption: TPM }],
+  ['created on disks', { kind: 'FILE', path: '/srv', disks: [], encryption: TPM }],
+  ['either the TPM or Tang', withTang()],
+  ['either the TPM or Tang', { encryption: { tpm: true, tang: [SERVER] } }],
+  ['at most 3', withTang(SERVER, SERVER, SERVER, SERVER)],
+  ['a Tang URL', withTang({ ...SERVER, url: 'tang.example.com' })],
+  ['a Tang URL', withTang({ ...SERVER, url: 'http://user:secret@tang.example.com' })],
+  ['thumbprint', withTang({ ...SERVER, thumbprint: 'any' })],
+])('refuses invalid encryption settings: %s', (message, changes) => {
+  expect(() => admitPoolSpec('vault', { ...SPEC, ...changes })).toThrow(message)
+})
+
+it('gives older agents and coordinators nothing to make a plain pool from', async () => {
+  const world = createWorld()
+  const lines = [
+    'node n1 --capabilities luks',
+    'disks n1 sdb=FREE',
+    'pool n1 vault LVM 1GiB --path vault --disks /dev/sdb --unlock tpm',
+  ]
+  await replay(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+  const { disks, encrypted, path } = deriveDesiredState(world.state, 'n1').pools[0]!
+  expect([path, disks]).toEqual(['', undefined])
+  expect(encrypted).toEqual({ path: 'vault', disks: ['/dev/disk/by-id/ata-sdb'], encryption: TPM })
+  const value = world.state.pools.get('n1/vault')
+  expect(() => RECORD_SCHEMAS.encode({ kind: 'pool', value }, 17)).toThrow('no encrypted pool')
+})

@@ -1,0 +1,157 @@
+/**
+ * Removes a permanently lost pool from a node that still exists. The data is gone, so the node only
+ * releases the remaining devices and leaves the disks alone. The first transaction marks the pool,
+ * and later ones remove its contents in batches.
+ */
+
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  isDiskful,
+  isLocked,
+  isMovingOffline,
+  type Replica,
+  type StoragePool,
+  type Volume,
+} from '@keelson/shared/model'
+import { createDraft, type Draft, poolId, type StateView } from '../../../state/index.ts'
+import {
+  dropAllSnapshots,
+  hasCopyLeft,
+  isLastCopy,
+  notifyVolumeOperations,
+  removeLostSnapshotCopy,
+  snapshotsLostWith,
+  withoutNode,
+} from '../../cluster/node/remove-lost.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { refuseProtected } from '../../common/protection.ts'
+import { refuseVolumeInUse } from '../../common/refuse.ts'
+import { isImageCopy } from '../image-copy/index.ts'
+import { vmRequiringLocalReplica } from '../replica/busy.ts'
+import { putVolume, withStatus } from '../replica/volume-record.ts'
+import { markDeleting } from '../volume/volume.ts'
+
+/** Replicas or snapshots removed per transaction; one volume affects up to a dozen nodes. */
+const THINGS_PER_STEP = 6
+
+/** FAILED_PRECONDITION unless the pool is lost and any data loss has been accepted. */
+export function requirePoolLost(
+  state: StateView,
+  pool: StoragePool,
+  { acceptDataLoss, dryRun }: CommandOf<'DeletePool'>,
+): void {
+  const { node } = pool.spec
+  const id = poolId(node, pool.meta.name)
+  const refuse = (problem: string, reason: 'in-use' | 'breaks-redundancy', detail: string) => {
+    const details = [detail]
+    throw new KeelsonError('FAILED_PRECONDITION', `pool "${id}" ${problem}`, { reason, details })
+  }
+  if (state.nodes.get(node)?.status.phase !== 'Online')
+    refuse(
+      'is on a node that is offline',
+      'in-use',
+      `if it is gone: keelson node delete ${node} --lost`,
+    )
+  if (isLocked(pool) && !acceptDataLoss)
+    refuse(
+      'is locked, not lost',
+      'in-use',
+      `use keelson pool unlock ${id}; if its key is gone for good: --accept-data-loss`,
+    )
+  if (pool.status.phase !== 'Failed' && !isLocked(pool))
+    refuse(
+      `is ${pool.status.phase}, not lost: node ${node} still reports it`,
+      'in-use',
+      'delete it without --lost',
+    )
+  const volumes = volumesIn(state, pool)
+  for (const [volume, replica] of volumes) {
+    const vm = vmRequiringLocalReplica(state, volume, replica.node)
+    const alone = volume.status.replicas.filter(isDiskful).length === 1
+    if (vm !== undefined && alone) refuseVolumeInUse(volume, `is used by VM "${vm}"`)
+  }
+  const lost = volumes
+    .filter(
+      ([volume, replica]) => !isImageCopy(volume.meta.name) && isLastCopy(state, volume, replica),
+    )
+    .map(([volume]) => volume.meta.name)
+  if (acceptDataLoss) for (const name of lost) refuseProtected('volume', state.volumes.get(name))
+  lost.push(...snapshotsLostWith(state, lost, node, pool.meta.name))
+  if (lost.length === 0 || acceptDataLoss || dryRun) return
+  const some = `${lost.slice(0, 10).join(', ')}${lost.length > 10 ? ` and ${lost.length - 10} more` : ''}`
+  refuse(
+    `has the only up-to-date replica of ${some}`,
+    'breaks-redundancy',
+    'to discard that data: --accept-data-loss',
+  )
+}
+
+function volumesIn(state: StateView, { meta, spec }: StoragePool): [Volume, Replica][] {
+  return [...state.nodeIndex.volumesOn(spec.node)].sort().flatMap((name) => {
+    const volume = state.volumes.get(name)!
+    const own = volume.status.replicas.find((one) => one.node === spec.node)
+    return own && isDiskful(own) && own.pool === meta.name ? [[volume, own]] : []
+  })
+}
+
+function snapshotsIn(state: StateView, { meta, spec }: StoragePool): string[] {
+  return [...state.nodeIndex.snapshotsOn(spec.node)]
+    .sort()
+    .filter((name) =>
+      state.snapshots
+        .get(name)
+        ?.status.replicas.some(({ node, pool }) => node === spec.node && pool === meta.name),
+    )
+}
+
+/** Lost pools that still have something noted in them. */
+export function lostPools(state: StateView): string[] {
+  return [...state.pools.entries()].flatMap(([id, pool]) => {
+    if (pool.status.phase !== 'Deleting') return []
+    return volumesIn(state, pool).length + snapshotsIn(state, pool).length > 0 ? [id] : []
+  })
+}
+
+/** Takes some of what is noted in a lost pool away; nothing if it is not lost. */
+export function decideForgetPool(
+  state: StateView,
+  { pool: id, stamp }: CommandOf<'ForgetPool'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const pool = state.pools.get(id)
+  if (pool?.status.phase !== 'Deleting') return draft.decision({ name: id })
+  const snapshots = snapshotsIn(state, pool).slice(0, THINGS_PER_STEP)
+  for (const name of snapshots)
+    removeLostSnapshotCopy(draft, state.snapshots.get(name)!, pool.spec.node)
+  if (snapshots.length > 0) draft.touchNode(pool.spec.node)
+  else
+    for (const [volume, replica] of volumesIn(state, pool).slice(0, THINGS_PER_STEP))
+      emptyReplica(draft, volume, replica)
+  return draft.decision({ name: id })
+}
+
+/**
+ * Leaves the replica on its node without data or a pool. If it was the last copy, the volume is
+ * deleted after its snapshots.
+ */
+function emptyReplica(draft: Draft, before: Volume, replica: Replica): void {
+  const { node, pool } = replica
+  const volume = notifyVolumeOperations(draft, before, node)
+  if (isMovingOffline(before)) return
+  const left: Replica = {
+    ...replica,
+    role: 'Diskless',
+    pool: '',
+    phase: 'Deleting',
+    sizeBytes: 0,
+    allocatedBytes: 0,
+  }
+  const others = withoutNode(volume, node)
+  const next = withStatus(others, { replicas: [...others.status.replicas, left] })
+  if (!hasCopyLeft(draft.state, volume, next)) {
+    if (dropAllSnapshots(draft, volume)) return
+    markDeleting(draft, next)
+  } else putVolume(draft, next)
+  for (const one of next.status.replicas) draft.touchNode(one.node)
+  draft.event('Warning', 'ReplicaLost', `volume/${volume.meta.name}`, `with pool ${node}/${pool}`)
+}

@@ -1,0 +1,134 @@
+/** Creates and deletes storage pools. */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  isFile,
+  type StoragePool,
+  type StoragePoolKind,
+  type StoragePoolSpec,
+} from '@keelson/shared/model'
+import { createDraft, poolId, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision, DiskPlan } from '../../common/command.ts'
+import {
+  describeDifferences,
+  findNode,
+  findPool,
+  newMeta,
+  refuseConflictingSpec,
+  refuseStillDeleting,
+} from '../../common/lookup.ts'
+import { planDisks } from '../disk/plan.ts'
+import { requireEncryptionSupport } from './encryption.ts'
+import { requirePoolLost } from './lost.ts'
+
+/** Creates a pool on a node; the node prepares it when it next looks. */
+export function decideCreatePool(state: StateView, command: CommandOf<'CreatePool'>): Decision {
+  const { name, labels, stamp } = command
+  findNode(state, command.spec.node)
+  const id = poolId(command.spec.node, name)
+  const draft = createDraft(state, stamp)
+  const diskPlans = planDisks(state, name, command.spec)
+  const spec = withStablePaths(command.spec, diskPlans)
+  const existing = state.pools.get(id)
+  if (existing) {
+    if (existing.status.phase === 'Deleting') refuseStillDeleting('pool', id)
+    const wanted = { disks: undefined, encryption: undefined, wipe: undefined }
+    const changed = describeDifferences<object>(existing.spec, { ...wanted, ...spec })
+    if (changed.length > 0) refuseConflictingSpec('pool', id, changed)
+    return draft.decision({ name: id })
+  }
+  refuseSharedPlace(state, spec)
+  if (spec.encryption) requireEncryptionSupport(state, spec.node)
+  if (!command.dryRun) requireFit(id, diskPlans)
+  const pool: StoragePool = {
+    meta: newMeta(name, labels, stamp),
+    spec,
+    status: {
+      phase: 'Pending',
+      conditions: [],
+      totalBytes: 0,
+      freeBytes: 0,
+      promisedBytes: 0,
+      replicaCount: 0,
+      reflink: false,
+      foreignFiles: [],
+    },
+  }
+  draft.put('pool', id, pool)
+  draft.touchNode(spec.node)
+  const of = spec.disks ? ` of ${spec.disks.join(', ')}` : ''
+  draft.event('Normal', 'PoolCreated', `pool/${id}`, `${spec.kind} at ${spec.path}${of}`)
+  return draft.decision({ name: id, diskPlans })
+}
+
+/** Uses disk paths that are stable across reboots, so that the node finds the same disks again. */
+function withStablePaths(spec: StoragePoolSpec, plans: readonly DiskPlan[]): StoragePoolSpec {
+  return spec.disks ? { ...spec, disks: plans.map(({ path }) => path) } : spec
+}
+
+/** FAILED_PRECONDITION with every disk that cannot be used. */
+function requireFit(id: string, plans: readonly DiskPlan[]): void {
+  const unfit = plans.filter(({ problem }) => problem !== '')
+  if (unfit.length === 0) return
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `pool "${id}" cannot be created: ${unfit.length} of ${plans.length} disks cannot be used`,
+    { details: unfit.map(({ disk, problem }) => `${disk} ${problem}`) },
+  )
+}
+
+/** Two pools in one place, or one inside the other, would count the same space twice. */
+function refuseSharedPlace(state: StateView, { kind, node, path }: StoragePoolSpec): void {
+  for (const id of state.nodeIndex.poolsOn(node)) {
+    const other = state.pools.get(id)
+    if (!other || familyOf(other.spec.kind) !== familyOf(kind)) continue
+    const nested = `${path}/`.startsWith(`${other.spec.path}/`)
+    const around = `${other.spec.path}/`.startsWith(`${path}/`)
+    const word = isFile(kind) ? 'directory ' : ''
+    if (nested || around)
+      throw new KeelsonError(
+        'INVALID_ARGUMENT',
+        `${word}${path} overlaps pool "${id}" at ${other.spec.path}`,
+      )
+  }
+}
+
+/** Kinds whose places have the same names. */
+function familyOf(kind: StoragePoolKind): string {
+  return kind.replace('_THIN', '')
+}
+
+/** Marks a pool for deletion: an empty one, or one that is lost with all that was in it. */
+export function decideDeletePool(state: StateView, command: CommandOf<'DeletePool'>): Decision {
+  const pool = findPool(state, command.name, command.node)
+  const id = poolId(pool.spec.node, pool.meta.name)
+  const draft = createDraft(state, command.stamp)
+  if (pool.status.phase === 'Deleting') return draft.decision({ name: id })
+  if (command.lost) requirePoolLost(state, pool, command)
+  else requireEmpty(state, pool)
+  draft.put('pool', id, {
+    ...pool,
+    meta: { ...pool.meta, deletionRequestedAt: command.stamp.now },
+    status: { ...pool.status, phase: 'Deleting' },
+  })
+  draft.touchNode(pool.spec.node)
+  const why = command.lost ? 'it is lost' : 'deletion requested'
+  draft.event(command.lost ? 'Warning' : 'Normal', 'PoolDeleting', `pool/${id}`, why)
+  return draft.decision({ name: id })
+}
+
+function requireEmpty(state: StateView, pool: StoragePool): void {
+  const id = poolId(pool.spec.node, pool.meta.name)
+  const candidate = state.nodeIndex.candidate(id)
+  const replicas = candidate?.replicaCount ?? 0
+  const snapshots = [...state.nodeIndex.snapshotsOn(pool.spec.node)].filter((name) =>
+    state.snapshots
+      .get(name)
+      ?.status.replicas.some((r) => r.node === pool.spec.node && r.pool === pool.meta.name),
+  )
+  if (replicas + snapshots.length > 0)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `pool "${id}" holds ${replicas} replicas and ${snapshots.length} snapshots`,
+      { reason: 'in-use', details: ['delete or move them first'] },
+    )
+}

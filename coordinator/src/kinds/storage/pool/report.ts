@@ -1,0 +1,86 @@
+/** Records the pool status that a node reports. */
+import {
+  formatSize,
+  type ItemPhase,
+  type ObservedPool,
+  POOL_LOCKED,
+  type StoragePool,
+  sameData,
+  setCondition,
+} from '@keelson/shared/model'
+import type { Draft } from '../../../state/index.ts'
+import { supportsEncryption } from './encryption.ts'
+import { withSpaceCondition } from './space.ts'
+
+/** A downgraded agent reports an encrypted pool as failed, although its data is intact. */
+const AGENT_TOO_OLD = {
+  phase: 'Pending',
+  locked: true,
+  message: 'the agent does not support encrypted pools; upgrade it',
+} as const
+
+/** Records how a pool of the node fares; one on its way out is gone when its node says so. */
+export function recordPool(draft: Draft, node: string, item: ObservedPool): void {
+  const id = [...draft.state.nodeIndex.poolsOn(node)].find(
+    (candidate) => draft.state.pools.get(candidate)?.meta.uid === item.uid,
+  )
+  const pool = id === undefined ? undefined : draft.get('pool', id)
+  if (id === undefined || !pool) return
+  if (pool.status.phase === 'Deleting' && item.phase === 'Absent') {
+    draft.remove('pool', id)
+    draft.touchNode(node)
+    draft.event('Normal', 'PoolDeleted', `pool/${id}`, `removed from node ${node}`)
+    return
+  }
+  const isUnsupported = pool.spec.encryption && !supportsEncryption(draft.state, node)
+  const report = isUnsupported ? { ...item, ...AGENT_TOO_OLD } : item
+  const next = withSpaceCondition(draft, withReport(pool, report, draft.stamp.now))
+  if (sameData(next.status, pool.status)) return
+  draft.put('pool', id, next)
+  if (next.status.phase === pool.status.phase) return
+  if (next.status.phase === 'Ready')
+    draft.event('Normal', 'PoolReady', `pool/${id}`, `${formatSize(item.totalBytes)} in total`)
+  if (next.status.phase === 'Failed')
+    draft.event('Warning', 'PoolFailed', `pool/${id}`, item.message)
+}
+
+function withReport(pool: StoragePool, item: ObservedPool, now: number): StoragePool {
+  const phase = pool.status.phase === 'Deleting' ? 'Deleting' : poolPhase(item.phase)
+  const seen = item.phase === 'Ready'
+  const whyNot = item.locked ? POOL_LOCKED : 'PoolNotReady'
+  const conditions = setCondition(
+    pool.status.conditions,
+    {
+      type: 'Ready',
+      status: seen ? 'True' : 'False',
+      reason: seen ? 'PoolReady' : whyNot,
+      message: item.message,
+    },
+    now,
+  )
+  const { unzeroed: before, ...status } = pool.status
+  const unzeroed = seen ? item.unzeroed : before
+  return {
+    ...pool,
+    status: {
+      ...status,
+      phase,
+      conditions,
+      // A pool that cannot be read keeps its last sizes: unknown is not zero.
+      totalBytes: seen ? item.totalBytes : pool.status.totalBytes,
+      freeBytes: seen ? item.freeBytes : pool.status.freeBytes,
+      reflink: seen ? item.reflink : pool.status.reflink,
+      foreignFiles: item.orphans,
+      ...(seen && metadataOf(item)),
+      ...(unzeroed && { unzeroed }),
+    },
+  }
+}
+
+function metadataOf({ metadataFreeBytes, metadataTotalBytes }: ObservedPool) {
+  return metadataTotalBytes ? { metadataTotalBytes, metadataFreeBytes: metadataFreeBytes ?? 0 } : {}
+}
+
+function poolPhase(phase: ItemPhase): StoragePool['status']['phase'] {
+  return phase === 'Ready' ? 'Ready' : phase === 'Failed' ? 'Failed' : 'Pending'
+}

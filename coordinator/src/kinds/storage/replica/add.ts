@@ -1,0 +1,254 @@
+/**
+ * Adds and removes replicas. A new replica counts toward `spec.replicas` at once, and its operation
+ * ends when it has synced.
+ */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  isClearingForRollback,
+  isDiskful,
+  type Operation,
+  type PlacementReport,
+  type Replica,
+  type Volume,
+  volumePhase,
+  wasProvisioned,
+} from '@keelson/shared/model'
+import {
+  type NodeLoss,
+  type OperationType,
+  preemptOperations,
+  type Reaction,
+  type StepResult,
+  startOperation,
+} from '../../../operations/index.ts'
+import { demandOfVolume, volumeWarnings } from '../../../placement/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findVolume, isOnline, refuseStillDeleting } from '../../common/lookup.ts'
+import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { recordPlacementWarnings } from '../../common/warn.ts'
+import { describeReplicaLocations, withNewDataReplica } from './allocation.ts'
+import { vmRequiringLocalReplica } from './busy.ts'
+import { moveSnapshots } from './move-start.ts'
+import { placeAddedReplica } from './move-target.ts'
+import {
+  dataReplicas,
+  describeReplicaPhases,
+  isComplete,
+  requireInitialized,
+} from './preconditions.ts'
+import { hasSynced, retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
+import { copiedPercent } from './report.ts'
+import { snapshotsOn } from './snapshot-copies.ts'
+import { reconcileTiebreaker } from './tiebreaker.ts'
+import { isUsedOn } from './unreachable-node.ts'
+import {
+  putVolume,
+  requireAvailable,
+  touchNodes,
+  VOLUME_OPERATION_SUBJECT,
+  volumeClaim,
+  volumeSubject,
+  withStatus,
+} from './volume-record.ts'
+import { replicaWaits, syncWait } from './waits.ts'
+
+/** Most copies of one volume. */
+const MAXIMUM_COPIES = 8
+
+/** Marks an add that replaces a missing replica, and so has not raised `spec.replicas`. */
+const REPLACEMENT_LABEL = 'keelson.io/replacement'
+
+/** Adds a replica; the operation ends when it is in sync. */
+export function decideAddReplica(state: StateView, command: CommandOf<'AddReplica'>): Decision {
+  const draft = createDraft(state, command.stamp)
+  return draft.decision({ name: command.volume, ...addReplica(draft, command) })
+}
+
+/** The same within a larger decision; a refusal comes before the first write. */
+export function addReplica(
+  draft: Draft,
+  command: Omit<CommandOf<'AddReplica'>, 'type'>,
+  intent: 'add-replica' | 'heal' = 'add-replica',
+): { readonly operation: string; readonly report: PlacementReport } {
+  const { state } = draft
+  const volume = findVolume(state, command.volume)
+  const { name } = volume.meta
+  const copies = dataReplicas(volume)
+  requireAvailable(state, volume, intent, 'cannot get another replica')
+  requireInitialized(volume, 'cannot get another replica')
+  if (copies.some(({ drbdNodeId }) => drbdNodeId === undefined))
+    refuseVolume(
+      volume,
+      'is not replicated, so a replica cannot be added',
+      `create a replicated clone: keelson volume clone ${name} --to NAME --replicas 2`,
+    )
+  if (copies.length >= MAXIMUM_COPIES)
+    refuseVolume(volume, `already has the maximum of ${copies.length} replicas`)
+  if (!copies.some(({ phase }) => phase === 'Ready'))
+    refuseVolume(volume, `has no replica that is Ready: ${describeReplicaPhases(copies)}`)
+  const { place, report } = placeAddedReplica(state, volume, command)
+  const { replicas } = volume.status
+  const { copy: added, replicas: all } = withNewDataReplica(state, replicas, place)
+  const message = `adding a replica on ${describeReplicaLocations([added])}`
+  const operation = startOperation(draft, 'ReplicaAdd', `volume/${name}`, message)
+  if (copies.length < volume.spec.replicas) {
+    const started = draft.get('operation', operation)!
+    const meta = { ...started.meta, labels: { [REPLACEMENT_LABEL]: 'true' } }
+    draft.put('operation', operation, { ...started, meta })
+  }
+  const more = withStatus(volume, { replicas: all })
+  // A vote that becomes superfluous stays until the new copy is there.
+  const next = copies.length % 2 === 1 ? reconcileTiebreaker(draft, more) : more
+  putWanted(draft, next, Math.max(volume.spec.replicas, copies.length + 1))
+  preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
+  const nodes = dataReplicas(next).map(({ node }) => node)
+  const warnings = volumeWarnings(state, name, demandOfVolume(volume), nodes)
+  return { operation, report: recordPlacementWarnings(draft, `volume/${name}`, report, warnings) }
+}
+
+/** Stores a volume with this desired replica count, and notifies all its nodes. */
+function putWanted(draft: Draft, volume: Volume, replicas: number): void {
+  const meta = { ...volume.meta, generation: volume.meta.generation + 1 }
+  putVolume(draft, { ...volume, meta, spec: { ...volume.spec, replicas } })
+  touchNodes(draft, volume)
+}
+
+/** The state machine of a replica add. */
+export const replicaAdd: OperationType<Volume, 'Copying'> = {
+  ...VOLUME_OPERATION_SUBJECT,
+  kind: 'ReplicaAdd',
+  stageOf: () => 'Copying',
+  stages: {
+    Copying: { Failed: failIfNotCreated, Succeeded: finishWhenSynced, Cancelled: cancelAdd },
+  },
+  claims: (volume) => [volumeClaim(volume, 'adding-replica', 'another replica is being added')],
+  waitingFor: replicaWaits,
+  onNodeLost: { Copying: onNodeLost },
+  percentOf: (volume) => copiedPercent(addedReplica(volume)),
+}
+
+/** The newest data replica. In a store from before 0.4.0, a move or rollback may run as well. */
+function addedReplica(volume: Volume): Replica | undefined {
+  if (isClearingForRollback(volume)) return undefined
+  return dataReplicas(volume).findLast(({ node }) => node !== volume.status.move?.toNode)
+}
+
+function failIfNotCreated(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
+  const added = addedReplica(volume)
+  if (added?.phase !== 'Failed' || wasProvisioned(added)) return undefined
+  if (whyNotRemovable(draft.state, volume, added, { isNew: true })) return undefined
+  return [undoAdd(draft, volume, added, operation), `${added.node}: ${added.message}`]
+}
+
+function finishWhenSynced(draft: Draft, volume: Volume): StepResult<Volume> {
+  const added = addedReplica(volume)
+  if (!added || !isComplete(volume, added)) return undefined
+  if (volumePhase(false, volume.status.replicas) !== 'Ready') return undefined
+  return [adjustTiebreaker(draft, volume), `added on ${describeReplicaLocations([added])}`]
+}
+
+function cancelAdd(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
+  const added = addedReplica(volume)
+  if (!added) return [volume]
+  if (isUsedOn(volume, added.node)) refuseVolumeInUse(volume, `is used on ${added.node} already`)
+  return [undoAdd(draft, volume, added, operation)]
+}
+
+function onNodeLost(
+  draft: Draft,
+  volume: Volume,
+  { cause, message, node }: NodeLoss,
+): Reaction<Volume> {
+  const { state } = draft
+  const added = addedReplica(volume)
+  if (!added) return { action: 'fail', record: volume, message }
+  const sources = dataReplicas(volume).filter((one) => one.node !== node && hasSynced(one))
+  if (cause === 'deleted')
+    return added.node === node || sources.length === 0
+      ? { action: 'fail', record: volume, message }
+      : { action: 'continue', record: volume }
+  if (added.node === node) {
+    const wait = waitToRetire(state, volume, added, { isNew: true })
+    if (wait) return { action: 'wait', wait }
+    // `spec.replicas` stays, so healing chooses another node.
+    const record = adjustTiebreaker(draft, retireReplica(draft, volume, added, { isNew: true }))
+    return {
+      action: 'fail',
+      record,
+      message: `${message}; the replica is added on another node when one is free`,
+    }
+  }
+  if (!isOnline(state, added.node) || !sources.some((one) => isOnline(state, one.node)))
+    return { action: 'wait' }
+  if (!isComplete(volume, added)) return { action: 'wait', wait: syncWait(volume, added) }
+  return {
+    action: 'succeed',
+    record: adjustTiebreaker(draft, volume),
+    message: `added on ${describeReplicaLocations([added])}`,
+  }
+}
+
+function undoAdd(draft: Draft, volume: Volume, added: Replica, { meta }: Operation): Volume {
+  const next = adjustTiebreaker(draft, retireReplica(draft, volume, added, { isNew: true }))
+  if (REPLACEMENT_LABEL in meta.labels) return next
+  return { ...next, spec: { ...next.spec, replicas: next.spec.replicas - 1 } }
+}
+
+function adjustTiebreaker(draft: Draft, volume: Volume): Volume {
+  // The target of an overlapping move would count as a replica.
+  const next = volume.status.move ? volume : reconcileTiebreaker(draft, volume)
+  if (next !== volume) touchNodes(draft, next)
+  return next
+}
+
+/** Takes a replica away. */
+export function decideRemoveReplica(
+  state: StateView,
+  { node, stamp, volume: name }: CommandOf<'RemoveReplica'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const volume = findVolume(state, name)
+  const { replicas } = volume.status
+  const leaving = replicas.find((replica) => replica.node === node)
+  if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
+  if (!leaving)
+    throw new KeelsonError('NOT_FOUND', `volume "${name}" has no replica on "${node}"`, {
+      details: [`its replicas are on ${replicas.map((one) => one.node).join(', ')}`],
+    })
+  if (leaving.phase === 'Deleting') return draft.decision({ name })
+  refuseRemoval(state, volume, leaving)
+  const fewer = retireReplica(draft, volume, leaving)
+  // Removing the tiebreaker means that the user wants none.
+  const next = isDiskful(leaving)
+    ? reconcileTiebreaker(draft, fewer)
+    : { ...fewer, spec: { ...fewer.spec, tieBreakerMode: 'Never' as const } }
+  putWanted(draft, next, Math.min(volume.spec.replicas, dataReplicas(next).length))
+  draft.event(
+    'Normal',
+    'ReplicaRemoved',
+    `volume/${name}`,
+    `from ${describeReplicaLocations([leaving])}`,
+  )
+  preemptOperations(
+    draft,
+    volumeSubject(volume),
+    'remove-replica',
+    `the removal of the replica on ${node}`,
+  )
+  if (isDiskful(leaving) && isOnline(state, node) && snapshotsOn(state, volume, node).length > 0)
+    moveSnapshots(draft, draft.get('volume', name)!, { fromNode: node, toNode: '' })
+  return draft.decision({ name })
+}
+
+function refuseRemoval(state: StateView, volume: Volume, leaving: Replica): void {
+  const { node } = leaving
+  if (leaving.role === 'Diskless')
+    refuseVolume(volume, `has no data on ${node}`, `detach it from ${node}`)
+  requireAvailable(state, volume, 'remove-replica', `cannot lose its replica on ${node}`)
+  if (isUsedOn(volume, node)) refuseVolumeInUse(volume, `is used on ${node}`, 'detach it first')
+  if (!isDiskful(leaving)) return
+  const vm = vmRequiringLocalReplica(state, volume, node)
+  if (vm !== undefined)
+    refuseVolume(volume, `is used by VM "${vm}" on ${node}, which requires a local replica`)
+}

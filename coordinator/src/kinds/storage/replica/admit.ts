@@ -1,0 +1,51 @@
+/** Validates and normalizes the spec of a volume. */
+import type { VolumeSpec } from '@keelson/shared/model'
+import { alignUp, formatSize, VOLUME_ALIGNMENT_BYTES } from '@keelson/shared/model'
+import { refuseInvalid } from '../../common/refuse.ts'
+import { admitPlacementRules, admitReplicaRules, isUnconstrained } from '../../common/rules.ts'
+
+/** Smallest volume: one aligned block would be legal, but no file system fits below this. */
+const MINIMUM_VOLUME_BYTES = 1024 * 1024
+/** Largest volume: 1 PiB, what DRBD can carry. */
+const MAXIMUM_VOLUME_BYTES = 2 ** 50
+const MAXIMUM_REPLICAS = 8
+
+/** The aligned, canonical spec, so that equivalent requests are equal. Raises INVALID_ARGUMENT. */
+export function admitVolumeSpec(spec: VolumeSpec, path = 'spec'): VolumeSpec {
+  if (spec.sourceSnapshot !== '')
+    refuseInvalid('source_snapshot is set by RestoreSnapshot, not by CreateVolume')
+  const { deletionProtection, replicaRules, rules, tieBreakerMode, ...others } = spec
+  const admittedRules = rules && admitPlacementRules(rules, `${path}.rules`)
+  return {
+    ...others,
+    sizeBytes: checkSize(spec.sizeBytes),
+    replicas: spec.replicas === 0 ? 0 : checkReplicas(spec.replicas),
+    nodes: [...new Set(spec.nodes)].sort(),
+    ...(admittedRules && !isUnconstrained(admittedRules) && { rules: admittedRules }),
+    ...(replicaRules && {
+      replicaRules: admitReplicaRules(replicaRules, `${path}.replica_rules`),
+    }),
+    ...(deletionProtection && { deletionProtection }),
+    ...(tieBreakerMode === 'Never' && { tieBreakerMode }),
+  }
+}
+
+/** A size within the limits, rounded up to whole blocks; raises INVALID_ARGUMENT. */
+export function checkSize(sizeBytes: number): number {
+  if (sizeBytes <= 0) refuseInvalid(`size ${sizeBytes} is not positive`)
+  if (sizeBytes < MINIMUM_VOLUME_BYTES)
+    refuseInvalid(
+      `size ${sizeBytes} bytes is below the smallest volume, ${formatSize(MINIMUM_VOLUME_BYTES)}`,
+    )
+  if (sizeBytes > MAXIMUM_VOLUME_BYTES)
+    refuseInvalid(
+      `size ${formatSize(sizeBytes)} is above the largest volume, ${formatSize(MAXIMUM_VOLUME_BYTES)}`,
+    )
+  return alignUp(sizeBytes, VOLUME_ALIGNMENT_BYTES)
+}
+
+/** A number of replicas within the limits; raises INVALID_ARGUMENT. */
+export function checkReplicas(replicas: number): number {
+  if (replicas <= MAXIMUM_REPLICAS) return replicas
+  refuseInvalid(`${replicas} replicas requested, at most ${MAXIMUM_REPLICAS} are possible`)
+}

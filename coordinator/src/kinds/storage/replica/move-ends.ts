@@ -1,0 +1,64 @@
+/** Finds the source and target of a move, and keeps one or both of them when it ends. */
+
+import { isDiskful, type Replica, type ReplicaMove, type Volume } from '@keelson/shared/model'
+import { type Draft, parkedNode, type StateView } from '../../../state/index.ts'
+import { dataReplicas } from './preconditions.ts'
+import { retireReplica } from './removal.ts'
+import { findReplica, touchNodes, withStatus } from './volume-record.ts'
+
+/** Whether DRBD has a part in the move. */
+export function movesByReplication({ status: { move } }: Volume): boolean {
+  return move?.toNode !== '' && !move?.offline
+}
+
+/** Both exist while a replica is in the stage Copying. */
+export function endsOf(volume: Volume): { readonly source: Replica; readonly target: Replica } {
+  const { fromNode, toNode } = volume.status.move!
+  return { source: findReplica(volume, fromNode)!, target: findReplica(volume, toNode)! }
+}
+
+/** The result of a move that has succeeded. */
+export function successMessage({ fromNode, toNode }: ReplicaMove): string {
+  return toNode === ''
+    ? `moved the snapshots off ${fromNode}`
+    : `moved from ${fromNode} to ${toNode}`
+}
+
+/** Ends the move, and leaves the replicas as they are. */
+export function withoutMove(draft: Draft, volume: Volume): Volume {
+  touchNodes(draft, volume)
+  return withStatus(volume, { move: undefined })
+}
+
+/** Marks the source for deletion. Raises what `retireReplica` raises. */
+export function retireSource(draft: Draft, volume: Volume): Volume {
+  return withTargetListed(retireReplica(draft, volume, endsOf(volume).source))
+}
+
+/** Ends the move with the target as an additional replica. */
+export function keepBothEnds(draft: Draft, volume: Volume): Volume {
+  return withoutMove(draft, withTargetListed(volume))
+}
+
+/** Ends the move without its target. Raises what `retireReplica` raises. */
+export function undoMove(draft: Draft, volume: Volume): Volume {
+  const target = findReplica(volume, volume.status.move!.toNode)
+  const next = target ? retireReplica(draft, volume, target, { isNew: true }) : volume
+  return withSourceOutdated(draft.state, volume, withoutMove(draft, next))
+}
+
+/** DRBD 8.4 disconnects the source during a move, so a source that stays has to resync. */
+export function withSourceOutdated(state: StateView, moving: Volume, ended: Volume): Volume {
+  const discardingNode = parkedNode(state, moving)
+  return discardingNode === undefined ? ended : withStatus(ended, { discardingNode })
+}
+
+/** A target outside `spec.nodes` replaces the listed node that has lost its replica. */
+function withTargetListed(volume: Volume): Volume {
+  const { meta, spec } = volume
+  const { target } = endsOf(volume)
+  const vacated = spec.nodes.find((node) => dataReplicas(volume).every((one) => one.node !== node))
+  if (vacated === undefined || !isDiskful(target) || spec.nodes.includes(target.node)) return volume
+  const nodes = spec.nodes.map((node) => (node === vacated ? target.node : node)).sort()
+  return { ...volume, meta: { ...meta, generation: meta.generation + 1 }, spec: { ...spec, nodes } }
+}

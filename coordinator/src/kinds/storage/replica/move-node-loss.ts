@@ -1,0 +1,97 @@
+/** How a move reacts to the loss of its source, its target or another replica's node. */
+
+import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import type { NodeLoss, Reaction } from '../../../operations/index.ts'
+import type { Draft } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import {
+  endsOf,
+  keepBothEnds,
+  movesByReplication,
+  retireSource,
+  successMessage,
+  undoMove,
+  withoutMove,
+  withSourceOutdated,
+} from './move-ends.ts'
+import { isComplete } from './preconditions.ts'
+import { retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
+import { areCopiesSettled } from './snapshot-copies.ts'
+import { findReplica } from './volume-record.ts'
+import { syncWait } from './waits.ts'
+
+/** The reaction while the source still counts. */
+export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss): Reaction<Volume> {
+  const { cause, message, node } = loss
+  const { fromNode, toNode, transfer } = volume.status.move!
+  if (toNode === '' && node !== fromNode && node !== transfer?.target.node)
+    return { action: 'continue', record: volume }
+  if (!movesByReplication(volume))
+    return { action: 'fail', record: undoMove(draft, volume), message }
+  if (cause === 'deleted') {
+    if (node !== fromNode && node !== toNode) return { action: 'continue', record: volume }
+    return { action: 'fail', record: withoutMove(draft, volume), message }
+  }
+  // `replaceOfflineSource` finishes the move as soon as that is safe.
+  if (node === fromNode) return { action: 'wait' }
+  const { source, target } = endsOf(volume)
+  const lost = findReplica(volume, node)
+  const wait = lost && waitToRetire(draft.state, volume, lost, { isNew: lost === target })
+  if (wait) return { action: 'wait', wait }
+  if (lost && lost !== target && isDiskful(target))
+    return replaceLostPeer(draft, volume, lost, loss)
+  if (isOnline(draft.state, toNode) && !whyNotRemovable(draft.state, volume, source))
+    return finishTiebreakerMove(draft, volume)
+  // The target is lost, or the move of a tiebreaker that is in use makes way for healing.
+  if (whyNotRemovable(draft.state, volume, target, { isNew: true })) return { action: 'wait' }
+  return { action: 'fail', record: undoMove(draft, volume), message }
+}
+
+/** A tiebreaker has no data, so its move does not need the lost replica. */
+function finishTiebreakerMove(draft: Draft, volume: Volume): Reaction<Volume> {
+  const { target } = endsOf(volume)
+  if (!isComplete(volume, target)) return { action: 'wait', wait: syncWait(volume, target) }
+  const record = withoutMove(draft, retireSource(draft, volume))
+  return { action: 'succeed', record, message: successMessage(volume.status.move!) }
+}
+
+/** Redundancy comes first: the target takes the place of the lost replica, and the source stays. */
+function replaceLostPeer(
+  draft: Draft,
+  volume: Volume,
+  lost: Replica,
+  loss: NodeLoss,
+): Reaction<Volume> {
+  const { source, target } = endsOf(volume)
+  if (!isComplete(volume, target))
+    return isOnline(draft.state, target.node)
+      ? { action: 'wait', wait: syncWait(volume, target) }
+      : { action: 'wait' }
+  const next = retireReplica(draft, volume, lost)
+  // Healing adds another tiebreaker after the move.
+  if (!isDiskful(lost)) return { action: 'continue', record: next }
+  return {
+    action: 'fail',
+    record: withSourceOutdated(draft.state, volume, keepBothEnds(draft, next)),
+    message: `${loss.message}, so ${target.node} replaces its replica and the one on ${source.node} stays; move it again`,
+  }
+}
+
+/** The data has moved. Ending now lets healing start, and the source cleans up when it can. */
+export function onLossWhileDropping(
+  draft: Draft,
+  volume: Volume,
+  { cause, message, node }: NodeLoss,
+): Reaction<Volume> {
+  const move = volume.status.move!
+  if (cause === 'deleted' && node === move.toNode)
+    return { action: 'fail', record: withoutMove(draft, volume), message }
+  if (cause === 'deleted') return { action: 'continue', record: volume }
+  if (!areCopiesSettled(draft, volume, move)) return { action: 'wait' }
+  const cleanup = node === move.fromNode ? `; ${node} removes its replica when it returns` : ''
+  return {
+    action: 'succeed',
+    record: withoutMove(draft, volume),
+    message: successMessage(move) + cleanup,
+  }
+}

@@ -1,0 +1,65 @@
+/** Checks that a replica can be the source of a move. */
+
+import { KeelsonError } from '@keelson/shared/errors'
+import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import { isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { vmRequiringLocalReplica } from './busy.ts'
+import { dataReplicas, isBeforeFirstSync } from './preconditions.ts'
+import { requireRemovable } from './removal.ts'
+import { isUsedOn } from './unreachable-node.ts'
+
+/** The replica on a node. Raises NOT_FOUND, or FAILED_PRECONDITION if it cannot move. */
+export function findMovableReplica(state: StateView, volume: Volume, fromNode: string): Replica {
+  const { name } = volume.meta
+  const { actualSizeBytes, replicas } = volume.status
+  const left = replicas.find(({ node, phase }) => phase === 'Deleting' && isOnline(state, node))
+  if (left) refuseVolume(volume, `is still being removed from ${left.node}`)
+  const leaving = replicas.find(({ node }) => node === fromNode)
+  if (leaving?.phase === 'Deleting')
+    refuseVolume(volume, `is already removing its replica on ${fromNode}`)
+  if (!leaving)
+    throw new KeelsonError('NOT_FOUND', `volume "${name}" has no replica on "${fromNode}"`, {
+      details: [`its replicas are on ${replicas.map(({ node }) => node).join(', ')}`],
+    })
+  if (leaving.role === 'Diskless')
+    refuseVolume(volume, `is a diskless client on ${fromNode}: there is no replica to move`)
+  if (!isDiskful(leaving)) return leaving
+  if (actualSizeBytes === 0)
+    refuseVolume(volume, 'is still being created; try again when it is Ready')
+  if (actualSizeBytes !== volume.spec.sizeBytes)
+    refuseVolume(volume, 'is growing; wait for the resize to finish')
+  if (isBeforeFirstSync(volume)) refuseVolume(volume, 'has not finished its initial sync')
+  if (leaving.drbdNodeId !== undefined) requireSource(state, volume, leaving)
+  if (leaving.drbdNodeId === undefined) return leaving
+  const needing = vmRequiringLocalReplica(state, volume, fromNode)
+  if (needing !== undefined)
+    refuseVolume(
+      volume,
+      `is used by VM "${needing}" on ${fromNode}, which requires a local replica`,
+    )
+  return leaving
+}
+
+/**
+ * The new replica needs a sync source. DRBD 8.4 connects only two nodes, so the old replica is
+ * disconnected during the move: it must be unused, and the other one must be up to date.
+ */
+function requireSource(state: StateView, volume: Volume, leaving: Replica): void {
+  const { node } = leaving
+  const others = dataReplicas(volume).filter((one) => one !== leaving)
+  if (others.length === 0 && leaving.phase === 'Ready') return
+  if (others.length > 0 && isLimitedToTwoNodes(state, volume)) {
+    if (isUsedOn(volume, node))
+      refuseVolumeInUse(
+        volume,
+        `is in use on ${node}, whose DRBD version cannot connect the third node that a move needs`,
+        `detach it from ${node} first, or move the replica on ${others[0]!.node}`,
+      )
+    requireRemovable(state, volume, leaving)
+  }
+  if (others.some(({ phase }) => phase === 'Ready')) return
+  const phases = others.map((one) => `${one.node} is ${one.phase}`).join(', ')
+  refuseVolume(volume, `has no other replica that is Ready: ${phases}`)
+}

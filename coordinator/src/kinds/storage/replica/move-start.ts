@@ -1,0 +1,235 @@
+/** Starts the move of a replica, of snapshots, or of both. `move.ts` carries it on. */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  formatSize,
+  isDiskful,
+  type PlacementReport,
+  type Replica,
+  type ReplicaMove,
+  type Snapshot,
+  type Volume,
+} from '@keelson/shared/model'
+import { preemptOperations, startOperation } from '../../../operations/index.ts'
+import { demandOfVolume, provisionableBytes, volumeWarnings } from '../../../placement/index.ts'
+import { createDraft, type Draft, poolId, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findVolume, isOnline } from '../../common/lookup.ts'
+import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { recordPlacementWarnings } from '../../common/warn.ts'
+import {
+  describeReplicaLocations,
+  freeDrbdNodeId,
+  newReplica,
+  newTiebreaker,
+  type PoolLocation,
+  withNewDataReplica,
+} from './allocation.ts'
+import { attachedUser } from './busy.ts'
+import { findMovableReplica } from './move-source.ts'
+import {
+  type MoveRequest,
+  placeMovedReplica,
+  summaryReport,
+  type TargetNeeds,
+} from './move-target.ts'
+import { requireOfflineMove, vmNeeds } from './offline-move.ts'
+import { dataReplicas } from './preconditions.ts'
+import { reserveCopies, snapshotsOn } from './snapshot-copies.ts'
+import { snapshotsToTransfer, targetProblem, withTransfer } from './transfer.ts'
+import {
+  putVolume,
+  requireAvailable,
+  touchNodes,
+  volumeSubject,
+  withStatus,
+} from './volume-record.ts'
+
+/** A move that has started. */
+export interface StartedMove {
+  readonly operation: string
+  readonly report: PlacementReport
+}
+
+/** Starts to move one replica; the operation ends when the old node has deleted it. */
+export function decideMoveReplica(state: StateView, command: CommandOf<'MoveReplica'>): Decision {
+  const draft = createDraft(state, command.stamp)
+  const started = moveReplica(draft, { ...command, isTargetNamed: command.toNode !== '' })
+  return draft.decision({ name: command.volume, ...started })
+}
+
+/** The same within a larger decision; a refusal comes before the first write. */
+export function moveReplica(draft: Draft, request: MoveRequest): StartedMove {
+  const { fromNode } = request
+  const volume = findVolume(draft.state, request.volume)
+  requireAvailable(draft.state, volume, 'move-replica', `cannot move the replica on ${fromNode}`)
+  const started = startMove(draft, volume, request)
+  preemptOperations(
+    draft,
+    volumeSubject(volume),
+    'move-replica',
+    `a move of the replica on ${fromNode}`,
+  )
+  return started
+}
+
+function startMove(draft: Draft, volume: Volume, request: MoveRequest): StartedMove {
+  const { state } = draft
+  const { fromNode, isTargetNamed = false } = request
+  if (hasOnlySnapshotsOn(state, volume, fromNode)) return moveSnapshots(draft, volume, request)
+  const leaving = findMovableReplica(state, volume, fromNode)
+  if (leaving.drbdNodeId === undefined) requireOfflineMove(state, volume, leaving, isTargetNamed)
+  // The replica of an offline node is replaced from its peers. Its snapshots wait for its return.
+  if (!isOnline(state, fromNode)) return beginMove(draft, volume, leaving, request)
+  const user = attachedUser(state, volume, fromNode)
+  if (user && request.requireDetached)
+    refuseVolumeInUse(volume, user.problem, `fix: ${user.remedy}`)
+  const snapshots = snapshotsToTransfer(state, volume, fromNode)
+  return beginMove(draft, volume, leaving, request, snapshots)
+}
+
+/** Whether a node has snapshots of a volume but no replica to move, as after healing. */
+export function hasOnlySnapshotsOn(state: StateView, volume: Volume, node: string): boolean {
+  const hasReplica = volume.status.replicas.some(
+    (one) => one.node === node && one.role !== 'Diskless' && one.phase !== 'Deleting',
+  )
+  return !hasReplica && snapshotsOn(state, volume, node).length > 0
+}
+
+/** Starts to move a replica that may leave, with these snapshots. Refuses only for placement. */
+export function beginMove(
+  draft: Draft,
+  volume: Volume,
+  leaving: Replica,
+  request: MoveRequest,
+  snapshots: readonly Snapshot[] = [],
+): StartedMove {
+  const { state } = draft
+  const { fromNode } = request
+  const subject = `volume/${volume.meta.name}`
+  const hasData = isDiskful(leaving)
+  const offline = leaving.drbdNodeId === undefined
+  const needs = targetNeeds(state, volume, leaving, snapshots)
+  const allowed = hasData ? withTargetAllowed(volume, request) : volume
+  const { place, report } = placeMovedReplica(state, allowed, leaving, { ...request, needs })
+  const target = hasData || !snapshots[0] ? place : snapshotTarget(state, volume, snapshots, '')
+  const replicas = withJoining(state, volume, leaving, place)
+  const message = hasData
+    ? `moving the replica on ${describeReplicaLocations([leaving])} to ${describeReplicaLocations(replicas.slice(-1))}`
+    : `moving the tie-breaker on ${fromNode} to ${place.node}`
+  const operation = startOperation(draft, 'VolumeMove', subject, message)
+  const awaitsDetach = isOnline(state, fromNode) && !!attachedUser(state, volume, fromNode)
+  const move: ReplicaMove = {
+    fromNode,
+    toNode: place.node,
+    operation,
+    ...(offline && { offline }),
+    ...(awaitsDetach && { awaitsDetach }),
+  }
+  const moving = withStatus(volume, { replicas })
+  putMove(draft, moving, withTransfer(state, volume, move, snapshots, target))
+  const nodes = replicas.filter((one) => isDiskful(one) && one !== leaving).map(({ node }) => node)
+  const demand = demandOfVolume(allowed)
+  const warnings = hasData ? volumeWarnings(state, volume.meta.name, demand, nodes) : []
+  return { operation, report: recordPlacementWarnings(draft, subject, report, warnings) }
+}
+
+/** Starts to remove a volume's snapshots from a node that keeps no replica of it. */
+export function moveSnapshots(
+  draft: Draft,
+  volume: Volume,
+  { fromNode, toNode }: Pick<MoveRequest, 'fromNode' | 'toNode'>,
+): StartedMove {
+  const { state } = draft
+  const subject = `volume/${volume.meta.name}`
+  const snapshots = snapshotsToTransfer(state, volume, fromNode)
+  const target = snapshots[0] && snapshotTarget(state, volume, snapshots, toNode)
+  const message = target
+    ? `moving the snapshots on ${fromNode} to ${target.node}/${target.pool}`
+    : `removing the snapshot copies on ${fromNode}, which other replicas have too`
+  const operation = startOperation(draft, 'VolumeMove', subject, message)
+  const move = { fromNode, toNode: '', operation }
+  putMove(draft, volume, target ? withTransfer(state, volume, move, snapshots, target) : move)
+  return { operation, report: summaryReport(state, subject, message) }
+}
+
+function putMove(draft: Draft, volume: Volume, move: ReplicaMove): void {
+  const moving = withStatus(volume, { move })
+  putVolume(draft, moving)
+  touchNodes(draft, moving)
+  reserveCopies(draft, moving)
+}
+
+/** The volume's replicas with the new one at the end. */
+function withJoining(
+  state: StateView,
+  { status: { replicas } }: Volume,
+  leaving: Replica,
+  place: PoolLocation,
+): readonly Replica[] {
+  if (leaving.drbdNodeId === undefined) return [...replicas, newReplica(state, place)]
+  if (isDiskful(leaving)) return withNewDataReplica(state, replicas, place).replicas
+  return [...replicas, newTiebreaker(state, place.node, freeDrbdNodeId(replicas))]
+}
+
+/** A volume that fills all the nodes it was created for moves only to a node that a user names. */
+function withTargetAllowed(volume: Volume, request: MoveRequest): Volume {
+  const { meta, spec } = volume
+  const holders = dataReplicas(volume).map(({ node }) => node)
+  if (spec.nodes.length === 0 || !spec.nodes.every((node) => holders.includes(node))) return volume
+  if (!request.isTargetNamed)
+    throw new KeelsonError(
+      'RESOURCE_EXHAUSTED',
+      `volume "${meta.name}" is restricted to ${spec.nodes.join(', ')}`,
+      {
+        reason: 'not-placeable',
+        details: [`fix: keelson volume move ${meta.name} --from ${request.fromNode} --to NODE`],
+      },
+    )
+  return { ...volume, spec: { ...spec, nodes: [...spec.nodes, request.toNode] } }
+}
+
+function targetNeeds(
+  state: StateView,
+  volume: Volume,
+  leaving: Replica,
+  snapshots: readonly Snapshot[],
+): TargetNeeds | undefined {
+  const vms = leaving.drbdNodeId === undefined ? vmNeeds(state, volume, leaving) : undefined
+  if (!vms && snapshots.length === 0) return undefined
+  return {
+    extraBytes: totalBytes(snapshots) + (vms?.followingBytes ?? 0),
+    problemOn: (node) => targetProblem(state, snapshots, node) ?? vms?.problemOn(node),
+  }
+}
+
+/** The replica whose pool receives snapshots that move alone, so that a rollback can use them. */
+function snapshotTarget(
+  state: StateView,
+  volume: Volume,
+  snapshots: readonly Snapshot[],
+  toNode: string,
+): PoolLocation {
+  const bytes = totalBytes(snapshots)
+  const isCordoned = ({ node }: PoolLocation) => !state.nodes.get(node)?.spec.schedulable
+  const replicas = dataReplicas(volume)
+    .filter(({ node }) => toNode === '' || node === toNode)
+    .sort((a, b) => Number(isCordoned(a)) - Number(isCordoned(b)))
+  const problems = replicas.map(({ node, pool }) => {
+    const candidate = state.nodeIndex.candidate(poolId(node, pool))
+    if (candidate && provisionableBytes(candidate) >= bytes)
+      return targetProblem(state, snapshots, node)
+    return `pool ${node}/${pool} has no space for ${formatSize(bytes)}`
+  })
+  const why = problems.join('; ') || `it has no replica on ${toNode}`
+  return (
+    replicas[problems.indexOf(undefined)] ??
+    refuseVolume(
+      volume,
+      `has no replica that can take snapshot "${snapshots[0]?.meta.name}": ${why}`,
+    )
+  )
+}
+
+function totalBytes(snapshots: readonly Snapshot[]): number {
+  return snapshots.reduce((sum, { status }) => sum + status.sizeBytes, 0)
+}

@@ -1,0 +1,110 @@
+/** Determines which replicas may have newer data than others, from each node's last report. */
+import { formatSize, isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
+import { connectedReplicas, type StateView } from '../../../state/index.ts'
+import { describeUnsentWrites } from './out-of-sync.ts'
+import { supersedesByQuorum } from './reported-quorum.ts'
+
+/** A replica that may have been written while disconnected from another. */
+export interface NewerReplica {
+  readonly node: string
+  /** What is known of the difference, as a part of a sentence. */
+  readonly words: string
+}
+
+/**
+ * Replicas that were or could have been written while disconnected from the one on this node. For
+ * an offline node, or one that is back but cannot report yet, the last report is the best evidence.
+ */
+export function replicasNewerThan(
+  state: StateView,
+  volume: Volume,
+  own: Replica,
+): readonly NewerReplica[] {
+  return connectedReplicas(state, volume).flatMap((now) => {
+    const other = { ...now, ...now.lastWords }
+    if (now === own || !isDiskful(other)) return []
+    const unsent = describeUnsentWrites(state, volume, other, own)
+    if (unsent !== undefined) return { node: other.node, words: unsent }
+    if (supersedesByQuorum(state, volume, own, now)) return []
+    if (!isOutdatedAndDisconnected(own) && wereConnected(own, other)) return []
+    const { node, replication, reportedAt = 0 } = other
+    if (replication?.disk !== 'UpToDate' || isConnected(other, own.node)) return []
+    // A node that does not list this peer had a different one, and tracks no out-of-sync data for
+    // it.
+    const isCounted = replication.peers.some((peer) => peer.node === own.node)
+    const differs = outOfSyncBytes(other, own.node)
+    const isSame = isCounted && replication.role !== 'Primary' && differs === 0
+    if (isSame && !isOutdatedAndDisconnected(own)) return []
+    const since = new Date(reportedAt).toISOString()
+    const much = differs > 0 ? `${formatSize(differs)} differ` : 'the amount out of sync is unknown'
+    return { node, words: `${node} continued without it and was last seen at ${since}: ${much}` }
+  })
+}
+
+/** Whether another node has everything that this one has, as far as anybody knows. */
+export function hasNewestData(state: StateView, volume: Volume, leaving: Replica): boolean {
+  return volume.status.replicas.some((other) => {
+    if (other === leaving || !isDiskful(other) || other.phase === 'Deleting') return false
+    const isWhole = other.replication
+      ? other.replication.disk === 'UpToDate'
+      : other.phase === 'Ready' || other.phase === 'Unknown'
+    return (
+      isWhole && !replicasNewerThan(state, volume, other).some(({ node }) => node === leaving.node)
+    )
+  })
+}
+
+/**
+ * Whether the replica is whole, but lacks what another one has, which it does not reach. One that
+ * reaches it is equal again in a moment.
+ */
+export function isOutdatedAndDisconnected({ replication }: Replica): boolean {
+  if (replication?.disk !== 'Outdated') return false
+  return !replication.peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
+}
+
+/**
+ * Two copies that are not connected as far as either node says, so that they may differ; undefined
+ * if there are none. Nodes that say nothing of replication are taken at their word.
+ */
+export function disconnectedReplicaPair({ status }: Volume): readonly [string, string] | undefined {
+  const copies = status.replicas.filter(
+    (one) => isDiskful(one) && one.phase !== 'Deleting' && one.replication !== undefined,
+  )
+  for (const one of copies)
+    for (const other of copies)
+      if (one !== other && !isConnected(one, other.node)) return [one.node, other.node]
+  return undefined
+}
+
+/** A writing node and `node`, if either reports that they are disconnected. */
+export function disconnectedFromWriter(
+  { status }: Volume,
+  node: string,
+): readonly [string, string] | undefined {
+  const hasLost = (from: string, to: string): boolean =>
+    status.replicas.some((one) => one.node === from && one.replication && !isConnected(one, to))
+  const writer = status.attachments?.find(
+    (one) => one.node !== node && (hasLost(one.node, node) || hasLost(node, one.node)),
+  )
+  return writer && [writer.node, node]
+}
+
+/**
+ * Whether two nodes were connected according to the later of their reports: a node that crashed
+ * never reported the disconnect.
+ */
+function wereConnected(one: Replica, other: Replica): boolean {
+  const isLater = (one.reportedAt ?? 0) >= (other.reportedAt ?? 0)
+  return isLater ? isConnected(one, other.node) : isConnected(other, one.node)
+}
+
+/** Whether the node of the replica exchanges data with another, as it says. */
+export function isConnected({ replication }: Replica, node: string): boolean {
+  return replication?.peers.some((peer) => peer.node === node && isLinked(peer)) ?? false
+}
+
+/** Bytes that differ from another replica, as the node of this one knows. */
+export function outOfSyncBytes({ replication }: Replica, node: string): number {
+  return replication?.peers.find((peer) => peer.node === node)?.outOfSyncBytes ?? 0
+}

@@ -1,0 +1,81 @@
+/** When and where an unreplicated volume can move. It is unusable while it is copied. */
+import { isPersistentVolume, type Replica, type Volume } from '@keelson/shared/model'
+import { compileVm, demandOfVm, fleetView } from '../../../placement/index.ts'
+import type { StateView } from '../../../state/index.ts'
+import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { snapshotsOn } from './snapshot-copies.ts'
+import { transferProblem } from './transfer.ts'
+
+/** Raises FAILED_PRECONDITION unless the volume can be taken offline and copied. */
+export function requireOfflineMove(
+  state: StateView,
+  volume: Volume,
+  { message, node, phase }: Replica,
+  isTargetNamed: boolean,
+): void {
+  const { name } = volume.meta
+  const problem = transferProblem(state, node)
+  if (problem !== undefined) refuseVolume(volume, `is not replicated and cannot move: ${problem}`)
+  if (phase !== 'Ready')
+    refuseVolume(volume, `cannot move: its only replica is ${phase}${message && `, ${message}`}`)
+  for (const { meta, spec, status } of vmsOf(state, volume)) {
+    if (status.node === '') continue
+    const halt =
+      spec.runPolicy === 'Manual'
+        ? `keelson vm update ${meta.name} --run-policy halted`
+        : `keelson vm stop ${meta.name}`
+    refuseVolumeInUse(
+      volume,
+      `is not replicated, so it moves offline, but VM "${meta.name}" uses it`,
+      `fix: ${halt}, then try again`,
+    )
+  }
+  // Kubernetes does not let the node affinity of a PersistentVolume change.
+  if (isPersistentVolume(volume) && !isTargetNamed)
+    refuseVolume(
+      volume,
+      `is not replicated, and its PersistentVolume is bound to node ${node}`,
+      `fix: keelson volume move ${name} --from ${node} --to NODE, then recreate the PersistentVolume with that node affinity`,
+    )
+}
+
+/** What the stopped VMs of a volume need from its new node in order to start there. */
+export interface VmNeeds {
+  /** Why they could not start on a node; undefined if they could. */
+  problemOn(node: string): string | undefined
+  /** Space for their other unreplicated disks in the same pool, which have to follow. */
+  readonly followingBytes: number
+}
+
+/** A VM runs where its unreplicated disks are, so all of them must go to one node. */
+export function vmNeeds(state: StateView, volume: Volume, from: Replica): VmNeeds {
+  const view = fleetView(state)
+  const checks: VmNeeds['problemOn'][] = []
+  let followingBytes = 0
+  for (const vm of vmsOf(state, volume)) {
+    const { name } = vm.meta
+    const demand = { ...demandOfVm(vm), volumes: [] }
+    const { open } = compileVm(view, vm.meta, demand, []).mask
+    checks.push((node) =>
+      open[view.fleet.nodeRow(node)] ? undefined : `the rules of VM "${name}" exclude ${node}`,
+    )
+    for (const disk of vm.status.disks) {
+      const other = state.volumes.get(disk.volume)
+      const replica = other?.status.replicas.findLast(({ phase }) => phase !== 'Deleting')
+      if (disk.volume === volume.meta.name || !other || !replica) continue
+      if (replica.drbdNodeId !== undefined) continue
+      if (replica.node !== from.node) {
+        const problem = `VM "${name}" has its disk "${disk.volume}" on ${replica.node}`
+        checks.push((node) => (node === replica.node ? undefined : problem))
+      } else if (replica.pool === from.pool)
+        followingBytes += other.spec.sizeBytes * (1 + snapshotsOn(state, other, from.node).length)
+    }
+  }
+  return { followingBytes, problemOn: (node) => checks.map((check) => check(node)).find(Boolean) }
+}
+
+function vmsOf(state: StateView, { meta }: Volume) {
+  return [...state.nodeIndex.vmsOf(meta.name)]
+    .sort()
+    .map((name) => state.virtualMachines.get(name)!)
+}

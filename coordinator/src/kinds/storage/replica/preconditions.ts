@@ -1,0 +1,43 @@
+/** Lists a volume's data replicas, and checks that they are fully created and synced. */
+import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import { refuseVolume } from '../../common/refuse.ts'
+
+/** Raises FAILED_PRECONDITION until the replicas have their size and agree on their data. */
+export function requireInitialized(volume: Volume, problem: string): void {
+  const { spec, status } = volume
+  if (status.actualSizeBytes !== spec.sizeBytes)
+    refuseVolume(volume, `${problem}: it is still being created or resized`)
+  if (isBeforeFirstSync(volume))
+    refuseVolume(volume, `${problem}: its initial sync has not finished`)
+  if (status.discardingNode !== undefined)
+    refuseVolume(
+      volume,
+      `${problem}: the changes made on ${status.discardingNode} are being discarded`,
+    )
+}
+
+/** Whether nodes have begun the volume, and none has said that its data counts. */
+export function isBeforeFirstSync({ status }: Volume): boolean {
+  return !status.initialized && status.replicas.some(({ replication }) => replication !== undefined)
+}
+
+/** Replicas with data that are not on their way out. */
+export function dataReplicas({ status }: Volume): readonly Replica[] {
+  return status.replicas.filter((one) => isDiskful(one) && one.phase !== 'Deleting')
+}
+
+/** "n1 is Pending; n2 is Failed, why". */
+export function describeReplicaPhases(replicas: readonly Replica[]): string {
+  return replicas
+    .map(({ message, node, phase }) => `${node} is ${phase}${message && `, ${message}`}`)
+    .join('; ')
+}
+
+/**
+ * Whether a replica is Ready and has the volume's current size. It cannot wait for a resize:
+ * DRBD grows a volume only after the offline replica that this one replaces has been removed.
+ */
+export function isComplete({ spec, status }: Volume, replica: Replica): boolean {
+  const sizeBytes = status.actualSizeBytes || spec.sizeBytes
+  return replica.phase === 'Ready' && (!isDiskful(replica) || replica.sizeBytes >= sizeBytes)
+}

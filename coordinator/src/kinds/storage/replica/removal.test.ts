@@ -1,0 +1,127 @@
+import { expect, it } from 'vitest'
+import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
+import { type ModelCluster, prepareCluster } from '../../../testing/operations/index.ts'
+import { dataReplicas } from './preconditions.ts'
+
+/** The target d is complete, and the move waits for a detach from a. */
+const COPIED = ['volume attach v --node a', 'volume move v --from a --to d']
+
+function dataNodes({ state }: ModelCluster): string[] {
+  return dataReplicas(state.volumes.get('v')!)
+    .map(({ node }) => node)
+    .sort()
+}
+
+it('refuses to cancel a move whose target is the last reachable replica', async () => {
+  const { script } = await prepareCluster({
+    prepare: [...COPIED, 'node offline a', 'node offline b'],
+  })
+  await expect(script('operation cancel volume/v')).rejects.toThrow(
+    'needs its replica on d: no other is healthy',
+  )
+})
+
+it('keeps the source of a move when the other replica is deleted as lost', async () => {
+  const cluster = await prepareCluster({
+    prepare: [...COPIED, 'node offline b', 'volume detach v', 'node lose b'],
+  })
+  expect(dataNodes(cluster)).toEqual(['a', 'd'])
+  expect([...cluster.state.operations.values()]).toMatchObject([
+    { phase: 'Failed', message: expect.stringContaining('the one on a stays') },
+  ])
+})
+
+it('removes an offline replica before a healthy one', async () => {
+  const cluster = await prepareCluster({ layout: 'three replicas', prepare: ['node offline b'] })
+  await expect(cluster.script('replica remove v --node a')).rejects.toThrow(
+    'the replica on b is offline',
+  )
+  await cluster.script('replica remove v --node b', 'replica remove v --node a')
+  expect(dataNodes(cluster)).toEqual(['c'])
+})
+
+it('restores the full replica count after two of three are deleted as lost', async () => {
+  const cluster = await prepareCluster({
+    layout: 'three replicas',
+    prepare: ['node offline b', 'node offline c'],
+  })
+  await cluster.script('node lose b', 'node lose c')
+  cluster.settle()
+  expect(dataNodes(cluster)).toHaveLength(3)
+})
+
+it('has a node that missed two rollbacks delete the content that it still has', async () => {
+  const cluster = await prepareCluster({ prepare: ['snapshot create s --volume v'] })
+  const { script, settle, state, wait } = cluster
+  const { uid } = state.volumes.get('v')!.meta
+  await script('snapshot rollback s', 'node offline b')
+  wait(60)
+  await script('snapshot rollback s')
+  settle()
+  expect(state.runningOperations()).toEqual([])
+  expect(deriveDesiredState(state, 'b').replicas).toMatchObject([
+    { volumeUid: uid, intent: 'Absent' },
+  ])
+  await script('drbd b 9')
+  settle()
+  expect(deriveDesiredState(state, 'b').replicas).toEqual([])
+})
+
+it('asks before it deletes the last node that a rollback can use', async () => {
+  const { script, wait } = await prepareCluster({ prepare: ['snapshot create s --volume v'] })
+  await script(
+    'snapshot rollback s',
+    'node offline a',
+    'clock 61',
+    'advance',
+    'node offline b',
+    'drbd a 9',
+  )
+  wait(61)
+  await expect(script('node lose b')).rejects.toThrow('only node "b" has the newest data of v')
+})
+
+it.each([
+  ['a user', ['replica add v --node d', 'node offline b', 'node lose b', 'heal']],
+  ['healing', ['node offline b', 'node lose b', 'heal']],
+])('keeps the replica count when an add by %s is cancelled after a loss', async (_, lines) => {
+  const cluster = await prepareCluster({})
+  await cluster.script(...lines, 'operation cancel volume/v')
+  cluster.settle()
+  expect(dataNodes(cluster)).toHaveLength(2)
+})
+
+it('finishes the move of a lost tiebreaker while a data replica is lost too', async () => {
+  const { script, settle, state } = await prepareCluster({
+    prepare: ['node offline b', 'node offline c'],
+  })
+  await script('clock 61', 'volume move v --from c', 'advance')
+  settle()
+  expect([...state.operations.values()].map(({ phase }) => phase)).toEqual([
+    'Succeeded',
+    'Succeeded',
+  ])
+})
+
+it('lets a volume fail over to a node without a replica during a move', async () => {
+  const cluster = await prepareCluster({ prepare: [...COPIED, 'node offline a'] })
+  await cluster.script('volume attach v --node e')
+  cluster.wait(61)
+  expect(cluster.state.volumes.get('v')!.status).toMatchObject({
+    phase: 'Ready',
+    attachments: [{ node: 'e' }],
+  })
+})
+
+it('rolls a volume back after its dead primary was replaced', async () => {
+  const { script, settle, state, wait } = await prepareCluster({
+    prepare: ['snapshot create s --volume v', 'volume attach v --node a', 'node offline a'],
+  })
+  wait(61)
+  await script('snapshot rollback s')
+  settle()
+  expect([...state.operations.values()].at(-1)).toMatchObject({
+    kind: 'VolumeRollback',
+    phase: 'Succeeded',
+  })
+})

@@ -1,0 +1,180 @@
+/**
+ * The guard for removing a replica from a volume that stays. Moves, cancellations, healing and
+ * `volume replica remove` all pass it. It keeps the last up-to-date replica, a replica that may
+ * still be written, and a healthy replica while an offline one stays.
+ */
+
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  hasSnapshotCopy,
+  isDiskful,
+  isMovingOffline,
+  type Replica,
+  sourceOf,
+  type Volume,
+  wasProvisioned,
+} from '@keelson/shared/model'
+import { offlineWait, type Wait } from '../../../operations/index.ts'
+import type { Draft, StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { replicasNewerThan } from './newer-data.ts'
+import { dataReplicas, describeReplicaPhases } from './preconditions.ts'
+import { isTransferred } from './transfer.ts'
+import { connectedPeerOf, isUsedOn, mayStillWrite } from './unreachable-node.ts'
+import { touchNodes, withoutAttachment, withReplicasDeleting } from './volume-record.ts'
+
+/** The circumstances of a removal. */
+export interface RemovalOptions {
+  /** The running operation added the replica, so it has no data of its own until it has synced. */
+  readonly isNew?: boolean
+}
+
+/** Why a replica has to stay. */
+export interface RemovalObstacle {
+  /** Such as "n1 has changes that n2 lacks". */
+  readonly problem: string
+  readonly remedy?: string
+}
+
+/** Why removing the replica would be unsafe; undefined if it is safe. */
+export function whyNotRemovable(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+  { isNew = false }: RemovalOptions = {},
+): RemovalObstacle | undefined {
+  const { node } = replica
+  if (isOnline(state, node) && isUsedOn(volume, node))
+    return { problem: 'it is in use there', remedy: 'detach it first' }
+  if (!isDiskful(replica)) return undefined
+  if (mayStillWrite(state, volume, node))
+    return {
+      problem: 'it was in use there and may still be written',
+      remedy: `if ${node} is powered off: keelson node confirm-off ${node}`,
+    }
+  const others = dataReplicas(volume).filter((one) => one.node !== node)
+  if (others.length === 0) return { problem: 'it is the only one' }
+  if (isMovingOffline(volume))
+    return isNew || isTransferred(state, volume)
+      ? undefined
+      : { problem: 'its transfer is incomplete' }
+  if (isNew && !hasSynced(replica)) return undefined
+  if (canStartFromSnapshot(state, volume, others)) return undefined
+  return (
+    whyLastCurrent(state, volume, replica, others) ??
+    whyNeededForRedundancy(state, volume, replica, others)
+  )
+}
+
+/** Raises FAILED_PRECONDITION with the reason `breaks-redundancy` unless the replica can go. */
+export function requireRemovable(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+  options?: RemovalOptions,
+): void {
+  const obstacle = whyNotRemovable(state, volume, replica, options)
+  if (!obstacle) return
+  const { problem, remedy } = obstacle
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `volume "${volume.meta.name}" needs its replica on ${replica.node}: ${problem}${remedy ? `; ${remedy}` : ''}`,
+    { reason: 'breaks-redundancy' },
+  )
+}
+
+/**
+ * The volume with the replica marked for deletion, which an offline node carries out when it
+ * returns. Raises what `requireRemovable` raises.
+ */
+export function retireReplica(
+  draft: Draft,
+  volume: Volume,
+  replica: Replica,
+  options?: RemovalOptions,
+): Volume {
+  requireRemovable(draft.state, volume, replica, options)
+  touchNodes(draft, volume)
+  return withoutAttachment(
+    withReplicasDeleting(volume, ({ node }) => node === replica.node),
+    replica.node,
+  )
+}
+
+/** What to wait for if the replica of an offline node cannot be retired yet. */
+export function waitToRetire(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+  options?: RemovalOptions,
+): Wait | undefined {
+  const { node } = replica
+  const obstacle = whyNotRemovable(state, volume, replica, options)
+  const wait = obstacle && offlineWait(node, `has a replica that must stay: ${obstacle.problem}`)
+  const remedy = obstacle?.remedy
+  return waitForAgent(state, volume, node) ?? (wait && remedy ? { ...wait, remedy } : wait)
+}
+
+/** The wait for an offline node that still replicates, because only its agent is down. */
+export function waitForAgent(state: StateView, volume: Volume, node: string): Wait | undefined {
+  const witness = connectedPeerOf(state, volume, node)
+  if (witness === undefined) return undefined
+  const reason = `the agent on ${node}, which is unreachable although ${witness} still replicates with the node`
+  return { reason, node, remedy: `start the agent on ${node}, or power the node off` }
+}
+
+/** Whether the replica had all of the volume's data when its node last reported on it. */
+export function hasSynced(replica: Replica): boolean {
+  const { phase, replication } = { ...replica, ...replica.lastWords }
+  if (!wasProvisioned(replica)) return false
+  if (!replication) return phase === 'Ready' || phase === 'Unknown'
+  return replication.disk === 'UpToDate' || replication.disk === 'Outdated'
+}
+
+/** Before the first sync, the snapshot that a volume starts from has all of its data. */
+function canStartFromSnapshot(
+  state: StateView,
+  volume: Volume,
+  others: readonly Replica[],
+): boolean {
+  const snapshot = state.snapshots.get(sourceOf(volume))
+  if (volume.status.initialized || dataReplicas(volume).some(hasSynced)) return false
+  // Any node can download an image.
+  const awaitsImage = !snapshot && volume.spec.image !== undefined && !volume.status.rollback
+  return others.some(
+    (one) =>
+      isOnline(state, one.node) && (awaitsImage || (snapshot && hasSnapshotCopy(snapshot, one))),
+  )
+}
+
+function isHealthy(state: StateView, { status }: Volume, { node, phase }: Replica): boolean {
+  return phase === 'Ready' && isOnline(state, node) && node !== status.discardingNode
+}
+
+function whyLastCurrent(
+  state: StateView,
+  volume: Volume,
+  { node }: Replica,
+  others: readonly Replica[],
+): RemovalObstacle | undefined {
+  const healthy = others.filter((one) => isHealthy(state, volume, one))
+  if (!healthy[0]) return { problem: `no other is healthy: ${describeReplicaPhases(others)}` }
+  const isBehind = (one: Replica): boolean =>
+    replicasNewerThan(state, volume, one).some((newer) => newer.node === node)
+  if (volume.status.discardingNode === node || !healthy.every(isBehind)) return undefined
+  return { problem: `${node} has changes that ${healthy[0].node} lacks` }
+}
+
+function whyNeededForRedundancy(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+  others: readonly Replica[],
+): RemovalObstacle | undefined {
+  const offline = others.find(({ node }) => !isOnline(state, node))?.node
+  if (offline === undefined || !isHealthy(state, volume, replica)) return undefined
+  return {
+    problem: `the replica on ${offline} is offline`,
+    remedy: `bring ${offline} back, or wait until its replica has been replaced`,
+  }
+}

@@ -1,0 +1,34 @@
+import type { Replica } from '@keelson/shared/model'
+import { expect, it } from 'vitest'
+import { prepareCluster } from '../../../testing/operations/index.ts'
+import { supersedesByQuorum } from './reported-quorum.ts'
+
+it.each([
+  ['a majority of the earlier replicas', ['b', 'c', 'd'], true],
+  ['only the replacement', ['b', 'd'], false],
+])(
+  'judges a node that never heard of its replacement, given %s',
+  async (_, partition, expected) => {
+    const { script, state } = await prepareCluster({ layout: 'three replicas' })
+    await script('volume move v --from a --to d', 'node offline a')
+    const volume = state.volumes.get('v')!
+    const replicas = volume.status.replicas.map((replica): Replica => {
+      const quorum = partition.includes(replica.node)
+      const known = replica.node === 'a' ? ['b', 'c'] : ['a', 'b', 'c', 'd']
+      const data = { role: 'Secondary', disk: 'UpToDate' }
+      const peers = known
+        .filter((node) => node !== replica.node)
+        .map((node) => ({
+          ...data,
+          node,
+          connection: quorum && partition.includes(node) ? 'Connected' : 'Connecting',
+          replication: 'Established',
+          outOfSyncBytes: 0,
+        }))
+      return { ...replica, replication: { ...data, peers, quorum, suspended: [] } }
+    })
+    const on = (name: string): Replica => replicas.find(({ node }) => node === name)!
+    const healing = { ...volume, status: { ...volume.status, replicas } }
+    expect(supersedesByQuorum(state, healing, on('b'), on('a'))).toBe(expected)
+  },
+)

@@ -1,0 +1,179 @@
+/**
+ * What a move does to the snapshots of a volume. A copy on the source node is deleted only while a
+ * node that keeps a replica has the snapshot too. Other snapshots are transferred first.
+ */
+import {
+  isDiskful,
+  isExpendable,
+  isHidden,
+  type ReplicaMove,
+  type Snapshot,
+  type SnapshotReplica,
+  snapshotCopies,
+  snapshotPhase,
+  sourceOf,
+  TRANSFER_TIMEOUT_MS,
+  type Volume,
+  wasProvisioned,
+} from '@keelson/shared/model'
+import type { Draft, StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+
+/** Snapshots that one transaction updates; a volume may have hundreds. */
+const BATCH = 16
+
+/** The user's snapshots of a volume, oldest first. Hidden and expendable ones do not move. */
+export function snapshotsOf(state: StateView, { meta }: Volume): readonly Snapshot[] {
+  return [...state.nodeIndex.snapshotsOf(meta.name)]
+    .filter((name) => !isHidden(name))
+    .sort()
+    .map((name) => state.snapshots.get(name)!)
+    .filter((snapshot) => !isExpendable(snapshot))
+    .sort((a, b) => a.status.sizeBytes - b.status.sizeBytes || a.meta.createdAt - b.meta.createdAt)
+}
+
+/** The snapshot's copy on a node, unless it is being transferred or deleted. */
+export function copyOn(snapshot: Snapshot, node: string): SnapshotReplica | undefined {
+  return snapshotCopies(snapshot).find((copy) => copy.node === node)
+}
+
+/** The snapshots of a volume that have a copy on a node. */
+export function snapshotsOn(state: StateView, volume: Volume, node: string): readonly Snapshot[] {
+  return snapshotsOf(state, volume).filter((snapshot) => copyOn(snapshot, node))
+}
+
+/** Other nodes that have both a replica of the volume and a Ready copy of the snapshot. */
+function otherHolders({ status }: Volume, snapshot: Snapshot, from: string): readonly string[] {
+  return status.replicas
+    .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
+    .map(({ node }) => node)
+    .filter((node) => node !== from && copyOn(snapshot, node)?.phase === 'Ready')
+}
+
+/** The snapshots that must be transferred before a node can be emptied. */
+export function lastCopiesOn(state: StateView, volume: Volume, node: string): readonly Snapshot[] {
+  return snapshotsOn(state, volume, node).filter(
+    (snapshot) => !otherHolders(volume, snapshot, node).some((other) => isOnline(state, other)),
+  )
+}
+
+/** The copy of a snapshot that a move is transferring. */
+export function incomingCopy(
+  snapshot: Snapshot | undefined,
+  { operation }: ReplicaMove,
+): SnapshotReplica | undefined {
+  return snapshot?.status.replicas.find((copy) => copy.transferOperation === operation)
+}
+
+/** Whether a copy is to be deleted: on request, or because its move was cancelled or failed. */
+export function isUnwantedCopy(volume: Volume | undefined, copy: SnapshotReplica): boolean {
+  const { phase, transferOperation } = copy
+  if (phase === 'Deleting') return true
+  return transferOperation !== undefined && transferOperation !== volume?.status.move?.operation
+}
+
+/** The snapshot with its verified incoming copies turned into regular ones. */
+export function withAdoptedCopies(snapshot: Snapshot, volume: Volume | undefined): Snapshot {
+  const adopt = (copy: SnapshotReplica) => {
+    const { transferOperation: _, ...adopted } = copy
+    return copy.phase === 'Ready' && !isUnwantedCopy(volume, copy) ? adopted : copy
+  }
+  return withCopies(snapshot, snapshot.status.replicas.map(adopt))
+}
+
+function withCopies(snapshot: Snapshot, replicas: readonly SnapshotReplica[]): Snapshot {
+  const status = { ...snapshot.status, replicas }
+  return { ...snapshot, status: { ...status, phase: snapshotPhase({ ...snapshot, status }) } }
+}
+
+/** How long a node has been offline; infinite for one that was deleted. */
+export function offlineMs({ stamp, state }: Draft, node: string): number {
+  const status = state.nodes.get(node)?.status
+  if (!status) return Number.POSITIVE_INFINITY
+  return status.phase === 'Online' ? 0 : stamp.now - (status.offlineSince ?? stamp.now)
+}
+
+/** Adds the next copies that a transfer is to make, which reserves their space. */
+export function reserveCopies(draft: Draft, volume: Volume): void {
+  const { transfer, transferPool: pool = '' } = volume.status.move ?? {}
+  if (!transfer) return
+  const { node } = transfer.target
+  const uids = new Set(transfer.snapshotUids)
+  const missing = snapshotsOn(draft.state, volume, transfer.source.node).filter(
+    ({ meta, status }) => uids.has(meta.uid) && status.replicas.every((one) => one.node !== node),
+  )
+  const copy: SnapshotReplica = {
+    node,
+    pool,
+    phase: 'Pending',
+    allocatedBytes: 0,
+    copiedBytes: 0,
+    message: '',
+    transferOperation: transfer.id,
+  }
+  for (const snapshot of missing.slice(0, BATCH)) {
+    const { meta, status } = snapshot
+    draft.put('snapshot', meta.name, withCopies(snapshot, [...status.replicas, copy]))
+    draft.touchNode(node)
+  }
+}
+
+/** Makes the next verified copies count, so that they outlast the move. */
+export function adoptCopies(draft: Draft, volume: Volume, move: ReplicaMove): void {
+  const { state } = draft
+  const verified = snapshotsOf(state, volume).filter(
+    (one) => incomingCopy(one, move)?.phase === 'Ready' && !restoreInProgress(state, one),
+  )
+  for (const snapshot of verified.slice(0, BATCH)) {
+    draft.put('snapshot', snapshot.meta.name, withAdoptedCopies(snapshot, volume))
+    draft.touchNode(incomingCopy(snapshot, move)!.node)
+  }
+}
+
+/** Deletes the next copies on a node that another node has too. */
+export function dropRedundantCopies(draft: Draft, volume: Volume, node: string): void {
+  const { state } = draft
+  const redundant = snapshotsOn(state, volume, node)
+    .map(({ meta }) => draft.get('snapshot', meta.name)!)
+    .filter((one) => otherHolders(volume, one, node).some((other) => isOnline(state, other)))
+    .filter((one) => !restoreInProgress(state, one))
+  for (const snapshot of redundant.slice(0, BATCH)) {
+    const { name } = snapshot.meta
+    const replicas = snapshot.status.replicas.map((copy) =>
+      copy.node === node ? { ...copy, phase: 'Deleting' as const } : copy,
+    )
+    const next = withCopies(snapshot, replicas)
+    draft.put('snapshot', name, next)
+    draft.touchNode(node)
+    const left = snapshotCopies(next).map((copy) => copy.node)
+    const message = `removed from ${node}, kept on ${left.join(', ')}`
+    draft.event('Normal', 'SnapshotCopyRemoved', `snapshot/${name}`, message)
+  }
+}
+
+/** Whether a move has no more copies to adopt or delete. A last copy stays where it is. */
+export function areCopiesSettled(draft: Draft, volume: Volume, move: ReplicaMove): boolean {
+  const { fromNode } = move
+  const isAwaited = (node: string) => offlineMs(draft, node) < TRANSFER_TIMEOUT_MS
+  return snapshotsOf(draft.state, volume).every((snapshot) => {
+    if (incomingCopy(snapshot, move)?.phase === 'Ready') return false
+    const old = snapshot.status.replicas.find(({ node }) => node === fromNode)
+    if (!old || !isAwaited(fromNode)) return true
+    return old.phase !== 'Deleting' && !otherHolders(volume, snapshot, fromNode).some(isAwaited)
+  })
+}
+
+/** A volume that is still being made of the snapshot, or is about to be. */
+export function restoreInProgress(state: StateView, snapshot: Snapshot): string | undefined {
+  const own = state.volumes.get(snapshot.spec.volume)
+  if (own?.status.rollback?.snapshot === snapshot.meta.name) return own.meta.name
+  for (const { node } of snapshot.status.replicas)
+    for (const name of state.nodeIndex.volumesOn(node)) {
+      const volume = state.volumes.get(name)
+      if (!volume || sourceOf(volume) !== snapshot.meta.name) continue
+      if (state.runningOperation('SnapshotRestore', `volume/${name}`)) return name
+      if (volume.status.move) continue
+      if (volume.status.replicas.some((one) => isDiskful(one) && !wasProvisioned(one))) return name
+    }
+  return undefined
+}

@@ -1,0 +1,204 @@
+/** The part of a move that agents copy without DRBD: snapshots, and unreplicated volumes. */
+import {
+  contentUidOf,
+  type DesiredTransfer,
+  isMovingOffline,
+  type ObservedReplica,
+  type ReplicaMove,
+  type Snapshot,
+  TRANSFER_TIMEOUT_MS,
+  type TransferPeer,
+  type Volume,
+  wasProvisioned,
+} from '@keelson/shared/model'
+import { createSelection, type Draft, poolId, type StateView } from '../../../state/index.ts'
+import { findNode, isOnline } from '../../common/lookup.ts'
+import { refuseVolume } from '../../common/refuse.ts'
+import type { PoolLocation } from './allocation.ts'
+import { copyOn, lastCopiesOn, offlineMs } from './snapshot-copies.ts'
+import { withStatus } from './volume-record.ts'
+
+/** Why a node cannot take part in a transfer; undefined if it can. */
+export function transferProblem(state: StateView, node: string): string | undefined {
+  if (!isOnline(state, node)) return `node ${node} is offline`
+  if (state.nodes.get(node)?.status.transferAddress !== undefined) return undefined
+  return `the agent on ${node} does not support transfers; upgrade it`
+}
+
+/** Why a node cannot receive these snapshots; undefined if it can. */
+export function targetProblem(
+  state: StateView,
+  snapshots: readonly Snapshot[],
+  node: string,
+): string | undefined {
+  const blocked = snapshots.find(
+    (one) =>
+      one.status.replicas.some((copy) => copy.node === node) &&
+      copyOn(one, node)?.phase !== 'Ready',
+  )
+  if (blocked) return `${node} still has an unusable copy of snapshot "${blocked.meta.name}"`
+  return transferProblem(state, node)
+}
+
+/** The snapshots to transfer off a node. Raises FAILED_PRECONDITION if one cannot be read. */
+export function snapshotsToTransfer(
+  state: StateView,
+  volume: Volume,
+  node: string,
+): readonly Snapshot[] {
+  const snapshots = lastCopiesOn(state, volume, node)
+  for (const snapshot of snapshots) {
+    const { name } = snapshot.meta
+    const { message, phase } = copyOn(snapshot, node)!
+    const problem = phase === 'Ready' ? transferProblem(state, node) : message || `it is ${phase}`
+    if (problem !== undefined)
+      refuseVolume(
+        volume,
+        `has the last copy of snapshot "${name}" on ${node}, which cannot be transferred: ${problem}`,
+        `fix that, or give up the snapshot: keelson snapshot delete ${name}`,
+      )
+  }
+  return snapshots
+}
+
+/** The move with a transfer of these snapshots, and of the volume if the move is offline. */
+export function withTransfer(
+  state: StateView,
+  volume: Volume,
+  move: ReplicaMove,
+  lastCopies: readonly Snapshot[],
+  target: PoolLocation,
+): ReplicaMove {
+  const snapshots = lastCopies.filter((snapshot) => !copyOn(snapshot, target.node))
+  if (snapshots.length === 0 && !move.offline) return move
+  const peer = (node: string): TransferPeer => {
+    const { meta, status } = findNode(state, node)
+    return { node, uid: meta.uid, address: status.transferAddress ?? '' }
+  }
+  const transfer: DesiredTransfer = {
+    id: move.operation,
+    source: peer(move.fromNode),
+    target: peer(target.node),
+    snapshotUids: snapshots.map(({ meta }) => meta.uid),
+    snapshotSizesBytes: snapshots.map(({ status }) => status.sizeBytes),
+    replicated: volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined),
+    ...(move.offline && { volumeUid: contentUidOf(volume) }),
+  }
+  return { ...move, transfer, transferPool: target.pool }
+}
+
+const transferring = createSelection(({ status }: Volume) => status.move?.transfer !== undefined)
+
+/** All transfers that are copying or verifying. */
+export function runningTransfers(state: StateView): readonly DesiredTransfer[] {
+  return transferring(state.volumes).map(({ status }) => status.move!.transfer!)
+}
+
+/** The transfers that a node sends or receives. */
+export function transfersOn(state: StateView, node: string): readonly DesiredTransfer[] {
+  return runningTransfers(state).filter(
+    ({ source, target }) => source.node === node || target.node === node,
+  )
+}
+
+/**
+ * Applies a report from the target of an offline move. Its replica has no size until the agent
+ * names the transfer as verified, and is not Ready until the move has switched over.
+ */
+export function withTransferReport(
+  volume: Volume,
+  node: string,
+  item: ObservedReplica,
+): readonly [Volume, ObservedReplica] {
+  const { move } = volume.status
+  if (!isMovingOffline(volume) || move?.toNode !== node) return [volume, item]
+  const { copiedBytes = move.copiedBytes, receivedTransfer } = item
+  const checked: ObservedReplica = {
+    ...item,
+    phase: item.phase === 'Failed' ? 'Failed' : 'Pending',
+    sizeBytes: receivedTransfer === move.operation ? item.sizeBytes : 0,
+  }
+  if (copiedBytes === undefined || copiedBytes === move.copiedBytes) return [volume, checked]
+  return [withStatus(volume, { move: { ...move, copiedBytes } }), checked]
+}
+
+/** One snapshot or volume of a transfer, as its target last reported it. */
+interface TransferItem {
+  readonly subject: string
+  readonly sizeBytes: number
+  readonly copiedBytes: number
+  readonly isVerified: boolean
+  readonly hasFailed: boolean
+  readonly message: string
+}
+
+function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly TransferItem[] {
+  const { copiedBytes = 0, offline, transfer } = status.move ?? {}
+  if (!transfer) return []
+  const isOnTarget = ({ node }: PoolLocation) => node === transfer.target.node
+  const items = transfer.snapshotUids.map((uid, index): TransferItem => {
+    const snapshot = state.snapshots.get(state.nodeIndex.snapshotByUid(uid) ?? '')
+    const copy = snapshot?.status.replicas.find(isOnTarget)
+    const isLost = !snapshot || snapshot.status.phase === 'Deleting'
+    return {
+      subject: `snapshot ${snapshot?.meta.name ?? uid}`,
+      sizeBytes: transfer.snapshotSizesBytes[index]!,
+      copiedBytes: copy?.copiedBytes ?? 0,
+      isVerified: copy?.phase === 'Ready',
+      hasFailed: isLost || copy?.phase === 'Failed',
+      message: isLost ? 'the snapshot was lost' : (copy?.message ?? ''),
+    }
+  })
+  const replica = status.replicas.find(isOnTarget)
+  if (offline && replica)
+    items.push({
+      subject: `volume ${meta.name}`,
+      sizeBytes: spec.sizeBytes,
+      copiedBytes,
+      isVerified: replica.phase === 'Pending' && wasProvisioned(replica),
+      hasFailed: replica.phase === 'Failed',
+      message: replica.message,
+    })
+  return items
+}
+
+/** Whether the target has verified everything, and both nodes are there to switch over. */
+export function isTransferred(state: StateView, volume: Volume): boolean {
+  const { transfer } = volume.status.move ?? {}
+  if (!transfer) return true
+  if (!isOnline(state, transfer.source.node) || !isOnline(state, transfer.target.node)) return false
+  return itemsOf(state, volume).every(({ isVerified }) => isVerified)
+}
+
+/** Why the volume's transfer cannot finish; undefined while it can. */
+export function transferFailure(draft: Draft, volume: Volume): string | undefined {
+  const { transfer, transferPool = '' } = volume.status.move ?? {}
+  if (!transfer) return undefined
+  const { source, target } = transfer
+  const away = [source, target].find(({ node }) => offlineMs(draft, node) >= TRANSFER_TIMEOUT_MS)
+  if (away) return `node ${away.node} is offline; move the volume again when it is back`
+  const pool = poolId(target.node, transferPool)
+  const { phase = 'Deleting' } = draft.state.pools.get(pool)?.status ?? {}
+  if (phase === 'Deleting' || phase === 'Failed') return `pool ${pool} is ${phase}`
+  const failed = itemsOf(draft.state, volume).find(({ hasFailed }) => hasFailed)
+  return failed && `cannot transfer ${failed.subject} to ${target.node}: ${failed.message}`
+}
+
+/** How far the volume's transfer is; undefined if nothing is left to transfer. */
+export function transferProgress(
+  state: StateView,
+  volume: Volume,
+): { readonly percent: number; readonly message: string } | undefined {
+  const items = itemsOf(state, volume)
+  const current = items.find(({ isVerified }) => !isVerified)
+  if (!current) return undefined
+  const bytes = (some: readonly TransferItem[]) => some.reduce((sum, one) => sum + one.sizeBytes, 0)
+  const done = items.filter(({ isVerified }) => isVerified)
+  const percent = Math.floor((100 * (bytes(done) + current.copiedBytes)) / bytes(items))
+  const target = volume.status.move?.transfer?.target.node
+  const step = `transferring ${current.subject} to ${target} (${done.length + 1} of ${items.length})`
+  return {
+    percent: Math.min(99, percent),
+    message: current.message === '' ? step : `${step}: ${current.message}`,
+  }
+}

@@ -1,0 +1,160 @@
+/** Helpers that complete a volume's spec, derive its status and store its record. */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  checkNewVolumeName,
+  countedReplicas,
+  DETACHING_FROM,
+  isDiskful,
+  phaseOfVolume,
+  type Replica,
+  subjectName,
+  type Volume,
+  type VolumeSpec,
+  type VolumeStatus,
+} from '@keelson/shared/model'
+import {
+  type Activity,
+  type Claim,
+  type Intent,
+  type OperationType,
+  requireNoConflict,
+  runningOperation,
+  takeStep,
+} from '../../../operations/index.ts'
+import type { Draft, StateView } from '../../../state/index.ts'
+import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
+
+/** Record access for operations on volumes. None advances on a volume that is being deleted. */
+export const VOLUME_OPERATION_SUBJECT: Pick<OperationType<Volume>, 'find' | 'put'> = {
+  find(draft, operation) {
+    const volume = draft.get('volume', subjectName(operation))
+    return volume?.meta.deletionRequestedAt === undefined ? volume : undefined
+  },
+  put: putVolume,
+}
+
+/** The subject of a volume in operations, claims and events. */
+export function volumeSubject({ meta }: Volume): string {
+  return `volume/${meta.name}`
+}
+
+/** An operation's claim on a volume. */
+export function volumeClaim(volume: Volume, activity: Activity, description: string): Claim {
+  return { subject: volumeSubject(volume), activity, description }
+}
+
+/** Raises FAILED_PRECONDITION if the volume is being deleted, or a claim refuses the intent. */
+export function requireAvailable(
+  state: StateView,
+  volume: Volume,
+  intent: Intent,
+  problem: string,
+): void {
+  if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', volume.meta.name)
+  requireNoConflict(state, volumeSubject(volume), intent, problem)
+}
+
+/** The volume's replica, tiebreaker or client on a node. */
+export function findReplica({ status }: Volume, node: string): Replica | undefined {
+  return status.replicas.find((replica) => replica.node === node)
+}
+
+/** The volume after the next step of its operation of that kind, if one runs and is due. */
+export function advanceVolumeOperation(
+  draft: Draft,
+  type: OperationType<Volume>,
+  volume: Volume,
+): Volume {
+  const operation = runningOperation(draft, type.kind, `volume/${volume.meta.name}`)
+  return operation && type.find(draft, operation)
+    ? takeStep(draft, type, operation, volume)
+    : volume
+}
+
+/** The volume with changes of its status; what is undefined is taken out. */
+export function withStatus(
+  volume: Volume,
+  changes: { readonly [K in keyof VolumeStatus]?: VolumeStatus[K] | undefined },
+): Volume {
+  const all: Record<string, unknown> = { ...volume.status, ...changes }
+  const status: Record<string, unknown> = {}
+  for (const field in all) if (all[field] !== undefined) status[field] = all[field]
+  return { ...volume, status: status as unknown as VolumeStatus }
+}
+
+/** The volume without its attachment on that node. */
+export function withoutAttachment(volume: Volume, node: string): Volume {
+  const left = volume.status.attachments?.filter((one) => one.node !== node) ?? []
+  return withStatus(volume, { attachments: left.length > 0 ? left : undefined })
+}
+
+/** Marks replicas for deletion, unchecked. Use `retireReplica` if the volume keeps its data. */
+export function withReplicasDeleting(
+  volume: Volume,
+  isMeant: (replica: Replica) => boolean,
+): Volume {
+  const replicas = volume.status.replicas.map((one) =>
+    isMeant(one) ? { ...one, phase: 'Deleting' as const } : one,
+  )
+  return withStatus(volume, { replicas })
+}
+
+/** The volume with the size that all its copies have reached. */
+export function withActualSize(volume: Volume): Volume {
+  const sizes = countedReplicas(volume)
+    .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
+    .map((replica) => replica.sizeBytes)
+  const actualSizeBytes = Math.min(...sizes)
+  const isNews = sizes.length > 0 && actualSizeBytes !== volume.status.actualSizeBytes
+  return isNews ? withStatus(volume, { actualSizeBytes }) : volume
+}
+
+/** Increments the desired state generation of all nodes of the volume. */
+export function touchNodes(draft: Draft, { status }: Volume): void {
+  for (const { node } of status.replicas) draft.touchNode(node)
+  // The source of a transfer may have snapshots only.
+  const source = status.move?.transfer?.source.node
+  if (source !== undefined && draft.state.nodes.has(source)) draft.touchNode(source)
+}
+
+/** Condition of a volume that lacks a copy and cannot get one. */
+export const HEALED = 'Healed'
+
+/** Puts a volume with what follows from its replicas: its phase, and what is of no interest now. */
+export function putVolume(draft: Draft, wanted: Volume): void {
+  const { name } = wanted.meta
+  if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
+  const { attachments = [], conditions, discardingNode, replicas } = wanted.status
+  // Who has no replica any more, or drops it, has no changes to give up.
+  const loser = replicas.find((one) => one.node === discardingNode && one.phase !== 'Deleting')
+  const volume = withStatus(wanted, { discardingNode: loser?.node })
+  const phase = phaseOfVolume(volume)
+  const left = conditions.filter(({ type }) => {
+    if (type.startsWith(DETACHING_FROM))
+      return attachments.some(({ node }) => type === DETACHING_FROM + node)
+    // What stood in the way of healing is past once all is well.
+    return type !== HEALED || phase !== 'Ready'
+  })
+  draft.put('volume', name, withStatus(volume, { phase, conditions: left }))
+}
+
+/** The class's rules where the request leaves a choice; NOT_FOUND if there is no such class. */
+export function completeVolumeSpec(state: StateView, spec: VolumeSpec): VolumeSpec {
+  const { storageClass: name } = spec
+  const ofClass =
+    name === '' ? undefined : requireFound(state.classes.get(name), 'class', name).spec
+  return {
+    ...spec,
+    replicas: spec.replicas || ofClass?.replicas || 1,
+    pool: spec.pool || ofClass?.pool || '',
+  }
+}
+
+/** A name that exists nowhere is a mistake, not a shortage: NOT_FOUND before placing. */
+export function checkVolumeNames(state: StateView, spec: VolumeSpec): void {
+  for (const node of [...spec.nodes, ...(spec.rules?.nodes ?? [])])
+    requireFound(state.nodes.get(node), 'node', node)
+  if (spec.pool === '') return
+  const known = state.nodeIndex.candidates().some(({ pool }) => pool.meta.name === spec.pool)
+  if (!known) throw new KeelsonError('NOT_FOUND', `pool "${spec.pool}" does not exist on any node`)
+}

@@ -1,0 +1,20 @@
+/** Settings of replication. */
+import type { ReplicationSettings } from '@keelson/shared/model'
+import { defineKind } from '../../kind.ts'
+import { decideUpdateReplicationSettings } from './settings.ts'
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    readonly UpdateReplicationSettings: {
+      /** What is absent stays. */
+      readonly settings: Partial<ReplicationSettings>
+    }
+  }
+}
+
+/** The kind. */
+export const replication = defineKind({
+  decisions: {
+    UpdateReplicationSettings: decideUpdateReplicationSettings,
+  },
+})

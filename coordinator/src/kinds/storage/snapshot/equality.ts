@@ -1,0 +1,24 @@
+/** Whether the replicas of a snapshot are identical, so that a restore needs no initial sync. */
+import type { SnapshotMoment, Volume } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { isConnected, outOfSyncBytes } from '../replica/newer-data.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
+
+/**
+ * Whether a snapshot that has just been taken of the volume is the same on every node. Each
+ * primary must have confirmed that I/O was suspended, and no difference may be known.
+ */
+export function provesEquality(state: StateView, volume: Volume, moment: SnapshotMoment): boolean {
+  const { attachments = [] } = volume.status
+  if (!attachments.every(({ node }) => moment.confirmedNodes?.includes(node))) return false
+  // With protocols A and B a write completes before it is on the peers' disks.
+  const { protocol = 'C' } = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
+  if (protocol !== 'C') return false
+  const copies = dataReplicas(volume)
+  return copies.every((one) =>
+    copies.every(
+      ({ node }) =>
+        node === one.node || (isConnected(one, node) && outOfSyncBytes(one, node) === 0),
+    ),
+  )
+}

@@ -1,0 +1,35 @@
+/** Helpers that write snapshot records. */
+import { isHidden, type Snapshot, snapshotPhase } from '@keelson/shared/model'
+import type { Draft } from '../../../state/index.ts'
+
+/** Puts a snapshot with the phase its replicas give it. */
+export function putSnapshot(draft: Draft, snapshot: Snapshot): void {
+  const { name } = snapshot.meta
+  const phase = snapshotPhase(snapshot)
+  if (isHidden(name) && draft.get('snapshot', name)?.status.phase !== phase) touchCopy(draft, name)
+  draft.put('snapshot', name, { ...snapshot, status: { ...snapshot.status, phase } })
+}
+
+/** Nodes are notified of a copy once its source data exists. */
+function touchCopy(draft: Draft, source: string): void {
+  for (const { kind, phase, subject } of draft.state.operations.values()) {
+    if (kind !== 'VolumeClone' || phase !== 'Running') continue
+    const volume = draft.get('volume', subject.slice(subject.indexOf('/') + 1))
+    if (volume?.spec.sourceSnapshot === source)
+      for (const { node } of volume.status.replicas) draft.touchNode(node)
+  }
+}
+
+/** Stores the snapshot with every replica Deleting, and notifies its nodes. */
+export function markSnapshotDeleting(draft: Draft, snapshot: Snapshot): void {
+  const replicas = snapshot.status.replicas.map((replica) => ({
+    ...replica,
+    phase: 'Deleting' as const,
+  }))
+  putSnapshot(draft, {
+    ...snapshot,
+    meta: { ...snapshot.meta, deletionRequestedAt: draft.stamp.now },
+    status: { ...snapshot.status, replicas },
+  })
+  for (const replica of replicas) draft.touchNode(replica.node)
+}

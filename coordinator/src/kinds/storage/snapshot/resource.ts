@@ -1,0 +1,17 @@
+/** Defines the API resource for volume snapshots. */
+import { snapshotCodec } from '@keelson/shared/codec'
+import { isHidden } from '@keelson/shared/model'
+import { findVolume } from '../../common/lookup.ts'
+import { defineResource } from '../../kind.ts'
+
+/** Snapshots in the API, without the hidden ones. */
+export const snapshots = defineResource({
+  message: 'Snapshot',
+  kind: 'snapshot',
+  noun: 'snapshot',
+  codec: snapshotCodec,
+  selects({ volume = '' }, state) {
+    if (volume !== '') findVolume(state, volume)
+    return ({ meta, spec }) => !isHidden(meta.name) && (volume === '' || spec.volume === volume)
+  },
+})

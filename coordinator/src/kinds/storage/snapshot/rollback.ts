@@ -1,0 +1,318 @@
+/**
+ * Rolls a volume back to a snapshot, keeping its pools and DRBD numbers. The new content gets its
+ * own UID, which determines the replicas' on-disk names and shared secret. An old replica that
+ * returns late can therefore neither pass for a new one nor connect to it.
+ */
+
+import {
+  contentUidOf,
+  formatSize,
+  hasSnapshotCopy,
+  isClearingForRollback,
+  isDiskful,
+  type Replica,
+  type Snapshot,
+  snapshotCopies,
+  sourceOf,
+  type VirtualMachine,
+  type Volume,
+} from '@keelson/shared/model'
+import {
+  externalStep,
+  type NodeLoss,
+  type OperationType,
+  offlineWait,
+  preemptOperations,
+  type Reaction,
+  type StepResult,
+  startOperation,
+  startUidOf,
+  type Wait,
+} from '../../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { derivedUid } from '../../common/compose.ts'
+import { renewGenerationIds } from '../../common/generation-id.ts'
+import { findSnapshot, findVolume, isOnline, requireFound } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { recordRequest, retriedRollback } from '../../common/request-id.ts'
+import { withSnapshotHoldersFirst } from '../replica/allocation.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
+import { hasSynced, retireReplica, waitForAgent, waitToRetire } from '../replica/removal.ts'
+import {
+  findReplica,
+  putVolume,
+  requireAvailable,
+  touchNodes,
+  VOLUME_OPERATION_SUBJECT,
+  volumeClaim,
+  volumeSubject,
+  withActualSize,
+  withReplicasDeleting,
+  withStatus,
+} from '../replica/volume-record.ts'
+import { deletionWait, replicaWaits } from '../replica/waits.ts'
+
+/** Begins to return a volume to a snapshot; what was written since is lost. */
+export function decideRollbackSnapshot(
+  state: StateView,
+  command: CommandOf<'RollbackSnapshot'>,
+): Decision {
+  const { requestId = '', snapshot: name, stamp } = command
+  const snapshot = findSnapshot(state, name)
+  const volume = findVolume(state, snapshot.spec.volume)
+  const draft = createDraft(state, stamp)
+  const subject = `volume/${volume.meta.name}`
+  const retried = retriedRollback(state, subject, requestId, snapshot)
+  if (retried) return draft.decision({ name: volume.meta.name, operation: retried })
+  const { rollback } = volume.status
+  if (requestId === '' && rollback?.snapshot === name)
+    return draft.decision({ name: volume.meta.name, operation: rollback.operation })
+  refuseRollback(state, volume, snapshot)
+  const message = `rolling back to ${name}, taken ${new Date(snapshot.meta.createdAt).toISOString()}`
+  const operation = startOperation(draft, 'VolumeRollback', subject, message)
+  recordRequest(draft, operation, requestId, snapshot)
+  const started = withStatus(volume, { rollback: { snapshot: name, operation } })
+  putVolume(draft, startEmptying(draft, started))
+  preemptOperations(draft, subject, 'rollback', `a rollback to snapshot "${name}"`)
+  renewGenerationIds(draft, volume.meta.name)
+  draft.event('Normal', 'VolumeRollback', subject, message)
+  return draft.decision({ name: volume.meta.name, operation })
+}
+
+/** The volume is unusable during a rollback, so a node without data is not waited for long. */
+const DISKLESS_TIMEOUT_MS = 30_000
+
+/** Every node deletes its replica. Then all replicas are recreated from the snapshot. */
+export const volumeRollback: OperationType<Volume, 'Emptying' | 'Making'> = {
+  ...VOLUME_OPERATION_SUBJECT,
+  kind: 'VolumeRollback',
+  stageOf: (volume) => (isClearingForRollback(volume) ? 'Emptying' : 'Making'),
+  stages: {
+    Emptying: { Making: externalStep },
+    Making: { Succeeded: finishWhenRecreated, Emptying: externalStep },
+  },
+  claims(volume) {
+    const description = `it is rolling back to snapshot "${sourceOf(volume)}"`
+    const claim = volumeClaim(volume, 'rolling-back', description)
+    return isClearingForRollback(volume)
+      ? [claim, { ...claim, activity: 'excluding-guests' }]
+      : [claim]
+  },
+  waitingFor: (state, volume) =>
+    isClearingForRollback(volume)
+      ? volume.status.replicas.filter(isEmptying).map(deletionWait)
+      : replicaWaits(state, volume),
+  onNodeLost: { Emptying: onLossWhileEmptying, Making: onLossWhileMaking },
+  nodeTimeoutMs: (volume, node) =>
+    findReplica(volume, node)?.role === 'Diskful' ? undefined : DISKLESS_TIMEOUT_MS,
+  blocksWorkload: true,
+  whyNotCancellable: (_, { message, subject }) =>
+    `${subject} is ${message}; this can no longer be cancelled`,
+}
+
+function onLossWhileEmptying(
+  draft: Draft,
+  volume: Volume,
+  { cause, node }: NodeLoss,
+): Reaction<Volume> {
+  if (cause === 'deleted') return { action: 'continue', record: volume }
+  const wait = waitForSnapshot(draft.state, volume, node)
+  if (wait) return { action: 'wait', wait }
+  draft.event(
+    'Warning',
+    'ReplicaRemoved',
+    volumeSubject(volume),
+    `from ${node}, which is offline during a rollback`,
+  )
+  const next = leaveBehind(volume, (replica) => replica.node === node)
+  return { action: 'continue', record: recreateIfEmptied(draft, next) }
+}
+
+function onLossWhileMaking(
+  draft: Draft,
+  volume: Volume,
+  { cause, message, node }: NodeLoss,
+): Reaction<Volume> {
+  const { state } = draft
+  const lost = findReplica(volume, node)!
+  const others = dataReplicas(volume).filter((one) => one !== lost)
+  const isDispensable = !isDiskful(lost) || lost.phase === 'Deleting' || others.some(hasSynced)
+  if (cause === 'deleted') {
+    if (isDispensable || !volume.status.initialized) return { action: 'continue', record: volume }
+    if (otherSnapshotHolders(state, volume, node).length === 0) {
+      touchNodes(draft, volume)
+      return { action: 'fail', record: withStatus(volume, { rollback: undefined }), message }
+    }
+    return { action: 'continue', record: startEmptying(draft, volume) }
+  }
+  if (isDispensable && !waitToRetire(state, volume, lost))
+    return { action: 'continue', record: retireReplica(draft, volume, lost) }
+  const wait = waitForAgent(state, volume, node) ?? waitForSnapshot(state, volume, node)
+  // The others may have been syncing from the lost node, so they start over from the snapshot.
+  return wait
+    ? { action: 'wait', wait }
+    : { action: 'continue', record: startEmptying(draft, volume) }
+}
+
+/** A rollback needs one online replica whose pool has the snapshot. */
+function waitForSnapshot(state: StateView, volume: Volume, node: string): Wait | undefined {
+  if (findReplica(volume, node)?.role !== 'Diskful') return undefined
+  if (otherSnapshotHolders(state, volume, node).some((one) => isOnline(state, one.node)))
+    return undefined
+  const name = sourceOf(volume)
+  const wait = offlineWait(node, `is needed because no online replica has snapshot "${name}"`)
+  const copies = state.snapshots.get(name)?.status.replicas ?? []
+  if (!copies.some((copy) => copy.phase === 'Ready' && isOnline(state, copy.node))) return wait
+  return {
+    ...wait,
+    remedy: `bring ${node} back, or restore the snapshot to a new volume with keelson snapshot restore`,
+  }
+}
+
+function otherSnapshotHolders(state: StateView, volume: Volume, node: string): readonly Replica[] {
+  const snapshot = state.snapshots.get(sourceOf(volume))
+  const members = isClearingForRollback(volume) ? volume.status.replicas : dataReplicas(volume)
+  return members.filter(
+    (one) =>
+      one.node !== node && !one.staleContentUid && snapshot && hasSnapshotCopy(snapshot, one),
+  )
+}
+
+/** Tells all nodes to delete the current content. Replicas that were leaving are not recreated. */
+function startEmptying(draft: Draft, volume: Volume): Volume {
+  touchNodes(draft, volume)
+  const next = leaveBehind(
+    volume,
+    ({ node, phase, role }) =>
+      phase === 'Deleting' && (role !== 'Diskless' || !isOnline(draft.state, node)),
+  )
+  return withReplicasDeleting(next, () => true)
+}
+
+/** Takes replicas out of the rollback. Their nodes delete the old content when they return. */
+function leaveBehind(volume: Volume, isMeant: (replica: Replica) => boolean): Volume {
+  const leavingUid = contentUidOf(volume)
+  const replicas = volume.status.replicas.map((one) =>
+    isMeant(one) ? { staleContentUid: leavingUid, ...one } : one,
+  )
+  return withStatus(volume, { replicas, rollback: { ...volume.status.rollback!, leavingUid } })
+}
+
+function isEmptying({ phase, staleContentUid }: Replica): boolean {
+  return phase === 'Deleting' && staleContentUid === undefined
+}
+
+/** FAILED_PRECONDITION unless the volume can be rolled back, once `stopping` has released it. */
+export function refuseRollback(
+  state: StateView,
+  volume: Volume,
+  snapshot: Snapshot,
+  stopping?: VirtualMachine,
+): void {
+  const { meta, spec, status } = volume
+  const refuse = (problem: string, ...details: string[]) =>
+    refusePrecondition(
+      `cannot roll back volume "${meta.name}" to snapshot "${snapshot.meta.name}": ${problem}`,
+      ...details,
+    )
+  requireAvailable(state, volume, 'rollback', 'cannot be rolled back')
+  if (snapshot.status.phase !== 'Ready') refuse(`the snapshot is ${snapshot.status.phase}`)
+  const user = nodeUsingVolume(state, volume)
+  const released = stopping?.status.node || stopping?.status.lastNode
+  if (user !== undefined && user !== released)
+    refuse(`it is in use on ${user}`, `detach it from ${user} first`)
+  const vm = [...state.nodeIndex.vmsOf(meta.name)]
+    .filter((name) => name !== stopping?.meta.name)
+    .sort()
+    .find((name) => state.virtualMachines.get(name)?.spec.runPolicy !== 'Halted')
+  if (vm !== undefined) refuse(`VM "${vm}" uses it`, 'stop the VM first')
+  if (status.actualSizeBytes !== spec.sizeBytes)
+    refuse(`it is growing to ${formatSize(spec.sizeBytes)}`, 'wait for the resize to finish')
+  const offline = status.replicas.find(
+    ({ node, phase }) => phase !== 'Deleting' && !isOnline(state, node),
+  )
+  if (offline) refuse(`its replica on node ${offline.node} is offline`)
+  const leaving = status.replicas.find(
+    (one) => isDiskful(one) && one.phase === 'Deleting' && isOnline(state, one.node),
+  )
+  if (leaving) refuse(`its replica on ${leaving.node} is still being deleted`, 'try again then')
+  if (dataReplicas(volume).some((replica) => hasSnapshotCopy(snapshot, replica))) return
+  const holder = snapshotCopies(snapshot)[0]?.node
+  refuse(
+    `the snapshot is on ${holder}, but not in the pool of any replica`,
+    `transfer it first: keelson volume move ${meta.name} --from ${holder}`,
+    'or restore it to a new volume',
+  )
+}
+
+/** A node where the volume is used, or was and has not let go of it yet. */
+export function nodeUsingVolume(state: StateView, { status }: Volume): string | undefined {
+  const primary = status.replicas.find(
+    ({ node, phase, replication }) =>
+      replication?.role === 'Primary' && (phase !== 'Deleting' || isOnline(state, node)),
+  )
+  return status.attachments?.[0]?.node ?? primary?.node
+}
+
+/**
+ * Records that a node has removed its replica; the last one starts the recreation. Diskless clients
+ * and replicas in lost pools are not recreated.
+ */
+export function recordReplicaCleared(draft: Draft, volume: Volume, node: string): void {
+  const replicas = volume.status.replicas.flatMap((one) => {
+    if (one.node !== node) return one
+    return one.role === 'Diskless' ? [] : blankReplica(one)
+  })
+  const next = withStatus(volume, { replicas })
+  draft.touchNode(node)
+  putVolume(draft, recreateIfEmptied(draft, next))
+}
+
+/** Starts to create the replicas from the snapshot, once all nodes have deleted the old ones. */
+export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
+  const { replicas: all, rollback } = volume.status
+  if (all.some(isEmptying)) return volume
+  const { operation: name = '', snapshot = '' } = rollback ?? {}
+  // A rollback that starts over needs another UID each time.
+  const contentUid = derivedUid(
+    startUidOf(requireFound(draft.get('operation', name), 'operation', name)),
+    contentUidOf(volume),
+  )
+  const emptied = all.filter(({ phase }) => phase !== 'Deleting')
+  const leftBehind = all.filter(({ phase }) => phase === 'Deleting')
+  const replicas = [
+    ...withSnapshotHoldersFirst(emptied, draft.get('snapshot', snapshot)),
+    ...leftBehind,
+  ]
+  const reset = { initialized: undefined, verification: undefined, discardingNode: undefined }
+  touchNodes(draft, volume)
+  return withStatus(volume, { ...reset, contentUid, replicas })
+}
+
+/** The replica as it was before it was made. */
+function blankReplica({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Replica): Replica {
+  return {
+    node,
+    pool,
+    role,
+    phase: 'Pending',
+    devicePath: '',
+    kernelDevice: '',
+    message: '',
+    allocatedBytes: 0,
+    sizeBytes: 0,
+    ...(drbdNodeId !== undefined && { drbdNodeId }),
+    ...(drbdMinor !== undefined && { drbdMinor }),
+    ...(drbdPort !== undefined && { drbdPort }),
+  }
+}
+
+function finishWhenRecreated(draft: Draft, volume: Volume): StepResult<Volume> {
+  const copies = dataReplicas(volume)
+  if (copies.length === 0 || !copies.every(({ phase }) => phase === 'Ready')) return undefined
+  touchNodes(draft, volume)
+  const { snapshot } = volume.status.rollback ?? {}
+  const next = withStatus(withActualSize(volume), { rollback: undefined })
+  return [next, `rolled back to ${snapshot}`]
+}

@@ -1,0 +1,265 @@
+/** Creates snapshots, singly or as a consistency group, and deletes them. */
+
+import {
+  formatSize,
+  isConsistencyGroupOpen,
+  localName,
+  type Replica,
+  type Snapshot,
+  type SnapshotMoment,
+  type Volume,
+} from '@keelson/shared/model'
+import { requireNoConflict, startOperation } from '../../../operations/index.ts'
+import {
+  createDraft,
+  type Draft,
+  MAXIMUM_WRITES,
+  poolId,
+  type StateView,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { idFor } from '../../common/ids.ts'
+import {
+  findSnapshot,
+  findVolume,
+  isRepeatedCreate,
+  newMeta,
+  refuseConflictingSpec,
+} from '../../common/lookup.ts'
+import { refuseInvalid, refuseOccupied, refuseVolume } from '../../common/refuse.ts'
+import { requirePoolCapacity } from '../replica/allocation.ts'
+import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/newer-data.ts'
+import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
+import { restoreInProgress } from '../replica/snapshot-copies.ts'
+import { requireAvailable } from '../replica/volume-record.ts'
+import { abortSnapshot, writerNodes } from './consistency-group.ts'
+
+/** Takes a snapshot on every node with data of the volume. */
+export function decideCreateSnapshot(
+  state: StateView,
+  command: CommandOf<'CreateSnapshot'>,
+): Decision {
+  const { labels, name, stamp } = command
+  const volume = findVolume(state, command.volume)
+  const draft = createDraft(state, stamp)
+  const existing = state.snapshots.get(name)
+  if (isRepeatedCreate('snapshot', existing, { volume: command.volume }))
+    return draft.decision({ name })
+  const sources = snapshotSourceReplicas(state, volume)
+  const wanted = { name, uid: stamp.uid, volume, sources }
+  const operation = takeSnapshots(draft, [wanted], labels, sources.length > 1)
+  return draft.decision({ name, operation })
+}
+
+/** Takes snapshots of several volumes at one moment. */
+export function decideCreateSnapshotGroup(
+  state: StateView,
+  command: CommandOf<'CreateSnapshotGroup'>,
+): Decision {
+  const { labels, name, stamp, uids, volumes: names } = command
+  const volumes = names.map((volume) => findVolume(state, volume))
+  const draft = createDraft(state, stamp)
+  const wanted = volumes.map((volume) => ({ volume, name: groupMemberId(state, name, volume) }))
+  const there = wanted.filter(({ name, volume }) =>
+    isRepeatedCreate('snapshot', state.snapshots.get(name), { volume: volume.meta.name }),
+  )
+  const snapshots = wanted.map((one) => one.name)
+  if (there.length === wanted.length) return draft.decision({ name, snapshots })
+  if (there[0])
+    refuseConflictingSpec('snapshot', there[0].name, ['it is not part of this snapshot group'])
+  const items = wanted.map(({ volume, ...one }, index) => {
+    if (volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId === undefined))
+      refuseVolume(
+        volume,
+        'is not replicated, so its writes cannot be suspended for a group snapshot',
+        'snapshot it separately, or use a storage class that always replicates',
+      )
+    return { ...one, uid: uids[index]!, volume, sources: snapshotSourceReplicas(state, volume) }
+  })
+  return draft.decision({ name, snapshots, operation: takeSnapshots(draft, items, labels, true) })
+}
+
+/** The ID of a volume's snapshot in a group. It is in the volume's tenant. */
+function groupMemberId(state: StateView, group: string, { meta }: Volume): string {
+  return idFor(state, 'snapshot', meta.tenant ?? '', `${group}-${localName(meta.name)}`)
+}
+
+/** The replicas to take a snapshot of, or why none can be taken now. A backup needs `only` one. */
+export function snapshotSourceReplicas(
+  state: StateView,
+  volume: Volume,
+  only?: Replica,
+): readonly Replica[] {
+  requireAvailable(state, volume, 'snapshot', 'cannot have a snapshot taken')
+  const sources = only ? [only] : dataReplicas(volume)
+  if (sources.some(({ phase }) => phase !== 'Ready'))
+    refuseVolume(volume, `is ${volume.status.phase}, a snapshot needs every replica Ready`)
+  refuseWhileOutOfSync(state, volume)
+  const parted = only ? disconnectedFromWriter(volume, only.node) : disconnectedReplicaPair(volume)
+  if (parted)
+    refuseVolume(
+      volume,
+      `may have diverging replicas: ${parted[0]} is not connected to ${parted[1]}`,
+    )
+  const leaving = volume.status.replicas.find(
+    ({ node, replication }) =>
+      replication?.role === 'Primary' && !writerNodes(volume).includes(node),
+  )
+  if (leaving)
+    refuseVolume(volume, `is still primary on ${leaving.node}, being detached`, 'try again')
+  const { sizeBytes } = volume.spec
+  const growth = `${formatSize(volume.status.actualSizeBytes)} to ${formatSize(sizeBytes)}`
+  if (volume.status.actualSizeBytes !== sizeBytes)
+    refuseVolume(volume, `is growing from ${growth}; its replicas differ in size until then`)
+  for (const replica of sources) requirePoolCapacity(state, replica, sizeBytes)
+  return sources
+}
+
+/** A snapshot to take. */
+export interface SnapshotToTake {
+  readonly name: string
+  readonly uid: string
+  readonly volume: Volume
+  readonly sources: readonly Replica[]
+}
+
+/** Whether writes must be suspended. One snapshot on the only writing node is atomic by itself. */
+export function needsCoordination(items: readonly SnapshotToTake[]): boolean {
+  if (items.flatMap(({ sources }) => sources).length > 1) return true
+  return items.some(
+    ({ sources, volume }) =>
+      dataReplicas(volume).length > 1 && writerNodes(volume).join() !== sources[0]?.node,
+  )
+}
+
+/** A snapshot is whose its volume is. */
+function ownerOf({ meta: { tenant } }: Volume) {
+  return tenant === undefined ? {} : { tenant }
+}
+
+/** Maximum nodes in one consistent snapshot, so that each step fits in one transaction. */
+const MAXIMUM_NODES = MAXIMUM_WRITES - 24
+
+/**
+ * Writes the snapshots, those of one moment if it is shared, and starts the operation that takes
+ * them. Returns its name. `pausedNode` runs the VM that writes to the unreplicated volumes.
+ */
+export function takeSnapshots(
+  draft: Draft,
+  items: readonly SnapshotToTake[],
+  labels: Readonly<Record<string, string>>,
+  shared: boolean,
+  pausedNode?: string,
+): string {
+  const { state, stamp } = draft
+  const writers = shared ? items.flatMap(({ volume }) => writerNodes(volume)) : []
+  if (pausedNode !== undefined) writers.push(pausedNode)
+  const nodes = new Set([...writers, ...items.flatMap(({ sources }) => sources.map((s) => s.node))])
+  if (nodes.size > MAXIMUM_NODES)
+    refuseInvalid(
+      `the volumes are on ${nodes.size} nodes, but a snapshot group can span at most ${MAXIMUM_NODES}`,
+    )
+  if (writers.length > 0) requireHold(state, items)
+  const first = items[0]!
+  const moment: SnapshotMoment = {
+    uid: first.uid,
+    stage: writers.length > 0 ? 'Holding' : 'Taking',
+    snapshots: items.map(({ name }) => name),
+    heldMs: {},
+    ...(pausedNode !== undefined && { pausedNode }),
+  }
+  for (const { name, sources, uid, volume } of items) {
+    const { contentUid } = volume.status
+    draft.put('snapshot', name, {
+      meta: newMeta(name, labels, { ...stamp, uid }, ownerOf(volume)),
+      spec: { volume: volume.meta.name },
+      status: {
+        phase: 'Pending',
+        conditions: [],
+        replicas: sources.map(newSnapshotReplica),
+        sizeBytes: volume.spec.sizeBytes,
+        ...(shared && { moment }),
+        ...(contentUid !== undefined && { contentUid }),
+      },
+    })
+  }
+  for (const node of nodes) draft.touchNode(node)
+  const what = items.map(({ volume }) => volume.meta.name).join(', ')
+  const sizeBytes = items.reduce((sum, { volume }) => sum + volume.spec.sizeBytes, 0)
+  const message = `taking a snapshot of ${what} (${formatSize(sizeBytes)})`
+  return startOperation(draft, 'SnapshotCreate', `snapshot/${first.name}`, message, first.uid)
+}
+
+/**
+ * Writes can be suspended for one snapshot at a time, only on online nodes, and not for a full
+ * copy.
+ */
+function requireHold(state: StateView, items: readonly SnapshotToTake[]): void {
+  for (const { sources, volume } of items) {
+    const { name } = volume.meta
+    const writers = writerNodes(volume)
+    if (writers.length > 0)
+      requireAvailable(state, volume, 'freeze', 'cannot have a snapshot taken')
+    const lost = writers.find((node) => state.nodes.get(node)?.status.phase !== 'Online')
+    if (lost !== undefined)
+      refuseVolume(volume, `is attached on ${lost}, which is offline: writes cannot be suspended`)
+    const copying = sources.find(
+      ({ node, pool }) => !state.pools.get(poolId(node, pool))?.status.reflink,
+    )
+    if (copying)
+      refuseOccupied(
+        `pool ${copying.node}/${copying.pool} takes snapshots as full copies, and writes to ` +
+          `volume "${name}" cannot be suspended that long`,
+        'detach the volume first',
+      )
+  }
+}
+
+function newSnapshotReplica({ node, pool }: Replica): Snapshot['status']['replicas'][number] {
+  return { node, pool, phase: 'Pending', allocatedBytes: 0, copiedBytes: 0, message: '' }
+}
+
+/** Marks a snapshot for deletion. */
+export function decideDeleteSnapshot(
+  state: StateView,
+  command: CommandOf<'DeleteSnapshot'>,
+): Decision {
+  const { name, stamp } = command
+  const snapshot = findSnapshot(state, name)
+  const draft = createDraft(state, stamp)
+  if (snapshot.meta.deletionRequestedAt !== undefined) return draft.decision({ name })
+  const { vmSnapshot } = snapshot.status
+  if (vmSnapshot !== undefined)
+    refuseOccupied(
+      `snapshot "${name}" is part of VM snapshot "${vmSnapshot}"`,
+      `keelson vm snapshot delete ${vmSnapshot}`,
+    )
+  refuseShared(snapshot)
+  refuseWhileRead(state, snapshot)
+  abortSnapshot(draft, snapshot, 'the snapshot was deleted')
+  draft.event('Normal', 'SnapshotDeleting', `snapshot/${name}`, 'deletion requested')
+  return draft.decision({ name })
+}
+
+/** FAILED_PRECONDITION while a transfer, restore or rollback reads the snapshot. */
+export function refuseWhileRead(state: StateView, snapshot: Snapshot): void {
+  const { name } = snapshot.meta
+  requireNoConflict(state, `snapshot/${name}`, 'delete', 'cannot be deleted')
+  const reader = restoreInProgress(state, snapshot)
+  if (reader)
+    refuseOccupied(
+      `snapshot "${name}" is being restored to volume "${reader}"`,
+      'wait for the restore, or cancel its operation',
+    )
+}
+
+/** One of several that are being taken cannot go alone. */
+function refuseShared(snapshot: Snapshot): void {
+  const { snapshots = [] } = snapshot.status.moment ?? {}
+  if (snapshots.length < 2 || !isConsistencyGroupOpen(snapshot)) return
+  refuseOccupied(
+    `snapshot "${snapshot.meta.name}" is being taken together with ${snapshots.length - 1} more`,
+    'wait for the snapshots, or cancel their operation',
+  )
+}

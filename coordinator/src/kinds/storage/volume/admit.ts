@@ -1,0 +1,59 @@
+/** Validates volume requests and builds their commands. */
+import { checkLabels, checkScopedName, type VolumeSpec } from '@keelson/shared/model'
+import {
+  type Admission,
+  admitNamed,
+  admitOwner,
+  type CommandFields,
+  type NamedRequest,
+  type OwnedRequest,
+} from '../../common/admission.ts'
+import type { CommandOf } from '../../common/command.ts'
+import { refuseInvalid } from '../../common/refuse.ts'
+import { refuseImageCacheName } from '../image-copy/index.ts'
+import { admitVolumeSpec, checkSize } from '../replica/admit.ts'
+
+/** Maximum time that two nodes may share a volume: a live migration finishes by then or never. */
+const MAXIMUM_SHARED_MS = 3_600_000
+
+/** A volume to make. */
+export function createVolumeCommand(
+  admission: Admission,
+  actor: string,
+  named: NamedRequest & OwnedRequest,
+  spec: VolumeSpec,
+): CommandOf<'CreateVolume'> {
+  refuseImageCacheName(checkScopedName('volume', named.name))
+  const fields = { ...admitNamed(named), ...admitOwner(named), spec: admitVolumeSpec(spec) }
+  return admission.plain('CreateVolume', actor, fields)
+}
+
+/** A volume to grow. */
+export function resizeVolumeCommand(
+  admission: Admission,
+  actor: string,
+  request: CommandFields<'ResizeVolume'>,
+): CommandOf<'ResizeVolume'> {
+  const sizeBytes = checkSize(request.sizeBytes)
+  return admission.plain('ResizeVolume', actor, { ...request, sizeBytes })
+}
+
+/** A volume to make as a copy of another. */
+export function cloneVolumeCommand(
+  admission: Admission,
+  actor: string,
+  request: Omit<CommandFields<'CloneVolume'>, 'snapshotUid'>,
+): CommandOf<'CloneVolume'> {
+  refuseImageCacheName(checkScopedName('volume', request.name))
+  checkLabels(request.labels)
+  const owner = { kubernetes: undefined, ...admitOwner(request) }
+  const sizeBytes = request.sizeBytes === 0 ? 0 : checkSize(request.sizeBytes)
+  const snapshotUid = admission.uuid()
+  return admission.plain('CloneVolume', actor, { ...request, ...owner, sizeBytes, snapshotUid })
+}
+
+/** How long two nodes may use a volume; raises INVALID_ARGUMENT. */
+export function checkDualPrimaryMs(sharedMs: number): number {
+  if (sharedMs <= MAXIMUM_SHARED_MS) return sharedMs
+  refuseInvalid(`shared_ms ${sharedMs} exceeds the dual-primary time limit of ${MAXIMUM_SHARED_MS}`)
+}

@@ -1,0 +1,49 @@
+/** DRBD does not promote a node without quorum, so such an attach is refused or forced. */
+import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import { needsQuorum, type StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { refuseVolume } from '../../common/refuse.ts'
+import { isConnected } from '../replica/newer-data.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
+import { isQuorate } from '../replica/reported-quorum.ts'
+
+/** Whether the node has no quorum. A diskless node takes its quorum from the diskful ones. */
+export function lacksQuorumOn(state: StateView, volume: Volume, node: string): boolean {
+  if (!volume.status.initialized || !needsQuorum(state, volume)) return false
+  const hasNone = ({ replication }: Replica): boolean => replication?.quorum === false
+  const own = volume.status.replicas.find((one) => one.node === node)
+  if (own && isDiskful(own)) return hasNone(own)
+  return dataReplicas(volume).every((one) => hasNone(one) || !isOnline(state, one.node))
+}
+
+/**
+ * Raises FAILED_PRECONDITION unless `force` may promote a node that has no quorum: it must have
+ * data, and every replica that it does not reach must be offline.
+ */
+export function requireQuorumOverride(
+  state: StateView,
+  volume: Volume,
+  node: string,
+  force: boolean,
+): void {
+  const { name } = volume.meta
+  const problem = `has no quorum on node ${node}`
+  const copies = dataReplicas(volume)
+  const own = copies.find((one) => one.node === node)
+  if (!own) refuseVolume(volume, problem, `no replica has quorum; see keelson volume show ${name}`)
+  const missing = copies.filter((one) => one !== own && !isConnected(own, one.node))
+  const nodes = missing.map((one) => one.node).join(', ')
+  const quorate = missing.find((one) => isQuorate(state, one))
+  const repair = `restore the replication link to ${nodes}`
+  if (quorate) refuseVolume(volume, problem, `${repair}, or use ${quorate.node}, which has quorum`)
+  if (missing.some((one) => isOnline(state, one.node))) refuseVolume(volume, problem, repair)
+  const isPrimary = own.replication?.role === 'Primary'
+  if (force && !isPrimary) return
+  const detach = isPrimary ? `keelson volume detach ${name}, then ` : ''
+  refuseVolume(
+    volume,
+    problem,
+    `bring ${nodes} back online`,
+    `if that is impossible, continue with the data on ${node}, which may lack recent writes: ${detach}keelson volume attach ${name} --node ${node} --force`,
+  )
+}

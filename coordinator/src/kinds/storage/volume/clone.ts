@@ -1,0 +1,365 @@
+/**
+ * Creates volumes from snapshots, volumes and images; cancelling deletes the new volume. A clone
+ * takes a hidden snapshot, restores it and deletes it. Both records exist from the start, which
+ * reserves their space and makes the operation resumable; nodes get the volume once the snapshot is
+ * ready. A volume from an image is a clone of the image's cache volume in the same pool.
+ */
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import {
+  cloneSnapshotName,
+  formatSize,
+  type Operation,
+  type Replica,
+  type Snapshot,
+  snapshotCopies,
+  type Volume,
+} from '@keelson/shared/model'
+import {
+  copyTimeMs,
+  type NodeLoss,
+  type OperationType,
+  type Reaction,
+  recordProgress,
+  type StepResult,
+  startOperation,
+} from '../../../operations/index.ts'
+import { demandOfVolume, placeTiebreaker } from '../../../placement/index.ts'
+import { createDraft, type Draft, poolId, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import {
+  findSnapshot,
+  findVolume,
+  isOnline,
+  isRepeatedCreate,
+  newMeta,
+  type ResourceOrigin,
+} from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import {
+  alwaysReplicates,
+  freeDrbdNodeId,
+  newReplicas,
+  newTiebreaker,
+  type PoolLocation,
+  requirePoolCapacity,
+  withNewDataReplica,
+  withSnapshotHoldersFirst,
+} from '../replica/allocation.ts'
+import { refuseAttached, refuseInUse } from '../replica/busy.ts'
+import { placeAddedReplica, whyReplicationIncompatible } from '../replica/move-target.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
+import { hasSynced, retireReplica, waitToRetire } from '../replica/removal.ts'
+import {
+  completeVolumeSpec,
+  findReplica,
+  putVolume,
+  VOLUME_OPERATION_SUBJECT,
+  volumeClaim,
+} from '../replica/volume-record.ts'
+import { replicaWaits } from '../replica/waits.ts'
+import { dropSnapshots } from '../snapshot/consistency-group.ts'
+import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
+import { prepareImageSource } from './image-source.ts'
+import { markDeleting } from './volume.ts'
+
+/** Makes a volume of a snapshot, on the nodes that have the snapshot. */
+export function decideRestoreSnapshot(
+  state: StateView,
+  command: CommandOf<'RestoreSnapshot'>,
+): Decision {
+  const { stamp, volume: name } = command
+  const snapshot = findSnapshot(state, command.snapshot)
+  const { sizeBytes: least } = snapshot.status
+  const source = findVolume(state, snapshot.spec.volume)
+  const sizeBytes = atLeast(least, command.sizeBytes, `snapshot "${command.snapshot}"`, 'a volume')
+  const base = copiedSpec(state, source.spec, command)
+  const protection = command.deletionProtection && { deletionProtection: true }
+  const spec = { ...base, ...protection, sizeBytes, sourceSnapshot: command.snapshot }
+  const draft = createDraft(state, stamp)
+  const { tenant = '' } = originOf(command, source)
+  if (isRepeatedCreate('volume', state.volumes.get(name), spec, tenant))
+    return draft.decision({ name })
+  if (snapshot.status.phase !== 'Ready')
+    refusePrecondition(
+      `snapshot "${command.snapshot}" is ${snapshot.status.phase}, only a Ready one can be restored`,
+    )
+  const meta = newMeta(name, command.labels, stamp, originOf(command, source))
+  const { preferred, spare } = restoreSources(state, snapshot)
+  const isCountImplied = !command.replicas && !command.storageClass
+  makeOf(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
+  const message = `restoring ${command.snapshot} (${formatSize(sizeBytes)})`
+  const operation = startOperation(draft, 'SnapshotRestore', `volume/${name}`, message)
+  return draft.decision({ name, operation })
+}
+
+/** The copies to restore from. Those on offline or cordoned nodes are used only if necessary. */
+function restoreSources(state: StateView, snapshot: Snapshot) {
+  const copies = snapshotCopies(snapshot)
+  const online = copies.filter(({ node }) => isOnline(state, node))
+  if (online.length === 0)
+    refusePrecondition(
+      `snapshot "${snapshot.meta.name}" is only on offline nodes: ${copies.map(({ node }) => node).join(', ')}`,
+      'bring one of them back, then restore it again',
+    )
+  const open = online.filter(({ node }) => state.nodes.get(node)?.spec.schedulable)
+  const preferred = open.length > 0 ? open : online.slice(0, 1)
+  return { preferred, spare: copies.filter((copy) => !preferred.includes(copy)) }
+}
+
+/** Makes a new volume with the present data of another. */
+export function decideCloneVolume(state: StateView, command: CommandOf<'CloneVolume'>): Decision {
+  const { labels, name, snapshotUid, stamp } = command
+  const volume = findVolume(state, command.volume)
+  const draft = createDraft(state, stamp)
+  const existing = state.volumes.get(name)
+  const snapshot = cloneSnapshotName(volume.meta.uid, existing?.meta.uid ?? stamp.uid)
+  const { sizeBytes: least } = volume.spec
+  const sizeBytes = atLeast(least, command.sizeBytes, `volume "${command.volume}"`, 'a copy')
+  const spec = { ...copiedSpec(state, volume.spec, command), sizeBytes, sourceSnapshot: snapshot }
+  const { tenant = '' } = originOf(command, volume)
+  if (isRepeatedCreate('volume', existing, spec, tenant)) return draft.decision({ name })
+  if (state.snapshots.has(snapshot))
+    throw new KeelsonError('ABORTED', `snapshot "${snapshot}" exists; try again`)
+  const sources = snapshotSourceReplicas(state, volume)
+  const wanted = { name: snapshot, uid: snapshotUid, volume, sources }
+  takeSnapshots(draft, [wanted], {}, sources.length > 1)
+  const meta = newMeta(name, labels, stamp, originOf(command, volume))
+  makeOf(draft, sources, { meta, spec }, least + sizeBytes)
+  const message = `copying ${command.volume} (${formatSize(sizeBytes)})`
+  const operation = startOperation(draft, 'VolumeClone', `volume/${name}`, message)
+  return draft.decision({ name, operation })
+}
+
+/** Like a clone, from a hidden snapshot that the caller has started. The clone deletes it. */
+export function decideCloneFromHidden(
+  state: StateView,
+  command: CommandOf<'RestoreSnapshot'>,
+): Decision {
+  const { labels, stamp, volume: name } = command
+  const snapshot = state.snapshots.get(command.snapshot)!
+  const source = findVolume(state, snapshot.spec.volume)
+  const spec = { ...copiedSpec(state, source.spec, command), sourceSnapshot: command.snapshot }
+  const meta = newMeta(name, labels, stamp, originOf(command, source))
+  const draft = createDraft(state, stamp)
+  makeOf(draft, snapshot.status.replicas, { meta, spec }, spec.sizeBytes)
+  const message = `copying ${source.meta.name} (${formatSize(spec.sizeBytes)})`
+  const operation = startOperation(draft, 'VolumeClone', `volume/${name}`, message)
+  return draft.decision({ name, operation })
+}
+
+/** Reports of the new volume and of the snapshot carry it on. */
+export const volumeClone: OperationType<Volume, 'Copying'> = {
+  ...VOLUME_OPERATION_SUBJECT,
+  kind: 'VolumeClone',
+  stageOf: () => 'Copying',
+  stages: { Copying: { Succeeded: isCopied, Failed: hasNoSource, Cancelled: deleteAgain } },
+  claims(volume) {
+    const own = volumeClaim(volume, 'populating', 'it is still being created')
+    const { image } = volume.spec
+    if (image === undefined) return [own]
+    return [
+      own,
+      {
+        subject: `image/${image}`,
+        activity: 'reading',
+        description: `it is being copied to ${own.subject}`,
+      },
+    ]
+  },
+  waitingFor(state, volume) {
+    const { image, sizeBytes, sourceSnapshot } = volume.spec
+    const waits = replicaWaits(state, volume)
+    if (state.snapshots.get(sourceSnapshot)?.status.phase === 'Ready') return waits
+    const reason = image === undefined ? 'a snapshot of the source' : `image "${image}"`
+    return [{ reason, expectedMs: copyTimeMs(sizeBytes) }, ...waits]
+  },
+  onNodeLost: { Copying: continueWithoutNode },
+}
+
+function isCopied(draft: Draft, volume: Volume): StepResult<Volume> {
+  if (!isCloneComplete(volume)) return undefined
+  const snapshot = draft.state.snapshots.get(volume.spec.sourceSnapshot)
+  if (snapshot) dropSnapshots(draft, snapshot)
+  return [volume, `copied ${formatSize(volume.spec.sizeBytes)}`]
+}
+
+function hasNoSource(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
+  const { image, sourceSnapshot } = volume.spec
+  const snapshot = draft.state.snapshots.get(sourceSnapshot)
+  if (snapshot && snapshot.status.phase !== 'Deleting') return undefined
+  if (image !== undefined) {
+    if (!snapshot)
+      recordProgress(draft, operation.meta.name, {
+        message: prepareImageSource(draft, volume, image),
+      })
+    return undefined
+  }
+  // A VM cannot lose a disk. If the VM is a clone, its own operation deletes both.
+  if (draft.state.nodeIndex.vmsOf(volume.meta.name).size > 0) return undefined
+  markDeleting(draft, volume)
+  return [volume, 'the snapshot for the clone could not be taken']
+}
+
+/** Ends when every copy is there. */
+export const snapshotRestore: OperationType<Volume, 'Copying'> = {
+  ...VOLUME_OPERATION_SUBJECT,
+  kind: 'SnapshotRestore',
+  stageOf: () => 'Copying',
+  stages: { Copying: { Succeeded: isRestored, Cancelled: deleteAgain } },
+  claims: (volume) => [
+    volumeClaim(
+      volume,
+      'populating',
+      `it is still being restored from ${volume.spec.sourceSnapshot}`,
+    ),
+  ],
+  waitingFor: replicaWaits,
+  onNodeLost: { Copying: continueWithoutNode },
+}
+
+/** The other replicas finish the copy if they have its data. Healing then adds the missing one. */
+function continueWithoutNode(
+  draft: Draft,
+  volume: Volume,
+  { cause, message, node }: NodeLoss,
+): Reaction<Volume> {
+  if (cause === 'deleted') {
+    const hasSource =
+      !volume.status.initialized ||
+      dataReplicas(volume).some((one) => one.node !== node && hasSynced(one))
+    return hasSource
+      ? { action: 'continue', record: volume }
+      : { action: 'fail', record: volume, message }
+  }
+  const lost = findReplica(volume, node)!
+  const wait = waitToRetire(draft.state, volume, lost)
+  return wait
+    ? { action: 'wait', wait }
+    : { action: 'continue', record: retireReplica(draft, volume, lost) }
+}
+
+function isRestored(_: Draft, volume: Volume): StepResult<Volume> {
+  if (!isCloneComplete(volume)) return undefined
+  return [volume, `restored ${formatSize(volume.status.actualSizeBytes)}`]
+}
+
+/** Whether all initial data of the volume is copied. */
+export function isCloneComplete(volume: Volume): boolean {
+  const copies = dataReplicas(volume)
+  return copies.length > 0 && copies.every(({ phase }) => phase === 'Ready')
+}
+
+/** Takes a volume that is being made away; FAILED_PRECONDITION if it is used by now. */
+function deleteAgain(draft: Draft, volume: Volume): StepResult<Volume> {
+  refuseInUse(draft.state, volume.meta.name)
+  refuseAttached(draft.state, volume)
+  markDeleting(draft, volume)
+  return [volume]
+}
+
+/** What a restore does when placement finds no node for another replica. */
+interface Fallbacks {
+  /** More pools that have the snapshot. */
+  readonly spare?: readonly PoolLocation[]
+  /** The request named no replica count, so healing may add the missing replicas later. */
+  readonly isCountImplied?: boolean
+}
+
+/**
+ * Places a new volume in its snapshot's pools, if each has enough free space. Additional replicas
+ * are placed by the rules and sync from the first.
+ */
+function makeOf(
+  draft: Draft,
+  sources: readonly PoolLocation[],
+  { meta, spec }: Pick<Volume, 'meta' | 'spec'>,
+  neededBytes: number,
+  { isCountImplied = false, spare = [] }: Fallbacks = {},
+): void {
+  const { state } = draft
+  const needsEncryption = state.classes.get(spec.storageClass)?.spec.encrypted
+  const isAllowed = ({ node, pool }: PoolLocation): boolean =>
+    !needsEncryption || state.pools.get(poolId(node, pool))?.spec.encryption !== undefined
+  const used = sources.filter(isAllowed).slice(0, spec.replicas)
+  if (needsEncryption && used.length === 0)
+    refusePrecondition(
+      `class "${spec.storageClass}" requires encryption, but the source is in an unencrypted pool`,
+      'a copy starts in the pool of its source; move the source to an encrypted pool first',
+    )
+  for (const source of used) requirePoolCapacity(state, source, neededBytes)
+  const isReplicated = spec.replicas > 1 || alwaysReplicates(state, spec)
+  if (isReplicated) for (const { node } of used) requireReplication(state, node, meta.name)
+  const status = { phase: 'Pending' as const, conditions: [], actualSizeBytes: 0 }
+  let replicas: readonly Replica[] = newReplicas(state, used, '', isReplicated)
+  while (replicas.length < spec.replicas) {
+    const volume = { meta, spec, status: { ...status, replicas } }
+    try {
+      const request = { node: '', pool: '', stamp: draft.stamp, volume: meta.name }
+      replicas = withNewDataReplica(
+        state,
+        replicas,
+        placeAddedReplica(state, volume, request).place,
+      ).replicas
+    } catch (error) {
+      if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+      const place = spare
+        .filter(isAllowed)
+        .find(({ node }) => replicas.every((one) => one.node !== node))
+      if (!place && isCountImplied) break
+      if (!place) throw error
+      requirePoolCapacity(state, place, neededBytes)
+      replicas = withNewDataReplica(state, replicas, place).replicas
+    }
+  }
+  replicas = withSnapshotHoldersFirst(replicas, state.snapshots.get(spec.sourceSnapshot))
+  const nodes = replicas.map(({ node }) => node)
+  const tiebreaker = placeTiebreaker(state, meta, demandOfVolume({ meta, spec }), nodes)
+  if (tiebreaker !== '')
+    replicas = [...replicas, newTiebreaker(state, tiebreaker, freeDrbdNodeId(replicas))]
+  putVolume(draft, { meta, spec, status: { ...status, replicas } })
+  for (const { node } of replicas) draft.touchNode(node)
+}
+
+/** An unreplicated snapshot may be on a node that does not support replication. */
+function requireReplication(state: StateView, node: string, name: string): void {
+  const problem = whyReplicationIncompatible(state, [], node)
+  if (problem === undefined) return
+  refusePrecondition(
+    `volume "${name}" cannot be replicated: its source data is on ${node}, and ${problem}`,
+  )
+}
+
+/**
+ * The spec of a volume created from another. The node list is kept only if the replica count does
+ * not grow.
+ */
+function copiedSpec(
+  state: StateView,
+  { deletionProtection: _protection, image: _, ...spec }: Volume['spec'],
+  {
+    replicas: asked = 0,
+    storageClass: name = '',
+  }: Pick<CommandOf<'CloneVolume'>, 'replicas' | 'storageClass'>,
+): Volume['spec'] {
+  const copied =
+    name === ''
+      ? { ...spec, replicas: asked || spec.replicas }
+      : completeVolumeSpec(state, { ...spec, storageClass: name, replicas: asked, pool: '' })
+  return copied.replicas > spec.replicas ? { ...copied, nodes: [] } : copied
+}
+
+/** Whose a copy is. */
+function originOf(
+  { kubernetes, tenant }: Pick<CommandOf<'CloneVolume'>, 'kubernetes' | 'tenant'>,
+  { meta }: Volume,
+): ResourceOrigin {
+  const owner = tenant || meta.tenant
+  return { ...(owner !== undefined && { tenant: owner }), ...(kubernetes && { kubernetes }) }
+}
+
+/** The size asked for, or what there is; INVALID_ARGUMENT if that is more. */
+function atLeast(least: number, asked: number, source: string, copy: string): number {
+  if (asked === 0 || asked >= least) return asked || least
+  const problem = `${source} has ${formatSize(least)}, ${copy} of ${formatSize(asked)} is too small`
+  throw new KeelsonError('INVALID_ARGUMENT', problem)
+}

@@ -1,0 +1,65 @@
+/**
+ * A volume that a VM has released cannot always be detached at once. A condition records the
+ * pending detach, which tells the attachment apart from one that a user made.
+ */
+import { DETACHING_FROM, setCondition } from '@keelson/shared/model'
+import { findConflict } from '../../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import { assignmentRecordId } from '../../common/assignment.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { putVolume, withStatus } from '../replica/volume-record.ts'
+import { cancelDetach, detachFrom } from './attach.ts'
+
+/** After `VmLeft` the node has closed the volume. After `DiskRemoved` a guest may still have it. */
+type Release = 'VmLeft' | 'DiskRemoved'
+
+/** Detaches a volume from a node, now or as soon as that is safe. */
+export function releaseVolume(draft: Draft, name: string, node: string, reason: Release): void {
+  const volume = draft.get('volume', name)
+  if (!volume?.status.attachments?.some((one) => one.node === node)) return
+  const message = obstacleOf(draft.state, name, node, reason)
+  if (message === undefined) return detachFrom(draft, name, node)
+  const condition = { type: DETACHING_FROM + node, status: 'True', reason, message } as const
+  const conditions = setCondition(volume.status.conditions, condition, draft.stamp.now)
+  if (conditions !== volume.status.conditions) putVolume(draft, withStatus(volume, { conditions }))
+}
+
+function obstacleOf(
+  state: StateView,
+  name: string,
+  node: string,
+  reason: Release,
+): string | undefined {
+  if (findConflict(state, `volume/${name}`, 'detach')) return 'waiting for a snapshot'
+  if (reason === 'VmLeft') return undefined
+  if (!isOnline(state, node)) return 'waiting for the node, which is offline'
+  const isShared = state.volumes.get(name)?.status.attachments?.length === 2
+  // No record says which VM had the disk.
+  const isMigrating = [...state.nodeIndex.vmsOn(node)].some(
+    (vm) => state.virtualMachines.get(vm)?.status.targetNode,
+  )
+  return isShared && isMigrating ? 'waiting for a live migration' : undefined
+}
+
+/** Carries out the pending detaches that are possible now, unless a VM uses the volume again. */
+export function decideFinishDetaches(
+  state: StateView,
+  { stamp, volumes }: CommandOf<'FinishDetaches'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  for (const name of volumes)
+    for (const { reason, type } of state.volumes.get(name)?.status.conditions ?? []) {
+      if (!type.startsWith(DETACHING_FROM)) continue
+      const node = type.slice(DETACHING_FROM.length)
+      const isUsed = [...state.nodeIndex.vmsOf(name)].some((vm) => isAssigned(state, vm, node))
+      if (isUsed) cancelDetach(draft, name, node)
+      else releaseVolume(draft, name, node, reason as Release)
+    }
+  return draft.decision({ name: '' })
+}
+
+/** Whether the node was sent the VM, and has not confirmed its removal. */
+export function isAssigned(state: StateView, vm: string, node: string): boolean {
+  return state.table('hostItem').has(assignmentRecordId(node, { kind: 'machine', name: vm }))
+}

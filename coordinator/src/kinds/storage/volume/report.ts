@@ -1,0 +1,155 @@
+/** Records a node's replica reports, and advances the operations that wait for them. */
+
+import {
+  contentUidOf,
+  isClearingForRollback,
+  type ObservedReplica,
+  type Replica,
+  sameData,
+  type Volume,
+  wasProvisioned,
+} from '@keelson/shared/model'
+import { failOperations, type OperationType } from '../../../operations/index.ts'
+import type { Draft } from '../../../state/index.ts'
+import { isImageCopy, removeImageCacheEntry } from '../image-copy/index.ts'
+import { replicaAdd } from '../replica/add.ts'
+import { firstFree } from '../replica/allocation.ts'
+import { volumeMove } from '../replica/move.ts'
+import { followOutOfSync } from '../replica/out-of-sync.ts'
+import { applyReportToVolume, replicaWithReport } from '../replica/report.ts'
+import { updateSplitBrainCondition } from '../replica/split-brain.ts'
+import { withTransferReport } from '../replica/transfer.ts'
+import { volumeVerify, withVerifyResult } from '../replica/verify.ts'
+import {
+  advanceVolumeOperation,
+  putVolume,
+  touchNodes,
+  withActualSize,
+  withStatus,
+} from '../replica/volume-record.ts'
+import { recordReplicaCleared } from '../snapshot/rollback.ts'
+import { snapshotRestore } from './clone.ts'
+import { volumeResize } from './resize.ts'
+
+/** Records how a replica on the node fares. */
+export function recordReplica(draft: Draft, node: string, report: ObservedReplica): void {
+  const name = draft.state.nodeIndex.volumeByUid(report.volumeUid)
+  const volume = name === undefined ? undefined : draft.get('volume', name)
+  const replica = volume?.status.replicas.find((candidate) => candidate.node === node)
+  if (!volume || !replica) return
+  if (report.volumeUid !== (replica.staleContentUid ?? contentUidOf(volume))) return
+  const [progressed, item] = withTransferReport(volume, node, report)
+  if (replica.phase === 'Deleting') {
+    if (item.phase !== 'Absent') return tellDelay(draft, volume, replica, item)
+    const letGo =
+      isClearingForRollback(volume) && !replica.staleContentUid ? recordReplicaCleared : dropReplica
+    return letGo(draft, volume, node)
+  }
+  if (isClearingForRollback(volume)) return
+  if (item.takenPort !== undefined && item.takenPort === replica.drbdPort)
+    return changePort(draft, volume, replica)
+  const next = replicaWithReport(replica, item, draft.stamp.now)
+  const told = updateSplitBrainCondition(
+    draft,
+    applyReportToVolume(draft, progressed, next, item),
+    next,
+  )
+  const known = advanceVolumeOperation(draft, volumeVerify, withVerifyResult(told, node, item))
+  if (known === volume && sameReport(next, replica)) return
+  const replicas = volume.status.replicas.map((other) => (other === replica ? next : other))
+  putReportedVolume(draft, known, replicas)
+  if (wasProvisioned(next) && !wasProvisioned(replica)) draft.touchNode(node)
+  const subject = `volume/${volume.meta.name}`
+  if (next.phase === replica.phase) return
+  if (next.phase === 'Failed')
+    draft.event('Warning', 'ReplicaFailed', subject, `on ${node}: ${item.message}`)
+  if (next.phase === 'Ready') draft.event('Normal', 'ReplicaReady', subject, readyWords(next))
+}
+
+/** Reports why a node has not released its replica yet, so that the waiting user can act. */
+function tellDelay(draft: Draft, volume: Volume, replica: Replica, item: ObservedReplica): void {
+  const message = item.phase === 'Failed' ? item.message : ''
+  if (message === replica.message) return
+  const replicas = volume.status.replicas.map((one) =>
+    one === replica ? { ...replica, message } : one,
+  )
+  putVolume(draft, withStatus(volume, { replicas }))
+  if (message === '') return
+  const subject = `volume/${volume.meta.name}`
+  draft.event('Warning', 'ReplicaInUse', subject, `on ${replica.node}: ${message}`)
+}
+
+function readyWords(replica: Replica): string {
+  const { devicePath, node, role } = replica
+  if (role === 'TieBreaker') return `tie-breaker on ${node}`
+  return `on ${node}${devicePath === '' ? '' : ` at ${devicePath}`}`
+}
+
+function sameReport(a: Replica, b: Replica): boolean {
+  return sameData({ ...a, reportedAt: 0 }, { ...b, reportedAt: 0 })
+}
+
+/** Operations that advance on the nodes' replica reports, in this order. */
+const FOLLOWING = [volumeMove, replicaAdd, volumeResize, snapshotRestore]
+
+/** Puts a volume with new replica reports, and takes the steps that they make due. */
+export function putReportedVolume(
+  draft: Draft,
+  volume: Volume,
+  replicas: readonly Replica[],
+): void {
+  // A cancelled resize may have reached a node first, and a grown replica does not shrink.
+  const sizeBytes = Math.max(volume.spec.sizeBytes, ...replicas.map((replica) => replica.sizeBytes))
+  const reported = withStatus({ ...volume, spec: { ...volume.spec, sizeBytes } }, { replicas })
+  const goOn = (one: Volume, type: OperationType<Volume>) =>
+    advanceVolumeOperation(draft, type, withActualSize(one))
+  putVolume(draft, FOLLOWING.reduce(goOn, followOutOfSync(draft, reported)))
+  if (sizeBytes > volume.spec.sizeBytes) touchNodes(draft, reported)
+}
+
+/** A node has released its replica; the last release also removes the volume's record. */
+function dropReplica(draft: Draft, volume: Volume, node: string): void {
+  const { name } = volume.meta
+  const replicas = volume.status.replicas.filter((replica) => replica.node !== node)
+  const isClient = volume.status.replicas.some(
+    (one) => one.node === node && one.role === 'Diskless',
+  )
+  draft.touchNode(node)
+  // The others were connected with a client until it had finished.
+  if (isClient) for (const other of replicas) draft.touchNode(other.node)
+  if (replicas.length > 0)
+    return putVolume(
+      draft,
+      advanceVolumeOperation(draft, volumeMove, withStatus(volume, { replicas })),
+    )
+  // Nodes learn of a snapshot's deletion only while its volume has a record.
+  const hasSnapshots = [...draft.state.nodeIndex.snapshotsOf(name)].some((id) =>
+    draft.get('snapshot', id),
+  )
+  if (hasSnapshots && !isImageCopy(name)) putVolume(draft, withStatus(volume, { replicas }))
+  else removeVolume(draft, name)
+}
+
+/** Removes the record of a volume that is gone from all nodes. */
+export function removeVolume(draft: Draft, name: string): void {
+  draft.remove('volume', name)
+  draft.event('Normal', 'VolumeDeleted', `volume/${name}`, 'removed from all nodes')
+  failOperations(draft, `volume/${name}`, 'the volume was deleted')
+  removeImageCacheEntry(draft, name)
+}
+
+/**
+ * Gives a replica a new port if a process on its node uses the current one, which only the node's
+ * report can reveal.
+ */
+function changePort(draft: Draft, volume: Volume, replica: Replica): void {
+  const { drbdPort = 0, node } = replica
+  const port = firstFree(draft.state.nodeIndex.portsOn(node), drbdPort + 1)
+  const replicas = volume.status.replicas.map((other) =>
+    other === replica ? { ...replica, drbdPort: port } : other,
+  )
+  putVolume(draft, withStatus(volume, { replicas }))
+  touchNodes(draft, volume)
+  const message = `port ${drbdPort} on ${node} is used by another program; the volume now uses port ${port}`
+  draft.event('Normal', 'PortChanged', `volume/${volume.meta.name}`, message)
+}

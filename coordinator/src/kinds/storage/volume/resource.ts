@@ -1,0 +1,17 @@
+/** Defines the API resource for volumes. */
+import { volumeCodec } from '@keelson/shared/codec'
+import { findNode } from '../../common/lookup.ts'
+import { defineResource } from '../../kind.ts'
+
+/** Volumes in the API. */
+export const volumes = defineResource({
+  message: 'Volume',
+  kind: 'volume',
+  noun: 'volume',
+  codec: volumeCodec,
+  selects({ node = '' }, state) {
+    if (node === '') return undefined
+    const names = state.nodeIndex.volumesOn(findNode(state, node).meta.name)
+    return ({ meta }) => names.has(meta.name)
+  },
+})

@@ -1,0 +1,4 @@
+/** Cloud-init data for a guest's first boot. */
+export * from './admit.ts'
+export * from './seed.ts'
+export * from './size-limit.ts'

@@ -1,0 +1,56 @@
+/**
+ * Limits the total cloud-init data of a node's VMs, because its desired state must fit in one
+ * message.
+ */
+import { formatSize, type VirtualMachine, type VirtualMachineSpec } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+
+const MAX_NODE_BYTES = 2 * 2 ** 20
+
+const sizes = new WeakMap<object, number>()
+
+/** Bytes of user data and SSH keys, as they are sent to a node. */
+export function seedBytes({ cloudInit }: VirtualMachineSpec): number {
+  if (!cloudInit) return 0
+  const { sshKeys, userData } = cloudInit
+  if (!sizes.has(cloudInit))
+    sizes.set(
+      cloudInit,
+      Buffer.byteLength(userData) +
+        Buffer.byteLength(sshKeys.map((key) => JSON.stringify(key)).join()),
+    )
+  return sizes.get(cloudInit)!
+}
+
+/** VMs that run on the node or migrate to it. */
+export function vmsSentTo(state: StateView, node: string): readonly VirtualMachine[] {
+  return [...state.nodeIndex.vmsOn(node)]
+    .map((name) => state.virtualMachines.get(name)!)
+    .filter(({ status }) => status.node === node || status.targetNode === node)
+}
+
+/** Whether the cloud-init data of the VM fits beside that of the node's other VMs. */
+export function seedFitsOnNode(
+  state: StateView,
+  node: string,
+  name: string,
+  spec: VirtualMachineSpec,
+): boolean {
+  if (seedBytes(spec) === 0) return true
+  const others = vmsSentTo(state, node).filter(({ meta }) => meta.name !== name)
+  return others.reduce((sum, vm) => sum + seedBytes(vm.spec), seedBytes(spec)) <= MAX_NODE_BYTES
+}
+
+/** FAILED_PRECONDITION if it does not. */
+export function requireSeedFits(
+  state: StateView,
+  node: string,
+  { meta, spec }: VirtualMachine,
+): void {
+  if (seedFitsOnNode(state, node, meta.name, spec)) return
+  refusePrecondition(
+    `VM "${meta.name}" has ${formatSize(seedBytes(spec))} of user data and SSH keys, which takes its node above the limit of ${formatSize(MAX_NODE_BYTES)}`,
+    'have the guest download most of it, or allow the VM on another node',
+  )
+}

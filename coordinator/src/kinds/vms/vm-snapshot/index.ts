@@ -1,0 +1,58 @@
+/** VM snapshots, and the rollbacks and clones that are built on them. */
+import type { VmSnapshot } from '@keelson/shared/model'
+import type { Labels } from '../../common/command.ts'
+import { defineKind } from '../../kind.ts'
+import { decideCloneVm } from './clone.ts'
+import { vmSnapshots } from './resource.ts'
+import { decideRollbackVm } from './rollback.ts'
+import { decideCreateVmSnapshot, decideDeleteVmSnapshot } from './snapshot.ts'
+import { decideRefreshVmSnapshot } from './status.ts'
+import { tenancy } from './tenancy.ts'
+
+declare module '../../../state/records.ts' {
+  interface RecordTypes {
+    readonly vmSnapshot: VmSnapshot
+  }
+}
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    readonly CreateVmSnapshot: {
+      readonly name: string
+      readonly labels: Labels
+      readonly virtualMachine: string
+    }
+    readonly DeleteVmSnapshot: { readonly name: string }
+    readonly RefreshVmSnapshot: { readonly name: string }
+    readonly RollbackVirtualMachine: {
+      readonly name: string
+      readonly snapshot: string
+      /** Shuts a running VM down first, and starts it afterward. */
+      readonly restart: boolean
+      readonly requestId: string
+    }
+    readonly CloneVirtualMachine: {
+      /** The source; may be empty if there is a snapshot. */
+      readonly virtualMachine: string
+      /** Empty clones the VM's current disks. */
+      readonly snapshot: string
+      /** The new VM. */
+      readonly name: string
+      readonly labels: Labels
+      readonly start: boolean
+    }
+  }
+}
+
+/** The kind. */
+export const vmSnapshot = defineKind({
+  resource: vmSnapshots,
+  tenancy,
+  decisions: {
+    CreateVmSnapshot: decideCreateVmSnapshot,
+    DeleteVmSnapshot: decideDeleteVmSnapshot,
+    RefreshVmSnapshot: decideRefreshVmSnapshot,
+    RollbackVirtualMachine: decideRollbackVm,
+    CloneVirtualMachine: decideCloneVm,
+  },
+})

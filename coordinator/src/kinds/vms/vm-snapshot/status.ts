@@ -1,0 +1,121 @@
+/** The phase of a VM snapshot, which follows from its volume snapshots. */
+
+import {
+  isExpendable,
+  type Snapshot,
+  type VirtualMachine,
+  type VmSnapshot,
+  type VmSnapshotStatus,
+} from '@keelson/shared/model'
+import { createDraft, type Draft, type StateView, type VmRecord } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { requireFound } from '../../common/lookup.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { restoreInProgress } from '../../storage/replica/snapshot-copies.ts'
+import { abortSnapshot } from '../../storage/snapshot/consistency-group.ts'
+
+/** The VM snapshot of that name, or NOT_FOUND. */
+export function findVmSnapshot(state: StateView, name: string): VmSnapshot {
+  return requireFound(state.table('vmSnapshot').get(name), 'VM snapshot', name)
+}
+
+/** FAILED_PRECONDITION unless the snapshot is Ready and, if `vm` is given, was taken of it. */
+export function requireUsable(state: StateView, snapshot: VmSnapshot, vm?: VirtualMachine): void {
+  const { name } = snapshot.meta
+  if (vm && vm.meta.uid !== snapshot.status.vmUid)
+    refusePrecondition(
+      `VM snapshot "${name}" was not taken of VM "${vm.meta.name}"`,
+      `keelson vm snapshot list --vm ${vm.meta.name}`,
+    )
+  const { message, phase } = currentPhase(state, snapshot)
+  if (phase !== 'Ready')
+    refusePrecondition(
+      `VM snapshot "${name}" is ${phase}`,
+      message || 'only a Ready snapshot can be used',
+    )
+}
+
+/** The volume snapshots that still exist. */
+export function volumeSnapshotsOf(state: StateView, { meta, status }: VmSnapshot): Snapshot[] {
+  return status.disks
+    .flatMap(({ snapshot }) => state.snapshots.get(snapshot) ?? [])
+    .filter((member) => member.status.vmSnapshot === meta.name)
+}
+
+function currentPhase(
+  state: StateView,
+  snapshot: VmSnapshot,
+): Pick<VmSnapshotStatus, 'phase' | 'message'> {
+  const kept = volumeSnapshotsOf(state, snapshot).filter(
+    ({ status }) => status.phase !== 'Deleting',
+  )
+  // A drain or a volume's deletion has removed a part of it, and the rest is of no use.
+  const isAbandoned =
+    isExpendable(snapshot) &&
+    kept.length < snapshot.status.disks.length &&
+    !kept.some((member) => restoreInProgress(state, member))
+  if (kept.length === 0 || isAbandoned) return { phase: 'Deleting', message: '' }
+  for (const disk of snapshot.status.disks) {
+    const status = kept.find(({ meta }) => meta.name === disk.snapshot)?.status
+    if (status && status.phase !== 'Failed') continue
+    const cause = status ? 'has failed' : 'no longer exists'
+    return { phase: 'Failed', message: `the snapshot of disk "${disk.name}" ${cause}` }
+  }
+  const isReady = kept.every(({ status }) => status.phase === 'Ready')
+  return { phase: isReady ? 'Ready' : 'Pending', message: '' }
+}
+
+/** The snapshot with an up-to-date phase; the same object if it has that already. */
+export function withCurrentPhase(state: StateView, snapshot: VmSnapshot): VmSnapshot {
+  const { meta, status } = snapshot
+  if (meta.deletionRequestedAt !== undefined) return snapshot
+  const { message, phase } = currentPhase(state, snapshot)
+  if (phase === status.phase && message === status.message) return snapshot
+  return { ...snapshot, status: { ...status, phase, message } }
+}
+
+/** Whether RefreshVmSnapshot would change the record. */
+export function isVmSnapshotStale(state: StateView, snapshot: VmSnapshot): boolean {
+  return (
+    volumeSnapshotsOf(state, snapshot).length === 0 ||
+    withCurrentPhase(state, snapshot) !== snapshot
+  )
+}
+
+/** Stores the current phase, and removes a VM snapshot that has no volume snapshot left. */
+export function decideRefreshVmSnapshot(
+  state: StateView,
+  { name, stamp }: CommandOf<'RefreshVmSnapshot'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const snapshot = state.table('vmSnapshot').get(name)
+  if (!snapshot || !isVmSnapshotStale(state, snapshot)) return draft.decision({ name })
+  const subject = `vm-snapshot/${name}`
+  const next = withCurrentPhase(state, snapshot)
+  const { message, phase } = next.status
+  if (volumeSnapshotsOf(state, snapshot).length === 0) {
+    draft.remove('vmSnapshot', name)
+    draft.event('Normal', 'VmSnapshotDeleted', subject, 'removed from all nodes')
+  } else if (phase === 'Deleting') markVmSnapshotDeleting(draft, snapshot)
+  else draft.put('vmSnapshot', name, next)
+  if (phase === 'Failed') draft.event('Warning', 'VmSnapshotFailed', subject, message)
+  return draft.decision({ name })
+}
+
+/** Starts deleting a VM snapshot and its volume snapshots. */
+export function markVmSnapshotDeleting(draft: Draft, snapshot: VmSnapshot): void {
+  for (const { meta } of volumeSnapshotsOf(draft.state, snapshot)) {
+    // Giving up one snapshot of an unfinished group gives up the others too.
+    const member = draft.get('snapshot', meta.name)!
+    if (member.meta.deletionRequestedAt === undefined)
+      abortSnapshot(draft, member, 'the VM snapshot was deleted')
+  }
+  draft.put('vmSnapshot', snapshot.meta.name, {
+    ...snapshot,
+    meta: { ...snapshot.meta, deletionRequestedAt: draft.stamp.now },
+    status: { ...snapshot.status, phase: 'Deleting', message: '' },
+  })
+}
+
+/** A VM snapshot as it is stored, with the hardware version that its clones get. */
+export type VmSnapshotRecord = VmSnapshot & Pick<VmRecord, 'hardwareVersion'>

@@ -1,0 +1,248 @@
+/** Validates and normalizes the spec of a VM. */
+
+import { isIP } from 'node:net'
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  type ComputeDemand,
+  checkName,
+  checkScopedName,
+  type DeviceDemand,
+  formatSize,
+  type VirtualMachineDisk,
+  type VirtualMachineInterface,
+  type VirtualMachineSpec,
+} from '@keelson/shared/model'
+import {
+  type Admission,
+  admitNamed,
+  admitOwner,
+  type CommandFields,
+  type NamedRequest,
+  type OwnedRequest,
+} from '../../common/admission.ts'
+import { checkBandwidthLimit } from '../../common/bandwidth-limit.ts'
+import type { CommandOf } from '../../common/command.ts'
+import { admitKubernetesObject } from '../../common/kubernetes-owned.ts'
+import {
+  admitPlacementRules,
+  checkLength,
+  checkUnique,
+  refuseField,
+  withFieldPath,
+} from '../../common/rules.ts'
+import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
+import { admitVolumeSpec } from '../../storage/replica/admit.ts'
+import { checkCloudInit } from '../cloud-init/index.ts'
+
+const MIB = 2 ** 20
+const MOST_VCPUS = 1024
+/** Most memory of one guest: 64 TiB. */
+const MOST_MEMORY_BYTES = 2 ** 46
+const HUGEPAGE_SIZES: readonly number[] = [0, 2 * MIB, 1024 * MIB]
+const MOST_DEVICES = 64
+const MOST_FEATURES = 64
+/** Most disks of one VM. */
+export const MAX_VM_DISKS = 64
+/** A VM, its new volumes and the generations of all their nodes must fit in one transaction. */
+export const MAX_NEW_VOLUMES = 8
+const MOST_INTERFACES = 32
+
+const PCI_ID = /^[0-9a-f]{4}:[0-9a-f]{4}$/
+const RESOURCE = /^[A-Za-z0-9]([-A-Za-z0-9_./]{0,251}[A-Za-z0-9])?$/
+const WORD = /^[A-Za-z0-9][-A-Za-z0-9_.]{0,62}$/
+const MAC = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/
+
+/**
+ * The spec of a VM with the names of its new volumes filled in. Raises INVALID_ARGUMENT with the
+ * path of the field.
+ */
+export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMachineSpec {
+  checkCompute(spec.compute, 'spec.compute')
+  const { disks } = spec
+  // Defaults are stored as absent fields, so that both ways to write them are the same spec.
+  const { guestOs, ...compute } = spec.compute
+  const interfaces = spec.interfaces.map(({ limitBitsPerSecond = 0, model, ...one }) => ({
+    ...one,
+    macAddress: one.macAddress.toLowerCase(),
+    ...(model === 'E1000e' && { model }),
+    ...(limitBitsPerSecond > 0 && { limitBitsPerSecond }),
+  }))
+  // A key that a client has read from a file ends with a newline.
+  const cloudInit = spec.cloudInit && {
+    ...spec.cloudInit,
+    sshKeys: spec.cloudInit.sshKeys.map((key) => key.trim()),
+  }
+  if (cloudInit) checkCloudInit(cloudInit, 'spec.cloud_init')
+  checkLength('spec.disks', disks, MAX_VM_DISKS)
+  checkLength('spec.interfaces', interfaces, MOST_INTERFACES)
+  for (const [index, item] of interfaces.entries())
+    checkInterface(item, `spec.interfaces[${index}]`)
+  checkUnique(
+    'spec.interfaces',
+    interfaces.map((item) => item.name),
+  )
+  return {
+    ...spec,
+    compute: guestOs === 'Windows' ? spec.compute : compute,
+    rules: admitPlacementRules(spec.rules, 'spec.rules'),
+    disks: admitDisks(name, disks),
+    interfaces,
+    ...(cloudInit && { cloudInit }),
+  }
+}
+
+/** INVALID_ARGUMENT with the path of the field if no VM can be like this. */
+export function checkCompute(compute: ComputeDemand, path: string): void {
+  const { cpuFeatures, cpuPolicy, devices, hugepageSizeBytes, memoryBytes, vcpus } = compute
+  if (vcpus < 1 || vcpus > MOST_VCPUS)
+    refuseField(`${path}.vcpus`, `${vcpus} is not between 1 and ${MOST_VCPUS}`)
+  if (compute.isolateEmulatorThread && cpuPolicy !== 'Dedicated')
+    refuseField(`${path}.isolate_emulator_thread`, 'needs dedicated CPUs')
+  if (!HUGEPAGE_SIZES.includes(hugepageSizeBytes))
+    refuseField(`${path}.hugepage_size_bytes`, `${hugepageSizeBytes} is neither 2 MiB nor 1 GiB`)
+  const unitBytes = Math.max(MIB, hugepageSizeBytes)
+  if (memoryBytes <= 0 || memoryBytes > MOST_MEMORY_BYTES)
+    refuseField(
+      `${path}.memory_bytes`,
+      `${memoryBytes} is not between 1 MiB and ${formatSize(MOST_MEMORY_BYTES)}`,
+    )
+  if (memoryBytes % unitBytes !== 0)
+    refuseField(
+      `${path}.memory_bytes`,
+      `${memoryBytes} is not a multiple of ${formatSize(unitBytes)}`,
+    )
+  checkLength(`${path}.devices`, devices, MOST_DEVICES)
+  for (const [index, device] of devices.entries()) checkDevice(device, `${path}.devices[${index}]`)
+  checkLength(`${path}.cpu_features`, cpuFeatures, MOST_FEATURES)
+  checkWord(`${path}.cpu_model`, compute.cpuModel)
+  checkWord(`${path}.architecture`, compute.architecture)
+  for (const [index, feature] of cpuFeatures.entries())
+    checkWord(`${path}.cpu_features[${index}]`, feature)
+  if (compute.confidentialMode && compute.architecture !== 'amd64')
+    refuseField(`${path}.confidential_mode`, `${compute.confidentialMode} exists on amd64 only`)
+}
+
+function checkWord(path: string, word: string): void {
+  if (!WORD.test(word)) refuseField(path, `"${word.slice(0, 80)}" is not a valid identifier`)
+}
+
+function checkDevice({ count, pciId, resource }: DeviceDemand, path: string): void {
+  if ((resource === '') === (pciId === ''))
+    refuseField(path, 'set exactly one of resource and pci_id')
+  if (resource !== '' && !RESOURCE.test(resource))
+    refuseField(
+      `${path}.resource`,
+      `"${resource.slice(0, 80)}" is not a valid device resource name`,
+    )
+  if (pciId !== '' && !PCI_ID.test(pciId))
+    refuseField(`${path}.pci_id`, `"${pciId.slice(0, 80)}" is not a PCI ID such as "10de:1eb8"`)
+  if (count > MOST_DEVICES)
+    refuseField(`${path}.count`, `${count} devices, at most ${MOST_DEVICES} are possible`)
+}
+
+function admitDisks(
+  vm: string,
+  disks: readonly VirtualMachineDisk[],
+): readonly VirtualMachineDisk[] {
+  const admitted = disks.map((disk, index) => admitDisk(vm, disk, `spec.disks[${index}]`))
+  checkUnique(
+    'spec.disks',
+    disks.map(({ name }) => name),
+  )
+  checkUnique('spec.disks', admitted.map(volumeOf))
+  const firmware = disks.filter(({ bus }) => bus === 'Firmware')
+  if (firmware.length > 1 || firmware[0]?.readOnly)
+    refuseField('spec.disks', 'at most one disk can use the bus FIRMWARE, and it must be writable')
+  const made = disks.filter(({ bus, source }) => source.type === 'NewVolume' && bus !== 'Firmware')
+  if (made.length > MAX_NEW_VOLUMES)
+    refuseField('spec.disks', `${made.length} new volumes, at most ${MAX_NEW_VOLUMES} are possible`)
+  return admitted
+}
+
+function volumeOf({ source }: VirtualMachineDisk): string {
+  return source.type === 'Volume' ? source.volume : source.newVolume.name
+}
+
+function admitDisk(vm: string, disk: VirtualMachineDisk, path: string): VirtualMachineDisk {
+  const { name, source } = disk
+  withFieldPath(`${path}.name`, () => checkName('disk', name))
+  if (source.type === 'Volume') {
+    withFieldPath(`${path}.volume`, () => checkScopedName('volume', source.volume))
+    return disk
+  }
+  const { newVolume } = source
+  const volume = newVolume.name || `${vm}-${name}`
+  withFieldPath(`${path}.new_volume.name`, () =>
+    refuseImageCacheName(checkScopedName('volume', volume)),
+  )
+  const specPath = `${path}.new_volume.spec`
+  const spec = withFieldPath(specPath, () => admitVolumeSpec(newVolume.spec, 'spec'))
+  return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, name: volume, spec } } }
+}
+
+function checkInterface(item: VirtualMachineInterface, path: string): void {
+  const { ipAddresses, macAddress, name, network } = item
+  withFieldPath(`${path}.name`, () => checkName('interface', name))
+  withFieldPath(`${path}.network`, () => checkScopedName('network', network))
+  checkBandwidthLimit(`${path}.limit_bits_per_second`, item.limitBitsPerSecond)
+  if (macAddress !== '' && !MAC.test(macAddress))
+    refuseField(
+      `${path}.mac_address`,
+      `"${macAddress.slice(0, 80)}" is not a MAC address such as "52:54:00:12:34:56"`,
+    )
+  if (macAddress !== '' && Number.parseInt(macAddress.slice(0, 2), 16) % 2 === 1)
+    refuseField(`${path}.mac_address`, `${macAddress} is a multicast address`)
+  if (macAddress === '00:00:00:00:00:00')
+    refuseField(`${path}.mac_address`, 'must not be all zeros; omit it to have one assigned')
+  const families = ipAddresses.map((address, index) => {
+    const family = isIP(address)
+    if (family === 0)
+      refuseField(
+        `${path}.ip_addresses[${index}]`,
+        `"${address.slice(0, 80)}" is not an IP address`,
+      )
+    return family
+  })
+  if (new Set(families).size !== families.length)
+    refuseField(`${path}.ip_addresses`, 'at most one address of each family is possible')
+}
+
+/** A VM to make, with its volumes. */
+export function createVirtualMachineCommand(
+  admission: Admission,
+  actor: string,
+  named: NamedRequest & OwnedRequest,
+  spec: VirtualMachineSpec,
+): CommandOf<'CreateVirtualMachine'> {
+  checkScopedName('VM', named.name)
+  const wanted = admitVmSpec(named.name, spec)
+  const made = wanted.disks.filter(({ source }) => source.type === 'NewVolume')
+  return admission.plain('CreateVirtualMachine', actor, {
+    ...admitNamed(named),
+    ...admitOwner(named),
+    spec: wanted,
+    volumeUids: made.map(() => admission.uuid()),
+  })
+}
+
+/** A VM to change. */
+export function updateVirtualMachineCommand(
+  admission: Admission,
+  actor: string,
+  request: CommandFields<'UpdateVirtualMachine'>,
+): CommandOf<'UpdateVirtualMachine'> {
+  const { expectedResourceVersion, name, runPolicy, spec } = request
+  if (spec && runPolicy)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      'run_policy: cannot be combined with spec, which has its own run policy',
+    )
+  if (spec && expectedResourceVersion === 0)
+    throw new KeelsonError(
+      'INVALID_ARGUMENT',
+      'expected_resource_version: is required when replacing the whole spec',
+    )
+  const wanted = spec && { spec: admitVmSpec(name, spec) }
+  if (request.kubernetes) admitKubernetesObject(request.kubernetes)
+  return admission.plain('UpdateVirtualMachine', actor, { ...request, ...wanted })
+}

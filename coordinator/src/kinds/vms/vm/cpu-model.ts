@@ -1,0 +1,91 @@
+/** The CPU model of a new VM: the cluster's default, and what "baseline" stands for. */
+
+import {
+  NO_RULES,
+  type PlacementRules,
+  parseSelector,
+  type VirtualMachine,
+  type VirtualMachineSpec,
+} from '@keelson/shared/model'
+import {
+  commonModel,
+  cpuOf,
+  EMULATION_LABEL,
+  fleetView,
+  modelObstacle,
+  type NodeCpuInfo,
+} from '../../../placement/index.ts'
+import { type Draft, type StateView, vmEngineStatus } from '../../../state/index.ts'
+import type { ResourceOrigin } from '../../common/lookup.ts'
+import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
+
+/** Stands for the newest model that all eligible nodes support. */
+const BASELINE = 'baseline'
+/** The model of VMs that name none, unless the cluster has another default. */
+export const HOST_MODEL = 'host-model'
+
+/** The CPU model of new VMs that name none. */
+export function defaultCpuModel(state: StateView): string {
+  return state.cluster.get('info')?.defaultCpuModel ?? HOST_MODEL
+}
+
+/** Sets the default CPU model; INVALID_ARGUMENT for one that no node supports. */
+export function setDefaultCpuModel(draft: Draft, cpuModel: string): void {
+  const keywords = [BASELINE, HOST_MODEL, 'host-passthrough']
+  const supports = (cpu: NodeCpuInfo): boolean => modelObstacle(cpuModel, cpu) === null
+  if (!keywords.includes(cpuModel) && !cpusOf(draft.state, NO_RULES).some(supports))
+    refuseInvalid(
+      `no node supports the CPU model "${cpuModel}"; use ${keywords.join(', ')} or a name such as EPYC-Milan`,
+    )
+  const { defaultCpuModel: _, ...info } = draft.get('cluster', 'info')!
+  const next = cpuModel === HOST_MODEL ? info : { ...info, defaultCpuModel: cpuModel }
+  draft.put('cluster', 'info', next)
+  draft.event('Normal', 'VmDefaultsChanged', 'cluster/info', `the CPU model is ${cpuModel}`)
+}
+
+/** The model to store. Neither the cluster's default nor a new baseline changes an existing VM. */
+export function resolveCpuModel(
+  state: StateView,
+  { compute, rules }: VirtualMachineSpec,
+  existing: VirtualMachine | undefined,
+  origin: ResourceOrigin,
+): string {
+  const stored = existing?.spec.compute.cpuModel
+  // VMInstances follow KubeVirt's own default.
+  const { kubernetes } = existing?.meta ?? origin
+  const preset = kubernetes ? undefined : state.cluster.get('info')?.defaultCpuModel
+  const model = compute.cpuModel || (preset === undefined ? HOST_MODEL : (stored ?? preset))
+  if (model !== BASELINE) return model
+  return stored === undefined || stored.startsWith('host-') ? baselineOf(state, rules) : stored
+}
+
+/** FAILED_PRECONDITION if the eligible nodes have no model in common. */
+function baselineOf(state: StateView, rules: PlacementRules): string {
+  const cpus = cpusOf(state, rules)
+  const model = commonModel(cpus)
+  if (model !== undefined) return model
+  const vendors = [...new Set(cpus.flatMap(({ vendor }) => vendor ?? []))].sort().join(' and ')
+  return refusePrecondition(
+    `no CPU model is common to the VM's ${cpus.length} eligible nodes`,
+    ...(vendors === '' ? [] : [`their CPUs are from ${vendors}`]),
+    'select nodes of one CPU vendor with --node-selector, or pass --cpu-model host-model',
+  )
+}
+
+/** Offline and cordoned nodes count too, because they come back. */
+function cpusOf(
+  state: StateView,
+  { excludedNodes, nodes, nodeSelector }: PlacementRules,
+): readonly NodeCpuInfo[] {
+  const selects = parseSelector(nodeSelector)
+  const view = fleetView(state)
+  const isLibvirt = vmEngineStatus(state).engine === 'libvirt'
+  return [...state.nodes.values()].flatMap(({ meta: { labels, name }, status }) => {
+    const isNamed = nodes.length === 0 || nodes.includes(name)
+    if (!isNamed || excludedNodes.includes(name) || !selects(labels)) return []
+    const accelerator = isLibvirt ? status.hypervisor?.accelerator : undefined
+    if (accelerator === 'qemu' && labels[EMULATION_LABEL] !== 'true') return []
+    const cpu = cpuOf(view, view.fleet.nodeRow(name), isLibvirt)
+    return cpu.usableModels || (cpu.flags && accelerator !== '') ? cpu : []
+  })
+}

@@ -1,0 +1,123 @@
+/**
+ * Deletes a VM and the volumes created with it. A VM that an engine knows is stopped first; its
+ * record stays until the engine has removed it and its volumes are detached.
+ */
+
+import { KeelsonError } from '@keelson/shared/errors'
+import type { VirtualMachine } from '@keelson/shared/model'
+import { failOperations, requireNoConflict } from '../../../operations/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
+import { findVm, findVolume, isOnline } from '../../common/lookup.ts'
+import { refuseProtected } from '../../common/protection.ts'
+import { releaseFloatingIps } from '../../networks/network/floating-ips.ts'
+import {
+  blockingSnapshots,
+  refuseAttached,
+  refuseWithSnapshots,
+} from '../../storage/replica/busy.ts'
+import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
+import { markDeleting } from '../../storage/volume/volume.ts'
+import { detachRemovedDisks } from './hotplug.ts'
+import { withDerivedStatus } from './place.ts'
+import { newVolumesOf } from './volumes.ts'
+
+/** Deletes a VM, or has its engine stop it first; reports the volumes that are deleted with it. */
+export function decideDeleteVirtualMachine(
+  state: StateView,
+  command: CommandOf<'DeleteVirtualMachine'>,
+): Decision {
+  const { force = false, keepVolumes, name, stamp } = command
+  const vm = findVm(state, name)
+  refuseProtected('VM', vm)
+  const help = `if its cluster is gone: keelson vm delete ${name} --force`
+  if (!force) refuseKubernetesOwned('VM', vm.meta, stamp, 'delete', help)
+  if (!force) requireNoConflict(state, `vm/${name}`, 'delete', 'cannot be deleted')
+  const draft = createDraft(state, stamp)
+  const volumes = keepVolumes ? [] : volumesOfItsOwn(vm)
+  for (const volume of volumes) {
+    refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
+    refuseShared(state, volume, name)
+    refuseWithSnapshots(state, volume)
+  }
+  const { engine } = vm.status
+  if (engine && !force) {
+    const going = asGoing(vm, keepVolumes, stamp.now)
+    draft.put('virtualMachine', name, withDerivedStatus(state, going, stamp.now))
+    if (vm.meta.deletionRequestedAt === undefined)
+      draft.event(
+        'Normal',
+        'VirtualMachineDeleting',
+        `vm/${name}`,
+        `waiting for ${engine.name} to stop it`,
+      )
+    return draft.decision({ name, volumes })
+  }
+  for (const volume of volumes) refuseAttached(state, findVolume(state, volume))
+  removeVm(draft, vm, volumes)
+  return draft.decision({ name, volumes })
+}
+
+function removeVm(draft: Draft, vm: VirtualMachine, volumes: readonly string[]): void {
+  const { meta } = vm
+  const subject = `vm/${meta.name}`
+  failOperations(draft, subject, 'the VM was deleted')
+  for (const volume of volumes) {
+    markDeleting(draft, findVolume(draft.state, volume))
+    draft.event('Normal', 'VolumeDeleting', `volume/${volume}`, `deleted with ${subject}`)
+  }
+  releaseFloatingIps(draft, vm)
+  draft.remove('virtualMachine', meta.name)
+  detachRemovedDisks(draft, vm)
+  draft.event('Normal', 'VirtualMachineDeleted', subject, 'deletion requested')
+}
+
+/** Records in the VM's spec whether its volumes are kept, because that is not asked again later. */
+function asGoing(vm: VirtualMachine, keepVolumes: boolean, now: number): VirtualMachine {
+  const { meta, spec } = vm
+  const deletionRequestedAt = meta.deletionRequestedAt ?? now
+  const disks = spec.disks.map((disk) => {
+    const { source } = disk
+    if (source.type === 'Volume' || !keepVolumes) return disk
+    return { ...disk, source: { ...source, newVolume: { ...source.newVolume, keep: true } } }
+  })
+  return { ...vm, meta: { ...meta, deletionRequestedAt }, spec: { ...spec, disks } }
+}
+
+/** Whether no engine has the VM, and no node has its volumes attached. */
+export function canFinishVmDeletion(state: StateView, vm: VirtualMachine): boolean {
+  const { meta, status } = vm
+  if (meta.deletionRequestedAt === undefined || status.engine) return false
+  return volumesOfItsOwn(vm).every((name) => {
+    const volume = state.volumes.get(name)
+    return !volume?.status.replicas.some(
+      ({ node }) => isOnline(state, node) && isUsedOn(volume, node),
+    )
+  })
+}
+
+/** Ends the deletion of a VM that can go. A volume that others need by now stays. */
+export function finishVmDeletion(draft: Draft, vm: VirtualMachine): void {
+  const { state } = draft
+  const isFree = (volume: string) =>
+    state.volumes.has(volume) &&
+    !state.volumes.get(volume)?.spec.deletionProtection &&
+    state.nodeIndex.vmsOf(volume).size === 1 &&
+    blockingSnapshots(state, volume).size === 0
+  removeVm(draft, vm, volumesOfItsOwn(vm).filter(isFree))
+}
+
+function volumesOfItsOwn({ spec }: VirtualMachine): string[] {
+  return newVolumesOf(spec).flatMap(({ keep, name }) => (keep ? [] : name))
+}
+
+function refuseShared(state: StateView, volume: string, name: string): void {
+  const others = [...state.nodeIndex.vmsOf(volume)].filter((other) => other !== name).sort()
+  if (others.length === 0) return
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `volume "${volume}" of VM "${name}" is used by VM "${others[0]}" too`,
+    { reason: 'in-use', details: ['keep the volumes, or detach this one from the other VM first'] },
+  )
+}

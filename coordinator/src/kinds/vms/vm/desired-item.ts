@@ -1,0 +1,95 @@
+/** The spec of a VM item. */
+
+import { flatName, type RunPolicy, type VirtualMachine } from '@keelson/shared/model'
+import type { ItemSpec, VmDiskSpec } from '@keelson/shared/node-items'
+import { bridgeNamed } from '../../../placement/index.ts'
+import type { StateView, VmRecord } from '../../../state/index.ts'
+import { generationIdOf } from '../../common/generation-id.ts'
+import { ETHERNET_MTU, INTEGRATION_BRIDGE } from '../../networks/network/records.ts'
+import { buildCloudInitSeed } from '../cloud-init/index.ts'
+import { desiredLayout } from './layout.ts'
+import { needsPlacement } from './phase.ts'
+import { diskLimitsOf } from './unsupported.ts'
+
+/** How long a guest may take to shut down before it is switched off. */
+const STOP_SECONDS = 120
+
+/** The cloud-init seed disk for the guest's first boot. */
+const SEED = { name: 'cloud-init', bus: 'Scsi', isReadOnly: true } as const
+
+const RESTARTS: Readonly<Record<RunPolicy, ItemSpec<'machine'>['restarts']>> = {
+  Always: 'Always',
+  RerunOnFailure: 'OnFailure',
+  Halted: 'Never',
+  Manual: 'Never',
+  Once: 'Never',
+}
+
+/** Whether the guest should run on its node now. */
+export function shouldGuestRun({ meta, spec, status }: VirtualMachine): boolean {
+  const isWanted =
+    needsPlacement(spec) && (spec.runPolicy !== 'Manual' || status.poweredOn === true)
+  // One that is on its way stops here before it starts there.
+  return isWanted && status.targetNode === '' && meta.deletionRequestedAt === undefined
+}
+
+/** The VM on a node, apart from any migration. */
+export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'machine'> {
+  const { meta, spec, status } = vm
+  const { cpuModel, firmware, memoryBytes, tpm, vcpus } = spec.compute
+  const { devices = [], hugepageSizeBytes = 0, numaNodes = [] } = status.reserved ?? {}
+  const isNumaBound = spec.compute.numaPolicy !== 'Any' && numaNodes.length > 0
+  const volumes = new Map(status.disks.map((disk) => [disk.name, flatName(disk.volume)]))
+  const files = buildCloudInitSeed(state, vm)
+  const seed: VmDiskSpec = { ...SEED, volume: `cloud-init.${meta.uid}`, files }
+  return {
+    name: flatName(meta.name),
+    isRunning: shouldGuestRun(vm),
+    restarts: RESTARTS[spec.runPolicy],
+    vcpus,
+    memoryBytes,
+    cpuModel,
+    hugepageSizeBytes,
+    firmware,
+    cpuIds: pinnedCpus(vm),
+    devices: devices.flatMap(({ pciAddress }) => pciAddress || []),
+    disks: [
+      ...spec.disks.map((disk) => ({
+        name: disk.name,
+        volume: volumes.get(disk.name) ?? '',
+        bus: disk.bus,
+        isReadOnly: disk.readOnly,
+        limits: diskLimitsOf(state, disk),
+      })),
+      ...(files ? [seed] : []),
+    ],
+    interfaces: status.interfaces.map((one, index) => {
+      const { macAddress, name: nic, network, portKey } = one
+      const own = portKey === undefined ? undefined : state.table('network').get(network)
+      const bridge = own ? INTEGRATION_BRIDGE : bridgeNamed(state, node, network)
+      const mtuBytes = own?.status.mtuBytes ?? ETHERNET_MTU
+      const port = own ? `${meta.uid}-${nic}` : ''
+      const model = spec.interfaces[index]?.model === 'E1000e' ? 'E1000e' : undefined
+      return { name: nic, macAddress, bridge, port, mtuBytes, model }
+    }),
+    stopSeconds: STOP_SECONDS,
+    generation: meta.generation,
+    starts: status.starts,
+    priority: spec.priority || undefined,
+    hasTpm: tpm || undefined,
+    numaNodes: isNumaBound ? numaNodes.map(({ numaNode }) => numaNode) : undefined,
+    hardwareVersion: vm.hardwareVersion,
+    generationId: generationIdOf(state, vm),
+    layout: desiredLayout(state, vm),
+    isWindows: spec.compute.guestOs === 'Windows' || undefined,
+    isHeadless: spec.compute.headless || undefined,
+  }
+}
+
+/** The CPUs of the vCPUs, equally many from each NUMA node of a spread VM, then the emulator's. */
+function pinnedCpus({ spec: { compute }, status }: VirtualMachine): readonly number[] {
+  const cells = status.reserved?.numaNodes.map(({ cpuIds }) => cpuIds) ?? []
+  if (compute.numaPolicy !== 'Spread') return cells.flat()
+  const each = compute.vcpus / cells.length
+  return cells.flatMap((ids) => ids.slice(0, each)).concat(cells.flatMap((ids) => ids.slice(each)))
+}

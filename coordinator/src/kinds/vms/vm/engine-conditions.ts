@@ -1,0 +1,59 @@
+/** Derives a VM's conditions from its engine's report. */
+import type {
+  Condition,
+  EngineReport,
+  VirtualMachine,
+  VirtualMachinePhase,
+} from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { currentOffConfirmation } from '../../common/lookup.ts'
+import { LIBVIRT } from './libvirt.ts'
+import { whyNotLiveMigratable } from './migratability.ts'
+import { QUORUM_FAILOVER_DELAY_MS, whyNoQuorumFailover } from './quorum-failover.ts'
+
+type Found = Omit<Condition, 'lastTransitionAt'>
+
+/** Conditions that only VMs with an engine have. */
+export const ENGINE_CONDITION_TYPES: readonly string[] = ['Ready', 'LiveMigratable']
+
+/** What an engine's report says about a VM in that phase; nothing where there is none. */
+export function engineConditions(
+  state: StateView,
+  vm: VirtualMachine,
+  phase: VirtualMachinePhase,
+): readonly Found[] {
+  const { engine, node } = vm.status
+  if (!engine) return []
+  const why = node === '' ? undefined : whyNotLiveMigratable(state, vm)
+  const migratable: Found = {
+    type: 'LiveMigratable',
+    status: why ? 'False' : 'True',
+    reason: why?.reason ?? 'Migratable',
+    message: why?.message ?? '',
+  }
+  const ready = phase === 'Unknown' ? unknown(state, vm) : readyCondition(engine, node, phase)
+  return [ready, ...(node === '' ? [] : [migratable])]
+}
+
+const READY: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
+
+/** Explains what a VM on an unreachable node is waiting for, if Keelson controls its failover. */
+function unknown(state: StateView, vm: VirtualMachine): Found {
+  const { engine, node } = vm.status
+  const isOpen =
+    engine?.name === LIBVIRT && currentOffConfirmation(state.nodes.get(node)) === undefined
+  const why = isOpen ? whyNoQuorumFailover(state, vm) : undefined
+  const waits = why
+    ? ` and may still run it: ${why}; if it is off: keelson node confirm-off ${node}`
+    : ` and has lost quorum: the VM can fail over after ${QUORUM_FAILOVER_DELAY_MS / 1_000} s`
+  const message = `${node} is offline${isOpen ? waits : ''}`
+  return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
+}
+
+function readyCondition(engine: EngineReport, node: string, phase: VirtualMachinePhase): Found {
+  const type = 'Ready'
+  const isElsewhere = engine.node !== '' && engine.node !== node && engine.phase === 'Running'
+  const elsewhere = isElsewhere ? `${engine.name} reports the VM on ${engine.node}` : ''
+  const status = READY.has(phase) ? 'True' : 'False'
+  return { type, status, reason: phase, message: engine.message || elsewhere }
+}

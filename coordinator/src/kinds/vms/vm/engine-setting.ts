@@ -1,0 +1,44 @@
+/** The cluster's choice of VM engine. */
+import { sameData, type VirtualMachine } from '@keelson/shared/model'
+import {
+  boundEngine,
+  type ClusterInfo,
+  createDraft,
+  type Draft,
+  type StateView,
+  vmEngineStatus,
+} from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { LIBVIRT } from './libvirt.ts'
+
+/** Chooses the engine of new VMs. */
+export function setVmEngine(draft: Draft, setting: 'auto' | 'libvirt' | 'KubeVirt'): void {
+  const { vmEngine: _, ...info } = draft.get('cluster', 'info')!
+  const next = setting === 'auto' ? info : { ...info, vmEngine: setting }
+  change(draft, next, `the VM engine is set to ${setting}`)
+}
+
+/** Records what the Kubernetes layer has found. */
+export function decideReportKubeVirt(
+  state: StateView,
+  { installed, stamp }: CommandOf<'ReportKubeVirt'>,
+): Decision {
+  const next = { ...state.cluster.get('info')!, kubevirtInstalled: installed }
+  const draft = createDraft(state, stamp)
+  change(draft, next, `KubeVirt is ${installed ? 'installed' : 'not installed'}`)
+  return draft.decision({ name: '' })
+}
+
+function change(draft: Draft, next: ClusterInfo, cause: string): void {
+  if (sameData(next, draft.get('cluster', 'info'))) return
+  draft.put('cluster', 'info', next)
+  const message = `${cause}: new VMs run on ${vmEngineStatus(draft.state, next).engine}`
+  draft.event('Normal', 'VmEngineSelected', 'cluster/info', message)
+}
+
+/** An engine reports a VM before it starts it, so refusing the report prevents a second guest. */
+export function refuseSecondEngine(state: StateView, vm: VirtualMachine, engine: string): void {
+  if (engine !== LIBVIRT && (boundEngine(vm) ?? vmEngineStatus(state).setting) === LIBVIRT)
+    refusePrecondition(`VM "${vm.meta.name}" belongs to libvirt, so ${engine} must not run it`)
+}

@@ -1,0 +1,55 @@
+/** Creates a VM on volumes that were prepared for it, as a clone or a restore does. */
+import type { VirtualMachineDisk, VirtualMachineSpec } from '@keelson/shared/model'
+import type { Draft } from '../../../state/index.ts'
+import type { DecisionOutcome, Labels } from '../../common/command.ts'
+import { includeDecision } from '../../common/compose.ts'
+import { refuseConflictingSpec } from '../../common/lookup.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
+import { admitVmSpec, MAX_NEW_VOLUMES } from './admit.ts'
+import { decideCreateVirtualMachine } from './create.ts'
+
+/** A VM whose volumes exist, in the state or in the draft. */
+export interface VmFromVolumes {
+  readonly name: string
+  readonly labels: Labels
+  /** Absent or empty for the administrator. */
+  readonly tenant?: string | undefined
+  readonly spec: VirtualMachineSpec
+  /** Volumes that are deleted with the VM. Only the first MOST_NEW_VOLUMES count. */
+  readonly ownedVolumes: readonly string[]
+}
+
+/** Adds the VM to the draft, with the UID of its stamp. Raises what creating a VM raises. */
+export function createVmFromVolumes(draft: Draft, wanted: VmFromVolumes): DecisionOutcome {
+  const { labels, name, ownedVolumes, spec, tenant = '' } = wanted
+  if (draft.get('virtualMachine', name)) refuseConflictingSpec('VM', name, ['it has other disks'])
+  const outcome = includeDecision(draft, (state) =>
+    decideCreateVirtualMachine(state, {
+      type: 'CreateVirtualMachine',
+      stamp: draft.stamp,
+      name,
+      labels,
+      tenant,
+      spec: admitVmSpec(name, { ...spec, disks: spec.disks.map(asExistingVolume) }),
+      volumeUids: [],
+    }),
+  )
+  const vm = draft.get('virtualMachine', name)!
+  const owned = new Set(ownedVolumes.slice(0, MAX_NEW_VOLUMES))
+  const disks = vm.spec.disks.map((disk) =>
+    owned.has(volumeOf(disk)) ? asOwnedVolume(draft, disk) : disk,
+  )
+  draft.put('virtualMachine', name, { ...vm, spec: { ...vm.spec, disks } })
+  return outcome
+}
+
+/** The disk as a reference to its volume, which is then not deleted with the VM. */
+export function asExistingVolume(disk: VirtualMachineDisk): VirtualMachineDisk {
+  return { ...disk, source: { type: 'Volume', volume: volumeOf(disk) } }
+}
+
+function asOwnedVolume(draft: Draft, disk: VirtualMachineDisk): VirtualMachineDisk {
+  const name = volumeOf(disk)
+  const spec = { ...draft.get('volume', name)!.spec, sourceSnapshot: '' }
+  return { ...disk, source: { type: 'NewVolume', newVolume: { name, spec, keep: false } } }
+}

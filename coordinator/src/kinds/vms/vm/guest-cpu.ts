@@ -1,0 +1,81 @@
+/** Whether another node can provide the CPU of a running guest, according to libvirt. */
+import { fleetView } from '../../../placement/index.ts'
+import type { Draft, GuestCpu, StateView, VmRecord } from '../../../state/index.ts'
+import type { Report } from '../../common/on-nodes.ts'
+
+/** libvirt's errors for a CPU that the target of a migration cannot provide. */
+const CPU_ERROR =
+  /(guest CPU doesn't match specification|the CPU is incompatible|guest and host CPU are not compatible|unknown CPU (feature|model)).{0,300}/i
+
+/** Records the guest's CPU once per start, from a report of the VM's own node. */
+export function recordGuestCpu(draft: Draft, name: string, { status }: Report<'machine'>): void {
+  const vm: VmRecord | undefined = draft.get('virtualMachine', name)
+  const { cpuFeatures, startedAt } = status
+  // A verdict that changed during a live migration would turn it into a restart.
+  if (vm?.status.targetNode !== '' || !cpuFeatures || startedAt === undefined) return
+  const offered = featuresOf(draft.state, vm.status.node)
+  if (!offered || vm.guestCpu?.startedAt === startedAt) return
+  // QEMU adds features that no host model lists. A host-passthrough guest lists none, and has all.
+  const features = offered.filter((one) => cpuFeatures.length === 0 || cpuFeatures.includes(one))
+  const next: VmRecord = { ...vm, guestCpu: { startedAt, features, refusals: [] } }
+  draft.put('virtualMachine', name, next)
+}
+
+/** Remembers a migration that failed on the CPU, so that the next one avoids the node. */
+export function recordCpuRefusal(draft: Draft, name: string, node: string, error: string): void {
+  const vm: VmRecord | undefined = draft.get('virtualMachine', name)
+  const cpu = vm && currentCpu(vm)
+  const message = CPU_ERROR.exec(error)?.[0]
+  const bootId = draft.state.nodes.get(node)?.status.bootId
+  if (!vm || !cpu || !message || bootId === undefined || vm.status.targetNode !== '') return
+  const refusals = [...cpu.refusals.filter((one) => one.node !== node), { node, bootId, message }]
+  const next: VmRecord = { ...vm, guestCpu: { ...cpu, refusals } }
+  draft.put('virtualMachine', name, next)
+}
+
+/** Why the guest cannot continue on a node's CPU; undefined if nothing says so. */
+export function whyCpuIncompatible(state: StateView, vm: VmRecord, to: string): string | undefined {
+  const refusal = currentCpu(vm)?.refusals.find(
+    ({ bootId, node }) => node === to && bootId === state.nodes.get(to)?.status.bootId,
+  )
+  if (refusal) return `its libvirt has refused the guest's CPU: ${refusal.message}`
+  const missing = missingFeatures(state, vm, to)
+  if (missing.length === 0) return undefined
+  return `its CPU lacks ${missing.join(', ')}, which the guest may use`
+}
+
+function currentCpu({ guestCpu, status }: VmRecord): GuestCpu | undefined {
+  return guestCpu?.startedAt === status.startedAt ? guestCpu : undefined
+}
+
+function featuresOf(state: StateView, node: string): readonly string[] | undefined {
+  const features = state.nodes.get(node)?.status.hypervisor?.cpuFeatures
+  return features?.length ? features : undefined
+}
+
+/** Models with which a guest sees the CPU of the node that it starts on. */
+const HOST_MODELS: ReadonlySet<string> = new Set(['', 'host-model', 'host-passthrough'])
+
+function missingFeatures(state: StateView, vm: VmRecord, to: string): readonly string[] {
+  const { node } = vm.status
+  const followsNode = HOST_MODELS.has(vm.spec.compute.cpuModel)
+  const needed = currentCpu(vm)?.features ?? (followsNode ? featuresOf(state, node) : [])
+  const offered = featuresOf(state, to)
+  if (needed && offered) return needed.filter((feature) => !offered.includes(feature))
+  return followsNode ? missingKernelFlags(state, node, to) : []
+}
+
+/** Kernel flags that programs in guests use. */
+const GUEST_FLAGS =
+  /^(s*sse|avx|amx|v?aes|bmi|fma|f16c|movbe|movdir|popcnt|abm|adx|sha|rd|clflushopt|clwb|clzero|gfni|v?pclmul|xsave|fsgsbase|pku|erms|invpcid|hle|rtm|umip|la57|cx16|lahf|pdpe1gb|serialize|waitpkg|wbnoinvd)/
+
+/** An estimate for agents that do not report libvirt's features. */
+function missingKernelFlags(state: StateView, from: string, to: string): readonly string[] {
+  const { facts, fleet } = fleetView(state)
+  const [source, target] = [from, to].map((name) => {
+    const row = fleet.nodeRow(name)
+    return row < 0 ? undefined : facts(row).cpuFlags
+  })
+  if (!source || !target) return []
+  return [...source].filter((flag) => GUEST_FLAGS.test(flag) && !target.has(flag)).sort()
+}

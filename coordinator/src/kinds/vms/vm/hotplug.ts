@@ -1,0 +1,56 @@
+/** A VM keeps its node when it gets another interface or disk, so the node has to reach them. */
+import type { VirtualMachine } from '@keelson/shared/model'
+import { sharedVolumeCheck, whyUnreachable } from '../../../placement/index.ts'
+import type { Draft, StateView } from '../../../state/index.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { isReplicated } from '../../storage/volume/attach.ts'
+import { isAssigned, releaseVolume } from '../../storage/volume/deferred-detach.ts'
+
+/** FAILED_PRECONDITION if the VM's node or migration target cannot reach an added device. */
+export function checkHotplug(
+  state: StateView,
+  before: VirtualMachine,
+  after: VirtualMachine,
+): void {
+  const { disks, interfaces, node, targetNode } = after.status
+  const had = before.status
+  const networks = interfaces.filter(
+    ({ network }) => !had.interfaces.some((one) => one.network === network),
+  )
+  const volumes = disks.filter(({ volume }) => !had.disks.some((one) => one.volume === volume))
+  for (const host of [node, targetNode].filter((name) => name !== '')) {
+    const problem = [
+      ...networks.map(({ network }) => whyUnreachable(state, network, host)),
+      ...volumes.map(({ volume }) => whyNotAttachable(state, volume, host)),
+      ...volumes.map(({ volume }) => sharedVolumeCheck(state, after.meta.name, volume)?.(host)),
+    ].find((why) => why !== undefined)
+    if (problem)
+      refusePrecondition(
+        `cannot update VM "${after.meta.name}" on node ${host}: ${problem}`,
+        'migrate the VM first, or stop it so that its next start chooses another node',
+      )
+  }
+}
+
+/** Detaches the volumes that the VM no longer has. Each stays primary until the guest closes it. */
+export function detachRemovedDisks(draft: Draft, { meta, status }: VirtualMachine): void {
+  const { state } = draft
+  for (const { volume } of status.disks) {
+    const users = [...state.nodeIndex.vmsOf(volume)].filter((name) =>
+      draft.get('virtualMachine', name)?.status.disks.some((disk) => disk.volume === volume),
+    )
+    for (const { node } of state.volumes.get(volume)?.status.attachments ?? [])
+      if (
+        isAssigned(state, meta.name, node) &&
+        !users.some((name) => isAssigned(state, name, node))
+      )
+        releaseVolume(draft, volume, node, 'DiskRemoved')
+  }
+}
+
+function whyNotAttachable(state: StateView, name: string, node: string): string | undefined {
+  const volume = state.volumes.get(name)
+  if (!volume || isReplicated(volume)) return undefined
+  const isLocal = volume.status.replicas.some((replica) => replica.node === node)
+  return isLocal ? undefined : `volume "${name}" is on another node and is not replicated`
+}

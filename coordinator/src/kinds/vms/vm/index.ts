@@ -1,0 +1,99 @@
+/** VMs: creation, placement, updates, migration and failover. */
+
+import type {
+  EngineReport,
+  KubernetesObject,
+  PowerAction,
+  RunPolicy,
+  VirtualMachineSpec,
+} from '@keelson/shared/model'
+import type { Labels, VmPlan } from '../../common/command.ts'
+import { defineKind } from '../../kind.ts'
+import { decideCreateVirtualMachine } from './create.ts'
+import { decideDeleteVirtualMachine } from './delete.ts'
+import { decideReportKubeVirt } from './engine-setting.ts'
+import { decideMoveVirtualMachine } from './migration.ts'
+import { onNodes } from './on-nodes.ts'
+import { decidePowerVirtualMachine } from './power.ts'
+import { decideReportVirtualMachine } from './report.ts'
+import { virtualMachines } from './resource.ts'
+import { tenancy } from './tenancy.ts'
+import { decideRefreshVirtualMachines, decideUpdateVirtualMachine } from './update.ts'
+
+declare module '../../common/command.ts' {
+  interface Commands {
+    readonly ReportKubeVirt: { readonly installed: boolean }
+    readonly CreateVirtualMachine: {
+      readonly name: string
+      readonly labels: Labels
+      /** Absent for the operator. */
+      readonly tenant?: string
+      /** Where it is changed; absent for here. */
+      readonly kubernetes?: KubernetesObject
+      readonly spec: VirtualMachineSpec
+      /** A fresh UUID for each new volume. */
+      readonly volumeUids: readonly string[]
+      /** Taken if it still keeps every rule. */
+      readonly plan?: VmPlan
+    }
+    readonly UpdateVirtualMachine: {
+      readonly name: string
+      readonly setLabels: Labels
+      readonly removeLabels: readonly string[]
+      /** The whole new spec. */
+      readonly spec?: VirtualMachineSpec
+      readonly runPolicy?: RunPolicy
+      /** Without a name it is changed here again. */
+      readonly kubernetes?: KubernetesObject
+      /** 0 does not check. */
+      readonly expectedResourceVersion: number
+    }
+    readonly PowerVirtualMachine: {
+      readonly name: string
+      readonly action: PowerAction
+      /** Nothing is restarted if more starts were asked for by now; absent does not check. */
+      readonly seenStarts?: number
+    }
+    readonly MoveVirtualMachine: {
+      readonly name: string
+      /** Empty lets placement choose. */
+      readonly toNode: string
+      /** It may be stopped and started again if it cannot be migrated live. */
+      readonly allowRestart?: boolean
+      /**
+       * Its unreachable node has been without quorum on its volumes long enough to have self-fenced
+       * it.
+       */
+      readonly isOutvoted?: boolean
+    }
+    readonly DeleteVirtualMachine: {
+      readonly name: string
+      readonly keepVolumes: boolean
+      /** Does not wait for the engine, and ignores where the VM is managed. */
+      readonly force?: boolean
+    }
+    readonly ReportVirtualMachine: {
+      readonly name: string
+      /** Absent if the engine has nothing of it any more. */
+      readonly report?: EngineReport
+    }
+    readonly RefreshVirtualMachines: { readonly machines: readonly string[] }
+  }
+}
+
+/** The kind. */
+export const virtualMachine = defineKind({
+  resource: virtualMachines,
+  tenancy,
+  onNodes,
+  decisions: {
+    ReportKubeVirt: decideReportKubeVirt,
+    CreateVirtualMachine: decideCreateVirtualMachine,
+    UpdateVirtualMachine: decideUpdateVirtualMachine,
+    PowerVirtualMachine: decidePowerVirtualMachine,
+    MoveVirtualMachine: decideMoveVirtualMachine,
+    DeleteVirtualMachine: decideDeleteVirtualMachine,
+    ReportVirtualMachine: decideReportVirtualMachine,
+    RefreshVirtualMachines: decideRefreshVirtualMachines,
+  },
+})

@@ -1,0 +1,66 @@
+/** Tells the creator of a VM that a drain of its node would have to restart it. */
+import type { VirtualMachine, Volume } from '@keelson/shared/model'
+import { demandOfVm, fleetView, staticVmRules } from '../../../placement/index.ts'
+import { type Draft, engineOf, replicationProfileOf } from '../../../state/index.ts'
+import { isReplicated } from '../../storage/volume/attach.ts'
+import { isRunByAgent } from './agent-engine.ts'
+import { whyNotLiveMigratable, whyNotMigratableTo } from './migratability.ts'
+
+/** Rules about conditions that pass. */
+const TEMPORARY: ReadonlySet<string> = new Set(['node-online', 'node-schedulable'])
+
+/** Undefined if a new VM could live-migrate from its node, given free capacity. */
+export function migrationWarning(draft: Draft, vm: VirtualMachine): string | undefined {
+  const { state } = draft
+  const isLibvirt = isRunByAgent(state, vm)
+  const hasEngine = isLibvirt || engineOf(state, vm) === 'KubeVirt'
+  if (!hasEngine || vm.spec.evictionPolicy === 'Restart') return undefined
+  const volumes = vm.status.disks.flatMap(({ volume }) => draft.get('volume', volume) ?? [])
+  const why =
+    (state.nodes.size === 1 ? 'the cluster has one node' : undefined) ??
+    whyNotLiveMigratable(state, vm)?.message ??
+    whyTiedToNode(vm, volumes, isLibvirt) ??
+    whyNoTarget(draft, vm, volumes, isLibvirt)
+  return why && `VM "${vm.meta.name}" cannot live-migrate to any other node: ${why}`
+}
+
+function whyTiedToNode(
+  { spec: { compute } }: VirtualMachine,
+  volumes: readonly Volume[],
+  isLibvirt: boolean,
+): string | undefined {
+  if (isLibvirt && compute.cpuPolicy === 'Dedicated') return 'it has pinned CPUs'
+  if (isLibvirt && compute.numaPolicy !== 'Any') return 'it is bound to NUMA nodes'
+  const local = volumes.find((volume) => !isReplicated(volume))
+  return local && `volume "${local.meta.name}" is not replicated`
+}
+
+/** Stops at the first node that fits, which is usually the first one tried. */
+function whyNoTarget(
+  { state }: Draft,
+  vm: VirtualMachine,
+  volumes: readonly Volume[],
+  isLibvirt: boolean,
+): string | undefined {
+  const { spec, status } = vm
+  const view = fleetView(state)
+  const rules = staticVmRules(view, demandOfVm(vm), isLibvirt).filter(
+    ({ name }) => !TEMPORARY.has(name),
+  )
+  const needsReplica =
+    spec.volumeLocality === 'Required' ||
+    replicationProfileOf(state.nodes.get(status.node))?.quorum === false
+  const hasData = (name: string): boolean =>
+    volumes.every((volume) =>
+      volume.status.replicas.some(({ node, role }) => node === name && role === 'Diskful'),
+    )
+  let obstacle: string | undefined
+  for (const name of spec.rules.nodes.length > 0 ? spec.rules.nodes : state.nodes.sortedIds()) {
+    if (name === status.node || (needsReplica && !hasData(name))) continue
+    if (rules.some(({ check }) => check(view.fleet.nodeRow(name)) !== null)) continue
+    const why = isLibvirt ? whyNotMigratableTo(state, vm, name) : undefined
+    if (why === undefined) return undefined
+    obstacle ??= `on ${name}, ${why}`
+  }
+  return obstacle ?? 'no other node meets its placement rules and reaches its volumes and networks'
+}

@@ -1,0 +1,356 @@
+/**
+ * Migrates or fails over a VM to another node. Without a running guest, only the record changes, at
+ * once. Otherwise `status.targetNode` instructs the engine, and an operation runs with capacity
+ * reserved on both nodes until the guest arrives.
+ */
+import {
+  type EngineReport,
+  type Node,
+  type PlacementReport,
+  subjectName,
+  type VirtualMachine,
+} from '@keelson/shared/model'
+import {
+  endOperation,
+  externalStep,
+  keepWaiting,
+  type OperationType,
+  requireNoConflict,
+  runningOperation,
+  startOperation,
+} from '../../../operations/index.ts'
+import { demandOfVm, type VmPlacement, vmWarnings } from '../../../placement/index.ts'
+import { createDraft, createSelection, type Draft, type StateView } from '../../../state/index.ts'
+import { assignmentRecordId } from '../../common/assignment.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import {
+  currentOffConfirmation,
+  findNode,
+  findVm,
+  isOnline,
+  refuseStillDeleting,
+} from '../../common/lookup.ts'
+import { notPlaceable } from '../../common/refuse.ts'
+import { recordPlacementWarnings } from '../../common/warn.ts'
+import { incompatibleMigrationTargets, whyNotLiveMigratable } from './migratability.ts'
+import { relayRemark } from './migration-relay.ts'
+import { hasGuest, needsPlacement, runsOnAssignedNode } from './phase.ts'
+import {
+  placeExistingVm,
+  placeRunningVm,
+  refuseVm,
+  withDerivedStatus,
+  withPlacement,
+} from './place.ts'
+import { QUORUM_FAILOVER_DELAY_MS, whyNoQuorumFailover } from './quorum-failover.ts'
+import { reservationWithGuest } from './reservation.ts'
+
+/** Moves a VM, or has its engine do it; the one under way if it goes there already. */
+export function decideMoveVirtualMachine(
+  state: StateView,
+  command: CommandOf<'MoveVirtualMachine'>,
+): Decision {
+  const { name, stamp, toNode } = command
+  const { node, targetNode } = findVm(state, name).status
+  if (toNode !== '') findNode(state, toNode)
+  const draft = createDraft(state, stamp)
+  const running = runningOperation(draft, 'VirtualMachineMove', `vm/${name}`)
+  if (running && (toNode === '' || toNode === targetNode))
+    return draft.decision({ name, operation: running.meta.name })
+  if (!running && node !== '' && node === toNode) return draft.decision({ name })
+  return draft.decision({ name, ...migrateVm(draft, command) })
+}
+
+/**
+ * VMs to restart elsewhere, highest priority first: their node is confirmed off, or was removed
+ * while no other had capacity.
+ */
+export function vmsNeedingFailover(state: StateView): readonly string[] {
+  const onOffNodes = off(state.nodes).flatMap(({ meta: { name: node } }) =>
+    [...state.nodeIndex.vmsOn(node)]
+      .map((name) => state.virtualMachines.get(name)!)
+      .filter(({ status }) => status.node === node),
+  )
+  return movable([...hostless(state.virtualMachines), ...onOffNodes])
+}
+
+/** VMs whose unreachable node currently lacks quorum, in the same order. */
+export function vmsWithoutQuorum(state: StateView): readonly string[] {
+  const silent = unknown(state.virtualMachines).filter(mayMove)
+  return movable(silent.filter((vm) => !whyNoQuorumFailover(state, vm)))
+}
+
+const off = createSelection((node: Node) => currentOffConfirmation(node) !== undefined)
+const hostless = createSelection(({ status }: VirtualMachine) => status.node === '')
+const unknown = createSelection(({ status }: VirtualMachine) => status.phase === 'Unknown')
+
+function mayMove({ meta, spec, status }: VirtualMachine): boolean {
+  return (
+    status.engine !== undefined &&
+    needsPlacement(spec) &&
+    meta.deletionRequestedAt === undefined &&
+    !spec.rules.pinned &&
+    spec.evictionPolicy !== 'Block'
+  )
+}
+
+function movable(vms: readonly VirtualMachine[]): string[] {
+  return vms
+    .filter(mayMove)
+    .sort((a, b) => b.spec.priority - a.spec.priority || (a.meta.name < b.meta.name ? -1 : 1))
+    .map(({ meta }) => meta.name)
+}
+
+type Asked = Omit<CommandOf<'MoveVirtualMachine'>, 'type'>
+
+/** The same within a larger decision; a refusal comes before the first write. */
+export function migrateVm(
+  draft: Draft,
+  asked: Asked,
+): { readonly operation?: string; readonly report: PlacementReport } {
+  const { allowRestart = false, dryRun = false, name, stamp, toNode } = asked
+  const { state } = draft
+  const vm = findVm(state, name)
+  const { node } = vm.status
+  const isOutvoted = asked.isOutvoted === true && !whyNoQuorumFailover(state, vm)
+  const isEnded = isOutvoted || currentOffConfirmation(state.nodes.get(node)) !== undefined
+  requireNoConflict(state, `vm/${name}`, 'migrate', 'cannot be moved')
+  refuseToMove(vm, toNode, isEnded)
+  const isRun = runsOnAssignedNode(vm) && !isEnded
+  const obstacle = isRun ? whyNotLiveMigratable(state, vm) : undefined
+  if (obstacle && !allowRestart) refuseLive(name, `: ${obstacle.message}`)
+  const unfit = isRun && !obstacle ? incompatibleMigrationTargets(state, vm) : NONE
+  const placement = placeElsewhere(state, vm, { allowRestart, dryRun, toNode, unfit })
+  if (placement.node === '') throw notPlaceable(placement.report)
+  const way = `from ${node} to ${placement.node}`
+  if (!isRun) {
+    if (isOutvoted) noteOutvoted(draft, vm)
+    draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
+    if (node === '')
+      draft.event('Normal', 'VirtualMachinePlaced', `vm/${name}`, `placed on ${placement.node}`)
+    else draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, way)
+    return { report: recordVmPlacementWarnings(draft, vm, placement) }
+  }
+  draft.put('virtualMachine', name, withTarget(state, vm, placement, stamp.now))
+  draft.event('Normal', 'VirtualMachineMigrating', `vm/${name}`, way)
+  const operation = startOperation(draft, 'VirtualMachineMove', `vm/${name}`, `migrating ${way}`)
+  return { operation, report: recordVmPlacementWarnings(draft, vm, placement) }
+}
+
+/** The VM's next node does not wait for this one to release it. */
+function noteOutvoted(draft: Draft, { meta: { name }, status: { node } }: VirtualMachine): void {
+  const id = assignmentRecordId(node, { kind: 'machine', name })
+  const item = draft.get('hostItem', id)
+  if (item) draft.put('hostItem', id, { ...item, isOutvoted: true })
+  const message = `${node} is unreachable and has had no quorum for the VM's volumes for ${QUORUM_FAILOVER_DELAY_MS / 1_000} s`
+  draft.event('Warning', 'VirtualMachineOutvoted', `vm/${name}`, message)
+}
+
+const NONE: ReadonlyMap<string, string> = new Map()
+
+function refuseLive(name: string, why: string): never {
+  return refuseVm(
+    name,
+    `is running and cannot be migrated live${why}`,
+    `to restart it on the target node: keelson vm move ${name} --allow-restart`,
+  )
+}
+
+/** A placement on another node, preferably one that allows live migration. */
+function placeElsewhere(
+  state: StateView,
+  vm: VirtualMachine,
+  {
+    allowRestart,
+    dryRun,
+    toNode,
+    unfit,
+  }: Required<Pick<Asked, 'allowRestart' | 'dryRun' | 'toNode'>> & {
+    /** Nodes that cannot accept the live migration, with the reason. */
+    readonly unfit: ReadonlyMap<string, string>
+  },
+): VmPlacement {
+  const { node } = vm.status
+  const place = (excluded: Iterable<string>) => {
+    const excludedNodes = [...(node === '' ? [] : [node]), ...excluded]
+    const limits = { excludedNodes, ...(toNode !== '' && { nodes: [toNode] }) }
+    return placeExistingVm(state, vm, limits, dryRun)
+  }
+  const live = place(unfit.keys())
+  if (unfit.size === 0 || (live.node !== '' && !unfit.has(live.node))) return live
+  const any = place([])
+  // One of the others may have been needed as its standby only.
+  const why = unfit.get(any.node)
+  if (why !== undefined && !allowRestart) refuseLive(vm.meta.name, ` to ${any.node}: ${why}`)
+  return any
+}
+
+/** Reports the guarantees that a placement weakens, along with its report. */
+export function recordVmPlacementWarnings(
+  draft: Draft,
+  vm: VirtualMachine,
+  placement: VmPlacement,
+): PlacementReport {
+  const { meta } = vm
+  const warnings = vmWarnings(draft.state, meta, demandOfVm(vm), [], placement)
+  return recordPlacementWarnings(draft, `vm/${meta.name}`, placement.report, warnings)
+}
+
+function refuseToMove(
+  { meta, spec, status }: VirtualMachine,
+  toNode: string,
+  isEnded: boolean,
+): void {
+  const refuse = (problem: string, ...details: string[]) => refuseVm(meta.name, problem, ...details)
+  const { node } = status
+  if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', meta.name)
+  if (!needsPlacement(spec))
+    refuse(
+      node === ''
+        ? 'is not running, so it has no node to migrate from'
+        : `is being stopped on ${node}`,
+    )
+  if (status.phase === 'Unknown' && !isEnded)
+    refuse(
+      `is on ${node}, which is offline: it may still run there`,
+      `if ${node} is powered off: keelson node confirm-off ${node}`,
+    )
+  if (spec.rules.pinned) refuse('is pinned to its node and cannot be moved')
+  if (spec.evictionPolicy === 'Block') refuse('cannot be moved: its eviction policy is Block')
+  const { nodes } = spec.rules
+  if (toNode !== '' && nodes.length > 0 && !nodes.includes(toNode))
+    refuse(`is restricted to ${nodes.join(', ')} and cannot run on ${toNode}`)
+}
+
+/**
+ * The VM with a reservation on the target node. It keeps its failover node, unless that is the
+ * target.
+ */
+function withTarget(
+  state: StateView,
+  vm: VirtualMachine,
+  { node: targetNode, reserved: gets, standbyNode: next }: VmPlacement,
+  now: number,
+): VirtualMachine {
+  const reserved = reservationWithGuest(vm, gets)
+  const { node, standbyNode: before } = vm.status
+  const standbyNode = before !== targetNode ? before : next === node ? '' : next
+  const target = { targetNode, ...(reserved && { targetReserved: reserved }) }
+  return withDerivedStatus(state, { ...vm, status: { ...vm.status, ...target, standbyNode } }, now)
+}
+
+/** Releases the reservation on the target, and records how the migration ended. */
+export function endMigration(
+  draft: Draft,
+  vm: VirtualMachine,
+  end: 'Succeeded' | 'Failed',
+  message: string,
+): VirtualMachine {
+  const operation = runningOperation(draft, 'VirtualMachineMove', `vm/${vm.meta.name}`)
+  if (operation) endOperation(draft, operation, end, message)
+  return withoutTarget(vm)
+}
+
+function withoutTarget(vm: VirtualMachine): VirtualMachine {
+  const { targetReserved: _, ...status } = vm.status
+  return { ...vm, status: { ...status, targetNode: '' } }
+}
+
+/**
+ * Updates a migration from the engine's latest report. A guest that has stopped meanwhile starts on
+ * the target.
+ */
+export function applyMigrationReport(
+  draft: Draft,
+  vm: VirtualMachine,
+  before: EngineReport | undefined,
+): VirtualMachine {
+  const { engine, targetNode } = vm.status
+  if (targetNode === '') return vm
+  const isThere = engine?.phase === 'Running' && engine.node === targetNode
+  const isOff = !hasGuest(vm) && engine?.phase !== 'Failed'
+  if (isThere || isOff) return arrived(draft, vm)
+  const why = engine && whyFailed(draft.state, vm, engine, before)
+  return why === undefined ? vm : endMigration(draft, vm, 'Failed', why)
+}
+
+function whyFailed(
+  state: StateView,
+  { status }: VirtualMachine,
+  { message, node, phase }: EngineReport,
+  before: EngineReport | undefined,
+): string | undefined {
+  if (phase === 'Failed') return message || 'its guest has shut down'
+  if (phase !== 'Running') return undefined
+  if (node !== status.node) return isOnline(state, node) ? `it runs on ${node}` : undefined
+  // What was said before the move began is not about the move.
+  const isNew = before?.phase === 'Migrating' || before?.message !== message
+  return isNew && message !== '' ? message : undefined
+}
+
+/** The VM on its new node. */
+function arrived(draft: Draft, vm: VirtualMachine): VirtualMachine {
+  const { stamp, state } = draft
+  const { node: from, targetNode: to } = vm.status
+  const remark = relayRemark(draft, vm.meta.name)
+  endMigration(draft, vm, 'Succeeded', `moved from ${from} to ${to}${remark}`)
+  const there = asMigrated(vm)
+  const { standbyNode = '' } = placeRunningVm(state, there, to) ?? {}
+  const { reserved } = there.status
+  return withPlacement(state, there, { node: to, reserved, standbyNode }, stamp.now)
+}
+
+/** A migrating VM with its reservation on the target; other VMs are unchanged. */
+export function asMigrated(vm: VirtualMachine): VirtualMachine {
+  const { targetNode, targetReserved, ...status } = vm.status
+  if (targetNode === '' || !targetReserved) return vm
+  const standbyNode = status.standbyNode === targetNode ? '' : status.standbyNode
+  const there = { node: targetNode, targetNode: '', reserved: targetReserved, standbyNode }
+  return { ...vm, status: { ...status, ...there } }
+}
+
+/** From one host to another. The reports of its engine end it, or the loss of one of them. */
+export const vmMigration: OperationType<VirtualMachine, 'Migrating' | 'Arrived'> = {
+  kind: 'VirtualMachineMove',
+  find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
+  put: (draft, vm) => draft.put('virtualMachine', vm.meta.name, vm),
+  stageOf: ({ status }) => (status.targetNode === '' ? 'Arrived' : 'Migrating'),
+  // Agents say how much of its memory has been copied.
+  percentOf: ({ status }) => Number(/^(\d+) % of /.exec(status.engine?.message ?? '')?.[1] ?? 0),
+  stages: {
+    Migrating: {
+      Succeeded: externalStep,
+      Failed: externalStep,
+      Cancelled: ({ stamp, state }, vm) => [withDerivedStatus(state, withoutTarget(vm), stamp.now)],
+    },
+    Arrived: {},
+  },
+  claims: ({ meta, status }) => [
+    {
+      subject: `vm/${meta.name}`,
+      activity: 'migrating',
+      description: `it is migrating from ${status.node} to ${status.targetNode}`,
+    },
+  ],
+  waitingFor: (_, { status }) =>
+    [status.targetNode, status.node].map((node) => ({
+      reason: `the VM to arrive on ${status.targetNode}`,
+      node,
+    })),
+  onNodeLost: {
+    // This starts no second guest: a failover has its own proof that the source has stopped.
+    Migrating({ stamp, state }, vm, { message, node }) {
+      if (node !== vm.status.node && node !== vm.status.targetNode)
+        return { action: 'continue', record: vm }
+      return {
+        action: 'fail',
+        record: withDerivedStatus(state, withoutTarget(vm), stamp.now),
+        message,
+      }
+    },
+    Arrived: keepWaiting,
+  },
+  // The migration must not delay a failover.
+  nodeTimeoutMs: () => QUORUM_FAILOVER_DELAY_MS,
+  blocksWorkload: true,
+}

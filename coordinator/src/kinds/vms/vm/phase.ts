@@ -1,0 +1,62 @@
+/** Derives a VM's phase from its run policy, its node and its engine's report. */
+import type {
+  EngineReport,
+  VirtualMachine,
+  VirtualMachinePhase,
+  VirtualMachineSpec,
+} from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+
+/** Whether a VM is to have a place. */
+export function needsPlacement({ runPolicy }: Pick<VirtualMachineSpec, 'runPolicy'>): boolean {
+  return runPolicy !== 'Halted'
+}
+
+/** Phases in which an engine has a VM on a node. */
+export const PHASES_ON_NODE: ReadonlySet<VirtualMachinePhase> = new Set([
+  'Starting',
+  'Running',
+  'Migrating',
+  'Stopping',
+])
+
+/** Whether an engine has something of the VM on a node, so that its capacity there is taken. */
+export function isOnNode({ status }: VirtualMachine): boolean {
+  return status.engine !== undefined && PHASES_ON_NODE.has(status.engine.phase)
+}
+
+/** Whether a guest runs, or is about to where an engine has put it: another node has to get it. */
+export function hasGuest(vm: VirtualMachine): boolean {
+  const { engine } = vm.status
+  return isOnNode(vm) && !(engine?.phase === 'Starting' && engine.node === '')
+}
+
+/** Whether its guest is on the node that the VM has, as far as anybody knows. */
+export function runsOnAssignedNode(vm: VirtualMachine): boolean {
+  const { engine, node } = vm.status
+  return hasGuest(vm) && node !== '' && (engine?.node || node) === node
+}
+
+/** The phase that follows from what is wanted, from the node, and from what an engine says. */
+export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePhase {
+  const { meta, spec, status } = vm
+  const { engine, node } = status
+  if (meta.deletionRequestedAt !== undefined) return 'Deleting'
+  if (node === '') return needsPlacement(spec) ? 'Pending' : 'Stopped'
+  if (!isOnline(state, node)) return 'Unknown'
+  // Its place is given up when it has stopped, not before.
+  if (!needsPlacement(spec)) return 'Stopping'
+  if (!engine) return spec.runPolicy === 'Manual' ? 'Stopped' : 'Starting'
+  return enginePhase(vm, engine)
+}
+
+function enginePhase(
+  { spec, status }: VirtualMachine,
+  { node, phase }: EngineReport,
+): VirtualMachinePhase {
+  // Its node was lost, and the engine has yet to start it on the new node.
+  if (phase === 'Running' && node !== '' && node !== status.node) return 'Starting'
+  if (phase === 'Running' && status.targetNode !== '') return 'Migrating'
+  return phase === 'Stopped' && spec.runPolicy === 'Always' ? 'Starting' : phase
+}

@@ -1,0 +1,67 @@
+/** Starts, stops and restarts guests, without changing the VM's placement or run policy. */
+import type { VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
+import { requireNoConflict } from '../../../operations/index.ts'
+import { createDraft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
+import { findVm, refuseStillDeleting } from '../../common/lookup.ts'
+import { LIBVIRT } from './libvirt.ts'
+import { hasGuest, needsPlacement } from './phase.ts'
+import { refuseVm, withDerivedStatus } from './place.ts'
+
+type Asked = CommandOf<'PowerVirtualMachine'>
+
+/** Notifies the VM's engine; writes nothing if the power state already matches. */
+export function decidePowerVirtualMachine(state: StateView, command: Asked): Decision {
+  const { action, name, seenStarts, stamp } = command
+  const vm = findVm(state, name)
+  refusePower(vm, command)
+  requireNoConflict(state, `vm/${name}`, 'power', `cannot ${action.toLowerCase()}`)
+  const draft = createDraft(state, stamp)
+  const { poweredOn = false, starts = 0 } = vm.status
+  const isDone = {
+    Start: poweredOn && hasGuest(vm),
+    Stop: !poweredOn,
+    Restart: starts > (seenStarts ?? starts),
+  }
+  if (isDone[action]) return draft.decision({ name })
+  const status = {
+    ...vm.status,
+    ...(vm.spec.runPolicy === 'Manual' && { poweredOn: action !== 'Stop' }),
+    ...(action !== 'Stop' && { starts: starts + 1 }),
+  }
+  draft.put('virtualMachine', name, withDerivedStatus(state, { ...vm, status }, stamp.now))
+  draft.event('Normal', `VirtualMachine${action}Asked`, `vm/${name}`, `on ${status.node}`)
+  return draft.decision({ name })
+}
+
+function refusePower({ meta, spec, status }: VirtualMachine, { action, stamp }: Asked): void {
+  const { name } = meta
+  const { engine, node } = status
+  const verb = action.toLowerCase()
+  if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
+  refuseKubernetesOwned('VM', meta, stamp, 'edit')
+  if (!needsPlacement(spec)) refuseVm(name, 'is halted', `keelson vm start ${name}`)
+  if (action !== 'Restart' && spec.runPolicy !== 'Manual')
+    refuseVm(name, `has the run policy ${spec.runPolicy}`, `keelson vm ${verb} ${name}`)
+  if (!engine || node === '') refuseVm(name, 'is not running on any node')
+  // The others are not started again by KubeVirt when their guest is taken away.
+  if (engine.name !== LIBVIRT && spec.runPolicy !== 'Always')
+    refuseVm(name, `is ${spec.runPolicy} in ${engine.name}`, `use "virtctl ${verb}"`)
+}
+
+/**
+ * The VM's status for a new spec. Starts are counted, because a stop and a start may reach the node
+ * in one desired state. A guest that changes to manual control keeps running.
+ */
+export function withPower(
+  before: VirtualMachine,
+  { runPolicy }: VirtualMachineSpec,
+): VirtualMachine['status'] {
+  if (runPolicy === before.spec.runPolicy) return before.status
+  const { poweredOn: _, ...status } = before.status
+  if (status.engine?.name !== LIBVIRT) return status
+  if (needsPlacement(before.spec))
+    return runPolicy === 'Manual' && hasGuest(before) ? { ...status, poweredOn: true } : status
+  return { ...status, starts: (status.starts ?? 0) + 1 }
+}

@@ -1,0 +1,36 @@
+/**
+ * Decides when a VM on an unreachable node can fail over without confirmation: the node lacks
+ * quorum on every volume that the VM writes to, and its agent self-fences such guests.
+ */
+import type { VirtualMachine } from '@keelson/shared/model'
+import type { StateView } from '../../../state/index.ts'
+import { areWritesReplicated } from '../../storage/volume/exclusive-access.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
+import { LIBVIRT } from './libvirt.ts'
+
+/** What agents call it when they end guests that have lost their majority. */
+const CAPABILITY = 'machine-watchdog'
+
+/** How long the node must lack quorum: twice its self-fencing timeout. */
+export const QUORUM_FAILOVER_DELAY_MS = 60_000
+
+/** Whether the VM's agent stops it when its volumes lose quorum. */
+export function hasSelfFencing(state: StateView, { status }: VirtualMachine): boolean {
+  const capabilities = state.nodes.get(status.node)?.status.capabilities ?? []
+  return status.engine?.name === LIBVIRT && capabilities.includes(CAPABILITY)
+}
+
+/**
+ * Why the unreachable node may keep running the VM; undefined if loss of quorum rules that out now.
+ */
+export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): string | undefined {
+  const { node } = vm.status
+  if (!hasSelfFencing(state, vm)) return `${node} does not support self-fencing`
+  const written = vm.spec.disks.filter(({ readOnly }) => !readOnly).map(volumeOf)
+  if (written.length === 0) return 'it writes to no volume that is protected by quorum'
+  const open = written.find((name) => {
+    const volume = state.volumes.get(name)
+    return !volume || !areWritesReplicated(state, volume, node)
+  })
+  return open && `volume ${open} is not known to have quorum on other nodes`
+}

@@ -1,0 +1,112 @@
+/** Records an engine's report on a VM: its node and status. */
+
+import { type EngineReport, sameData, type VirtualMachine } from '@keelson/shared/model'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findVm, isOnline } from '../../common/lookup.ts'
+import { withGuestAddresses } from '../../networks/network/port-allocation.ts'
+import { canFinishVmDeletion, finishVmDeletion } from './delete.ts'
+import { refuseSecondEngine } from './engine-setting.ts'
+import { applyMigrationReport, endMigration } from './migration.ts'
+import { isOnNode, needsPlacement } from './phase.ts'
+import { placeRunningVm, withDerivedStatus, withoutPlacement, withPlacement } from './place.ts'
+import { reservationFromSpec, withSpecReservation } from './reservation.ts'
+import { emitHaltedEvent } from './update.ts'
+
+/** Records a report; writes nothing if it says what is known. */
+export function decideReportVirtualMachine(
+  state: StateView,
+  { name, report, stamp }: CommandOf<'ReportVirtualMachine'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  // Said again because the first answer was lost.
+  if (!report && !state.virtualMachines.has(name)) return draft.decision({ name })
+  const vm = findVm(state, name)
+  if (report) refuseSecondEngine(state, vm, report.name)
+  recordEngineReport(draft, name, report)
+  return draft.decision({ name })
+}
+
+/** The same within a larger decision. Ignores unknown VMs. */
+export function recordEngineReport(
+  draft: Draft,
+  name: string,
+  report: EngineReport | undefined,
+): void {
+  const { state } = draft
+  const before = draft.get('virtualMachine', name)
+  if (!before) return
+  const after = settled(draft, withReport(before, report), before.status.engine)
+  if (canFinishVmDeletion(state, after)) finishVmDeletion(draft, after)
+  else if (!sameData(after, before)) {
+    draft.put('virtualMachine', name, after)
+    tell(draft, before, after)
+  }
+}
+
+function withReport(vm: VirtualMachine, report: EngineReport | undefined): VirtualMachine {
+  const { engine: _, startedAt: before, ...status } = vm.status
+  const startedAt = report?.startedAt ?? before
+  return {
+    ...vm,
+    status: {
+      ...status,
+      interfaces: withGuestAddresses(status.interfaces, report),
+      ...(startedAt !== undefined && { startedAt }),
+      ...(report && { engine: report }),
+    },
+  }
+}
+
+/** The VM with its current placement: a reservation is released once nothing runs there. */
+function settled(
+  draft: Draft,
+  told: VirtualMachine,
+  before: EngineReport | undefined,
+): VirtualMachine {
+  const { stamp, state } = draft
+  const { engine } = told.status
+  const isWanted =
+    needsPlacement(told.spec) && (engine || told.meta.deletionRequestedAt === undefined)
+  if (!isWanted && !isOnNode(told))
+    return withoutPlacement(state, endMigration(draft, told, 'Failed', 'it has stopped'), stamp.now)
+  const vm = applyMigrationReport(draft, told, before)
+  const { node } = vm.status
+  const runsOn = engine?.phase === 'Running' ? engine.node : ''
+  if (runsOn !== node && isOnline(state, runsOn)) return foundOn(state, vm, runsOn, stamp.now)
+  const isAnew = !isOnNode(vm) || engine?.startedAt !== before?.startedAt
+  return isAnew
+    ? withSpecReservation(state, vm, stamp.now)
+    : withDerivedStatus(state, vm, stamp.now)
+}
+
+/**
+ * The VM on a node that the scheduler did not choose: it reserves capacity there even if it does
+ * not fit.
+ */
+function foundOn(state: StateView, vm: VirtualMachine, node: string, now: number): VirtualMachine {
+  const placement = placeRunningVm(state, vm, node)
+  if (placement) return withPlacement(state, vm, placement, now)
+  const reserved = reservationFromSpec(state, vm)
+  return withPlacement(state, vm, { node, reserved, standbyNode: '' }, now)
+}
+
+function tell(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {
+  const subject = `vm/${after.meta.name}`
+  const { engine, node, phase } = after.status
+  const from = before.status.node
+  if (from !== '' && node === '') emitHaltedEvent(draft, subject, from)
+  if (from !== '' && node !== '' && node !== from)
+    draft.event('Normal', 'VirtualMachineMoved', subject, `from ${from} to ${node}`)
+  if (phase !== 'Failed' && hasCrashed(after) && !hasCrashed(before))
+    draft.event('Warning', 'VirtualMachineCrashed', subject, engine!.message)
+  if (phase === before.status.phase || !engine) return
+  if (phase === 'Running' && before.status.phase !== 'Migrating')
+    draft.event('Normal', 'VirtualMachineRunning', subject, `on ${node}`)
+  if (phase === 'Failed')
+    draft.event('Warning', 'VirtualMachineFailed', subject, engine.message || 'the guest shut down')
+}
+
+function hasCrashed({ status }: VirtualMachine): boolean {
+  return status.engine?.message.startsWith('crashed') ?? false
+}

@@ -1,0 +1,31 @@
+/** Defines the API resource for VMs. */
+import { virtualMachineCodec } from '@keelson/shared/codec'
+import { findNode } from '../../common/lookup.ts'
+import { defineResource } from '../../kind.ts'
+
+/** VMs in the API, each with how its disks fare on its node. */
+export const virtualMachines = defineResource({
+  message: 'VirtualMachine',
+  kind: 'virtualMachine',
+  noun: 'vm',
+  codec: virtualMachineCodec,
+  selects({ node = '', tenant = '' }, state) {
+    if (node === '' && tenant === '') return undefined
+    if (node !== '') findNode(state, node)
+    return ({ meta, status }) =>
+      (node === '' || status.node === node) && (tenant === '' || meta.tenant === tenant)
+  },
+  derived: ['status.disks.local', 'status.disks.message'],
+  present(vm, { state }) {
+    const { disks, node } = vm.status
+    const shown = disks.map((disk) => {
+      const volume = state.volumes.get(disk.volume)?.status
+      const local = volume?.replicas.some(
+        (one) => one.node === node && one.role === 'Diskful' && one.phase === 'Ready',
+      )
+      const message = volume?.phase === 'Ready' ? '' : `the volume is ${volume?.phase ?? 'gone'}`
+      return { ...disk, local: local === true, message }
+    })
+    return { ...vm, status: { ...vm.status, disks: shown } }
+  },
+})

@@ -1,0 +1,50 @@
+/** Tenancy rules for VMs. */
+import { ref, type Tenancy } from '../../common/tenancy.ts'
+
+/** Tenant access to VMs and their consoles. */
+export const tenancy: Tenancy = {
+  noun: 'VM',
+  methods: {
+    BatchCreateVirtualMachines: { batchOf: 'CreateVirtualMachine' },
+    PowerVirtualMachine: 'change',
+    ProtectVirtualMachine: 'change',
+    OpenConsole: 'change',
+    OpenDisplay: 'change',
+    CaptureScreen: 'change',
+    WriteConsole: 'change',
+    MoveVirtualMachine: 'closed',
+    ReportVirtualMachine: 'closed',
+    GetVmEngine: 'closed',
+    SetVmEngine: 'closed',
+    GetVmDefaults: 'closed',
+    SetVmDefaults: 'closed',
+    ReportKubeVirt: 'closed',
+  },
+  fields: {
+    PowerVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
+    ProtectVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
+    MoveVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
+    ReportVirtualMachineRequest: { name: ref('own', 'virtualMachine') },
+    ExplainVirtualMachineRequest: { name: ref('see', 'virtualMachine') },
+    GetVmEngineRequest: { virtualMachine: ref('see', 'virtualMachine') },
+    OpenConsoleRequest: { virtualMachine: ref('own', 'virtualMachine') },
+    OpenDisplayRequest: { virtualMachine: ref('own', 'virtualMachine') },
+    CaptureScreenRequest: { virtualMachine: ref('own', 'virtualMachine') },
+    // A random id, known only to the user who opened the console.
+    WriteConsoleRequest: { console: 'plain' },
+    ComputeDemand: { cpuModel: 'plain', cpuFeatures: 'plain', architecture: 'plain' },
+    // Placement offers only the devices that an administrator has set aside for guests.
+    DeviceDemand: { resource: 'plain', pciId: 'plain' },
+    CloudInit: { sshKeys: 'plain', userData: 'plain' },
+    NewVolume: { name: ref('new', 'volume') },
+    VirtualMachineDisk: { name: 'plain', volume: ref('own', 'volume') },
+    VirtualMachineInterface: {
+      name: 'plain',
+      network: ref('use', 'network'),
+      ipAddresses: 'plain',
+    },
+    VirtualMachineDiskStatus: { volume: ref('see', 'volume') },
+    VirtualMachineInterfaceStatus: { network: ref('see', 'network') },
+    DeleteVirtualMachineResponse: { deletedVolumes: ref('see', 'volume') },
+  },
+}

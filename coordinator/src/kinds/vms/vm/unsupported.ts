@@ -1,0 +1,146 @@
+/** Settings that a VM's engine or node would ignore. They are refused instead. */
+import type {
+  ComputeDemand,
+  DiskLimits,
+  VirtualMachine,
+  VirtualMachineDisk,
+  VirtualMachineSpec,
+} from '@keelson/shared/model'
+import { VM_TUNING } from '@keelson/shared/node-items'
+import { engineOf, interfaceLimitOf, needsLibvirt, type StateView } from '../../../state/index.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { isAgentEngine, isRunByAgent } from './agent-engine.ts'
+import { LIBVIRT } from './libvirt.ts'
+
+/** More vCPUs need a virtual IOMMU with interrupt remapping. */
+const MAX_LIBVIRT_VCPUS = 255
+
+/** FAILED_PRECONDITION for a setting that would be ignored, unless the VM had it `before`. */
+export function refuseUnsupported(
+  state: StateView,
+  vm: VirtualMachine,
+  before?: VirtualMachine,
+): void {
+  const known = before ? unsupportedSettings(state, before) : []
+  const [problem, ...others] = unsupportedSettings(state, vm).filter((one) => !known.includes(one))
+  if (problem) refusePrecondition(`VM "${vm.meta.name}" is refused: ${problem}`, ...others)
+}
+
+/** Each setting that is not in effect, with its cause and remedy. */
+export function unsupportedSettings(state: StateView, vm: VirtualMachine): readonly string[] {
+  const { meta, spec, status } = vm
+  const problems = spec.interfaces
+    .filter((one) => one.limitBitsPerSecond && !state.table('network').has(one.network))
+    .map(
+      ({ name }) =>
+        `interface ${name} is on a node bridge; a bandwidth limit needs a Keelson network`,
+    )
+  const outdated = whyAgentTooOld(state, spec, meta.tenant ?? '', status.node)
+  if (outdated) problems.push(`node ${status.node}: ${outdated}`)
+  const engine = engineOf(state, vm)
+  if (engine === 'KubeVirt') return problems.concat(kubeVirtProblems(state, vm))
+  if (isRunByAgent(state, vm))
+    return problems.concat(libvirtProblems(spec.compute), reservationProblems(vm))
+  const willRun = engine === LIBVIRT && status.node === '' && isAgentEngine(state)
+  return willRun ? problems.concat(libvirtProblems(spec.compute)) : problems
+}
+
+function libvirtProblems({
+  architecture,
+  confidentialMode,
+  devices,
+  vcpus,
+}: ComputeDemand): readonly string[] {
+  const problems = devices
+    .filter(({ resource }) => resource !== '')
+    .map(
+      ({ resource }) =>
+        `libvirt cannot attach the device resource ${resource}; request it by PCI ID`,
+    )
+  if (confidentialMode)
+    problems.push(
+      `the libvirt engine does not encrypt memory with ${confidentialMode}; remove confidentialMode`,
+    )
+  if (vcpus > MAX_LIBVIRT_VCPUS)
+    problems.push(`the libvirt engine supports at most ${MAX_LIBVIRT_VCPUS} vCPUs`)
+  if (architecture !== 'amd64')
+    problems.push(`the libvirt engine runs only amd64 guests, not ${architecture}`)
+  return problems
+}
+
+function reservationProblems({
+  spec: { compute },
+  status: { node, reserved },
+}: VirtualMachine): readonly string[] {
+  if (!reserved) return []
+  const missing: string[] = []
+  if (compute.cpuPolicy === 'Dedicated' && reserved.numaNodes.length === 0)
+    missing.push('CPUs to pin')
+  if (reserved.devices.some((one) => !one.pciAddress && compute.devices[one.demandIndex]?.pciId))
+    missing.push('PCI device')
+  return missing.map(
+    (what) => `node ${node} has assigned it no ${what}; stop and start the VM, or use another node`,
+  )
+}
+
+function kubeVirtProblems(state: StateView, { meta, spec }: VirtualMachine): readonly string[] {
+  const { confidentialMode, cpuPolicy, devices, hugepageSizeBytes, numaPolicy } = spec.compute
+  const problems = spec.disks
+    .filter((disk) => diskLimitsOf(state, disk))
+    .map(
+      ({ name }) =>
+        `KubeVirt cannot limit the I/O of disk ${name}; use a storage class without limits`,
+    )
+  // The other settings of such a VM come from KubeVirt's own objects.
+  if (meta.kubernetes) return problems
+  if (needsLibvirt(spec))
+    problems.push('KubeVirt takes cloud-init and firmware settings only from a VMInstance')
+  if (confidentialMode === 'SEV_SNP' || confidentialMode === 'TDX')
+    problems.push(`the KubeVirt engine does not encrypt memory with ${confidentialMode}`)
+  if (numaPolicy !== 'Any' && (cpuPolicy !== 'Dedicated' || hugepageSizeBytes === 0))
+    problems.push('KubeVirt binds a VM to NUMA nodes only with --dedicated and --hugepages')
+  if (devices.some(({ pciId }) => pciId !== ''))
+    problems.push('KubeVirt cannot attach a device by PCI ID; request it by resource name')
+  return problems
+}
+
+/** Why a node's agent would ignore a part of the spec; undefined if it would not. */
+export function whyAgentTooOld(
+  state: StateView,
+  spec: VirtualMachineSpec,
+  tenant: string,
+  node: string,
+): string | undefined {
+  const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
+  if (capabilities.includes(VM_TUNING)) return undefined
+  const isLimited = spec.interfaces.some((one) =>
+    interfaceLimitOf(state, tenant, one.limitBitsPerSecond),
+  )
+  const feature =
+    isLimited && capabilities.includes('network')
+      ? 'bandwidth limits'
+      : capabilities.includes('machine') && tuningOf(state, spec)
+  return feature ? `its agent does not support ${feature}; run keelson node upgrade` : undefined
+}
+
+function tuningOf(
+  state: StateView,
+  { compute, disks, interfaces }: VirtualMachineSpec,
+): string | undefined {
+  if (compute.guestOs === 'Windows') return 'Windows settings'
+  if (interfaces.some(({ model }) => model === 'E1000e')) return 'e1000e interfaces'
+  return disks.some((disk) => diskLimitsOf(state, disk)) ? 'disk limits' : undefined
+}
+
+/** The limits of a disk, from the storage class of its volume. */
+export function diskLimitsOf(
+  state: StateView,
+  { bus, source }: VirtualMachineDisk,
+): DiskLimits | undefined {
+  if (bus === 'Firmware') return undefined
+  const volume =
+    source.type === 'Volume'
+      ? state.volumes.get(source.volume)
+      : (state.volumes.get(source.newVolume.name) ?? source.newVolume)
+  return state.classes.get(volume?.spec.storageClass ?? '')?.spec.vmDiskLimits
+}

@@ -1,0 +1,250 @@
+/** Updates the spec of a VM, and refreshes its phase and conditions. */
+import { KeelsonError } from '@keelson/shared/errors'
+import {
+  checkLabels,
+  type KubernetesObject,
+  sameData,
+  type VirtualMachine,
+  type VirtualMachineDisk,
+  type VirtualMachineSpec,
+} from '@keelson/shared/model'
+import { requireNoConflict } from '../../../operations/index.ts'
+import { checkRules, demandOfVm, type VmPlacement } from '../../../placement/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { refuseKubernetesOwned } from '../../common/kubernetes-owned.ts'
+import { findVm, refuseStillDeleting, requireFound } from '../../common/lookup.ts'
+import { notPlaceable } from '../../common/refuse.ts'
+import { requireFloatingIpInterfaces } from '../../networks/network/floating-ips.ts'
+import { allocatePorts, withGuestAddresses } from '../../networks/network/port-allocation.ts'
+import { volumeOf } from '../../storage/volume/writers.ts'
+import { checkCloudInitContent } from '../cloud-init/index.ts'
+import { canFinishVmDeletion, finishVmDeletion } from './delete.ts'
+import { checkHotplug, detachRemovedDisks } from './hotplug.ts'
+import { LIBVIRT } from './libvirt.ts'
+import { recordVmPlacementWarnings } from './migration.ts'
+import { isOnNode, needsPlacement, vmPhase } from './phase.ts'
+import { placeExistingVm, withDerivedStatus, withoutPlacement, withPlacement } from './place.ts'
+import { withPower } from './power.ts'
+import { heldAfterResize, reservationWithGuest } from './reservation.ts'
+import { refuseUnsupported } from './unsupported.ts'
+import { checkAttachable, completeDisks, diskStatuses } from './volumes.ts'
+
+/**
+ * Updates labels and spec. Stopping releases the VM's reservation. Starting places it again, on its
+ * last node if possible. A placed VM keeps its node and must fit there.
+ */
+export function decideUpdateVirtualMachine(
+  state: StateView,
+  command: CommandOf<'UpdateVirtualMachine'>,
+): Decision {
+  const { name, stamp } = command
+  const before = findVm(state, name)
+  refuseOutdated(before, command.expectedResourceVersion)
+  if (command.spec || command.runPolicy)
+    requireNoConflict(state, `vm/${name}`, 'update', 'cannot be changed')
+  const kubernetes = changedOrigin(before, command)
+  const labels: Record<string, string> = { ...before.meta.labels, ...command.setLabels }
+  for (const key of command.removeLabels) delete labels[key]
+  checkLabels(labels)
+  const spec = changedSpec(state, before, command)
+  if (before.status.node === '' && needsPlacement(spec)) {
+    for (const disk of spec.disks)
+      requireNoConflict(
+        state,
+        `volume/${volumeOf(disk)}`,
+        'start-vm',
+        `cannot be used to start VM "${name}"`,
+      )
+  }
+  const draft = createDraft(state, stamp)
+  const changed = !sameData(spec, before.spec)
+  const isElsewhere = !sameData(kubernetes, before.meta.kubernetes)
+  if (!changed && !isElsewhere && sameData(labels, before.meta.labels))
+    return draft.decision({ name })
+  const generation = before.meta.generation + (changed ? 1 : 0)
+  const { kubernetes: _, ...meta } = before.meta
+  const vm: VirtualMachine = {
+    ...before,
+    meta: { ...meta, labels, generation, ...(kubernetes && { kubernetes }) },
+    spec,
+    status: {
+      ...withPower(before, spec),
+      ...heldAfterResize(before, spec.compute),
+      disks: diskStatuses(spec),
+      interfaces: withGuestAddresses(
+        allocatePorts(draft, interfaceOwner(before), spec.interfaces, before.status.interfaces),
+        before.status.engine,
+      ),
+    },
+  }
+  checkRules(state, vm.meta, demandOfVm(vm))
+  const placement = placementFor(state, before, vm, command.dryRun === true)
+  if (placement?.node === '') throw notPlaceable(placement.report)
+  const reserved = reservationWithGuest(before, placement?.reserved)
+  const next = placement
+    ? withPlacement(state, vm, { ...placement, reserved }, stamp.now)
+    : needsPlacement(spec) || isOnNode(vm)
+      ? withDerivedStatus(state, vm, stamp.now)
+      : withoutPlacement(state, vm, stamp.now)
+  draft.put('virtualMachine', name, next)
+  if (command.spec) {
+    requireFloatingIpInterfaces(draft, before)
+    checkHotplug(state, before, next)
+    refuseUnsupported(state, next, before)
+    detachRemovedDisks(draft, before)
+  }
+  sayChange(draft, before, next)
+  return draft.decision({
+    name,
+    ...(placement && { report: recordVmPlacementWarnings(draft, next, placement) }),
+  })
+}
+
+function interfaceOwner({ meta, status }: VirtualMachine): Parameters<typeof allocatePorts>[1] {
+  const isKubeVirt = status.engine ? status.engine.name !== LIBVIRT : meta.kubernetes !== undefined
+  return { uid: meta.uid, tenant: meta.tenant ?? '', isKubeVirt }
+}
+
+/** Where the VM is managed from now on; rejected if it is managed elsewhere or being deleted. */
+function changedOrigin(
+  { meta }: VirtualMachine,
+  { kubernetes, runPolicy, spec, stamp }: CommandOf<'UpdateVirtualMachine'>,
+): KubernetesObject | undefined {
+  if (!spec && !runPolicy && !kubernetes) return meta.kubernetes
+  refuseKubernetesOwned('VM', meta, stamp, 'edit')
+  if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', meta.name)
+  if (!kubernetes) return meta.kubernetes
+  return kubernetes.name === '' ? undefined : kubernetes
+}
+
+function refuseOutdated({ meta }: VirtualMachine, expected: number): void {
+  if (expected === 0 || expected === meta.resourceVersion) return
+  throw new KeelsonError(
+    'ABORTED',
+    `VM "${meta.name}" has changed: its resource version is ${meta.resourceVersion}, expected ${expected}`,
+    { details: ['read it again and retry the change'] },
+  )
+}
+
+function changedSpec(
+  state: StateView,
+  before: VirtualMachine,
+  { name, runPolicy, spec }: CommandOf<'UpdateVirtualMachine'>,
+): VirtualMachineSpec {
+  if (!spec) return { ...before.spec, ...(runPolicy && { runPolicy }) }
+  for (const node of spec.rules.nodes)
+    if (!before.spec.rules.nodes.includes(node)) requireFound(state.nodes.get(node), 'node', node)
+  checkCloudInitContent(spec.cloudInit, before.spec.cloudInit)
+  // A storage class may have changed since a disk was created with it.
+  const disks = spec.disks.flatMap((disk) =>
+    needsNoVolume(before, disk) ? disk : completeDisks(state, { ...spec, disks: [disk] }).disks,
+  )
+  const completed = { ...spec, disks }
+  const known = new Set(before.spec.disks.map(volumeOf))
+  for (const disk of completed.disks) refuseMaking(before, disk)
+  checkAttachable(
+    state,
+    name,
+    completed.disks.filter((disk) => !disk.readOnly || !known.has(volumeOf(disk))),
+  )
+  return completed
+}
+
+/** Whether a disk names an existing volume, or one that was created with the VM. */
+function needsNoVolume({ spec }: VirtualMachine, disk: VirtualMachineDisk): boolean {
+  if (disk.source.type === 'Volume') return true
+  const wanted = disk.source.newVolume
+  return spec.disks.some(
+    ({ source }) =>
+      source.type === 'NewVolume' && sameData({ ...source.newVolume, keep: wanted.keep }, wanted),
+  )
+}
+
+/** New volumes are created only with the VM; a disk added later must name an existing volume. */
+function refuseMaking(vm: VirtualMachine, disk: VirtualMachineDisk): void {
+  if (needsNoVolume(vm, disk)) return
+  throw new KeelsonError(
+    'INVALID_ARGUMENT',
+    `spec.disks: disk "${disk.name}" requests a new volume that the VM was not created with`,
+    { details: ['create the volume first, then use it as an existing one'] },
+  )
+}
+
+/** The changed VM's placement; undefined if it keeps or releases its current one. */
+function placementFor(
+  state: StateView,
+  before: VirtualMachine,
+  vm: VirtualMachine,
+  explain: boolean,
+): VmPlacement | undefined {
+  const { lastNode = '', node } = before.status
+  if (!needsPlacement(vm.spec) || vm.meta.deletionRequestedAt !== undefined) return undefined
+  if (node !== '') {
+    if (sameData(vm.spec.compute, before.spec.compute)) return undefined
+    requireNoConflict(state, `vm/${before.meta.name}`, 'resize', 'cannot be resized')
+    return placeExistingVm(state, vm, { nodes: [node] }, explain)
+  }
+  const { nodes } = vm.spec.rules
+  if (state.nodes.has(lastNode) && (nodes.length === 0 || nodes.includes(lastNode))) {
+    const back = placeExistingVm(state, vm, { nodes: [lastNode] }, explain)
+    if (back.node !== '') return back
+  }
+  return placeExistingVm(state, vm, {}, explain)
+}
+
+function sayChange(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {
+  const subject = `vm/${after.meta.name}`
+  const { node } = after.status
+  if (before.status.node === '' && node !== '')
+    return draft.event('Normal', 'VirtualMachinePlaced', subject, `placed on ${node}`)
+  if (before.status.node !== '' && node === '')
+    return emitHaltedEvent(draft, subject, before.status.node)
+  if (after.status.phase === 'Stopping' && before.status.phase !== 'Stopping')
+    return draft.event(
+      'Normal',
+      'VirtualMachineStopping',
+      subject,
+      `its reservation on ${node} is kept`,
+    )
+  draft.event('Normal', 'VirtualMachineUpdated', subject, `generation ${after.meta.generation}`)
+}
+
+/** Reports that a VM's reservation was released. */
+export function emitHaltedEvent(draft: Draft, subject: string, node: string): void {
+  draft.event('Normal', 'VirtualMachineHalted', subject, `its reservation on ${node} is released`)
+}
+
+/**
+ * Gives VMs the phases and conditions that their nodes and rules give them now. One that was only
+ * waiting for its volumes goes; one at a time, as each concerns many nodes.
+ */
+export function decideRefreshVirtualMachines(
+  state: StateView,
+  command: CommandOf<'RefreshVirtualMachines'>,
+): Decision {
+  const draft = createDraft(state, command.stamp)
+  const going = command.machines.find((name) => isOver(state, state.virtualMachines.get(name)))
+  for (const name of command.machines) {
+    const vm = state.virtualMachines.get(name)
+    if (!vm) continue
+    if (name === going) {
+      finishVmDeletion(draft, vm)
+      continue
+    }
+    const next = withDerivedStatus(state, vm, command.stamp.now)
+    if (!sameData(next, vm)) draft.put('virtualMachine', name, next)
+  }
+  return draft.decision({ name: '' })
+}
+
+function isOver(state: StateView, vm: VirtualMachine | undefined): boolean {
+  return vm !== undefined && canFinishVmDeletion(state, vm)
+}
+
+/** Whether a VM is not as its nodes would have it; quick, unlike judging its rules. */
+export function hasStalePhase(state: StateView, name: string): boolean {
+  const vm = state.virtualMachines.get(name)
+  if (!vm) return false
+  return vm.status.phase !== vmPhase(state, vm) || canFinishVmDeletion(state, vm)
+}

@@ -1,2 +1,0 @@
-/** Sends requests to the Kubernetes layer, for data that only Kubernetes has. */
-export * from './layers.ts'

@@ -1,0 +1,148 @@
+/** Derives the DRBD configuration of one replica from the cluster state. */
+import { createHmac } from 'node:crypto'
+import {
+  contentUidOf,
+  type DesiredPeer,
+  type DesiredReplication,
+  hasSnapshotCopy,
+  isClearingForRollback,
+  isDiskful,
+  type Replica,
+  type StoragePoolKind,
+  sourceOf,
+  type Volume,
+  type VolumeVerification,
+} from '@keelson/shared/model'
+import { pairSecret } from '@keelson/shared/pki'
+import {
+  connectedReplicas,
+  firstReplica,
+  needsQuorum,
+  parkedNode,
+  poolId,
+  type StateView,
+} from '../../state/index.ts'
+
+/** Kinds whose new volumes read as zeros everywhere. */
+const ZEROED: ReadonlySet<StoragePoolKind> = new Set<StoragePoolKind>([
+  'LVM_THIN',
+  'ZFS',
+  'ZFS_THIN',
+  'FILE',
+  'FILE_THIN',
+])
+
+/**
+ * Undefined if the replica is unreplicated or being removed, or if the agent has no replication
+ * driver.
+ */
+export function desiredReplication(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+): DesiredReplication | undefined {
+  const own = state.nodes.get(replica.node)?.status.replication
+  if (!own || replica.drbdNodeId === undefined || replica.phase === 'Deleting') return undefined
+  if (isClearingForRollback(volume)) return undefined
+  const { attachments = [], discardingNode, verification } = volume.status
+  const secret = secretOf(state, volume)
+  const policy = state.classes.get(volume.spec.storageClass)?.spec.replication ?? {}
+  const parked = parkedNode(state, volume) === replica.node
+  const connected = connectedReplicas(state, volume)
+  const peers = parked ? [] : connected.flatMap((peer) => desiredPeer(state, replica, peer))
+  const firstSync = firstSyncOf(state, volume, replica)
+  const shared = attachments.find(({ expiresAt }) => expiresAt !== undefined)?.expiresAt
+  const forced = attachments.find((one) => one.node === replica.node && one.overridesQuorum)
+  return {
+    address: own.address,
+    peers,
+    secret: isHalfUpgraded(state, own.quorum, peers)
+      ? pairSecret(contentUidOf(volume), secret, [
+          { ...replica, nodeId: replica.drbdNodeId },
+          ...peers,
+        ])
+      : secret,
+    protocol: policy.protocol ?? 'C',
+    quorum: needsQuorum(state, volume),
+    onNoQuorum: policy.onNoQuorum ?? 'SuspendIO',
+    options: policy.options ?? {},
+    ...(firstSync && { firstSync }),
+    primary: !parked && attachments.some(({ node }) => node === replica.node),
+    ...(shared !== undefined && { twoPrimariesUntil: shared }),
+    syncPaused: isCopyHeld(volume, replica),
+    parked,
+    verifyToken: isDiskful(replica) && verification ? tokenOf(verification) : '',
+    discardChanges: discardingNode === replica.node,
+    useOldData: discardingNode !== undefined && discardingNode !== replica.node,
+    ...(forced && { quorumOverride: String(forced.attachedAt) }),
+  }
+}
+
+/** An administrator has paused all of the volume's resyncs, or the one to this node is queued. */
+function isCopyHeld({ status }: Volume, { node }: Replica): boolean {
+  return status.resyncPaused === true || (status.resyncWaitingNodes?.includes(node) ?? false)
+}
+
+/** The token of the verification that nodes should run; empty once all have finished. */
+function tokenOf({ finishedAt, operation }: VolumeVerification): string {
+  return finishedAt === undefined ? operation : ''
+}
+
+function desiredPeer(state: StateView, own: Replica, peer: Replica): DesiredPeer[] {
+  const { drbdMinor: minor, drbdNodeId: nodeId, drbdPort: port, node, role } = peer
+  const address = state.nodes.get(node)?.status.replication?.address
+  if (node === own.node || address === undefined) return []
+  if (nodeId === undefined || minor === undefined || port === undefined) return []
+  return [{ node, nodeId, address, port, minor, role }]
+}
+
+/** Whether a node runs DRBD 9 while its only peer still runs 8.4, which derives its own secret. */
+function isHalfUpgraded(
+  state: StateView,
+  hasQuorum: boolean,
+  peers: readonly DesiredPeer[],
+): boolean {
+  const [peer] = peers
+  if (!hasQuorum || peers.length !== 1 || !peer) return false
+  return state.nodes.get(peer.node)?.status.replication?.quorum === false
+}
+
+/** The shared secret that authenticates a volume's nodes; other nodes cannot derive it. */
+function secretOf(state: StateView, volume: Volume): string {
+  const { privateKeyPem = '', rotated } = state.authority.get('ca') ?? {}
+  const key = rotated ? Buffer.from(rotated.replicationKey, 'hex') : privateKeyPem
+  return createHmac('sha256', key)
+    .update(`drbd/${contentUidOf(volume)}`)
+    .digest('hex')
+    .slice(0, 32)
+}
+
+/**
+ * One node starts a new volume's initial sync. The sync is skipped if all replicas start identical.
+ * Only the coordinator knows that, so any doubt means a full sync.
+ */
+function firstSyncOf(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+): DesiredReplication['firstSync'] {
+  if (volume.status.initialized || firstReplica(volume) !== replica) return undefined
+  return beginsEqual(state, volume) ? 'Skip' : 'Full'
+}
+
+function beginsEqual(state: StateView, volume: Volume): boolean {
+  const { spec, status } = volume
+  const copies = status.replicas.filter(isDiskful)
+  if (copies.length === 1) return true
+  if (status.move) return false
+  const zeroed = copies.every(({ node, pool }) => {
+    const found = state.pools.get(poolId(node, pool))
+    return found !== undefined && ZEROED.has(found.spec.kind) && !found.status.unzeroed
+  })
+  const from = sourceOf(volume)
+  if (from === '') return zeroed
+  const source = state.snapshots.get(from)
+  if (!source?.status.moment?.replicasEqual) return false
+  if (!copies.every((copy) => hasSnapshotCopy(source, copy))) return false
+  return zeroed || spec.sizeBytes === source.status.sizeBytes
+}

@@ -1,0 +1,286 @@
+/**
+ * The coordinator's side of agent sessions: admits nodes, receives reports and sends desired
+ * states. Heartbeats, metrics and addresses stay in memory; only facts and transitions are
+ * committed.
+ */
+
+import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import type { AgentMessage, CoordinatorMessage, Hello, ObservedState } from '@keelson/shared/model'
+import type { Clock } from '@keelson/shared/runtime'
+import type { NodePresence } from '../../kinds/index.ts'
+import type { StateView } from '../../state/index.ts'
+import { createRecentMetrics, type RecentMetrics } from '../../telemetry/metrics-history/index.ts'
+import { createAgentRequests } from './agent-requests.ts'
+import { type Console, type ConsoleKind, createConsoles } from './consoles.ts'
+import { createDesiredStateSender } from './desired-state-sender.ts'
+import type { SyncFault } from './faults.ts'
+import { createPoolKeyRequests, type PoolKeyRequest } from './pool-keys.ts'
+import { mergeMetricsWithRates } from './rates.ts'
+import { awaitsReport, recoverNode } from './recovery.ts'
+import { recordInventory, recordObserved } from './reports.ts'
+import { createScreenshotRequests } from './screenshots.ts'
+import { type AgentLink, endSession, type Session, send } from './session.ts'
+import { createSessionAdmission, type SessionAdmissionOptions } from './session-admission.ts'
+
+/** One session as its transport drives it. */
+export interface AgentSession {
+  /** Takes one message; resolves when it is durable, so that a fast agent is held back. */
+  receive(message: AgentMessage): Promise<void>
+  /** The transport is gone. */
+  ended(): void
+}
+
+/** What dispatch needs. */
+export interface DispatcherOptions extends SessionAdmissionOptions {
+  readonly onError: (node: string, message: string) => void
+}
+
+/** Sessions of all nodes. */
+export interface Dispatcher {
+  accept(link: AgentLink): AgentSession
+  presence(node: string): NodePresence | undefined
+  readonly readings: RecentMetrics
+  /** What cannot be exchanged with the connected nodes. */
+  faults(): readonly SyncFault[]
+  /**
+   * The current holders of volumes on a node, one sentence each; undefined if the node does not
+   * report them.
+   */
+  holdersOf(node: string, volumeUids: readonly string[]): Promise<readonly string[] | undefined>
+  /** Opens a VM's console on its node; undefined if the node offers no consoles. */
+  openConsole(node: string, vmUid: string, kind?: ConsoleKind): Console | undefined
+  /** Whether the node is connected and relays VNC displays. */
+  hasDisplays(node: string): boolean
+  /** A screenshot of a VM on a node; throws like `Screens.capture`. */
+  captureScreen(node: string, vmUid: string): Promise<Uint8Array>
+  /** Gets or uses a pool's recovery key; raises as `PoolKeyRequests.ask`. */
+  usePoolKey(node: string, request: PoolKeyRequest): Promise<string>
+  /** Closes the session of a node that was marked offline, so it reconnects with a full report. */
+  expel(node: string): void
+  /** Ends every session; agents dial again. */
+  stop(error: KeelsonError): void
+}
+
+/** A cached desired state is dropped after this long unchanged, and the next is sent in full. */
+const REMEMBERED_MS = 60_000
+/** A person waits for what depends on the answer. */
+const HOLDERS_MS = 3_000
+const SECOND_HELLO = 'protocol error: the agent sent a second Hello in one session'
+/** Messages that cost less than waiting for a turn does. */
+const AT_ONCE: ReadonlySet<AgentMessage['type']> = new Set(['heartbeat', 'console'])
+
+/** Starts dispatch on a pipeline. */
+export function createDispatcher(options: DispatcherOptions): Dispatcher {
+  const { admission, clock, heartbeatIntervalMs, pipeline } = options
+  const sessions = new Map<string, Session>()
+  const readings = createRecentMetrics()
+  const holders = createAgentRequests<readonly string[]>(clock, HOLDERS_MS)
+  const screens = createScreenshotRequests(clock)
+  const poolKeys = createPoolKeyRequests(clock)
+  const consoles = createConsoles()
+  const documents = createDesiredStateSender(pipeline, clock, sessions)
+  const door = createSessionAdmission(options, sessions)
+
+  const unsubscribe = pipeline.feed.subscribe(({ changes }) => {
+    for (const { id, kind, value } of changes) {
+      if (kind !== 'node' || value) continue
+      readings.forget(id)
+      door.forget(id)
+    }
+  })
+
+  async function begin(link: AgentLink, hello: Hello, isOver: () => boolean): Promise<Session> {
+    if (link.turn) await link.turn()
+    const session = await door.letIn(link, hello, isOver)
+    send(session, welcomeTo(pipeline.state, link.node, heartbeatIntervalMs))
+    // Always sent on a new session: what the agent has may be of this generation and still differ,
+    // when the number was given once before the state was restored from a backup.
+    documents.sendNow(session)
+    return session
+  }
+
+  async function handle(session: Session, message: AgentMessage): Promise<void> {
+    // What was still on its way when the session ended may be older than what the next one says.
+    if (session.over) throw session.over
+    session.lastSeenAt = clock.now()
+    switch (message.type) {
+      case 'hello':
+        throw new KeelsonError('INVALID_ARGUMENT', SECOND_HELLO)
+      case 'heartbeat':
+        noteHeartbeat(session, message, readings)
+        return documents.catchUp(session)
+      case 'inventory':
+        return recordInventory(pipeline, admission, session, message)
+      case 'holders':
+        return holders.answered(message.id, message.holders)
+      case 'screen':
+        return screens.answered(message)
+      case 'poolKey':
+        return poolKeys.answered(session, message)
+      case 'console':
+        return consoles.said(session.link, message)
+      case 'observed':
+        session.appliedGeneration = message.observed.appliedGeneration
+        // What was carried out was stored.
+        session.ledgerGeneration = Math.max(session.ledgerGeneration, session.appliedGeneration)
+        documents.catchUp(session)
+        return recordReport(options, session, message.observed)
+    }
+  }
+
+  function ended(session: Session): void {
+    if (session.link.isCutOff?.()) session.cutOffAt = clock.now()
+    consoles.lost(session.link)
+  }
+
+  return {
+    accept: (link) => acceptSession((...said) => begin(link, ...said), handle, ended),
+    readings,
+    faults: () => [...sessions.values()].flatMap(faultsOf),
+    async holdersOf(node, volumeUids) {
+      const session = sessions.get(node)
+      if (!session?.tellsHolders || session.over) return undefined
+      return holders.ask((id) => send(session, { type: 'holders', id, volumeUids }))
+    },
+    openConsole(node, vmUid, kind) {
+      const session = sessions.get(node)
+      if (!session || !canOpen(session, kind)) return undefined
+      return consoles.open(session.link, vmUid, (message) => send(session, message), kind)
+    },
+    hasDisplays: (node) => canOpen(sessions.get(node), 'display'),
+    captureScreen: (node, vmUid) => screens.capture(sessions.get(node), vmUid),
+    usePoolKey: (node, request) => poolKeys.ask(sessions.get(node), request),
+    presence: (node) => presenceOf(sessions.get(node), door.arrivedAt(node), clock),
+    expel: (node) => expel(sessions.get(node)),
+    stop(error) {
+      door.close(error)
+      unsubscribe()
+      documents.stop()
+      endAll(sessions, error, options.onError)
+    },
+  }
+}
+
+function expel(session: Session | undefined): void {
+  if (session)
+    endSession(session, new KeelsonError('UNAVAILABLE', "the agent's heartbeat timed out"))
+}
+
+function canOpen(session: Session | undefined, kind: ConsoleKind | undefined): boolean {
+  if (!session || session.over) return false
+  return kind === 'display' ? session.opensDisplays : session.opensConsoles
+}
+
+async function recordReport(
+  options: DispatcherOptions,
+  session: Session,
+  observed: ObservedState,
+): Promise<void> {
+  const { admission, pipeline } = options
+  if (observed.full && awaitsReport(pipeline.state, session.link.node))
+    await recoverNode(options, session, observed)
+  await recordObserved(pipeline, admission, session, observed)
+}
+
+function noteHeartbeat(
+  session: Session,
+  heartbeat: Extract<AgentMessage, { type: 'heartbeat' }>,
+  log: RecentMetrics,
+): void {
+  if (heartbeat.readings) {
+    session.readings = mergeMetricsWithRates(session.readings, heartbeat.readings)
+    log.add(session.link.node, session.lastSeenAt, heartbeat.readings)
+  }
+  if (session.lastSeenAt - session.sentAt >= REMEMBERED_MS) session.sent = undefined
+  session.ledgerGeneration = heartbeat.ledgerGeneration
+}
+
+function faultsOf({ faults, over }: Session): readonly SyncFault[] {
+  return over ? [] : [...faults.sending, ...faults.reports.values()]
+}
+
+function presenceOf(
+  session: Session | undefined,
+  arrivedAt: number | undefined,
+  clock: Clock,
+): NodePresence | undefined {
+  // Who is not listened to is not silent.
+  const isUnheard = session?.isHeldBack || (session?.link.isBehind?.() && !session.over)
+  const lastSeenAt = isUnheard ? clock.now() : (session?.lastSeenAt ?? arrivedAt)
+  if (lastSeenAt === undefined) return undefined
+  const connected = session !== undefined && !session.over
+  const appliedGeneration = session?.appliedGeneration ?? 0
+  const { cutOffAt, readings } = session ?? {}
+  return { connected, lastSeenAt, appliedGeneration, readings, cutOffAt }
+}
+
+function endAll(
+  sessions: ReadonlyMap<string, Session>,
+  error: KeelsonError,
+  onError: DispatcherOptions['onError'],
+): void {
+  for (const [node, session] of sessions) {
+    try {
+      endSession(session, error)
+    } catch (failure) {
+      onError(node, errorChain(failure))
+    }
+  }
+}
+
+function welcomeTo(
+  state: StateView,
+  node: string,
+  heartbeatIntervalMs: number,
+): CoordinatorMessage {
+  const inventoryHashes: Record<string, string> = {}
+  for (const id of state.inventory.idsWithPrefix(`${node}/`)) {
+    const { meta } = state.inventory.get(id)!
+    inventoryHashes[meta.name] = meta.sha256
+  }
+  const clusterId = state.cluster.get('info')?.clusterId ?? ''
+  const recovery = awaitsReport(state, node) && { wantsStored: true }
+  return {
+    type: 'welcome',
+    welcome: { clusterId, heartbeatIntervalMs, inventoryHashes, ...recovery },
+  }
+}
+
+/** A session that begins with hello. */
+function acceptSession(
+  begin: (hello: Hello, isOver: () => boolean) => Promise<Session>,
+  handle: (session: Session, message: AgentMessage) => Promise<void>,
+  forget: (session: Session) => void,
+): AgentSession {
+  let session: Session | undefined
+  let over = false
+  async function inTurn(session: Session, message: AgentMessage): Promise<void> {
+    session.isHeldBack = true
+    try {
+      if (session.link.turn) await session.link.turn()
+      await handle(session, message)
+    } finally {
+      session.isHeldBack = false
+    }
+  }
+  return {
+    async receive(message) {
+      if (session && AT_ONCE.has(message.type)) return handle(session, message)
+      if (session) return inTurn(session, message)
+      if (message.type !== 'hello')
+        throw new KeelsonError(
+          'INVALID_ARGUMENT',
+          'protocol error: an agent session must start with Hello',
+        )
+      session = await begin(message.hello, () => over)
+    },
+    ended() {
+      over = true
+      if (!session) return
+      session.over ??= new KeelsonError('CANCELLED', 'the agent session has ended')
+      session.sent = undefined
+      session.timer?.cancel()
+      forget(session)
+    },
+  }
+}

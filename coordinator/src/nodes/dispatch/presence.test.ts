@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest'
+import { helloOf } from '../../testing/index.ts'
+import { FLUSH_MS, start } from './fixture.ts'
+
+it('no host is silent while the port is behind, but one whose session is over', async () => {
+  using cluster = await start()
+  const { clock, dispatcher } = cluster
+  let isBehind = false
+  const link = { address: '', offer: () => true, close() {}, isBehind: () => isBehind }
+  const nodes = ['n0', 'n1']
+  for (const node of nodes) {
+    const session = dispatcher.accept({ ...link, node })
+    const hello = session.receive({ type: 'hello', hello: helloOf(node) })
+    await clock.advance(FLUSH_MS)
+    await hello
+    if (node === 'n1') session.ended()
+  }
+  await clock.advance(10_000)
+  const isSilent = (node: string) => clock.now() - dispatcher.presence(node)!.lastSeenAt >= 10_000
+  expect(nodes.map(isSilent)).toEqual([true, true])
+  isBehind = true
+  expect(nodes.map(isSilent)).toEqual([false, true])
+})

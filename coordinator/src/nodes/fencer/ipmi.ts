@@ -1,0 +1,65 @@
+/** IPMI 2.0 over LAN, through fence_ipmilan and ipmitool. */
+import { fileURLToPath } from 'node:url'
+import { KeelsonError } from '@keelson/shared/errors'
+import type { CommandRunner } from '@keelson/shared/exec'
+import type { Bmc } from './config.ts'
+import { type BmcDriver, lastLine, TOOL_TIMEOUT_MS } from './driver.ts'
+
+/** Takes the password from the environment; fence_ipmilan would pass it as an argument. */
+const IPMITOOL = fileURLToPath(new URL('../../../../deploy/bin/ipmitool-env', import.meta.url))
+/** The lowest level that may switch the power, so that a read-only account fails at login. */
+const PRIVILEGE = 'operator'
+const GET_SYSTEM_GUID = ['raw', '0x06', '0x37']
+
+/** The driver for an ipmi:// address. */
+export function ipmiDriver(bmc: Bmc, runner: CommandRunner): BmcDriver {
+  const { url, username } = bmc
+  const host = url.hostname.replace(/^\[|\]$/g, '')
+  const port = url.port || '623'
+  const cipher = String(bmc.cipher)
+  const env = { IPMI_PASSWORD: bmc.password }
+
+  async function ipmitool(command: readonly string[], signal: AbortSignal): Promise<string> {
+    const target = ['-I', 'lanplus', '-H', host, '-p', port, '-C', cipher]
+    const { exitCode, stderr, stdout } = await runner.run({
+      file: 'ipmitool',
+      // Only -v distinguishes a rejected login from an unresponsive BMC.
+      args: [...target, '-U', username, '-L', PRIVILEGE, '-E', '-v', ...command],
+      env,
+      signal,
+      timeoutMs: TOOL_TIMEOUT_MS,
+      acceptExitCodes: [0, 1],
+    })
+    if (exitCode === 0 || stdout.includes('Product Serial')) return stdout
+    throw new KeelsonError('UNAVAILABLE', explain(stderr))
+  }
+
+  return {
+    agent: 'fence_ipmilan',
+    agentOptions: {
+      ip: host,
+      ipport: port,
+      username,
+      lanplus: '1',
+      cipher,
+      privlvl: PRIVILEGE,
+      ipmitool_path: IPMITOOL,
+    },
+    env,
+    async identify(signal) {
+      if (bmc.identifyBy === 'uuid')
+        return (await ipmitool(GET_SYSTEM_GUID, signal)).replace(/\s/g, '')
+      const fru = await ipmitool(['fru', 'print', '0'], signal)
+      return /^ *Product Serial *:(.*)$/m.exec(fru)?.[1]?.trim() ?? ''
+    },
+  }
+}
+
+function explain(stderr: string): string {
+  if (/Set Session Privilege|unauthorized role/.test(stderr))
+    return 'the BMC account lacks the Operator privilege'
+  if (/RAKP/.test(stderr)) return 'the BMC rejected the user name or password'
+  if (/open session response/.test(stderr)) return 'the BMC rejected the session; check "cipher"'
+  if (/Get Auth Capabilities/.test(stderr)) return 'the BMC does not answer'
+  return `ipmitool failed: ${lastLine(stderr)}`
+}

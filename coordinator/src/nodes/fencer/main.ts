@@ -1,0 +1,41 @@
+/** keelson-fencer: a separate process, so that the coordinator never holds BMC credentials. */
+import { join } from 'node:path'
+import { errorChain, KeelsonError } from '@keelson/shared/errors'
+import { createLocalRunner } from '@keelson/shared/exec'
+import { adoptTransportLog, createChannel, openAddressBook } from '@keelson/shared/grpc'
+import { createLogger } from '@keelson/shared/logging'
+import manifest from '../../../package.json' with { type: 'json' }
+import { readConfig, readTextFile } from './config.ts'
+import { FENCER_HELP, type FencerOptions, parseFencerOptions } from './options.ts'
+import { runFencer } from './session.ts'
+
+try {
+  const options = parseFencerOptions(process.argv.slice(2), process.env)
+  if (options === 'help') process.stdout.write(FENCER_HELP)
+  else if (options === 'version') process.stdout.write(`${manifest.version}\n`)
+  else await run(options)
+} catch (error) {
+  const known = KeelsonError.from(error)
+  process.stderr.write(`error: ${errorChain(known)}\n`)
+  for (const line of known.details) process.stderr.write(`  ${line}\n`)
+  process.exit(known.code === 'INVALID_ARGUMENT' ? 2 : 1)
+}
+
+async function run(options: FencerOptions): Promise<void> {
+  const { dataDirectory, logPretty, name, servers } = options
+  const bmcs = await readConfig(options.configFile)
+  const authorityPem = await readTextFile(options.caFile)
+  const token = (await readTextFile(options.tokenFile)).trim()
+  const log = createLogger({ process: 'fencer', ...(logPretty && { pretty: true }) })
+  adoptTransportLog(log)
+  const path = dataDirectory ? join(dataDirectory, 'coordinators') : undefined
+  const addressBook = openAddressBook(servers, path, (err) =>
+    log.warn({ err }, "cannot save the coordinators' addresses"),
+  )
+  const channel = createChannel({ addressBook, servers, authorityPem, token })
+  const stop = new AbortController()
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort())
+  log.info({ fencer: name, bmcs: bmcs.length, version: manifest.version }, 'started')
+  await runFencer({ name, bmcs, channel, runner: createLocalRunner(), log }, stop.signal)
+  channel.close()
+}

@@ -1,0 +1,65 @@
+/** Compiles the placement rules for a volume's tiebreaker. */
+import type { ReplicaRule, VolumeDemand } from '@keelson/shared/model'
+import { replicationProblem } from '../../state/index.ts'
+import type { DomainRule } from '../fleet/index.ts'
+import type { FleetView, Mask, Rule } from '../view/index.ts'
+import { domainRule, withClass } from './compile-volume.ts'
+import { nodeRules, selectionRules, taintPreferences } from './node-rules.ts'
+
+/** A tiebreaker against a view; rows are nodes. */
+export interface TiebreakerRequest {
+  /**
+   * Eligible tiebreaker nodes: allowed by the volume's own rules, schedulable and able to
+   * replicate.
+   */
+  readonly mask: Mask
+  /** Nodes to avoid if possible. */
+  readonly dislikes: (node: number) => boolean
+  /** How the volume stands to failure domains. */
+  readonly spread: readonly (DomainRule & { readonly label: string })[]
+  /** Domains whose loss must be survived, by node row; -1 if unknown. */
+  readonly guarded: readonly Int32Array[]
+}
+
+/** A tiebreaker's node must support quorum. */
+function votingRule({ nodes }: FleetView): Rule {
+  return {
+    name: 'replication',
+    check: (node) => replicationProblem(nodes[node], { hosts: 1, quorum: true }) ?? null,
+  }
+}
+
+/**
+ * What a volume asks of its tiebreaker; undefined if none is wanted: its replicas are odd in
+ * number, or it wants to go without. Affinities say nothing of it, for it has no data. Raises
+ * NOT_FOUND for a class that does not exist.
+ */
+export function compileTiebreaker(
+  view: FleetView,
+  demand: VolumeDemand,
+): TiebreakerRequest | undefined {
+  const wanted = withClass(view, demand)
+  const { replicaRules, replicas, rules, tieBreakerMode } = wanted
+  if (tieBreakerMode === 'Never' || replicas < 2 || replicas % 2 === 1) return undefined
+  const { nodeSelector, nodes, excludedNodes, tolerations } = rules
+  const key = JSON.stringify(['tie-breaker', nodeSelector, nodes, excludedNodes, tolerations])
+  const mask = view.nodeMasks.get(key, [
+    ...selectionRules(view, rules),
+    ...nodeRules(view, tolerations),
+    votingRule(view),
+  ])
+  const preferences = taintPreferences(view, tolerations)
+  const { guarantees, missingLabelAction } = view.policy(demand)
+  const shared = missingLabelAction === 'Warn'
+  return {
+    mask,
+    dislikes: (node) => preferences.some(({ keeps }) => keeps(node) < 1),
+    spread: replicaRules.map((rule: ReplicaRule) => ({
+      ...domainRule(view, rule, shared),
+      label: rule.failureDomain,
+    })),
+    guarded: guarantees.flatMap(({ failureDomain, mode }) =>
+      mode === 'Enforce' ? view.domains(failureDomain, false) : [],
+    ),
+  }
+}

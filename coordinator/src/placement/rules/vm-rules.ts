@@ -1,0 +1,162 @@
+/** Node filters for VMs, other than affinity and countable resources. */
+import type { ComputeDemand, ConfidentialMode, VirtualMachineDemand } from '@keelson/shared/model'
+import { addressBitsFor } from '@keelson/shared/node-items'
+import { replicationProfileOf } from '../../state/index.ts'
+import type { FleetView, Rule } from '../view/index.ts'
+import type { PlacedAffinitySubject } from './affinity.ts'
+import { assignmentsOn, iommuObstacle } from './assignments.ts'
+import { cpuOf, missingFeatures, modelObstacle, type NodeCpuInfo } from './cpu-models.ts'
+import { whyNoHypervisor } from './hypervisor.ts'
+import { linkRule, networkRule } from './networks.ts'
+import { nodeRules, selectionRules } from './node-rules.ts'
+import { fitNuma } from './numa.ts'
+
+/** Rules that depend on the record and inventory of the node alone. */
+export function staticVmRules(
+  view: FleetView,
+  demand: VirtualMachineDemand,
+  isLibvirt: boolean,
+): Rule[] {
+  const { compute, networkReservations = [], networks, rules } = demand
+  return [
+    ...selectionRules(view, rules),
+    ...nodeRules(view, rules.tolerations),
+    {
+      name: 'capacity-known',
+      check: (node) =>
+        view.capacityKnown(node) ? null : 'node has not reported its CPU and memory capacity',
+    },
+    { name: 'hypervisor', check: (node) => whyNoHypervisor(view, node, isLibvirt) },
+    ...processorRules(view, compute, isLibvirt),
+    ...extraRules(view, compute),
+    ...networks.map((network) => networkRule(view, network)),
+    ...networkReservations.flatMap((part) => (part.bitsPerSecond > 0 ? linkRule(view, part) : [])),
+  ]
+}
+
+function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): Rule[] {
+  const { architecture: wanted, cpuFeatures, cpuModel } = compute
+  const known = (node: number): NodeCpuInfo => cpuOf(view, node, isLibvirt)
+  const found: Rule[] = [
+    {
+      name: 'architecture',
+      check(node) {
+        // A node that has not reported yet is assumed to have the most common architecture.
+        const { architecture = 'amd64' } = view.facts(node)
+        const needed = wanted || 'amd64'
+        return architecture === needed ? null : `node is ${architecture}, needs ${needed}`
+      },
+    },
+  ]
+  if (!['', 'host-model', 'host-passthrough'].includes(cpuModel))
+    found.push({ name: 'cpu-model', check: (node) => modelObstacle(cpuModel, known(node)) })
+  const neededBits = addressBitsFor(compute.memoryBytes)
+  if (neededBits !== undefined && isLibvirt)
+    found.push({
+      name: 'address-width',
+      check(node) {
+        const { physicalAddressBits: bits = neededBits } = view.facts(node)
+        if (bits >= neededBits) return null
+        return `CPU has ${bits} physical address bits, and the VM's memory needs ${neededBits}`
+      },
+    })
+  if (cpuFeatures.length > 0)
+    found.push({
+      name: 'cpu-features',
+      check(node) {
+        const missing = missingFeatures(cpuFeatures, known(node))
+        if (!missing) return 'CPU features of the node are not known'
+        return missing.length > 0 ? `CPU lacks ${missing.join(', ')}` : null
+      },
+    })
+  return found
+}
+
+const CONFIDENTIAL_FLAGS: Readonly<Record<ConfidentialMode, string>> = {
+  SEV: 'sev',
+  SEV_ES: 'sev_es',
+  SEV_SNP: 'sev_snp',
+  TDX: 'tdx_host_platform',
+}
+
+function extraRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): Rule[] {
+  const found: Rule[] = []
+  if (tpm)
+    found.push({
+      name: 'tpm',
+      check: (node) => (view.facts(node).tpm ? null : 'node does not report a TPM'),
+    })
+  if (confidentialMode !== undefined) {
+    const flag = CONFIDENTIAL_FLAGS[confidentialMode]
+    found.push({
+      name: 'confidential',
+      check: (node) =>
+        view.facts(node).cpuFlags?.has(flag)
+          ? null
+          : `node does not report ${confidentialMode} support (CPU feature ${flag})`,
+    })
+  }
+  return found
+}
+
+/** Rules that depend on what stands on the node. */
+export function dynamicVmRules(
+  view: FleetView,
+  name: string,
+  demand: VirtualMachineDemand,
+  overcommitPercent: number,
+  others: readonly PlacedAffinitySubject[],
+): Rule[] {
+  const { compute } = demand
+  const found = demand.volumes.flatMap((volume) => reachRule(view, volume) ?? [])
+  if (compute.devices.some(({ pciId }) => pciId !== ''))
+    found.push({
+      name: 'iommu-group',
+      check: (node) => iommuObstacle(view, node, compute, assignmentsOn(view, node, name, others)),
+    })
+  if (compute.numaPolicy !== 'Any')
+    found.push({
+      name: 'numa',
+      check(node) {
+        const fit = fitNuma(view, node, compute, overcommitPercent, name, others)
+        return 'reason' in fit ? fit.reason : null
+      },
+    })
+  return found
+}
+
+/**
+ * A volume without DRBD is only where its data is, and so is one whose DRBD knows no replicas
+ * without data; others are wherever DRBD is.
+ */
+function reachRule({ fleet, nodes, state }: FleetView, name: string): Rule | undefined {
+  const { move, replicas } = state.volumes.get(name)?.status ?? {}
+  if (!replicas) return undefined
+  if (move?.offline && move.transfer) {
+    const why = `volume "${name}" is offline while it moves; wait for ${move.operation}, or cancel it`
+    return { name: 'volume-reach', check: () => why }
+  }
+  const replicated = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
+  const near = replicas.some(
+    ({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum === false,
+  )
+  const kept = replicas.filter(({ phase }) => replicated || phase !== 'Deleting')
+  const with_ = new Set(kept.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])))
+  return {
+    name: 'volume-reach',
+    check(node) {
+      if (with_.has(fleet.nodes[node]!.name)) return null
+      if (!replicated) return `volume "${name}" is only on ${[...with_].join(', ')}`
+      const profile = replicationProfileOf(nodes[node])
+      if (!profile) return `node cannot reach volume "${name}" (no DRBD)`
+      if (profile.quorum && !near) return null
+      const { moduleVersion } = near
+        ? replicationProfileOf(state.nodes.get(replicas[0]!.node))!
+        : profile
+      return (
+        `volume "${name}" is only on ${[...with_].join(', ')}, and DRBD ${moduleVersion} does ` +
+        'not support diskless clients'
+      )
+    },
+  }
+}

@@ -1,0 +1,184 @@
+/** Restores or migrates the cluster store while no coordinator runs. */
+
+import { mkdtempDisposable, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { systemClock, systemRng } from '@keelson/shared/runtime'
+import { markRestored } from '../kinds/cluster/recovery/index.ts'
+import { markInterrupted } from '../kinds/index.ts'
+import { RECORD_SCHEMAS, recordKey } from '../state/index.ts'
+import { downloadClusterBackup } from '../store/cluster-backups/index.ts'
+import {
+  checkOneCluster,
+  checkRestored,
+  createEtcdClient,
+  createSharedStore,
+  type EtcdOptions,
+  findLeader,
+  openLmdbStore,
+  type RestoreOptions,
+  restoreBackup,
+  retireStore,
+  type Store,
+  verifyBackup,
+  writeBackup,
+} from '../store/index.ts'
+import { type DataDirectory, type OfflineStoreCommand, openDataDirectory } from './config/index.ts'
+
+/** Holds the schema version of the other records, and is in every cluster backup. */
+const CLUSTER_INFO = recordKey('cluster', 'info')
+
+/** What has been done, in sentences for a person. */
+type Tell = (sentence: string) => void
+
+type RestoreOrder = Extract<OfflineStoreCommand, { command: 'restore' }>
+
+/**
+ * Puts a backup in the place of the store, which is kept. Nothing changes unless the backup is
+ * whole and this version can read it: raises FAILED_PRECONDITION, reason `newer-records`, if not.
+ */
+export async function restoreClusterStore(order: RestoreOrder, tell: Tell): Promise<void> {
+  if (!order.from) return restoreFile(order, tell)
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-restore-'))
+  const file = join(directory.path, 'backup')
+  const { cluster, createdAt } = await downloadClusterBackup(order.from, order.file, file)
+  tell(`downloaded the backup of cluster ${cluster} from ${new Date(createdAt).toISOString()}`)
+  await restoreFile({ ...order, file }, tell)
+}
+
+async function restoreFile({ dataDirectory, etcd, file }: RestoreOrder, tell: Tell): Promise<void> {
+  await verifyBackup(file, ({ key, value }) => {
+    if (key === CLUSTER_INFO) RECORD_SCHEMAS.decode('cluster', 'info', value)
+  })
+  const data = await openDataDirectory(dataDirectory)
+  try {
+    if (etcd) await withEtcd(etcd, (store) => intoEtcd(file, store, data, tell, asRestored))
+    else await intoDirectory(file, data, tell, asRestored)
+  } finally {
+    await data.close()
+  }
+}
+
+/** The text of a record with the marks that begin a recovery, in the schema version that it has. */
+export function asRestored(key: string, text: string): string {
+  const [kind = ''] = key.split('/')
+  const isRecovered = kind === 'node' || kind === 'virtualMachine'
+  if (!isRecovered && !kind.startsWith('dataBackup')) return text
+  const stored = JSON.parse(text)
+  const r = isRecovered ? markRestored(kind, stored.r) : markInterrupted(kind, stored.r)
+  return JSON.stringify({ ...stored, r })
+}
+
+/**
+ * Moves a cluster from a data directory into etcd, or back. Where it was it stays, and cannot be
+ * used by mistake. Raises FAILED_PRECONDITION if there is a cluster where it goes.
+ */
+export async function migrateClusterStore(
+  { back, dataDirectory, etcd }: Extract<OfflineStoreCommand, { command: 'migrate' }>,
+  tell: Tell,
+): Promise<void> {
+  const data = await openDataDirectory(dataDirectory)
+  const file = join(data.path, 'migrating.backup')
+  try {
+    // One that was interrupted left it.
+    await rm(file, { force: true })
+    await withEtcd(etcd, async (store, location) => {
+      const isTaken = back ? data.hasStore : store.revision > 0 && (await isUsable(store))
+      if (isTaken)
+        throw new KeelsonError(
+          'FAILED_PRECONDITION',
+          `${back ? data.path : location} holds a cluster already`,
+        )
+      if (back) {
+        await checkRestored(store)
+        await writeBackup(store, file, systemClock)
+        await intoDirectory(file, data, tell)
+        await retireStore(store, `this cluster was moved to ${data.path}`)
+        return
+      }
+      const own = await openLmdbStore({ directory: data.storePath, create: false })
+      await writeBackup(own, file, systemClock).finally(() => own.close())
+      await intoEtcd(file, store, data, tell)
+      tell(`the previous store is kept at ${await data.setStoreAside(Date.now())}`)
+    })
+  } finally {
+    await rm(file, { force: true })
+    await data.close()
+  }
+}
+
+/** Whether a coordinator would begin with this store. */
+const isUsable = (store: Store) =>
+  checkRestored(store).then(
+    () => true,
+    (error) => {
+      if (isCode(error, 'FAILED_PRECONDITION')) return false
+      throw error
+    },
+  )
+
+async function intoDirectory(
+  file: string,
+  data: DataDirectory,
+  tell: Tell,
+  edit?: RestoreOptions['edit'],
+): Promise<void> {
+  const aside = await data.setStoreAside(Date.now())
+  // Printed first: if the rest fails, the user must know where the previous store is.
+  if (aside) tell(`the previous store is kept at ${aside}`)
+  const store = await openLmdbStore({ directory: data.storePath })
+  try {
+    const info = await restoreBackup(file, store, { edit })
+    tell(`restored ${info.records} records of revision ${info.clusterRevision}`)
+  } finally {
+    // The thread of an open store would keep the process alive.
+    await store.close()
+  }
+}
+
+async function intoEtcd(
+  file: string,
+  store: Store,
+  data: DataDirectory,
+  tell: Tell,
+  edit?: RestoreOptions['edit'],
+) {
+  const { keys } = await store.status()
+  const time = new Date().toISOString().replaceAll(':', '')
+  const aside = join(data.path, `before-restore-${time}.backup`)
+  if (keys > 0) {
+    await writeBackup(store, aside, systemClock)
+    tell(`the previous store is kept at ${aside}`)
+  }
+  const info = await restoreBackup(file, store, { replace: true, edit })
+  tell(`restored ${info.records} records of revision ${info.clusterRevision}`)
+}
+
+/** Takes the place of the coordinators meanwhile. Raises FAILED_PRECONDITION if one runs. */
+async function withEtcd(
+  etcd: EtcdOptions,
+  act: (store: Store, location: string) => Promise<void>,
+): Promise<void> {
+  const client = await createEtcdClient(etcd)
+  try {
+    await checkOneCluster(client)
+    const leader = await findLeader(client)
+    if (leader !== undefined)
+      throw new KeelsonError('FAILED_PRECONDITION', `the coordinator at ${leader} is running`, {
+        details: [
+          "stop every coordinator first; a crashed leader's lease expires after two seconds",
+        ],
+      })
+    const parts = { clock: systemClock, rng: systemRng, name: 'a restore', version: '' }
+    const shared = createSharedStore(client, { ...parts, restores: true })
+    const { store } = await shared.lead(new AbortController().signal)
+    try {
+      await act(store, client.location)
+    } finally {
+      await store.close()
+    }
+  } finally {
+    client.close()
+  }
+}

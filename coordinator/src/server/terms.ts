@@ -1,0 +1,339 @@
+/**
+ * Runs the coordinator's leadership terms. Each opens the store, loads the state and serves. When
+ * the store refuses a transaction, memory may be ahead of it, so the term ends and the next one
+ * reloads. There is no networking here, so the simulation runs the same code.
+ */
+import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
+import type { Logger } from '@keelson/shared/logging'
+import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
+import type { CurrentTerm, Term } from '../api/index.ts'
+import { createLayerConnections } from '../api/kubernetes-client/index.ts'
+import { startControllers } from '../controllers/index.ts'
+import type { Admission } from '../kinds/index.ts'
+import { createDispatcher } from '../nodes/dispatch/index.ts'
+import { startPowerControl } from '../nodes/power/index.ts'
+import { catchUpFleetView, prepareView } from '../placement/index.ts'
+import {
+  type CaRecord,
+  type ClusterState,
+  RECORD_SCHEMAS,
+  type RecordSchemas,
+} from '../state/index.ts'
+import {
+  checkSchemaVersions,
+  createAdmission,
+  createPipeline,
+  loadState,
+  type Pipeline,
+  runYielding,
+} from '../store/commit/index.ts'
+import type { OwnedStore, Store } from '../store/index.ts'
+import {
+  type AuditLog,
+  type AuditRetention,
+  DEFAULT_RETENTION,
+  startAuditLog,
+} from '../telemetry/audit/index.ts'
+import type { MetricsHistory } from '../telemetry/metrics-history/index.ts'
+import type { RunPlacementQuery } from './placement-worker/index.ts'
+
+/** How long things may take. */
+export interface TermLimits {
+  readonly heartbeatIntervalMs: number
+  /** A node that is unreachable for longer is marked offline. */
+  readonly livenessTimeoutMs: number
+  /** Time for nodes to reconnect after a start, before any is marked offline. */
+  readonly startGraceMs: number
+  readonly keepEvents: number
+  readonly keepOperations: number
+  /** How long all coordinators must have supported a new schema version before it is written. */
+  readonly formSettleMs: number
+}
+
+/**
+ * A node that stops shows within 10 s: two lost heartbeats, and the check that runs each second.
+ */
+export const DEFAULT_LIMITS: TermLimits = {
+  heartbeatIntervalMs: 2_500,
+  livenessTimeoutMs: 7_000,
+  startGraceMs: 15_000,
+  keepEvents: 10_000,
+  keepOperations: 1_000,
+  formSettleMs: 60_000,
+}
+
+/** A store, and how long it is this coordinator's; without the rest it is for good. */
+export type TermStore = Pick<OwnedStore, 'store'> & Partial<OwnedStore<ClusterState>>
+
+/** What terms need. */
+export interface TermsOptions {
+  readonly clock: Clock
+  readonly rng: Rng
+  readonly log: Logger
+  readonly limits: TermLimits
+  readonly checked: boolean
+  /** Overrides of `DEFAULT_RETENTION`. */
+  readonly auditRetention?: Partial<AuditRetention>
+  /** Stores weeks of metrics history; none by default. */
+  readonly readings?: MetricsHistory
+  /** Runs slow queries; on this thread by default. */
+  readonly ask?: RunPlacementQuery
+  /** The schema versions for stored records; this release's by default. */
+  readonly forms?: RecordSchemas
+  /**
+   * Opens the store, as soon as it is this coordinator's. `lost` aborts, with a KeelsonError, when
+   * it is not any more; `isHeld` knows it a moment earlier.
+   */
+  openStore(signal: AbortSignal): Promise<TermStore>
+  /** Makes the authority of a new cluster; called only for an empty store. */
+  createAuthority(clusterId: string): Promise<CaRecord>
+  /** Ends the wait for the first term. */
+  readonly signal?: AbortSignal
+  /** Called as a term begins to serve, and as it ends. */
+  onServing?(serving: boolean): void
+  /** Called when no term can follow: a newer version has taken the cluster over meanwhile. */
+  onOutdated?(error: KeelsonError): void
+}
+
+/** The sequence of terms. */
+export interface Terms {
+  readonly current: CurrentTerm
+  /** Whether there is a present term. */
+  isLeading(): boolean
+  /** Ends the present term and begins no other. */
+  stop(): Promise<void>
+}
+
+/** The polling interval while waiting for the next term. */
+const WAITING_MS = 100
+
+/**
+ * Runs `act` in the current term, and again in the next if the term ends first, as it can on a busy
+ * server. Raises the errors of `act` except UNAVAILABLE, and FAILED_PRECONDITION if no term can
+ * follow.
+ */
+export async function runInTerm<T>(
+  { current }: Pick<Terms, 'current'>,
+  clock: Clock,
+  act: (term: Term) => T | Promise<T>,
+): Promise<T> {
+  for (;;) {
+    try {
+      return await act(current())
+    } catch (error) {
+      if (!isCode(error, 'UNAVAILABLE')) throw error
+    }
+    await sleep(clock, WAITING_MS)
+  }
+}
+
+/** Up to this many volumes and VMs, the view is built in one step on first use. */
+const FEW = 1_000
+
+/** A term that lived this long was a good one. */
+const LONG_TERM_MS = 60_000
+const RETRY = { initialMs: 200, maximumMs: 5_000 }
+
+/** Starts the first term; what it raises is the caller's, later failures are retried here. */
+export async function startTerms(options: TermsOptions): Promise<Terms> {
+  const { clock, rng, log } = options
+  const abort = new AbortController()
+  options.signal?.addEventListener('abort', () => abort.abort(options.signal?.reason))
+  let term: RunningTerm | undefined
+  let failure: KeelsonError | undefined
+  let restarting: Promise<void> | undefined
+  /** Terms in a row that did not live long, so that a full disk is not tried in a fast loop. */
+  let short = 0
+  let begunAt = clock.now()
+
+  function onFailure(error: KeelsonError): void {
+    failure = error
+    log.error({ err: error }, 'this term is over; loading the state anew')
+    restarting ??= restart().finally(() => {
+      restarting = undefined
+    })
+  }
+
+  async function restart(): Promise<void> {
+    const ending = term
+    term = undefined
+    options.onServing?.(false)
+    if (ending)
+      await endTerm(ending).catch((err) => log.error({ err }, 'the store did not close well'))
+    if (clock.now() - begunAt > LONG_TERM_MS) short = 0
+    while (!abort.signal.aborted) {
+      try {
+        short++
+        await sleep(clock, backoffMs(short, RETRY, rng), abort.signal)
+        term = await startTerm(options, onFailure, abort.signal)
+        begunAt = clock.now()
+        failure = undefined
+        options.onServing?.(true)
+        return
+      } catch (error) {
+        if (abort.signal.aborted) return
+        failure = KeelsonError.from(error, 'UNAVAILABLE', 'the store cannot be opened')
+        if (failure.reason === 'newer-records') return options.onOutdated?.(failure)
+        log.error({ err: failure }, 'the state cannot be loaded; trying again')
+      }
+    }
+  }
+
+  try {
+    term = await startTerm(options, onFailure, abort.signal)
+  } catch (error) {
+    // Otherwise, background retries would continue after a failed start.
+    abort.abort(error)
+    throw error
+  }
+  options.onServing?.(true)
+  return {
+    isLeading: () => term?.isHeld() === true,
+    current() {
+      // What a deposed leader remembers may be old.
+      if (term?.isHeld()) return term
+      if (failure?.reason === 'newer-records') throw failure
+      const full = failure?.code === 'RESOURCE_EXHAUSTED'
+      throw new KeelsonError(
+        full ? 'RESOURCE_EXHAUSTED' : 'UNAVAILABLE',
+        whyNobody(term !== undefined, failure),
+        failure ? { cause: failure, details: [errorChain(failure)] } : {},
+      )
+    },
+    async stop() {
+      abort.abort(new KeelsonError('CANCELLED', 'stopping'))
+      await restarting
+      const ending = term
+      term = undefined
+      if (ending) await endTerm(ending)
+    },
+  }
+}
+
+/** Only who has a store that answers is loading. */
+function whyNobody(hasTerm: boolean, failure: KeelsonError | undefined): string {
+  if (failure) return 'the coordinator cannot use its store and is retrying'
+  if (hasTerm) return 'the coordinator is waiting for its store to respond'
+  return 'the coordinator is loading its state; try again'
+}
+
+interface RunningTerm extends Term {
+  isHeld(): boolean
+}
+
+async function startTerm(
+  options: TermsOptions,
+  onFailure: (error: KeelsonError) => void,
+  signal: AbortSignal,
+): Promise<RunningTerm> {
+  const { clock, rng, forms = RECORD_SCHEMAS, log, limits } = options
+  const { copy, isHeld = () => true, lost, store } = await options.openStore(signal)
+  let hasBegun = false
+  let audit: AuditLog | undefined
+  try {
+    await checkSchemaVersions(store.get, forms)
+    const state = copy ?? (await loadState(store, forms))
+    if (state.volumes.size + state.virtualMachines.size > FEW) await runYielding(prepareView(state))
+    const admission = createAdmission({ clock, rng })
+    const { checked } = options
+    const pipeline = createPipeline({
+      store,
+      state,
+      checked,
+      forms,
+      auditWrite: (command, decision) => audit?.writeFor(command, decision),
+      // Before that it is this function that fails, and its caller who tries again.
+      onFailure: (error) => hasBegun && onFailure(error),
+    })
+    pipeline.feed.subscribe(() => catchUpFleetView(state))
+    if (!state.cluster.has('info')) await initialize(options, pipeline, admission, store)
+    lost?.throwIfAborted()
+    const dispatcher = createDispatcher({
+      pipeline,
+      admission,
+      clock,
+      heartbeatIntervalMs: limits.heartbeatIntervalMs,
+      onError: (node, message) => log.warn({ node, message }, 'session error'),
+    })
+    const controllers = startControllers({
+      store,
+      pipeline,
+      admission,
+      clock,
+      rng,
+      presence: dispatcher.presence,
+      expel: dispatcher.expel,
+      async coordinators() {
+        // A coordinator that is down must still be able to read the records when it returns.
+        const { coordinators = [], registered = [] } = await store.status()
+        return [...coordinators, ...registered]
+      },
+      readings: options.readings,
+      ask: options.ask,
+      ...limits,
+      onError: (controller, err) => log.warn({ controller, err }, 'controller failed'),
+    })
+    lost?.addEventListener('abort', () => onFailure(lost.reason), { once: true })
+    const servingSince = clock.now()
+    const layers = createLayerConnections(clock)
+    const power = startPowerControl({
+      pipeline,
+      admission,
+      clock,
+      rng,
+      startGraceMs: limits.startGraceMs,
+      onError: (err) => log.warn({ err }, 'power control failed'),
+    })
+    audit = startAuditLog(pipeline, clock, { ...DEFAULT_RETENTION, ...options.auditRetention })
+    hasBegun = true
+    return {
+      audit,
+      rateLimited: new Map(),
+      store,
+      pipeline,
+      dispatcher,
+      layers,
+      power,
+      controllers,
+      admission,
+      servingSince,
+      isHeld,
+    }
+  } catch (error) {
+    await store.close()
+    // A leader that started too slowly waits to be elected again, even on the first start.
+    if (lost?.aborted) return startTerm(options, onFailure, signal)
+    throw error
+  }
+}
+
+/**
+ * Creates the cluster in an empty store, in the newest schema version that all possible leaders can
+ * read.
+ */
+async function initialize(
+  { createAuthority, rng }: TermsOptions,
+  { forms, submit }: Pipeline,
+  admission: Admission,
+  store: Store,
+): Promise<void> {
+  const actor = 'controller/start'
+  const clusterId = rng.uuid()
+  const authority = await createAuthority(clusterId)
+  await submit(admission.plain('InitializeCluster', actor, { clusterId, authority }))
+  if (forms.newest === 1) return
+  const { coordinators = [] } = await store.status()
+  const written = Math.min(forms.newest, ...coordinators.map(({ recordForm }) => recordForm))
+  if (written > 1)
+    await submit(admission.plain('SetRecordForms', actor, { forms: { oldest: 1, written } }))
+}
+
+async function endTerm(term: Term): Promise<void> {
+  const { controllers, dispatcher, layers, pipeline, power, store } = term
+  const over = new KeelsonError('UNAVAILABLE', 'this coordinator is no longer the leader')
+  dispatcher.stop(over)
+  layers.stop(over)
+  term.audit?.stop()
+  await Promise.all([power.stop(over), controllers.stop(), pipeline.stop()])
+  await store.close()
+}

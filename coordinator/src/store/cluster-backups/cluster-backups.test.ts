@@ -1,0 +1,51 @@
+import { mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { MARKER_REPOSITORY, repositoryAccess } from '@keelson/shared/backup-format'
+import { openRepository } from '@keelson/shared/restic'
+import { createFakeClock } from '@keelson/shared/testing'
+import { expect, it } from 'vitest'
+import { createMemoryDisk, openMemoryStore } from '../index.ts'
+import { STATE_FILE, STATE_REPOSITORY } from './catalog.ts'
+import {
+  type ClusterBackupJob,
+  downloadClusterBackup,
+  printClusterBackups,
+  uploadClusterBackup,
+} from './index.ts'
+
+it('stores one backup per run, ignores a truncated upload, and applies retention', async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-test-'))
+  const location = directory.path
+  const clock = createFakeClock()
+  const job: ClusterBackupJob = {
+    store: openMemoryStore(createMemoryDisk()),
+    clock,
+    signal: new AbortController().signal,
+    target: { location },
+    recoveryKey: 'ab'.repeat(32),
+    retention: { keepLast: 1, keepDaily: 0, keepWeekly: 0, keepMonthly: 0, timeZone: 'UTC' },
+    cluster: 'c1',
+    schedule: 'state',
+    runStartedAt: 1,
+  }
+  const from = { location, region: '', keyFile: join(location, 'key'), credentialsFile: undefined }
+  await writeFile(from.keyFile, `\uFEFF${job.recoveryKey}\r\n`, 'utf16le')
+  await expect(uploadClusterBackup(job)).rejects.toThrow('finds no backup target')
+  await mkdir(join(location, MARKER_REPOSITORY))
+  const first = await uploadClusterBackup(job)
+  clock.set(1_000)
+  expect(await uploadClusterBackup(job)).toEqual(first)
+
+  const repository = openRepository(job.target, repositoryAccess(job.recoveryKey, STATE_REPOSITORY))
+  await repository.store(STATE_FILE, [Buffer.from('trunc')], ['cluster=c1', 'schedule=state'])
+  const lines: string[] = []
+  await printClusterBackups(from, (line) => lines.push(line))
+  expect(lines.map((line) => line.split(' ')[0])).toEqual(['ID', first.id.slice(0, 12)])
+
+  await job.store.commit({ guards: [], operations: [{ type: 'put', key: 'added', value: '1' }] })
+  const second = await uploadClusterBackup({ ...job, runStartedAt: 2 })
+  expect((await repository.snapshotIds()).size).toBe(2)
+  await downloadClusterBackup(from, second.id.slice(0, 12), join(location, 'file'))
+  expect(await readFile(join(location, 'file'), 'utf8')).toContain('"added"')
+})

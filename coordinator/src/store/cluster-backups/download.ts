@@ -1,0 +1,86 @@
+/** Reads cluster backups from a target, without a running cluster. */
+import { readFile } from 'node:fs/promises'
+import {
+  parseRecoveryKey,
+  parseS3Credentials,
+  repositoryAccess,
+} from '@keelson/shared/backup-format'
+import { KeelsonError } from '@keelson/shared/errors'
+import { openRepository, type Repository } from '@keelson/shared/restic'
+import { decodeText } from '@keelson/shared/text'
+import type { TargetOptions } from '../../server/config/index.ts'
+import { type ClusterBackup, completeBackups, fetchStateFile, STATE_REPOSITORY } from './catalog.ts'
+
+interface Catalog {
+  readonly repository: Repository
+  /** Newest first, and never empty. */
+  readonly backups: readonly ClusterBackup[]
+}
+
+const SHORT_ID_LENGTH = 12
+const LIST_HINT = 'choose an ID from "keelson-coordinator list-backups"'
+
+async function readSecret<T>(path: string, parse: (text: string, path: string) => T): Promise<T> {
+  const bytes = await readFile(path).catch((cause) => {
+    throw new KeelsonError('INVALID_ARGUMENT', `cannot read ${path}`, { cause })
+  })
+  return parse(decodeText(bytes), path)
+}
+
+async function openCatalog(options: TargetOptions): Promise<Catalog> {
+  const { credentialsFile, keyFile, location, region } = options
+  const access = repositoryAccess(await readSecret(keyFile, parseRecoveryKey), STATE_REPOSITORY)
+  const credentials = credentialsFile ? await readSecret(credentialsFile, parseS3Credentials) : {}
+  const repository = openRepository({ location, region, ...credentials }, access)
+  const backups = (await repository.exists()) ? completeBackups(await repository.snapshots()) : []
+  if (backups.length > 0) return { repository, backups }
+  throw new KeelsonError('NOT_FOUND', `${location} has no backup of the cluster state`, {
+    details: ['check the location; only a schedule with --action cluster-backup stores one'],
+  })
+}
+
+/** Prints the backups as a table, newest first. */
+export async function printClusterBackups(
+  options: TargetOptions,
+  print: (line: string) => void,
+): Promise<void> {
+  const { backups } = await openCatalog(options)
+  const rows = backups.map(({ cluster, createdAt, id, revision, schedule }) => [
+    id.slice(0, SHORT_ID_LENGTH),
+    new Date(createdAt).toISOString(),
+    cluster,
+    String(revision),
+    schedule,
+  ])
+  const widths = [SHORT_ID_LENGTH, 24, 36, 10, 0]
+  for (const row of [['ID', 'CREATED', 'CLUSTER', 'REVISION', 'SCHEDULE'], ...rows])
+    print(row.map((cell, index) => cell.padEnd(widths[index]!)).join('  '))
+}
+
+/** Writes a backup to `path`. `wanted` is "latest" or a prefix of its ID. */
+export async function downloadClusterBackup(
+  options: TargetOptions,
+  wanted: string,
+  path: string,
+): Promise<ClusterBackup> {
+  const { backups, repository } = await openCatalog(options)
+  const backup = wanted === 'latest' ? latestOf(backups) : findBackup(backups, wanted)
+  await fetchStateFile(repository, backup.id, path)
+  return backup
+}
+
+function latestOf(backups: readonly ClusterBackup[]): ClusterBackup {
+  const clusters = new Set(backups.map(({ cluster }) => cluster)).size
+  if (clusters === 1) return backups[0]!
+  throw new KeelsonError('INVALID_ARGUMENT', `the target has backups of ${clusters} clusters`, {
+    details: [LIST_HINT],
+  })
+}
+
+function findBackup(backups: readonly ClusterBackup[], prefix: string): ClusterBackup {
+  const matches = backups.filter(({ id }) => id.startsWith(prefix))
+  if (matches.length === 1) return matches[0]!
+  throw new KeelsonError('INVALID_ARGUMENT', `"${prefix}" matches ${matches.length} backups`, {
+    details: [LIST_HINT],
+  })
+}

@@ -1,0 +1,23 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { shareEmptyCollections } from './empty-collections.ts'
+
+describe('a record that shares its empty parts', () => {
+  it('has the text that it was parsed from', () => {
+    fc.assert(
+      fc.property(fc.jsonValue(), (value) => {
+        const text = `{"__proto__":{},"value":${JSON.stringify(value)}}`
+        expect(JSON.stringify(shareEmptyCollections(JSON.parse(text)))).toBe(text)
+      }),
+    )
+  })
+
+  it('has them in common with another, and cannot change them for it', () => {
+    const parse = () => shareEmptyCollections(JSON.parse('{"labels":{},"disks":[{"tags":[]}]}'))
+    const [one, other] = [parse(), parse()]
+    expect(one.labels).toBe(other.labels)
+    expect(one.disks[0].tags).toBe(other.disks[0].tags)
+    expect(() => one.disks[0].tags.push('ssd')).toThrow(TypeError)
+    expect(() => Object.assign(one.labels, { rack: 'r1' })).toThrow(TypeError)
+  })
+})

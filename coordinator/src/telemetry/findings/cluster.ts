@@ -1,0 +1,141 @@
+/** Findings about the control plane. */
+
+import { pendingNodes, revokedNodes } from '../../kinds/index.ts'
+import type { StateView } from '../../state/index.ts'
+import type { FindingCase } from './cases.ts'
+import type { FindingGroup } from './finding-group.ts'
+
+/** Runtime status that is not in the cluster state. */
+export interface ControlPlaneStatus {
+  readonly now: number
+  /** When the cluster's authority ends. */
+  readonly caExpiresAt: number
+  /** Servers of the store, with what is wrong with them. */
+  readonly members: readonly { readonly endpoint: string; readonly problem: string }[]
+  /** Set if the store's endpoints belong to more than one etcd cluster. */
+  readonly separateClusters?: string | undefined
+  readonly missingCoordinators?: readonly { readonly address: string }[]
+  /** What the coordinator does by itself, with why that fails. */
+  readonly controllers: readonly { readonly name: string; readonly lastError: string }[]
+  /** Records that cannot be exchanged with their nodes. */
+  readonly syncFaults?: readonly FindingCase[]
+}
+
+const DAY_MS = 24 * 3_600_000
+/** Replacing an authority takes planning. */
+const AUTHORITY_MS = 90 * DAY_MS
+/** Weekly backups never trigger the finding. */
+const BACKUP_DAYS = 7
+
+/** Unhealthy etcd members and controllers, an expiring CA and a missing backup. */
+export function clusterFindings(
+  state: StateView,
+  around: ControlPlaneStatus,
+): readonly FindingGroup[] {
+  const {
+    caExpiresAt,
+    controllers,
+    members,
+    missingCoordinators = [],
+    now,
+    separateClusters,
+  } = around
+  const command = 'keelson cluster status'
+  const days = Math.floor((caExpiresAt - now) / DAY_MS)
+  const { createdAt = now, lastBackupAt } = state.cluster.get('info') ?? {}
+  const backupDays = Math.floor((now - (lastBackupAt ?? createdAt)) / DAY_MS)
+  return [
+    {
+      reason: 'StoreSplit',
+      urgency: 'Now',
+      one: 'The etcd members are separate clusters, so the state is not replicated',
+      many: '',
+      command: 'keelson cluster backup keelson.backup',
+      cases: separateClusters ? [{ subject: 'store/etcd', message: separateClusters }] : [],
+    },
+    {
+      reason: 'CoordinatorDown',
+      urgency: 'Now',
+      one: 'Coordinator {} is down',
+      many: '{} coordinators are down',
+      command: 'keelson cluster coordinator list',
+      effect: () => 'fewer standbys can take over if the leader fails',
+      cases: missingCoordinators.map(({ address }) => ({ subject: `coordinator/${address}` })),
+    },
+    {
+      reason: 'StoreMemberUnwell',
+      urgency: 'Now',
+      one: 'etcd member {} is unhealthy',
+      many: '{} etcd members are unhealthy',
+      command,
+      cases: members
+        .filter(({ problem }) => problem !== '')
+        .map(({ endpoint, problem }) => ({ subject: `store/${endpoint}`, message: problem })),
+    },
+    {
+      reason: 'ControllerFails',
+      urgency: 'Soon',
+      one: 'Controller {} is failing',
+      many: '{} controllers are failing',
+      command,
+      cases: controllers
+        .filter(({ lastError }) => lastError !== '')
+        .map(({ lastError, name }) => ({ subject: `controller/${name}`, message: lastError })),
+    },
+    {
+      reason: 'AuthorityEnds',
+      urgency: 'Soon',
+      one: 'The cluster CA certificate expires',
+      many: '',
+      command: 'keelson cluster ca rotate',
+      effect: () => `in ${days} days; after that no node can connect`,
+      cases: caExpiresAt - now < AUTHORITY_MS ? [{ subject: 'cluster/authority' }] : [],
+    },
+    ...certificateTroubles(state),
+    {
+      reason: 'BackupOld',
+      urgency: 'Soon',
+      one: `No backup for ${backupDays} days`,
+      many: '',
+      command: 'keelson cluster backup keelson.backup',
+      effect: () => 'without a backup, losing the store loses the cluster state',
+      cases: backupDays > BACKUP_DAYS ? [{ subject: 'cluster/backup', since: lastBackupAt }] : [],
+    },
+  ]
+}
+
+function certificateTroubles(state: StateView): readonly FindingGroup[] {
+  const command = 'keelson cluster ca status'
+  const next = state.authority.get('ca')?.next
+  return [
+    {
+      reason: 'CaRotationUnfinished',
+      urgency: 'Soon',
+      one: 'A CA rotation is in progress',
+      many: '',
+      command,
+      effect: () => 'the old CA stays trusted until it is retired',
+      cases: next ? [{ subject: 'cluster/authority', since: next.startedAt }] : [],
+    },
+    {
+      reason: 'NodeCaOutdated',
+      urgency: 'Soon',
+      one: '{} has not followed the CA rotation',
+      many: '{} nodes have not followed the CA rotation',
+      command,
+      cases: pendingNodes(state).map(({ name, reason }) => ({
+        subject: `node/${name}`,
+        message: reason,
+      })),
+    },
+    {
+      reason: 'NodeRevoked',
+      urgency: 'Soon',
+      one: 'The certificate of {} is revoked',
+      many: 'The certificates of {} nodes are revoked',
+      command,
+      effect: () => 'a revoked node stays offline until it is enrolled again',
+      cases: revokedNodes(state).map((name) => ({ subject: `node/${name}` })),
+    },
+  ]
+}

@@ -1,0 +1,68 @@
+/** Findings about networks that nodes cannot set up, or that are out of addresses. */
+import { subnetUsage, transitEncryptionStatus } from '../../kinds/index.ts'
+import type { RecordTypes, StateView } from '../../state/index.ts'
+import { createCaseFinder, type FindingCase } from './cases.ts'
+import { type FindingGroup, withCases } from './finding-group.ts'
+
+/** Part of the addresses from which on a network should grow. */
+const NEARLY = 0.9
+
+const casesOnNodes = createCaseFinder<RecordTypes['hostItem']>(
+  ({ kind, message, name, node, phase }) =>
+    phase === 'Failed' && (kind === 'network' || kind === 'router')
+      ? [['NetworkLacking', { subject: `${kind}/${name}`, message: `${node}: ${message}` }]]
+      : [],
+)
+
+/** Findings about networks and routers. */
+export function networkFindings(state: StateView): readonly FindingGroup[] {
+  const lacking = withCases(casesOnNodes(state.table('hostItem')), [
+    {
+      reason: 'NetworkLacking',
+      urgency: 'Now',
+      one: 'A node cannot set up {}',
+      many: 'Network setup has failed on nodes in {} cases',
+      command: 'keelson network list',
+    },
+  ])
+  return [
+    ...lacking,
+    {
+      reason: 'WireguardDown',
+      urgency: state.cluster.get('info')?.transitEncryption === 'Enabled' ? 'Now' : 'Soon',
+      one: 'The WireGuard tunnel of {} is not ready',
+      many: 'The WireGuard tunnels of {} nodes are not ready',
+      command: 'keelson cluster transit-encryption show',
+      cases: brokenTunnels(state),
+    },
+    {
+      reason: 'NetworkFull',
+      urgency: 'Soon',
+      one: 'Network {} is running out of addresses',
+      many: '{} networks are running out of addresses',
+      command: 'keelson network show {}',
+      commandOfMany: 'keelson network list',
+      cases: fullNetworks(state),
+    },
+  ]
+}
+
+function brokenTunnels(state: StateView): readonly FindingCase[] {
+  const { nodes } = transitEncryptionStatus(state)
+  return nodes
+    .filter(
+      ({ node, problem }) => problem !== '' && state.nodes.get(node)?.status.phase === 'Online',
+    )
+    .map(({ node, problem }) => ({ subject: `node/${node}`, message: problem }))
+}
+
+function fullNetworks(state: StateView): readonly FindingCase[] {
+  return [...state.table('network').values()].flatMap((network) => {
+    const subnets = subnetUsage(state, network)
+    const full = subnets.filter((one) => one.usedAddresses >= one.totalAddresses * NEARLY)
+    const words = full.map((one) => `${one.usedAddresses} of ${one.totalAddresses} in ${one.cidr}`)
+    return words.length > 0
+      ? [{ subject: `network/${network.meta.name}`, message: words.join(', ') }]
+      : []
+  })
+}

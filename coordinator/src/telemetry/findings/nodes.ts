@@ -1,0 +1,117 @@
+/** Findings about nodes and their hardware. */
+
+import { CONFORMANT, type Node, plural, SOUND_CONDITION } from '@keelson/shared/model'
+import type { StateView } from '../../state/index.ts'
+import { createCaseFinder, type FindingCase, failedConditionCase } from './cases.ts'
+import { type FindingGroup, withCases } from './finding-group.ts'
+import { hardwareCases } from './hardware.ts'
+
+const casesOfNodes = createCaseFinder<Node>(({ meta, status }) => {
+  const { conditions, offlineSince: since, phase } = status
+  const subject = `node/${meta.name}`
+  const bmcProblem = status.power?.problem
+  return [
+    ...(phase === 'Offline' ? ([['HostOffline', { subject, since }]] as const) : []),
+    ...failedConditionCase('HostUnsound', SOUND_CONDITION, subject, conditions),
+    ...failedConditionCase('HostDeviates', CONFORMANT, subject, conditions),
+    ...(bmcProblem ? ([['BmcUnusable', { subject, message: bmcProblem }]] as const) : []),
+  ]
+})
+
+/** Nodes that are offline, have hardware faults or deviate from their profile. */
+export function nodeFindings(state: StateView): readonly FindingGroup[] {
+  const cases = casesOfNodes(state.nodes)
+  const ofNodes = withCases(cases, [
+    {
+      reason: 'HostOffline',
+      urgency: 'Now',
+      one: '{} is offline',
+      many: '{} nodes are offline',
+      command: 'keelson node show {}',
+      commandOfMany: 'keelson node list',
+      effect: () => effectOfOffline(state, cases.get('HostOffline')!),
+    },
+    {
+      reason: 'HostUnsound',
+      urgency: 'Now',
+      one: '{} has failing hardware',
+      many: '{} nodes have failing hardware',
+      command: 'keelson node hardware {}',
+      commandOfMany: 'keelson node list',
+    },
+    {
+      reason: 'HostDeviates',
+      urgency: 'Soon',
+      one: '{} deviates from its hardware profile',
+      many: '{} nodes deviate from their hardware profiles',
+      command: 'keelson node hardware {} --diff @profile',
+      commandOfMany: 'keelson node list',
+    },
+    {
+      reason: 'BmcUnusable',
+      urgency: 'Soon',
+      one: '{} fails its fencing check',
+      many: '{} nodes fail their fencing check',
+      command: 'keelson node power status {}',
+      commandOfMany: 'keelson node power status',
+    },
+  ])
+  const ofHardware = withCases(hardwareCases(state.inventory), [
+    {
+      reason: 'PartSuspect',
+      urgency: 'Soon',
+      one: '{} has a hardware warning',
+      many: '{} nodes have hardware warnings',
+      commandOfMany: 'keelson node list',
+      command: 'keelson node hardware {} --section health',
+    },
+    {
+      reason: 'LinkDown',
+      urgency: 'Soon',
+      one: '{} has lost a link',
+      many: '{} nodes have lost links',
+      commandOfMany: 'keelson node list',
+      command: 'keelson node hardware {} --section nics',
+    },
+    {
+      reason: 'LinkUnsteady',
+      urgency: 'Soon',
+      one: '{} has a flapping link',
+      many: '{} nodes have flapping links',
+      commandOfMany: 'keelson node list',
+      command: 'keelson node hardware {} --section health',
+    },
+    {
+      reason: 'OneSwitch',
+      urgency: 'Soon',
+      one: '{} has no switch redundancy',
+      many: '{} nodes have no switch redundancy',
+      commandOfMany: 'keelson node list',
+      command: 'keelson node hardware {} --section nics',
+    },
+  ])
+  return [...ofNodes, ...ofHardware]
+}
+
+/** What was said of a state, for as long as that is as it was. */
+const SAID = new WeakMap<StateView, { readonly revision: number; readonly effect: string }>()
+
+function effectOfOffline(state: StateView, cases: readonly FindingCase[]): string {
+  const { revision } = state
+  const said = SAID.get(state)
+  if (said?.revision === revision) return said.effect
+  const effect = onNodes(state, cases)
+  SAID.set(state, { revision, effect })
+  return effect
+}
+
+function onNodes({ nodeIndex }: StateView, cases: readonly FindingCase[]): string {
+  const volumes = new Set<string>()
+  let vmCount = 0
+  for (const { subject } of cases) {
+    const node = subject.slice(subject.indexOf('/') + 1)
+    for (const id of nodeIndex.volumesOn(node)) volumes.add(id)
+    vmCount += nodeIndex.vmsOn(node).size
+  }
+  return `${plural(volumes.size, 'volume')} and ${plural(vmCount, 'VM')} are affected`
+}

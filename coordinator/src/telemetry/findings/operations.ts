@@ -1,0 +1,26 @@
+/** The finding about operations that make no progress. */
+import type { Operation } from '@keelson/shared/model'
+import type { StateView } from '../../state/index.ts'
+import { createCaseFinder } from './cases.ts'
+import { type FindingGroup, withCases } from './finding-group.ts'
+
+const findStalled = createCaseFinder<Operation>(({ kind, meta, phase, subject, waiting }) => {
+  if (phase !== 'Running' || !waiting?.stalled) return []
+  const { reason, remedy, since } = waiting
+  const message = `${kind} of ${subject} is waiting for ${reason}${remedy && `; ${remedy}`}`
+  return [['OperationStalled', { subject, name: meta.name, since, message }]]
+})
+
+/** Operations that have waited longer than expected. */
+export function operationTroubles(state: StateView): readonly FindingGroup[] {
+  return withCases(findStalled(state.operations), [
+    {
+      reason: 'OperationStalled',
+      urgency: 'Soon',
+      one: 'Operation {} is stalled',
+      many: '{} operations are stalled',
+      command: 'keelson operation show {}',
+      commandOfMany: 'keelson operation list',
+    },
+  ])
+}

@@ -1,0 +1,35 @@
+/** What an administrator has to resolve after a restore from a backup. */
+import { awaitedNodes, nodesWithUnmanaged, type StateView } from '../../state/index.ts'
+import { type FindingGroup, listSubjects } from './finding-group.ts'
+
+/** Nodes that have not reported, and guests without a record. */
+export function recoveryFindings({ nodes }: StateView): readonly FindingGroup[] {
+  const awaited = awaitedNodes(nodes).map(({ meta }) => ({ subject: `node/${meta.name}` }))
+  const unmanaged = nodesWithUnmanaged(nodes).flatMap(({ meta, unmanagedVms = [] }) =>
+    unmanagedVms.map(({ name, uid }) => ({
+      subject: `node/${meta.name}`,
+      name: name || uid,
+      message: `${name || uid} runs on ${meta.name} outside the restored records`,
+      uid,
+    })),
+  )
+  return [
+    {
+      reason: 'RestoreAwaitsNode',
+      urgency: 'Now',
+      one: 'Node {} has not reported its VMs since the restore',
+      many: `{} nodes have not reported their VMs since the restore: ${listSubjects(awaited)}`,
+      effect: () => 'VM starts and new IP addresses wait for the report, or for "node confirm-off"',
+      command: 'keelson node show {}',
+      cases: awaited,
+    },
+    {
+      reason: 'VmUnmanaged',
+      urgency: 'Soon',
+      one: 'VM {} is unmanaged',
+      many: '{} VMs are unmanaged',
+      command: `keelson vm delete ${unmanaged[0]?.uid} --force`,
+      cases: unmanaged,
+    },
+  ]
+}

@@ -1,0 +1,99 @@
+/** Findings about pools and volumes. */
+
+import {
+  HAS_SPACE,
+  hasUnsavedKey,
+  isLocked,
+  SOUND_CONDITION,
+  type StoragePool,
+  type Volume,
+} from '@keelson/shared/model'
+import { poolId, type StateView } from '../../state/index.ts'
+import { createCaseFinder, type FindingCase, failedConditionCase } from './cases.ts'
+import { type FindingGroup, withCases } from './finding-group.ts'
+
+const casesOfPools = createCaseFinder<StoragePool>((pool) => {
+  const { conditions } = pool.status
+  const subject = `pool/${poolId(pool.spec.node, pool.meta.name)}`
+  return [
+    ...failedConditionCase('PoolUnsound', SOUND_CONDITION, subject, conditions),
+    ...failedConditionCase('PoolFull', HAS_SPACE, subject, conditions),
+    ...(isLocked(pool) ? failedConditionCase('PoolLocked', 'Ready', subject, conditions) : []),
+    ...(hasUnsavedKey(pool) ? [['PoolKeyUnsaved', { subject }] as const] : []),
+  ]
+})
+
+const casesOfVolumes = createCaseFinder<Volume>(({ meta, status: { phase } }) =>
+  phase === 'Failed' || phase === 'Degraded'
+    ? [[`Volume${phase}`, { subject: `volume/${meta.name}` }]]
+    : [],
+)
+
+/** Unavailable volumes, pool problems and degraded volumes, in this order. */
+export function storageFindings(state: StateView): readonly FindingGroup[] {
+  const cases = casesOfVolumes(state.volumes)
+  const effectOf = (reason: string) => () => copiesOf(state, cases.get(reason)![0]!)
+  const [failed, degraded] = withCases(cases, [
+    {
+      reason: 'VolumeFailed',
+      urgency: 'Now',
+      one: 'Volume {} is unavailable',
+      many: '{} volumes are unavailable',
+      command: 'keelson volume show {}',
+      commandOfMany: 'keelson volume list',
+      effect: effectOf('VolumeFailed'),
+    },
+    {
+      reason: 'VolumeDegraded',
+      urgency: 'Soon',
+      one: 'Volume {} is degraded',
+      many: '{} volumes are degraded',
+      command: 'keelson volume show {}',
+      commandOfMany: 'keelson volume list',
+      effect: effectOf('VolumeDegraded'),
+    },
+  ])
+  return [failed!, ...poolFindings(state), degraded!]
+}
+
+function copiesOf({ volumes }: StateView, { subject }: FindingCase): string {
+  const { replicas } = volumes.get(subject.slice(subject.indexOf('/') + 1))!.status
+  const good = replicas.filter(({ phase }) => phase === 'Ready').length
+  return `${good} of ${replicas.length} replicas are healthy`
+}
+
+/** Pools that have a failing disk, little free space or a problem with their key. */
+export function poolFindings(state: StateView): readonly FindingGroup[] {
+  return withCases(casesOfPools(state.pools), [
+    {
+      reason: 'PoolUnsound',
+      urgency: 'Now',
+      one: 'Pool {} has a failing disk',
+      many: '{} pools have failing disks',
+      command: 'keelson disk list --troubled',
+    },
+    {
+      reason: 'PoolFull',
+      urgency: 'Now',
+      one: 'Pool {} is running out of space',
+      many: '{} pools are running out of space',
+      command: 'keelson placement rebalance plan',
+    },
+    {
+      reason: 'PoolLocked',
+      urgency: 'Now',
+      one: 'Pool {} is locked',
+      many: '{} pools are locked',
+      command: 'keelson pool show {}',
+      commandOfMany: 'keelson pool list',
+    },
+    {
+      reason: 'PoolKeyUnsaved',
+      urgency: 'Soon',
+      one: 'The recovery key of pool {} has not been saved',
+      many: 'The recovery keys of {} pools have not been saved',
+      command: 'keelson pool recovery-key {}',
+      commandOfMany: 'keelson pool list',
+    },
+  ])
+}

@@ -1,0 +1,8 @@
+/** Metrics history: one day in memory, and weeks in files of bounded size. */
+
+export type { Sample } from './file-format.ts'
+export * from './history.ts'
+export * from './missing-files.ts'
+export * from './recent-metrics.ts'
+export * from './retention.ts'
+export * from './samples.ts'

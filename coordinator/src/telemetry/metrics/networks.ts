@@ -1,0 +1,49 @@
+/** Prometheus metrics of tenant networks: readiness on nodes, and address usage. */
+import { networks as resource } from '../../kinds/index.ts'
+import type { StateView } from '../../state/index.ts'
+import { gauge, type Metric, type Sample } from './exposition.ts'
+
+/** Metrics of networks and routers. */
+export function networkMetrics(state: StateView): readonly Metric[] {
+  const sight = { state, presence: () => undefined }
+  const networks = [...state.table('network').values()].map((one) => resource.present!(one, sight))
+  const each = (read: (one: (typeof networks)[number]) => number) =>
+    networks.map((one): Sample => ({ labels: { network: one.meta.name }, value: read(one) }))
+  const subnets = networks.flatMap(({ meta, status }) =>
+    status.subnets.map((subnet) => ({
+      labels: { network: meta.name, subnet: subnet.cidr },
+      subnet,
+    })),
+  )
+  const routers = [...state.table('router').values()].filter(({ spec }) => spec.exit)
+  return [
+    gauge(
+      'network_ready',
+      'Whether the network is ready on every node that uses it.',
+      each(({ status }) => Number(status.phase === 'Ready')),
+    ),
+    gauge(
+      'network_ports',
+      'Interfaces of VMs in the network.',
+      each(({ status }) => status.portCount),
+    ),
+    gauge(
+      'network_addresses',
+      'Number of allocatable IP addresses.',
+      subnets.map(({ labels, subnet }) => ({ labels, value: subnet.totalAddresses })),
+    ),
+    gauge(
+      'network_addresses_used',
+      'Number of allocated IP addresses.',
+      subnets.map(({ labels, subnet }) => ({ labels, value: subnet.usedAddresses })),
+    ),
+    gauge(
+      'router_exit_online',
+      "Whether the router's gateway node is online.",
+      routers.map(({ meta, status: { exitNode } }) => ({
+        labels: { router: meta.name, node: exitNode },
+        value: Number(state.nodes.get(exitNode)?.status.phase === 'Online'),
+      })),
+    ),
+  ]
+}

@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest'
+import { tenantOf } from './tenant-tree.ts'
+import { recordName, vmNamespace, vmOfPod } from './vm-names.ts'
+
+it('finds tenants and names on both sides', () => {
+  expect(['tenant-shop-web', 'default'].map(tenantOf)).toEqual(['shop-web', ''])
+  expect(['shop', '', undefined].map(vmNamespace)).toEqual([
+    'tenant-shop',
+    'tenant-root',
+    'tenant-root',
+  ])
+  const name = recordName('VMInstance', 'tenant-a', 'b-c')
+  expect(name).toMatch(/^a-b-c-[0-9a-f]{8}$/)
+  expect(recordName('VMInstance', 'tenant-a-b', 'c')).not.toBe(name)
+  expect(recordName('VMDisk', `tenant-${'x'.repeat(50)}`, 'y'.repeat(50))).toHaveLength(63)
+})
+
+it('knows the pods of machines', () => {
+  const inPod = (labels: Record<string, string>) => vmOfPod({ namespace: 'shop', labels })
+  expect(inPod({})).toBeUndefined()
+  expect(inPod({ 'keelson.io/machine': 'web' })).toBe('web')
+  expect(inPod({ 'vm.kubevirt.io/name': 'node-1' })).toMatch(/^shop-node-1-/)
+})

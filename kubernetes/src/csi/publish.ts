@@ -1,0 +1,60 @@
+/** CSI calls that attach and detach volumes, and validate their capabilities. */
+import { ReplicaPhase, type Volume } from '@keelson/shared/api'
+import {
+  allowsDualAttach,
+  findCapabilityProblem,
+  parseVolumeCapability,
+  requiredName,
+} from '@keelson/shared/csi'
+import type { ControllerService as Methods } from '@keelson/shared/csi-api'
+import { ifFound, KeelsonError } from '@keelson/shared/errors'
+import type { ServiceHandlers } from '@keelson/shared/grpc'
+import type { Cluster } from '../cluster/index.ts'
+import { volumeWaitTarget } from './volumes.ts'
+import { waitForResource } from './wait.ts'
+
+type Handlers = Pick<
+  ServiceHandlers<Methods>,
+  'controllerPublishVolume' | 'controllerUnpublishVolume' | 'validateVolumeCapabilities'
+>
+
+/** Maximum duration of a live migration, with the VM's volumes attached to two nodes. */
+const MOVING_MS = 3_600_000
+
+/** Creates the handlers. */
+export function publishHandlers({ api, volumes }: Cluster): Handlers {
+  return {
+    async controllerPublishVolume({ nodeId, volumeCapability, volumeId }, context) {
+      const name = requiredName('volume_id', volumeId)
+      const node = requiredName('node_id', nodeId)
+      parseVolumeCapability(volumeCapability)
+      const sharedMs = allowsDualAttach(volumeCapability!) ? BigInt(MOVING_MS) : 0n
+      const { volume } = await api.volumes.attachVolume({ volume: name, node, sharedMs })
+      const isUsable = (item: Volume | undefined) =>
+        item === undefined ||
+        item.status!.replicas.some(
+          (one) => one.node === node && one.phase === ReplicaPhase.REPLICA_PHASE_READY,
+        )
+      const revision = volume?.meta?.resourceVersion
+      const settling = { ...volumeWaitTarget(name), revision, isSettled: isUsable }
+      if (await waitForResource(volumes, settling, context)) return { publishContext: {} }
+      throw new KeelsonError('NOT_FOUND', `volume "${name}" was deleted meanwhile`)
+    },
+
+    async controllerUnpublishVolume({ nodeId, volumeId }) {
+      const volume = requiredName('volume_id', volumeId)
+      await ifFound(api.volumes.detachVolume({ volume, node: nodeId }))
+      return {}
+    },
+
+    async validateVolumeCapabilities({ volumeCapabilities, volumeId, ...given }) {
+      const name = requiredName('volume_id', volumeId)
+      if (volumeCapabilities.length === 0) parseVolumeCapability(undefined)
+      await api.volumes.getVolume({ name })
+      const { parameters, volumeContext } = given
+      const problem = volumeCapabilities.map(findCapabilityProblem).find((one) => one !== undefined)
+      if (problem !== undefined) return { confirmed: undefined, message: problem }
+      return { confirmed: { parameters, volumeCapabilities, volumeContext }, message: '' }
+    },
+  }
+}

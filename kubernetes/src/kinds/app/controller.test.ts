@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest'
+import { requeueDelayMs } from './controller.ts'
+
+const BEGAN = Date.UTC(2026, 0, 1)
+const since = new Date(BEGAN).toISOString()
+const condition = { type: 'Ready', status: 'False', reason: 'Waiting', message: '' } as const
+const order = {
+  metadata: { name: 'a' },
+  status: { conditions: [{ ...condition, lastTransitionTime: since }] },
+}
+
+it.each([
+  [0, 10_000],
+  [30_000, 30_000],
+  [86_400_000, 60_000],
+  [-5_000, 10_000],
+])('looks at an app that waits for %i ms again after %i', (waitedMs, nextMs) => {
+  expect(requeueDelayMs(order, BEGAN + waitedMs)).toBe(nextMs)
+})
+
+it('looks soon at an app of which nothing is known', () => {
+  expect(requeueDelayMs({ metadata: { name: 'a' } }, BEGAN)).toBe(10_000)
+})

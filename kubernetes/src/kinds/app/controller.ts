@@ -1,0 +1,234 @@
+/**
+ * The controller of a managed app: renders, applies and prunes its objects, and reports its status.
+ */
+import {
+  type App,
+  findIgnoredFields,
+  type Instance,
+  type Rendered,
+  unknownFields,
+} from '@keelson/shared/apps'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { finalizerNamed, ownerReference } from '../../api-server/index.ts'
+import type { Controller } from '../../controllers/index.ts'
+import {
+  type AppObject,
+  appKind,
+  type ConditionInput,
+  updateObjectStatus,
+} from '../apps-group/index.ts'
+import type { ControllerContext } from '../context.ts'
+import { findCause } from './causes.ts'
+import { cleanUp, isOrphaning } from './cleanup.ts'
+import { collectEvidence } from './evidence.ts'
+import { liveObjectsOf } from './live.ts'
+import {
+  applyAll,
+  type Cause,
+  type FoundObjects,
+  hasClusterScopedObjects,
+  isOptional,
+  type NamedObject,
+  type Owner,
+  observe,
+  prune,
+} from './objects.ts'
+import { passwordsOf } from './passwords.ts'
+import { platformOf } from './platform.ts'
+import { isWorkload, pendingChange } from './rollout.ts'
+import { retryStalledJobs } from './stalled-jobs.ts'
+import { tenantsOf } from './tenants.ts'
+
+/** An order of an app. */
+type Order = AppObject & {
+  readonly spec?: Instance['spec']
+  readonly status?: { readonly objects?: readonly NamedObject[] }
+}
+
+/** What an operator does is watched; this is for Secrets that it makes. */
+const SOON_MS = 10_000
+const LATE_MS = 60_000
+const PERIOD_MS = 300_000
+const DELETING_MS = 3_000
+const MESSAGE_CHARACTERS = 2_000
+/** Keeps the app until the objects that the garbage collector does not delete are gone. */
+const { hold, isHeld, letGo } = finalizerNamed('keelson.io/app')
+
+/** Creates the controller; its keys are those of the app's objects. */
+export function createAppController(app: App, world: ControllerContext): Controller {
+  const kind = appKind(app.kind, app.plural)
+  const { objects } = world
+  const orders = objects<Order>(kind)
+  const live = liveObjectsOf(world)
+
+  const ownerOf = (order: Order): Owner => ({
+    namespace: order.metadata.namespace ?? '',
+    reference: ownerReference(kind, order),
+    recorded: order.status?.objects ?? [],
+  })
+
+  async function keep(order: Order): Promise<number> {
+    const { name, namespace = '' } = order.metadata
+    const owner = ownerOf(order)
+    const [kept, platform, tenants] = await Promise.all([
+      passwordsOf(world, namespace, `${app.prefix}${name}`),
+      platformOf(world, namespace),
+      tenantsOf(world, namespace),
+    ])
+    const instance: Instance = {
+      name,
+      namespace,
+      platform: { ...platform, tenants },
+      spec: order.spec ?? {},
+      passwords: kept.known,
+      previousUsers: kept.users,
+      live: {},
+    }
+    const { own, read } = await observe(live, app, instance)
+    const desired = app.render({ ...instance, live: { ...own, ...read } })
+    await kept.keep(desired, owner.reference)
+    const needsHold =
+      app.cleanup(instance).length > 0 || (await hasClusterScopedObjects(live, desired))
+    if (needsHold !== isHeld(order)) await (needsHold ? hold : letGo)(world.api, kind, order)
+    const { deleting, spare, waiting } = await prune(world, live, owner, desired)
+    const { current, failures, named, warnings } = await applyAll(world, live, owner, desired, own)
+
+    // The status describes the objects as they are after this pass.
+    const hasChanged = Object.entries(current).some(([id, object]) => object !== own[id])
+    const rendered = hasChanged
+      ? app.render({ ...instance, passwords: desired.passwords, live: { ...current, ...read } })
+      : desired
+    let cause = failures[0] ?? unfinished(rendered, current, read, deleting)
+    if (cause && failures.length === 0) {
+      const evidence = await collectEvidence(world, live, owner, {
+        desired: [...desired.objects.values()],
+        objects: [...Object.values(current), ...Object.values(read).filter(isWorkload)],
+      })
+      cause = findCause(evidence) ?? cause
+      if (cause.reason !== 'QuotaExceeded') await retryStalledJobs(world, evidence)
+    }
+    const ready: ConditionInput = cause
+      ? notReady(cause)
+      : { type: 'Ready', status: 'True', reason: 'Ready', message: rendered.progress }
+    const facts = [
+      ready,
+      ...notesOn(app, order),
+      ...spareFacts(spare),
+      ...warningFacts([...rendered.warnings, ...warnings]),
+    ]
+    await updateObjectStatus(world, kind, order, facts, {
+      objects: [...named, ...waiting, ...deleting, ...spare],
+      progress: ready.message,
+      secrets: rendered.secrets,
+      services: rendered.services,
+      ...Object.fromEntries(
+        Object.entries(rendered.glance).map(([field, text]) => [field, text || null]),
+      ),
+    })
+    return cause ? requeueDelayMs(order, world.now()) : PERIOD_MS
+  }
+
+  async function finalize(order: Order): Promise<number | undefined> {
+    if (!isHeld(order)) return undefined
+    const owner = ownerOf(order)
+    if (!(await isOrphaning(world, live, owner, order))) {
+      const selections = app.cleanup({ name: order.metadata.name, namespace: owner.namespace })
+      const remaining = await cleanUp(world, live, owner, selections)
+      if (remaining.length > 0) {
+        await reportOnly(order, { reason: 'Deleting', message: `deleting ${remaining.join(', ')}` })
+        return DELETING_MS
+      }
+    }
+    await letGo(world.api, kind, order)
+    return undefined
+  }
+
+  function reportOnly(order: Order, cause: Cause): Promise<void> {
+    const ready = notReady(cause)
+    return updateObjectStatus(world, kind, order, [ready], { progress: ready.message })
+  }
+
+  return {
+    name: kind.plural,
+    follow(look) {
+      orders.onChange(look)
+      live.onChange((owner) => {
+        const [ownerKind, key = ''] = owner.split(' ')
+        if (ownerKind === app.kind) look(key)
+      })
+    },
+    async reconcile(key) {
+      await orders.listed
+      const order = orders.all().get(key)
+      if (!order) return undefined
+      if (order.metadata.deletionTimestamp) return finalize(order)
+      try {
+        return await keep(order)
+      } catch (error) {
+        if (!isCode(error, 'INVALID_ARGUMENT') && !isCode(error, 'PERMISSION_DENIED')) throw error
+        await reportOnly(order, { reason: 'Refused', message: KeelsonError.from(error).message })
+        return requeueDelayMs(order, world.now())
+      }
+    },
+  }
+}
+
+/**
+ * The delay before a waiting app is reconciled again. It grows with the wait, which favours new
+ * apps.
+ */
+export function requeueDelayMs(
+  { metadata, status }: Pick<Order, 'metadata' | 'status'>,
+  now: number,
+) {
+  const ready = status?.conditions?.find(({ type }) => type === 'Ready')
+  const since = Date.parse(ready?.lastTransitionTime ?? metadata.creationTimestamp ?? '')
+  return Math.min(LATE_MS, Math.max(SOON_MS, now - since || 0))
+}
+
+/** What is left to do before the current generation serves clients. */
+function unfinished(
+  { isReady, objects, progress, waiting }: Rendered,
+  current: FoundObjects,
+  read: FoundObjects,
+  deleting: readonly NamedObject[],
+): Cause | undefined {
+  if (!isReady && progress !== '') return { reason: 'Progressing', message: progress }
+  if (!isReady) {
+    const [first] = waiting
+    const message = first ? `${first[0]} waits for ${first[1]}` : 'the app is being created'
+    return { reason: 'Waiting', message }
+  }
+  const message = [
+    ...[...objects].map(([id, part]) => !isOptional(part) && pendingChange(part, current[id])),
+    ...Object.values(read).map((object) => isWorkload(object) && pendingChange(object, object)),
+    ...deleting.map(({ kind, name }) => `${kind} ${name} is being deleted`),
+  ].find(Boolean)
+  return message ? { reason: 'Progressing', message } : undefined
+}
+
+function notReady({ message, reason }: Cause): ConditionInput {
+  const line = message.replaceAll(/\s+/g, ' ').slice(0, MESSAGE_CHARACTERS)
+  return { type: 'Ready', status: 'False', reason, message: line }
+}
+
+function warningFacts(warnings: readonly string[]): readonly ConditionInput[] {
+  if (warnings.length === 0) return []
+  return [
+    { type: 'Warning', status: 'True', reason: 'NeedsAttention', message: warnings.join('; ') },
+  ]
+}
+
+function spareFacts(spare: readonly NamedObject[]): readonly ConditionInput[] {
+  if (spare.length === 0) return []
+  const names = spare.map(({ name }) => name).join(', ')
+  const message = `no server uses ${names} now; delete unneeded claims with kubectl delete pvc`
+  return [{ type: 'DisksSpare', status: 'True', reason: 'Kept', message }]
+}
+
+/** Reports fields that have no effect, so that users do not assume they work. */
+function notesOn({ schema }: App, { spec }: Order): readonly ConditionInput[] {
+  const notes = [...unknownFields(spec, schema), ...findIgnoredFields(spec, schema)]
+  if (notes.length === 0) return []
+  return [{ type: 'FieldsIgnored', status: 'True', reason: 'NoEffect', message: notes.join('; ') }]
+}

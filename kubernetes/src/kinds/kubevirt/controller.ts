@@ -1,0 +1,160 @@
+/** The controller that runs placed VMs on KubeVirt and reports their status to the coordinator. */
+
+import type { KubernetesObject, VirtualMachine } from '@keelson/shared/api'
+import type { KubeObject } from '../../api-server/index.ts'
+import type { Controller } from '../../controllers/index.ts'
+import type { ControllerContext } from '../context.ts'
+import { isManagedByKeelson } from '../published/index.ts'
+import { createApplier } from './apply.ts'
+import { whyUnsupportedByKubeVirt } from './domain.ts'
+import { watchKubeVirt } from './engine.ts'
+import type { Guest } from './guest.ts'
+import { createMigrationReconciler } from './migration.ts'
+import { isAdoptedVm, kubeVirtVmKey } from './names.ts'
+import { createNativeGuestResolver } from './native-guests.ts'
+import { createNetworkAttacher } from './network-attachments.ts'
+import { INSTANCES, type KubeVirtVm, type KubeVirtVmi, VIRTUAL_MACHINES } from './objects.ts'
+import { ENGINE, engineReport, isReportRecorded } from './report.ts'
+import { isForKubeVirt } from './selection.ts'
+import { buildKubeVirtVm, predatesRestart } from './vm-manifest.ts'
+import { watchVmNodeMapping } from './vm-nodes.ts'
+
+/** What an object says of its VM's guest, or what it waits for as a sentence. */
+export type GuestResolver = (
+  vm: VirtualMachine,
+  object: KubernetesObject,
+) => Promise<Guest | string>
+
+/** How often it is looked whether what was missing is there. */
+const AGAIN_MS = 15_000
+/** How often a VM in transition is checked. */
+const SOON_MS = 5_000
+
+/** A VM with its current objects. */
+interface Scene {
+  readonly machine: VirtualMachine
+  readonly seen: KubeVirtVm | undefined
+  readonly instance: KubeVirtVmi | undefined
+}
+
+/**
+ * Creates the controller; its keys are VM names. `guests` says how to find the guest for each kind
+ * of object that VMs are created for.
+ */
+export function createKubeVirtController(
+  world: ControllerContext,
+  guests: Readonly<Record<string, GuestResolver>>,
+): Controller {
+  const { virtualMachines } = world.cluster
+  const calls = world.cluster.api.virtualMachines
+  const engine = watchKubeVirt(world)
+  const places = watchVmNodeMapping(world)
+  const plainGuest = createNativeGuestResolver(world)
+  const apply = createApplier(world)
+  const move = createMigrationReconciler(world, places)
+  const { plug, unplug } = createNetworkAttacher(world)
+
+  async function guestOf(vm: VirtualMachine): Promise<Guest | string> {
+    const { kubernetes } = vm.meta!
+    if (!kubernetes) return plainGuest(vm)
+    const find = guests[kubernetes.kind]
+    return find ? find(vm, kubernetes) : `no controller handles objects of kind ${kubernetes.kind}`
+  }
+
+  /** Steers a VM to its assigned node, and reports its status. */
+  async function lead({ instance, machine, seen }: Scene): Promise<number | undefined> {
+    const isMigrating = (await engine.find())?.hasOpenMigration(kubeVirtVmKey(machine)) ?? false
+    const trouble = instance ? await move(machine, instance, isMigrating) : ''
+    await tell({ machine, seen, instance }, trouble)
+    return trouble || machine.status!.targetNode ? SOON_MS : undefined
+  }
+
+  async function tell({ instance, machine, seen }: Scene, trouble: string): Promise<void> {
+    const found = engineReport(seen, instance, places.hostOf)
+    if (!found) return
+    const { meta, status } = machine
+    // What hinders a migration ends it, so it comes before what is said of the guest.
+    const isMoving = status!.targetNode !== ''
+    const message = (isMoving && trouble) || found.message || trouble
+    const report = { ...found, message }
+    if (isReportRecorded(report, status!.engine)) return
+    await calls.reportVirtualMachine({ name: meta!.name, report })
+  }
+
+  /** Makes KubeVirt run it as it is wanted. */
+  async function run(scene: Scene): Promise<number | undefined> {
+    const { machine, seen } = scene
+    const problem =
+      (seen && !isManagedByKeelson(seen) && takenBy(seen)) ||
+      whyUnsupportedByKubeVirt(machine.spec!.compute!) ||
+      places.problem(machine)
+    const found = problem || (await guestOf(machine))
+    const guest = typeof found === 'string' ? found : await plug(machine, found)
+    if (typeof guest === 'string') {
+      // Nothing hinders what is not to run.
+      if (machine.status!.node) await tell(scene, guest)
+      return AGAIN_MS
+    }
+    const wanted = buildKubeVirtVm(machine, guest, places.of(machine))
+    // Reported in advance, so that the VM's record stays until KubeVirt releases it.
+    if (!machine.status!.engine) await tell({ ...scene, seen: wanted }, '')
+    await apply(VIRTUAL_MACHINES, wanted, seen)
+    const { instance } = scene
+    // KubeVirt shuts it down, and makes another one.
+    if (seen && instance && !instance.metadata.deletionTimestamp && predatesRestart(instance, seen))
+      await world.api.remove(INSTANCES, instance)
+    return machine.status!.engine && lead({ ...scene, seen: seen ?? wanted })
+  }
+
+  /** Removes the VM from KubeVirt, and reports when nothing is left of it. */
+  async function end({ instance, machine, seen }: Scene): Promise<undefined> {
+    if (seen && isManagedByKeelson(seen)) {
+      if (!seen.metadata.deletionTimestamp) await world.api.remove(VIRTUAL_MACHINES, seen)
+    } else if (!instance) {
+      await unplug(machine, kubeVirtVmKey(machine).split('/')[0]!)
+      await calls.reportVirtualMachine({ name: machine.meta!.name, gone: true })
+    }
+    return undefined
+  }
+
+  return {
+    name: 'machines',
+    follow(look) {
+      engine.follow((_, vm) => look(vm))
+      virtualMachines.onChange(look)
+    },
+    async reconcile(name) {
+      const machine = virtualMachines.all().get(name)
+      if (!machine || isRunElsewhere(machine)) return undefined
+      const found = await engine.find()
+      const key = kubeVirtVmKey(machine)
+      const seen = found?.machines.all().get(key)
+      const scene = { machine, seen, instance: found?.instances.all().get(key) }
+      const { deletionRequestedAt, kubernetes } = machine.meta!
+      // Objects go with their definitions: without KubeVirt there are none.
+      if (deletionRequestedAt) return end(scene)
+      if (!found || !(await isForKubeVirt(world, machine))) return AGAIN_MS
+      await places.listed
+      if (!isAdoptedVm(kubernetes)) return run(scene)
+      if (!scene.instance || !places.mustStop(machine)) return seen && lead(scene)
+      await tell(scene, 'the VM cannot be migrated live; its owner has to stop it')
+      return AGAIN_MS
+    },
+  }
+}
+
+/**
+ * Agents keep the VMs they ran before the Kubernetes layer existed, or two guests would share a
+ * disk.
+ */
+function isRunElsewhere({ status }: VirtualMachine): boolean {
+  return status?.engine !== undefined && status.engine.name !== ENGINE
+}
+
+function takenBy({ metadata }: KubeObject): string {
+  const by = metadata.labels?.['app.kubernetes.io/managed-by']
+  return (
+    `VirtualMachine ${metadata.namespace}/${metadata.name} already ` +
+    `exists${by ? `, managed by ${by}` : ''}: delete it so that Keelson can create its own`
+  )
+}

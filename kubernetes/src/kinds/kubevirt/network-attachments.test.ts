@@ -1,0 +1,23 @@
+import { VirtualMachine } from '@keelson/shared/api'
+import { expect, it } from 'vitest'
+import { attachmentFor, portsOf } from './network-attachments.ts'
+
+const port = { name: 'eth0', network: 'lan', portKey: 3 }
+const vm = VirtualMachine.fromPartial({
+  status: { interfaces: [port, { name: 'old', network: 'vlan-7' }] },
+})
+
+it('knows which interfaces are in networks of Keelson', () => {
+  expect(portsOf(vm)).toMatchObject([{ name: 'eth0' }])
+})
+
+it('tells Multus which port a device is', () => {
+  const guest = { name: 'web', namespace: 'tenant-shop' }
+  const { metadata, spec } = attachmentFor('web', guest, port, 'uid-eth0')
+  expect(metadata).toMatchObject({ name: 'web-eth0', namespace: 'tenant-shop' })
+  expect(JSON.parse(spec.config)).toMatchObject({
+    type: 'ovs',
+    bridge: 'br-keelson',
+    args: { cni: { ovnPort: 'uid-eth0' } },
+  })
+})

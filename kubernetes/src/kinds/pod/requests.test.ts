@@ -1,0 +1,42 @@
+import { expect, it } from 'vitest'
+import { type FullPod, placedPod, sumPodRequests } from './requests.ts'
+
+const GIB = 2 ** 30
+const container = (cpu: string, memory: string, restartPolicy?: string) => ({
+  resources: { requests: { cpu, memory } },
+  ...(restartPolicy && { restartPolicy }),
+})
+const pod = (spec: Partial<FullPod['spec']>, phase = 'Running') =>
+  placedPod({
+    metadata: { name: 'x' },
+    status: { phase },
+    spec: {
+      nodeName: 'n1',
+      containers: [container('250m', '1Gi'), container('1', '1Gi')],
+      ...spec,
+    },
+  })
+
+it.each([
+  ['containers together', {}, 1_250, 2 * GIB],
+  ['the largest of those before', { initContainers: [container('3', '1Gi')] }, 3_000, 2 * GIB],
+  ['sidecars beside all', { initContainers: [container('1', '1Gi', 'Always')] }, 2_250, 3 * GIB],
+  ['what the pod says itself', { resources: { requests: { cpu: '2' } } }, 2_000, 2 * GIB],
+  ['what its runtime takes', { overhead: { memory: '1Gi' } }, 1_250, 3 * GIB],
+])('counts %s', (_, spec, cpuMillis, memoryBytes) => {
+  expect(pod(spec).use).toEqual({ cpuMillis, memoryBytes })
+})
+
+it('leaves out what has ended', () => {
+  expect(pod({}).node).toBe('n1')
+  expect(pod({}, 'Succeeded').node).toBeUndefined()
+})
+
+it('adds up in steps, so that small changes are none', () => {
+  expect(sumPodRequests([])).toBeUndefined()
+  const use = { cpuMillis: 130, memoryBytes: GIB + 1 }
+  expect(sumPodRequests([use, use])).toEqual({
+    cpuMillis: 300,
+    memoryBytes: 2 * GIB + 64 * 2 ** 20,
+  })
+})

@@ -1,0 +1,192 @@
+/** The controller that turns SecurityGroups into network policies for the cluster's CNI. */
+import {
+  finalizerNamed,
+  type KubeObject,
+  keyOf,
+  type ObjectKind,
+  PODS,
+} from '../../api-server/index.ts'
+import { ancestorsOf, isTenantNamespace, namespaceOf, tenantNameOf } from '../../cluster/index.ts'
+import type { Controller } from '../../controllers/index.ts'
+import { cachedRequest, discoverKinds } from '../app/index.ts'
+import {
+  APPS_GROUP,
+  appKind,
+  type ConditionInput,
+  updateObjectStatus,
+} from '../apps-group/index.ts'
+import type { ControllerContext } from '../context.ts'
+import { createApplier } from '../kubevirt/index.ts'
+import { watchPods } from '../pod/index.ts'
+import { isManagedByKeelson } from '../published/index.ts'
+import { NETWORK_POLICIES } from '../tenant/index.ts'
+import { CILIUM_POLICIES, ciliumPolicies } from './cilium.ts'
+import {
+  appliedCondition,
+  nameTakenCondition,
+  noTenantCondition,
+  unknownReferencesCondition,
+  unsupportedRulesCondition,
+} from './conditions.ts'
+import { KIND, type SecurityGroup } from './definition.ts'
+import { namespaceOfKey } from './members.ts'
+import { GROUP_NAME_LABEL, isForeign } from './meta.ts'
+import { ciliumOnlyFields, standardNetworkPolicies } from './network-policy.ts'
+import { asNetwork, memberLabel, namedBy, restrictedDirections } from './rules.ts'
+
+/** Keeps a group until its members have lost its labels: without policies they would be closed. */
+const { hold, isHeld, letGo } = finalizerNamed('keelson.io/security-group')
+/** Pods change every second; their count need not be reported each time. */
+const REST_MS = 5_000
+/** For members that lose their labels. */
+const STEP_MS = 500
+/** How often it is looked whether what a group names is there. */
+const AGAIN_MS = 15_000
+/** How often policies are checked for external changes. */
+const PERIOD_MS = 60_000
+
+const ENDPOINTS: ObjectKind = {
+  apiVersion: 'discovery.k8s.io/v1',
+  kind: 'EndpointSlice',
+  plural: 'endpointslices',
+  namespaced: true,
+}
+
+/** Creates the controller; its keys are those of SecurityGroups. */
+export function createSecurityGroupController(world: ControllerContext): Controller {
+  const { api, cluster, now, objects } = world
+  const groups = objects<SecurityGroup>(KIND)
+  const pods = watchPods(world)
+  const apply = createApplier(world)
+  const toldAt = new Map<string, number>()
+
+  const labelled = (kind: ObjectKind, namespace: string, labelSelector: string) =>
+    api.list<KubeObject>(kind, { namespace, query: { labelSelector } })
+  const membersOf = ({ metadata: { name, namespace = '' } }: SecurityGroup) =>
+    labelled(PODS, namespace, Object.keys(memberLabel(name)).join())
+
+  /** Makes its policies, and removes others that it had; says what speaks against it. */
+  async function settle(group: SecurityGroup): Promise<ConditionInput | undefined> {
+    const { name, namespace = '' } = group.metadata
+    const isCilium = (await discoverKinds(world, CILIUM_POLICIES.apiVersion)).some(
+      ({ kind }) => kind === CILIUM_POLICIES.kind,
+    )
+    const around = { ancestors: ancestorsOf(namespace), apiServers: await apiServersOf(world) }
+    const policies = isCilium ? ciliumPolicies(group) : standardNetworkPolicies(group, around)
+    const kind = isCilium ? CILIUM_POLICIES : NETWORK_POLICIES
+    const found = await Promise.all(
+      policies.map((one) => api.get<KubeObject>(kind, `${namespace}/${one.metadata.name}`)),
+    )
+    const isTaken = found.some((seen) => seen && isForeign(seen))
+    const wanted = isTaken ? [] : policies
+    for (const [index, policy] of wanted.entries()) {
+      const seen = found[index]
+      // Cozystack's would wait for a controller that is gone.
+      if (seen && !isManagedByKeelson(seen) && seen.metadata.finalizers)
+        await api.patch(kind, keyOf(seen), { metadata: { finalizers: null } })
+      await (seen ? apply(kind, policy, seen) : api.apply(kind, policy))
+    }
+    const names = new Set(wanted.map(({ metadata }) => metadata.name))
+    for (const one of isCilium ? [CILIUM_POLICIES, NETWORK_POLICIES] : [NETWORK_POLICIES])
+      for (const policy of await labelled(one, namespace, `${GROUP_NAME_LABEL}=${name}`))
+        if (one !== kind || !names.has(policy.metadata.name)) await api.remove(one, policy)
+    if (isTaken) return nameTakenCondition(name)
+    return isCilium || ciliumOnlyFields(group).length === 0
+      ? undefined
+      : unsupportedRulesCondition(ciliumOnlyFields(group))
+  }
+
+  /** What it names and is not there. */
+  async function missingFor(group: SecurityGroup): Promise<ConditionInput | undefined> {
+    const { namespace = '' } = group.metadata
+    const named = namedBy(group)
+    const kinds = await discoverKinds(world, appKind('', '').apiVersion)
+    const isThere = await Promise.all(
+      named.apps.map(async ({ apiGroup, kind, name }) => {
+        if (apiGroup && apiGroup !== APPS_GROUP) return true
+        const where = kinds.find((one) => one.kind === kind)
+        return where !== undefined && (await api.get(where, `${namespace}/${name}`)) !== undefined
+      }),
+    )
+    const apps = named.apps.filter((_, index) => !isThere[index])
+    const others = named.groups.filter((name) => !groups.all().has(`${namespace}/${name}`))
+    return apps.length + others.length > 0 ? unknownReferencesCondition(apps, others) : undefined
+  }
+
+  async function keep(group: SecurityGroup): Promise<number> {
+    const { namespace = '' } = group.metadata
+    const isWalled =
+      isTenantNamespace(namespace) && cluster.tenants.all().has(tenantNameOf(namespace))
+    if (!isWalled) {
+      await updateObjectStatus(world, KIND, group, [noTenantCondition(namespace)], NOTHING)
+      return AGAIN_MS
+    }
+    const trouble = await settle(group)
+    const missing = await missingFor(group)
+    const members = (await membersOf(group)).length
+    const isHeldBack = trouble?.type === 'Ready'
+    const facts = [isHeldBack ? trouble : appliedCondition(group, members), trouble, missing]
+    const told = [...new Set(facts)].filter((fact) => fact !== undefined)
+    const fields = isHeldBack ? NOTHING : { members, limits: restrictedDirections(group) }
+    await updateObjectStatus(world, KIND, group, told, fields)
+    return isHeldBack || missing ? AGAIN_MS : PERIOD_MS
+  }
+
+  return {
+    name: KIND.plural,
+    follow(look) {
+      const lookIn = (namespace: string) => {
+        for (const key of groups.all().keys()) if (namespaceOfKey(key) === namespace) look(key)
+      }
+      groups.onChange((key) => {
+        // Groups that refer to this one must see its creation or deletion.
+        lookIn(namespaceOfKey(key))
+        look(key)
+      })
+      pods.onChange((key) => lookIn(namespaceOfKey(key)))
+      cluster.tenants.onChange((name) => lookIn(namespaceOf(name)))
+    },
+    async reconcile(key) {
+      await groups.listed
+      const group = groups.all().get(key)
+      if (!group) {
+        toldAt.delete(key)
+        return undefined
+      }
+      if (group.metadata.deletionTimestamp) {
+        if (!isHeld(group)) return undefined
+        if ((await membersOf(group)).length > 0) return STEP_MS
+        await letGo(api, KIND, group)
+        return undefined
+      }
+      if (!isHeld(group)) {
+        // The change brings the key back.
+        await hold(api, KIND, group)
+        return undefined
+      }
+      const isKnown = group.status?.observedGeneration === group.metadata.generation
+      const restMs = (toldAt.get(key) ?? 0) + REST_MS - now()
+      if (isKnown && restMs > 0) return restMs
+      toldAt.set(key, now())
+      return keep(group)
+    },
+  }
+}
+
+const NOTHING = { members: null, limits: null }
+
+/** Addresses of the API server, as networks of one address. */
+async function apiServersOf(world: ControllerContext): Promise<readonly string[]> {
+  const query = { labelSelector: 'kubernetes.io/service-name=kubernetes' }
+  const slices = await cachedRequest(world, 'addresses of the API server', () =>
+    world.api.list<Slice>(ENDPOINTS, { namespace: 'default', query }),
+  )
+  const addresses = slices.flatMap(({ endpoints }) =>
+    (endpoints ?? []).flatMap((one) => one.addresses),
+  )
+  return addresses.toSorted().map(asNetwork)
+}
+
+interface Slice extends KubeObject {
+  readonly endpoints?: readonly { readonly addresses: readonly string[] }[] | null
+}

@@ -1,0 +1,81 @@
+/** Builds the RBAC objects and network policies in a tenant's namespace. */
+import { NAMESPACES, type ObjectKind } from '../../api-server/index.ts'
+import { appKind } from '../apps-group/index.ts'
+import type { InstallManifest } from '../installed/index.ts'
+import { MANAGED_BY_LABEL } from '../published/index.ts'
+import type { ResolvedTenant } from './hierarchy.ts'
+import { CILIUM_POLICIES, ciliumRules, networkPolicies } from './network.ts'
+import { LEVELS, type Level, roleFor } from './roles.ts'
+
+const ACCOUNTS: ObjectKind = {
+  apiVersion: 'v1',
+  kind: 'ServiceAccount',
+  plural: 'serviceaccounts',
+  namespaced: true,
+}
+const RBAC = 'rbac.authorization.k8s.io'
+const BINDINGS: ObjectKind = {
+  apiVersion: `${RBAC}/v1`,
+  kind: 'RoleBinding',
+  plural: 'rolebindings',
+  namespaced: true,
+}
+
+/** An object of a tenant. */
+export interface TenantOwnedObject extends InstallManifest {
+  /** Whether clusters may lack its kind. */
+  readonly isOptional?: boolean
+}
+
+/** The objects of a tenant beside its namespace, which has a uid; in the order of making them. */
+export function tenantNamespaceObjects(
+  seat: ResolvedTenant,
+  uid: string,
+): readonly TenantOwnedObject[] {
+  const { namespace } = seat
+  const owner = { apiVersion: 'v1', kind: NAMESPACES.kind, name: namespace, uid }
+  const cilium = { metadata: { name: namespace, ownerReferences: [owner] } }
+  const all: readonly TenantOwnedObject[] = [
+    ...networkPolicies(seat),
+    { kind: CILIUM_POLICIES, object: { ...cilium, ...ciliumRules(seat) }, isOptional: true },
+    { kind: ACCOUNTS, object: { metadata: { name: namespace, namespace } } },
+    binding(seat),
+    ...LEVELS.map((level) => binding(seat, level)),
+    ...modulesOf(seat),
+  ]
+  return all.map(({ object, ...one }) => ({
+    ...one,
+    object: { ...object, metadata: { ...object.metadata, labels: MANAGED_BY_LABEL } },
+  }))
+}
+
+/** Apps that a tenant turns on for itself and all below it. */
+const MODULES = [
+  ['etcd', 'Etcd', 'etcds'],
+  ['ingress', 'Ingress', 'ingresses'],
+  ['monitoring', 'Monitoring', 'monitorings'],
+  ['seaweedfs', 'SeaweedFS', 'seaweedfses'],
+] as const
+
+/** Their settings are those of their own objects. One that is turned off is left to its owner. */
+function modulesOf({ namespace, services }: ResolvedTenant): readonly TenantOwnedObject[] {
+  return MODULES.filter(([name]) => services[name] === namespace).map(([name, kind, plural]) => ({
+    kind: appKind(kind, plural),
+    isOptional: true,
+    object: { metadata: { name, namespace } },
+  }))
+}
+
+/** Who has a right over a tenant has it over all tenants below. */
+function binding({ ancestors, namespace }: ResolvedTenant, level?: Level): InstallManifest {
+  const line = [...ancestors, namespace]
+  const subjects = line.map((one) =>
+    level === undefined
+      ? { kind: 'ServiceAccount', name: one, namespace: one }
+      : { apiGroup: RBAC, kind: 'Group', name: `${one}-${level}` },
+  )
+  const name = roleFor(level)
+  const roleRef = { apiGroup: RBAC, kind: 'ClusterRole', name }
+  const object = { metadata: { name, namespace }, roleRef, subjects }
+  return { kind: BINDINGS, object }
+}
