@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createTestNode, makeGuestImage, type TestNode } from '@keelson/agent/vms/testing'
+import { createVmTestNode, makeGuestImage, type TestNode } from '@keelson/agent/vms/testing'
 import type { DiskLimits } from '@keelson/shared/model'
 import {
   createTenant,
@@ -55,7 +55,7 @@ function noteRate(note: Note, name: string, limit: number, unit: string, seconds
 
 async function benchDisk(note: Note): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-'))
-  const host = await createTestNode(directory)
+  const host = await createVmTestNode(directory)
   try {
     mkdirSync(join(directory, 'image'))
     host.makeVolume('boot', makeGuestImage(join(directory, 'image')))

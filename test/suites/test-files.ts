@@ -20,11 +20,11 @@ const RULES = [
   {
     part: 'guests',
     path: /^test\/machines\/|^agent\/src\/vms\/libvirt\/virsh\./,
-    fixture: /\b(createTestNode|createLibvirtNode|createTwoNodes|makeGuestImage|runTestGuest)\(/,
+    fixture: /\b(createVmTestNode|createLibvirtNode|createTwoNodes|makeGuestImage|runTestGuest)\(/,
   },
   {
     part: 'switches',
-    fixture: /\b(createTestNodes|plugGuest)\(|\/(switch|host)-fixture\.ts'|'ovsdb-tool'/,
+    fixture: /\b(createTestNodes|plugGuest)\(|\/(switch|node)-fixture\.ts'|'ovsdb-tool'/,
   },
   { part: 'backups to S3', fixture: /\bstartSeaweedFs\(/ },
   { part: 'fencing', path: /^test\/fencing\// },

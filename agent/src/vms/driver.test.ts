@@ -6,7 +6,7 @@ import { systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { openLibvirt } from './libvirt/client.ts'
 import type { DiskSpec, VmSpec } from './spec.ts'
-import { createTestNode, makeGuestImage, type TestNode } from './testing/index.ts'
+import { createVmTestNode, makeGuestImage, type TestNode } from './testing/index.ts'
 
 const MIB = 2 ** 20
 const uidOf = (number: number) => `00000000-0000-4000-8000-${String(number).padStart(12, '0')}`
@@ -53,7 +53,7 @@ describe('machines', () => {
 
   beforeAll(async () => {
     const directory = mkdtempSync(join(tmpdir(), 'keelson-machines-'))
-    node = await createTestNode(directory)
+    node = await createVmTestNode(directory)
     const image = join(directory, 'image')
     mkdirSync(image)
     node.makeVolume('boot', makeGuestImage(image))

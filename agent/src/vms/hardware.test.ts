@@ -19,7 +19,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { readLayout } from './libvirt/domain-hardware.ts'
 import { parseRoot } from './libvirt/xml.ts'
 import { findProcess } from './process.ts'
-import { createTestNode, type TestNode } from './testing/index.ts'
+import { createVmTestNode, type TestNode } from './testing/index.ts'
 
 type Change = Partial<ItemSpec<'machine'>>
 
@@ -66,7 +66,7 @@ async function cpusOf(uid: string): Promise<readonly number[]> {
 }
 
 beforeAll(async () => {
-  node = await createTestNode(directory)
+  node = await createVmTestNode(directory)
   node.vswitch.vsctl('add-br', 'br0', '--', 'set', 'Bridge', 'br0', 'datapath_type=netdev')
   for (const name of ['root', 'data', 'logs']) node.makeVolume(name, { sizeBytes: 2 ** 22 })
 })

@@ -9,7 +9,7 @@ import { isKvmFault, runTestGuest } from './kvm-probe.ts'
 import { type Libvirt, queryCpuCapabilities } from './libvirt/index.ts'
 
 /** What the probe needs of its node. */
-export interface ProbeNode {
+export interface ProbeDeps {
   readonly runner: CommandRunner
   readonly sysroot: string
   readonly runDirectory: string
@@ -34,7 +34,7 @@ const UNTESTED: Verdict = {
 /** Returns a function that describes the hypervisor, and throws if libvirt cannot run VMs. */
 export function createHypervisorProbe(
   libvirt: Libvirt,
-  { runDirectory, runner, sysroot }: ProbeNode,
+  { runDirectory, runner, sysroot }: ProbeDeps,
   { clock, log, signal }: Pick<DriverContext, 'clock' | 'log' | 'signal'>,
 ): () => Promise<NodeHypervisor> {
   let tested = UNTESTED

@@ -30,12 +30,12 @@ export async function runTestGuest(
   const path = join(directory, 'kvm-probe.rom')
   await mkdir(directory, { recursive: true, mode: 0o700 })
   await writeFile(path, rom)
-  const vm = ['-machine', 'q35', '-accel', accelerator, '-m', '16', '-bios', path]
+  const machine = ['-machine', 'q35', '-accel', accelerator, '-m', '16', '-bios', path]
   const devices = ['-nodefaults', '-display', 'none', '-device', 'isa-debug-exit,iobase=0xf4']
   try {
     await runner.run({
       file: QEMU,
-      args: ['-no-user-config', '-no-reboot', ...vm, ...devices],
+      args: ['-no-user-config', '-no-reboot', ...machine, ...devices],
       acceptExitCodes: [EXIT_CODE],
       // After a KVM internal error, QEMU pauses instead of exiting.
       stallMs: 10_000,

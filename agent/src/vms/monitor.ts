@@ -8,7 +8,7 @@ import {
   createHypervisorProbe,
   domainTypeOf,
   explainLibvirtFailure,
-  type ProbeNode,
+  type ProbeDeps,
 } from './hypervisor.ts'
 import type { TrackedVm } from './inspect.ts'
 import type { VmServices } from './services.ts'
@@ -40,7 +40,7 @@ const NO_VIRSH = 'virsh is not installed (Debian package libvirt-clients)'
 
 /** Subscribes to libvirt's events when the node gets its first VM. */
 export function createLibvirtMonitor(
-  node: ProbeNode,
+  deps: ProbeDeps,
   vms: ReadonlyMap<string, TrackedVm>,
   { arrivals, departures, libvirt }: VmServices,
   { clock, log, signal, wake }: DriverContext,
@@ -51,7 +51,7 @@ export function createLibvirtMonitor(
     machineTypes: [],
     hasTpm: false,
   }
-  const probe = createHypervisorProbe(libvirt, node, { clock, log, signal })
+  const probe = createHypervisorProbe(libvirt, deps, { clock, log, signal })
   let probedAt = 0
   let listening: Promise<void> | undefined
   let events: LineStream | undefined

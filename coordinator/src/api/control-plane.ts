@@ -47,9 +47,9 @@ export function locateControlPlane(
       locate({ address, recordForm, version, revision: 0 }),
     )
   const all = [...running, ...missing]
-  function nodeOf(nodes: readonly string[]): string | undefined {
-    const beside = all.find((one) => nodes.includes(hostOf(one)))?.node
-    return beside ?? (nodes.every((node) => LOOPBACK.test(node)) ? localNode : nodeAt(state, nodes))
+  function nodeOf(hosts: readonly string[]): string | undefined {
+    const beside = all.find((one) => hosts.includes(hostOf(one)))?.node
+    return beside ?? (hosts.every((host) => LOOPBACK.test(host)) ? localNode : nodeAt(state, hosts))
   }
   const coordinators = all.map(
     (one): ControlPlaneMember => ({
@@ -84,9 +84,9 @@ function nodeWithBootId(state: StateView, bootId: string | undefined): string | 
 }
 
 /** The node with one of these host names or IP addresses. */
-function nodeAt(state: StateView, nodes: readonly string[]): string | undefined {
-  const remote = nodes.filter((node) => !LOOPBACK.test(node))
-  const names = remote.flatMap((node) => (isIP(node) ? [] : [node, node.split('.')[0]!]))
+function nodeAt(state: StateView, hosts: readonly string[]): string | undefined {
+  const remote = hosts.filter((host) => !LOOPBACK.test(host))
+  const names = remote.flatMap((host) => (isIP(host) ? [] : [host, host.split('.')[0]!]))
   const byAddress = onlyNode(state, ({ meta, status }) => {
     const nics = state.inventory.get(`${meta.name}/nics`)
     const links = nics?.name === 'nics' ? (nics.facts?.links ?? []) : []

@@ -50,7 +50,7 @@ export function desiredSnapshot(uid: string, more: Partial<DesiredSnapshot> = {}
   }
 }
 
-export function desiredStateFixture(more: Partial<DesiredState> = {}): DesiredState {
+export function desiredState(more: Partial<DesiredState> = {}): DesiredState {
   return {
     clusterId: 'c1',
     node: 'n1',
@@ -109,7 +109,7 @@ export interface ListingInput {
   readonly uncertain?: readonly string[]
 }
 
-export function listedPoolFixture(parts: ListingInput = {}): PoolView {
+export function listed(parts: ListingInput = {}): PoolView {
   const listing: PoolListing = {
     state: { ...poolWithFreeSpace, ...(parts.repair && { repair: parts.repair }) },
     volumes: new Map((parts.volumes ?? []).map((each) => [each.uid, each])),
@@ -122,7 +122,7 @@ export function listedPoolFixture(parts: ListingInput = {}): PoolView {
   return { kind: 'Listed', listing }
 }
 
-export function storageViewFixture(pools: Readonly<Record<string, PoolView>>): NodeStorageView {
+export function storageView(pools: Readonly<Record<string, PoolView>>): NodeStorageView {
   return new Map(Object.entries(pools))
 }
 

@@ -1,16 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import {
-  abilities,
-  desiredReplica,
-  desiredStateFixture,
-  listedPoolFixture,
-  storageViewFixture,
-} from './fixture.ts'
+import { abilities, desiredReplica, desiredState, listed, storageView } from './fixture.ts'
 import { planStorage } from './plan.ts'
 
 describe('a tie-breaker', () => {
   const witness = { role: 'TieBreaker', poolUid: '', drbdNodeId: 2 } as const
-  const desired = desiredStateFixture({
+  const desired = desiredState({
     replicas: [
       desiredReplica('v1', witness),
       desiredReplica('v2', { ...witness, intent: 'Absent' }),
@@ -22,7 +16,7 @@ describe('a tie-breaker', () => {
     ['is refused without replication, but let go of', false, ['Failed', 'Absent', 'Failed']],
   ]
   it.each(cases)('%s', (_name, replication, phases) => {
-    const planned = planStorage(desired, storageViewFixture({ p1: listedPoolFixture() }), {
+    const planned = planStorage(desired, storageView({ p1: listed() }), {
       ...abilities,
       replication,
     })

@@ -4,10 +4,10 @@ import type { ResourceState } from '../drbd/index.ts'
 import {
   desiredReplica,
   desiredSnapshot,
-  desiredStateFixture,
-  listedPoolFixture,
+  desiredState,
+  listed,
   MIB,
-  storageViewFixture,
+  storageView,
   volume,
 } from './fixture.ts'
 import { planStorage, stepsOf } from './plan.ts'
@@ -84,16 +84,11 @@ function planOne(
   volumes = [made],
   filesystems = new Map<string, string>(),
 ) {
-  const desired = desiredStateFixture({ replicas: [replica] })
-  const planned = planStorage(
-    desired,
-    storageViewFixture({ p1: listedPoolFixture({ volumes }) }),
-    able,
-    {
-      replication: seen,
-      filesystems,
-    },
-  )
+  const desired = desiredState({ replicas: [replica] })
+  const planned = planStorage(desired, storageView({ p1: listed({ volumes }) }), able, {
+    replication: seen,
+    filesystems,
+  })
   const [step] = stepsOf(planned)
   return { step, one: planned.replicas[0]!, observed: planned.replicas[0]!.observed }
 }
@@ -118,11 +113,11 @@ describe('a replicated replica', () => {
 
   it('says that it is in use while its pool does not answer, and nothing of its data', () => {
     const used = wanted({ replication: { ...replication, primary: true } })
-    const silent = storageViewFixture({
+    const silent = storageView({
       p1: { kind: 'Unlisted', problem: 'no answer', state: 'Silent' },
     })
     const observe = (role: ResourceState['role']) =>
-      planStorage(desiredStateFixture({ replicas: [used] }), silent, able, {
+      planStorage(desiredState({ replicas: [used] }), silent, able, {
         replication: view(resource({ role })),
       }).replicas[0]!.observed
     expect(observe('Primary')).toMatchObject({
@@ -282,14 +277,10 @@ describe('a replica without data', () => {
 describe('a part of a moment in which nobody may write', () => {
   const snapshots = [desiredSnapshot('s1', { quiet: true })]
   const taking = (state: ResourceState) => {
-    const desired = desiredStateFixture({ replicas: [wanted()], snapshots })
+    const desired = desiredState({ replicas: [wanted()], snapshots })
     const seen = { replication: view(state), filesystems: new Map<string, string>() }
-    return planStorage(
-      desired,
-      storageViewFixture({ p1: listedPoolFixture({ volumes: [made] }) }),
-      able,
-      seen,
-    ).snapshots[0]!
+    return planStorage(desired, storageView({ p1: listed({ volumes: [made] }) }), able, seen)
+      .snapshots[0]!
   }
 
   it.each([

@@ -7,10 +7,10 @@ import {
   desiredPool,
   desiredReplica,
   desiredSnapshot,
-  listedPoolFixture,
+  listed,
   MIB,
   snapshot,
-  storageViewFixture,
+  storageView,
   volume,
 } from './fixture.ts'
 import { planStorage, type StoragePlan, stepsOf } from './plan.ts'
@@ -24,7 +24,7 @@ const SNAPSHOTS = ['s1', 's2', 's3']
 const intent = fc.constantFrom('Present' as const, 'Absent' as const)
 const sizeBytes = fc.constantFrom(4096, MIB, 2 * MIB)
 
-const desiredState: fc.Arbitrary<DesiredState> = fc.record({
+const anyDesiredState: fc.Arbitrary<DesiredState> = fc.record({
   clusterId: fc.constant('c1'),
   node: fc.constant('n1'),
   generation: fc.nat(100),
@@ -99,7 +99,7 @@ function listing(): fc.Arbitrary<PoolView> {
     })
     .map((parts) => {
       const present = new Set(parts.volumes.map(({ uid }) => uid))
-      return listedPoolFixture({
+      return listed({
         ...parts,
         missing: parts.missing.filter((uid) => !present.has(uid)),
       })
@@ -108,7 +108,7 @@ function listing(): fc.Arbitrary<PoolView> {
 
 const nodeView: fc.Arbitrary<NodeStorageView> = fc
   .record({ p1: poolView, p2: poolView }, { requiredKeys: [] })
-  .map((pools) => storageViewFixture(pools as Record<string, PoolView>))
+  .map((pools) => storageView(pools as Record<string, PoolView>))
 
 /** Without replication there are no others. */
 function storageStepsOf(planned: StoragePlan): StorageStep[] {
@@ -124,7 +124,7 @@ function always(
   ) => void,
 ) {
   fc.assert(
-    fc.property(desiredState, nodeView, (desired, view) => {
+    fc.property(anyDesiredState, nodeView, (desired, view) => {
       const all = planStorage(desired, view, abilities)
       check(storageStepsOf(all), desired, view, all)
     }),
@@ -272,7 +272,7 @@ describe('every plan', () => {
 /** The host after a step did what it is for. */
 function achieve(view: NodeStorageView, step: StorageStep): NodeStorageView {
   const next = new Map(view)
-  if (step.type === 'PreparePool') return next.set(step.pool.uid, listedPoolFixture())
+  if (step.type === 'PreparePool') return next.set(step.pool.uid, listed())
   if (step.type === 'RemovePool') return next.set(step.pool.uid, { kind: 'Removed' })
   const before = listingOf(view, step.pool.uid)!
   const volumes = new Map(before.volumes)

@@ -5,12 +5,12 @@ import {
   desiredPool,
   desiredReplica,
   desiredSnapshot,
-  desiredStateFixture,
-  listedPoolFixture,
+  desiredState,
+  listed,
   MIB,
   showPlan as show,
   snapshot,
-  storageViewFixture,
+  storageView,
   volume,
 } from './fixture.ts'
 import { newlyProvisionedItems, planStorage, stepsOf } from './plan.ts'
@@ -31,57 +31,53 @@ interface Case {
 const pools: readonly Case[] = [
   {
     title: 'prepares a pool that is not there yet',
-    desired: desiredStateFixture(),
-    view: storageViewFixture({ p1: fresh }),
+    desired: desiredState(),
+    view: storageView({ p1: fresh }),
     expected: ['PreparePool pool/p1: it is not in its place yet', 'pool/p1 Pending being prepared'],
   },
   {
     title: 'reports a pool that vanished, and tries to see it again',
-    desired: desiredStateFixture(),
-    view: storageViewFixture({ p1: vanished }),
+    desired: desiredState(),
+    view: storageView({ p1: vanished }),
     expected: ['PreparePool pool/p1: gone', 'pool/p1 Failed gone'],
   },
   {
     title: 'leaves a pool alone that does not answer',
-    desired: desiredStateFixture({
-      pools: [desiredPool('p1'), desiredPool('p2', { intent: 'Absent' })],
-    }),
-    view: storageViewFixture({ p1: silent, p2: silent }),
+    desired: desiredState({ pools: [desiredPool('p1'), desiredPool('p2', { intent: 'Absent' })] }),
+    view: storageView({ p1: silent, p2: silent }),
     expected: ['pool/p1 Failed stuck', 'pool/p2 Pending cannot be removed: stuck'],
   },
   {
     title: 'does nothing about a pool before it was looked at',
-    desired: desiredStateFixture({ replicas: [desiredReplica('v1')] }),
-    view: storageViewFixture({}),
+    desired: desiredState({ replicas: [desiredReplica('v1')] }),
+    view: storageView({}),
     expected: ['pool/p1 Pending not checked yet', 'replica/v1 Pending waiting for pool p1'],
   },
   {
     title: 'adds to a pool what it lacks, while it works',
-    desired: desiredStateFixture(),
-    view: storageViewFixture({
-      p1: listedPoolFixture({ repair: '/dev/sdc is not part of it yet' }),
-    }),
+    desired: desiredState(),
+    view: storageView({ p1: listed({ repair: '/dev/sdc is not part of it yet' }) }),
     expected: ['PreparePool pool/p1: /dev/sdc is not part of it yet', 'pool/p1 Ready'],
   },
   {
     title: 'says which kinds of pool it cannot do',
-    desired: desiredStateFixture({ pools: [desiredPool('p1', { kind: 'ZFS' })] }),
-    view: storageViewFixture({ p1: fresh }),
+    desired: desiredState({ pools: [desiredPool('p1', { kind: 'ZFS' })] }),
+    view: storageView({ p1: fresh }),
     expected: ['pool/p1 Failed this node does not support ZFS pools'],
   },
   {
     title: 'removes an empty pool, which may be lost as nothing is known to be in it',
-    desired: desiredStateFixture({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
-    view: storageViewFixture({ p1: listedPoolFixture() }),
+    desired: desiredState({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
+    view: storageView({ p1: listed() }),
     expected: [`RemovePool pool/p1: ${asked}`, 'pool/p1 Pending being removed'],
   },
   {
     title: 'removes a pool only after what is in it',
-    desired: desiredStateFixture({
+    desired: desiredState({
       pools: [desiredPool('p1', { intent: 'Absent' })],
       replicas: [desiredReplica('v1', { intent: 'Absent' })],
     }),
-    view: storageViewFixture({ p1: listedPoolFixture({ volumes: [volume('v1')] }) }),
+    view: storageView({ p1: listed({ volumes: [volume('v1')] }) }),
     expected: [
       `RemoveReplica replica/v1: ${asked}`,
       'pool/p1 Pending waiting for 1 volume(s) and snapshot(s)',
@@ -90,17 +86,17 @@ const pools: readonly Case[] = [
   },
   {
     title: 'leaves a pool that holds what no document names',
-    desired: desiredStateFixture({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
-    view: storageViewFixture({ p1: listedPoolFixture({ missing: ['v9'] }) }),
+    desired: desiredState({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
+    view: storageView({ p1: listed({ missing: ['v9'] }) }),
     expected: ['pool/p1 Failed holds, and no document names, 1 volume(s) and snapshot(s)'],
   },
   {
     title: 'confirms a removed pool and what was in it',
-    desired: desiredStateFixture({
+    desired: desiredState({
       pools: [desiredPool('p1', { intent: 'Absent' })],
       replicas: [desiredReplica('v1', { intent: 'Absent' })],
     }),
-    view: storageViewFixture({ p1: { kind: 'Removed' } }),
+    view: storageView({ p1: { kind: 'Removed' } }),
     expected: ['pool/p1 Absent', 'replica/v1 Absent'],
   },
 ]
@@ -108,8 +104,8 @@ const pools: readonly Case[] = [
 const replicas: readonly Case[] = [
   {
     title: 'creates a replica',
-    desired: desiredStateFixture({ replicas: [desiredReplica('v1')] }),
-    view: storageViewFixture({ p1: listedPoolFixture() }),
+    desired: desiredState({ replicas: [desiredReplica('v1')] }),
+    view: storageView({ p1: listed() }),
     expected: [
       'EnsureReplica replica/v1: it does not exist yet',
       'pool/p1 Ready',
@@ -118,16 +114,14 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'leaves a good replica alone',
-    desired: desiredStateFixture({ replicas: [desiredReplica('v1', { provisioned: true })] }),
-    view: storageViewFixture({ p1: listedPoolFixture({ volumes: [volume('v1')] }) }),
+    desired: desiredState({ replicas: [desiredReplica('v1', { provisioned: true })] }),
+    view: storageView({ p1: listed({ volumes: [volume('v1')] }) }),
     expected: ['pool/p1 Ready', 'replica/v1 Ready'],
   },
   {
     title: 'attaches a replica after a reboot',
-    desired: desiredStateFixture({ replicas: [desiredReplica('v1', { provisioned: true })] }),
-    view: storageViewFixture({
-      p1: listedPoolFixture({ volumes: [volume('v1', { ready: false })] }),
-    }),
+    desired: desiredState({ replicas: [desiredReplica('v1', { provisioned: true })] }),
+    view: storageView({ p1: listed({ volumes: [volume('v1', { ready: false })] }) }),
     expected: [
       'EnsureReplica replica/v1: it is not attached',
       'pool/p1 Ready',
@@ -136,10 +130,10 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'grows a replica, which stays usable meanwhile',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: [desiredReplica('v1', { sizeBytes: 2 * MIB, provisioned: true })],
     }),
-    view: storageViewFixture({ p1: listedPoolFixture({ volumes: [volume('v1')] }) }),
+    view: storageView({ p1: listed({ volumes: [volume('v1')] }) }),
     expected: [
       'EnsureReplica replica/v1: it has 1 MiB, but 2 MiB is requested',
       'pool/p1 Ready',
@@ -148,20 +142,20 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'never shrinks a replica, and knows sizes are rounded up',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: [
         desiredReplica('v1', { sizeBytes: 4096, provisioned: true }),
         desiredReplica('v2', { sizeBytes: MIB - 1, provisioned: true }),
       ],
     }),
-    view: storageViewFixture({ p1: listedPoolFixture({ volumes: [volume('v1'), volume('v2')] }) }),
+    view: storageView({ p1: listed({ volumes: [volume('v1'), volume('v2')] }) }),
     expected: ['pool/p1 Ready', 'replica/v1 Ready', 'replica/v2 Ready'],
   },
   {
     title: 'lets the driver repair what works all the same',
-    desired: desiredStateFixture({ replicas: [desiredReplica('v1', { provisioned: true })] }),
-    view: storageViewFixture({
-      p1: listedPoolFixture({ volumes: [volume('v1', { repair: 'its blocks are not kept' })] }),
+    desired: desiredState({ replicas: [desiredReplica('v1', { provisioned: true })] }),
+    view: storageView({
+      p1: listed({ volumes: [volume('v1', { repair: 'its blocks are not kept' })] }),
     }),
     expected: [
       'EnsureReplica replica/v1: its blocks are not kept',
@@ -171,11 +165,11 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'never makes a replica anew whose data was there, and says where a trace of it is',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')],
     }),
-    view: storageViewFixture({
-      p1: listedPoolFixture({ missing: ['v2'], orphans: ['/dev/loop7 over v2.img (deleted)'] }),
+    view: storageView({
+      p1: listed({ missing: ['v2'], orphans: ['/dev/loop7 over v2.img (deleted)'] }),
     }),
     expected: [
       'pool/p1 Ready',
@@ -185,10 +179,10 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'waits for the pool of a new replica, and misses the pool of one that was there',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: [desiredReplica('v1'), desiredReplica('v2', { provisioned: true })],
     }),
-    view: storageViewFixture({ p1: vanished }),
+    view: storageView({ p1: vanished }),
     expected: [
       'PreparePool pool/p1: gone',
       'pool/p1 Failed gone',
@@ -198,8 +192,8 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'does not confirm a removal while the pool cannot be seen',
-    desired: desiredStateFixture({ replicas: [desiredReplica('v1', { intent: 'Absent' })] }),
-    view: storageViewFixture({ p1: vanished }),
+    desired: desiredState({ replicas: [desiredReplica('v1', { intent: 'Absent' })] }),
+    view: storageView({ p1: vanished }),
     expected: [
       'PreparePool pool/p1: gone',
       'pool/p1 Failed gone',
@@ -208,12 +202,10 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'removes what is there or was, and confirms the rest',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: ['v1', 'v2', 'v3'].map((uid) => desiredReplica(uid, { intent: 'Absent' })),
     }),
-    view: storageViewFixture({
-      p1: listedPoolFixture({ volumes: [volume('v1')], missing: ['v2'] }),
-    }),
+    view: storageView({ p1: listed({ volumes: [volume('v1')], missing: ['v2'] }) }),
     expected: [
       `RemoveReplica replica/v1: ${asked}`,
       `RemoveReplica replica/v2: ${asked}`,
@@ -225,13 +217,11 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'decides nothing about an item whose last step failed, until it was looked at',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: [desiredReplica('v1', { intent: 'Absent' }), desiredReplica('v2')],
       snapshots: [desiredSnapshot('s1', { volumeUid: 'v2' })],
     }),
-    view: storageViewFixture({
-      p1: listedPoolFixture({ uncertain: ['replica/v1', 'replica/v2', 'snapshot/s1'] }),
-    }),
+    view: storageView({ p1: listed({ uncertain: ['replica/v1', 'replica/v2', 'snapshot/s1'] }) }),
     expected: [
       'pool/p1 Ready',
       'replica/v1 ? Pending being checked again',
@@ -241,7 +231,7 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'restores a snapshot that is here, waits for one to come, and says when none will',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: [
         desiredReplica('v1', { provisioned: true }),
         desiredReplica('v2', { sourceSnapshotUid: 's1' }),
@@ -255,9 +245,7 @@ const replicas: readonly Case[] = [
         desiredSnapshot('s4', { provisioned: true }),
       ],
     }),
-    view: storageViewFixture({
-      p1: listedPoolFixture({ volumes: [volume('v1')], snapshots: [snapshot('s1')] }),
-    }),
+    view: storageView({ p1: listed({ volumes: [volume('v1')], snapshots: [snapshot('s1')] }) }),
     expected: [
       'EnsureReplica replica/v2: it does not exist yet',
       'CreateSnapshot snapshot/s2: it does not exist yet',
@@ -274,14 +262,12 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'makes nothing in a pool that is to go, and goes on serving what is in it',
-    desired: desiredStateFixture({
+    desired: desiredState({
       pools: [desiredPool('p1', { intent: 'Absent' })],
       replicas: [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')],
       snapshots: [desiredSnapshot('s1')],
     }),
-    view: storageViewFixture({
-      p1: listedPoolFixture({ volumes: [volume('v1', { ready: false })] }),
-    }),
+    view: storageView({ p1: listed({ volumes: [volume('v1', { ready: false })] }) }),
     expected: [
       'EnsureReplica replica/v1: it is not attached',
       'pool/p1 Pending waiting for 1 volume(s) and snapshot(s)',
@@ -292,7 +278,7 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'says so when it cannot replicate, rather than serve data that has no copy',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: [
         desiredReplica('v1', { drbdNodeId: 0 }),
         desiredReplica('v2', { role: 'TieBreaker', poolUid: '' }),
@@ -300,7 +286,7 @@ const replicas: readonly Case[] = [
         desiredReplica('v4', { drbdNodeId: 1, intent: 'Absent' }),
       ],
     }),
-    view: storageViewFixture({ p1: listedPoolFixture({ volumes: [volume('v4')] }) }),
+    view: storageView({ p1: listed({ volumes: [volume('v4')] }) }),
     expected: [
       `RemoveReplica replica/v4: ${asked}`,
       'pool/p1 Ready',
@@ -312,8 +298,8 @@ const replicas: readonly Case[] = [
   },
   {
     title: 'reports a replica of a pool that no document names',
-    desired: desiredStateFixture({ replicas: [desiredReplica('v1', { poolUid: 'p9' })] }),
-    view: storageViewFixture({ p1: listedPoolFixture() }),
+    desired: desiredState({ replicas: [desiredReplica('v1', { poolUid: 'p9' })] }),
+    view: storageView({ p1: listed() }),
     expected: ['pool/p1 Ready', 'replica/v1 Failed its pool p9 is not in the desired state'],
   },
 ]
@@ -321,11 +307,8 @@ const replicas: readonly Case[] = [
 const snapshots: readonly Case[] = [
   {
     title: 'waits for the volume of a snapshot',
-    desired: desiredStateFixture({
-      replicas: [desiredReplica('v1')],
-      snapshots: [desiredSnapshot('s1')],
-    }),
-    view: storageViewFixture({ p1: listedPoolFixture() }),
+    desired: desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
+    view: storageView({ p1: listed() }),
     expected: [
       'EnsureReplica replica/v1: it does not exist yet',
       'pool/p1 Ready',
@@ -335,11 +318,11 @@ const snapshots: readonly Case[] = [
   },
   {
     title: 'takes no snapshot of a volume that is elsewhere, or on its way out',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: [desiredReplica('v2', { intent: 'Absent' })],
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { volumeUid: 'v2' })],
     }),
-    view: storageViewFixture({ p1: listedPoolFixture() }),
+    view: storageView({ p1: listed() }),
     expected: [
       'pool/p1 Ready',
       'replica/v2 Absent',
@@ -349,13 +332,11 @@ const snapshots: readonly Case[] = [
   },
   {
     title: 'does not take a snapshot anew that was here before',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: [desiredReplica('v1', { provisioned: true })],
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { provisioned: true })],
     }),
-    view: storageViewFixture({
-      p1: listedPoolFixture({ volumes: [volume('v1')], everSeen: ['s1'] }),
-    }),
+    view: storageView({ p1: listed({ volumes: [volume('v1')], everSeen: ['s1'] }) }),
     expected: [
       'pool/p1 Ready',
       'replica/v1 Ready',
@@ -365,10 +346,10 @@ const snapshots: readonly Case[] = [
   },
   {
     title: 'misses a snapshot with its pool',
-    desired: desiredStateFixture({
+    desired: desiredState({
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { provisioned: true })],
     }),
-    view: storageViewFixture({ p1: vanished }),
+    view: storageView({ p1: vanished }),
     expected: [
       'PreparePool pool/p1: gone',
       'pool/p1 Failed gone',
@@ -378,16 +359,14 @@ const snapshots: readonly Case[] = [
   },
   {
     title: 'removes snapshots before volumes',
-    desired: desiredStateFixture({
+    desired: desiredState({
       replicas: [desiredReplica('v1', { intent: 'Absent' })],
       snapshots: [
         desiredSnapshot('s1', { intent: 'Absent' }),
         desiredSnapshot('s2', { intent: 'Absent' }),
       ],
     }),
-    view: storageViewFixture({
-      p1: listedPoolFixture({ volumes: [volume('v1')], snapshots: [snapshot('s1')] }),
-    }),
+    view: storageView({ p1: listed({ volumes: [volume('v1')], snapshots: [snapshot('s1')] }) }),
     expected: [
       `RemoveSnapshot snapshot/s1: ${asked}`,
       `RemoveReplica replica/v1: ${asked}`,
@@ -411,19 +390,15 @@ describe.each([
 
 describe('a plan', () => {
   it('reports what no document names and plans nothing for it', () => {
-    const view = storageViewFixture({
-      p1: listedPoolFixture({
+    const view = storageView({
+      p1: listed({
         volumes: [volume('v1'), volume('v8')],
         snapshots: [snapshot('s8')],
         missing: ['v9'],
         orphans: ['notes.txt'],
       }),
     })
-    const planned = planStorage(
-      desiredStateFixture({ replicas: [desiredReplica('v1')] }),
-      view,
-      abilities,
-    )
+    const planned = planStorage(desiredState({ replicas: [desiredReplica('v1')] }), view, abilities)
     expect(stepsOf(planned)).toEqual([])
     expect(planned.pools[0]?.observed.orphans).toEqual([
       'volume v8 (v8)',
@@ -434,7 +409,7 @@ describe('a plan', () => {
   })
 
   it('goes on with what is not recorded as made, but calls nothing of it ready', () => {
-    const desired = desiredStateFixture({
+    const desired = desiredState({
       replicas: [
         desiredReplica('v1'),
         desiredReplica('v2', { sourceSnapshotUid: 's1' }),
@@ -443,9 +418,7 @@ describe('a plan', () => {
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2')],
     })
     const volumes = [volume('v1'), volume('v2', { ready: false }), volume('v3')]
-    const view = storageViewFixture({
-      p1: listedPoolFixture({ volumes, snapshots: [snapshot('s1')] }),
-    })
+    const view = storageView({ p1: listed({ volumes, snapshots: [snapshot('s1')] }) })
     expect(show(desired, view)).toEqual([
       `RemoveReplica replica/v3: ${asked}`,
       'EnsureReplica replica/v2: it is not attached',
@@ -465,7 +438,7 @@ describe('a plan', () => {
   })
 
   it('starts removals, then pools, then what exists, then what is new, then snapshots', () => {
-    const desired = desiredStateFixture({
+    const desired = desiredState({
       pools: [desiredPool('p1'), desiredPool('p2')],
       replicas: [
         desiredReplica('new'),
@@ -475,8 +448,8 @@ describe('a plan', () => {
       ],
       snapshots: [desiredSnapshot('s1'), desiredSnapshot('s2', { intent: 'Absent' })],
     })
-    const view = storageViewFixture({
-      p1: listedPoolFixture({
+    const view = storageView({
+      p1: listed({
         volumes: [volume('old'), volume('v1'), volume('detached', { ready: false })],
         snapshots: [snapshot('s2')],
       }),
@@ -498,24 +471,22 @@ describe('a plan', () => {
 
   it('lets only an empty pool be forgotten as lost', () => {
     const lost = (desired: DesiredState) =>
-      stepsOf(planStorage(desired, storageViewFixture({ p1: vanished }), abilities)).map((step) =>
+      stepsOf(planStorage(desired, storageView({ p1: vanished }), abilities)).map((step) =>
         step.type === 'RemovePool' ? step.lost : step.type,
       )
     const leaving = [desiredPool('p1', { intent: 'Absent' })]
-    expect(lost(desiredStateFixture({ pools: leaving }))).toEqual([true])
-    expect(lost(desiredStateFixture({ pools: leaving, replicas: [desiredReplica('v1')] }))).toEqual(
-      [false],
-    )
-    expect(
-      lost(desiredStateFixture({ pools: leaving, snapshots: [desiredSnapshot('s1')] })),
-    ).toEqual([false])
+    expect(lost(desiredState({ pools: leaving }))).toEqual([true])
+    expect(lost(desiredState({ pools: leaving, replicas: [desiredReplica('v1')] }))).toEqual([
+      false,
+    ])
+    expect(lost(desiredState({ pools: leaving, snapshots: [desiredSnapshot('s1')] }))).toEqual([
+      false,
+    ])
   })
 
   it('tells the driver that what was seen must not be made anew', () => {
-    const desired = desiredStateFixture({ replicas: [desiredReplica('v1'), desiredReplica('v2')] })
-    const view = storageViewFixture({
-      p1: listedPoolFixture({ volumes: [volume('v1', { ready: false })] }),
-    })
+    const desired = desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] })
+    const view = storageView({ p1: listed({ volumes: [volume('v1', { ready: false })] }) })
     const provisioned = stepsOf(planStorage(desired, view, abilities)).map((step) =>
       step.type === 'EnsureReplica' ? [step.volume.uid, step.volume.provisioned] : [],
     )
@@ -526,9 +497,9 @@ describe('a plan', () => {
   })
 
   it('serves replicated volumes where replication is simulated', () => {
-    const desired = desiredStateFixture({ replicas: [desiredReplica('v1', { drbdNodeId: 0 })] })
+    const desired = desiredState({ replicas: [desiredReplica('v1', { drbdNodeId: 0 })] })
     const can = { ...abilities, replication: true }
-    expect(show(desired, storageViewFixture({ p1: listedPoolFixture() }), can)[0]).toContain(
+    expect(show(desired, storageView({ p1: listed() }), can)[0]).toContain(
       'EnsureReplica replica/v1',
     )
   })

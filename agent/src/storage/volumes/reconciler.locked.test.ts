@@ -1,12 +1,12 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { expect, it } from 'vitest'
-import { desiredPool, desiredReplica, desiredSnapshot, desiredStateFixture } from './fixture.ts'
+import { desiredPool, desiredReplica, desiredSnapshot, desiredState } from './fixture.ts'
 import { HOUR_MS, setup } from './reconciler-fixture.ts'
 
 it('reports nothing in a locked pool as failed, and keeps trying to unlock it', async () => {
   const encrypted = { path: '/srv/p1', disks: ['/dev/sdb'], encryption: { tpm: true, tang: [] } }
   const first = setup(
-    desiredStateFixture({
+    desiredState({
       pools: [desiredPool('p1', { path: '', encrypted })],
       replicas: [desiredReplica('v1')],
       snapshots: [desiredSnapshot('s1')],

@@ -4,7 +4,7 @@ import { sleep } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
 import { createMemoryLedger, type Ledger } from '../../ledger/index.ts'
 import { writeFakeVolume } from '../pools/index.ts'
-import { desiredReplica, desiredSnapshot, desiredStateFixture } from './fixture.ts'
+import { desiredReplica, desiredSnapshot, desiredState } from './fixture.ts'
 import { HOUR_MS, setup } from './reconciler-fixture.ts'
 
 const LOST_SNAPSHOT = 'its data is gone from pool p1; it is not taken again'
@@ -12,11 +12,11 @@ const LOST_SNAPSHOT = 'its data is gone from pool p1; it is not taken again'
 describe('data that is gone', () => {
   it('reports a pool that vanishes, makes nothing in its place, and takes it back', async () => {
     const wanted = [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')]
-    const node = setup(desiredStateFixture({ replicas: [desiredReplica('v1')] }))
+    const node = setup(desiredState({ replicas: [desiredReplica('v1')] }))
     await node.clock.advance(1)
     const hidden = node.disk.pools.get('/srv/p1')!
     node.disk.pools.delete('/srv/p1')
-    node.want(desiredStateFixture({ generation: 2, replicas: wanted }))
+    node.want(desiredState({ generation: 2, replicas: wanted }))
     await node.clock.advance(20_000)
     expect(node.pool()).toMatchObject({ phase: 'Failed' })
     expect(node.pool()?.message).toContain('pool directory /srv/p1 has vanished')
@@ -32,7 +32,7 @@ describe('data that is gone', () => {
   })
 
   it('never replaces lost data by an empty volume', async () => {
-    const node = setup(desiredStateFixture({ replicas: [desiredReplica('v1')] }))
+    const node = setup(desiredState({ replicas: [desiredReplica('v1')] }))
     await node.clock.advance(1)
     const volume = node.disk.pools.get('/srv/p1')?.volumes.get('v1')
     writeFakeVolume(volume!, 0, 'precious')
@@ -47,7 +47,7 @@ describe('data that is gone', () => {
 
   it('never takes a lost snapshot again, also after it was started anew', async () => {
     const replicas = [desiredReplica('v1')]
-    const first = setup(desiredStateFixture({ replicas, snapshots: [desiredSnapshot('s1')] }))
+    const first = setup(desiredState({ replicas, snapshots: [desiredSnapshot('s1')] }))
     await first.clock.advance(1)
     expect(first.snapshot('s1')?.phase).toBe('Ready')
     const { disk } = first
@@ -56,12 +56,12 @@ describe('data that is gone', () => {
     expect(first.snapshot('s1')).toMatchObject({ phase: 'Failed', message: LOST_SNAPSHOT })
     await first.reconciler.stop()
     const snapshots = [desiredSnapshot('s1', { provisioned: true })]
-    const second = setup(desiredStateFixture({ generation: 2, replicas, snapshots }), { disk })
+    const second = setup(desiredState({ generation: 2, replicas, snapshots }), { disk })
     await second.clock.advance(HOUR_MS)
     expect(second.snapshot('s1')).toMatchObject({ phase: 'Failed', message: LOST_SNAPSHOT })
     expect(disk.pools.get('/srv/p1')?.snapshots.size).toBe(0)
     second.want(
-      desiredStateFixture({
+      desiredState({
         generation: 3,
         replicas,
         snapshots: [desiredSnapshot('s1', { intent: 'Absent' })],
@@ -74,7 +74,7 @@ describe('data that is gone', () => {
 })
 
 describe('what was made', () => {
-  const wanted = desiredStateFixture({
+  const wanted = desiredState({
     replicas: [desiredReplica('v1')],
     snapshots: [desiredSnapshot('s1')],
   })
@@ -109,7 +109,7 @@ describe('what was made', () => {
     expect(node.replica('v1')?.phase).toBe('Ready')
     expect(node.snapshot('s1')?.phase).toBe('Pending')
     node.want(
-      desiredStateFixture({
+      desiredState({
         generation: 2,
         replicas: ['v1', 'v2', 'v3'].map((uid) => desiredReplica(uid)),
         snapshots: wanted.snapshots,

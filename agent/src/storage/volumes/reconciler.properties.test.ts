@@ -21,7 +21,7 @@ import {
   type StorageDriver,
   writeFakeVolume,
 } from '../pools/index.ts'
-import { abilities, desiredReplica, desiredSnapshot, desiredStateFixture, MIB } from './fixture.ts'
+import { abilities, desiredReplica, desiredSnapshot, desiredState, MIB } from './fixture.ts'
 import { startReconciler } from './reconciler.ts'
 
 const silent = { debug() {}, info() {}, warn() {}, error() {} }
@@ -65,7 +65,7 @@ function createMind(rng: Rng) {
         (kind === 'volumes' ? volumes : snapshots).delete(uid)
     },
     document: (): DesiredState =>
-      desiredStateFixture({
+      desiredState({
         generation: ++generation,
         replicas: [...volumes.values()].map(({ uid, intent }) => desiredReplica(uid, { intent })),
         snapshots: [...snapshots.values()].map(({ uid, volumeUid, intent }) =>

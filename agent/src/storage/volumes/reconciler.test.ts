@@ -2,13 +2,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
 import { createFakeDisk, rebootFakeDisk } from '../pools/index.ts'
-import {
-  desiredPool,
-  desiredReplica,
-  desiredSnapshot,
-  desiredStateFixture,
-  MIB,
-} from './fixture.ts'
+import { desiredPool, desiredReplica, desiredSnapshot, desiredState, MIB } from './fixture.ts'
 import { HOUR_MS, setup } from './reconciler-fixture.ts'
 
 const names = (prefix: string, count: number) =>
@@ -17,7 +11,7 @@ const names = (prefix: string, count: number) =>
 describe('the reconciler', () => {
   it('makes the host what its document says, and then is still', async () => {
     const node = setup(
-      desiredStateFixture({
+      desiredState({
         generation: 3,
         replicas: [desiredReplica('v1')],
         snapshots: [desiredSnapshot('s1')],
@@ -39,18 +33,18 @@ describe('the reconciler', () => {
 
   it('reports what became of disk tasks beside everything else', async () => {
     const diskTasks = [{ id: 't1', diskUid: 'd1', type: 'Wipe', until: HOUR_MS }] as const
-    const node = setup(desiredStateFixture({ diskTasks }))
+    const node = setup(desiredState({ diskTasks }))
     await node.clock.advance(10)
     const task = { id: 't1', phase: 'Failed', message: 'this agent does not support disk tasks' }
     expect([...(node.reconciler.observed()?.diskTasks.values() ?? [])]).toEqual([task])
-    node.want(desiredStateFixture({ generation: 2 }))
+    node.want(desiredState({ generation: 2 }))
     await node.clock.advance(10)
     expect(node.reconciler.observed()?.diskTasks.size).toBe(0)
     await node.reconciler.stop()
   })
 
   it('keeps a pool in use that cannot get the disk it lacks, and says why', async () => {
-    const node = setup(desiredStateFixture(), {
+    const node = setup(desiredState(), {
       wrap: (driver) => ({
         ...driver,
         async listPool(pool) {
@@ -71,7 +65,7 @@ describe('the reconciler', () => {
   it('looks at a pool with little room every few seconds', async () => {
     const looks = async (freeBytes: number) => {
       let count = 0
-      const node = setup(desiredStateFixture(), {
+      const node = setup(desiredState(), {
         wrap: (driver) => ({
           ...driver,
           async listPool(pool) {
@@ -95,7 +89,7 @@ describe('the reconciler', () => {
     await node.clock.advance(HOUR_MS)
     expect(node.calls).toEqual([])
     expect(node.reconciler.observed()).toMatchObject({ appliedGeneration: 0 })
-    node.want(desiredStateFixture())
+    node.want(desiredState())
     await node.clock.advance(1)
     expect(node.pool()).toMatchObject({ phase: 'Ready' })
     await node.reconciler.stop()
@@ -103,18 +97,15 @@ describe('the reconciler', () => {
 
   it('brings devices back after a reboot with nothing but its document', async () => {
     const disk = createFakeDisk({ totalBytes: 1024 * MIB })
-    const before = setup(
-      desiredStateFixture({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }),
-      {
-        disk,
-      },
-    )
+    const before = setup(desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }), {
+      disk,
+    })
     await before.clock.advance(10)
     await before.reconciler.stop()
     rebootFakeDisk(disk)
     const provisioned = { provisioned: true }
     const node = setup(
-      desiredStateFixture({
+      desiredState({
         replicas: [desiredReplica('v1', provisioned), desiredReplica('v2', provisioned)],
       }),
       { disk },
@@ -133,7 +124,7 @@ describe('the reconciler', () => {
   it('is not held up by copies, however many and long', async () => {
     const volumes = names('v', 20)
     const node = setup(
-      desiredStateFixture({
+      desiredState({
         replicas: volumes.map((uid) => desiredReplica(uid)),
         snapshots: volumes.map((volumeUid) => desiredSnapshot(`s-${volumeUid}`, { volumeUid })),
       }),
@@ -147,7 +138,7 @@ describe('the reconciler', () => {
     expect(node.calls.filter((call) => call.includes('createSnapshot'))).toHaveLength(4)
     expect(node.replica('v19')?.phase).toBe('Ready')
     node.want(
-      desiredStateFixture({
+      desiredState({
         generation: 2,
         replicas: [...volumes, 'new'].map((uid) => desiredReplica(uid)),
         snapshots: volumes.map((volumeUid) => desiredSnapshot(`s-${volumeUid}`, { volumeUid })),
@@ -164,19 +155,16 @@ describe('the reconciler', () => {
     const volumes = names('v', 30)
     const running = new Map<string, number>()
     let most = 0
-    const node = setup(
-      desiredStateFixture({ replicas: volumes.map((uid) => desiredReplica(uid)) }),
-      {
-        async before({ method, uid }) {
-          if (method !== 'ensureVolume') return
-          expect(running.has(uid)).toBe(false)
-          running.set(uid, 1)
-          most = Math.max(most, running.size)
-          await sleep(node.clock, 5_000)
-          running.delete(uid)
-        },
+    const node = setup(desiredState({ replicas: volumes.map((uid) => desiredReplica(uid)) }), {
+      async before({ method, uid }) {
+        if (method !== 'ensureVolume') return
+        expect(running.has(uid)).toBe(false)
+        running.set(uid, 1)
+        most = Math.max(most, running.size)
+        await sleep(node.clock, 5_000)
+        running.delete(uid)
       },
-    )
+    })
     for (let i = 0; i < 20; i++) {
       node.reconciler.trigger()
       await node.clock.advance(1_000)
@@ -189,15 +177,12 @@ describe('the reconciler', () => {
 
   it('reports a failure, tries again with growing waits, and at once when something else is wanted', async () => {
     let broken = true
-    const node = setup(
-      desiredStateFixture({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }),
-      {
-        before({ method, uid }) {
-          if (broken && method === 'ensureVolume' && uid === 'v1')
-            throw new KeelsonError('RESOURCE_EXHAUSTED', 'no space', { details: ['1 MiB missing'] })
-        },
+    const node = setup(desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }), {
+      before({ method, uid }) {
+        if (broken && method === 'ensureVolume' && uid === 'v1')
+          throw new KeelsonError('RESOURCE_EXHAUSTED', 'no space', { details: ['1 MiB missing'] })
       },
-    )
+    })
     await node.clock.advance(300_000)
     expect(node.replica('v1')).toMatchObject({
       phase: 'Failed',
@@ -219,7 +204,7 @@ describe('the reconciler', () => {
     // Seen as failed all the while: a try under way is no reason to hope.
     broken = false
     node.want(
-      desiredStateFixture({
+      desiredState({
         generation: 2,
         replicas: [desiredReplica('v1', { sizeBytes: 2 * MIB }), desiredReplica('v2')],
       }),
@@ -231,7 +216,7 @@ describe('the reconciler', () => {
 
   it('tries again, and looks again, in time although the clock is set back meanwhile', async () => {
     let broken = true
-    const node = setup(desiredStateFixture({ replicas: [desiredReplica('v1')] }), {
+    const node = setup(desiredState({ replicas: [desiredReplica('v1')] }), {
       before({ method }) {
         if (broken && method === 'ensureVolume') throw new KeelsonError('UNAVAILABLE', 'booting')
       },
@@ -250,18 +235,18 @@ describe('the reconciler', () => {
   })
 
   it('keeps a volume that cannot grow in service, and says why it cannot', async () => {
-    const node = setup(desiredStateFixture({ replicas: [desiredReplica('v1')] }), {
+    const node = setup(desiredState({ replicas: [desiredReplica('v1')] }), {
       disk: createFakeDisk({ totalBytes: 4 * MIB }),
     })
     await node.clock.advance(1)
     const pools = [desiredPool('p1', { kind: 'FILE' })]
     await node.reconciler.stop()
-    const thick = setup(desiredStateFixture({ pools, replicas: [desiredReplica('v1')] }), {
+    const thick = setup(desiredState({ pools, replicas: [desiredReplica('v1')] }), {
       disk: createFakeDisk({ totalBytes: 4 * MIB }),
     })
     await thick.clock.advance(1)
     thick.want(
-      desiredStateFixture({
+      desiredState({
         generation: 2,
         pools,
         replicas: [desiredReplica('v1', { sizeBytes: 9 * MIB })],
@@ -274,11 +259,11 @@ describe('the reconciler', () => {
   })
 
   describe('when what is being made is to go', () => {
-    const making = desiredStateFixture({
+    const making = desiredState({
       replicas: [desiredReplica('v1')],
       snapshots: [desiredSnapshot('s1')],
     })
-    const leaving = desiredStateFixture({
+    const leaving = desiredState({
       generation: 2,
       replicas: [desiredReplica('v1')],
       snapshots: [desiredSnapshot('s1', { intent: 'Absent' })],
@@ -304,7 +289,7 @@ describe('the reconciler', () => {
       expect(node.snapshot('s1')).toMatchObject({ phase: 'Pending', message: 'being stopped' })
       await node.clock.advance(2_000)
       expect(node.snapshot('s1')).toMatchObject({ phase: 'Absent' })
-      node.want(desiredStateFixture({ generation: 3, replicas: [desiredReplica('v1')] }))
+      node.want(desiredState({ generation: 3, replicas: [desiredReplica('v1')] }))
       await node.clock.advance(1)
       expect(node.snapshot('s1')).toBeUndefined()
       await node.reconciler.stop()
@@ -345,7 +330,7 @@ describe('the reconciler', () => {
   it('is not held up by a pool that does not answer', async () => {
     let hangs = true
     const node = setup(
-      desiredStateFixture({
+      desiredState({
         pools: [desiredPool('p1'), desiredPool('p2')],
         replicas: [desiredReplica('v1'), desiredReplica('v2', { poolUid: 'p2' })],
       }),
@@ -360,7 +345,7 @@ describe('the reconciler', () => {
     expect(node.pool('p2')?.message).toContain('has not answered')
     hangs = false
     node.want(
-      desiredStateFixture({
+      desiredState({
         generation: 2,
         pools: [desiredPool('p1'), desiredPool('p2')],
         replicas: [desiredReplica('v3'), desiredReplica('v2', { poolUid: 'p2' })],
@@ -375,7 +360,7 @@ describe('the reconciler', () => {
 
   it('tells of the progress of a copy at most every two seconds', async () => {
     const node = setup(
-      desiredStateFixture({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
+      desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
       {
         wrap: (driver) => ({
           ...driver,
@@ -400,11 +385,11 @@ describe('the reconciler', () => {
 
   it('empties the trash in time, and removes a pool with everything in it when asked to', async () => {
     const node = setup(
-      desiredStateFixture({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
+      desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
     )
     await node.clock.advance(1)
     node.want(
-      desiredStateFixture({
+      desiredState({
         generation: 2,
         replicas: [desiredReplica('v1', { intent: 'Absent' })],
         snapshots: [desiredSnapshot('s1', { intent: 'Absent' })],
@@ -415,9 +400,7 @@ describe('the reconciler', () => {
     expect(node.disk.pools.get('/srv/p1')?.trash).toHaveLength(2)
     await node.clock.advance(100_000)
     expect(node.disk.pools.get('/srv/p1')?.trash).toHaveLength(0)
-    node.want(
-      desiredStateFixture({ generation: 3, pools: [desiredPool('p1', { intent: 'Absent' })] }),
-    )
+    node.want(desiredState({ generation: 3, pools: [desiredPool('p1', { intent: 'Absent' })] }))
     await node.clock.advance(1)
     expect(node.pool()?.phase).toBe('Absent')
     expect(node.disk.pools.size).toBe(0)
@@ -427,7 +410,7 @@ describe('the reconciler', () => {
   })
 
   it('does not repeat for ever what never comes true', async () => {
-    const node = setup(desiredStateFixture({ replicas: [desiredReplica('v1')] }), {
+    const node = setup(desiredState({ replicas: [desiredReplica('v1')] }), {
       wrap: (driver) => ({
         ...driver,
         ensureVolume: async (pool, volume, call) => ({
@@ -445,7 +428,7 @@ describe('the reconciler', () => {
 
   it('stops what is under way, and leaves volumes as they are', async () => {
     const node = setup(
-      desiredStateFixture({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
+      desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
       {
         wrap: (driver) => ({
           ...driver,

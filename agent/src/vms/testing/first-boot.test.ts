@@ -13,7 +13,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type Runner, startRunner } from '../../reconcile/index.ts'
 import { createImageDriver } from '../../storage/images/index.ts'
 import { seedPath } from '../cloud-init/index.ts'
-import { createTestNode, makeGuestImage, type TestNode } from './index.ts'
+import { createVmTestNode, makeGuestImage, type TestNode } from './index.ts'
 
 const MIB = 2 ** 20
 const uid = crypto.randomUUID()
@@ -26,7 +26,7 @@ let content: Buffer
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'keelson-first-boot-'))
-  host = await createTestNode(directory)
+  host = await createVmTestNode(directory)
   const place = join(directory, 'image')
   mkdirSync(place)
   const path = join(place, 'guest.qcow2')

@@ -38,7 +38,7 @@ export interface TestNode extends TestAgent {
 const ANSWER_MS = 2_000
 
 /** Creates a node without VMs, with its own `directory`. */
-export async function createTestNode(directory: string): Promise<TestNode> {
+export async function createVmTestNode(directory: string): Promise<TestNode> {
   const place = (...names: string[]) => join(directory, ...names)
   for (const name of ['libvirt', 'devices', 'volumes']) mkdirSync(place(name), { recursive: true })
   const vswitch = await createTestSwitch()

@@ -37,16 +37,16 @@ export function startSecureEtcd(
 }
 
 /** Starts one cluster with a member on each of these loopback addresses. */
-export async function startEtcdCluster(nodes: readonly string[]): Promise<readonly TestEtcd[]> {
+export async function startEtcdCluster(hosts: readonly string[]): Promise<readonly TestEtcd[]> {
   const port = await freePort()
-  const peerUrl = (node: string): string => `http://${node}:${port}`
-  const peers = nodes.map((node) => `${node}=${peerUrl(node)}`).join()
+  const peerUrl = (host: string): string => `http://${host}:${port}`
+  const peers = hosts.map((host) => `${host}=${peerUrl(host)}`).join()
   return Promise.all(
-    nodes.map((node) =>
+    hosts.map((host) =>
       startEtcd(
-        `--name=${node}`,
-        `--listen-peer-urls=${peerUrl(node)}`,
-        `--initial-advertise-peer-urls=${peerUrl(node)}`,
+        `--name=${host}`,
+        `--listen-peer-urls=${peerUrl(host)}`,
+        `--initial-advertise-peer-urls=${peerUrl(host)}`,
         `--initial-cluster=${peers}`,
       ),
     ),

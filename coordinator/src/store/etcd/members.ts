@@ -50,7 +50,7 @@ export async function readMembership(client: EtcdClient): Promise<Membership> {
       // A member that was added but has never started has no name.
       const isDown = known ? !own.some(isServing) : member.name === ''
       const endpoint = known?.endpoint ?? (member.name || member.peerURLs.join())
-      return { endpoint, hosts: known?.hosts ?? (await nodesOf(member.peerURLs)), isDown }
+      return { endpoint, hosts: known?.hosts ?? (await hostsOf(member.peerURLs)), isDown }
     })
   // Without a member list, no quorum can be vouched for.
   const unknown = members.map(({ endpoint, hosts }) => ({ endpoint, hosts, isDown: true }))
@@ -143,7 +143,7 @@ async function describeEndpoint(
   { endpoint, status }: Probe,
   member: Member | undefined,
 ): Promise<EtcdEndpoint> {
-  const hosts = await nodesOf([...(member?.peerURLs ?? []), `http://${endpoint}`])
+  const hosts = await hostsOf([...(member?.peerURLs ?? []), `http://${endpoint}`])
   if (status instanceof KeelsonError)
     return {
       endpoint,
@@ -167,7 +167,7 @@ async function describeEndpoint(
 }
 
 /** The host names in the URLs, followed by their IP addresses if DNS answers in time. */
-async function nodesOf(urls: readonly string[]): Promise<readonly string[]> {
+async function hostsOf(urls: readonly string[]): Promise<readonly string[]> {
   const names = new Set(
     urls.flatMap((url) => URL.parse(url)?.hostname.replace(/^\[|\]$/g, '') ?? []),
   )

@@ -73,7 +73,7 @@ export async function createTestNodes(count: number): Promise<TestNodes> {
   await wire.run('ip', 'link', 'add', 'wire', 'mtu', '1600', 'type', 'bridge')
   await wire.run('ip', 'link', 'set', 'wire', 'up')
   const numbers = Array.from({ length: count }, (_, index) => index + 1)
-  const hosts = await Promise.all(numbers.map((number) => createTestNode(number, wire)))
+  const hosts = await Promise.all(numbers.map((number) => createVmTestNode(number, wire)))
   return {
     hosts,
     async want(itemsOf) {
@@ -87,7 +87,7 @@ export async function createTestNodes(count: number): Promise<TestNodes> {
   }
 }
 
-async function createTestNode(number: number, wire: Namespace): Promise<TestNode> {
+async function createVmTestNode(number: number, wire: Namespace): Promise<TestNode> {
   const vswitch = await createTestSwitch()
   const directory = mkdtempSync(join(tmpdir(), 'keelson-networks-'))
   const node = `h${number}`

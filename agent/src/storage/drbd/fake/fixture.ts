@@ -44,11 +44,11 @@ export async function createTestNetwork(
   const clock = createFakeClock()
   const network = createFakeReplicationNetwork({ clock, rng: seededRng(1), ...options })
   const names = Array.from({ length: count }, (_, index) => `n${index + 1}`)
-  const hosts = await Promise.all(names.map((name) => createTestNode(clock, network, name)))
+  const hosts = await Promise.all(names.map((name) => createVmTestNode(clock, network, name)))
   return { clock, network, hosts }
 }
 
-async function createTestNode(
+async function createVmTestNode(
   clock: FakeClock,
   network: FakeReplicationNetwork,
   name: string,

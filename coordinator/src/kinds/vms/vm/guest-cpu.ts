@@ -58,11 +58,11 @@ const HOST_MODELS: ReadonlySet<string> = new Set(['', 'host-model', 'host-passth
 
 function missingFeatures(state: StateView, vm: VmRecord, to: string): readonly string[] {
   const { node } = vm.status
-  const followsNode = HOST_MODELS.has(vm.spec.compute.cpuModel)
-  const needed = currentCpu(vm)?.features ?? (followsNode ? featuresOf(state, node) : [])
+  const followsHost = HOST_MODELS.has(vm.spec.compute.cpuModel)
+  const needed = currentCpu(vm)?.features ?? (followsHost ? featuresOf(state, node) : [])
   const offered = featuresOf(state, to)
   if (needed && offered) return needed.filter((feature) => !offered.includes(feature))
-  return followsNode ? missingKernelFlags(state, node, to) : []
+  return followsHost ? missingKernelFlags(state, node, to) : []
 }
 
 /** Kernel flags that programs in guests use. */
