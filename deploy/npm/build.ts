@@ -1,7 +1,7 @@
 /**
- * Makes what the package has of this source in dist/npm: programs and client as modules, and the
- * agent as one file for each of its threads, which can also be packed into a Node. `build.ts
- * DIRECTORY` makes the agent alone, there.
+ * Builds the package in dist/npm: the programs and client as modules, and the agent as one file per
+ * thread, which can be packed into a Node executable. `build.ts DIRECTORY` builds only the agent,
+ * in that directory.
  */
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'

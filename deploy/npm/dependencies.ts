@@ -1,4 +1,4 @@
-/** Prints the directories of what the package needs beside it at run time, a line each. */
+/** Prints the directories of the package's runtime dependencies, one per line. */
 import { existsSync, readFileSync } from 'node:fs'
 
 const found = new Set<string>()

@@ -1,4 +1,4 @@
-/** What the agent of this very host costs: time to the first report, memory and CPU at rest. */
+/** Benchmarks a local agent: time to the first report, and idle memory and CPU. */
 import { execFileSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

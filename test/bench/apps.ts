@@ -1,4 +1,4 @@
-/** Managed apps: how long it takes to find out what one becomes. */
+/** Benchmarks the rendering of managed apps. */
 import { readdir, readFile } from 'node:fs/promises'
 import { type App, loadApp } from '@keelson/shared/apps'
 import type { Note } from './figures.ts'

@@ -1,4 +1,4 @@
-/** Calls that do nothing: what a bare grpc-js server can do, and what ours takes on top. */
+/** Benchmarks empty calls: our server's overhead over a bare grpc-js server. */
 import { join } from 'node:path'
 import { BARE, type EmptyServer, OURS, withServers } from './empty-servers.ts'
 import type { Measured, Note } from './figures.ts'

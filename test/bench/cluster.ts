@@ -1,4 +1,4 @@
-/** A real coordinator and a real simulated-host process, as the measurements need them. */
+/** Starts a coordinator and a process of simulated nodes for benchmarks. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'

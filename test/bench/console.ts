@@ -1,6 +1,6 @@
 /**
- * How quickly the web console answers, in Chromium: pages of a cluster of 200 hosts with 5,000
- * volumes, and of one of 10,000 hosts with 100,000. No host is connected.
+ * Benchmarks console pages in Chromium, for 200 nodes with 5,000 volumes and for 10,000 nodes with
+ * 100,000. No node is connected.
  */
 import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'

@@ -1,6 +1,6 @@
 /**
- * Three coordinators on an etcd of three members, all on this machine, beside etcd itself with the
- * same bytes sent the same way.
+ * Benchmarks three local coordinators on a three-member etcd, compared with sending the same bytes
+ * directly to etcd.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { createEtcdClient } from '@keelson/coordinator/store'

@@ -1,4 +1,4 @@
-/** What a create costs beside a call that does nothing, and beside many volumes on its host. */
+/** Benchmarks volume creation against an empty call, and on a node with many volumes. */
 import { join } from 'node:path'
 import { VolumeServiceService } from '@keelson/shared/api'
 import { type BenchCluster, createVolume, startCluster } from './cluster.ts'

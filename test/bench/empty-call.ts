@@ -1,3 +1,5 @@
+/** The empty RPC that the API benchmarks call. */
+
 import type { UnaryMethod } from '@keelson/shared/grpc'
 
 /** The empty call. */

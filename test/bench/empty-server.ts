@@ -1,4 +1,4 @@
-/** The peer of the API measurements: a bare grpc-js server over TLS that does nothing. */
+/** The baseline of the API benchmarks: a bare grpc-js server over TLS that does nothing. */
 import { readFileSync } from 'node:fs'
 import * as grpc from '@grpc/grpc-js'
 

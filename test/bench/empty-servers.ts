@@ -1,4 +1,4 @@
-/** Servers that answer calls that do nothing, and what such a call costs them. */
+/** Starts servers that answer empty calls, and measures their cost per call. */
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { connect as connectSocket } from 'node:net'
 import { join } from 'node:path'

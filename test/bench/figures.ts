@@ -1,4 +1,4 @@
-/** What benchmarks measure, as data: each figure beside a peer, or a goal, or neither. */
+/** Benchmark results, each with an optional baseline or goal. */
 import { print } from './measure.ts'
 
 /** One thing measured. */

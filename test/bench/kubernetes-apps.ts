@@ -1,4 +1,4 @@
-/** Managed apps: how long the layer needs for many ordered at once, and for all after `kill -9`. */
+/** Benchmarks the Kubernetes layer on many apps: bulk creation, and recovery after `kill -9`. */
 import { freePort } from '@keelson/shared/testing'
 import type { Ask } from '../kubernetes/api.ts'
 import { startControlPlane } from '../kubernetes/control-plane.ts'

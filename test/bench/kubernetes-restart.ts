@@ -1,4 +1,4 @@
-/** Tenants and machines of Kubernetes: how long the layer needs for all of them after `kill -9`. */
+/** Benchmarks how fast the Kubernetes layer reconciles all tenants and VMs after `kill -9`. */
 import { freePort } from '@keelson/shared/testing'
 import type { Ask } from '../kubernetes/api.ts'
 import { startControlPlane } from '../kubernetes/control-plane.ts'

@@ -1,4 +1,4 @@
-/** What the Kubernetes layer costs: scheduling, claims, and its return after `kill -9`. */
+/** Benchmarks the Kubernetes layer: scheduling, claims, and recovery after `kill -9`. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DRIVER, NODE_SEGMENT, servePlugin } from '@keelson/shared/csi'

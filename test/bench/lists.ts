@@ -1,4 +1,4 @@
-/** What a console asks of a large cluster again and again, while hosts report. */
+/** Benchmarks the console's repeated queries on a large cluster while nodes report. */
 import type { ClusterState } from '@keelson/coordinator/state'
 import type { Volume } from '@keelson/shared/model'
 import { startCluster } from '../../coordinator/src/api/tenancy/fixture.ts'

@@ -1,7 +1,7 @@
 /**
- * What networks of tenants cost: throughput beside plain bridges in the same Open vSwitch, and one
- * more port in a network of a thousand hosts. Hosts are namespaces with the userspace datapath;
- * most of the thousand exist in the document only.
+ * Benchmarks tenant networks: throughput compared with plain bridges in the same Open vSwitch, and
+ * adding a port to a network of 1,000 nodes. Nodes are namespaces with the userspace datapath; most
+ * exist only in the desired state.
  */
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'

@@ -1,7 +1,4 @@
-/**
- * Loaded into a program before its own code: writes down when its first thread, or that of its
- * port, does not let go.
- */
+/** Preloaded into a program to record event loop stalls in its main and port threads. */
 import { appendFileSync } from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
 import { isMainThread, workerData } from 'node:worker_threads'

@@ -1,4 +1,4 @@
-/** How long a coordinator's thread is busy without a look at its timers. */
+/** Measures a coordinator's event loop stalls. */
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** A seeded fleet of five kinds of hosts in racks and zones, and machines for it. */
+/** A seeded fleet of five kinds of nodes in racks and zones, and VMs for it. */
 import {
   createFleet,
   type DomainRule,

@@ -1,6 +1,6 @@
 /**
- * Placement at scale, without a coordinator around it: speed, memory, how full a fleet gets, and
- * what coming and going leaves of its room for large machines. Speed is counted in CPU time.
+ * Benchmarks the placement engine alone at scale: CPU time, memory, achievable utilization, and
+ * the capacity left for large VMs after churn.
  * `BENCH_PLACEMENT_HOSTS=1000,5000` chooses the sizes, `BENCH_PLACEMENT_DECISIONS` the length.
  */
 import { setFlagsFromString } from 'node:v8'

@@ -1,4 +1,4 @@
-/** What quotas cost: creates under three of them beside creates of the operator, in turns. */
+/** Benchmarks creates under three quotas, alternating with the operator's creates. */
 import {
   CreateTenantRequest,
   TenantServiceService,

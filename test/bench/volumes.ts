@@ -1,4 +1,4 @@
-/** The way of a volume: gRPC, placement over all hosts, durable, reply; and the store alone. */
+/** Benchmarks volume creation (gRPC, placement, commit, reply), and the store alone. */
 import { join } from 'node:path'
 import { openLmdbStore } from '@keelson/coordinator/store'
 import { VolumeServiceService } from '@keelson/shared/api'

@@ -1,4 +1,4 @@
-/** Three members of etcd, three coordinators and a few simulated hosts, each its own process. */
+/** Three members of etcd, three coordinators and a few simulated nodes, each its own process. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

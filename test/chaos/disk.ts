@@ -1,4 +1,4 @@
-/** A small disk that can be filled: a file system in memory, mounted where it is wanted. */
+/** Mounts a small in-memory file system for disk-full tests. */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,6 +1,6 @@
 /**
- * What clients saw, and what may not be: the rules of the API as a single machine would keep them.
- * A change whose answer was lost may have happened or not, until somebody has seen which.
+ * Checks the clients' history against the behavior of a single server. A change whose response was
+ * lost may or may not have happened, until a read shows which.
  */
 
 /** What is known of one volume. */

@@ -1,7 +1,4 @@
-/**
- * A connection that can be cut: what is sent over it then goes nowhere, and nobody is told. It can
- * also be a bad one.
- */
+/** A connection that can be degraded, or cut so that it silently drops traffic. */
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'

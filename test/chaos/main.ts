@@ -1,11 +1,9 @@
 /**
- * `make chaos`: clients create, grow, remove and read volumes while coordinators and members of
- * etcd are killed, put to sleep and cut off, clocks are set, and disks are full. What was
- * acknowledged has to be there, once, in every later read, and nothing may be seen that was never
- * asked for.
+ * `make chaos`: clients create, grow, delete and read volumes while coordinators and etcd members
+ * are killed, paused and partitioned, clocks jump and disks fill. Every later read must show each
+ * acknowledged change once, and nothing that was never requested.
  *
- * The seed repeats the same choices (`--seed`), though the machine's timing stays its own. With an
- * even one, standbys take hosts.
+ * `--seed` repeats the choices, but not the timing. With an even seed, standbys accept nodes.
  */
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'

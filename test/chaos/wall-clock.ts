@@ -1,4 +1,4 @@
-/** Clocks that can be set for one process: libfaketime answers it in place of the system. */
+/** Sets the wall clock of one process with libfaketime. */
 import { globSync } from 'node:fs'
 import { rename, writeFile } from 'node:fs/promises'
 

@@ -1,4 +1,4 @@
-/** A browser that looks at a console, as somebody who was given a link. */
+/** Opens the console in a browser, as a user with a link. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core'

@@ -1,4 +1,4 @@
-/** `make demo` with something on it, for tests that look at it in a browser. */
+/** Runs `make demo` with sample resources for browser tests. */
 import { execFile, execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -1,5 +1,5 @@
 /**
- * Takes pictures of pages of a console that runs: `look.ts DIRECTORY [--size 1440x900] [--dark]
+ * Takes screenshots of a running console: `look.ts DIRECTORY [--size 1440x900] [--dark]
  * PAGE…`, with KEELSON_CONFIG naming the context. Pages are addresses such as "racks?by=wear".
  */
 import { join } from 'node:path'

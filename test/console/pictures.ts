@@ -1,4 +1,4 @@
-/** Takes the pictures of the README: a demo in trouble, as its console shows it. */
+/** Takes the README's console screenshots from a demo cluster with faults. */
 import { fileURLToPath } from 'node:url'
 import { answered, linkFor, newVisitor, startBrowser } from './browser.ts'
 import { startDemo } from './demo.ts'

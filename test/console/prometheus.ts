@@ -1,4 +1,4 @@
-/** A Prometheus that watches one coordinator by the rules that ship. */
+/** A Prometheus that monitors one coordinator with the shipped rules. */
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '@keelson/shared/testing'

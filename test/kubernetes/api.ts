@@ -1,4 +1,4 @@
-/** Calls an API server; kubectl would keep half a processor busy with asking again and again. */
+/** Calls an API server directly, because polling with kubectl would use half a CPU. */
 import { Agent, request } from 'node:https'
 import { text } from 'node:stream/consumers'
 

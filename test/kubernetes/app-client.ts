@@ -1,4 +1,4 @@
-/** Users who ask the coordinator for apps, in JSON of proto3. */
+/** Calls the coordinator's app API as a user, in proto3 JSON. */
 import { join } from 'node:path'
 import { AppServiceService, EventServiceService } from '@keelson/shared/api'
 import { messagesOf } from '@keelson/shared/contract'

@@ -1,4 +1,4 @@
-/** A repository of charts on this machine, in the place of all those that a bundle names. */
+/** A local chart repository that replaces all those that a bundle names. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

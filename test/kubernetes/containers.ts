@@ -1,4 +1,4 @@
-/** Runs containers of a pod as processes of this machine, and again when they end, as a kubelet. */
+/** Runs a pod's containers as local processes, and restarts them like a kubelet. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { openSync } from 'node:fs'

@@ -1,4 +1,4 @@
-/** What the parts of a control plane read: certificates, keys, who may do what. */
+/** The certificates, keys and authorization files of a control plane. */
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

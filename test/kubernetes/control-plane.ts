@@ -1,6 +1,6 @@
 /**
- * A real Kubernetes without machines: etcd, API server, controllers and scheduler on loopback. Its
- * nodes are those of kwok, which says of every pod that it runs, or what a suite brings along.
+ * A real Kubernetes control plane on loopback: etcd, API server, controllers and scheduler. Nodes
+ * come from the suite or from kwok, which reports every pod as running.
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'

@@ -1,7 +1,7 @@
 /**
- * Kubernetes with volumes of Keelson: a real control plane, a coordinator, an agent on loop
+ * Kubernetes with Keelson volumes: a real control plane, a coordinator, an agent on loop
  * devices, and the pod of `deploy/kubernetes/csi` with its own rights. kwok plays the kubelet of
- * the host, so that nothing is mounted.
+ * the node, so that nothing is mounted.
  */
 import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'

@@ -1,7 +1,6 @@
 /**
- * A stand-in for KubeVirt and CDI, which need hosts with KVM: it takes the objects that their
- * published types allow, and says of them what the real ones would say. No guest runs, and no image
- * is fetched.
+ * A fake of KubeVirt and CDI, which need nodes with KVM. It accepts objects that match their
+ * published types and reports the status that they would. No guest runs, and no image is fetched.
  */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** Everything that managed apps become, for whoever judges it. */
+/** The rendered objects of all managed apps, for validation. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { type App, type AppObject, loadApp } from '@keelson/shared/apps'
 import { parseAllDocuments } from 'yaml'

@@ -1,4 +1,4 @@
-/** Where the programs of Kubernetes are that the suites start. */
+/** Locates the Kubernetes programs that the suites start. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'

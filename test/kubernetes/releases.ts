@@ -1,4 +1,4 @@
-/** Flux's kind of releases, without its controller, which is published nowhere as a module. */
+/** Flux's HelmRelease kind, without its controller, which is not published as a module. */
 
 /** Its definition, for `kubectl apply`; it takes any release. */
 export const RELEASES = {

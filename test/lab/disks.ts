@@ -1,4 +1,4 @@
-/** Disks of a guest: sparse files of the machine, seen by the guest as devices of several kinds. */
+/** A guest's disks: sparse files on the host, attached as several device types. */
 import { open } from 'node:fs/promises'
 
 /** A disk that can be used up, yanked and put back. */

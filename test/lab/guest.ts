@@ -1,4 +1,4 @@
-/** The process of a guest: its start, from nothing or from a snapshot, and the ports into it. */
+/** Starts a guest's process, cold or from a snapshot, and connects to its ports. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { createWriteStream } from 'node:fs'

@@ -1,4 +1,4 @@
-/** One host of a lab: a guest with its disks and links, that can lose power and come back. */
+/** One lab node: a guest with disks and links that can be powered off and on. */
 import { execFile } from 'node:child_process'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** Hosts with real kernels for scenarios; the README beside this file shows how to use them. */
+/** Nodes with real kernels for scenarios; the README beside this file shows how to use them. */
 export { DEFAULT_DISKS, type DiskSpec, GiB } from './disks.ts'
 export type { ShellOptions, ShellResult } from './guest-shell.ts'
 export type { LabHost } from './host.ts'

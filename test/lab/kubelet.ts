@@ -1,4 +1,4 @@
-/** Hosts of a lab as nodes of a Kubernetes cluster, each with a real kubelet and containerd. */
+/** Joins lab nodes to a Kubernetes cluster, each with a real kubelet and containerd. */
 import { readFile } from 'node:fs/promises'
 import type { ControlPlane } from '../kubernetes/control-plane.ts'
 import type { LabHost } from './host.ts'

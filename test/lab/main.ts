@@ -1,5 +1,5 @@
 /**
- * A lab by hand: `start` boots hosts and keeps them; other shells then run scripts in them, cut
+ * The lab's CLI: `start` boots nodes and keeps them; other shells then run scripts in them, cut
  * their power and their links. See the README beside this file.
  */
 import { execFile } from 'node:child_process'

@@ -1,6 +1,6 @@
 /**
- * A host that says it is a Dell PowerEdge R660: two sockets with memory of their own, disks behind
- * four kinds of controllers, a bond, a BMC. What QEMU cannot say is left out: ECC counters, bays.
+ * A node that emulates a Dell PowerEdge R660: two NUMA sockets, disks on four controller types, a
+ * bond and a BMC. QEMU cannot emulate ECC counters or drive bays.
  */
 import { type DiskSpec, GiB } from './disks.ts'
 import type { Machine } from './qemu.ts'

@@ -1,6 +1,6 @@
 /**
- * Snapshots of guests that have just booted: their memory, and the disk they write their files to.
- * An emulated processor needs ten times longer to boot than to wake up.
+ * Memory and disk snapshots of freshly booted guests. Under emulation, resuming is ten times faster
+ * than booting.
  */
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'

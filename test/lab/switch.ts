@@ -1,6 +1,6 @@
 /**
- * The network between the hosts: an Ethernet switch in this process, so that any single link can be
- * cut, and no bridge of the machine is needed. Each host's QEMU connects to a socket and sends
+ * The network between the nodes: an Ethernet switch in this process, so that any single link can be
+ * cut, and no host bridge is needed. Each node's QEMU connects to a socket and sends
  * frames, each after its length in 4 bytes.
  */
 import { once } from 'node:events'

@@ -1,3 +1,5 @@
+/** Vitest configuration for the lab scenarios. */
+
 import { defineConfig } from 'vitest/config'
 import { WAIT_MS } from './guest-shell.ts'
 

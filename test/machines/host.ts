@@ -1,6 +1,6 @@
 /**
- * The real programs with a libvirt of their own and a guest that boots, emulated where there is no
- * KVM: what a user does with a machine goes all the way.
+ * End-to-end VM fixture: the real programs, a private libvirt and a bootable guest, which is
+ * emulated if there is no KVM.
  */
 import { spawn } from 'node:child_process'
 import { mkdir, rm, symlink } from 'node:fs/promises'

@@ -1,7 +1,7 @@
 /**
- * Several hosts with real guests under the real coordinator. Each has a libvirt of its own, and
- * the agent's room for machines. Their hardware, pools and DRBD 9 are simulated, since one machine
- * has one kernel: the devices of volumes are loop devices that all hosts reach.
+ * Several nodes with real guests under the real coordinator. Each has its own libvirt and the
+ * agent's VM driver. They share one kernel, so hardware, pools and DRBD 9 are simulated: volumes
+ * are loop devices that all nodes can reach.
  */
 import { execFileSync, spawn } from 'node:child_process'
 import {

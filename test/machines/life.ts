@@ -1,4 +1,4 @@
-/** The life of a machine by the command line: the same whichever engine runs it. */
+/** Tests a VM's lifecycle through the CLI, for any engine. */
 import assert from 'node:assert/strict'
 import type { Ran } from '../e2e/cluster.ts'
 import { until } from '../programs/index.ts'

@@ -1,4 +1,4 @@
-/** A Debian with systemd on this machine's kernel, for what packages do to a host. */
+/** A Debian with systemd on the host's kernel, for testing package installation. */
 import { execFile, spawn } from 'node:child_process'
 import { copyFile, mkdir, readFile, rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'

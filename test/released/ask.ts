@@ -1,4 +1,4 @@
-/** Asks a coordinator everything that the contract knows. */
+/** Sends a coordinator every request of the API contract. */
 import * as api from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import {

@@ -1,4 +1,4 @@
-/** What the agent of a version writes on its host, besides the ledger that a simulated host has. */
+/** The files that a version's agent writes on its node, other than a simulated node's ledger. */
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'

@@ -1,7 +1,7 @@
 /**
- * A request for every call there is, about the cluster of `make-cluster`, as JSON of proto3. They
- * are asked in this order; one that needs what an earlier answer has is a function of the answers
- * so far. What can be tried is tried only.
+ * A proto3 JSON request for every RPC, against the cluster of `make-cluster`. They are sent in
+ * order; one that depends on earlier responses is a function of them. Dry runs are used where
+ * available.
  */
 
 /** An answer as JSON; of a stream its messages up to the first bookmark. */

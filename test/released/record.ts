@@ -1,6 +1,6 @@
 /**
- * record.ts CHECKOUT DIRECTORY: has a version of Keelson make a cluster, and keeps what it stored
- * and what it answered. Nothing that is there is replaced: what was released does not change.
+ * `record.ts CHECKOUT DIRECTORY` creates a cluster with a version of Keelson, and records its
+ * stored data and responses. Existing recordings are never overwritten.
  */
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync } from 'node:fs'

@@ -1,4 +1,4 @@
-/** Serves what a version has stored, with nobody else there and almost no time going by. */
+/** Serves a version's stored data in isolation, with the clock almost stopped. */
 import { join } from 'node:path'
 import { createLogger } from '@keelson/shared/logging'
 import { createAuthority, createUserToken } from '@keelson/shared/pki'

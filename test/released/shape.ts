@@ -1,4 +1,4 @@
-/** What an answer is made of, as lines of text, so that one answer can be held against another. */
+/** Describes the structure of a response as lines of text, for comparison. */
 import type { Answer } from './questions.ts'
 
 /**

@@ -1,7 +1,6 @@
 /**
- * Fields of Talos's resources as its release 1.14 writes them, from the definitions it publishes
- * (pkg/machinery/resources). The double says nothing else, so that it cannot share a mistake with
- * what reads it.
+ * The resource fields of Talos 1.14, from its published definitions (pkg/machinery/resources). The
+ * fake returns only these, so that it cannot share a mistake with the client.
  */
 
 /** Names of fields, by type and by what is nested in it. */

@@ -1,5 +1,5 @@
 /**
- * A double of a Talos host's machine API: gRPC over mutual TLS with Ed25519 keys, which answers
+ * A fake of a Talos node's machine API: gRPC over mutual TLS with Ed25519 keys, which answers
  * from resources as talosctl prints them, and from /proc of a recorded tree.
  */
 import type { webcrypto } from 'node:crypto'

@@ -1,4 +1,4 @@
-/** Who imports whom, and in which directions that is allowed. */
+/** Checks the allowed import directions between modules. */
 import { posix } from 'node:path'
 import { codeOf, moduleOf, type Source } from './source.ts'
 

@@ -1,4 +1,4 @@
-/** Rules about one file at a time. Each finds the offences in it, with the line where it is one. */
+/** Per-file lint rules. Each returns its violations, with line numbers where they apply. */
 import { codeOf, type Source } from './source.ts'
 
 /** One rule. */

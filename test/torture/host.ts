@@ -1,4 +1,4 @@
-/** A coordinator and this host's agent under torture: killed at will, started again at once. */
+/** A coordinator and a local agent that the torture test kills and immediately restarts. */
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'

@@ -1,19 +1,19 @@
 /**
- * The agent of a real host: opens its data directory and brings the real parts. What it keeps:
+ * Assembles the agent of a real node. Its data directory contains:
  *
  *   lock           held while an agent runs here
- *   identity.json  certificate, private key, authority
- *   machine.key    proves that a host which joins again is the same
+ *   identity.json  certificate, private key, CA
+ *   machine.key    identifies the node when it enrolls again
  *   coordinators   addresses learned from the cluster
- *   ledger.json    the last desired document
+ *   ledger.json    the last desired state
  *   storage/       the storage drivers' records
  *   drbd/          configurations and records of replicated devices
- *   networks/      databases of its networks, which can be made anew from the document
+ *   networks/      network databases, which can be rebuilt from the desired state
  *   wireguard/     the private key for encryption in transit
- *   machines/      when machines started, and why they ended
- *   bridge-trial.json  what to put back, when the way to the coordinator is in a bridge
- *   disk-tasks/    what was done to disks, and must not be done again
- *   hardware-growth.json  which error counters of the hardware grew lately
+ *   machines/      when VMs started, and why they stopped
+ *   bridge-trial.json  rollback state for a bridge that carries coordinator traffic
+ *   disk-tasks/    disk tasks that ran and must not be repeated
+ *   hardware-growth.json  hardware error counters that increased recently
  */
 
 import { chmod, mkdir } from 'node:fs/promises'

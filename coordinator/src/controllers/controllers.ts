@@ -1,32 +1,32 @@
 /**
- * What the coordinator does by itself. Each controller is a loop that reads everything anew and
- * submits what is missing; none keeps a memory whose loss would matter.
+ * The coordinator's controllers. Each is a loop that rereads the state and submits the missing
+ * changes, so none depends on what it holds in memory.
  *
  *   name            reads              writes
  *   node-liveness   nodes, presence    nodes (phase)
- *   volume-phase    nodes, volumes     volumes (replicas of offline hosts, condition Compliant),
- *                                      moves tie-breakers out of the way of copies
- *   machine-state   nodes, machines    machines (phase, conditions), moves them off lost hosts
+ *   volume-phase    nodes, volumes     volumes (replicas of offline nodes, condition Compliant),
+ *                                      moves tiebreakers to make way for data replicas
+ *   machine-state   nodes, VMs         VMs (phase, conditions), moves them off lost nodes
  *   hardware        profiles, inventory nodes (condition Conformant, allocatable), pools (Sound)
- *   disks           pools, tasks       begins to empty pools on failing disks, forgets old tasks
- *   standbys        policies, machines machines (standby), events about those without room
- *   rebalance       rebalances, volumes begins moves and notes their ends
- *   healing         nodes, volumes     begins to replace what is lost, forgets lost hosts
- *   resyncs         volumes, settings  volumes (copies that wait for their turn)
+ *   disks           pools, tasks       drains pools on failing disks, removes old tasks
+ *   standbys        policies, VMs      VMs (failover node), events if capacity is lacking
+ *   rebalance       rebalances, volumes starts moves and records their results
+ *   healing         nodes, volumes     replaces lost replicas, removes lost nodes
+ *   resyncs         volumes, settings  volumes (queued resyncs)
  *   operations      operations, nodes  the next step of each, when it is due
  *   vm-snapshots    snapshots          VM snapshots (phase), removes those that are empty
- *   attachments     volumes            volumes (second attachments whose time is over)
+ *   attachments     volumes            volumes (expired second attachments)
  *   exports         exports, snapshots exports (phase), their images and snapshots
- *   lost-pools      pools              takes away what was in pools that are lost
- *   carriers        machines, networks what hosts carry, of which they are told
+ *   lost-pools      pools              removes the contents of lost pools
+ *   carriers        VMs, networks      the networks that each node carries, and notifies it
  *   wireguard       nodes, tunnels     the rollout of encryption in transit
- *   tenants         volumes, machines  tenants that only have a name
- *   tenant-usage    tenants            what they have used, by day
+ *   tenants         volumes, VMs       tenants that are referenced but have no record
+ *   tenant-usage    tenants            daily usage
  *   history         events, operations removes the oldest
- *   record-forms    coordinators       the form of stored records, once all know a newer one
- *   readings        hosts, pools, volumes, machines   files of readings, nothing in the store
+ *   record-forms    coordinators       the schema version, once all support a newer one
+ *   readings        nodes, pools, volumes, VMs   metrics files, nothing in the store
  *   backups         backups, jobs      backups, targets, restores, jobs, expendable snapshots
- *   recovery        nodes, machines    machines (ends their hold after a restore)
+ *   recovery        nodes, VMs         VMs (ends their hold after a restore)
  *   schedules       schedules, sources runs of schedules, their snapshots, backups and restores
  *   cluster-backups schedules, store   the cluster state to a backup target, and the result
  */

@@ -1,10 +1,10 @@
 /**
- * The verbs about what hosts make besides storage:
+ * Golden script verbs for bridges:
  *
  *     bridge create | update br0 --node a1 --port eth1,eth2 [--expect 4]
  *         [--bond bond0=eth2,eth3] [--vlan eth1=100] [--mtu 9000] [--trial yes]
  *     bridge delete br0 [--node a1]
- *     failed a1 no such device                     the host can make none of it
+ *     failed a1 no such device                     the node fails to create any of them
  */
 import type { ScriptCommand } from '@keelson/shared/testing'
 import { deriveDesiredState } from '../nodes/dispatch/index.ts'

@@ -1,12 +1,12 @@
 /**
- * The verbs about disks and the pools on them, after `disks n1 sdb=FREE` has told what there is:
+ * Golden script verbs for disks and their pools. Declare the disks first with `disks n1 sdb=FREE`:
  *
- *     health n1 sdb=FAILING                 what the host says of its disks
- *     judge                                 one pass of the controller that looks at pools
- *     leave                                 one pass of the one that empties them
+ *     health n1 sdb=FAILING                 the node reports disk health
+ *     judge                                 one pass of the controller that checks pools
+ *     leave                                 one pass of the controller that drains them
  *     pool drain n1 fast | pool restore n1 fast | pool key n1 fast
  *     disk wipe n1 sdb | disk locate n1 sdb 60 | disk adopt n1 sdc fast
- *     disk done n1 [failed]                 the host has done what it was asked to
+ *     disk done n1 [failed]                 the node finishes its disk tasks
  */
 import type { HardwareSection, HealthVerdict } from '@keelson/shared/model'
 import { isPoolHealthStale, poolsToDrain, tasksOf } from '../kinds/index.ts'

@@ -1,15 +1,15 @@
 /**
- * The verbs about how the cluster cares for itself:
+ * Golden script verbs for healing and maintenance:
  *
- *     settings healAfterMs=60000 heal=false     how it does
+ *     settings healAfterMs=60000 heal=false     changes cluster settings
  *     heal                                      one pass of the controller
- *     resyncs                                   the queue of copies, after one pass of it
- *     volume resync data --pause --priority 5   its copies wait, or go on: --resume
- *     maintain a1 a2 [--drain] [--away 2]       what maintenance of hosts would be
+ *     resyncs                                   the resync queue, after one pass
+ *     volume resync data --pause --priority 5   pauses its resyncs; --resume continues them
+ *     maintain a1 a2 [--drain] [--away 2]       the maintenance plan for these nodes
  *     node evicted a1 [--left 3] [--message why]  how many pods are left on it
- *     node pods a1 [--cpu 2000 --memory 1GiB]  what pods have on it, in thousandths of a CPU
- *     node lose a1 [--accept-data-loss]         a host that does not come back
- *     node confirm-off a1 [--reason burnt]      a host that does not answer is off for certain
+ *     node pods a1 [--cpu 2000 --memory 1GiB]  resources of its pods, with CPU in millicores
+ *     node lose a1 [--accept-data-loss]         declares a node permanently lost
+ *     node confirm-off a1 [--reason burnt]      confirms that an unreachable node is powered off
  */
 import { formatSize, parseSize } from '@keelson/shared/model'
 import { planMaintenance, resyncQueue } from '../kinds/index.ts'

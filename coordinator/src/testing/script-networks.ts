@@ -1,11 +1,11 @@
 /**
- * The verbs of golden scripts about networks:
+ * Golden script verbs for networks:
  *
  *     network create | update lan --subnet 10.1.0.0/29,fd00::/64 [--gateway 10.1.0.1]
  *         [--excluded 10.1.0.2] [--vni 7] [--tenant shop] [--shared] [--domain shop.internal]
  *         [--vlan 100 --physical public [--bridge br-public]]
  *     network delete lan
- *     network tell                      hosts are told what has changed, as the controller does
+ *     network tell                      notifies nodes of changes, as the controller does
  *     network ports lan
  *     router create | update edge --networks lan,back [--exit out [--floating web=192.0.2.9,db]]
  *         [--peers other]
@@ -14,9 +14,9 @@
  *     balancer create | update web --router edge [--network lan] [--address 10.1.0.9]
  *         --select tier=web --ports tcp:80=8080
  *     balancer delete web | balancer show web
- *     router exits                      lost ways out go to other hosts, as the controller has it
- *     trace web db|10.0.0.9 [--port tcp:80]   whether packets arrive, and what they meet
- *     links a1 br-ex eth0               what a host has of bridges and links
+ *     router exits                      moves lost exits to other nodes, as the controller does
+ *     trace web db|10.0.0.9 [--port tcp:80]   whether packets arrive, and their path
+ *     links a1 br-ex eth0               a node's bridges and links
  *     group create | update web --select tier=web --rules in:tcp:80,in:any::web,out:any::10.0.0.0/8
  *     group delete web
  */

@@ -1,15 +1,15 @@
 /**
- * The verbs of golden scripts about replicated volumes.
+ * Golden script verbs for replicated volumes.
  *
- *     drbd n1 8                                      the host has that major version from now on
+ *     drbd n1 8                                      sets the node's DRBD major version
  *     volume attach data --node n1 [--shared 60000] [--force]
- *     observed n1 volume/data=Ready,apart=n2:1MiB    it does not reach n2, and so much differs
- *     observed n1 volume/data=Ready,syncing=n2:1MiB  it gets its data from n2
- *     observed n2 volume/data=Ready,filling=n1:1MiB  it is where n1 gets its data from
+ *     observed n1 volume/data=Ready,apart=n2:1MiB    disconnected from n2, 1 MiB out of sync
+ *     observed n1 volume/data=Ready,syncing=n2:1MiB  resyncing from n2
+ *     observed n2 volume/data=Ready,filling=n1:1MiB  the resync source of n1
  *     observed n1 volume/data=Ready,marked=n2:1MiB   out of sync with n2, but no resync runs
- *     peers n1                                       how its document says to replicate
- *     disks n1 sda=OS sdb=FREE sdc=FOREIGN:ext4      whole disks, with what is on them
- *     reboot n1                                      what speaks against a reboot of the host
+ *     peers n1                                       replication in its desired state
+ *     disks n1 sda=OS sdb=FREE sdc=FOREIGN:ext4      whole disks, with their contents
+ *     reboot n1                                      what blocks a reboot of the node
  */
 import type {
   DiskUsage,

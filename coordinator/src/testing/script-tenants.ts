@@ -1,13 +1,14 @@
 /**
- * The verbs about tenants. Amounts are like `cpu=4,memory=8GiB,storage=100GiB,storage/gold=10GiB`:
+ * Golden script verbs for tenants. Amounts look like
+ * `cpu=4,memory=8GiB,storage=100GiB,storage/gold=10GiB`:
  *
  *     tenant create shop --quota storage=100GiB [--classes gold] [--hosts rack=a]
  *         [--isolation Host] [--dry-run]
  *     tenant update | delete shop
- *     tenant make                            those that only have a name
+ *     tenant make                            creates referenced tenants that have no record
  *     grant shop --enforced storage=10GiB --used storage=2GiB
- *     hold shop storage=5GiB                 somebody waits for so much, for ten minutes
- *     usage count | usage                    what was used, by day
+ *     hold shop storage=5GiB                 holds this amount for ten minutes
+ *     usage count | usage                    daily usage
  */
 import {
   type IsolationLevel,

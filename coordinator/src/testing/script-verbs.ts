@@ -1,14 +1,14 @@
 /**
- * The verbs of golden scripts about decisions. Each line is a command on a world; it prints
- * `ok NAME` with the events and the documents that change, or `error CODE: message`.
+ * Golden script verbs for decisions. Each line runs a command on a test world, and prints
+ * `ok NAME` with the events and the changed desired states, or `error CODE: message`.
  *
- *     node a1 rack=a [--capabilities file,drbd]      a host that has joined and is online
- *     pool a1 local FILE_THIN 100GiB [--free 3GiB]   a pool that its host has reported Ready
- *     report a1                                      the host has done all it was told
- *     observed a1 volume/data=Ready,size=1GiB        one thing a host reports
- *     state volumes | desired a1                     what is there now
+ *     node a1 rack=a [--capabilities file,drbd]      an enrolled, online node
+ *     pool a1 local FILE_THIN 100GiB [--free 3GiB]   a pool that its node has reported Ready
+ *     report a1                                      the node reaches its desired state
+ *     observed a1 volume/data=Ready,size=1GiB        the node reports one item
+ *     state volumes | desired a1                     prints the current state
  *
- * The rest reads like the command line.
+ * The other verbs follow the CLI.
  */
 import type {
   HardwareSection,

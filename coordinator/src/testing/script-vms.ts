@@ -1,5 +1,5 @@
 /**
- * The verbs of golden scripts about machines:
+ * Golden script verbs for VMs:
  *
  *     vm create web --cpu 2 --memory 2GiB --new root=10GiB/2 --volumes data,shared:ro
  *         [--networks lan,office=10.2.0.9]
@@ -8,7 +8,7 @@
  *     vm power web Restart [--seen 0]      vm move web --outvoted
  *     policy guarantee rack=Enforce        standbys assign
  *
- * `--role kubernetes` asks as the Kubernetes layer does, `--object shop/web` names its object.
+ * `--role kubernetes` calls as the Kubernetes layer; `--object shop/web` names its object.
  */
 import type {
   EngineReport,

@@ -1,3 +1,5 @@
+/** The Grafana dashboard for the coordinators. */
+
 import type { Dashboard } from './dashboard.ts'
 import { FEW, lines, NONE, orZero, stat, table, YES } from './panels.ts'
 

@@ -1,17 +1,19 @@
+/** The Grafana dashboard for one node. */
+
 import type { Dashboard } from './dashboard.ts'
 import { type Column, lines, stat, table, YES } from './panels.ts'
 import { FULL, HEAT, memoryUsed, poolsUsed, WEAR } from './queries.ts'
 
 const HERE = '{node="$node"}'
 
-/** Of each disk of the host. */
+/** For each disk of the node. */
 function ofDisks(reading: string, look: Omit<Column, 'query'> = {}): Column {
   return { ...look, query: `max by (disk) (keelson_node_disk_${reading}${HERE})` }
 }
 
 const ERRORS = { colours: ['text', [1, 'orange']] } as const
 
-/** One host, chosen above or in the table of all. */
+/** One node, selected at the top or in the node table. */
 export const host: Dashboard = {
   uid: 'keelson-host',
   title: 'one node',

@@ -1,10 +1,12 @@
+/** The Grafana dashboard for all nodes. */
+
 import type { Dashboard } from './dashboard.ts'
 import { FEW, highest, lines, NONE, orZero, stat, table, YES } from './panels.ts'
 import { FULL, HEAT, memoryUsed, poolsUsed, RACKS, TO_HOST, TROUBLE, WEAR } from './queries.ts'
 
 const HOTTEST = 'max by (node) (keelson_node_disk_temperature_celsius)'
 
-/** All hosts, those that need somebody first. */
+/** All nodes, starting with those that need attention. */
 export const hosts: Dashboard = {
   uid: 'keelson-hosts',
   title: 'hosts',

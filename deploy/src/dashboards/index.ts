@@ -1,4 +1,4 @@
-/** Where the dashboards in `deploy/grafana` come from. `make golden` and `make fmt` write them. */
+/** Sources of the dashboards in `deploy/grafana`. `make golden` and `make fmt` write them. */
 import { coordinator } from './coordinator.ts'
 import type { Dashboard } from './dashboard.ts'
 import { host } from './host.ts'

@@ -1,3 +1,5 @@
+/** The Grafana dashboard for logs. */
+
 import type { Dashboard } from './dashboard.ts'
 import { lines, logs as linesOfLogs } from './panels.ts'
 

@@ -1,3 +1,5 @@
+/** The Grafana dashboard for placement. */
+
 import type { Dashboard } from './dashboard.ts'
 import { bars, ENOUGH, FEW, lines, orZero, stat, table } from './panels.ts'
 import { FULL, TO_HOST, withRack } from './queries.ts'

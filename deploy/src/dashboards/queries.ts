@@ -1,4 +1,4 @@
-/** Parts of queries that several dashboards ask, and how their answers look. */
+/** Query fragments and value formats that several dashboards share. */
 import { FILLING, type Look } from './panels.ts'
 
 /** Parts that somebody should look at. */
@@ -15,19 +15,19 @@ export const HEAT: Look = { unit: 'celsius', colours: ['green', [60, 'orange'], 
 /** What can be full. */
 export const FULL: Look = { unit: 'percentunit', decimals: 0, min: 0, max: 1, colours: FILLING }
 
-/** A click on a host leads to its own dashboard. */
+/** Links a node to its dashboard. */
 export const TO_HOST = '/d/keelson-host?var-node=$' + '{__value.text}'
 
-/** Every host with its rack, or "–". */
+/** Every node with its rack, or "–". */
 export const RACKS =
   'max by (node, rack) (label_replace(keelson_node_info, "rack", "–", "rack", ""))'
 
-/** A value for each host, or thing on it, with the rack beside its name. */
+/** A value for each node or node component, with the rack next to its name. */
 export function withRack(query: string): string {
   return `${query} * on (node) group_left (rack) ${RACKS}`
 }
 
-/** Part of the memory that is in use, of each host. */
+/** The fraction of memory in use on each node. */
 export function memoryUsed(filter = ''): string {
   const [left, all] = ['available', 'total'].map((one) => `keelson_node_memory_${one}_bytes`)
   return `1 - max by (node) (${left}${filter}) / max by (node) (${all}${filter})`

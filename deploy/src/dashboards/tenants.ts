@@ -1,3 +1,5 @@
+/** The Grafana dashboard for tenants. */
+
 import type { Dashboard } from './dashboard.ts'
 import { type Column, FEW, highest, lines, NONE, orZero, stat, table } from './panels.ts'
 import { FULL } from './queries.ts'

@@ -1,3 +1,5 @@
+/** The Grafana dashboard for volumes. */
+
 import type { Dashboard } from './dashboard.ts'
 import { FEW, lines, NONE, orZero, stat, table, YES } from './panels.ts'
 import { FULL, poolsUsed, TO_HOST, withRack } from './queries.ts'

@@ -1,6 +1,6 @@
 /**
- * Judges a result cluster against the cluster it was made from. It counts everything anew from the
- * list of instances and shares no code with the sides it judges, only the format of the files.
+ * Validates a result cluster against its input. It recomputes everything from the instance list,
+ * and shares only the file format with the engines that it checks.
  */
 import type { GanetiCluster, GanetiInstance, GanetiNode, GanetiPolicy } from './ganeti.ts'
 import { DEFAULT_POLICY } from './ganeti.ts'

@@ -1,4 +1,4 @@
-/** What the measurements ask of a placement engine. */
+/** The interface of a placement engine under benchmark. */
 import type { GanetiCluster, GanetiInstance, Request } from './ganeti.ts'
 import type { Step } from './steps.ts'
 

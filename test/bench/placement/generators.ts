@@ -1,6 +1,6 @@
 /**
- * Made clusters for measuring placement. Everything follows from the arguments; the families that
- * other measurements of Ganeti use are byte for byte what those use. Sizes are MiB.
+ * Generates deterministic clusters for placement benchmarks. Families that other Ganeti benchmarks
+ * use are reproduced byte for byte. Sizes are MiB.
  */
 import { assert } from '@keelson/shared/errors'
 import {

@@ -1,4 +1,4 @@
-/** An honest, simple engine, so that the measurements can be tested without the real one. */
+/** A simple greedy engine, for testing the benchmarks without the real one. */
 import type { Pair, PlacementContender } from './contender.ts'
 import type { GanetiCluster, GanetiInstance, Request } from './ganeti.ts'
 import { createGanetiGreedy } from './ganeti-greedy.ts'

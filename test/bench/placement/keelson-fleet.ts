@@ -1,7 +1,7 @@
 /**
- * A Ganeti cluster as Keelson's engine counts it. A node becomes a host with one pool; a mirrored
- * instance a machine with a volume of two replicas, whose second host keeps room for it. Ganeti's
- * rules are strict inequalities in MiB, so everything a host has is one MiB less.
+ * Converts a Ganeti cluster to Keelson's model. Each node gets one pool; a mirrored instance
+ * becomes a VM with a two-replica volume and a failover node. Ganeti's rules are strict
+ * inequalities in MiB, so each node capacity is reduced by one MiB.
  */
 import {
   CPU,

@@ -1,4 +1,4 @@
-/** What is asked of the engine, and how its answers are read. */
+/** Builds requests for Keelson's engine and reads its results. */
 import {
   CPU,
   type DomainRule,

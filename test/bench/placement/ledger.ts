@@ -1,4 +1,4 @@
-/** What every node holds and has left, by htools's rules; and how a changed cluster is written. */
+/** Tracks used and free node resources by htools's rules, and writes the changed cluster. */
 import {
   type GanetiCluster,
   type GanetiInstance,

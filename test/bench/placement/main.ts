@@ -1,6 +1,6 @@
 /**
- * Placement beside Ganeti's, in the same run on the same machine. Times are of the processor. By
- * environment: `INPUTS=dir` measures the *.data files of a directory instead of made clusters,
+ * Compares placement with Ganeti's in the same run. Times are CPU times. Options come from the
+ * environment: `INPUTS=dir` measures the *.data files of a directory instead of generated ones,
  * `OUT=file.json` keeps the figures, `BENCH_FULL=1` adds 160 and 1000 nodes and whole runs of hbal,
  * `BENCH_PEER_SECONDS` limits each run of a peer (300).
  */

@@ -1,4 +1,4 @@
-/** Runs a program and says what it cost: time of the clock, time of the processor, memory. */
+/** Runs a program and measures its wall time, CPU time and memory. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** Ganeti's own programs, run as their users run them, and what they say. */
+/** Runs Ganeti's programs and parses their output. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** Task R: evening out a cluster, by what it gains for what it copies. */
+/** Task R: rebalancing a cluster, scored by the improvement for the data copied. */
 import { attempt, judge } from './capacity.ts'
 import { checkResult } from './checker.ts'
 import type { PlacementContender } from './contender.ts'

@@ -1,6 +1,6 @@
 /**
- * The bound of what sessions cost: grpc-js over TLS, which welcomes every host, reads nothing of
- * what it says, and knows no cluster.
+ * The baseline for session cost: a grpc-js TLS server that accepts every node, ignores its messages
+ * and has no cluster state.
  */
 import * as grpc from '@grpc/grpc-js'
 import { AgentServiceService } from '@keelson/shared/agent-api'

@@ -1,4 +1,4 @@
-/** The processes that play hosts, as the benchmark has them. */
+/** Controls the processes that simulate nodes in the scale benchmark. */
 import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { until } from '../../programs/index.ts'

@@ -1,4 +1,4 @@
-/** How long the thread that decides is held by a host that joins a large cluster, and the like. */
+/** Measures how long events such as a node joining a large cluster block the main thread. */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { type Command, decide } from '@keelson/coordinator/kinds'

@@ -1,6 +1,6 @@
 /**
- * Three coordinators on an etcd with 10,000 hosts, ten times as many volumes and machines, and a
- * session from every host.
+ * Three coordinators on an etcd with 10,000 nodes, ten times as many volumes and VMs, and a
+ * session from every node.
  */
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'

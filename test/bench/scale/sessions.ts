@@ -1,7 +1,7 @@
 /**
- * Many hosts in one process, as `scale/main.ts` forks it: each has a TLS connection, a certificate
- * and a session of its own, dials as agents do, and reports what it was told to have as done. Bare
- * HTTP/2 keeps a host small. Tells its parent how many are connected.
+ * Simulates many nodes in a process forked by `scale/main.ts`. Each has its own TLS connection,
+ * certificate and session, connects like an agent, and reports its desired state as reached. Bare
+ * HTTP/2 keeps nodes small. Reports the connection count to the parent.
  */
 
 import { createPublicKey } from 'node:crypto'

@@ -1,6 +1,6 @@
 /**
- * The records of a large cluster: every host with its hardware, volumes and ten machines. A few
- * hosts are decided as a coordinator would; the others are like one of them under another name.
+ * Builds the records of a large cluster: each node has hardware, volumes and ten VMs. A few nodes
+ * go through the coordinator's decisions; the rest are renamed copies.
  */
 import { simulateHardware } from '@keelson/agent/sim'
 import { type Command, decide } from '@keelson/coordinator/kinds'

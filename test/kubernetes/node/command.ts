@@ -1,4 +1,4 @@
-/** Runs programs of this machine. */
+/** Runs local programs. */
 import { execFile } from 'node:child_process'
 
 /** How a program runs. */

@@ -1,7 +1,7 @@
 /**
- * A network with ClickHouse's operator and nobody else, run by `unshare --net --mount`. Only the
- * API server is reached from here. No server that the operator supports can be had for the suites,
- * so what it asks them is answered here, as by servers without any table.
+ * An isolated network for the ClickHouse operator, run by `unshare --net --mount`. Only the API
+ * server is reachable. No supported ClickHouse server is available to the suites, so this answers
+ * the operator's queries as an empty server would.
  */
 import { execFileSync } from 'node:child_process'
 import { createServer } from 'node:http'

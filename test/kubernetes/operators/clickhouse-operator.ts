@@ -1,6 +1,6 @@
 /**
- * Altinity's own operator of ClickHouse. It looks for its servers by their names, so it runs in a
- * network of its own, where each name leads to what answers for them.
+ * Runs Altinity's ClickHouse operator. It finds servers by name, so it runs in its own network,
+ * where each name resolves to a fake server.
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** A managed ClickHouse from the order to the end, with the operator that runs it. */
+/** The lifecycle of a managed ClickHouse with its real operator. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { until } from '../../programs/index.ts'
 import { type Driver, startDriver } from '../driver.ts'

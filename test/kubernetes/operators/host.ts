@@ -1,4 +1,4 @@
-/** What a host of kwok lacks for servers that operators make. */
+/** Supplies what a kwok node lacks for the servers that operators create. */
 import type { ControlPlane } from '../control-plane.ts'
 
 /** Gives the host a disk for what servers write beside their volumes. */

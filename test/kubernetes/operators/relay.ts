@@ -1,4 +1,4 @@
-/** Leads connections from one place on this machine to another. */
+/** Forwards connections between local addresses. */
 import { connect, createServer, type Server } from 'node:net'
 import { pipeline } from 'node:stream'
 

@@ -1,4 +1,4 @@
-/** Orders an app as a tenant would, and waits for what is shown of it. */
+/** Creates an app as a tenant, and waits for its status. */
 import { expect } from 'vitest'
 import { until } from '../../programs/index.ts'
 import type { Driver } from '../driver.ts'

@@ -1,3 +1,5 @@
+/** Vitest configuration for the operator suites. */
+
 import { defineConfig } from 'vitest/config'
 
 export default defineConfig({

@@ -1,4 +1,4 @@
-/** How long the volumes of a host are away after it has booted. */
+/** Measures how long a node's volumes are unavailable after boot. */
 import type { LabCluster } from '../cluster.ts'
 import type { LabHost } from '../index.ts'
 import { LONG } from './by-hand.ts'

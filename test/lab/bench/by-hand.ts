@@ -1,6 +1,6 @@
 /**
- * The peer of every measurement: what an operator would type in the same hosts, and nothing more.
- * Its volumes have a volume group of their own, on another disk than Keelson's.
+ * The baseline of the lab benchmarks: the commands that an operator would run on the same nodes.
+ * Its volumes use a separate volume group and disk.
  */
 import type { Lab, LabHost } from '../index.ts'
 

@@ -1,6 +1,6 @@
 /**
- * What Keelson adds to the storage tools of a host. Real kernels in a lab, and beside each number
- * the bare commands in the same hosts and the same run. On emulated hosts only ratios count.
+ * Benchmarks Keelson's overhead over the bare storage commands, on the same lab nodes in the same
+ * run. On emulated nodes, only ratios are meaningful.
  */
 import type { Note } from '../../bench/figures.ts'
 import { median, timed } from '../../bench/measure.ts'

@@ -1,4 +1,4 @@
-/** How long writes wait while a snapshot is taken on two hosts at the same moment. */
+/** Measures how long writes block during a consistent snapshot on two nodes. */
 import { status } from '@grpc/grpc-js'
 import { CreateSnapshotRequest, SnapshotServiceService, SnapshotStage } from '@keelson/shared/api'
 import { type PlainClient, until } from '../../programs/index.ts'

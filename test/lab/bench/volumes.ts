@@ -1,4 +1,4 @@
-/** Volumes of a lab's cluster, ordered and watched without the command line in between. */
+/** Creates and watches a lab cluster's volumes through the API. */
 import {
   AttachVolumeRequest,
   CreateVolumeRequest,

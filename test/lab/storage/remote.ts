@@ -1,6 +1,6 @@
 /**
- * Storage suites that run here while driver, tools and kernel are in a host of the lab: an emulated
- * processor needs minutes only to load a test runner.
+ * Runs storage suites locally against the driver, tools and kernel of a lab node, because loading a
+ * test runner under emulation takes minutes.
  */
 import { once } from 'node:events'
 import { createServer, type Socket } from 'node:net'

@@ -1,6 +1,6 @@
 /**
- * Runs in a host of the lab, next to its kernel: offers the surroundings of storage suites to the
- * process outside that runs them. `node serve.ts ADDRESS PORT`.
+ * `node serve.ts ADDRESS PORT` runs on a lab node, and serves the storage suites' fixtures to the
+ * test process outside.
  */
 import { connect } from 'node:net'
 import { crashAtEveryStep } from '../../../agent/src/storage/pools/luks/testing.ts'

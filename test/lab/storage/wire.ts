@@ -1,6 +1,6 @@
 /**
- * Functions of another process. A value travels with the functions in it; each becomes one here
- * that has the original called there. Errors keep what makes them a KeelsonError.
+ * Remote calls between processes. Functions in a transferred value become proxies for the
+ * originals, and errors keep their KeelsonError fields.
  */
 import { once } from 'node:events'
 import type { Socket } from 'node:net'

@@ -16,7 +16,7 @@ export interface PeerEndpoint {
   /** UID of the node's record, because another node may have had the same name before. */
   readonly uid: string
   readonly address: string
-  /** Default: NEIGHBOUR_PORT. */
+  /** Default: PEER_PORT. */
   readonly port?: number
 }
 

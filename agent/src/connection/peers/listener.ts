@@ -18,7 +18,7 @@ const SILENT_MS = 5_000
 /** The listener's address, credentials and handlers. */
 export interface PeerListenerOptions {
   readonly address: string
-  /** Default: NEIGHBOUR_PORT. */
+  /** Default: PEER_PORT. */
   readonly port?: number
   /** Read for each connection, because the certificate and the CAs change while it listens. */
   readonly proof: () => Promise<PeerCredentials>

@@ -1,7 +1,6 @@
 /**
- * The life of the agent's connection, as a pure state machine: every method is told the time, none
- * looks at a clock, waits, or touches a connection. Whoever drives it performs what `run` says and
- * reports what came of it. So a whole day of bad network is a table in a test.
+ * The agent's connection as a pure state machine. Methods take the current time and do no I/O.
+ * The caller performs the actions that `run` returns, and reports their results.
  *
  *     Void ─start→ Backoff ─run→ Connecting ─welcomed→ Active
  *                     ↑               │ failed            │ failed

@@ -15,7 +15,7 @@ import { readClockState } from './clock-sync.ts'
 
 /** Reads the installed modules of a kernel, again only when their index changed. */
 export interface ModuleIndex {
-  /** Names among HOST_MODULES that are installed and built in; undefined without an index. */
+  /** The installed and the built-in INVENTORY_KERNEL_MODULES; undefined without an index. */
   read(reader: SysReader, release: string): InstalledModules | undefined
 }
 

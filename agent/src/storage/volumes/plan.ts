@@ -1,13 +1,13 @@
 /**
- * From what the host should be and what it is, to what to do: a pure function, so that every rule
- * about data can be read and tested here. The rules:
+ * Plans storage actions from a node's desired and observed state. Pure, so that every data safety
+ * rule can be read and tested here:
  *
- * - Absence means nothing. Only an item whose intent is Absent is removed; what no document names
- *   is reported as an orphan and left alone. The agent's own scratch volumes are the exception.
- * - An item is Absent only when the host was looked at and it was not there.
- * - What was there once is never made anew: a volume whose data is missing is Failed, not empty.
- * - Nothing is Ready before the document on this host's disk says that it was made.
- * - Nothing is planned for a pool that cannot be seen, except making it visible.
+ * - Only an item with the intent Absent is removed. Anything missing from the desired state is
+ *   reported as an orphan and kept, except for the agent's own scratch volumes.
+ * - An item is reported Absent only after a scan of the node did not find it.
+ * - Nothing that once existed is recreated: a volume whose data is missing is Failed, not empty.
+ * - Nothing is Ready until the desired state on the node's disk records its creation.
+ * - The only action planned for a pool that is not visible is to make it visible.
  */
 import type {
   DesiredPool,

@@ -1,10 +1,10 @@
 /**
- * A machine as libvirt defines it. Choices that are the same for all machines:
+ * Renders a VM as libvirt domain XML. These settings apply to all VMs:
  *
- * - What the guest has synced is on the volume (`cache='none'`), and what it frees goes back to the
- *   pool.
- * - A volume that cannot be written pauses the guest, which would take its disk for broken.
- * - Whether it starts again is decided by the agent: for libvirt every end is one.
+ * - Data that the guest has synced is on the volume (`cache='none'`), and discarded blocks return
+ *   to the pool.
+ * - A write error pauses the guest, which would otherwise treat its disk as failed.
+ * - The agent decides whether a VM restarts; libvirt treats every stop as final.
  */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'

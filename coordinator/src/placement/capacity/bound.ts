@@ -1,15 +1,14 @@
 /**
- * Proven upper bounds: no way of placing, however clever, places more copies of a request.
+ * Proven upper bounds on how many copies of a request can be placed.
  *
- * Each bound leaves something out of the problem and solves the rest exactly, so each is at least
- * the true number, and so is the least of them:
+ * Each bound solves a relaxation of the problem exactly, so their minimum is also an upper bound:
  *
- * - hosts: a machine stands on one host and takes all its columns there, whatever else happens;
- * - space: a volume has r replicas on r hosts, so K copies take at most K of one host, and at most
- *   K times the allowed number of one domain: r K <= sum of min(places, K);
- * - bytes: the replicas of all volumes together take no more than there is;
- * - pairs: of each volume only the replicas on the host and on the standby are kept, or no volume
- *   at all; what remains are pairs, whose bound by prices is explained in `batch/prices.ts`.
+ * - nodes: a VM runs on one node and uses all its resource columns there;
+ * - space: a volume has r replicas on r nodes, so K copies put at most K on one node, and at most K
+ *   times the allowed number in one domain: r K <= sum of min(places, K);
+ * - bytes: the replicas of all volumes cannot exceed the total space;
+ * - pairs: only the replicas on the VM's node and its failover node count, or no volume at all;
+ *   `batch/prices.ts` explains the price bound for the resulting pairs.
  */
 
 import { createPrices, isPair, pairProblemOf } from '../batch/index.ts'

@@ -21,20 +21,20 @@ export type CostTerm =
   | 'spread'
 
 /**
- * What each part counts unless told otherwise. The first five are about the machine's host:
+ * The default weight of each cost term. The first five apply to the VM's node:
  *
- * - `headroom`: how full the host is afterwards, so that load spreads
- * - `scarcity`: what is taken, at a price that rises with how full the host is
- * - `holes`: room for large machines that is broken up
- * - `rare`: resources few hosts have, blocked by a machine that does not want them
- * - `pools`: free space of sorts of pools few hosts have, which needs a host with room beside it
- * - `reserve`: what a standby has to keep free in addition
- * - `standby`: scarcity and holes of what the standby keeps, beside those of what is used
- * - `space`: what a replica takes of a pool, at a price that rises with how full the pool is
- * - `bind`: memory that a replica strands, because it takes scarce space beside much free memory
- * - `preference`: what rules that only prefer say about a host, taken from the request
- * - `locality`: a volume without data on the machine's host, if that is only preferred
- * - `spread`: a replica too many in a failure domain, if another is only preferred
+ * - `headroom`: the node's utilization after placement, which spreads load
+ * - `scarcity`: the resources used, at a price that rises with the node's utilization
+ * - `holes`: fragmentation of capacity for large VMs
+ * - `rare`: rare resources blocked by a VM that does not need them
+ * - `pools`: free space in rare pool types, which needs spare capacity on the same node
+ * - `reserve`: the additional capacity that the failover node must reserve
+ * - `standby`: scarcity and holes of the failover reserve, relative to those of used resources
+ * - `space`: a replica's pool space, at a price that rises with the pool's utilization
+ * - `bind`: memory stranded when a replica takes scarce space on a node with much free memory
+ * - `preference`: the node's score under the request's soft rules
+ * - `locality`: a volume without data on the VM's node, if locality is only preferred
+ * - `spread`: an excess replica in a failure domain, if spreading is only preferred
  */
 export const DEFAULT_WEIGHTS: Readonly<Record<CostTerm, number>> = {
   headroom: 0.02,

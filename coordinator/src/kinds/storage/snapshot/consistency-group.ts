@@ -1,18 +1,18 @@
 /**
- * Snapshots of one moment: the same for several replicas of a volume, or for several volumes.
+ * Takes point-in-time snapshots across several replicas of a volume, or across several volumes.
  *
- *   Holding     every host where one of the volumes is used holds writes back
- *   Taking      every host with data takes its snapshots
- *   Releasing   all are taken; writes go on again
- *   Taken       nobody had let them go on before: the snapshots are of one moment
+ *   Holding     every node that uses one of the volumes suspends writes
+ *   Taking      every node with data takes its snapshots
+ *   Releasing   all snapshots exist; writes resume
+ *   Taken       no node resumed writes early, so the snapshots are consistent
  *
- * Writes wait from the first to the third, so nothing else may hold that up: whatever goes wrong
- * (a host is gone, fails, lets writes go on by itself, or takes too long) ends it, and what was
- * taken is deleted. Where nobody uses the volumes nothing can change: it begins with Taking, is
- * done when the last host has taken its snapshot, and waits a while for one that is offline.
+ * Writes block from Holding to Releasing, so any problem (a node goes offline, fails, resumes
+ * writes by itself or times out) aborts the group and deletes its snapshots. If no volume is in
+ * use, the group starts at Taking, ends when the last node has taken its snapshot, and waits a
+ * limited time for an offline node.
  *
- * Each snapshot has the same `status.moment`, whose uid is that of the first. Until it is Taken its
- * volumes stay as they are: not attached, detached, grown or moved.
+ * All snapshots share one `status.moment`, with the UID of the first. Until it is Taken, the
+ * volumes cannot be attached, detached, resized or moved.
  */
 import { assert } from '@keelson/shared/errors'
 import {

@@ -15,7 +15,7 @@ export interface VmFromVolumes {
   /** Absent or empty for the administrator. */
   readonly tenant?: string | undefined
   readonly spec: VirtualMachineSpec
-  /** Volumes that are deleted with the VM. Only the first MOST_NEW_VOLUMES count. */
+  /** Volumes that are deleted with the VM. Only the first MAX_NEW_VOLUMES count. */
   readonly ownedVolumes: readonly string[]
 }
 

@@ -309,7 +309,7 @@ export function asMigrated(vm: VirtualMachine): VirtualMachine {
   return { ...vm, status: { ...status, ...there } }
 }
 
-/** From one host to another. The reports of its engine end it, or the loss of one of them. */
+/** A migration between nodes. It ends on its engine's reports, or when either node is lost. */
 export const vmMigration: OperationType<VirtualMachine, 'Migrating' | 'Arrived'> = {
   kind: 'VirtualMachineMove',
   find: (draft, operation) => draft.get('virtualMachine', subjectName(operation)),
