@@ -67,7 +67,7 @@ const CONNECT_TIMEOUT_MS = 1_000
 /** The quota changes only when a member restarts. */
 const QUOTA_MS = 600_000
 const INSECURE = credentials.createInsecure()
-const nodeOf = (address: string) => address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '')
+const hostOf = (address: string) => address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '')
 
 /** Makes a client; it connects when first used. Raises INVALID_ARGUMENT for unreadable files. */
 export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient> {
@@ -75,7 +75,7 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
   const own = tls && (await createTlsCredentials(tls))
   const connections = endpoints.map((address) => ({
     address,
-    client: new Client(address, own?.channelTo(nodeOf(address)) ?? INSECURE, {
+    client: new Client(address, own?.channelTo(hostOf(address)) ?? INSECURE, {
       ...transportLimits({ maxMessageBytes: MESSAGE_BYTES }),
       'grpc-node.flow_control_window': WINDOW_BYTES,
       'grpc.initial_reconnect_backoff_ms': 100,
@@ -83,7 +83,7 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
       'grpc.enable_http_proxy': 0,
       'grpc.service_config_disable_resolution': 1,
       'grpc.use_local_subchannel_pool': 1,
-      ...(isIP(nodeOf(address)) && { 'grpc.ssl_target_name_override': 'etcd.invalid' }),
+      ...(isIP(hostOf(address)) && { 'grpc.ssl_target_name_override': 'etcd.invalid' }),
     }),
   }))
   const channel = channelOver(connections, { connectTimeoutMs: CONNECT_TIMEOUT_MS })
