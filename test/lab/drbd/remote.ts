@@ -35,6 +35,8 @@ export function remoteHost({ address, name }: LabHost, shells: GuestShells): Drb
     name,
     async prepare() {
       const module = await shells.ok('modprobe drbd && cat /sys/module/drbd/version')
+      // As for an agent in a container: the driver cannot maintain the node's /run/drbd.
+      await shells.ok('printf disabled >/sys/module/drbd/parameters/usermode_helper')
       const tools = await shells.ok('drbdadm --version | sed -n s/^DRBDADM_VERSION=//p')
       return profileOf(module, tools)
     },

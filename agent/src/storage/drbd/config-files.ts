@@ -10,6 +10,9 @@ import { writeFileDurably } from '@keelson/shared/exec'
 import { ifExists } from '../pools/index.ts'
 import type { DrbdTools } from './tools.ts'
 
+/** Configuration of the resources that come up together. No volume has a dot in its name. */
+export const BATCH_FILE = 'several.at.once.conf'
+
 /** Configuration files of this node's resources. */
 export interface ConfigFiles {
   /** What the tools are given for one resource. */
@@ -37,8 +40,7 @@ export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFi
   return {
     pathOf,
     async gather(names) {
-      // No volume has a dot in its name.
-      const path = join(directory, 'several.at.once.conf')
+      const path = join(directory, BATCH_FILE)
       await writeFile(path, wrap(...names), { mode: 0o600 })
       return path
     },

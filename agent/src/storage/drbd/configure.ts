@@ -3,6 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { isLinked } from '@keelson/shared/model'
 import { ensureDeviceLink, removeLinkTo } from '../pools/index.ts'
 import { adjust } from './adjust.ts'
+import { repairConfigLinks } from './config-links.ts'
 import { type DrbdContext, type ResourceContext, renderDesiredConfig } from './context.ts'
 import { checkMetadata, isAttached, relocateMetadata } from './create-metadata.ts'
 import { limitDiscards } from './discards.ts'
@@ -46,6 +47,7 @@ export async function configure(subject: ResourceContext): Promise<void> {
     if (isSimple && config.disk !== undefined) await explainFailure(subject)
     throw error
   }
+  await repairConfigLinks(files, config)
   await subject.settle((state) => state?.device !== undefined)
   if (returns && config.replication.primary) await awaitPeers(subject)
   await ensureDeviceLink(context.deviceDirectory, config, `/dev/drbd${config.minor}`)

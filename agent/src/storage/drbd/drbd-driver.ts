@@ -12,6 +12,7 @@ import {
 import { createFreezingRunner, syncFilesystems } from '../pools/index.ts'
 import { createBringUp } from './bring-up.ts'
 import { createConfigFiles, writeHostInclude } from './config-files.ts'
+import { repairConfigLinks } from './config-links.ts'
 import { expireDualPrimary, removeRecorded } from './configure.ts'
 import {
   allowsTwoPrimaries,
@@ -67,6 +68,9 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
   const profile = await node.prepare()
   const records = await openRecords(stateDirectory)
   const tools = createDrbdTools(runner)
+  const files = createConfigFiles(stateDirectory, tools)
+  for (const record of records.all())
+    await repairConfigLinks(files, record).catch((error) => warn(errorChain(error)))
   const problem = hostInclude && (await writeHostInclude(hostInclude, stateDirectory))
   if (problem) warn(problem)
   const links = await watchLinkSpeeds(clock, node.readLinkSpeeds, warn)
@@ -84,7 +88,6 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     onComplete: () => suspensions.resumeLeftOver(),
     warn,
   })
-  const files = createConfigFiles(stateDirectory, tools)
   const context: DrbdContext = {
     runner,
     clock,
