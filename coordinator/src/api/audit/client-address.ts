@@ -8,7 +8,7 @@ const HEADER = 'keelson-client'
 
 /** The header with which a standby vouches for a client's address. Clients never see it. */
 export function forwardingHeaders(state: StateView, peer: string): Record<string, string> {
-  const address = nodeOf(peer)
+  const address = hostOf(peer)
   return { [HEADER]: `${address} ${sign(state, address)}` }
 }
 
@@ -18,9 +18,9 @@ export function clientAddress(
   state: StateView | undefined,
 ): string {
   const claim = header(HEADER)
-  if (claim === undefined || state === undefined) return nodeOf(peer)
+  if (claim === undefined || state === undefined) return hostOf(peer)
   const [address = '', signature = ''] = claim.split(' ')
-  return secretMatches(signature, hashSecret(sign(state, address))) ? address : nodeOf(peer)
+  return secretMatches(signature, hashSecret(sign(state, address))) ? address : hostOf(peer)
 }
 
 /** Only coordinators have the CA's key. */
@@ -29,6 +29,6 @@ function sign(state: StateView, address: string): string {
   return createHmac('sha256', privateKeyPem).update(`${HEADER} ${address}`).digest('hex')
 }
 
-function nodeOf(peer: string): string {
+function hostOf(peer: string): string {
   return peer.replace(/^\[?(::ffff:)?|\]?:\d+$/g, '')
 }
