@@ -1,4 +1,4 @@
-/** Assembles the Kubernetes layer, apart from the CSI controller. */
+/** Assembles and starts everything that keelson-kubernetes runs, apart from the CSI controller. */
 import { isCode } from '@keelson/shared/errors'
 import type { Channel } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'

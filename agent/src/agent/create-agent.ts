@@ -1,7 +1,8 @@
 /**
- * Assembles an agent from a ledger, a storage driver, a coordinator transport and a hardware
- * inventory. Real nodes, simulated nodes and tests differ only in these dependencies. All waiting
- * and randomness go through the injected clock and random number generator.
+ * Assembles an agent from a ledger (its stored desired state), a storage driver, a coordinator
+ * transport and a hardware inventory. Real nodes, simulated nodes and tests differ only in these
+ * dependencies. All waiting and randomness go through the injected clock and random number
+ * generator.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'

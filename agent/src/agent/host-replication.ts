@@ -1,4 +1,4 @@
-/** Sets up the replication driver of a real node, if DRBD is usable. */
+/** Sets up the DRBD replication driver of a real node, if DRBD is usable there. */
 import { createSocket } from 'node:dgram'
 import { isIP } from 'node:net'
 import { join } from 'node:path'

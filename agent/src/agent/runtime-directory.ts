@@ -1,4 +1,7 @@
-/** The agent's directory in /run. Sockets below it are private; QEMU needs the device links. */
+/**
+ * Creates the agent's directory in /run and makes it world-readable. Sockets below it are private;
+ * QEMU needs the device links.
+ */
 import { chmod } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { ifExists, makePublicDirectory } from '../storage/pools/index.ts'

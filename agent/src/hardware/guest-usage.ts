@@ -1,4 +1,7 @@
-/** Usage counters that the VM and network modules contribute to a node's metrics. */
+/**
+ * Collects VM usage and port traffic counters from the VM and network modules, for the node's
+ * metrics.
+ */
 import type { Gap, HardwareReadings, MachineReadings, PortReadings } from '@keelson/shared/model'
 import type { ToolProbe } from './health/index.ts'
 import { compact } from './sysfs/index.ts'

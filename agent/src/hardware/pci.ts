@@ -1,4 +1,7 @@
-/** Section "pci": devices with driver, IOMMU group and link width, and the GPUs among them. */
+/**
+ * Collects the inventory section "pci": devices with their driver, IOMMU group and link width, and
+ * the GPUs among them.
+ */
 import type { Gpu, PciDevice, PciFacts } from '@keelson/shared/model'
 import type { CounterHistory } from './counter-history.ts'
 import {

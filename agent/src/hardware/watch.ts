@@ -1,7 +1,7 @@
 /**
- * Keeps the hardware inventory current. Disks, links and the system are read every few seconds, and
- * sections that change only with a reboot or by an administrator less often. A section is published
- * only when its facts or gaps change.
+ * Rescans the node's hardware to keep its inventory current. Disks, links and the system are read
+ * every few seconds, and sections that change only with a reboot or by an administrator less often.
+ * A section is reported only when its values, or the set of unreadable ones, change.
  */
 
 import { join } from 'node:path'

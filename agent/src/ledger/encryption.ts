@@ -1,4 +1,7 @@
-/** Whether the desired state requires encryption in transit. */
+/**
+ * Checks whether the node's desired state requires WireGuard encryption, and keeps that requirement
+ * when an update omits it.
+ */
 import type { DesiredItem, DesiredState } from '@keelson/shared/model'
 import { specField } from '@keelson/shared/node-items'
 

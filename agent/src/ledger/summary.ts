@@ -1,4 +1,7 @@
-/** What a coordinator that was restored from a backup needs from the stored desired state. */
+/**
+ * Summarizes the VMs, networks and diskless replicas in the node's stored desired state, for a
+ * coordinator that was restored from a backup.
+ */
 
 import type { DesiredItem, DesiredState } from '@keelson/shared/model'
 import { type ItemPart, specField } from '@keelson/shared/node-items'

@@ -1,4 +1,4 @@
-/** Runs a driver that applies all of its items at once. */
+/** Runs the reconcile loop of a driver that applies all of its resources at once, such as OVN's. */
 import { type DesiredItem, type ObservedItem, sameData } from '@keelson/shared/model'
 import { startReconcileLoop } from '@keelson/shared/runtime'
 import type { BatchDriver } from './driver.ts'

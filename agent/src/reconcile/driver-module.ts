@@ -1,6 +1,6 @@
 /**
- * The interface of a driver module, which provides the real and the simulated driver of a node item
- * kind. `drivers/index.ts` lists the modules.
+ * The interface of a driver module, which provides the real and the simulated driver for a resource
+ * type such as VMs or bridges. `drivers/index.ts` lists the modules.
  */
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { CreateDriver } from './driver.ts'

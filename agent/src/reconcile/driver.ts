@@ -1,6 +1,7 @@
 /**
- * A driver knows how to bring one kind of node item to its desired state. The runner decides when
- * it is called, retries failures and keeps the reports.
+ * The interfaces that a driver implements to reconcile one type of node item (a VM, bridge or other
+ * resource in the node's desired state). The runner decides when it is called, retries failures and
+ * keeps the reports.
  */
 import type { Logger } from '@keelson/shared/logging'
 import type { DesiredItem, NodeHypervisor } from '@keelson/shared/model'

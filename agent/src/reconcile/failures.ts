@@ -1,4 +1,6 @@
-/** How failed steps are retried and reported. */
+/**
+ * Sets the retry backoff for failed reconcile steps, and formats their errors for status reports.
+ */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { BackoffOptions } from '@keelson/shared/runtime'
 

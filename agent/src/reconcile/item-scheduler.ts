@@ -1,4 +1,7 @@
-/** Runs a driver item by item: each item has its own report, backoff and next inspection. */
+/**
+ * Runs a driver's reconcile loop separately for each item (a VM, image or other resource), with its
+ * own status report, backoff and next inspection.
+ */
 import type { DesiredItem, ObservedItem } from '@keelson/shared/model'
 import { startReconcileLoop, type Timer } from '@keelson/shared/runtime'
 import type { DriverContext, ItemDriver } from './driver.ts'

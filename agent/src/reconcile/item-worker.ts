@@ -1,4 +1,7 @@
-/** Brings one item to its desired state: plans and performs steps until none is left. */
+/**
+ * Brings one item (a VM, image or other resource) to its desired state: plans and performs steps
+ * until none is left.
+ */
 import { type DesiredItem, sameData } from '@keelson/shared/model'
 import type { ItemReport } from '@keelson/shared/node-items'
 import { type BackoffOptions, backoffMs } from '@keelson/shared/runtime'

@@ -1,4 +1,7 @@
-/** Access to the data of this node's snapshots and volumes, for drivers that copy it. */
+/**
+ * The interface through which drivers that copy data, such as backup and export, access this node's
+ * snapshots and volumes.
+ */
 
 /** Receives a byte range that holds data, or that was discarded and reads as zeros. */
 export type RangeSink = (kind: 'Data' | 'Zero', offsetBytes: number, lengthBytes: number) => void

@@ -1,4 +1,7 @@
-/** A dry run of an item driver, for `keelson-agent plan`. */
+/**
+ * Lists the next step that a driver would take for each of its resources, as a dry run for
+ * `keelson-agent plan`.
+ */
 import type { DesiredItem } from '@keelson/shared/model'
 import type { ItemReport } from '@keelson/shared/node-items'
 import type { ItemDriver, ItemStep } from './driver.ts'

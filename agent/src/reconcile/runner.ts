@@ -1,4 +1,7 @@
-/** Hands each node item to the driver of its kind, and collects the reports. */
+/**
+ * Hands each item (a VM, network or other resource in the node's desired state) to the driver for
+ * its type, and collects their status reports.
+ */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import {

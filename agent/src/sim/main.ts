@@ -1,4 +1,4 @@
-/** Entry point of keelson-sim-agent. */
+/** Entry point of keelson-sim-agent, which runs and controls simulated nodes. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { SimulatedNodeState } from './node.ts'
 import { parseSimInvocation, SIM_HELP, type SimInvocation, type SimOptions } from './options.ts'

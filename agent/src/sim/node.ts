@@ -1,6 +1,6 @@
 /**
- * One simulated node: the real session, ledger and reconciler with their own identity, on fake
- * storage and hardware. It can be powered off.
+ * Runs one simulated node: the real coordinator session, desired state store and reconciler with
+ * their own identity, on fake storage and hardware. It can be powered off.
  */
 
 import { chmod, mkdir } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** Flags of keelson-sim-agent. */
+/** Parses the command line of keelson-sim-agent, and generates the names of its simulated nodes. */
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** Hotplugs, resizes and throttles the disks of a running VM. Pure. */
+/** Plans hotplug, resizing and throttling for the disks of a running VM. Pure. */
 
 import { join } from 'node:path'
 import { sameData } from '@keelson/shared/model'

@@ -1,4 +1,7 @@
-/** What the two ends of a live migration know about its progress. */
+/**
+ * Types for a live migration's progress on the source node, and for the target's reply that it is
+ * ready.
+ */
 
 /** The state of a migration on its source node. */
 export interface OutgoingMigrationState {

@@ -1,4 +1,4 @@
-/** Assembles the parts that the VM driver works with. */
+/** Assembles the VM driver's libvirt client, live migration, self-fencing and other components. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { createIdentityStore } from '../connection/identity/index.ts'

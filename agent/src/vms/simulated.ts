@@ -1,4 +1,7 @@
-/** VMs on a simulated node. They are validated as on a real one, and wait for their volumes. */
+/**
+ * The VM driver of simulated nodes, which runs no guests. VMs are validated as on a real node, and
+ * wait for their volumes.
+ */
 import { type ItemReport, VM_TUNING, type VmState } from '@keelson/shared/node-items'
 import type { Timer } from '@keelson/shared/runtime'
 import type { BatchDriver, DriverContext } from '../reconcile/index.ts'

@@ -1,4 +1,7 @@
-/** A VM item in the form that the planners use: its disks are sorted by purpose. */
+/**
+ * Decodes and validates a VM's spec from the node's desired state, and separates its cloud-init and
+ * firmware disks from the others for the planners.
+ */
 import { errorChain } from '@keelson/shared/errors'
 import type { DesiredItem } from '@keelson/shared/model'
 import {

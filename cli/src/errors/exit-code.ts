@@ -1,4 +1,4 @@
-/** Exit codes are a contract: scripts branch on them. */
+/** Maps errors to the CLI's exit codes, which must stay stable because scripts branch on them. */
 import type { Code, KeelsonError } from '@keelson/shared/errors'
 
 /** The contract. */

@@ -1,4 +1,4 @@
-/** An error on stderr: one line and indented details for people, one object for programs. */
+/** Formats an error for stderr: as one line with indented details, or as a JSON object. */
 import { errorChain, type KeelsonError } from '@keelson/shared/errors'
 import { type Paint, printable } from '../output/index.ts'
 

@@ -1,4 +1,7 @@
-/** Applies plans: checks them together, sends their calls in order and waits for the nodes. */
+/**
+ * Makes the changes planned from manifests: checks them together, sends their API calls in order
+ * and waits for the nodes.
+ */
 import { SettingServiceService } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Session } from '../verb/index.ts'

@@ -1,4 +1,7 @@
-/** Differences between two values in proto3 JSON, ignoring those without a meaning. */
+/**
+ * Lists the fields that differ between two specs in proto3 JSON, ignoring insignificant differences
+ * such as the order of a set or the spelling of an address.
+ */
 import { isIPv6, SocketAddress } from 'node:net'
 import { size } from '../output/index.ts'
 import type { Values } from '../resource/index.ts'

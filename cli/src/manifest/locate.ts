@@ -1,4 +1,7 @@
-/** Finds the resource that a manifest describes, among namesakes in other tenants. */
+/**
+ * Finds the existing resource that a manifest describes, even if other tenants have one of the same
+ * name.
+ */
 import { ClusterServiceService, type ObjectMeta } from '@keelson/shared/api'
 import { contractOf, requestFor } from '@keelson/shared/contract'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** How a manifest is merged into the stored spec. All values are proto3 JSON. */
+/** Merges a manifest's fields into a resource's stored spec. All values are proto3 JSON. */
 
 import { localName } from '@keelson/shared/model'
 import { cidrContains, type Values } from '../resource/index.ts'

@@ -1,4 +1,7 @@
-/** Keeps apart the resources of one run that have the same name in different tenants. */
+/**
+ * Qualifies resource names with their tenant when the manifests of one run use the same name in
+ * different tenants.
+ */
 import { qualifiedName } from '@keelson/shared/model'
 import type { Session } from '../verb/index.ts'
 import { getResource } from './locate.ts'

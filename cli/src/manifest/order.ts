@@ -1,4 +1,7 @@
-/** The order in which plans are applied: every resource after those it refers to. */
+/**
+ * Sorts the changes planned from manifests, so that each resource is applied after those it refers
+ * to.
+ */
 import type { ResourceName } from '@keelson/shared/contract'
 import { tenantAncestry } from '@keelson/shared/model'
 import { isGroup } from './compare.ts'

@@ -1,4 +1,7 @@
-/** Checks all steps together before any is carried out. */
+/**
+ * Has the coordinator validate all API calls planned from manifests before any is made, and
+ * reorders those that must wait for others.
+ */
 import { PlacementReport, type RefusedCall, ResourceServiceService } from '@keelson/shared/api'
 import { CODES, type Code, isCode, KeelsonError, type Reason } from '@keelson/shared/errors'
 import type { Session } from '../verb/index.ts'

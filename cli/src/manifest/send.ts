@@ -1,4 +1,7 @@
-/** Sends the call of one step. */
+/**
+ * Sends one API call planned from a manifest, and retries a version conflict unless someone else
+ * changed the spec.
+ */
 import { contractOf, messagesOf } from '@keelson/shared/contract'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Values } from '../resource/index.ts'

@@ -1,4 +1,7 @@
-/** Turns plans into API calls. A dry run and a real run use the same ones. */
+/**
+ * Turns the changes planned from manifests into API calls. A dry run and a real run use the same
+ * ones.
+ */
 import { ResourceServiceService } from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'
 import { localName } from '@keelson/shared/model'

@@ -1,4 +1,7 @@
-/** `protect` and `unprotect`, for the kinds that have deletion protection. */
+/**
+ * The `protect` and `unprotect` subcommands, which turn deletion protection on or off for a VM or
+ * volume.
+ */
 import { responseToJson } from '@keelson/shared/contract'
 import type { UnaryMethod } from '@keelson/shared/grpc'
 import { outcomeView } from '../resource/index.ts'

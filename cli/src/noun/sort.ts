@@ -1,4 +1,4 @@
-/** Listings in another order: by a column as people see it, or by a field of the API's JSON. */
+/** Sorts list output by a displayed column or by a field of the API's JSON. */
 
 import { contractOf } from '@keelson/shared/contract'
 import { KeelsonError, suggestion } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** `--tenant` for the verbs of tenant-owned resources. */
+/** Adds `--tenant` to the subcommands of tenant-owned resources, and qualifies names with it. */
 import type { ObjectMeta } from '@keelson/shared/api'
 import { contractOf, type ListRequest, type ResourceName } from '@keelson/shared/contract'
 import { checkName, qualifiedName, scopeOf } from '@keelson/shared/model'

@@ -1,4 +1,7 @@
-/** The write of a read-modify-write command. */
+/**
+ * Sends the update of a read-modify-write command, and retries a version conflict if the spec is
+ * unchanged.
+ */
 import type { ObjectMeta } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'

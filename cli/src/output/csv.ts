@@ -1,4 +1,4 @@
-/** Tables for other programs (RFC 4180). */
+/** Formats rows as CSV (RFC 4180) for other programs. */
 
 /** A value for each column; what is not known is empty. */
 export type CsvRow = Readonly<Record<string, string | number | boolean | undefined>>

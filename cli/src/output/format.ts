@@ -1,4 +1,6 @@
-/** Sizes, times and counts for people. What is not known is empty; tables show it as "-". */
+/**
+ * Formats sizes, times and counts for display. An unknown value is empty; tables show it as "-".
+ */
 import { formatSize } from '@keelson/shared/model'
 
 /** A size in binary units, as one word that can be given back: "1.5GiB". */

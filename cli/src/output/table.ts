@@ -1,7 +1,6 @@
 /**
- * Tables with aligned columns. Cells are single words wherever their content allows, an unknown
- * value is "-", and the widest cell of a column sets its width, so that `awk` gets along with them
- * as well as people do.
+ * Renders text tables with columns as wide as their widest cell. Cells are single words where
+ * possible and an unknown value is "-", so that `awk` can parse them.
  */
 import { noPaint, type Paint, printable, type Tone } from './style.ts'
 

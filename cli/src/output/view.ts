@@ -1,6 +1,6 @@
 /**
- * A result in each of the formats. A verb says once what its result is; the format chosen by the
- * user decides what becomes of it.
+ * Renders a command's result in the format chosen with `-o`, so that each command describes its
+ * result only once.
  */
 import type { Paint } from './style.ts'
 import { toYaml } from './yaml.ts'

@@ -1,4 +1,4 @@
-/** YAML that reads back the same everywhere. */
+/** Serializes values as YAML, quoting strings that YAML 1.1 parsers would misread. */
 
 /**
  * Texts that YAML 1.1, which most programs still read, takes for something else: words for true,

@@ -1,4 +1,4 @@
-/** Flags that stand anywhere on the command line. */
+/** Declares the flags that every command accepts, at any position on the command line. */
 import type { ContextFlags } from '../context/index.ts'
 import { FORMATS, type Format } from '../output/index.ts'
 import {

@@ -1,6 +1,6 @@
 /**
- * The parser. Nouns are known by name only until one of them is used; then its verbs are loaded and
- * added just before the parser gets there, so that no invocation pays for the others.
+ * Parses the command line and runs the command. A top-level command's subcommands are loaded just
+ * before they are parsed, so no invocation pays for the others.
  */
 
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,7 @@
-/** Views of the resources of one kind: a row, a list, a description, an outcome. */
+/**
+ * Builds the CLI output for any resource type: table rows, lists, details and messages such as
+ * "volume/data deleted".
+ */
 import { type Column, type Description, describe, renderTable, type View } from '../output/index.ts'
 
 /** How a kind of resource is shown. */

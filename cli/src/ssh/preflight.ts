@@ -1,6 +1,6 @@
 /**
- * Evaluates the enrollment preflight checks from a server's survey. Pure, so that it is tested by
- * table.
+ * Checks whether a server can join the cluster, from the facts that `survey.ts` collected. Pure, so
+ * that it is tested by table.
  */
 import { duration, size } from '../output/index.ts'
 import type { PackedAgent } from './packed-agent.ts'

@@ -1,6 +1,6 @@
 /**
- * Reads values out of parsed YAML whose scalars are all texts. Nothing here fails: what is not
- * there is not known.
+ * Reads typed values from the parsed YAML of Talos resources, whose scalars are all strings. A
+ * missing value is unknown, never an error.
  */
 
 /** Content of a resource. */

@@ -1,6 +1,6 @@
 /**
- * The process as the commands see it. Everything that differs between a person's terminal, a pipe
- * and a test comes in here, so that no other file of the command line touches `process`.
+ * Wraps the process's streams and environment in an interface that hides the differences between a
+ * terminal, a pipe and a test. No other CLI file touches `process`.
  */
 import { on } from 'node:events'
 import { homedir } from 'node:os'

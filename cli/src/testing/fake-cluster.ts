@@ -1,6 +1,6 @@
 /**
- * A real gRPC server over TLS whose services do what a test says, and the command line called
- * against it. The coordinator itself has end-to-end tests of its own.
+ * Runs the CLI in tests against a real gRPC server over TLS with stubbed services. The coordinator
+ * has its own end-to-end tests.
  */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,4 @@
-/** A terminal whose output can be read back. */
+/** A fake terminal that captures the CLI's output for tests. */
 import { tmpdir } from 'node:os'
 import { type Clock, systemClock } from '@keelson/shared/runtime'
 import type { Terminal } from '../terminal/index.ts'

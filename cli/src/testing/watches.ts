@@ -1,4 +1,4 @@
-/** Watches for the fake services. */
+/** Fakes a volume watch stream with scripted events, for CLI tests. */
 import type { Volume, WatchType } from '@keelson/shared/api'
 
 /** A volume watch that sends these events and then idles; requests are recorded in `asked`. */

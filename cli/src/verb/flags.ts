@@ -1,6 +1,6 @@
 /**
- * Flags by the type of their value. A flag's long name is its key in the verb's table, in
- * kebab-case, so that what the verb reads and what the user writes cannot drift apart.
+ * Declares and parses typed flags, such as sizes, durations and labels. A flag's long name is its
+ * key in the command's definition, in kebab-case, so the two cannot drift apart.
  */
 import { checkLabels, parseDuration, parseSize } from '@keelson/shared/model'
 import { usageError } from '../errors/index.ts'

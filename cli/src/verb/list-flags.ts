@@ -1,4 +1,7 @@
-/** List flags of update verbs: omitted keeps the list, values replace it, and `none` empties it. */
+/**
+ * Handles the list-valued flags of update commands: omitting one keeps the list, values replace it,
+ * and `none` empties it.
+ */
 
 /** The values of such a flag. */
 export type ListChange<T> = readonly (T | 'none')[]

@@ -1,6 +1,7 @@
 /**
- * A command as data: help, parsing and completion all read the same description, and the compiler
- * checks that a verb uses exactly the arguments and flags it declares.
+ * Types for declaring top-level commands (nouns) and subcommands (verbs). Help, parsing and
+ * completion read the same declaration, and the compiler checks that a command uses exactly the
+ * arguments and flags it declares.
  */
 import type { ResourceName } from '@keelson/shared/contract'
 import type { Argument } from './arguments.ts'

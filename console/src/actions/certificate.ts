@@ -1,4 +1,4 @@
-/** Actions on the cluster CA and node certificates. */
+/** Defines the dialogs that rotate the cluster CA and revoke node certificates. */
 import { callApi, retireCa, revokeNodeCertificate, rotateCa } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'

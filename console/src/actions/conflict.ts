@@ -1,4 +1,7 @@
-/** Retries of read-modify-write calls. */
+/**
+ * Retries read-modify-write API calls after a version conflict, and refuses to overwrite a spec
+ * that changed while its form was open.
+ */
 import type { ObjectMeta } from '@keelson/shared/model'
 import { ApiCallError, CODE } from '@keelson/shared/web'
 

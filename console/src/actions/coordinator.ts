@@ -1,4 +1,4 @@
-/** Actions on coordinators. */
+/** Defines the dialog that removes a stopped coordinator from the cluster's list. */
 import { callApi, forgetCoordinator } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'

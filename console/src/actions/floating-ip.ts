@@ -1,4 +1,7 @@
-/** Actions on floating IPs, which are stored in their router's spec. */
+/**
+ * Defines the dialogs that assign, reassign and release floating IPs, which are stored in their
+ * router's spec.
+ */
 import { type FloatingAddress, localName, type Router } from '@keelson/shared/model'
 import { callApi, getRouter, updateRouter } from '@keelson/shared/web'
 import {

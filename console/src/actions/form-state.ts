@@ -1,4 +1,4 @@
-/** The input of an action's form, its errors, and the dry run for that input. */
+/** A hook that holds a form's input, validates it and submits it as a dry run. */
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import {
   type Field,

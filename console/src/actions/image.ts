@@ -1,4 +1,4 @@
-/** Actions on images. */
+/** Defines the dialogs that create and manage disk images. */
 import { type Image, qualifiedName, type Volume } from '@keelson/shared/model'
 import { callApi, createImage, deleteImage } from '@keelson/shared/web'
 import { useIdentity } from '../data/index.ts'

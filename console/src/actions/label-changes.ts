@@ -1,4 +1,7 @@
-/** Labels as text, and the labels that make a VM a member of security groups. */
+/**
+ * Parses and formats labels, and computes the labels with which a VM joins or leaves security
+ * groups.
+ */
 import { checkLabels, parseSelector } from '@keelson/shared/model'
 
 /** A resource's labels. */

@@ -1,4 +1,4 @@
-/** Actions on networks. */
+/** Defines the dialogs that create and manage overlay and external networks. */
 import type { Network, NetworkSpec, Subnet } from '@keelson/shared/model'
 import {
   createNetwork,

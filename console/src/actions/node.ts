@@ -1,4 +1,7 @@
-/** Actions on nodes, depending on their state. */
+/**
+ * Defines the dialogs that cordon a node, put it in maintenance or confirm that it is off, and
+ * selects those that apply in its state.
+ */
 import type { Node } from '@keelson/shared/model'
 import { callApi, confirmNodeOff, drainNode, restoreNode, updateNode } from '@keelson/shared/web'
 import { countWithNoun, formatDateTime } from '../format.ts'

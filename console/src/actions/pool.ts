@@ -1,4 +1,4 @@
-/** Actions on storage pools. Their rows are named "node/pool". */
+/** Defines the dialogs that create and manage storage pools. Their rows are named "node/pool". */
 import {
   hasUnsavedKey,
   isLocked,

@@ -1,4 +1,4 @@
-/** Deletion protection for VMs and volumes. */
+/** Defines the dialogs that turn deletion protection of VMs and volumes on and off. */
 import { callApi, protectVirtualMachine, protectVolume } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'

@@ -1,4 +1,4 @@
-/** The remaining quota of a form's tenant. */
+/** Shows in a form how much quota its tenant has left. */
 import { getTenant } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { useQuery } from '../data/index.ts'

@@ -1,4 +1,7 @@
-/** Actions on security groups and their membership. */
+/**
+ * Defines the dialogs that create and manage security groups, and change which ones a VM belongs
+ * to.
+ */
 import {
   parseSelector,
   type SecurityGroup,

@@ -1,4 +1,4 @@
-/** Actions on volume snapshots. */
+/** Defines the dialogs that restore, roll back to and delete volume snapshots. */
 import { localName, type Snapshot } from '@keelson/shared/model'
 import { callApi, deleteSnapshot, restoreSnapshot, rollbackSnapshot } from '@keelson/shared/web'
 import { bytes } from '../format.ts'

@@ -1,4 +1,4 @@
-/** Actions on storage classes. */
+/** Defines the dialogs that create and manage storage classes. */
 import { parseSelector, parseSize, type StorageClass } from '@keelson/shared/model'
 import {
   createStorageClass,

@@ -1,4 +1,4 @@
-/** Actions on tenants. */
+/** Defines the dialogs for existing tenants, such as changing a quota and deleting. */
 import type { Tenant } from '@keelson/shared/model'
 import { callApi, deleteTenant, updateTenant } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'

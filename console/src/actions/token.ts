@@ -1,4 +1,4 @@
-/** Actions on user and join tokens. */
+/** Defines the dialogs that create and revoke user tokens and node join tokens. */
 import type { Role, UserToken } from '@keelson/shared/model'
 import {
   callApi,

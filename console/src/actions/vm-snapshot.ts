@@ -1,4 +1,4 @@
-/** VM snapshots, rollback and clones. */
+/** Defines the dialogs that snapshot, roll back and clone VMs. */
 import {
   localName,
   qualifiedName,

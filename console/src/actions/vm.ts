@@ -1,4 +1,7 @@
-/** Actions on VMs. */
+/**
+ * Lists the actions offered for a VM, and defines the dialogs that migrate it, set its run policy
+ * and delete it.
+ */
 import type { RunPolicy, VirtualMachine } from '@keelson/shared/model'
 import {
   callApi,

@@ -1,4 +1,6 @@
-/** Actions on volumes. */
+/**
+ * Defines the dialogs for existing volumes, such as grow, snapshot, clone, attach, move and delete.
+ */
 
 import {
   isDiskful,

@@ -1,4 +1,4 @@
-/** One line over time by uPlot. Loaded only where there is a chart. */
+/** Draws a time series as a line chart with uPlot. Loaded only on pages with a chart. */
 import type { Event, ReadingPoint } from '@keelson/shared/model'
 import uPlot from 'uplot'
 import { clock, formatDateTime } from '../format.ts'

@@ -1,4 +1,4 @@
-/** A short table; lists of any length are in `list.tsx`. */
+/** Renders a short table in full. Long lists use the virtualized `list.tsx`. */
 import type { ComponentChildren } from 'preact'
 
 /** A column: its title, what a row has in it, and how it stands. */

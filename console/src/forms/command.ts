@@ -1,4 +1,4 @@
-/** CLI commands that are safe to paste into a POSIX shell. */
+/** Builds the CLI command equivalent to a form, quoted for pasting into a POSIX shell. */
 
 /** Flags by name. An array repeats its flag; false, "" and undefined omit it. */
 export type Flags = Readonly<Record<string, string | boolean | readonly string[] | undefined>>

@@ -1,4 +1,4 @@
-/** Fields that many forms have. */
+/** Defines the name and tenant fields that many forms share. */
 import { checkName } from '@keelson/shared/model'
 import type { Field } from './field.ts'
 

@@ -1,4 +1,4 @@
-/** The control for each kind of field. */
+/** Renders the input control for each type of form field. */
 import { listNodes, listStorageClasses, listTenants } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import { type Named, useQuery } from '../data/index.ts'

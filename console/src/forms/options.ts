@@ -1,4 +1,6 @@
-/** Option lists of existing resources. */
+/**
+ * Hooks that load existing networks, VMs, volumes and other resources as choices for form fields.
+ */
 import type { Network, ObjectMeta, Router } from '@keelson/shared/model'
 import {
   listImages,

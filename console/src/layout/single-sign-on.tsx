@@ -1,4 +1,7 @@
-/** The authorization code flow: to the identity provider, and back with its response. */
+/**
+ * Runs the browser's side of the OIDC authorization code flow: redirects to the identity provider
+ * and redeems its response.
+ */
 import {
   beginBrowserSignIn,
   callApi,

@@ -1,4 +1,4 @@
-/** Databases and other managed apps, which live in Kubernetes. */
+/** The page that lists databases and other managed apps, which are stored in Kubernetes. */
 import type { HashRoute } from '../route.ts'
 import { APPS } from './app/index.ts'
 import { ResourceListPage } from './resource-list/index.ts'

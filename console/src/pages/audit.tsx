@@ -1,4 +1,4 @@
-/** The audit log, newest first. The address holds the filters and the page. */
+/** The page that lists audit log entries, newest first. The URL holds the filters and the page. */
 import type { AuditEntry, AuditOutcome } from '@keelson/shared/model'
 import { listAuditEntries } from '@keelson/shared/web'
 import type { JSX } from 'preact'

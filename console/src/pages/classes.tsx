@@ -1,4 +1,4 @@
-/** Storage classes. */
+/** The page that lists and manages storage classes. */
 import { getStorageClass, listStorageClasses } from '@keelson/shared/web'
 import { CLASS_ACTIONS, CREATE_CLASS } from '../actions/index.ts'
 import { diskLimits, humanizeName } from '../format.ts'

@@ -1,4 +1,7 @@
-/** The cluster CA, its rotation and the revoked nodes. */
+/**
+ * Shows the cluster CA, the progress of its rotation and the revoked nodes, with buttons to rotate
+ * and revoke.
+ */
 import type { CaCertificate, CaStage, CaStatus } from '@keelson/shared/model'
 import { getCaStatus } from '@keelson/shared/web'
 import type { JSX } from 'preact'

@@ -1,4 +1,4 @@
-/** The control plane: coordinators and etcd members. */
+/** The page that shows the status of coordinators and etcd members. */
 import type { ClusterStatus, CoordinatorMember, StoreMember } from '@keelson/shared/model'
 import { getClusterStatus } from '@keelson/shared/web'
 import type { ComponentChildren, JSX } from 'preact'

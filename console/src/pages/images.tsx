@@ -1,4 +1,4 @@
-/** Disk images and ISOs. */
+/** The page that lists and manages disk images and ISOs. */
 import type { Image } from '@keelson/shared/model'
 import { getImage, listImages } from '@keelson/shared/web'
 import type { JSX } from 'preact'

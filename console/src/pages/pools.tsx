@@ -1,4 +1,4 @@
-/** The storage pools of all nodes. */
+/** The page that lists and manages the storage pools of all nodes. */
 import { hasUnsavedKey, isLocked, type StoragePool } from '@keelson/shared/model'
 import { getStoragePool, listStoragePools } from '@keelson/shared/web'
 import { CREATE_POOL, formatLabels, POOL_ACTIONS, poolRequest } from '../actions/index.ts'

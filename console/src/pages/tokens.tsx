@@ -1,4 +1,4 @@
-/** User tokens, browser sessions and join tokens. */
+/** The page that lists and manages user tokens, browser sessions and node join tokens. */
 import type { JoinToken, OidcGroup, OidcSettings, UserToken } from '@keelson/shared/model'
 import { getOidcSettings, listJoinTokens, listUserTokens } from '@keelson/shared/web'
 import type { JSX } from 'preact'

@@ -1,4 +1,7 @@
-/** Input and error handling for the serial console and the display. */
+/**
+ * Sends the user's input to a VM's serial console or VNC display in order, and describes connection
+ * failures.
+ */
 import { MAX_CONSOLE_INPUT_BYTES } from '@keelson/shared/model'
 import { ApiCallError, callApi, writeConsole } from '@keelson/shared/web'
 

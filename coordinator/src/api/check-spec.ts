@@ -1,4 +1,7 @@
-/** Lets clients compare a manifest with a resource without knowing the defaults of each kind. */
+/**
+ * The CheckSpec handler: normalizes a spec, so that clients can compare a manifest with a stored
+ * resource without knowing its defaults.
+ */
 import type { CheckSpecRequest, CheckSpecResponse } from '@keelson/shared/api'
 import type { Codec } from '@keelson/shared/codec'
 import { contractOf } from '@keelson/shared/contract'

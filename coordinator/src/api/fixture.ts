@@ -1,4 +1,4 @@
-/** Every handler as a server gets it, for tests that call them without a network. */
+/** Test fixture: collects all API handlers, so that tests can call them without a network. */
 import { isCode } from '@keelson/shared/errors'
 import type { CallContext, Server, ServiceMethods } from '@keelson/shared/grpc'
 import { type ApiOptions, serveApi } from './serve.ts'

@@ -1,4 +1,4 @@
-/** All services on one server. */
+/** Registers all gRPC services on the coordinator's server. */
 
 import {
   AppServiceService,

@@ -1,7 +1,7 @@
 /**
- * A term is the time between loading the state and losing the right, or the ability, to write: one
- * pipeline, its sessions and its controllers. The API outlives terms; between two of them it
- * answers UNAVAILABLE.
+ * The types through which handlers reach the commit pipeline, sessions and controllers of the
+ * current term: the time from loading the state to losing the right or ability to write. Between
+ * terms, the API answers UNAVAILABLE.
  */
 import type { CallContext } from '@keelson/shared/grpc'
 import type { Controllers } from '../controllers/index.ts'

@@ -1,4 +1,4 @@
-/** Uploads the cluster state for the schedules that wait for it. */
+/** Controller that uploads scheduled backups of the cluster state to their backup targets. */
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import type { Schedule } from '@keelson/shared/model'
 import { awaitsClusterBackup, type CommandFields, requireFound } from '../kinds/index.ts'

@@ -1,4 +1,4 @@
-/** Specs in the form in which they are stored: defaults filled in, names and sizes normalised. */
+/** Converts a spec to its stored form: fills in defaults and normalizes names and sizes. */
 import type {
   NetworkSpec,
   StoragePoolSpec,

@@ -1,4 +1,7 @@
-/** Routes a command to its kind's decision function and applies the checks common to all kinds. */
+/**
+ * Computes the writes of a command: routes it to the handler of its resource type, and applies the
+ * checks common to all types.
+ */
 import type { StateView } from '../state/index.ts'
 import { decideTellCarriers } from './assignments/index.ts'
 import { protectRestores } from './backups/backup/restore-guard.ts'

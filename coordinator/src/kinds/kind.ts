@@ -1,6 +1,6 @@
 /**
- * The interfaces with which a module declares its resource kind: its decisions and its API
- * resource.
+ * The interfaces with which a module declares a resource type (kind): its pure command handlers
+ * (decisions) and its API resource.
  */
 import type { Codec } from '@keelson/shared/codec'
 import type { MessageOf, ResourceName } from '@keelson/shared/contract'

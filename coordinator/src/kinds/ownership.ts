@@ -1,4 +1,7 @@
-/** Ownership of objects, events and operations, derived from the `tenancy` of each kind. */
+/**
+ * Determines which tenant owns or can see an object, event or operation, from each resource type's
+ * `tenancy` declaration.
+ */
 import { isWithin, tenantOfNamespace } from '@keelson/shared/model'
 import type { RecordKind, RecordTypes, StateView, Write } from '../state/index.ts'
 import type { Decision } from './common/command.ts'

@@ -1,6 +1,6 @@
 /**
- * Validation of records that an earlier release accepted. Loading a store never validates; a record
- * that breaks a rule listed here stays in use and is reported by `cluster status`.
+ * Finds stored resources that an earlier release accepted but current validation would refuse.
+ * Loading a store never validates, so they stay in use and `cluster status` reports them.
  */
 
 import { errorChain } from '@keelson/shared/errors'

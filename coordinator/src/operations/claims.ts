@@ -1,6 +1,7 @@
 /**
- * Checks requests against the claims of running operations. Claims are checked only when work
- * starts, so overlapping operations in the store of an earlier version can still finish.
+ * Checks whether a request conflicts with a running operation's use of an object (its claim).
+ * Claims are checked only when work starts, so overlapping operations in the store of an earlier
+ * version can still finish.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Operation, subjectName } from '@keelson/shared/model'

@@ -1,6 +1,6 @@
 /**
- * The model of long-running operations: state machines, claims, waits and node loss. It is pure and
- * imports no resource kind. The kinds implement `OperationType`.
+ * Runs long-running operations as state machines, and handles their conflicts, waits and lost
+ * nodes. It is pure and imports no resource module; those implement `OperationType`.
  */
 export * from './claims.ts'
 export * from './conflicts.ts'

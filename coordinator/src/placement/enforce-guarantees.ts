@@ -1,6 +1,7 @@
 /**
- * Enforces guarantees whose failure domains cut across the fleet's own loss label. The chooser
- * itself covers only that label and those nested in it.
+ * Chooses a VM placement that breaks no enforced N+1 guarantee. The basic search covers only the
+ * failure domains for which failover capacity is counted, and those nested in them; domains that
+ * cut across those are checked here.
  */
 import { type Chooser, canStandBy } from './choose/index.ts'
 import type { Fleet, PlacementChoice } from './fleet/index.ts'

@@ -1,4 +1,4 @@
-/** For tests of placement: a state written record by record. */
+/** Test fixture: builds cluster states, and VM and volume requirements, for scheduler tests. */
 import {
   type ComputeDemand,
   type FactsBySection,

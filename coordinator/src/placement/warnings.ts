@@ -1,4 +1,4 @@
-/** Lists the warn-only guarantees that a placement violates. */
+/** Builds warnings for the warn-only N+1 guarantees that a placement violates. */
 import type { VirtualMachineDemand, VolumeDemand } from '@keelson/shared/model'
 import { poolId, type StateView } from '../state/index.ts'
 import { applyChoice } from './choose/index.ts'

@@ -1,6 +1,7 @@
 /**
- * The admin CLI context that `--cli-context` asks for. Its token's secret is derived from the CA
- * key and the token's random ID, so that a standby, which cannot create tokens, can write it too.
+ * Writes the administrator's CLI connection settings to the file named by `--cli-context`. Its
+ * token's secret is derived from the CA key and the token's random ID, so that a standby, which
+ * cannot create tokens, can write it too.
  */
 import { createUserToken } from '@keelson/shared/pki'
 import { sleep } from '@keelson/shared/runtime'

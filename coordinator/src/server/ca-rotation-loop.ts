@@ -1,4 +1,7 @@
-/** Follows the CA record on every coordinator, and drives a rotation on the leader. */
+/**
+ * Keeps every coordinator up to date with the stored cluster CA, and advances a CA rotation on the
+ * leader.
+ */
 import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
 import type { Term } from '../api/index.ts'
 import type { Keyring, NodeSessions } from '../auth/authority/index.ts'

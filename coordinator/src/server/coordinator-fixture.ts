@@ -1,4 +1,4 @@
-/** Whole coordinators for tests that speak HTTP with them. */
+/** Test fixture: starts complete coordinators and sends them HTTP requests. */
 import { mkdtempDisposableSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'

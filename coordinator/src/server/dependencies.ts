@@ -1,4 +1,7 @@
-/** The dependencies that a coordinator is started with. */
+/**
+ * Declares what is injected into a coordinator at startup, such as its options, data directory,
+ * clock and logger.
+ */
 import type { Logger } from '@keelson/shared/logging'
 import type { StartedPort } from '@keelson/shared/port'
 import type { Clock, Rng } from '@keelson/shared/runtime'

@@ -1,4 +1,7 @@
-/** The coordinator's API listener: authenticates callers and selects the term that serves them. */
+/**
+ * Creates the coordinator's API server, which authenticates callers and serves each from the
+ * leader's live state or a standby's last known state.
+ */
 import { X509Certificate } from 'node:crypto'
 import { PlacementReport } from '@keelson/shared/api'
 import { placementReportCodec } from '@keelson/shared/codec'

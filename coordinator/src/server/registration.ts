@@ -1,4 +1,7 @@
-/** Keeps this coordinator in the durable list of coordinators, and follows that list. */
+/**
+ * Keeps this coordinator in the durable list of coordinators, and polls that list for their
+ * addresses.
+ */
 
 import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
 import { BOOT_ID } from '../api/index.ts'

@@ -1,7 +1,7 @@
 /**
- * The in-memory cluster state: one table per kind, and the indexes that decisions need. Records are
- * immutable by convention; a decision writes new ones. Only `apply` changes a state, and it is
- * deterministic, so the same writes give equal states.
+ * Holds the cluster state in memory: one table per resource type, and the indexes that commands
+ * need. Stored objects (records) are immutable by convention; a command writes new ones. Only
+ * `apply` changes a state, and it is deterministic, so the same writes give equal states.
  */
 import { assert } from '@keelson/shared/errors'
 import type {

@@ -1,4 +1,7 @@
-/** The compute resources that a VM holds, which lag behind its spec while the guest runs. */
+/**
+ * Determines the compute resources that a VM occupies, which lag behind its spec while the guest
+ * runs.
+ */
 import type { ComputeDemand, DeviceDemand, VirtualMachine } from '@keelson/shared/model'
 
 /** The larger of the spec and of what the running guest has had, resource by resource. */

@@ -1,4 +1,7 @@
-/** A journal of recent record changes, from which derived data catches up on demand. */
+/**
+ * Lists the latest changes to the in-memory cluster state, so that caches derived from it can catch
+ * up on demand.
+ */
 import type { RecordKind } from './records.ts'
 
 /** A record that changed. */

@@ -1,4 +1,7 @@
-/** The identity provider's record, and the sessions that depend on it. */
+/**
+ * Reads the OIDC provider's settings from the cluster state, and determines which single sign-on
+ * sessions are still valid.
+ */
 import type { OidcSettings, UserToken } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 

@@ -1,6 +1,6 @@
 /**
- * The types and keys of stored records, each under `<kind>/<id>`. `schema-versions.ts` serializes
- * them.
+ * Defines the types of the objects (records) in the cluster store, and their keys, `<kind>/<id>`.
+ * `schema-versions.ts` serializes them.
  */
 
 import type {

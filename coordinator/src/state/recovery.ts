@@ -1,4 +1,7 @@
-/** Marks on the records of nodes and VMs after a restore from a backup. They are not in the API. */
+/**
+ * Defines and queries the internal fields that track recovery from a cluster backup: nodes yet to
+ * report, VMs that may not start, and unknown guests. They are not in the API.
+ */
 
 import type { Node, VirtualMachine } from '@keelson/shared/model'
 import type { VmBinding, VmLayout } from '@keelson/shared/node-items'

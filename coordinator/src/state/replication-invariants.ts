@@ -1,4 +1,7 @@
-/** State invariants for replicated volumes: their writers and connections. */
+/**
+ * Checks the cluster state for inconsistencies in the writers and DRBD connections of replicated
+ * volumes.
+ */
 import type { Volume } from '@keelson/shared/model'
 import { contentUidOf, countedReplicas } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'

@@ -1,4 +1,7 @@
-/** The features of existing record kinds that need a newer schema version. */
+/**
+ * Detects settings of existing resource types that an older coordinator would mishandle, and that
+ * therefore need a newer schema version.
+ */
 import type { RecordKind, RecordTypes } from './records.ts'
 
 /** By kind, names what a record has that an older coordinator would mishandle, if anything. */

@@ -1,4 +1,6 @@
-/** The in-memory table of the records of one kind. */
+/**
+ * Holds the stored objects of one resource type in memory, for lookup and ordered listing by ID.
+ */
 import { createOverlayMap } from './overlay-map.ts'
 
 /** Read access to the records of one kind. */

@@ -1,4 +1,7 @@
-/** State invariants for tenants. */
+/**
+ * Checks that tenants' incremental quota sums match a full recount, and that every tenant's
+ * ancestors exist.
+ */
 import { tenantAncestry, type Violation } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import { createTenantIndex, QUOTA_KINDS } from './tenant-index.ts'

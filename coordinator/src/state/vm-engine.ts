@@ -1,4 +1,7 @@
-/** Which engine runs a VM: libvirt through the node's agent, or KubeVirt through the layer. */
+/**
+ * Determines what runs a VM: libvirt through the node's agent, or KubeVirt through
+ * keelson-kubernetes.
+ */
 import type { VirtualMachine, VirtualMachineSpec, VmEngineStatus } from '@keelson/shared/model'
 import type { StateView } from './cluster-state.ts'
 import type { ClusterInfo } from './records.ts'

@@ -1,4 +1,7 @@
-/** State invariants for VMs. */
+/**
+ * Checks the cluster state for inconsistent VMs, such as references to missing nodes or volumes, or
+ * two writers of one volume.
+ */
 import type {
   Violation,
   VirtualMachine,

@@ -1,7 +1,7 @@
 /**
- * What every engine must do, as one suite that each engine's tests run. It states the contract of
- * `Store` and nothing that only one engine does. The only product file that imports vitest; nothing
- * but tests imports it.
+ * Defines the test suite that every store backend must pass. It states the contract of `Store` and
+ * nothing that only one engine does. The only product file that imports vitest; nothing but tests
+ * imports it.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

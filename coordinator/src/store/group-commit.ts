@@ -1,8 +1,8 @@
 /**
- * The order of commits, for engines that are written by this process alone: transactions wait in
- * one queue, and while one group is being made durable the next one gathers, so that many callers
- * share one flush. Also the one place that decides what happens after a failed write: everything
- * behind it is refused, because it was decided on state that is not there.
+ * Queues transactions and commits them in ordered groups, for backends that only this process
+ * writes. The next group gathers while one is made durable, so many callers share one flush. After
+ * a failed write, everything queued behind it is refused, because it was computed from state that
+ * was never stored.
  */
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import type { History } from './history.ts'

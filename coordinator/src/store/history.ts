@@ -1,7 +1,7 @@
 /**
- * The recent changes of a store, for engines whose storage keeps only the newest state. A bounded
- * ring in memory: it begins empty when a store is opened, and what falls out is compacted, which is
- * the contract etcd gives its watchers too.
+ * Keeps recent changes for watches, for store backends that persist only the newest state. A
+ * bounded ring in memory: it begins empty when a store is opened, and what falls out is compacted,
+ * which is the contract etcd gives its watchers too.
  */
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import type { Change } from './store.ts'

@@ -1,4 +1,7 @@
-/** Test helper that finds the assignment controller's pending work. */
+/**
+ * Test helper that finds the VMs, networks and routers that have yet to be sent to, updated on or
+ * removed from their nodes.
+ */
 import { type AssignmentKey, staleAssignments, unwantedAssignments } from '../kinds/index.ts'
 import type { StateView } from '../state/index.ts'
 

@@ -1,4 +1,4 @@
-/** Simulates the reports of a VM engine in tests. */
+/** Simulates the VM status reports of libvirt or KubeVirt in tests. */
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { Fields } from './world.ts'
 

@@ -1,4 +1,7 @@
-/** The items of a script's `observed` line: `volume/data=Ready,size=1GiB`. */
+/**
+ * Parses a golden test script's `observed` line, such as `volume/data=Ready,size=1GiB`, into the
+ * entries of an agent report.
+ */
 import type { ItemPhase, ObservedState, SnapshotMethod } from '@keelson/shared/model'
 import { contentUidOf, parseSize } from '@keelson/shared/model'
 import { deriveDesiredState } from '../nodes/dispatch/index.ts'

@@ -1,4 +1,4 @@
-/** Golden script verbs for storage classes and labels. */
+/** Implements the golden test script commands that manage storage classes and labels. */
 import type { FailureDomainMode, StorageClassSpec, StoragePoolKind } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
 import { classReplication } from './script-replication.ts'

@@ -1,4 +1,4 @@
-/** Helpers shared by the verbs of golden scripts. */
+/** Parses arguments, submits changes and prints results for the commands of golden test scripts. */
 import { type ObservedState, RACK_LABEL } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
 import { type Command, operationsDueAfterReport } from '../kinds/index.ts'

@@ -1,4 +1,7 @@
-/** State and decisions as lines of a golden script: everything that matters, nothing random. */
+/**
+ * Formats cluster state and command results as the output of golden test scripts: everything that
+ * matters, nothing random.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type {
   DesiredState,

@@ -1,4 +1,7 @@
-/** Translates the actions of a random walk to commands for the current state. */
+/**
+ * Translates the random actions of property tests (`walk.ts`) to coordinator commands for the
+ * current state.
+ */
 import type {
   FailureDomainMode,
   Hello,

@@ -1,4 +1,4 @@
-/** Translates the replica actions of a random walk to commands. */
+/** Translates the random replica actions of property tests (`walk.ts`) to coordinator commands. */
 import type { Command } from '../kinds/index.ts'
 import type { Action } from './walk.ts'
 import { type CommandContext, stampedCommand } from './world.ts'

@@ -1,4 +1,4 @@
-/** Translates the VM actions of a random walk to commands. */
+/** Translates the random VM actions of property tests (`walk.ts`) to coordinator commands. */
 import { NO_RULES, type VirtualMachineDisk } from '@keelson/shared/model'
 import { type Command, type CommandOf, planVirtualMachines } from '../kinds/index.ts'
 import { newDisk, vmSpec, volumeDisk } from './script-vms.ts'

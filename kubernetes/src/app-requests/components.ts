@@ -1,4 +1,4 @@
-/** Reads the status of bundle components from Flux. */
+/** Reads the status of installed platform components (a bundle's Helm releases) from Flux. */
 import { type BundleComponent, ComponentState } from '@keelson/shared/api'
 import { type ComponentStatus, type KubeObject, statusOf } from '@keelson/shared/bundles'
 import type { ControllerContext } from '../kinds/index.ts'

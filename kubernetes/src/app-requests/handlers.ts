@@ -1,6 +1,7 @@
 /**
- * Handlers for app requests. The layer has more privileges than the caller, so it checks names,
- * kinds and tenants again, whatever the coordinator has checked.
+ * Carries out the managed-app requests that the coordinator forwards, through the Kubernetes API.
+ * This process has more privileges than the caller, so it checks names, kinds and tenants again,
+ * whatever the coordinator has checked.
  */
 import { AppKind, type GetAppRequest } from '@keelson/shared/api'
 import type { App as ManagedApp } from '@keelson/shared/apps'

@@ -1,2 +1,5 @@
-/** Issues the tokens of agents and the layer in a Helm installation, and stores them in Secrets. */
+/**
+ * Issues the tokens of agents and keelson-kubernetes in a Helm installation, and stores them in
+ * Secrets.
+ */
 export * from './run.ts'

@@ -1,4 +1,7 @@
-/** `keelson-kubernetes bootstrap`, a sidecar of each coordinator. */
+/**
+ * Runs `keelson-kubernetes bootstrap`, a sidecar of each coordinator that keeps valid tokens in the
+ * Helm chart's Secrets.
+ */
 import { readFile } from 'node:fs/promises'
 import { servicesOf } from '@keelson/shared/client'
 import { KeelsonError } from '@keelson/shared/errors'

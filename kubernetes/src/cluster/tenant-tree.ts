@@ -1,6 +1,6 @@
 /**
- * The tree of tenants is in the names of their namespaces: "tenant-a-b" belongs to b, whose parent
- * has "tenant-a". Names have no dashes for that reason.
+ * Derives the tenant hierarchy from namespace names: "tenant-a-b" belongs to b, whose parent has
+ * "tenant-a". Names have no dashes for that reason.
  */
 import {
   isTenantNamespace,

@@ -1,4 +1,4 @@
-/** Reads a volume record's PersistentVolumeClaim and the nodes that use it. */
+/** Finds a Keelson volume's PersistentVolumeClaim and the nodes that use it. */
 import type { Volume } from '@keelson/shared/api'
 
 /** Label with the namespace of the claim that a volume was made for. */

@@ -1,2 +1,2 @@
-/** Leader election between replicas of the layer, on a Kubernetes Lease. */
+/** Elects a leader among the replicas of keelson-kubernetes, using a Kubernetes Lease. */
 export * from './lease.ts'

@@ -1,7 +1,7 @@
 /**
- * The protocol of client-go's leader election. A candidate takes over a Lease that it has seen
- * unchanged for the lease duration, so the nodes' clocks need not agree. The leader gives up
- * earlier than that if it cannot renew.
+ * Acquires and renews a Kubernetes Lease, following client-go's leader election protocol. A
+ * candidate takes over a Lease that it has seen unchanged for the lease duration, so the nodes'
+ * clocks need not agree. The leader gives up earlier than that if it cannot renew.
  */
 import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import { type Clock, sleep } from '@keelson/shared/runtime'

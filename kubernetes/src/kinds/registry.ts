@@ -1,4 +1,4 @@
-/** The list of all controllers that the layer runs. */
+/** Creates all the controllers that keelson-kubernetes runs. */
 import type { App as ManagedApp } from '@keelson/shared/apps'
 import type { Controller } from '../controllers/index.ts'
 import { createCustomAppController, MANAGED_APPS, managedApp } from './app/index.ts'

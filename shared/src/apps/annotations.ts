@@ -1,4 +1,7 @@
-/** Annotations with which an app definition tells the engine how to treat an object. */
+/**
+ * Defines the annotations with which an app definition controls how a Kubernetes object is updated,
+ * and how it affects the app's readiness.
+ */
 
 /** With the value "replace", the object is recreated when a change hits an immutable field. */
 export const UPDATE_POLICY = 'apps.keelson.io/update'

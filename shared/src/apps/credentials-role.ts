@@ -1,4 +1,7 @@
-/** Lets a tenant read the Secrets that an app shows, and no others. */
+/**
+ * Builds the Role and RoleBinding that let a tenant read the Secrets that an app exposes, and no
+ * others.
+ */
 const RBAC = 'rbac.authorization.k8s.io'
 const LEVELS = ['use', 'admin', 'super-admin']
 

@@ -1,4 +1,6 @@
-/** Alert rules and a Grafana dashboard, from the `monitoring` section of an app definition. */
+/**
+ * Builds alert rules and a Grafana dashboard from the `monitoring` section of an app definition.
+ */
 import { createHash } from 'node:crypto'
 import { IS_OPTIONAL, UPDATE_POLICY } from './annotations.ts'
 

@@ -1,4 +1,4 @@
-/** Lists of named items that a manifest may also write as a map from the name to the item. */
+/** Normalizes a manifest field that may be either a list of named entries or a map by name. */
 import { isMap, type Scope } from './expressions.ts'
 
 /** Either form as a list. Throws for the mistakes that a schema without a type lets through. */

@@ -1,4 +1,7 @@
-/** The generated passwords of an app, during one render. */
+/**
+ * Supplies passwords while an app's templates are rendered: reuses stored ones and generates
+ * missing ones.
+ */
 import { createHash, randomInt } from 'node:crypto'
 
 /** Passwords by their key in the Secret that stores them. */

@@ -1,4 +1,4 @@
-/** CPU and memory by name, as the manifests of Cozystack have them. */
+/** Converts Cozystack's resource presets, such as "small", to a container's limits and requests. */
 import { amountOf, formatBytes } from './quantity.ts'
 
 const MIB = 2 ** 20

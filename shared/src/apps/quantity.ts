@@ -1,4 +1,4 @@
-/** Quantities of Kubernetes: "500m", "2", "10Gi". */
+/** Parses and formats Kubernetes resource quantities, such as "500m", "2" and "10Gi". */
 
 const UNITS: Readonly<Record<string, number>> = {
   n: 1e-9,

@@ -1,6 +1,7 @@
 /**
- * A target holds one restic repository per volume or VM, because a restic password opens a whole
- * repository. Names and passwords are stored data: they can never change.
+ * Derives the names and passwords of the restic repositories in a backup target. A target holds one
+ * restic repository per volume or VM, because a restic password opens a whole repository. Names and
+ * passwords are stored data: they can never change.
  */
 import { createHash } from 'node:crypto'
 

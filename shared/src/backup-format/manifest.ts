@@ -1,4 +1,7 @@
-/** The manifest describes one backup. It is written last, so a backup without one is partial. */
+/**
+ * Defines and parses the manifest that describes one backup's disks and their qcow2 files. It is
+ * written last, so a backup without one is partial.
+ */
 import * as v from 'valibot'
 import { KeelsonError } from '../errors/index.ts'
 

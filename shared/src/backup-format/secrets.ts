@@ -1,4 +1,7 @@
-/** The files with a target's recovery key and S3 credentials. `path` is for error messages. */
+/**
+ * Parses the files with a backup target's recovery key and S3 credentials. `path` is for error
+ * messages.
+ */
 import { KeelsonError } from '../errors/index.ts'
 
 /** The access key of an S3 target. */

@@ -1,4 +1,4 @@
-/** Locations of charts: upstream, on a mirror, or in the user's own registry. */
+/** Resolves where a Helm chart is fetched from: upstream, a mirror, or the user's own registry. */
 
 /** Where a chart is. */
 export interface ChartLocation {

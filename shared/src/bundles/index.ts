@@ -1,6 +1,6 @@
 /**
- * Bundles: whole platforms as data. A file in `bundles/` names components with their charts; it is
- * chosen from, compared with a cluster, and given to Flux. The format is in
+ * Loads bundles, the files in `bundles/` that list a platform's components and Helm charts. Selects
+ * components, compares them with a cluster and renders them for Flux. The format is in
  * docs/how-to/kubernetes/bundles.md.
  */
 export { type Bundle, type Component, loadBundle, type Setting } from './bundle.ts'

@@ -1,4 +1,4 @@
-/** The services of the API as objects with a function for each method, typed by the contract. */
+/** Builds a typed client for each gRPC service of the coordinator, with one function per method. */
 import * as api from '../api/index.ts'
 import { assert, type KeelsonError } from '../errors/index.ts'
 import {

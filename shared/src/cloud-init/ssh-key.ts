@@ -1,4 +1,7 @@
-/** Public keys in the format of authorized_keys. Messages never quote one: it may be a secret. */
+/**
+ * Validates SSH public keys in the authorized_keys format. Messages never quote one: it may be a
+ * secret.
+ */
 
 /** Optional options, the key type, the base64 blob and an optional comment. */
 const KEY_LINE =

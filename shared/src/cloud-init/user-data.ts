@@ -1,4 +1,4 @@
-/** The formats of user data, recognised as cloud-init recognises them. */
+/** Validates the format and YAML syntax of user data, recognising formats as cloud-init does. */
 import { parseDocument, type YAMLError } from 'yaml'
 
 /** Every VM of a node is in its desired state, which has to fit one message. */

@@ -1,6 +1,6 @@
 /**
- * Files that are either the old or the new version after a crash, never a mixture and never empty.
- * Every record the agent or the coordinator acts upon is written this way.
+ * Writes files atomically and durably: a crash leaves the old or the new version, never a mixture
+ * or an empty file. Every record the agent or the coordinator acts upon is written this way.
  */
 import { open, rename, unlink } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'

@@ -1,8 +1,9 @@
 /**
- * One process per data directory, enforced by the kernel. Node has no flock(2), but a lock belongs
- * to the open file, not to the process that asked for it: util-linux `flock` is given our open file
- * as its descriptor 3, takes the lock and exits, and the lock stays with us. No helper process
- * lives on, and the kernel drops the lock with our last descriptor, also after `kill -9`.
+ * Takes an exclusive kernel file lock, so that only one process uses a data directory. Node has no
+ * flock(2), but a lock belongs to the open file, not to the process that asked for it: util-linux
+ * `flock` is given our open file as its descriptor 3, takes the lock and exits, and the lock stays
+ * with us. No helper process lives on, and the kernel drops the lock with our last descriptor, also
+ * after `kill -9`.
  */
 import { spawn } from 'node:child_process'
 import { type FileHandle, open, stat } from 'node:fs/promises'

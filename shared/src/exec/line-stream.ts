@@ -1,6 +1,6 @@
 /**
- * Long-running tools that report events line by line, such as a kernel event monitor. Like all
- * other tools, they have no stdin and die with this process.
+ * Starts a long-running tool, such as a kernel event monitor, and delivers its output line by line.
+ * Like all other tools, it has no stdin and dies with this process.
  */
 import { basename } from 'node:path'
 import { createInterface } from 'node:readline'

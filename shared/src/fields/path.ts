@@ -1,4 +1,7 @@
-/** Fields of a message by their path in JSON, such as "status.replicas.node". */
+/**
+ * Resolves a JSON path, such as "status.replicas.node", to a field of a protobuf message and its
+ * type.
+ */
 import { type DescEnum, type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
 import { KeelsonError, suggestion } from '../errors/index.ts'

@@ -1,7 +1,7 @@
 /**
- * Calls as promises and async iterables, with a deadline, an abort signal and, when a server is
- * away, the next server. A call is given to another server only if the first one cannot have begun
- * to act on it; otherwise the caller learns that the call may have had its effect.
+ * Makes gRPC calls as promises and async iterables, with a deadline, an abort signal and failover
+ * to the next server. A call is given to another server only if the first one cannot have begun to
+ * act on it; otherwise the caller learns that the call may have had its effect.
  */
 
 import { setTimeout as delay } from 'node:timers/promises'

@@ -1,7 +1,7 @@
 /**
- * The shape of what ts-proto generates for a service (`XxxService`): one entry per RPC with its
- * path and its four codecs. Servers and clients are typed from these entries alone, so a service
- * needs no class on either side.
+ * Declares the types of the gRPC service descriptors that ts-proto generates (`XxxService`): one
+ * entry per RPC with its path and its four codecs. Servers and clients are typed from these entries
+ * alone, so a service needs no class on either side.
  */
 
 /** One RPC as generated. */

@@ -1,7 +1,8 @@
 /**
- * One TLS port for everybody: users come with a bearer token, agents with a client certificate, a
- * joining agent with neither. There is no plaintext port. The certificate can be replaced while the
- * server runs, and a peer that vanished without a word is noticed within eight seconds.
+ * Serves gRPC to all callers on one TLS port: users with a bearer token, agents with a client
+ * certificate, and joining agents with neither. There is no plaintext port. The certificate can be
+ * replaced while the server runs, and a peer that vanished without a word is noticed within eight
+ * seconds.
  */
 import { setLogger } from '@grpc/grpc-js'
 import { KeelsonError } from '../errors/index.ts'

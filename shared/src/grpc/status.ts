@@ -1,9 +1,8 @@
 /**
- * Errors on the wire, there and back. Code and message are gRPC's own; reason, lines and report go
- * into the standard trailer, so that a client in any language finds them where it looks.
- *
- * Only messages of `KeelsonError`s leave the process. What another library said stays in the log,
- * but for the name of a system error (ENOSPC): an operator needs it, and it gives nothing away.
+ * Converts `KeelsonError`s to and from gRPC statuses. Code and message are gRPC's own; reason,
+ * details and report go in the standard trailer, where clients in any language find them. Other
+ * libraries' messages stay in the log, except a system error's name (ENOSPC), which operators need
+ * and which reveals nothing.
  */
 
 import { Metadata, type ServiceError, status } from '@grpc/grpc-js'

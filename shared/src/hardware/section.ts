@@ -1,4 +1,7 @@
-/** Builds a hardware report section from its facts, with hash, status and sorted gaps. */
+/**
+ * Builds one section of a node's hardware report, with its hash, status and a sorted list of what
+ * could not be read.
+ */
 import type { FactsBySection, Gap, HardwareSection, SectionName } from '../model/index.ts'
 import { byName } from '../model/index.ts'
 import { factsHash } from './facts.ts'

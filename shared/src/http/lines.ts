@@ -1,7 +1,7 @@
 /**
- * Streams as lines of JSON, which a browser reads as they come and `curl -N … | jq` does, too:
- * {"result": …} for each response, {"error": …} last if the stream did not end well. An empty line
- * now and then shows that the server lives.
+ * Sends a streaming RPC's responses as JSON lines, which browsers and `curl -N … | jq` read as they
+ * arrive: {"result": …} for each response, and {"error": …} last on failure. Occasional empty lines
+ * show that the server is alive.
  */
 import { once } from 'node:events'
 import type { Keepalive, ReportCodec, ResponseSink } from '../grpc/index.ts'

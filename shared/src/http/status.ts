@@ -1,4 +1,7 @@
-/** Errors in HTTP: the status that matches the code, and google.rpc.Status as JSON. */
+/**
+ * Converts errors to HTTP responses: the status that matches the gRPC code, and google.rpc.Status
+ * as JSON.
+ */
 import * as api from '../api/index.ts'
 import { type Code, KeelsonError } from '../errors/index.ts'
 import { publicStatus, type ReportCodec } from '../grpc/index.ts'

@@ -1,7 +1,7 @@
 /**
- * The only file that knows the logging library. A process makes one logger in its main file and
- * hands it down; nothing here is global. Lines are written synchronously: the last line before a
- * crash is the one that matters.
+ * Creates the structured logger; no other file uses the logging library. A process makes one logger
+ * in its main file and hands it down; nothing here is global. Lines are written synchronously: the
+ * last line before a crash is the one that matters.
  */
 import { createRequire } from 'node:module'
 import { isatty } from 'node:tty'

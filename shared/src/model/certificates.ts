@@ -1,4 +1,7 @@
-/** The parts of certificate handling that pure decisions share with the TLS code. */
+/**
+ * Defines the CA rotation capability and the revoked-certificate error, which the coordinator's
+ * pure logic shares with the TLS code.
+ */
 import { KeelsonError } from '../errors/index.ts'
 
 /** Capability of an agent that follows a CA rotation. */

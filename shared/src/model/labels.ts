@@ -1,4 +1,4 @@
-/** Labels and selectors with Kubernetes' syntax. */
+/** Validates labels and parses label selectors, in Kubernetes' syntax. */
 import { KeelsonError } from '../errors/index.ts'
 
 const KEY = /^([a-z0-9]([-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/

@@ -1,4 +1,7 @@
-/** The kinds of long-running operations, and helpers for their records. */
+/**
+ * Lists the types of long-running operations, names the resource that one acts on, and marks one as
+ * finished.
+ */
 import { assert } from '../errors/index.ts'
 import type { Operation, OperationKind, OperationPhase } from '../gen/model/index.ts'
 

@@ -1,6 +1,7 @@
 /**
- * Names of tenant-owned objects. An object's ID is either qualified, "shop/web", or cluster-wide,
- * "web". Objects of the administrator, of Kubernetes and from before 0.3.0 have cluster-wide IDs.
+ * Builds, splits and validates the names of tenant-owned objects. An object's ID is either
+ * qualified, "shop/web", or cluster-wide, "web". Objects of the administrator, of Kubernetes and
+ * from before 0.3.0 have cluster-wide IDs.
  */
 import { checkName } from './names.ts'
 

@@ -1,4 +1,7 @@
-/** The messages of an agent's session, as the state machines on both sides see them. */
+/**
+ * Defines the messages that an agent and the coordinator exchange, as the state machines on both
+ * sides see them.
+ */
 import type {
   ConsoleInput,
   ConsoleOutput,

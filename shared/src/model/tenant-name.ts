@@ -1,6 +1,6 @@
 /**
- * The tenant hierarchy, encoded in names: a child is "<parent>-<word>", or just "<word>" below the
- * root. The empty name is the administrator.
+ * Derives a tenant's ancestors and Kubernetes namespace from its name: a child is
+ * "<parent>-<word>", or just "<word>" below the root. The empty name is the administrator.
  */
 
 /** The tenant above all others. */

@@ -1,7 +1,8 @@
 /**
- * One task against a backup target. A job runs once per item UID: it is Pending while queued or
- * running, and then stays Ready or Failed, also across agent restarts. A retry needs a new UID.
- * Dropping the item cancels the job; so does the intent Absent, which the node then confirms.
+ * Defines the schema of a job that the coordinator asks a node to run against a backup target. A
+ * job runs once per item UID: it is Pending while queued or running, and then stays Ready or
+ * Failed, also across agent restarts. A retry needs a new UID. Dropping the item cancels the job;
+ * so does the intent Absent, which the node then confirms.
  */
 import * as v from 'valibot'
 import { backupManifest, backupUid, isValidLocation, layerChain } from '../backup-format/index.ts'

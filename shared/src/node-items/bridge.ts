@@ -1,4 +1,7 @@
-/** An Open vSwitch bridge with its ports and bonds. */
+/**
+ * Defines the schema of an Open vSwitch bridge, with its ports and bonds, in a node's desired
+ * state.
+ */
 import * as v from 'valibot'
 import { type Infer, integer, text } from './fields.ts'
 

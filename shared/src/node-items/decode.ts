@@ -1,6 +1,7 @@
 /**
- * Turns the `Struct` of an item into its type. The result is a copy without unknown fields, so
- * store and forward the original.
+ * Validates and decodes the protobuf `Struct` of a node item: a VM, network or other entry in a
+ * node's desired or reported state. The result is a copy without unknown fields, so store and
+ * forward the original.
  */
 import * as v from 'valibot'
 import { KeelsonError } from '../errors/index.ts'

@@ -1,4 +1,7 @@
-/** Fields that several items have. A message continues the sentence "FIELD VALUE ...". */
+/**
+ * Defines the field validators, such as for IP and MAC addresses, that the schemas of a node's
+ * desired state share. An error message continues the sentence "FIELD VALUE ...".
+ */
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 

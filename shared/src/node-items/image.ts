@@ -1,4 +1,7 @@
-/** A disk image that a node downloads, verifies and writes to cache volumes. */
+/**
+ * Defines the schema of the request that a node download a disk image, verify it and write it to
+ * cache volumes.
+ */
 import * as v from 'valibot'
 import { type Infer, integer, text } from './fields.ts'
 

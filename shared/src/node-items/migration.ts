@@ -1,4 +1,7 @@
-/** A node's part in a live migration or failover. A VM that has one is never started there. */
+/**
+ * Defines the schema of the order that gives a node its role in a VM's live migration or failover.
+ * A VM that has one is never started there.
+ */
 import * as v from 'valibot'
 import { type Infer, ipAddressOrEmpty, text } from './fields.ts'
 

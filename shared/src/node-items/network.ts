@@ -1,4 +1,7 @@
-/** A tenant network. Its strings end up in OVN rules. */
+/**
+ * Defines the schema of a tenant network in a node's desired state. Its strings end up in OVN
+ * rules.
+ */
 import * as v from 'valibot'
 import {
   cidr,

@@ -1,4 +1,7 @@
-/** A VM's port in a network. Every node that has the network receives all of its ports. */
+/**
+ * Defines the schema of a VM's network port in a node's desired state. Every node that has the
+ * network receives all of its ports.
+ */
 import * as v from 'valibot'
 import {
   displayName,

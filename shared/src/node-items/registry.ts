@@ -1,4 +1,7 @@
-/** Every kind of node item, and the types that follow from its schemas. */
+/**
+ * Lists the schemas of all node items (the VMs, networks and other non-storage entries in a node's
+ * desired state), and derives their TypeScript types.
+ */
 import type * as v from 'valibot'
 import type { ItemPhase } from '../model/index.ts'
 import { backupJob } from './backup-job.ts'

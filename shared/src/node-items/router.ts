@@ -1,4 +1,7 @@
-/** A distributed router, with its NAT gateway and load balancers. */
+/**
+ * Defines the schema of a distributed router, with its NAT gateway and load balancers, in a node's
+ * desired state.
+ */
 import * as v from 'valibot'
 import {
   cidr,

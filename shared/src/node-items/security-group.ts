@@ -1,4 +1,7 @@
-/** The firewall rules that some of a node's ports in one network share. */
+/**
+ * Defines the schema of a security group in a node's desired state: firewall rules that some of its
+ * ports in one network share.
+ */
 import * as v from 'valibot'
 import { cidr, displayName, type Infer, integer, ipAddress } from './fields.ts'
 

@@ -1,4 +1,7 @@
-/** A VM that libvirt runs. Its strings end up in paths and XML. */
+/**
+ * Defines the schemas of a libvirt VM in a node's desired state and status reports. Its strings end
+ * up in paths and XML.
+ */
 import * as v from 'valibot'
 import { type Infer, integer, text } from './fields.ts'
 import { migrationOrder } from './migration.ts'

@@ -1,4 +1,6 @@
-/** A snapshot that a node sends to the coordinator as a qcow2 file. */
+/**
+ * Defines the schema of the request that a node send a snapshot to the coordinator as a qcow2 file.
+ */
 import * as v from 'valibot'
 import { integer, text } from './fields.ts'
 

@@ -1,4 +1,7 @@
-/** A node's end of the WireGuard mesh that carries DRBD and overlay traffic. */
+/**
+ * Defines the schema of a node's configuration for the WireGuard mesh that carries DRBD and overlay
+ * traffic.
+ */
 import * as v from 'valibot'
 import { ipAddress, nodeName, text } from './fields.ts'
 

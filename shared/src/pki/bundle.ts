@@ -1,4 +1,7 @@
-/** A bundle is the PEM text of the trusted CAs: one, or the old and the new during a rotation. */
+/**
+ * Parses CA bundles and finds a certificate's issuer in them. A bundle is the PEM text of the
+ * trusted CAs: one, or the old and the new during a rotation.
+ */
 import { X509Certificate } from 'node:crypto'
 import { authorityFingerprint } from './certificate.ts'
 

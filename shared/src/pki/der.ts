@@ -1,4 +1,7 @@
-/** DER encoding for what agents sign. The certificate library would cost each agent 20 MiB. */
+/**
+ * Encodes and signs certificates and signing requests in DER, for agents. The certificate library
+ * would cost each agent 20 MiB.
+ */
 import { type KeyObject, sign } from 'node:crypto'
 
 /** ASN.1 tags. */

@@ -1,4 +1,7 @@
-/** Proof of owning an expired certificate, which a TLS handshake can no longer give. */
+/**
+ * Signs and verifies renewal requests that prove ownership of an expired certificate, which a TLS
+ * handshake can no longer do.
+ */
 import { sign, verify, X509Certificate } from 'node:crypto'
 import { KeelsonError } from '../errors/index.ts'
 import { findIssuer } from './bundle.ts'

@@ -1,4 +1,7 @@
-/** Passes gRPC calls from grpc-js to the relay, without decoding their messages. */
+/**
+ * Accepts gRPC calls from grpc-js and relays them to the main thread, without decoding their
+ * messages.
+ */
 import type { EventEmitter } from 'node:events'
 import type { IncomingHttpHeaders } from 'node:http'
 import {

@@ -1,4 +1,7 @@
-/** The grpc-timeout header. */
+/**
+ * Parses the grpc-timeout header, and keeps grpc-js from ending calls with very long timeouts
+ * early.
+ */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { IncomingHttpHeaders } from 'node:http'
 import { LONGEST_TIMER_MS } from '../runtime/index.ts'

@@ -1,5 +1,6 @@
 /**
- * Accepts plain HTTP/1.1 and HTTP/2 requests on the network thread, and passes them to the relay.
+ * Accepts plain HTTP/1.1 and HTTP/2 requests on the network thread, and relays them to the main
+ * thread.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import {

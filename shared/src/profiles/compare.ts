@@ -1,4 +1,4 @@
-/** Compares a hardware report with what a profile says. */
+/** Lists where a node's reported hardware deviates from what its hardware profile expects. */
 import {
   type FactExpectation,
   type FactExpectations,

@@ -1,4 +1,4 @@
-/** The arguments and environment of a restic run. Secrets are only in the environment. */
+/** Builds the arguments and environment of a restic run. Secrets are only in the environment. */
 import { tmpdir } from 'node:os'
 import { isS3Location, type RepositoryAccess } from '../backup-format/index.ts'
 import type { StreamCommand } from '../exec/index.ts'

@@ -1,4 +1,7 @@
-/** Failures of a backup target. restic 0.14 exits with 1 for all of them, so its text decides. */
+/**
+ * Classifies and explains restic's failures on a backup target. restic 0.14 exits with 1 for all of
+ * them, so its error text decides.
+ */
 import { type Code, type ErrorOptions, KeelsonError } from '../errors/index.ts'
 import type { BackupFailure } from '../node-items/index.ts'
 

@@ -1,4 +1,7 @@
-/** One restic repository, in which each snapshot holds a single file. */
+/**
+ * Runs restic to store, list, read and delete the snapshots of one repository, each of which holds
+ * a single file.
+ */
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { text } from 'node:stream/consumers'

@@ -1,4 +1,7 @@
-/** The two S3 requests that restic has no command for. */
+/**
+ * Lists and deletes objects in an S3 backup target directly, because restic has no command for
+ * either.
+ */
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { text } from 'node:stream/consumers'

@@ -1,6 +1,7 @@
 /**
- * The file names in a target. Listing them needs no password and fails fast, whereas each restic
- * run derives a key first and retries an unreachable server for minutes.
+ * Lists and deletes files in a backup target without restic, and checks that the target is
+ * initialized. Listing needs no password and fails fast, whereas each restic run derives a key
+ * first and retries an unreachable server for minutes.
  */
 import { isS3Location, MARKER_REPOSITORY } from '../backup-format/index.ts'
 import { isCode, KeelsonError } from '../errors/index.ts'

@@ -1,7 +1,7 @@
 /**
- * A reconcile loop takes no payload: a trigger says "look again", never what changed. It runs one
- * pass at a time, again if it was triggered meanwhile, and on a timer in case a trigger was lost.
- * A pass that throws is reported and retried with backoff; the pass itself never retries inside.
+ * Runs a reconcile function one pass at a time: when triggered, again if triggered meanwhile, and
+ * on a timer in case a trigger was lost. Triggers never say what changed. A pass that throws is
+ * reported and retried with backoff; it never retries by itself.
  */
 import { KeelsonError } from '../errors/index.ts'
 import { type BackoffOptions, backoffMs } from './backoff.ts'

@@ -1,4 +1,4 @@
-/** Node items for tests. */
+/** Test fixture: a minimal VM spec, as the coordinator would send it to a node. */
 import type { ItemSpec } from '../node-items/index.ts'
 
 /** The smallest valid spec of a running VM. */

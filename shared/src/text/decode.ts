@@ -1,4 +1,7 @@
-/** Decodes text files. */
+/**
+ * Converts the bytes of a user-supplied text file to a string, detecting its encoding and
+ * normalizing its line endings.
+ */
 
 /** Detects the encoding, normalizes line endings and removes a byte order mark. */
 export function decodeText(bytes: Uint8Array): string {

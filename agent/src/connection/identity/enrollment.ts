@@ -1,4 +1,7 @@
-/** The calls that get a node its certificate: first with a join token, then with the old one. */
+/**
+ * Requests the node's certificate from the coordinator: with a join token to enroll, and with the
+ * old certificate to renew.
+ */
 import { X509Certificate } from 'node:crypto'
 import { EnrollmentServiceService, type NodeTrust } from '@keelson/shared/agent-api'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,7 @@
-/** Mutual TLS authentication between nodes. */
+/**
+ * Builds the mTLS options for connections between nodes, and identifies the peer node from its
+ * certificate.
+ */
 import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,7 +1,7 @@
 /**
- * Tracks which reports a session has yet to send. Inventory sections that the coordinator already
- * has are skipped; items are sent in full once, then on change. Each session has a new outbox, so
- * lost messages are sent again.
+ * Tracks which reports the agent has yet to send to the coordinator. Inventory sections that the
+ * coordinator already has are skipped; resource statuses are sent in full once, then on change.
+ * Each session has a new outbox, so lost messages are sent again.
  */
 import type {
   AgentMessage,

@@ -1,4 +1,7 @@
-/** Replies to the coordinator's requests. They never throw, and the session does not wait. */
+/**
+ * Answers the coordinator's requests for VM screenshots, pool recovery keys and what holds a volume
+ * open. The handlers never throw, and the session does not wait for them.
+ */
 
 import { errorChain } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'

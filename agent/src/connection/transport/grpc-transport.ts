@@ -1,4 +1,7 @@
-/** The session over gRPC: here, and nowhere else in the agent, messages are protobuf. */
+/**
+ * Carries the agent's session with the coordinator over gRPC. Messages are protobuf here and
+ * nowhere else in the agent.
+ */
 import { createHash } from 'node:crypto'
 import { AgentServiceService, type TrustNotice } from '@keelson/shared/agent-api'
 import { agentMessageCodec, coordinatorMessageCodec } from '@keelson/shared/codec'

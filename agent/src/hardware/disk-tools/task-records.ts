@@ -1,5 +1,6 @@
 /**
- * Persists disk task records, one file each, so that a damaged record does not affect the others.
+ * Persists the state of disk wipes and locate LED requests, one file each, so that a damaged file
+ * does not affect the others.
  */
 import { mkdir, readdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'

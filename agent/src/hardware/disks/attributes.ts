@@ -1,4 +1,4 @@
-/** One block device of /sys/block as the kernel describes it; no device is opened here. */
+/** Lists the disks in /sys/block and reads their sysfs attributes, without opening any device. */
 import type { DiskBay, DiskTransport, DiskZoning, RaidVolume } from '@keelson/shared/model'
 import {
   flag,

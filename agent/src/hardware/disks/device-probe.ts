@@ -1,8 +1,8 @@
 /**
- * Reads the content of disks that appear unused, read-only and in the thread pool. A hung read
- * costs one thread, is reported as a gap and is not retried while it hangs; after two, probing
- * stops. Results are cached until the disk is written, resized, replaced or repartitioned, so idle
- * or sleeping disks are not read.
+ * Probes disks that appear unused for existing data, read-only and in the thread pool. A hung read
+ * costs one thread, is reported as missing information and is not retried while it hangs; after
+ * two, probing stops. Results are cached until the disk is written, resized, replaced or
+ * repartitioned, so idle or sleeping disks are not read.
  */
 import { type FileHandle, open } from 'node:fs/promises'
 import type { DiskContent } from '@keelson/shared/hardware'

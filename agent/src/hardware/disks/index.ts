@@ -1,4 +1,6 @@
-/** Physical disks: identity, location, partitions and current use. */
+/**
+ * Discovers the node's physical disks, with their identity, location, partitions and current use.
+ */
 export { watchDiskNodes } from './device-nodes.ts'
 export {
   createDeviceProbe,

@@ -1,4 +1,7 @@
-/** Partition tables as far as a disk's use depends on them: GPT (UEFI 2.10 §5.3) and MBR. Pure. */
+/**
+ * Parses GPT (UEFI 2.10 §5.3) and MBR partition tables, as far as needed to tell what a disk is
+ * used for. Pure.
+ */
 import { type Sample, sampleAt } from './signatures.ts'
 
 /** A table and what it says of each partition, by number. */

@@ -1,4 +1,4 @@
-/** Partitions and holders of a block device, as reported by the kernel and udev. */
+/** Reads a block device's partitions and holders from the kernel and udev. */
 import type { DiskHolder, DiskHolderKind, DiskPartition } from '@keelson/shared/model'
 import { assignments, byName, compact, nonEmptyText, type SysReader, uint } from '../sysfs/index.ts'
 import type { RawDisk } from './attributes.ts'

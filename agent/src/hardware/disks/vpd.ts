@@ -1,6 +1,6 @@
 /**
- * SCSI vital product data, as the kernel keeps it in sysfs since it probed the disk: the serial
- * number (page 0x80), an ATA disk's own identification (0x89) and the rotation rate (0xB1).
+ * Parses the SCSI vital product data that the kernel cached in sysfs when it probed the disk: the
+ * serial number (page 0x80), ATA identification (0x89) and rotation rate (0xB1).
  */
 import { printable } from '../sysfs/index.ts'
 

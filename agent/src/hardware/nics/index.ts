@@ -1,4 +1,4 @@
-/** Network interfaces and their addresses. */
+/** Discovers the node's network interfaces and their addresses, for the hardware inventory. */
 export { linkAddresses } from './link-addresses.ts'
 export { collectNics, linkNames } from './nics.ts'
 export { createOvsReader } from './ovs-database.ts'

@@ -1,6 +1,7 @@
 /**
- * Section "nics": every link, with or without an address, and what it is part of. Links of guests
- * and pods are left out: they come and go, and the network manager accounts for them.
+ * Collects the inventory section "nics": every network interface, with or without an address, and
+ * the bond or bridge that it belongs to. Links of guests and pods are left out: they come and go,
+ * and the network manager accounts for them.
  */
 import type {
   LinkBond,

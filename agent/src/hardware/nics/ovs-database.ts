@@ -1,7 +1,7 @@
 /**
- * Which links are Open vSwitch ports, from the database's own file: the kernel knows only that a
- * link belongs to "ovs-system", not to which bridge. The file is a log of JSON transactions
- * (ovsdb(5)), so it is read without a socket or process and only when it changed.
+ * Finds each interface's Open vSwitch bridge by parsing the database file, because the kernel knows
+ * only that it belongs to "ovs-system". The file is a log of JSON transactions (ovsdb(5)), so it is
+ * read without a socket or process and only when it changed.
  */
 import type { LinkOvsPort } from '@keelson/shared/model'
 import { hostFile, type SysReader } from '../sysfs/index.ts'

@@ -1,5 +1,6 @@
 /**
- * Replaces secrets wherever they stand: in texts, in names of files, in tables with bytes. Pure.
+ * Replaces serial numbers, addresses and other identifying values throughout a hardware recording:
+ * in text, file names and binary tables. Pure.
  */
 
 import type { Pseudonymizer } from './pseudonyms.ts'

@@ -1,6 +1,7 @@
 /**
- * Files of the host's root file system. An agent in a container in the host's PID namespace (a
- * Talos pod) reads them through PID 1, and falls back to its own files if access is denied.
+ * Reads files from the host's root file system, even if the agent runs in a container. An agent in
+ * a container in the host's PID namespace (a Talos pod) reads them through PID 1, and falls back to
+ * its own files if access is denied.
  */
 import type { SysReader } from './reader.ts'
 

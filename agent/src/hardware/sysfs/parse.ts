@@ -1,4 +1,7 @@
-/** The few text formats of /proc, /sys and udev, each in one function. No I/O. */
+/**
+ * Parses the text formats of /proc, /sys and udev: numbers, ranges, sizes and key-value lines. No
+ * I/O.
+ */
 export { type Compact, compact, pciAddressOf } from '@keelson/shared/hardware'
 export { byName } from '@keelson/shared/model'
 

@@ -1,4 +1,6 @@
-/** CPUs, memory, NUMA topology, firmware and operating system. */
+/**
+ * Collects the inventory of a node's CPUs, memory, NUMA topology, firmware and operating system.
+ */
 export { readClockState } from './clock-sync.ts'
 export { collectCpu } from './cpu.ts'
 export { hasManagementController, memoryStructures } from './dmi-table.ts'

@@ -1,4 +1,7 @@
-/** Section "os": the running kernel, the modules storage and network need, the clock. */
+/**
+ * Collects the inventory section "os": the running kernel, the modules that storage and networking
+ * need, and clock synchronization.
+ */
 import { INVENTORY_KERNEL_MODULES } from '@keelson/shared/hardware'
 import type { ClockFacts, KernelModule, KernelModuleState, OsFacts } from '@keelson/shared/model'
 import {

@@ -1,4 +1,7 @@
-/** A grace period before reporting problems of bridges whose links have just come up or failed. */
+/**
+ * Delays problem reports for a bridge whose links have just come up or failed, because the problem
+ * may be transient.
+ */
 import type { Clock } from '@keelson/shared/runtime'
 import type { ObservedBridge } from './plan-bridge.ts'
 

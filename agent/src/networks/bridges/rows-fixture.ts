@@ -1,4 +1,4 @@
-/** Ports for tests, as they are read from the database. */
+/** Test fixture: builds Open vSwitch ports and interfaces as they are read from OVSDB. */
 import type { SwitchLink, SwitchPort } from './switch.ts'
 
 /** A link that is well. */

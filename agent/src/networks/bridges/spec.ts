@@ -1,4 +1,7 @@
-/** A bridge item in the form that the planner uses. */
+/**
+ * Decodes a bridge's spec from the node's desired state into the types that the bridge planner
+ * uses.
+ */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { BondMode, LacpMode } from '@keelson/shared/model'

@@ -1,6 +1,6 @@
 /**
- * The node's OVN chassis name, which suffixes its Open vSwitch settings. It differs from the node
- * name, which another OVN instance on the node may use.
+ * Derives the node's OVN chassis name, which suffixes its Open vSwitch settings. It differs from
+ * the node name, which another OVN instance on the node may use.
  */
 
 /**

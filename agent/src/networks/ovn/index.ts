@@ -1,6 +1,6 @@
 /**
- * Tenant networks. Each node runs its own OVN, filled from its desired state, so its networks work
- * without the coordinator or other nodes.
+ * Implements tenant networks, routers and security groups with OVN. Each node runs its own OVN,
+ * filled from its desired state, so its networks work without the coordinator or other nodes.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,7 @@
-/** A node's OVN instance: its daemons, and live copies of both databases. */
+/**
+ * Runs a node's OVN instance: starts its daemons and keeps live copies of the northbound and
+ * southbound databases.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Rng } from '@keelson/shared/runtime'
 import { type OvsDatabase, type OvsTables, openOvsDatabase } from '../ovsdb/index.ts'

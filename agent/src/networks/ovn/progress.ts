@@ -1,6 +1,6 @@
 /**
- * Tracks which network items OVN has applied: a change is in effect once ovn-controller reaches the
- * sequence number of its northbound transaction.
+ * Tracks which network changes OVN has applied: a change is in effect once ovn-controller reaches
+ * the sequence number of its northbound transaction.
  */
 import type { DesiredItem } from '@keelson/shared/model'
 

@@ -1,4 +1,7 @@
-/** Applies the item "wireguard", and keeps every other driver from sending before it is applied. */
+/**
+ * Reconciles the node's WireGuard tunnel and routing rules. If a desired state requires encryption,
+ * plain text is blocked before any other driver acts on it.
+ */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'

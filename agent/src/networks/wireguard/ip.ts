@@ -1,4 +1,7 @@
-/** Links, routes and rules, through iproute2. */
+/**
+ * Runs iproute2 commands to list links, and to set up or remove WireGuard's interface, routes and
+ * routing rules.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { INTERFACE, RULE_PRIORITY, TABLES } from './routing.ts'

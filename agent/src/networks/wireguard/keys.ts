@@ -1,4 +1,6 @@
-/** The node's key pair. The private key never leaves its directory. */
+/**
+ * Generates and stores the node's WireGuard key pair. The private key never leaves its directory.
+ */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'

@@ -1,4 +1,7 @@
-/** The routing rules and routes, as lines for `ip -batch`. Pure. */
+/**
+ * Builds the `ip -batch` commands that route DRBD and overlay traffic through WireGuard and block
+ * it in plain text. Pure.
+ */
 import type { DesiredReplica } from '@keelson/shared/model'
 import { type ItemSpec, mtuInsideWireguard } from '@keelson/shared/node-items'
 import { GENEVE_PORT } from '../ovn/index.ts'

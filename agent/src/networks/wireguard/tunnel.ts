@@ -1,4 +1,7 @@
-/** The WireGuard interface and its peers. */
+/**
+ * Creates and removes the node's WireGuard interface, configures its peers, and reports those
+ * without a recent handshake.
+ */
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'

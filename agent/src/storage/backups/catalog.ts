@@ -1,6 +1,7 @@
 /**
- * How backups map to restic snapshots. Tags name each snapshot's backup and the layers it needs, so
- * one listing shows what can be deleted.
+ * Names and tags the restic snapshots that make up a backup, and plans their deletion. Tags name
+ * each snapshot's backup and the layers (full or incremental qcow2 images) it needs, so one listing
+ * shows what can be deleted.
  */
 import type { BackupLayer } from '@keelson/shared/backup-format'
 import type { ResticSnapshot } from '@keelson/shared/restic'

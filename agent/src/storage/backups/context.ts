@@ -1,4 +1,7 @@
-/** What the tasks of a backup job have in common. */
+/**
+ * Defines the dependencies, result type and progress reporting that all backup jobs on a node
+ * share.
+ */
 import type { ItemStatus } from '@keelson/shared/node-items'
 import type { Environment, NodeStorage } from '../../reconcile/index.ts'
 

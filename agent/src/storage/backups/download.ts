@@ -1,4 +1,7 @@
-/** Reads layers from a repository and checks them against the manifest. */
+/**
+ * Downloads a backup's layers (full or incremental qcow2 images) from restic, and verifies them
+ * against the checksums in its manifest.
+ */
 import { createHash } from 'node:crypto'
 import type { ManifestDisk } from '@keelson/shared/backup-format'
 import { BackupError, type Repository } from '@keelson/shared/restic'

@@ -1,4 +1,7 @@
-/** Backup jobs: the changed ranges of snapshots are stored as qcow2 layers in restic. */
+/**
+ * Runs a node's backup and restore jobs. The changed ranges of snapshots are stored in restic as
+ * chains of qcow2 images (layers).
+ */
 import { join } from 'node:path'
 import type { DriverModule } from '../../reconcile/index.ts'
 import { createBackupDriver } from './driver.ts'

@@ -1,4 +1,7 @@
-/** Completes, reads and deletes the backups in one repository. */
+/**
+ * Writes and reads the manifests that mark backups as complete in a restic repository, and deletes
+ * backups from it.
+ */
 import { text } from 'node:stream/consumers'
 import {
   type BackupManifest,

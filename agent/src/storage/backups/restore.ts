@@ -1,6 +1,7 @@
 /**
- * Restores a disk to a new volume. Layers are applied newest first, so each block is written at
- * most once, and zeros are skipped so that a thin volume stays thin.
+ * Restores a backed-up disk to a new volume. Its layers (a chain of qcow2 images) are applied
+ * newest first, so each block is written at most once, and zeros are skipped so that a thin volume
+ * stays thin.
  */
 import { crc32 } from 'node:zlib'
 import type { ManifestDisk } from '@keelson/shared/backup-format'

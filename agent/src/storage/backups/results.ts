@@ -1,4 +1,7 @@
-/** The final reports of jobs, on disk: a repeated restore would overwrite a volume in use. */
+/**
+ * Persists the results of finished backup jobs so that they do not run again: a repeated restore
+ * would overwrite a volume in use.
+ */
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'

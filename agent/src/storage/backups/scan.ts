@@ -1,4 +1,7 @@
-/** Checks a target, and lists its backups. */
+/**
+ * Checks access to a backup target (an S3 bucket or directory), and lists the complete backups in
+ * it.
+ */
 import { type BackupManifest, SOURCE_REPOSITORY, sourceAccess } from '@keelson/shared/backup-format'
 import type { BackupTargetAccess, BackupTask } from '@keelson/shared/node-items'
 import {

@@ -1,4 +1,7 @@
-/** Runs the task of a backup job. */
+/**
+ * Dispatches a backup job to the handler for its task: check, scan, upload, commit, restore, verify
+ * or delete.
+ */
 import type { ItemSpec } from '@keelson/shared/node-items'
 import { openRepository, requireTarget } from '@keelson/shared/restic'
 import type { JobContext, JobResult } from './context.ts'

@@ -1,4 +1,4 @@
-/** Stores a snapshot as a full or incremental layer. */
+/** Uploads a volume snapshot to restic as a full or incremental qcow2 image (a layer). */
 import { createHash } from 'node:crypto'
 import { type BackupLayer, MAX_LAYERS } from '@keelson/shared/backup-format'
 import { isCode, KeelsonError } from '@keelson/shared/errors'

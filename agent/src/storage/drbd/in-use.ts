@@ -1,4 +1,4 @@
-/** Refusals for a DRBD device that is still open. */
+/** Checks that a DRBD device is closed, and builds `in-use` errors that name what holds it open. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { describeHolders } from '../pools/index.ts'
 import type { DrbdContext } from './context.ts'

@@ -1,6 +1,7 @@
 /**
- * Steps that DRBD 9 applies to each peer separately. `drbdadm` stops at the first peer that is
- * already in the requested state, so these address only the peers that need the change.
+ * Pauses or resumes resync and starts online verify, for each DRBD 9 peer separately. `drbdadm`
+ * stops at the first peer that is already in the requested state, so these steps address only the
+ * peers that need the change.
  */
 import type { ResourceContext } from './context.ts'
 import type { KernelPeer } from './kernel/index.ts'

@@ -1,4 +1,4 @@
-/** When a change of the DRBD role needs `--force`. Pure. */
+/** Decides when promoting or demoting a DRBD resource needs `--force`. Pure. */
 import type { ResourceConfig } from './driver.ts'
 import type { KernelResource } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'

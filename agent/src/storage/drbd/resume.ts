@@ -1,6 +1,7 @@
 /**
- * Resumes I/O that no lease keeps suspended. It follows the kernel's state, so it also covers a
- * `suspend-io` of a killed agent, and one that takes effect after its lease has expired.
+ * Resumes DRBD I/O that was suspended for a snapshot, once no lease (a time-limited hold) covers
+ * it. It follows the kernel's state, so it also covers a `suspend-io` of a killed agent, and one
+ * that takes effect after its lease has expired.
  */
 import { errorChain } from '@keelson/shared/errors'
 import type { Timer } from '@keelson/shared/runtime'

@@ -1,4 +1,7 @@
-/** DRBD options that let a resync use a fast link. Pure. */
+/**
+ * Computes DRBD's resync rate options from the link speed, so that a resync can use a fast link.
+ * Pure.
+ */
 import type { OptionTable } from './options.ts'
 
 /** DRBD's default for `c-max-rate`. */

@@ -1,4 +1,7 @@
-/** What the kernel's state says about suspending and resuming I/O for a snapshot. Pure. */
+/**
+ * Checks DRBD's kernel state around a snapshot: whether I/O is suspended, writes have drained or
+ * are stuck, and peers are in sync. Pure.
+ */
 import type { KernelResource } from './kernel/index.ts'
 import { findPeer } from './plan.ts'
 import type { ResourceRecord } from './records.ts'

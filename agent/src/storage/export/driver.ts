@@ -1,4 +1,7 @@
-/** Runs each export once, and cancels it when the desired state drops it. */
+/**
+ * Runs each volume export (a snapshot streamed to the coordinator as qcow2) once, and cancels it
+ * when the desired state drops it.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import { decodeItem, type ItemSpec } from '@keelson/shared/node-items'
 import {

@@ -1,6 +1,6 @@
 /**
- * The node's image cache: a file and a record per image UID. A volume that is recorded as written
- * is never written again.
+ * Caches downloaded VM images on the node, with a file and its metadata per image UID. A volume
+ * that is recorded as written is never written again.
  */
 import { mkdir, readdir, readFile, stat, unlink } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,7 @@
-/** The image driver: plans downloads and writes, and expires cached files. */
+/**
+ * Reconciles the node's VM images: plans their download and copying into volumes, and expires
+ * cached files.
+ */
 import { join } from 'node:path'
 import { isCode } from '@keelson/shared/errors'
 import { findTool } from '@keelson/shared/exec'

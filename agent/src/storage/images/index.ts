@@ -1,6 +1,7 @@
 /**
- * VM disk images. A node downloads an image when one of its volumes needs it, and caches the file
- * for a while, because another pool often needs it next.
+ * Downloads and verifies VM disk images, and writes them to volumes. A node downloads an image when
+ * one of its volumes needs it, and caches the file for a while, because another pool often needs it
+ * next.
  */
 import type { DriverModule } from '../../reconcile/index.ts'
 import { createImageDriver } from './driver.ts'

@@ -1,4 +1,6 @@
-/** Images on a simulated node. */
+/**
+ * The VM image driver of simulated nodes, which reports images as ready without downloading them.
+ */
 import { specField } from '@keelson/shared/node-items'
 import type { BatchDriver } from '../../reconcile/index.ts'
 

@@ -1,4 +1,7 @@
-/** A StorageDriver that dispatches each call to the driver for the pool's kind. */
+/**
+ * A StorageDriver that dispatches each call to the file, LVM or ZFS driver, according to the pool's
+ * type.
+ */
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 import type { PoolConfig, PoolKind, StorageDriver } from './driver.ts'
 import { readPoolRecord } from './pool-record.ts'

@@ -1,6 +1,6 @@
 /**
- * The stable path of a volume: a symlink with the volume's name to whatever device has it at the
- * moment. Drivers of all kinds share one directory. It belongs on a tmpfs such as /run, so that no
+ * Maintains each volume's stable path: a symlink with the volume's name to its current block
+ * device. Drivers of all kinds share one directory. It belongs on a tmpfs such as /run, so that no
  * link outlives the boot its device belongs to.
  */
 import { readlink, rename, symlink, unlink } from 'node:fs/promises'

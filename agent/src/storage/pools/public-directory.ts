@@ -1,4 +1,7 @@
-/** Directories that unprivileged processes, such as QEMU, pass through to reach a device. */
+/**
+ * Creates world-readable directories, so that unprivileged processes such as QEMU can reach the
+ * devices below them.
+ */
 import { chmod, mkdir } from 'node:fs/promises'
 import { dirname } from 'node:path'
 

@@ -1,6 +1,6 @@
 /**
- * An empty marker file for each volume created here and not deleted. Without it, a manually
- * destroyed volume would look like one that is yet to be created.
+ * Keeps an empty marker file for each volume that was created on this node and not deleted. Without
+ * it, a manually destroyed volume would look like one that is yet to be created.
  */
 import { mkdir, open, readdir, rm, unlink } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,7 @@
-/** Which clusters of a disk an image stores, zeroes, or leaves to its backing file. */
+/**
+ * Tracks which clusters of a disk a qcow2 image stores, zeroes or leaves to its backing file, and
+ * batches the stored ones for I/O.
+ */
 import { alignedBuffer } from '../transfer/index.ts'
 import { type Bitmap, createBitmap } from './bitmap.ts'
 

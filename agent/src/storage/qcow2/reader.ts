@@ -1,4 +1,7 @@
-/** Decodes the writer's layout in one pass. It never opens a backing file. */
+/**
+ * Decodes a qcow2 stream in one pass, in the layout that `writer.ts` produces. It never opens a
+ * backing file.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   BATCH_BYTES,

@@ -1,4 +1,7 @@
-/** Streams an image in this order: header, refcount table and blocks, L1 table, L2 tables, data. */
+/**
+ * Encodes a disk as a qcow2 stream, in this order: header, refcount table and blocks, L1 table, L2
+ * tables, data.
+ */
 import { type Batch, batchesOf, type ClusterMap } from './cluster-map.ts'
 import { ENTRY_BYTES, entryFor, HEADER, HEADER_BYTES, MAGIC, ZERO_ENTRY } from './format.ts'
 

@@ -1,4 +1,4 @@
-/** Transfers between the fake disks of simulated nodes in one process. */
+/** Simulates copying volumes and snapshots between nodes, on fake disks in one process. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type DesiredTransfer, sourceInUseMessage } from '@keelson/shared/model'
 import { type Clock, sleep } from '@keelson/shared/runtime'

@@ -1,4 +1,7 @@
-/** Messages on a byte stream: a 32-bit length, a type byte and the payload. */
+/**
+ * Frames the messages of a volume transfer between nodes: a 32-bit length, a type byte and the
+ * payload.
+ */
 import type { Duplex } from 'node:stream'
 import { type Code, errorChain, KeelsonError } from '@keelson/shared/errors'
 

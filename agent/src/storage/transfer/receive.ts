@@ -1,4 +1,7 @@
-/** The target's side of a transfer: fill a volume, then snapshot it if a snapshot was sent. */
+/**
+ * Receives a volume or snapshot from another node: fills a local volume, then snapshots it if a
+ * snapshot was sent.
+ */
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { type DesiredTransfer, isThin, TRANSFER_TIMEOUT_MS } from '@keelson/shared/model'
 import { type Clock, sleep } from '@keelson/shared/runtime'

@@ -1,4 +1,4 @@
-/** The source's side of one transfer. */
+/** Sends the blocks of a volume and its snapshots to the node that is copying them. */
 import { constants, type FileHandle, open } from 'node:fs/promises'
 import { type Duplex, duplexPair } from 'node:stream'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,7 @@
-/** Transfers over mutual TLS. A node listens only while it is the source of a transfer. */
+/**
+ * Carries volume and snapshot transfers between nodes over mutual TLS. A node listens only while it
+ * is the source of a transfer.
+ */
 import type { Socket } from 'node:net'
 import { addAbortSignal } from 'node:stream'
 import { isCode, KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,7 @@
-/** Resolves UIDs to the snapshots and devices of this node. */
+/**
+ * Looks up this node's snapshots and volume devices by UID, for drivers that copy their data, such
+ * as backup and export.
+ */
 import type { DesiredState } from '@keelson/shared/model'
 import type { NodeStorage } from '../../reconcile/index.ts'
 import type { StorageDriver } from '../pools/driver.ts'

@@ -1,7 +1,7 @@
 /**
- * Holds the storage status that the node reports. An item is replaced only when it changes, and
- * free or allocated space only counts as changed beyond a threshold, so an idle node reports
- * nothing.
+ * Holds the status of the pools, replicas and snapshots that the node reports. An entry is replaced
+ * only when it changes, and free or allocated space only counts as changed beyond a threshold, so
+ * an idle node reports nothing.
  */
 import type {
   ObservedDiskTask,

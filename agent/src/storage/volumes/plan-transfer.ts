@@ -1,7 +1,7 @@
 /**
- * Plans transfers. The target receives the snapshots in order into one volume, then the volume's
- * own data if it moves too. A volume that moves has no stable path on either node until the
- * coordinator has decided which copy counts.
+ * Plans the steps that copy snapshots and unreplicated volumes between nodes. The target receives
+ * the snapshots in order into one volume, then the volume's own data if it moves too. A volume that
+ * moves has no stable path on either node until the coordinator has decided which copy counts.
  */
 import type {
   DesiredReplica,

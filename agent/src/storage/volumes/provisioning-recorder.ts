@@ -1,6 +1,7 @@
 /**
- * Marks new replicas and snapshots as provisioned in the ledger. Each pass offers all pending
- * items; they are saved in one write at a time, with retries.
+ * Marks new replicas and snapshots as provisioned in the node's stored desired state, so that lost
+ * data is never recreated empty. Each reconcile pass offers all pending ones; they are saved in one
+ * write at a time, with retries.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Logger } from '@keelson/shared/logging'

@@ -1,4 +1,7 @@
-/** Connects to a socket in a directory that QEMU can write. */
+/**
+ * Connects to a VM's console or VNC socket, guarding against symlinks because QEMU can write to its
+ * directory.
+ */
 import { closeSync, constants, fstatSync, lstatSync, openSync, readlinkSync } from 'node:fs'
 import { createConnection, Socket } from 'node:net'
 

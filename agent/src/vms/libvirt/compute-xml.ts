@@ -1,4 +1,4 @@
-/** The CPUs, memory, firmware and clock of a libvirt domain. */
+/** Renders the CPU, memory, firmware and clock elements of a libvirt domain's XML. */
 import { addressBitsFor } from '@keelson/shared/node-items'
 import type { VmSpec } from '../spec.ts'
 import { escapeXml } from './xml.ts'

@@ -1,4 +1,7 @@
-/** Keeps a VM's machine type and device addresses over edits, migrations and upgrades. Pure. */
+/**
+ * Assigns a VM's machine type and device addresses, and keeps them stable across edits, migrations
+ * and upgrades. Pure.
+ */
 import type { VmLayout } from '@keelson/shared/node-items'
 import type { DiskSpec, VmSpec } from '../spec.ts'
 

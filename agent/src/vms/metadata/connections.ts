@@ -1,4 +1,7 @@
-/** HTTP for untrusted guests: each gets a few connections, each for a short time. */
+/**
+ * Serves the metadata service's HTTP connections. Guests are untrusted, so each gets only a few
+ * connections, each for a short time.
+ */
 import { createServer, type RequestListener } from 'node:http'
 import type { Server } from 'node:net'
 import type { Clock } from '@keelson/shared/runtime'

@@ -1,4 +1,7 @@
-/** The source's preparation for a direct migration, in which QEMU itself sends the memory. */
+/**
+ * Negotiates a port and certificates with the target node for a direct live migration, in which
+ * QEMU itself sends the memory.
+ */
 import { once } from 'node:events'
 import { createConnection, isIPv6 } from 'node:net'
 import { isCode, KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,7 @@
-/** The target's preparation for a direct migration: a port and certificates for its QEMU. */
+/**
+ * Reserves a port and installs certificates on the target node, so that its QEMU can receive a live
+ * migration directly from the source's.
+ */
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:net'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'

@@ -1,7 +1,7 @@
 /**
- * Outgoing live migrations. libvirt's calls pass through both agents, and so does guest memory
- * if QEMU cannot send it directly. The target resumes the guest only after this node confirms that
- * its own instance is gone; otherwise a lost response could leave two running.
+ * Runs the source side of live migrations. libvirt's calls pass through both agents, and so does
+ * guest memory if QEMU cannot send it directly. The target resumes the guest only after this node
+ * confirms that its own instance is gone; otherwise a lost response could leave two running.
  */
 
 import { basename } from 'node:path'

@@ -1,4 +1,7 @@
-/** A local socket that leads to the target's libvirt, for control calls and relayed memory. */
+/**
+ * Proxies a local socket to the libvirt of a live migration's target node, for control calls and
+ * relayed guest memory.
+ */
 import { once } from 'node:events'
 import { chmod, mkdir, rm } from 'node:fs/promises'
 import { createServer, type Server } from 'node:net'

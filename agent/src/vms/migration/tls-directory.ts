@@ -1,7 +1,8 @@
 /**
- * /etc/pki/qemu, where QEMU reads its certificates at the start of a migration. It is libvirt's
- * default and allowed by its AppArmor profile, so nodes need no configuration. All VMs share the
- * directory, so one migration at a time leases it, until its QEMU has loaded the files.
+ * Installs migration certificates in /etc/pki/qemu, where QEMU reads them at the start of a
+ * migration. It is libvirt's default and allowed by its AppArmor profile, so nodes need no
+ * configuration. All VMs share the directory, so one migration at a time leases it, until its QEMU
+ * has loaded the files.
  */
 import { chmod, chown, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** How apps that run are shown. */
+/** Defines the table columns and detail view of running app instances. */
 import { type App, appPhaseToJSON } from '@keelson/shared/api'
 import { age, enumLabel, timeAndAge, toneOf } from '../../output/index.ts'
 import { describeConditions, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'

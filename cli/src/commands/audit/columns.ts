@@ -1,4 +1,4 @@
-/** How audit entries are shown. */
+/** Defines the table columns of audit log entries. */
 import { type AuditEntry, auditOutcomeToJSON } from '@keelson/shared/api'
 import { type Column, enumLabel, timestamp } from '../../output/index.ts'
 

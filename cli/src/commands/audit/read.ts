@@ -1,4 +1,4 @@
-/** Reads the audit log: one page, or every entry from there on. */
+/** Fetches a page of the audit log, or follows the log and prints each new entry. */
 import {
   AuditEntry,
   AuditServiceService,

@@ -1,4 +1,4 @@
-/** `keelson backup-target`: S3 buckets and directories that hold backups. */
+/** `keelson backup-target`: manage the S3 buckets and directories that hold backups. */
 import { defineNoun } from '../../noun/index.ts'
 import { create } from './create.ts'
 import { backupTargetKind } from './kind.ts'

@@ -1,4 +1,4 @@
-/** How backup targets are shown. */
+/** Defines the table columns and detail view of backup targets. */
 import { type BackupTarget, backupTargetPhaseToJSON } from '@keelson/shared/api'
 import { count, enumLabel, size, timeAndAge, toneOf, yesNo } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'

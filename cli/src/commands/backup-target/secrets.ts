@@ -1,4 +1,7 @@
-/** The recovery key and S3 credentials. They come from files, never from arguments. */
+/**
+ * Reads a backup target's recovery key and S3 credentials, and stores them in the cluster. They
+ * come from files, never from arguments.
+ */
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { type BackupTarget, BackupTargetServiceService } from '@keelson/shared/api'

@@ -1,4 +1,4 @@
-/** `keelson backup`: backups of volumes and VMs. */
+/** `keelson backup`: create, verify and restore backups of volumes and VMs. */
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { create } from './create.ts'

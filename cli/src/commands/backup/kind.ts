@@ -1,4 +1,4 @@
-/** How backups are shown. */
+/** Defines the table columns and detail view of backups. */
 import { type Backup, type BackupDisk, backupPhaseToJSON } from '@keelson/shared/api'
 import { age, type Column, count, enumLabel, size, timeAndAge, toneOf } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'

@@ -1,4 +1,7 @@
-/** Chooses the backups for `backup restore --all`. */
+/**
+ * Chooses the newest good backup of each VM and volume that is missing from the cluster, for
+ * `backup restore --all`.
+ */
 import type { Backup, ObjectMeta } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { localName } from '@keelson/shared/model'

@@ -1,4 +1,4 @@
-/** How bridges are shown. */
+/** Defines the table columns and detail view of bridges. */
 import {
   type Bridge,
   type BridgeBond,

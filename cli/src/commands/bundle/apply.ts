@@ -1,6 +1,6 @@
 /**
- * `keelson bundle plan`, `apply` and `upgrade`: preview, install or upgrade a bundle on a
- * Kubernetes cluster.
+ * `keelson bundle plan`, `apply` and `upgrade`: preview, install or upgrade a bundle (a set of
+ * platform Helm charts) on a Kubernetes cluster.
  */
 import type { MissingPrerequisite } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,7 @@
-/** Reads the Kubernetes and Flux objects that a bundle plan needs. */
+/**
+ * Reads the Kubernetes and Flux objects needed to plan the installation of a bundle (a set of
+ * platform Helm charts).
+ */
 import type { BundleClusterState, KubeObject } from '@keelson/shared/bundles'
 import type { Kubectl } from '../../kubectl/index.ts'
 

@@ -1,4 +1,7 @@
-/** Applies a bundle plan to Kubernetes, and waits until its components are ready. */
+/**
+ * Installs or updates a bundle's Helm charts on Kubernetes as planned, and waits until they are
+ * ready.
+ */
 import { KEELSON_COMPONENT, type SelectedComponent, statusOf } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'

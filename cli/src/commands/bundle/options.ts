@@ -1,4 +1,7 @@
-/** Resolves a bundle and its options from flags and from the settings stored in the cluster. */
+/**
+ * Resolves which bundle (a set of platform Helm charts) to use and its options, from flags and from
+ * the settings stored in the cluster.
+ */
 import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'

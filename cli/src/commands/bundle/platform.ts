@@ -1,4 +1,7 @@
-/** Checks that the Kubernetes layer has acted on the bundle's settings. */
+/**
+ * Checks that Keelson's Kubernetes controllers have set up the default StorageClass, Tenant API and
+ * root tenant after a platform bundle is installed.
+ */
 import type { KubeObject } from '@keelson/shared/bundles'
 import type { Kubectl } from '../../kubectl/index.ts'
 

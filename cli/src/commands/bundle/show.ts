@@ -1,4 +1,7 @@
-/** `keelson bundle list` and `show`: the available bundles, with their components and settings. */
+/**
+ * `keelson bundle list` and `show`: print the available bundles (sets of platform Helm charts),
+ * with their components and settings.
+ */
 import type { Bundle, Component } from '@keelson/shared/bundles'
 import { type Column, describe, renderTable } from '../../output/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'

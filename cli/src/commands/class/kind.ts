@@ -1,4 +1,4 @@
-/** How storage classes are shown. */
+/** Defines the table columns and detail view of storage classes. */
 import {
   type DiskLimits,
   FailureDomainMode,

@@ -1,4 +1,7 @@
-/** The I/O limits that a storage class puts on VM disks. */
+/**
+ * `keelson class limit`: change the IOPS and bandwidth limits that a storage class puts on VM
+ * disks.
+ */
 import {
   type DiskLimits,
   StorageClassServiceService,

@@ -1,4 +1,4 @@
-/** The replication policy of a storage class: its flags, API value and display. */
+/** Builds a storage class's replication policy from flags, and formats it for display. */
 import {
   NoQuorumPolicy,
   noQuorumPolicyToJSON,

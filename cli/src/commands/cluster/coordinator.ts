@@ -1,4 +1,7 @@
-/** `keelson cluster coordinator`: the coordinators that share an etcd store. */
+/**
+ * `keelson cluster coordinator`: list the coordinators that share an etcd store, or forget one that
+ * is permanently gone.
+ */
 import { ClusterServiceService, type ClusterStatus, CoordinatorMember } from '@keelson/shared/api'
 import { type Column, count, renderTable } from '../../output/index.ts'
 import { outcomeView, requireResponseField } from '../../resource/index.ts'

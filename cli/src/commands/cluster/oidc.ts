@@ -1,4 +1,4 @@
-/** `keelson cluster oidc`: the identity provider for single sign-on. */
+/** `keelson cluster oidc`: show, configure or disable single sign-on with an OIDC provider. */
 import {
   DeleteOidcSettingsResponse,
   GetOidcSettingsResponse,

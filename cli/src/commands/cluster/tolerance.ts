@@ -1,4 +1,7 @@
-/** The part of `cluster status` that says what a node failure would do. */
+/**
+ * Formats the part of `cluster status` that says whether data, VMs and the control plane would
+ * survive a node failure.
+ */
 import { FailureOutcome, type FailureTolerance, type ToleranceGap } from '@keelson/shared/api'
 import type { Description, Tone } from '../../output/index.ts'
 

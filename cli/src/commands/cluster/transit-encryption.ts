@@ -1,4 +1,7 @@
-/** `keelson cluster transit-encryption`: WireGuard for DRBD and overlay traffic. */
+/**
+ * `keelson cluster transit-encryption`: show, enable or disable WireGuard encryption of DRBD and
+ * overlay traffic.
+ */
 import { GetTransitEncryptionResponse, ReplicationServiceService } from '@keelson/shared/api'
 import { transitEncryptionCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,6 @@
-/** `keelson cluster vm-defaults`: settings for new VMs that do not name their own. */
+/**
+ * `keelson cluster vm-defaults`: show or set the CPU model for new VMs that do not name their own.
+ */
 import { GetVmDefaultsResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { describe, type View } from '../../output/index.ts'
 import { defineVerb, mutationFlags, required, text, type VerbGroup } from '../../verb/index.ts'

@@ -1,4 +1,4 @@
-/** `keelson cluster vm-engine`: whether libvirt or KubeVirt runs new VMs. */
+/** `keelson cluster vm-engine`: show or set whether libvirt or KubeVirt runs new VMs. */
 import { GetVmEngineResponse, VirtualMachineServiceService } from '@keelson/shared/api'
 import { describe, type View } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'

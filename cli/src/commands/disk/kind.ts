@@ -1,4 +1,7 @@
-/** How disks are shown, and named on the command line: "n1/sdb". */
+/**
+ * Defines the table columns and detail view of physical disks, and parses disk arguments such as
+ * "n1/sdb".
+ */
 import type { Disk, DiskReading } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { count, size, timeAndAge } from '../../output/index.ts'

@@ -1,4 +1,4 @@
-/** How events are shown. */
+/** Defines the table columns of cluster events, listed singly or in groups. */
 import { type Event, eventTypeToJSON } from '@keelson/shared/api'
 import { type Column, count, enumLabel, timestamp, toneOf } from '../../output/index.ts'
 

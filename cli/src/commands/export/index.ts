@@ -1,4 +1,4 @@
-/** `keelson export`: the cluster's resources as a manifest for `apply`. */
+/** `keelson export`: print the cluster's resources as a manifest for `apply`. */
 import type { ObjectMeta } from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'
 import { isCode } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** How images are shown. */
+/** Defines the table columns and detail view of VM disk images. */
 import { type Image, type ImageCopy, imagePhaseToJSON } from '@keelson/shared/api'
 import { type Column, enumLabel, exactSize, size, toneOf, yesNo } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'

@@ -1,4 +1,4 @@
-/** How load balancers are shown. */
+/** Defines the table columns and detail view of load balancers. */
 import {
   type LoadBalancer,
   type LoadBalancerMachine,

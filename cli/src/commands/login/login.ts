@@ -1,4 +1,4 @@
-/** `keelson login`: the device authorization flow, by way of the coordinator. */
+/** `keelson login`: sign in with the OIDC device authorization flow, through the coordinator. */
 import {
   type BeginDeviceSignInResponse,
   type FinishDeviceSignInResponse,

@@ -1,4 +1,7 @@
-/** Calls that must not use the token that other commands would. */
+/**
+ * Opens a separate API connection for signing in and revoking sessions, which must not use the
+ * token that other commands would.
+ */
 import { ClusterServiceService } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import type { Client } from '../../client/index.ts'

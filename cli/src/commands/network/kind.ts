@@ -1,4 +1,4 @@
-/** How networks are shown. */
+/** Defines the table columns and detail view of networks. */
 import {
   type BridgeMapping,
   type Network,

@@ -1,4 +1,4 @@
-/** How the power and BMC state of a node is shown. */
+/** Formats a node's power state, BMC status and fencing mode for display. */
 import { type NodePower, NodePowerState, nodePowerStateToJSON } from '@keelson/shared/api'
 import { enumLabel, type Field } from '../../output/index.ts'
 

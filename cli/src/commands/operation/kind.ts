@@ -1,4 +1,4 @@
-/** How operations are shown. */
+/** Defines the table columns and detail view of long-running operations. */
 import {
   type Operation,
   OperationPhase,

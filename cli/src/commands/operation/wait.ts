@@ -1,4 +1,4 @@
-/** Waiting for an operation. */
+/** Waits until a long-running operation, such as a replica move, has succeeded. */
 import { type Operation, OperationKind, OperationServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Wait, waitFor } from '../../client/index.ts'

@@ -1,4 +1,7 @@
-/** Encrypted pools: the flags of `pool create`, `pool recovery-key` and `pool unlock`. */
+/**
+ * Implements `keelson pool recovery-key` and `pool unlock`, and handles the encryption flags of
+ * `pool create`.
+ */
 import {
   type PoolEncryption,
   RevealRecoveryKeyResponse,

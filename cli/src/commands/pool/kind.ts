@@ -1,4 +1,4 @@
-/** How storage pools are shown. */
+/** Defines the table columns and detail view of storage pools. */
 import {
   ConditionStatus,
   type StoragePool,

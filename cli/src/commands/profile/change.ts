@@ -1,4 +1,4 @@
-/** A line in the plan of `keelson profile apply`. */
+/** The type of one change to a node in the plan that `keelson profile apply` prints. */
 
 /** One change: `+` adds, `~` changes, `-` removes, `!` is impossible. */
 export interface ProfileChange {

@@ -1,4 +1,4 @@
-/** How hardware profiles are shown. */
+/** Defines the table columns and detail view of hardware profiles. */
 import type { HardwareProfile } from '@keelson/shared/api'
 import { profileSpecCodec } from '@keelson/shared/codec'
 import type { HardwareProfileSpec } from '@keelson/shared/model'

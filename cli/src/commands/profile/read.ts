@@ -1,4 +1,4 @@
-/** Profiles from files and from the cluster, with all they inherit. */
+/** Loads hardware profiles from files and from the cluster, and resolves their inheritance. */
 import { resolve } from 'node:path'
 import {
   type HardwareProfile,

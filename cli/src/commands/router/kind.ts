@@ -1,4 +1,4 @@
-/** How routers are shown. */
+/** Defines the table columns and detail view of routers. */
 import { type FloatingAddress, networkPhaseToJSON, type Router } from '@keelson/shared/api'
 import { localName } from '@keelson/shared/model'
 import { type Column, enumLabel, toneOf } from '../../output/index.ts'

@@ -1,4 +1,4 @@
-/** `keelson schedule`: recurring snapshots, backups and restore tests. */
+/** `keelson schedule`: manage recurring snapshots, backups and restore tests. */
 import { ScheduleSpec } from '@keelson/shared/api'
 import { defineNoun, specVerbs } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'

@@ -1,4 +1,4 @@
-/** How schedules are shown. */
+/** Defines the table columns and detail view of snapshot, backup and restore test schedules. */
 import type { Schedule, ScheduleFailure, ScheduleRun, ScheduleSpec } from '@keelson/shared/api'
 import { plural } from '@keelson/shared/model'
 import {

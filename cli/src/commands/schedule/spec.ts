@@ -1,4 +1,4 @@
-/** The flags of `schedule create` and `schedule update`. */
+/** Builds a schedule's spec from the flags of `schedule create` and `schedule update`. */
 import { ScheduleAction, ScheduleSources, type ScheduleSpec } from '@keelson/shared/api'
 import {
   type Arguments,

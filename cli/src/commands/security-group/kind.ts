@@ -1,4 +1,4 @@
-/** How security groups are shown. */
+/** Defines the table columns and detail view of security groups. */
 import {
   type SecurityGroup,
   type SecurityRule,

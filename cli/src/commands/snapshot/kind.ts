@@ -1,4 +1,4 @@
-/** How snapshots are shown. */
+/** Defines the table columns and detail view of volume snapshots. */
 import {
   type Snapshot,
   type SnapshotReplica,

@@ -1,4 +1,4 @@
-/** Tenant quota and usage amounts, as flags and table rows. */
+/** Parses the flags that set a tenant's quota, and formats quota and usage amounts for tables. */
 
 import type { TenantResources } from '@keelson/shared/api'
 import { parseSize } from '@keelson/shared/model'

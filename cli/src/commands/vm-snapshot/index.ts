@@ -1,4 +1,7 @@
-/** `keelson vm-snapshot`, which is also `keelson vm snapshot`. */
+/**
+ * `keelson vm-snapshot`, also `keelson vm snapshot`: create, inspect and delete snapshots of whole
+ * VMs.
+ */
 import {
   SnapshotPhase,
   VirtualMachineServiceService,

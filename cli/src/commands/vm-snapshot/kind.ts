@@ -1,4 +1,4 @@
-/** How VM snapshots are shown. */
+/** Defines the table columns and detail view of VM snapshots. */
 import type { VmSnapshot, VmSnapshotDisk } from '@keelson/shared/api'
 import { type Column, exactSize, size, toneOf } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'

@@ -1,4 +1,4 @@
-/** How volumes are shown. */
+/** Defines the table columns and detail view of volumes. */
 import type { Volume } from '@keelson/shared/api'
 import { distinct, size, toneOf } from '../../output/index.ts'
 import { type Kind, metaColumns } from '../../resource/index.ts'

@@ -1,4 +1,7 @@
-/** How manifests create and change volumes and their snapshots. */
+/**
+ * Maps volume and snapshot manifests to the API calls with which `keelson apply` creates or changes
+ * them.
+ */
 import { SnapshotServiceService, type Volume, VolumeServiceService } from '@keelson/shared/api'
 import { isHidden, isImageCopy, isVmDiskSnapshotName } from '@keelson/shared/model'
 import type { ManifestCall, ManifestHandling, Values } from '../../resource/index.ts'

@@ -1,4 +1,4 @@
-/** Waiting for a volume. */
+/** Waits until a volume is ready, resized or deleted, or meets a custom condition. */
 import {
   type Replica,
   ReplicaPhase,

@@ -1,4 +1,4 @@
-/** The page of backups. */
+/** The page that lists the backups of VMs and volumes. */
 import type { Backup, BackupDisk } from '@keelson/shared/model'
 import { getBackup, listBackups } from '@keelson/shared/web'
 import type { JSX } from 'preact'

@@ -1,4 +1,4 @@
-/** Which VMs and volumes have a backup, how old it is, and when one was last restored. */
+/** Shows which VMs and volumes have a backup, how old it is, and when one was last restored. */
 import type { BackupCoverage, BackupSummary } from '@keelson/shared/model'
 import { listBackupCoverage } from '@keelson/shared/web'
 import type { JSX } from 'preact'

@@ -1,4 +1,4 @@
-/** The page of schedules. */
+/** The page that lists the schedules for snapshots, backups and restore tests. */
 import type { Schedule, ScheduleRun } from '@keelson/shared/model'
 import { getSchedule, listSchedules, serverNow } from '@keelson/shared/web'
 import type { JSX } from 'preact'

@@ -1,4 +1,4 @@
-/** Values that several backup pages show. */
+/** Derives the status label, size and age that the backup pages show. */
 import type { Backup, BackupPhase } from '@keelson/shared/model'
 import { ago, bytes } from '../../format.ts'
 import type { StatusLabel } from '../../status-labels.ts'

@@ -1,4 +1,4 @@
-/** The page of backup targets. */
+/** The page that lists backup targets, the locations outside the cluster that store backups. */
 import type { BackupTarget } from '@keelson/shared/model'
 import { getBackupTarget, listBackupTargets } from '@keelson/shared/web'
 import { bytes } from '../../format.ts'

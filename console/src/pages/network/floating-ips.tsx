@@ -1,4 +1,7 @@
-/** Floating IPs, as shown for the cluster, a router or a VM. */
+/**
+ * Renders the table of floating IPs for the cluster, a router or a VM, and the button that assigns
+ * one.
+ */
 import type { JSX } from 'preact'
 import {
   ActionButtons,

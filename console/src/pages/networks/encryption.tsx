@@ -1,4 +1,7 @@
-/** Encryption of DRBD and overlay traffic. */
+/**
+ * The page that turns WireGuard encryption of DRBD and overlay traffic on or off, and shows its
+ * status on each node.
+ */
 import type { NodeTransitEncryption, TransitEncryptionPhase } from '@keelson/shared/model'
 import { callApi, getTransitEncryption, setTransitEncryption } from '@keelson/shared/web'
 import type { JSX } from 'preact'

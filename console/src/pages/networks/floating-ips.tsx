@@ -1,4 +1,4 @@
-/** The floating IPs of all routers. */
+/** The page that lists the floating IPs of all routers. */
 import { listRouters } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import {

@@ -1,4 +1,4 @@
-/** Actions on load balancers. */
+/** Defines the dialogs that create and manage load balancers. */
 import { type LoadBalancer, type LoadBalancerPort, parseSelector } from '@keelson/shared/model'
 import {
   createLoadBalancer,

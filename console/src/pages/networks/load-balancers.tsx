@@ -1,4 +1,4 @@
-/** Load balancers and the health of their backends. */
+/** The page that lists load balancers and the health of their backends. */
 import type { LoadBalancer } from '@keelson/shared/model'
 import { getLoadBalancer, listLoadBalancers } from '@keelson/shared/web'
 import type { JSX } from 'preact'

@@ -1,4 +1,4 @@
-/** Actions on routers. */
+/** Defines the dialogs that create and manage routers. */
 import type { Router } from '@keelson/shared/model'
 import {
   createRouter,

@@ -1,4 +1,4 @@
-/** Routers and their NAT gateways. */
+/** The page that lists routers and their NAT gateways. */
 import type { Router } from '@keelson/shared/model'
 import { getRouter, listRouters } from '@keelson/shared/web'
 import type { JSX } from 'preact'

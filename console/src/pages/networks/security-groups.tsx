@@ -1,4 +1,4 @@
-/** Security groups with their rules and members. */
+/** The page that lists security groups with their rules and members. */
 import type { SecurityGroup } from '@keelson/shared/model'
 import { getSecurityGroup, listSecurityGroups, listVirtualMachines } from '@keelson/shared/web'
 import type { JSX } from 'preact'

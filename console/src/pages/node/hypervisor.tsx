@@ -1,4 +1,4 @@
-/** Why a node cannot run VMs on KVM. */
+/** Shows a notice that explains why a node cannot run VMs on KVM. */
 import type { Node } from '@keelson/shared/model'
 import type { JSX } from 'preact'
 import { Facts, Section, State } from '../../components/index.ts'

@@ -1,4 +1,4 @@
-/** Remaining capacity. */
+/** Shows how many more VMs of each flavor fit in the cluster. */
 
 import { QueryView, Section, Table } from '../../components/index.ts'
 import { useRemainingCapacity } from '../../data/index.ts'

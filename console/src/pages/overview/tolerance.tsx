@@ -1,4 +1,4 @@
-/** What the loss of a node or a rack would do. */
+/** Shows whether the cluster would survive the loss of a node or a rack. */
 import type {
   FailureOutcome,
   FailureTolerance,

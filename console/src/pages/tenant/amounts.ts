@@ -1,4 +1,6 @@
-/** A tenant's quota and usage for each resource. */
+/**
+ * Pairs a tenant's usage of CPU, memory, storage and other resources with its quota, for display.
+ */
 import type { Tenant, TenantResources } from '@keelson/shared/model'
 import { bytes, count } from '../../format.ts'
 

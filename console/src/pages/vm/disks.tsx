@@ -1,4 +1,4 @@
-/** The disks of a VM. */
+/** The section of the VM page that lists the VM's disks. */
 import type { VirtualMachine, VirtualMachineDiskStatus } from '@keelson/shared/model'
 import { getStorageClass, getVolume } from '@keelson/shared/web'
 import type { JSX } from 'preact'

@@ -1,4 +1,4 @@
-/** The snapshots of a VM. */
+/** The section of the VM page that lists the VM's snapshots. */
 import type { VirtualMachine, VmSnapshot } from '@keelson/shared/model'
 import { listVmSnapshots } from '@keelson/shared/web'
 import type { JSX } from 'preact'

@@ -1,4 +1,7 @@
-/** The client's address, also for requests that a standby forwards to the leader. */
+/**
+ * Determines the client's address for the audit log, including for requests that a standby forwards
+ * to the leader.
+ */
 import { createHmac } from 'node:crypto'
 import type { CallContext } from '@keelson/shared/grpc'
 import { hashSecret, secretMatches } from '@keelson/shared/pki'

@@ -1,6 +1,7 @@
 /**
- * What an entry says about a request. Text is copied only from fields known to hold names, so a
- * new field with a secret stays out. Specs, labels, responses and error messages are never copied.
+ * Summarizes an API request for its audit log entry. Text is copied only from fields known to hold
+ * names, so a new field with a secret stays out. Specs, labels, responses and error messages are
+ * never copied.
  */
 import { typeOf } from '@keelson/shared/fields'
 import type { AuditEntry } from '@keelson/shared/model'

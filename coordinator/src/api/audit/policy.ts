@@ -1,4 +1,7 @@
-/** Which calls are recorded. A new method is, unless it is a read. Denials always are. */
+/**
+ * Decides which API calls go into the audit log. A new method does, unless it is a read. Denials
+ * always do.
+ */
 import type { Identity } from '@keelson/shared/pki'
 import { isRead } from '../roles.ts'
 import type { Message } from '../tenancy/index.ts'

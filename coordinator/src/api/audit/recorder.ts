@@ -1,4 +1,7 @@
-/** Stores the entries that are not part of a change's transaction. It outlives terms. */
+/**
+ * Stores the audit log entries that are not part of a change's transaction. It keeps running across
+ * leadership changes and state reloads.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'

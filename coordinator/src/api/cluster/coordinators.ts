@@ -1,4 +1,4 @@
-/** ForgetCoordinator. */
+/** The ForgetCoordinator handler, which removes a stopped coordinator from the cluster's list. */
 import type { ClusterServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'

@@ -1,4 +1,7 @@
-/** The part of OidcService for administrators. */
+/**
+ * The OidcService methods with which administrators read and change the identity provider's
+ * settings.
+ */
 import type { OidcServiceService } from '@keelson/shared/api'
 import { oidcSettingsCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,6 +1,6 @@
 /**
- * Inconsistencies that other systems report and that no record shows. They are kept only in memory,
- * because a live reporter soon repeats them.
+ * Holds the inconsistencies that other systems report and that the stored state does not show. They
+ * are kept only in memory, because a live reporter soon repeats them.
  */
 import type { Violation } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'

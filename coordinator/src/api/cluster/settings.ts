@@ -1,4 +1,4 @@
-/** The handlers of SettingService. */
+/** The gRPC handlers of SettingService, which reads and changes cluster settings. */
 import type { SettingServiceService } from '@keelson/shared/api'
 import { settingCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'

@@ -1,4 +1,7 @@
-/** Watches, the same for every kind. */
+/**
+ * Implements watch streams for all resource types: optionally sends the existing resources, then
+ * each change.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ReadonlyTable, RecordKind } from '../../state/index.ts'
 import type { Change, Pipeline } from '../../store/commit/index.ts'

@@ -1,4 +1,7 @@
-/** Names in filters of lists, watches and events. An ambiguous name selects all its candidates. */
+/**
+ * Resolves the resource names in list, watch and event filters to IDs. An ambiguous name selects
+ * all its candidates.
+ */
 import type { ListRequest } from '@keelson/shared/contract'
 import type { DescField, DescMessage } from '@keelson/shared/fields'
 import { type NamedKind, ownedKindOf, splitSubject } from '../../kinds/index.ts'

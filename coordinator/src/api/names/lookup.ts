@@ -1,4 +1,7 @@
-/** Which object a name means for a caller. Objects that the caller cannot see never matter. */
+/**
+ * Finds the objects that a tenant-scoped name can refer to, ignoring those that the caller cannot
+ * see.
+ */
 import { isWithin, localName, qualifiedName, scopeOf } from '@keelson/shared/model'
 import { idOfFlatName, isVisibleTo, type NamedKind, ownerOf } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'

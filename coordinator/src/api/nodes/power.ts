@@ -1,4 +1,7 @@
-/** Power control: the methods for users, and the stream of each fencer. */
+/**
+ * The gRPC handlers for node power control: the methods for users, and the stream to each
+ * `keelson-fencer` process, which contacts the BMCs.
+ */
 
 import type { FencerServiceService, NodeServiceService } from '@keelson/shared/api'
 import {

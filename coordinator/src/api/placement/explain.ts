@@ -1,4 +1,4 @@
-/** Explanations of placement. */
+/** The gRPC handlers that explain the scheduler's placement of a volume or VM. */
 import type {
   PlacementServiceService,
   VirtualMachineDemand,

@@ -1,4 +1,7 @@
-/** PlacementService: explain, count, simulate, prove, rebalance, and the policies behind it all. */
+/**
+ * Assembles PlacementService: placement explanations, capacity counts, simulations, guarantee
+ * checks, rebalancing and policies.
+ */
 import type { PlacementServiceService } from '@keelson/shared/api'
 import { guaranteeCheckCodec, placementPolicyCodec, required } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'

@@ -1,4 +1,7 @@
-/** The gRPC handlers of ReplicationService. */
+/**
+ * The gRPC handlers of ReplicationService: replication settings, DRBD resyncs and encryption in
+ * transit.
+ */
 import type { ReplicationServiceService } from '@keelson/shared/api'
 import {
   int64,

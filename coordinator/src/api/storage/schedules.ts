@@ -1,4 +1,4 @@
-/** The gRPC handlers of ScheduleService. */
+/** The gRPC handlers of ScheduleService, for scheduled snapshots, backups and restore tests. */
 import type { ScheduleServiceService } from '@keelson/shared/api'
 import { backupCoverageCodec, backupSummaryCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'

@@ -1,4 +1,7 @@
-/** Quota for uploaded files that no image refers to yet. Images are counted by their records. */
+/**
+ * Enforces tenant quotas on uploaded files that no image refers to yet. Existing images are counted
+ * from the cluster state.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 import {

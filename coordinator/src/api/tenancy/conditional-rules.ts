@@ -1,4 +1,7 @@
-/** Field rules that depend on other fields of the request, or on the tenant's limits. */
+/**
+ * Authorizes those fields of a tenant's request whose permitted values depend on other fields or on
+ * the tenant's limits.
+ */
 
 import { AffinityTarget } from '@keelson/shared/api'
 import { isWithin, localName, scopeOf } from '@keelson/shared/model'

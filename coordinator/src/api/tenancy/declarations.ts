@@ -1,4 +1,7 @@
-/** The `tenancy` declarations of all kinds, completed with their standard methods. */
+/**
+ * Merges each resource type's `tenancy` declaration into tables of the methods and fields that
+ * tenants may use, and adds the standard methods.
+ */
 
 import * as api from '@keelson/shared/api'
 import { contractOf } from '@keelson/shared/contract'

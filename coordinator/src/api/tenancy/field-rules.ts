@@ -1,7 +1,7 @@
 /**
- * The tenancy rule of every request field that can hold a name, by message. Tenant-owned kinds
- * declare their references and plain fields in `tenancy`; this file adds privileged fields and the
- * other services. A text field without a rule is denied, and a test names it.
+ * Defines what a tenant may put in each request field that can hold a name. Tenant-owned resource
+ * types declare their references and plain fields in `tenancy`; this file adds privileged fields
+ * and the other services. A text field without a rule is denied, and a test names it.
  */
 
 import {

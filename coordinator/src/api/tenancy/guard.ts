@@ -1,4 +1,7 @@
-/** Wraps API handlers in the tenancy rules. Tokens without a tenant pass after one check. */
+/**
+ * Wraps API handlers to restrict a tenant's token to its own resources. Tokens without a tenant
+ * pass after one check.
+ */
 
 import { CODES, KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers, ServiceMethods } from '@keelson/shared/grpc'

@@ -1,6 +1,6 @@
 /**
- * The tenancy rule of every API method. A method without a rule is denied, and a test names it.
- * `field-rules.ts` checks the fields of each request.
+ * Defines which API methods a tenant may call. A method without a rule is denied, and a test names
+ * it. `field-rules.ts` checks the fields of each request.
  */
 import { ClusterStatus, type GetClusterStatusResponse } from '@keelson/shared/api'
 import type { MethodAccess } from '../../kinds/index.ts'

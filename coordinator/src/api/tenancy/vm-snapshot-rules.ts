@@ -1,4 +1,7 @@
-/** A tenant cannot use snapshots and clones to extend what an administrator granted to one VM. */
+/**
+ * Authorizes a tenant's VM snapshots, backups, rollbacks and clones, so that they cannot extend
+ * what an administrator granted to one VM.
+ */
 import type { VirtualMachineSpec } from '@keelson/shared/model'
 import { savedSpec, volumeOf, writableDisks } from '../../kinds/index.ts'
 import { priority } from './conditional-rules.ts'

@@ -1,4 +1,4 @@
-/** The methods of VirtualMachineService for the defaults of new VMs. */
+/** The VirtualMachineService methods that get and set the default CPU model of new VMs. */
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { parseSetting, SETTINGS } from '../../kinds/index.ts'

@@ -1,4 +1,4 @@
-/** The methods of VirtualMachineService that concern the choice of engine. */
+/** The VirtualMachineService methods that get and set whether libvirt or KubeVirt runs VMs. */
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { findVm, parseSetting, SETTINGS } from '../../kinds/index.ts'

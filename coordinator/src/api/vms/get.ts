@@ -1,4 +1,7 @@
-/** GetVirtualMachine, which adds the failover verdict that lists and watches omit. */
+/**
+ * The GetVirtualMachine handler. Unlike lists and watches, it also predicts whether the VM would
+ * fail over.
+ */
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { failoverVerdict, requireFound, virtualMachines } from '../../kinds/index.ts'

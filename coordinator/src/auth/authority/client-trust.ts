@@ -1,4 +1,7 @@
-/** Which clients trust the new CA, judged by their last request to this coordinator. */
+/**
+ * Tracks which clients trust the new CA during a rotation, judged by their last request to this
+ * coordinator.
+ */
 import type { CaPendingClient } from '@keelson/shared/model'
 import { parseUserToken } from '@keelson/shared/pki'
 import type { StateView } from '../../state/index.ts'

@@ -1,4 +1,7 @@
-/** The loaded CAs of a coordinator, which follow the stored record on leaders and standbys. */
+/**
+ * Loads the cluster's CA keys and certificates, and reloads them on leaders and standbys when the
+ * stored ones change.
+ */
 import type { X509Certificate } from 'node:crypto'
 import type { NodeTrust } from '@keelson/shared/model'
 import {

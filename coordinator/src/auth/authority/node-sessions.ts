@@ -1,4 +1,7 @@
-/** Keeps open agent sessions in step with revocations, the CA rotation and the coordinators. */
+/**
+ * Sends CA rotation notices and coordinator addresses to connected agents, and closes the sessions
+ * of revoked nodes.
+ */
 import type { KeelsonError } from '@keelson/shared/errors'
 import {
   certificateRevoked,

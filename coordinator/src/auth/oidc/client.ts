@@ -1,6 +1,7 @@
 /**
- * Both flows, with openid-client. Sign-ins are rare, so every step discovers the provider again:
- * new keys and endpoints apply at once, and an outage shows before the browser leaves the console.
+ * Runs the OIDC authorization code and device flows with openid-client. Sign-ins are rare, so every
+ * step discovers the provider again: new keys and endpoints apply at once, and an outage shows
+ * before the browser leaves the console.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { OidcSettings } from '@keelson/shared/model'

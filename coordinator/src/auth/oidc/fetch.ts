@@ -1,4 +1,7 @@
-/** Requests to the provider. Unlike the global `fetch`, these take a CA and limit the response. */
+/**
+ * Sends HTTP requests to the identity provider. Unlike the global `fetch`, it accepts a custom CA
+ * and limits the response.
+ */
 import { type IncomingMessage, request as requestHttp } from 'node:http'
 import { request as requestHttps } from 'node:https'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** The `onNodes` of all kinds. */
+/** Collects the `onNodes` declarations, which say how each resource type is sent to nodes. */
 import { assert } from '@keelson/shared/errors'
 import type { ItemKind } from '@keelson/shared/node-items'
 import type { StateView } from '../../state/index.ts'

@@ -1,4 +1,7 @@
-/** Turns a node's assignments into its desired items. */
+/**
+ * Builds the entries of a node's desired state for the VMs, networks and other resources assigned
+ * to it.
+ */
 import type { DesiredItem } from '@keelson/shared/model'
 import type { ItemKind } from '@keelson/shared/node-items'
 import type { StateView } from '../../state/index.ts'

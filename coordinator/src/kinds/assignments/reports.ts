@@ -1,4 +1,7 @@
-/** Passes a node's reports to their kinds, and ends the assignments that the node has removed. */
+/**
+ * Passes a node's status reports to the handler of each resource type, and unassigns the resources
+ * that the node has removed.
+ */
 import { errorChain } from '@keelson/shared/errors'
 import type { ObservedItem } from '@keelson/shared/model'
 import { decodeItem } from '@keelson/shared/node-items'

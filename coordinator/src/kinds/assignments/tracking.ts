@@ -1,6 +1,7 @@
 /**
- * Keeps the `hostItem` records up to date. One more VM in a large network changes the desired state
- * of a thousand nodes, so a controller does this, a few nodes per transaction.
+ * Updates the stored assignments of VMs, networks and routers to nodes (`hostItem` records). One
+ * more VM in a large network changes the desired state of a thousand nodes, so a controller does
+ * this, a few nodes per transaction.
  */
 import { createDraft, type StateView } from '../../state/index.ts'
 import {

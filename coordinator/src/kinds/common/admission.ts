@@ -1,6 +1,6 @@
 /**
- * From a request to a command: each kind checks what can be checked without the state, fills in
- * defaults, and has the command stamped with time, identity and fresh ids.
+ * Helpers that turn an API request into a command. Each resource type validates what it can without
+ * the cluster state, fills in defaults, and adds the time, caller and fresh IDs.
  */
 import { checkLabels, checkName, type KubernetesObject } from '@keelson/shared/model'
 import type { Command, CommandOf, Labels, Stamp } from './command.ts'

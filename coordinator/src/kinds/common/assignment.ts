@@ -1,4 +1,4 @@
-/** Which nodes have been sent which resources. */
+/** Types and IDs for assignments, which track the resources that each node has been sent. */
 import type { ItemKind } from '@keelson/shared/node-items'
 
 declare module '../../state/records.ts' {

@@ -1,4 +1,4 @@
-/** The range of interface bandwidth limits, which VMs and tenants can have. */
+/** Validates the interface bandwidth limits of VMs and tenants. */
 import { formatBitRate } from '@keelson/shared/bit-rate'
 import { refuseField } from './rules.ts'
 

@@ -1,4 +1,4 @@
-/** Combines several decisions into one transaction. */
+/** Combines the writes of several commands into one transaction. */
 import { createTrialState, type Draft, type StateView } from '../../state/index.ts'
 import type { Decision, DecisionOutcome } from './command.ts'
 

@@ -1,4 +1,7 @@
-/** IDs of tenant-owned objects. Records, commands and references contain only IDs. */
+/**
+ * Builds and matches the IDs of tenant-owned objects, such as "shop/web". Stored state, commands
+ * and references contain only IDs.
+ */
 import { flatName, matchesName, qualifiedName } from '@keelson/shared/model'
 import { SCOPED_NAMES_SCHEMA, type StateView, storedSchemaVersions } from '../../state/index.ts'
 import type { NamedKind } from './tenancy.ts'

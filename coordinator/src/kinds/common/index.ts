@@ -1,4 +1,4 @@
-/** What the decisions of all kinds are made with: commands, lookups and refusals. */
+/** Command types, lookups and error helpers that all resource types share. */
 export * from './admission.ts'
 export { subjectOf } from './assignment.ts'
 export * from './command.ts'

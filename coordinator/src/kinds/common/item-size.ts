@@ -1,4 +1,7 @@
-/** Sizes of desired items in protobuf, where their specs are `google.protobuf.Struct`. */
+/**
+ * Computes the protobuf size of entries in a node's desired state, whose specs are
+ * `google.protobuf.Struct`.
+ */
 import type { DesiredItem } from '@keelson/shared/model'
 
 /** Generous averages for the rest of a desired state. */

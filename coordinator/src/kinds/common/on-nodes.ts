@@ -1,4 +1,7 @@
-/** What a kind declares so that nodes act on its resources. `assignments` does the rest. */
+/**
+ * The interface with which a resource type says which nodes get its resources, what they are sent
+ * and how their reports are handled. `assignments` does the rest.
+ */
 import type { DesiredItem } from '@keelson/shared/model'
 import type {
   ItemKind,

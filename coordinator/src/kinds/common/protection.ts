@@ -1,4 +1,4 @@
-/** Deletion protection of VMs and volumes. */
+/** Refuses requests that would delete a VM or volume that has deletion protection. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { VirtualMachine, Volume } from '@keelson/shared/model'
 import type { StateView, Write } from '../../state/index.ts'

@@ -1,4 +1,4 @@
-/** Helpers that raise the errors with which decisions refuse a command. */
+/** Helpers that reject a command with the appropriate gRPC error. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ObjectMeta, PlacementReport } from '@keelson/shared/model'
 

@@ -1,6 +1,6 @@
 /**
- * A rollback creates nothing whose name would identify a retry. Its operation therefore has the
- * client's request ID as a label.
+ * Detects retried rollbacks by storing the client's request ID as a label of the operation. A
+ * rollback creates nothing whose name would identify a retry.
  */
 import type { Operation, Snapshot } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../state/index.ts'

@@ -1,4 +1,7 @@
-/** The declaration that makes a kind tenant-owned. */
+/**
+ * The interface with which a resource type declares tenant ownership: the methods that tenants may
+ * call, and the objects that their requests may name.
+ */
 import type { ObjectMeta } from '@keelson/shared/model'
 import type { RecordKind, RecordTypes } from '../../state/index.ts'
 

@@ -1,4 +1,7 @@
-/** Records that could not be sent to a node, and reports from it that could not be stored. */
+/**
+ * Describes the sync failures of an agent session: resources that could not be sent to the node,
+ * and reports that could not be stored.
+ */
 import { errorChain } from '@keelson/shared/errors'
 
 /** One such failure. */

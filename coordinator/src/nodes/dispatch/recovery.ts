@@ -1,4 +1,7 @@
-/** The part of sessions in the recovery after a restore; see `kinds/cluster/recovery`. */
+/**
+ * After a cluster restore, withholds a node's desired state until its first full report is stored.
+ * Also detects a rolled-back store. See `kinds/cluster/recovery`.
+ */
 import type { Hello, ObservedState } from '@keelson/shared/model'
 import { findOnNode } from '../../kinds/cluster/recovery/index.ts'
 import type { Admission } from '../../kinds/index.ts'

@@ -1,4 +1,4 @@
-/** One agent's session, as the parts of dispatch know it. */
+/** Holds the in-memory state of one agent's session, with helpers to send messages and close it. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CoordinatorMessage, HardwareReadings, Hello } from '@keelson/shared/model'

@@ -1,4 +1,7 @@
-/** The fencer's configuration file. Errors never quote a value, because it may be a password. */
+/**
+ * Reads and validates the fencer's file of BMC addresses and credentials. Errors never quote a
+ * value, because it may be a password.
+ */
 import { readFile, stat } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** What differs between the BMC protocols. */
+/** The interface that the IPMI and Redfish power drivers implement, and their shared helpers. */
 
 /** Access to one BMC. */
 export interface BmcDriver {

@@ -1,4 +1,4 @@
-/** IPMI 2.0 over LAN, through fence_ipmilan and ipmitool. */
+/** Reads and switches a server's power over IPMI 2.0 LAN, through fence_ipmilan and ipmitool. */
 import { fileURLToPath } from 'node:url'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'

@@ -1,4 +1,7 @@
-/** keelson-fencer: a separate process, so that the coordinator never holds BMC credentials. */
+/**
+ * Entry point of keelson-fencer, which switches node power through BMCs. It is a separate process,
+ * so that the coordinator never holds BMC credentials.
+ */
 import { join } from 'node:path'
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
 import { createLocalRunner } from '@keelson/shared/exec'

@@ -1,4 +1,4 @@
-/** Redfish over HTTPS, through fence_redfish. */
+/** Reads and switches a server's power over Redfish (HTTPS), through fence_redfish. */
 import type { IncomingMessage } from 'node:http'
 import { get } from 'node:https'
 import { getCACertificates } from 'node:tls'

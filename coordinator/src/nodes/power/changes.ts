@@ -1,4 +1,4 @@
-/** Power changes, requested by a user or by automatic fencing. */
+/** Switches a node's power through its BMC, for a user or for automatic fencing. */
 import type { NodePowerAction } from '@keelson/shared/model'
 import { findNode, isNodeAlive } from '../../kinds/index.ts'
 import type { Bmcs, PowerDeps } from './bmcs.ts'

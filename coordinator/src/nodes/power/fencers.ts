@@ -1,4 +1,6 @@
-/** The connected fencers and their pending commands. */
+/**
+ * Tracks the connected `keelson-fencer` processes, sends them BMC commands and awaits the results.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { BmcCommand, BmcResult, FencerBmc, FencerHello } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'

@@ -1,4 +1,4 @@
-/** Assembles power control for one term. */
+/** Starts BMC monitoring and automatic fencing when this coordinator becomes the leader. */
 import type { KeelsonError } from '@keelson/shared/errors'
 import { type Clock, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
 import { type AutoFence, createAutoFence } from './auto-fence.ts'

@@ -1,5 +1,6 @@
 /**
- * Test fixture: small random fleets and requests, and an independent check of all placement rules.
+ * Test fixture: small random clusters and placement requests, and an independent check of all
+ * placement rules.
  */
 
 import { applyChoice, createChooser } from '../choose/index.ts'

@@ -1,4 +1,4 @@
-/** Which requests of a batch go first. */
+/** Sorts a batch of placement requests so that the hardest to place go first. */
 import type { Fleet, VmRequest, VolumeRequest } from '../fleet/index.ts'
 
 /**

@@ -1,6 +1,7 @@
 /**
- * Maximizes the number of pairs (see `pairs.ts`): prices choose the primary nodes, a maximum flow
- * the failover nodes, and local search repairs the plan.
+ * Maximizes the number of identical VMs that each get a primary and a failover node (see
+ * `pairs.ts`). Lagrangian prices choose the primary nodes, a maximum flow the failover nodes, and
+ * local search repairs the plan.
  */
 import { createFailoverFlow, type FailoverFlow } from './failover-flow.ts'
 import { createPairPlan, type PairPlan, type PairProblem } from './pairs.ts'

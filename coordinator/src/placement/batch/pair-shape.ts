@@ -1,4 +1,7 @@
-/** Converts a VM request to a pair problem (see `pairs.ts`), and a solution back to placements. */
+/**
+ * Converts a VM request to the problem of pairing primary and failover nodes (see `pairs.ts`), and
+ * a solution back to placements.
+ */
 import type { Amount, Fleet, PlacementChoice, VmRequest, VolumeRequest } from '../fleet/index.ts'
 import type { PairPlan, PairProblem } from './pairs.ts'
 

@@ -1,4 +1,7 @@
-/** A scratch copy of the fleet on which the batch search places and removes requests. */
+/**
+ * A scratch copy of the scheduler's capacity model (the fleet), on which the batch search tries and
+ * undoes placements.
+ */
 import { applyChoice, type Chooser, type ChooseWeights, createChooser } from '../choose/index.ts'
 import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
 

@@ -1,4 +1,7 @@
-/** Chooses the lowest-cost placement for a VM or volume, and applies it to the fleet. */
+/**
+ * Chooses the lowest-cost placement for a VM or volume, and applies it to the scheduler's capacity
+ * model (the fleet).
+ */
 import type { Fleet, PlacementChoice, VmRequest, VolumeRequest } from '../fleet/index.ts'
 import { costFromSteps, createCosts } from './cost.ts'
 import { poolsFound } from './replicas.ts'

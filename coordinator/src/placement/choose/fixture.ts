@@ -1,4 +1,7 @@
-/** Small random fleets and requests, from a seed, and a search that tries everything. */
+/**
+ * Test fixture: small seeded random clusters and requests, and a brute-force search to compare the
+ * scheduler with.
+ */
 import {
   createFleet,
   type DomainRule,

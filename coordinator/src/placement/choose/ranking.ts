@@ -1,7 +1,7 @@
 /**
- * Rows in the order of their costs, without sorting them. Rows stand in blocks that know their
- * least cost, so that the first few rows of the order cost one look at every block; most decisions
- * need no more. A block whose cheapest row gets dearer is gone through only when it might be next.
+ * Yields placement candidates cheapest first, without a full sort. They are grouped in blocks that
+ * track their minimum cost, so the first few, which usually suffice, take one look at each block. A
+ * block whose minimum rises is rescanned only when it might be next.
  */
 
 /** Costs of all rows and the order they give. */

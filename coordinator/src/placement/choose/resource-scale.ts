@@ -1,4 +1,7 @@
-/** The capacities that a fleet was built with, which set the scale of placement costs. */
+/**
+ * Derives the scale of placement costs from the node and pool capacities that the scheduler's model
+ * was built with, and computes utilization and fragmentation.
+ */
 import { type Fleet, LINK_COLUMN, MEMORY, UNLIMITED } from '../fleet/index.ts'
 
 /** One column of a fleet, ready for pricing. */

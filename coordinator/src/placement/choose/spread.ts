@@ -1,6 +1,6 @@
 /**
- * Prepares spread rules for the search, by grouping the nodes that are equivalent under all of
- * them.
+ * Prepares the rules that spread a volume's replicas over failure domains for the placement search,
+ * by grouping the nodes that are equivalent under all of them.
  */
 import type { DomainRule } from '../fleet/index.ts'
 

@@ -1,4 +1,4 @@
-/** The weights of the terms of the placement cost. */
+/** Defines how much each factor counts in the cost by which the scheduler ranks placements. */
 
 /** How much each part of a cost counts, by the name of the part. */
 export interface ChooseWeights {

@@ -1,4 +1,7 @@
-/** Tracks which node rows have changed, for per-node caches. */
+/**
+ * Tracks which nodes have changed in the scheduler's capacity model, so that per-node caches can
+ * refresh them.
+ */
 
 /** Rows whose values changed, for per-node caches. */
 export interface NodeChanges {

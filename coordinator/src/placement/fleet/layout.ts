@@ -1,4 +1,7 @@
-/** Indexes derived from a fleet's rows and labels, which its clones share. */
+/**
+ * Builds the lookup tables of the scheduler's capacity model: rows by name, pools by node, and
+ * failure domains. Clones of the model share them.
+ */
 
 /** The node fields that the layout reads. */
 interface LabeledNode {

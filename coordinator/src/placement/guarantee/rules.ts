@@ -1,6 +1,7 @@
 /**
- * The constraints of placed VMs and volumes. Masks and domains belong to one fleet; a fleet with
- * more nodes needs its own rules.
+ * Defines the constraints on where existing VMs and replicas may move, and reads their masks of
+ * allowed nodes and pools. Masks and domains fit one capacity model (`Fleet`); one with more nodes
+ * needs its own rules.
  */
 import type { DomainRule, Locality, StandbyMode } from '../fleet/index.ts'
 

@@ -1,4 +1,6 @@
-/** Finds the guarantees that apply to a workload, and the replica spread that they require. */
+/**
+ * Finds the N+1 guarantees that apply to a VM or volume, and the replica spread that they require.
+ */
 import type { Guarantee, GuaranteeMode, ReplicaRule } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { type EffectivePolicy, effectivePolicy } from './effective.ts'

@@ -1,4 +1,7 @@
-/** The placements that the rules allow a unit, regardless of free capacity. */
+/**
+ * Computes where the placement rules let a rebalance move each VM or volume, regardless of free
+ * capacity.
+ */
 import type { DomainRule, Fleet } from '../fleet/index.ts'
 import type { MoveRules, MoveUnit, UnitPlacement } from './units.ts'
 

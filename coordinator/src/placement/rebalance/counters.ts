@@ -1,5 +1,6 @@
 /**
- * Per-node counters for the terms of a rebalance objective, and each unit's contribution to them.
+ * Maintains the per-node totals from which a rebalance is scored, and each VM's or volume's
+ * contribution to them.
  */
 import type { Fleet } from '../fleet/index.ts'
 import { MAX_TOUCHED_NODES, type TouchedNodeCounts } from './incremental-score.ts'

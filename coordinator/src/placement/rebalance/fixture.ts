@@ -1,4 +1,7 @@
-/** Test fixture: fleets to rebalance, and an independent check of the rules. */
+/**
+ * Test fixture: generates random clusters to rebalance, and independently checks their placement
+ * rules.
+ */
 
 import { createFleet, type Fleet } from '../fleet/index.ts'
 import { createSeededRandom } from '../seeded-random.ts'

@@ -1,6 +1,6 @@
 /**
- * A priority queue for lazy greedy search: a unit's gain is recomputed only when it reaches the
- * top. Gains mostly shrink as other units move, so few are recomputed per move.
+ * Ranks candidate moves by gain for the greedy rebalance search, recomputing a gain only when it
+ * reaches the top. Gains mostly shrink as other workloads move, so few are recomputed per move.
  */
 import type { MoveUnit, UnitPlacement } from './units.ts'
 

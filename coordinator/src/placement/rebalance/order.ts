@@ -1,6 +1,6 @@
 /**
- * Orders the steps from the current placement to the one that the search found. Each unit goes
- * directly to its target, highest gain per byte first, and no step breaks a rule.
+ * Orders the steps from the current placement to the one that the rebalance search found. Each VM
+ * or volume goes directly to its target, highest gain per byte first, and no step breaks a rule.
  */
 import type { Fleet } from '../fleet/index.ts'
 import { rankOf } from './descend.ts'

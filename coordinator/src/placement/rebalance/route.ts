@@ -1,6 +1,6 @@
 /**
- * Finds the steps that take a unit from one placement to another without breaking a rule: migrating
- * its VM, changing its failover node or moving replicas.
+ * Finds the steps that take a VM or volume from one placement to another without breaking a rule:
+ * migrating the VM, changing its failover node or moving replicas.
  */
 
 import type { AllowedPlacements } from './allowed-placements.ts'

@@ -1,6 +1,7 @@
 /**
- * The fleet as flat arrays, for fast probing in the rebalance search. One unit at a time is lifted
- * out; any placement can then be probed for fit and score.
+ * Holds the rebalance search's working copy of the cluster, as flat arrays for speed. One unit (a
+ * VM with its volumes, or a lone volume) is lifted out at a time; any placement for it can then be
+ * probed for fit and score.
  */
 import type { Fleet } from '../fleet/index.ts'
 import { amountOf, createCounters, type LoadsAfterChange } from './counters.ts'

@@ -1,4 +1,7 @@
-/** Generates the placements that are one step from a unit's current one. */
+/**
+ * Generates candidates for the rebalance search: the placements that are one step from a VM's or
+ * volume's current one.
+ */
 
 import { MEMORY } from '../fleet/index.ts'
 import type { SeededRandom } from '../seeded-random.ts'

@@ -1,4 +1,7 @@
-/** Affinity and anti-affinity rules in both directions, and placement groups. */
+/**
+ * Turns affinity, anti-affinity and placement groups into node filters and preferences. Both a
+ * workload's own rules and other workloads' rules about it apply.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   type AffinityRule,

@@ -1,4 +1,7 @@
-/** Compiles a VM's demand to node masks and resource amounts. */
+/**
+ * Converts a VM's placement requirements to the scheduler's input: masks of allowed nodes, and
+ * resource amounts.
+ */
 import type { GuaranteeMode, VirtualMachineDemand } from '@keelson/shared/model'
 import { replicationProfileOf } from '../../state/index.ts'
 import type { NumaRequest, VmRequest } from '../fleet/index.ts'

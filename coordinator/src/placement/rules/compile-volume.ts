@@ -1,4 +1,7 @@
-/** Compiles a volume's demand and storage class to pool masks and sizes. */
+/**
+ * Converts a volume's placement requirements and storage class to the scheduler's input: masks of
+ * allowed pools, and sizes.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   formatSize,

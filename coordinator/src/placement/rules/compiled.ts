@@ -1,4 +1,7 @@
-/** Types and helpers for compiled demands: their rules, and the candidates that pass them. */
+/**
+ * Defines the compiled form of a VM's or volume's placement requirements: its rules, the nodes or
+ * pools that pass them, and preference scores.
+ */
 import type { ReplicaRule, ScorePart } from '@keelson/shared/model'
 import type { VmRequest, VolumeRequest } from '../fleet/index.ts'
 import type { EffectivePolicy } from '../policy/index.ts'

@@ -1,6 +1,6 @@
 /**
- * Which nodes support which CPU model. libvirt decides where the agent reports its list. For
- * KubeVirt and older agents, the node's labels and kernel flags give an estimate.
+ * Determines which nodes can run a guest CPU model. libvirt decides where the agent reports its
+ * list. For KubeVirt and older agents, the node's labels and kernel flags give an estimate.
  */
 import type { FleetView } from '../view/index.ts'
 

@@ -1,4 +1,4 @@
-/** Converts existing VMs and volumes to placement demands. */
+/** Derives the placement requirements (demands) of existing VMs and volumes. */
 import {
   type NetworkReservation,
   NO_RULES,

@@ -1,4 +1,6 @@
-/** Updates a fleet view from the state, one record at a time. */
+/**
+ * Updates the scheduler's capacity model from the cluster state, one changed resource at a time.
+ */
 import { type Node, sameData, type VirtualMachine } from '@keelson/shared/model'
 import type { Change, StateView } from '../../state/index.ts'
 import { poolId } from '../../state/index.ts'

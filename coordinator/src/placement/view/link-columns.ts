@@ -1,7 +1,8 @@
 /**
- * Models link bandwidth as fleet columns. A VM takes the same amount of a column on every node, but
- * nodes differ in which networks share a link. So each set of egress paths that shares a link on
- * some node gets a column, which is unlimited on other nodes.
+ * Models network link bandwidth as countable resources (columns) for the scheduler. A VM takes the
+ * same amount of a column on every node, but nodes differ in which networks share a link. So each
+ * set of egress paths that shares a link on some node gets a column, which is unlimited on other
+ * nodes.
  */
 import type {
   BridgeSpec,

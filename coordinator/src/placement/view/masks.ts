@@ -1,6 +1,6 @@
 /**
- * Caches rule masks. A mask gives the first rule that each row fails. Rows rarely change and
- * demands repeat, so only changed rows are evaluated again.
+ * Caches the results of placement filters as masks, which give the first rule that each node or
+ * pool fails. These rarely change and requests repeat, so only changed ones are evaluated again.
  */
 
 /** A rule about one row, with the name reports show. */

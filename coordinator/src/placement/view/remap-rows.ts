@@ -1,6 +1,6 @@
 /**
- * Remaps existing placements to new rows when nodes or pools are added or removed. Reading their
- * records again would take several times as long.
+ * Carries existing placements over to the scheduler's renumbered arrays when nodes or pools are
+ * added or removed. Reading their records again would take several times as long.
  */
 import { sameData, type VirtualMachine } from '@keelson/shared/model'
 import { type Change, createSelection, type RecordKind } from '../../state/index.ts'

@@ -1,4 +1,7 @@
-/** The fixed structure of a fleet view: node and pool rows, columns, labels and sizes. */
+/**
+ * Builds the fixed part of the scheduler's capacity model: a row per node and pool, a column per
+ * resource, labels and sizes.
+ */
 
 import { sameData } from '@keelson/shared/model'
 import type { Change, PoolCandidate, StateView } from '../../state/index.ts'

@@ -1,4 +1,7 @@
-/** Test fixture: cluster models built from a fleet and named rules, without records. */
+/**
+ * Test fixture: builds small clusters for what-if simulations, from capacities and named rules or
+ * as a cluster state.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   type Flavor,

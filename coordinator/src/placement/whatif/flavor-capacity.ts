@@ -1,6 +1,6 @@
 /**
- * Counts how many more of each flavor fit: now, and while tolerating the loss of a node or failure
- * domain.
+ * Counts how many more VMs or volumes of a given size (flavor) fit: now, and while tolerating the
+ * loss of a node or failure domain.
  */
 import {
   type CapacityCount,

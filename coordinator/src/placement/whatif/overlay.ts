@@ -1,4 +1,6 @@
-/** Overlays hypothetical records on a state without changing it. */
+/**
+ * Presents the cluster state with hypothetical resources added or replaced, without changing it.
+ */
 import type { HardwareSection, Node, StoragePool } from '@keelson/shared/model'
 import { isThin } from '@keelson/shared/model'
 import {

@@ -1,4 +1,7 @@
-/** The mutable state of a what-if simulation: a copy of the fleet, and the unavailable nodes. */
+/**
+ * Holds and updates the working state of a what-if simulation: a copy of the scheduler's capacity
+ * model, and the unavailable nodes.
+ */
 import type { Impact, Move, Shortage } from '@keelson/shared/model'
 import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
 import type { PlacedRules } from '../guarantee/index.ts'

@@ -1,4 +1,7 @@
-/** The CLI context a coordinator writes for its first user. */
+/**
+ * Reads and writes the CLI configuration file (addresses, CA and token) that a coordinator creates
+ * for its first user.
+ */
 import { existsSync } from 'node:fs'
 import { link, mkdir, readFile, rename, unlink } from 'node:fs/promises'
 import { dirname } from 'node:path'

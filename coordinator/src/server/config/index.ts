@@ -1,4 +1,7 @@
-/** Flags and files of the process. */
+/**
+ * Handles the coordinator's flags and local files: its data directory, CLI configuration and
+ * built-in hardware profiles.
+ */
 export * from './cli-context.ts'
 export * from './data-directory.ts'
 export * from './options.ts'

@@ -1,4 +1,4 @@
-/** The flags that name a backup target. */
+/** Parses the coordinator's flags that give a backup target and the files with its secrets. */
 import { resolve } from 'node:path'
 import { isS3Location, isValidLocation } from '@keelson/shared/backup-format'
 import { KeelsonError } from '@keelson/shared/errors'

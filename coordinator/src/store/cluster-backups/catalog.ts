@@ -1,7 +1,8 @@
 /**
- * The layout of cluster backups in a target, which is stored data. Each backup is two restic
- * snapshots: the file of `cluster backup`, and a marker that is stored once the file has been read
- * back. A killed upload can leave a truncated file, so only files with a marker count.
+ * Lists and fetches the cluster backups in a backup target, and marks new ones complete. Their
+ * layout is a stored format. Each backup is two restic snapshots: the file of `cluster backup`, and
+ * a marker that is stored once the file has been read back. A killed upload can leave a truncated
+ * file, so only files with a marker count.
  */
 import { createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'

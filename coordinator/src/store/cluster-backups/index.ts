@@ -1,3 +1,5 @@
-/** Backups of the cluster state in a backup target. */
+/**
+ * Uploads, lists and downloads backups of the cluster state in a backup target (S3 or a directory).
+ */
 export { downloadClusterBackup, printClusterBackups } from './download.ts'
 export { type ClusterBackupJob, uploadClusterBackup } from './upload.ts'

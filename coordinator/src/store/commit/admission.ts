@@ -1,4 +1,7 @@
-/** Stamps commands with the real time and random IDs, so that decisions stay deterministic. */
+/**
+ * Stamps incoming commands with the real time and random IDs, so that the code that executes them
+ * stays deterministic.
+ */
 import type { Clock, Rng } from '@keelson/shared/runtime'
 import type { Admission, CommandOf } from '../../kinds/index.ts'
 

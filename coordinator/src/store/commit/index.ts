@@ -1,4 +1,7 @@
-/** The single writer: decides a command, applies it, commits it and publishes the result. */
+/**
+ * Executes every change to the cluster state, as its only writer: computes a command's writes,
+ * applies them in memory, commits them and notifies watchers.
+ */
 export * from './admission.ts'
 export * from './feed.ts'
 export * from './loading.ts'

@@ -1,4 +1,7 @@
-/** A pipeline over a private copy of the state. It stores nothing, and no node hears of it. */
+/**
+ * Executes commands on a private copy of the cluster state, for dry runs. Nothing is stored or sent
+ * to nodes.
+ */
 import { setImmediate } from 'node:timers/promises'
 import { copyState, reclaimableShortage } from '../../kinds/index.ts'
 import type { ClusterState, Write } from '../../state/index.ts'

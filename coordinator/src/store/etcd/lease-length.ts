@@ -1,6 +1,7 @@
 /**
- * The length of the leader lease. A short lease gives a fast failover, but a busy node cannot
- * renew it in time, and each election adds load. So every recently expired lease doubles the next.
+ * Chooses the length of the leader's etcd lease. A short lease gives a fast failover, but a busy
+ * node cannot renew it in time, and each election adds load. So every recently expired lease
+ * doubles the next.
  */
 import type { Clock } from '@keelson/shared/runtime'
 

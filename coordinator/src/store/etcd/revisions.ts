@@ -1,4 +1,7 @@
-/** Maps store revisions to etcd revisions, through the history of the writer record. */
+/**
+ * Maps the store's own revisions to etcd's, through the history of the key that every commit
+ * updates (the writer record).
+ */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { KVService } from '@keelson/shared/etcd-api'
 import type { EtcdClient } from './client.ts'

@@ -1,7 +1,7 @@
 /**
- * The on-disk record layout: a format byte, a CRC-32, the revision and the text. The checksum also
- * covers the key, so a value under the wrong key counts as corruption. LMDB has no checksums;
- * without these, a flipped bit would be read as valid data about a volume.
+ * Encodes and verifies the values stored in LMDB: a format byte, a CRC-32, the revision and the
+ * text. The checksum also covers the key, so a value under the wrong key counts as corruption. LMDB
+ * has no checksums; without these, a flipped bit would be read as valid data about a volume.
  */
 import { crc32 } from 'node:zlib'
 

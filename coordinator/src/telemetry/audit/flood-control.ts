@@ -1,4 +1,7 @@
-/** Bounds the writes that refused and anonymous calls can cause. The excess is summarized. */
+/**
+ * Limits the rate of audit entries that refused and anonymous API calls can cause. The excess is
+ * summarized.
+ */
 import type { Clock, Timer } from '@keelson/shared/runtime'
 import { type AuditDraft, partitionOf } from './partitions.ts'
 

@@ -1,4 +1,7 @@
-/** The audit log of one term. Entries are records, so they are replicated and backed up. */
+/**
+ * Appends audit entries and expires old ones while this coordinator leads. They are part of the
+ * cluster state, so they are replicated and backed up.
+ */
 import type { AuditEntry, AuditOutcome } from '@keelson/shared/model'
 import type { Clock, Timer } from '@keelson/shared/runtime'
 import type { Command, Decision } from '../../kinds/index.ts'

@@ -1,4 +1,7 @@
-/** The log is partitioned by caller, so that a flood evicts only entries of its own partition. */
+/**
+ * Assigns audit entries to size-limited partitions by caller, so that a flood evicts only entries
+ * of its own partition.
+ */
 import type { AuditEntry } from '@keelson/shared/model'
 
 /** An entry that has no position yet. */

@@ -1,4 +1,7 @@
-/** Findings about backups of VMs and volumes, and about schedules. */
+/**
+ * Reports damaged, overdue and missing backups of VMs and volumes, and failed backup targets and
+ * schedules.
+ */
 import { backupCoverage, type Coverage } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
 import type { FindingGroup } from './finding-group.ts'

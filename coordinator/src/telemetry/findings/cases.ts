@@ -1,6 +1,6 @@
 /**
- * Caches the findings of each record until it changes. Few records have any, and the console
- * queries after every change.
+ * Caches the problems found in each resource until it changes. Few resources have any, and the
+ * console queries after every change.
  */
 
 import type { Condition } from '@keelson/shared/model'

@@ -1,4 +1,7 @@
-/** Findings about the control plane. */
+/**
+ * Reports control plane problems, such as unhealthy etcd members or controllers, an expiring CA or
+ * a missing cluster backup.
+ */
 
 import { pendingNodes, revokedNodes } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'

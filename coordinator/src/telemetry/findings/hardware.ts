@@ -1,4 +1,7 @@
-/** Findings about hardware that still works but needs attention. Pure. */
+/**
+ * Reports hardware that still works but needs attention, such as suspect components and flapping
+ * links. Pure.
+ */
 import type { HardwareSection, HealthFacts, NicFacts, PartHealth } from '@keelson/shared/model'
 import { createCaseFinder, type RecordCases } from './cases.ts'
 

@@ -1,4 +1,4 @@
-/** Stored records that this release would refuse. */
+/** Reports stored resources that fail this release's validation. */
 import { isWithin, type ObjectMeta } from '@keelson/shared/model'
 import { KINDS, VALIDATED_KINDS, whyInvalid } from '../../kinds/index.ts'
 import type { RecordKind, StateView } from '../../state/index.ts'

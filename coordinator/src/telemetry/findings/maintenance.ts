@@ -1,4 +1,4 @@
-/** Nodes that were left in maintenance mode. */
+/** Reports nodes that have been in maintenance mode for longer than announced. */
 import type { Node } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../../state/index.ts'
 import type { FindingGroup } from './finding-group.ts'

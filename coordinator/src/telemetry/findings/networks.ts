@@ -1,4 +1,4 @@
-/** Findings about networks that nodes cannot set up, or that are out of addresses. */
+/** Reports networks that nodes cannot set up, or that are out of addresses. */
 import { subnetUsage, transitEncryptionStatus } from '../../kinds/index.ts'
 import type { RecordTypes, StateView } from '../../state/index.ts'
 import { createCaseFinder, type FindingCase } from './cases.ts'

@@ -1,4 +1,4 @@
-/** Findings about nodes and their hardware. */
+/** Reports nodes that are offline, have hardware faults or deviate from their hardware profile. */
 
 import { CONFORMANT, type Node, plural, SOUND_CONDITION } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'

@@ -1,4 +1,4 @@
-/** The finding about operations that make no progress. */
+/** Reports long-running operations that have stalled. */
 import type { Operation } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import { createCaseFinder } from './cases.ts'

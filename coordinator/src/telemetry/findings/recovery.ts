@@ -1,4 +1,7 @@
-/** What an administrator has to resolve after a restore from a backup. */
+/**
+ * Reports what an administrator must resolve after the cluster state is restored from a backup:
+ * nodes yet to report, and unknown guests.
+ */
 import { awaitedNodes, nodesWithUnmanaged, type StateView } from '../../state/index.ts'
 import { type FindingGroup, listSubjects } from './finding-group.ts'
 

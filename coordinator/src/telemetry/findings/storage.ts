@@ -1,4 +1,6 @@
-/** Findings about pools and volumes. */
+/**
+ * Reports unavailable or degraded volumes, and pool problems such as failing disks or low space.
+ */
 
 import {
   HAS_SPACE,

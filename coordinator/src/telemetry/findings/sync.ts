@@ -1,4 +1,4 @@
-/** The finding about failures to send desired state or to store node reports. */
+/** Reports failures to send desired state to nodes or to store their reports. */
 import type { FindingCase } from './cases.ts'
 import { type FindingGroup, listSubjects } from './finding-group.ts'
 

@@ -1,4 +1,4 @@
-/** Findings about tenants. */
+/** Reports tenants that have nearly used up a quota. */
 
 import { type StateView, usedBy } from '../../state/index.ts'
 import type { FindingGroup } from './finding-group.ts'

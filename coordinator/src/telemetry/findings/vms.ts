@@ -1,4 +1,4 @@
-/** Findings about VMs. */
+/** Reports failed VMs as problems that need an administrator. */
 
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'

@@ -1,6 +1,6 @@
 /**
- * Weeks of metrics history, in files of the data directory. The cluster does not depend on it: a
- * failure here leaves a gap, and never blocks startup or a decision.
+ * Stores and queries weeks of metrics history, in files of the data directory. The cluster does not
+ * depend on it: a failure here leaves a gap, and never blocks startup or a decision.
  */
 import { open } from 'node:fs/promises'
 import { setImmediate as turn } from 'node:timers/promises'

@@ -1,4 +1,6 @@
-/** Coordinators, etcd's space and the cluster's failure tolerance. */
+/**
+ * Exports Prometheus metrics of the coordinators, etcd's space and the cluster's failure tolerance.
+ */
 import type { LocatedControlPlane } from '../../api/index.ts'
 import { failureTolerance } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'

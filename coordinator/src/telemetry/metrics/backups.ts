@@ -1,4 +1,4 @@
-/** Metrics of backups and schedules. */
+/** Exports Prometheus metrics of VM and volume backups and their schedules. */
 import type { BackupPhase, ScheduleStatus } from '@keelson/shared/model'
 import { backupCoverage, type Coverage } from '../../kinds/index.ts'
 import { countByPhase, type StateView } from '../../state/index.ts'

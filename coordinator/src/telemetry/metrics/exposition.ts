@@ -1,4 +1,4 @@
-/** The text format of Prometheus, version 0.0.4. */
+/** Formats metrics in the Prometheus text format, version 0.0.4. */
 
 /** One metric with all its values. */
 export interface Metric {

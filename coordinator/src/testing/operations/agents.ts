@@ -1,4 +1,7 @@
-/** Model agents. Unlike `convergedReport`, a replica syncs only from a reachable, current peer. */
+/**
+ * Simulates agents' reports for tests of long-running operations. Unlike `convergedReport`, a
+ * replica syncs only from a reachable, current peer.
+ */
 import {
   type DesiredItem,
   type DesiredReplica,

@@ -1,4 +1,7 @@
-/** What must hold while operations meet faults, stated independently of the code under test. */
+/**
+ * Asserts that long-running operations keep data safe and recover under injected faults. The checks
+ * are independent of the code under test.
+ */
 import { contentUidOf, isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { expect } from 'vitest'
 import { isOnline } from '../../kinds/index.ts'

@@ -1,3 +1,6 @@
-/** A synchronous model cluster, and a scenario for each kind of operation. */
+/**
+ * Test harness for long-running operations: a synchronous simulated cluster, and a scenario for
+ * each type of operation.
+ */
 export * from './cluster.ts'
 export * from './scenarios.ts'

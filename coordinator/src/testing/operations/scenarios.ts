@@ -1,4 +1,7 @@
-/** How to start each kind of operation. The compiler demands a scenario for a new kind. */
+/**
+ * Defines the test scenarios that start each type of long-running operation. The compiler demands
+ * one for a new type.
+ */
 import { EVICTS_LABEL, type OperationKind } from '@keelson/shared/model'
 import { RECORD_SCHEMAS } from '../../state/index.ts'
 import { createWorld } from '../world.ts'

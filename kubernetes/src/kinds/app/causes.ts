@@ -1,4 +1,7 @@
-/** Finds why an app is stuck, in its claims, pods, events and quota. */
+/**
+ * Diagnoses why a managed app is not ready, from its PersistentVolumeClaims, pods, events and
+ * quota.
+ */
 import { amountOf } from '@keelson/shared/apps'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Cause } from './objects.ts'

@@ -1,4 +1,7 @@
-/** Custom app definitions, which administrators add as Kubernetes objects. */
+/**
+ * Defines and reconciles ManagedApp objects, with which administrators add their own app
+ * definitions to the catalogue.
+ */
 import { createHash } from 'node:crypto'
 import { type App, loadApp } from '@keelson/shared/apps'
 import { KeelsonError } from '@keelson/shared/errors'

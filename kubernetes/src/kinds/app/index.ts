@@ -1,4 +1,7 @@
-/** Managed apps: each is a file in `bundles/apps`, and none has code of its own. */
+/**
+ * Loads the definitions of managed apps, and gives each a Kubernetes kind and a controller. Each is
+ * a file in `bundles/apps`; none has code of its own.
+ */
 import { readdir, readFile } from 'node:fs/promises'
 import { loadApp, type App as ManagedApp } from '@keelson/shared/apps'
 import { decodeText } from '@keelson/shared/text'

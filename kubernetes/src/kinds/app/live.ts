@@ -1,4 +1,7 @@
-/** Accesses the live Kubernetes objects of apps. */
+/**
+ * Reads the Kubernetes objects of managed apps from watch caches or the API server, and signals
+ * when they change.
+ */
 import { APP_KIND, APP_NAME, type AppObject } from '@keelson/shared/apps'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import type { Mirror } from '../../mirror/index.ts'

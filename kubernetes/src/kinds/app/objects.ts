@@ -1,4 +1,4 @@
-/** The objects of an app: reading, applying and pruning them. */
+/** Reads, applies and prunes the Kubernetes objects that make up a managed app. */
 import {
   type App,
   type Instance,

@@ -1,6 +1,6 @@
 /**
- * The generated passwords of an app. They are stored in a separate Secret before first use, so they
- * are generated once, even if the user-facing Secret is deleted.
+ * Loads and saves the generated passwords of a managed app. They are stored in a separate Secret
+ * before first use, so they are generated once, even if the user-facing Secret is deleted.
  */
 import type { Rendered } from '@keelson/shared/apps'
 import { type KubeObject, type OwnerReference, SECRETS } from '../../api-server/index.ts'

@@ -1,4 +1,6 @@
-/** Whether the current generation of an object is in effect. */
+/**
+ * Checks whether the latest change to a managed app's Kubernetes object has finished rolling out.
+ */
 import { WAIT_FOR } from '@keelson/shared/apps'
 import type { KubeObject } from '../../api-server/index.ts'
 

@@ -1,6 +1,7 @@
 /**
- * CloudNativePG creates the Job of a new replica before its claim. If a quota refuses the claim,
- * the operator waits for that Job forever, even after the quota is raised.
+ * Deletes stuck CloudNativePG Jobs so that the operator retries. It creates a new replica's Job
+ * before its PersistentVolumeClaim; if a quota refuses the claim, it waits for that Job forever,
+ * even after the quota is raised.
  */
 import type { ControllerContext } from '../context.ts'
 import { type Evidence, hasClaims } from './causes.ts'

@@ -1,4 +1,4 @@
-/** The tenants that have rights in a namespace. */
+/** Lists the tenants that have rights in a namespace: its owner and the owner's ancestors. */
 import { NAMESPACES } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { cachedRequest } from './request-cache.ts'

@@ -1,4 +1,7 @@
-/** Common code for Cozystack-compatible kinds, which have the same API group, names and fields. */
+/**
+ * Builds and installs the CRDs, and writes the status, of the kinds that have the same API group,
+ * names and fields as Cozystack's.
+ */
 export * from './definition.ts'
 export * from './group-owner.ts'
 export * from './install.ts'

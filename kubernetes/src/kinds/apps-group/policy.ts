@@ -1,5 +1,6 @@
 /**
- * Builds ValidatingAdmissionPolicies, which the API server enforces even while the layer is down.
+ * Builds ValidatingAdmissionPolicies, which the API server enforces even while keelson-kubernetes
+ * is down.
  */
 import type { ObjectKind } from '../../api-server/index.ts'
 import type { InstallManifest } from '../installed/index.ts'

@@ -1,4 +1,7 @@
-/** Converts a KubeVirt instance type to a VM's compute demand. */
+/**
+ * Converts a KubeVirt instance type to the CPU, memory and device requirements that Keelson's
+ * scheduler uses.
+ */
 import { type ComputeDemand, CpuPolicy, type DeepPartial, NumaPolicy } from '@keelson/shared/api'
 import { quantityOrZero } from '../../api-server/index.ts'
 

@@ -1,7 +1,7 @@
 /**
- * Creates records for KubeVirt VMs made outside Keelson, such as the nodes of tenant clusters, so
- * that they count against capacity and quota. Kubernetes chooses their first node, and the
- * coordinator any later one.
+ * Registers KubeVirt VMs made outside Keelson, such as the nodes of tenant clusters, with the
+ * coordinator, so that they count against capacity and quota. Kubernetes chooses their first node,
+ * and the coordinator any later one.
  */
 import { type DeepPartial, VirtualMachineSpec } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'

@@ -1,4 +1,4 @@
-/** Deletes the claims that the layer created, once their volumes are gone. */
+/** Deletes the PersistentVolumeClaims that Keelson created, once their volumes are gone. */
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import {

@@ -1,4 +1,8 @@
-/** Migrations that KubeVirt begins after an upgrade or for hotplug, or a user with virtctl. */
+/**
+ * Decides whether to replace a live migration that Keelson did not start with one to a node that
+ * the coordinator chooses. KubeVirt starts such migrations after an upgrade or for hotplug, and
+ * users with virtctl.
+ */
 import { isManagedByKeelson } from '../published/index.ts'
 import type { Migration } from './objects.ts'
 

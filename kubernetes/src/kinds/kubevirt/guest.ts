@@ -1,4 +1,7 @@
-/** The guest configuration that KubeVirt needs in addition to a VM's record. */
+/**
+ * Defines the guest settings that a KubeVirt VM needs beyond what the coordinator stores, such as
+ * PersistentVolumeClaims and network attachments.
+ */
 import type { InterfaceModel } from '@keelson/shared/api'
 import type { OwnerReference } from '../../api-server/index.ts'
 

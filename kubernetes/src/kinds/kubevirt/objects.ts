@@ -1,4 +1,6 @@
-/** The kinds and types of the KubeVirt and CDI objects that the layer uses. */
+/**
+ * Declares the API kinds and TypeScript types of the KubeVirt and CDI objects that Keelson uses.
+ */
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 
 const kubevirt = (kind: string, plural: string): ObjectKind => ({

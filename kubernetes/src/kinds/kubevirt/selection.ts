@@ -1,4 +1,7 @@
-/** The coordinator chooses each VM's engine. The layer reports KubeVirt and follows the choice. */
+/**
+ * Tells the coordinator whether KubeVirt is installed, and checks whether the coordinator has
+ * chosen it to run a VM.
+ */
 import type { VirtualMachine } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import type { Controller } from '../../controllers/index.ts'

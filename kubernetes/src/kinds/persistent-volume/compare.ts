@@ -1,4 +1,4 @@
-/** Where Keelson and Kubernetes disagree on volumes, for `keelson cluster verify`. */
+/** Finds mismatches between Keelson volumes and PersistentVolumes, for `keelson cluster verify`. */
 import type { Violation, Volume } from '@keelson/shared/api'
 import { claimOf } from '../../cluster/index.ts'
 import { handleOf, type PersistentVolume } from './objects.ts'

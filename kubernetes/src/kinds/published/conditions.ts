@@ -1,4 +1,4 @@
-/** Summarizes the failing conditions of a record. */
+/** Joins the messages of a Keelson resource's failing status conditions into one text. */
 import { type Condition, ConditionStatus } from '@keelson/shared/api'
 
 /** The messages of all conditions that do not hold, as one text; empty if all do. */

@@ -1,4 +1,7 @@
-/** The controller that maintains one Kubernetes object for each coordinator record of a kind. */
+/**
+ * Keeps one Kubernetes object in sync with each Keelson resource of a given type, so that kubectl
+ * can show it.
+ */
 import { sameData } from '@keelson/shared/model'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'

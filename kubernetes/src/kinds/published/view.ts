@@ -1,5 +1,5 @@
 /**
- * Defines how a coordinator record appears as a Kubernetes object: its CRD, fields and kubectl
+ * Defines how a Keelson resource appears as a Kubernetes object: its CRD, fields and kubectl
  * columns.
  */
 import { formatSize } from '@keelson/shared/model'

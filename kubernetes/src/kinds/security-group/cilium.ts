@@ -1,4 +1,4 @@
-/** Security groups for Cilium: one policy each, as Cozystack makes it. */
+/** Translates each SecurityGroup to one Cilium network policy, as Cozystack does. */
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import { type Direction, TO_API_SERVER } from '../tenant/index.ts'
 import type { SecurityGroup } from './definition.ts'

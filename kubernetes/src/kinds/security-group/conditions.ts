@@ -1,4 +1,4 @@
-/** The status conditions of a SecurityGroup. */
+/** Builds the status conditions that say whether a SecurityGroup is in effect, or why not. */
 import type { ConditionInput } from '../apps-group/index.ts'
 import type { AppReference, SecurityGroup } from './definition.ts'
 import { restrictedDirections } from './rules.ts'

@@ -1,4 +1,7 @@
-/** Labels by which policies select pods. Only Keelson sets or removes the group labels. */
+/**
+ * Computes the pod labels by which the network policies of SecurityGroups select their members.
+ * Only Keelson sets or removes the group labels.
+ */
 import { type Direction, limitLabel } from '../tenant/index.ts'
 import type { AppReference, SecurityGroup } from './definition.ts'
 import { APP_PREFIX, appLabels, type Labels, MEMBER_PREFIX, memberLabel } from './rules.ts'

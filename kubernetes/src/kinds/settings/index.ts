@@ -1,4 +1,6 @@
-/** Cluster-wide settings, which the Helm chart or an administrator writes to a ConfigMap. */
+/**
+ * Reads the cluster-wide settings that the Helm chart or an administrator writes to a ConfigMap.
+ */
 import { CONFIG_MAPS, type KubeObject } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
 

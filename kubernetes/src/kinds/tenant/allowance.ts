@@ -1,6 +1,7 @@
 /**
- * What a ResourceQuota allows on top of the tenant's quota, so that a VM within the quota can start
- * and migrate. KubeVirt's pod asks for more than the guest, and a live migration has two pods.
+ * Computes the headroom that a ResourceQuota gets on top of the tenant's quota, so that a VM within
+ * the quota can start and migrate. KubeVirt's pod asks for more than the guest, and a live
+ * migration has two pods.
  */
 
 import { ConditionStatus, CpuPolicy, type VirtualMachine } from '@keelson/shared/api'

@@ -1,4 +1,7 @@
-/** The status conditions of a Tenant. */
+/**
+ * Builds the status conditions that say whether a Tenant is ready, or what blocks its setup or
+ * deletion.
+ */
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { tenantObjectKey } from '../../cluster/index.ts'
 import type { ConditionInput } from '../apps-group/index.ts'

@@ -1,4 +1,7 @@
-/** The controller that reconciles Tenant objects. */
+/**
+ * Reconciles Tenant objects: syncs each to the coordinator, provisions its namespace, reports its
+ * status and handles its deletion.
+ */
 import { finalizerNamed, NAMESPACES } from '../../api-server/index.ts'
 import { ROOT_NAMESPACE, tenantNameOf, tenantObjectKey } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'

@@ -1,4 +1,7 @@
-/** Tenants: owners of resources, each with a namespace of its own. */
+/**
+ * Implements the Tenant kind, which gives each owner of resources a namespace with a quota, RBAC
+ * and network isolation.
+ */
 import type { GroupKindModule } from '../apps-group/index.ts'
 import { createTenantController } from './controller.ts'
 import { DEFINITION } from './definition.ts'

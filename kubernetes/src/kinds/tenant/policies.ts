@@ -1,4 +1,7 @@
-/** Admission policies for tenants, which the API server enforces even while the layer is down. */
+/**
+ * Defines the admission policies that reject invalid Tenants, and protect tenant namespaces and
+ * read-only Tenants. The API server enforces them even while keelson-kubernetes is down.
+ */
 import { ROOT_NAMESPACE } from '../../cluster/index.ts'
 import { APPS_GROUP, admissionPolicy } from '../apps-group/index.ts'
 import type { InstallManifest } from '../installed/index.ts'

@@ -1,6 +1,6 @@
 /**
- * Publishes tenants created in Keelson as read-only Tenant objects, on which other objects can
- * build.
+ * Mirrors tenants created in Keelson into Kubernetes as read-only Tenant objects, on which other
+ * objects can build.
  */
 import { ifFound } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'

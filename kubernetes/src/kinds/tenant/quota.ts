@@ -1,7 +1,7 @@
 /**
- * What the namespace of a tenant may use. Its ResourceQuota is a grant: the amounts in it are taken
- * out of the tenant's quota before the API server allows them, and go back when it no longer does.
- * Only objects that Kubernetes admits while it recounts the ResourceQuota can exceed the quota.
+ * Maintains the ResourceQuota of a tenant's namespace. It is a grant: its amounts are taken out of
+ * the tenant's quota before the API server allows them, and go back when it no longer does. Only
+ * objects that Kubernetes admits while it recounts the ResourceQuota can exceed the quota.
  */
 
 import type { TenantResources } from '@keelson/shared/api'

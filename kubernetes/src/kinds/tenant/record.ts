@@ -1,4 +1,7 @@
-/** Synchronizes a Tenant object to the coordinator's tenant record, which tracks its usage. */
+/**
+ * Creates or updates the coordinator's tenant for a Tenant object, so that the coordinator tracks
+ * its usage.
+ */
 import type { KubernetesObject, Tenant as Record } from '@keelson/shared/api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'

@@ -1,4 +1,4 @@
-/** The controller that maintains a volume and a claim for each VMDisk. */
+/** Maintains a Keelson volume and a PersistentVolumeClaim for each VMDisk. */
 
 import type { Volume } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'

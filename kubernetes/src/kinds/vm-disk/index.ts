@@ -1,6 +1,6 @@
 /**
- * VMDisks. A disk's volume is created and placed together with the VM that uses it, or alone if no
- * VM refers to it.
+ * Implements the Cozystack-compatible VMDisk kind on Keelson volumes. A disk's volume is created
+ * and placed together with the VM that uses it, or alone if no VM refers to it.
  */
 import type { GroupKindModule } from '../apps-group/index.ts'
 import { createVmDiskController } from './controller.ts'

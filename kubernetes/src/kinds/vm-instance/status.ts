@@ -1,4 +1,4 @@
-/** Computes the status of a VMInstance from its VM's record. */
+/** Computes the status of a VMInstance from the coordinator's state of its VM. */
 import {
   ConditionStatus,
   enumLabel,

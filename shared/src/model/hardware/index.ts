@@ -1,4 +1,7 @@
-/** Hardware reports, health, history, profiles and metrics. */
+/**
+ * Domain types and helpers for a node's hardware: inventory reports, health, change history,
+ * profiles and metrics.
+ */
 export { SOUND_CONDITION } from './health.ts'
 export * from './history.ts'
 export * from './metric-values.ts'

@@ -1,4 +1,7 @@
-/** Taints as people write them: `key=value:NoSchedule` and `key:NoExecute`. */
+/**
+ * Parses, validates and formats node taints, such as `key=value:NoSchedule` and `key:NoExecute`,
+ * and parses tolerations.
+ */
 
 import { KeelsonError } from '../../errors/index.ts'
 import type { Taint, Toleration } from '../../gen/model/index.ts'

@@ -1,4 +1,4 @@
-/** Pools, volumes, snapshots and replication. */
+/** Domain types and status helpers for pools, volumes, snapshots and DRBD replication. */
 export * from './pool.ts'
 export * from './replication.ts'
 export * from './snapshot.ts'

@@ -1,6 +1,6 @@
 /**
- * The rollback record, written atomically before the management link moves into a bridge, so that a
- * restarted agent can undo the move.
+ * Stores the rollback state for moving the management link into a bridge. It is written atomically
+ * before the move, so that a restarted agent can undo it.
  */
 import { readFile, unlink } from 'node:fs/promises'
 import { dirname } from 'node:path'

@@ -1,4 +1,7 @@
-/** Bandwidth limits of ports. OVN turns each QoS rule into a meter, which drops the excess. */
+/**
+ * Builds the OVN northbound QoS rules that limit the bandwidth of ports. OVN turns each QoS rule
+ * into a meter, which drops the excess.
+ */
 import type { Network } from '../desired-state.ts'
 import type { Row } from '../row-diff.ts'
 

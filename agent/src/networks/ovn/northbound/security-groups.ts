@@ -1,4 +1,4 @@
-/** Security groups as rows of OVN's northbound database. */
+/** Translates security groups into the port groups and ACLs of OVN's northbound database. */
 import { isIPv4 } from 'node:net'
 import type { GroupRuleSpec } from '@keelson/shared/node-items'
 import type { DesiredSecurityGroup } from '../desired-state.ts'

@@ -1,4 +1,4 @@
-/** Builds router and security group items for tests. */
+/** Builds the desired state of routers and security groups for OVN tests. */
 import type { DesiredItem } from '@keelson/shared/model'
 import type { GroupRuleSpec, NatGatewaySpec, RouterSpec } from '@keelson/shared/node-items'
 import type { TestNodeRef } from './tenants.ts'

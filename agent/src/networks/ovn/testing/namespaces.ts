@@ -1,4 +1,4 @@
-/** Network namespaces, each held by a process that sleeps. */
+/** Creates network namespaces for tests, each kept alive by a sleeping process. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { promisify } from 'node:util'

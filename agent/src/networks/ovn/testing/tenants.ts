@@ -1,4 +1,4 @@
-/** Builds the network items of test tenants with overlapping addresses. */
+/** Builds the desired networks and ports of test tenants with overlapping addresses. */
 import type { DesiredItem } from '@keelson/shared/model'
 import type { DhcpSpec, NetworkSpec, PortSpec } from '@keelson/shared/node-items'
 import type { Guest } from './guests.ts'

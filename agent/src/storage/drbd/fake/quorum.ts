@@ -1,4 +1,7 @@
-/** Quorum of the simulated DRBD 9. `../conformance/transitions.ts` holds it to a real module. */
+/**
+ * Computes quorum for the simulated DRBD 9. `../conformance/transitions.ts` checks it against
+ * recordings of the real module.
+ */
 import {
   attachedMetadataOf,
   connectedTo,

@@ -1,4 +1,7 @@
-/** Whether connected replicas agree on their state and data, as far as one node can tell. Pure. */
+/**
+ * Detects connected DRBD replicas that disagree on their disk state or have leftover out-of-sync
+ * blocks, as far as one node can tell. Pure.
+ */
 import type { KernelPeer, KernelResource } from './state.ts'
 
 /**

@@ -1,4 +1,4 @@
-/** DRBD's kernel state: its event stream, the state built from it, and stuck connections. */
+/** Tracks DRBD's kernel state from its event stream, and detects stuck connections. */
 export * from './agreement.ts'
 export * from './health.ts'
 export * from './state.ts'

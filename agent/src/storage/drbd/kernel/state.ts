@@ -1,6 +1,7 @@
 /**
- * The state of DRBD's resources, kept up to date by its events. Fields that only newer modules have
- * are optional. Sizes are in bytes. Pure, but for the state it holds.
+ * Applies `drbdsetup events2` events to an in-memory model of DRBD's resources, devices and peers.
+ * Fields that only newer modules have are optional. Sizes are in bytes. Pure, but for the state it
+ * holds.
  */
 import type { DrbdEvent, EventObject, Fields } from './events.ts'
 

@@ -1,4 +1,7 @@
-/** Two reflinked files have the same data wherever they map an offset to the same disk block. */
+/**
+ * Finds the allocated or changed ranges of a file pool's snapshots by comparing their extent maps.
+ * Two reflinked files have the same data wherever they map an offset to the same disk block.
+ */
 import { statfs } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import { streamLines } from '@keelson/shared/exec'

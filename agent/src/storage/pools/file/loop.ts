@@ -1,7 +1,7 @@
 /**
- * Loop devices: seen through /sys/block without any child process, changed through losetup. A loop
- * is ours only if its backing file is inside our pool (see pool-loops.ts), so two agents, or an
- * agent and a person, never touch each other's.
+ * Attaches, grows and detaches loop devices with losetup, and inspects them through /sys/block
+ * without a child process. A loop is ours only if its backing file is inside our pool (see
+ * pool-loops.ts), so two agents, or an agent and a person, never touch each other's.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants, type FileHandle, open, writeFile } from 'node:fs/promises'

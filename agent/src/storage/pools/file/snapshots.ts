@@ -1,7 +1,8 @@
 /**
- * Snapshots in file pools. A reflink is atomic, because the kernel locks the file. A copy is
- * consistent only without concurrent writes, which the loop device's write counters prove. Mounted
- * file systems are flushed first, and a continuous writer is blocked during a short copy.
+ * Creates, reads and removes snapshots in file pools, as reflinks or copies. A reflink is atomic,
+ * because the kernel locks the file. A copy is consistent only without concurrent writes, which the
+ * loop device's write counters prove. Mounted file systems are flushed first, and a continuous
+ * writer is blocked during a short copy.
  */
 import { chmod } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,7 +1,7 @@
 /**
- * Removed files wait in the trash before they are destroyed, so that a removal in error can be
- * undone by hand for a moment: move the file back under the name it had. Space that is needed is
- * taken from the trash at once.
+ * Moves a file pool's deleted volumes and snapshots to a trash directory, and destroys them later.
+ * Until then, a mistaken deletion can be undone by moving the file back to its old name. The trash
+ * is emptied at once when its space is needed.
  */
 import { rename, unlink } from 'node:fs/promises'
 import { join } from 'node:path'

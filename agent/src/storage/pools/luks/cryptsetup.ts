@@ -1,4 +1,4 @@
-/** LUKS2 headers and their dm-crypt mappings. Keys pass only through stdin. */
+/** Formats, opens, closes and erases LUKS2 disks with cryptsetup. Keys pass only through stdin. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Command, type CommandRunner, exists } from '@keelson/shared/exec'
 

@@ -1,4 +1,7 @@
-/** The recovery key of an encrypted pool, which is the LUKS passphrase that clevis seals. */
+/**
+ * Reveals an encrypted pool's recovery key, or unlocks the pool with it. The key is the LUKS
+ * passphrase that clevis seals.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { PoolConfig } from '../driver.ts'
 import { type DriverOptions, driverContext } from '../driver-base.ts'

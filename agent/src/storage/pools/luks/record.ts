@@ -1,4 +1,7 @@
-/** The node's record of an encrypted pool. It decides which disks may be formatted. */
+/**
+ * Persists an encrypted pool's member disks and encryption state on the node. This record decides
+ * which disks may be formatted.
+ */
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { writeFileDurably } from '@keelson/shared/exec'

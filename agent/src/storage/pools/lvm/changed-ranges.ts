@@ -1,4 +1,7 @@
-/** Reads the block mappings of thin snapshots from a snapshot of the thin pool's metadata. */
+/**
+ * Finds the allocated or changed ranges of LVM thin snapshots, from the block mappings in a
+ * snapshot of the thin pool's metadata.
+ */
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,6 +1,7 @@
 /**
- * Snapshots in LVM pools. Thin snapshots share blocks. Thick ones are copied from a temporary
- * copy-on-write snapshot, which doubles every write and is removed once the copy is complete.
+ * Creates, reads and removes snapshots in LVM pools. Thin snapshots share blocks. Thick ones are
+ * copied from a temporary copy-on-write snapshot, which doubles every write and is removed once the
+ * copy is complete.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp, formatSize } from '@keelson/shared/model'

@@ -1,7 +1,7 @@
 /**
- * Removed volumes and snapshots wait in the trash before they are destroyed, so that a removal in
- * error can be undone by hand for a moment: `lvrename` back to the name it had. Space that is
- * needed is taken from the trash at once.
+ * Renames an LVM pool's deleted volumes and snapshots into a trash, and destroys them later. Until
+ * then, a mistaken deletion can be undone with `lvrename` to the old name. The trash is emptied at
+ * once when its space is needed.
  */
 import { isCode } from '@keelson/shared/errors'
 import type { CallOptions, PoolConfig, ReclaimResult } from '../driver.ts'

@@ -1,4 +1,7 @@
-/** The WRITE and FREE records of a send stream are the changed ranges of a ZFS volume. */
+/**
+ * Finds the allocated or changed ranges of a zvol's snapshots, from the WRITE and FREE records of a
+ * `zfs send` stream.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import { streamLines, streamTool } from '@keelson/shared/exec'
 import type { RangeSink, ScanOptions, ScanResult } from '../../../reconcile/index.ts'

@@ -1,4 +1,7 @@
-/** Reads `zfs list -Hp`. Pure: one line is one dataset, columns are in the order asked for. */
+/**
+ * Parses the output of `zfs list -Hp` into datasets. Pure: one line is one dataset, columns are in
+ * the order asked for.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import { PROPERTIES } from './names.ts'
 

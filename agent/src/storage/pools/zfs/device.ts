@@ -1,6 +1,7 @@
 /**
- * The block devices of volumes. The kernel makes `/dev/zd16`, udev the path with the dataset's
- * name, both a moment after the command that made the volume has returned.
+ * Locates a zvol's block device, waits for it to appear, and keeps it unused during an action. The
+ * kernel makes `/dev/zd16`, udev the path with the dataset's name, both a moment after the command
+ * that made the volume has returned.
  */
 import { constants, open, realpath } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'

@@ -1,12 +1,10 @@
 /**
- * Removed volumes and snapshots wait in the trash before they are destroyed, so that a removal in
- * error can be undone by hand for a moment: rename the dataset back. Space that is needed is taken
- * from the trash at once.
- *
- * ZFS keeps a volume as long as it has snapshots, and a snapshot as long as it has clones. So a
- * removed volume that cannot go yet is emptied down to its latest snapshot and becomes a husk; and
- * where that snapshot lives on in a clone, the clone takes over all snapshots (`zfs promote`) and
- * the removed volume goes. Only exactly named datasets are destroyed, never what is below them.
+ * Destroys a ZFS pool's deleted volumes and snapshots after they have waited in the trash, or at
+ * once when their space is needed. Until then, a mistaken deletion can be undone by renaming the
+ * dataset back. ZFS keeps a volume as long as it has snapshots, and a snapshot as long as it has
+ * clones. So a deleted volume that cannot go yet is emptied down to its latest snapshot (a husk);
+ * if that snapshot has a clone, the clone takes over all snapshots (`zfs promote`) and the volume
+ * goes. Only exactly named datasets are destroyed, never their descendants.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'

@@ -1,4 +1,4 @@
-/** `keelson cluster ca`: the cluster's certificate authority and its rotation. */
+/** `keelson cluster ca`: inspect and rotate the cluster's certificate authority. */
 import type { VerbGroup } from '../../../verb/index.ts'
 import { retire, rotate } from './rotate.ts'
 import { status } from './status.ts'

@@ -1,4 +1,7 @@
-/** The two steps of a CA rotation. */
+/**
+ * `keelson cluster ca rotate` and `retire`: move all nodes to a new CA, then stop trusting the old
+ * one.
+ */
 import {
   CaStage,
   type CaStatus,

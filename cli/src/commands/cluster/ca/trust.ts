@@ -1,4 +1,7 @@
-/** Gives clients the cluster's current CA certificates. */
+/**
+ * `keelson cluster ca bundle` and `trust`: print the cluster's current CA certificates, or save
+ * them in the CLI context.
+ */
 import { realpath, rename } from 'node:fs/promises'
 import { ClusterServiceService, GetCaBundleResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'

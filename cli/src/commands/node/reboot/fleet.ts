@@ -1,4 +1,7 @@
-/** Implements the cluster operations of a rolling reboot with the coordinator's API. */
+/**
+ * Observes, drains and restores nodes through the coordinator's API for a rolling reboot, as the
+ * `Fleet` interface of `run.ts`.
+ */
 
 import {
   type Node,

@@ -1,4 +1,4 @@
-/** The progress of one node in a rolling reboot. */
+/** The type that holds one node's progress in a rolling reboot. */
 import type { KeelsonError } from '@keelson/shared/errors'
 import type { Stage } from './plan.ts'
 

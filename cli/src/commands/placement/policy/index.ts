@@ -1,4 +1,7 @@
-/** `keelson placement policy`: what placement prefers and guarantees, as YAML. */
+/**
+ * `keelson placement policy`: show and set the scheduler's preferences and guarantees as YAML, and
+ * list earlier versions.
+ */
 import type { VerbGroup } from '../../../verb/index.ts'
 import { history } from './history.ts'
 import { set } from './set.ts'

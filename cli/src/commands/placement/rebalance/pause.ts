@@ -1,4 +1,4 @@
-/** `keelson placement rebalance pause` and `resume`. */
+/** `keelson placement rebalance pause` and `resume`: suspend or continue a running rebalance. */
 import {
   PauseRebalanceResponse,
   PlacementServiceService,

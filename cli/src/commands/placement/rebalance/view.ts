@@ -1,4 +1,4 @@
-/** How plans and rebalances are shown. */
+/** Formats the moves of a rebalance plan, and their progress in a running rebalance. */
 import {
   type Move,
   type MoveStatus,

@@ -1,4 +1,7 @@
-/** An OVA: a tar archive of an OVF descriptor, an optional manifest and the disks. */
+/**
+ * Reads a VM's description and locates its disks in an OVA: a tar archive of an OVF descriptor, an
+ * optional manifest and the disks.
+ */
 import { posix } from 'node:path'
 import { unescape as percentDecode } from 'node:querystring'
 import { formatSize } from '@keelson/shared/model'

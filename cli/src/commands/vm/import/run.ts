@@ -1,4 +1,7 @@
-/** The steps of an import. All that can be refused early is checked before the first upload. */
+/**
+ * Imports an OVA: reads it, uploads its disks and creates the VM. All that can be refused early is
+ * checked before the first upload.
+ */
 import { open } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import {

@@ -1,4 +1,4 @@
-/** The spec of an imported VM: the OVA's hardware, with the user's overrides. */
+/** Builds an imported VM's spec from the OVA's hardware and the flags that override it. */
 import {
   Firmware,
   InterfaceModel,

@@ -1,4 +1,7 @@
-/** The temporary images through which the disks of an OVA become volumes. */
+/**
+ * Uploads an OVA's disks as temporary images from which the VM's volumes are created, and deletes
+ * them afterwards.
+ */
 import { createHash } from 'node:crypto'
 import { CreateImageRequest, ImageServiceService } from '@keelson/shared/api'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'

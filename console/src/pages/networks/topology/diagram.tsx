@@ -1,4 +1,4 @@
-/** Draws the graph, and marks the resources that a trace passes. */
+/** Draws a tenant's network topology, and marks the resources that a packet trace passes. */
 import type { JSX } from 'preact'
 import { truncateLabel } from '../../../format.ts'
 import { hrefOf } from '../../../status-labels.ts'

@@ -1,6 +1,7 @@
 /**
- * A restored cluster state can describe work that ended long ago. Repeating it would store today's
- * data in an old backup, or write a backup over a volume that has been in use since.
+ * Marks unfinished backups and restores as interrupted, and cancels their jobs, when the cluster
+ * state is restored. They may have ended long ago: repeating them would store today's data in an
+ * old backup, or overwrite a volume that has been in use since.
  */
 import type { BackupRecord } from './records.ts'
 

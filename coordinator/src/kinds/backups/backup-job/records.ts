@@ -1,4 +1,7 @@
-/** The stored records of backups. Their names must sort after "cluster", hence the prefix. */
+/**
+ * The types in which backups, restores, jobs and target secrets are stored. Their table names must
+ * sort after "cluster", hence the prefix.
+ */
 import type { BackupLayer } from '@keelson/shared/backup-format'
 import type { Backup, BackupTarget, RunPolicy } from '@keelson/shared/model'
 import type { ItemPart, ItemSpec } from '@keelson/shared/node-items'

@@ -1,4 +1,4 @@
-/** A scan opens the target with its key, and then imports unknown backups page by page. */
+/** Scans a backup target: opens it with its key, then imports unknown backups page by page. */
 import { dataKeyOf, MARKER_REPOSITORY, repositoryAccess } from '@keelson/shared/backup-format'
 import { errorChain } from '@keelson/shared/errors'
 import type { BackupTarget } from '@keelson/shared/model'

@@ -1,4 +1,7 @@
-/** What the backup controller does for each backup. */
+/**
+ * Lists the backup controller's pending work, and advances the removal of deleted and failed
+ * backups' data.
+ */
 import { createDraft, createSelection, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import type { BackupRecord } from '../backup-job/records.ts'

@@ -1,6 +1,7 @@
 /**
- * A backup reads hidden snapshots. Afterwards each stays, on one replica, as the base from which
- * the next backup finds the changed blocks. Losing a base only makes the next backup a full one.
+ * Chooses the replica and base snapshot for an incremental backup. A backup's hidden snapshots
+ * stay, each on one replica, so that the next backup can find the changed blocks. Losing a base
+ * only makes the next backup a full one.
  */
 import {
   contentUidOf,

@@ -1,4 +1,7 @@
-/** A scheduled backup gives way to drains and deletions. One that a user asked for does not. */
+/**
+ * Decides whether a scheduled backup must be cancelled for a drain or deletion. A backup that a
+ * user requested does not give way.
+ */
 import { type Snapshot, snapshotCopies } from '@keelson/shared/model'
 import { type Draft, poolId, type StateView } from '../../../state/index.ts'
 import { DRAIN_GRACE_MS, drainAwaiting } from '../../cluster/rebalance/waiting-drains.ts'

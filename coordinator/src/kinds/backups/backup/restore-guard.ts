@@ -1,4 +1,7 @@
-/** Finds the volumes that a user's command affects, and checks them for the claim of a restore. */
+/**
+ * Refuses user commands that would use or change a volume, or its VM, while a backup is being
+ * restored to it.
+ */
 import { sameData } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import type { StateView, Write } from '../../../state/index.ts'

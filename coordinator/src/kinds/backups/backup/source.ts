@@ -1,6 +1,6 @@
 /**
- * What a backup records about its source, so that an empty cluster can recreate it. This is the
- * `record` of the manifest, and so stored data: fields can only be added, as optional ones.
+ * Describes a backed-up VM or volume, so that an empty cluster can recreate it. This is stored as
+ * the manifest's `record`, so fields can only be added, as optional ones.
  */
 import type { VirtualMachine, Volume, VolumeSpec } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'

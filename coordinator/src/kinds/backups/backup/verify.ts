@@ -1,4 +1,4 @@
-/** Verifies a backup by reading all its layers, and records damage. */
+/** Verifies a backup by reading all its full and incremental data, and records damage. */
 import type { Operation } from '@keelson/shared/model'
 import {
   endOperation,

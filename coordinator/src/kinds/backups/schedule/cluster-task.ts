@@ -1,4 +1,7 @@
-/** The task of a cluster backup. A controller uploads the state and reports the result. */
+/**
+ * Tracks a scheduled backup of the cluster state. A controller does the upload and reports the
+ * result.
+ */
 import { createDraft, type StateView } from '../../../state/index.ts'
 import { decideRecordBackup } from '../../cluster/cluster/backup.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'

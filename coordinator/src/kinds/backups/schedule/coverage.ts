@@ -1,4 +1,4 @@
-/** Which VMs and volumes have a backup, how old it is, and when one was last restored. */
+/** Computes which VMs and volumes have a backup, how old it is, and when one was last restored. */
 import type { BackupCoverage, BackupSummary, ObjectMeta, Schedule } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { dueBefore } from './cron.ts'

@@ -1,4 +1,4 @@
-/** The times at which a schedule is due. */
+/** Computes a schedule's next and previous due times from its cron expression and time zone. */
 import type { ScheduleSpec } from '@keelson/shared/model'
 import { Cron } from 'croner'
 

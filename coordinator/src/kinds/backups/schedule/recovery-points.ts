@@ -1,4 +1,7 @@
-/** The snapshots and backups of a source, in one form. */
+/**
+ * Lists the snapshots and backups of a VM or volume in one form, and finds those past a schedule's
+ * retention.
+ */
 import {
   type Backup,
   flatName,

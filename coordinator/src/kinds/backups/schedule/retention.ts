@@ -1,4 +1,4 @@
-/** Retention rules, with the meaning of restic's --keep-* options. */
+/** Selects the expired snapshots and backups, by rules that work like restic's --keep-* options. */
 import type { ScheduleSpec } from '@keelson/shared/model'
 
 /** The fields of a spec that are retention rules. */

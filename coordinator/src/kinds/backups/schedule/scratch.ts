@@ -1,4 +1,7 @@
-/** When the scratch volume of a restore test has to go. */
+/**
+ * Finds the temporary volumes of restore tests that are no longer needed, or are on a cordoned node
+ * or pool.
+ */
 import type { Volume } from '@keelson/shared/model'
 import { createSelection, poolId, type StateView } from '../../../state/index.ts'
 import { isScratchVolume } from '../../common/scratch-volume.ts'

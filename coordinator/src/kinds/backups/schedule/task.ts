@@ -1,4 +1,7 @@
-/** What the tasks of all actions have in common. */
+/**
+ * Types and retry helpers for tasks: a scheduled run's snapshot, backup or restore test of one
+ * source.
+ */
 
 import type { Draft } from '../../../state/index.ts'
 import type { CommandFields } from '../../common/admission.ts'

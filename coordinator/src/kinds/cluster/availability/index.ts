@@ -1,4 +1,4 @@
-/** What the failure or reboot of a node does to data, VMs and the control plane. */
+/** Predicts how the failure or reboot of a node affects data, VMs and the control plane. */
 export {
   type ControlPlane,
   type ControlPlaneMember,

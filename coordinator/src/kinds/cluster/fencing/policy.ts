@@ -1,4 +1,4 @@
-/** When an Offline node may be powered off without an administrator. */
+/** Decides whether an Offline node may be powered off without an administrator. */
 import { isDiskful, type Node, type Volume } from '@keelson/shared/model'
 import { countByPhase, createSelection, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'

@@ -1,4 +1,4 @@
-/** Decisions that record the state of a BMC and authorize power changes. */
+/** Stores the state of a node's BMC, and refuses unsafe power changes. */
 import { type Node, type NodePower, sameData } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'

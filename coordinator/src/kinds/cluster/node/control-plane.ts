@@ -1,4 +1,7 @@
-/** Whether a coordinator and etcd's quorum remain when servers are lost. */
+/**
+ * Checks whether a coordinator and etcd's quorum would remain if given servers were lost or
+ * rebooted.
+ */
 import type { StateView } from '../../../state/index.ts'
 
 /** A coordinator, or a voting member of etcd. */

@@ -1,4 +1,4 @@
-/** Plans the moves of a drain by running the real decisions on a trial copy of the state. */
+/** Plans a drain by running the real move logic on a scratch copy of the cluster state. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, isDiskful, type Move } from '@keelson/shared/model'

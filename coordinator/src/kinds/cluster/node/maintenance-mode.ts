@@ -1,4 +1,7 @@
-/** Maintenance mode: the replicas of a cordoned node wait for it instead of being rebuilt. */
+/**
+ * Starts and ends maintenance mode, in which a cordoned node's replicas wait for it instead of
+ * being rebuilt.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Node } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'

@@ -1,4 +1,4 @@
-/** Sessions of single sign-on, which are user tokens. */
+/** Stores a single sign-on session as a user token, within the session limits. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { UserToken } from '@keelson/shared/model'
 import { createDraft, oidcProviderOf, type StateView } from '../../../state/index.ts'

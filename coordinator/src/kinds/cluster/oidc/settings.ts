@@ -1,4 +1,4 @@
-/** Decisions on the provider's settings. */
+/** Stores and deletes the settings of the OIDC identity provider. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { OidcGroup, OidcSettings } from '@keelson/shared/model'
 import { createDraft, OIDC_PROVIDER, oidcProviderOf, type StateView } from '../../../state/index.ts'

@@ -1,4 +1,7 @@
-/** Addresses and segments that look free may be in use on a node that has not reported. */
+/**
+ * Refuses to allocate IP addresses and network segments after a cluster restore, while a node that
+ * may be using them has not reported.
+ */
 import { plural } from '@keelson/shared/model'
 import { awaitedNodes, createTrialState, type StateView, type Write } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'

@@ -1,4 +1,7 @@
-/** The beginning of a recovery, and its end for each node. */
+/**
+ * Marks nodes and VMs as unverified after a cluster restore, stores the networks and routers found
+ * on each node, and then clears the node's mark.
+ */
 import {
   createDraft,
   type Draft,

@@ -1,4 +1,7 @@
-/** Guests that were found after a restore and that no record describes. */
+/**
+ * Tracks guests that are found after a cluster restore but missing from the restored state:
+ * reserves their addresses, and deletes them on request.
+ */
 import {
   createDraft,
   type Draft,

@@ -1,4 +1,4 @@
-/** Where each VM is after a restore, and when it may start again. */
+/** Records where each VM is found after a cluster restore, and decides when it may start again. */
 import {
   awaitedNodes,
   createDraft,

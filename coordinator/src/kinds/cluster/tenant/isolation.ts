@@ -1,7 +1,7 @@
 /**
- * Isolation rules that hold for every caller, administrators included. They are checked on the
- * records that a request would write. A stored record that breaks one can still be changed, as long
- * as the change adds no violation.
+ * Refuses writes that would break isolation between tenants, from any caller, administrators
+ * included. A stored resource that already breaks a rule can still be changed, as long as the
+ * change adds no violation.
  */
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 import {

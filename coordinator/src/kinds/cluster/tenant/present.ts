@@ -1,4 +1,4 @@
-/** Tenants as callers see them: what they use is added up when they are shown, never stored. */
+/** Adds usage totals to a tenant for API responses. They are computed when read, never stored. */
 import {
   type Condition,
   type IsolationLevel,

@@ -1,4 +1,4 @@
-/** Enforces tenant quotas on the writes of each decision, whatever the command or caller. */
+/** Enforces tenant quotas on the writes of each transaction, whatever the command or caller. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, tenantAncestry } from '@keelson/shared/model'

@@ -1,4 +1,4 @@
-/** Load balancers are created, changed and deleted. */
+/** Creates, updates and deletes load balancers. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type LoadBalancerSpec, plural, sameData } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'

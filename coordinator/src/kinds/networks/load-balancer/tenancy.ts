@@ -1,4 +1,4 @@
-/** Tenancy rules for load balancers. */
+/** Declares which routers and networks a tenant's load balancer may refer to. */
 import { ref, type Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to load balancers. A selector matches only VMs of the same owner. */

@@ -1,4 +1,7 @@
-/** What routers and VMs need from their networks. Checked when either changes. */
+/**
+ * Checks that networks still provide what their routers, floating IPs and VMs need, whenever either
+ * side changes.
+ */
 import type { NetworkSpec } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'

@@ -1,4 +1,7 @@
-/** The items of a network. Its port items are cached, because all of its nodes get the same. */
+/**
+ * Builds a node's desired state for a network, its ports and security groups. The ports are cached,
+ * because all of the network's nodes get the same.
+ */
 import type { NetworkSpec, PortSpec, PresentItem, SubnetSpec } from '@keelson/shared/node-items'
 import { bridgeTo, SHARED_SWITCH, SWITCH_LABEL } from '../../../placement/index.ts'
 import {

@@ -1,4 +1,7 @@
-/** Floating IPs follow the VM that they forward to. */
+/**
+ * Releases the floating IPs of a deleted VM, and refuses to remove an interface that one forwards
+ * to.
+ */
 import type { VirtualMachine } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 import { checkFloatingIps } from './dependents.ts'

@@ -1,4 +1,7 @@
-/** Load balancer health checks: their source addresses, and the failures that nodes report. */
+/**
+ * Allocates source addresses for load balancer health checks, and records the failed backends that
+ * nodes report.
+ */
 
 import { sameData } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'

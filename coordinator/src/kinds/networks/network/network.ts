@@ -1,4 +1,4 @@
-/** Networks are created, changed and deleted. */
+/** Creates, updates and deletes networks. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkLabels, type NetworkSpec, plural, sameData } from '@keelson/shared/model'

@@ -1,4 +1,4 @@
-/** Networks on nodes. */
+/** Sends a network to the nodes that need it, and handles their reports of failure and removal. */
 import type { TrackedOnNodes } from '../../common/on-nodes.ts'
 import { finishNetworkDeletion } from './deletion.ts'
 import { desiredNetwork } from './desired-items.ts'

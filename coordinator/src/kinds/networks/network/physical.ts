@@ -1,4 +1,7 @@
-/** Rules that tie networks to the bridges and links of nodes. */
+/**
+ * Validates networks against the bridges and links of nodes: shared layer 2 segments, MTUs and
+ * bridge mappings.
+ */
 import type { NetworkSpec, NicFacts, Node, Subnet } from '@keelson/shared/model'
 import { bridgeTo, NETWORK_LABEL_PREFIX, whyMtuTooLarge } from '../../../placement/index.ts'
 import type { StateView } from '../../../state/index.ts'

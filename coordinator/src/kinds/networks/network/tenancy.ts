@@ -1,4 +1,7 @@
-/** Tenancy rules for networks. */
+/**
+ * Declares which networks are shared with a tenant, and which objects its network requests may
+ * name.
+ */
 import { ref, type Tenancy } from '../../common/tenancy.ts'
 import { mayUseNetwork, type NetworkRecord } from './records.ts'
 

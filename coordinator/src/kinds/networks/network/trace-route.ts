@@ -1,4 +1,4 @@
-/** The switching, routing and NAT between the two ends of a trace. */
+/** Simulates the switching, routing and NAT between the two ends of a packet trace. */
 import type { TraceStep } from '@keelson/shared/model'
 import type { Port, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'

@@ -1,4 +1,7 @@
-/** Routers on nodes. */
+/**
+ * Sends a router to the nodes that need it, and handles their reports of failure, removal and
+ * unhealthy load balancer backends.
+ */
 import type { TrackedOnNodes } from '../../common/on-nodes.ts'
 import { finishNetworkDeletion } from '../network/deletion.ts'
 import { recordFailedBackends } from '../network/health-checks.ts'

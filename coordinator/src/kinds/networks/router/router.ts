@@ -1,4 +1,4 @@
-/** Routers are created, changed and deleted. */
+/** Creates, updates and deletes routers. */
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { plural, type RouterExit, type RouterSpec, sameData } from '@keelson/shared/model'

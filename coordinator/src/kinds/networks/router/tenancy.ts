@@ -1,4 +1,4 @@
-/** Tenancy rules for routers. */
+/** Declares which networks, VMs and peers a tenant's router may refer to. */
 import { ref, type Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to routers. */

@@ -1,4 +1,4 @@
-/** Security groups are created, changed and deleted. */
+/** Creates, updates and deletes security groups. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { plural, type SecurityGroupSpec, sameData } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../../state/index.ts'

@@ -1,4 +1,4 @@
-/** Tenancy rules for security groups. */
+/** Declares which security group fields a tenant may set, and which of them name other groups. */
 import { ref, type Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to security groups. Selectors and rules match only objects of the same owner. */

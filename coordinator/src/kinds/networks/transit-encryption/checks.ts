@@ -1,4 +1,7 @@
-/** What nodes and networks need for encryption in transit. */
+/**
+ * Checks that nodes and networks support WireGuard encryption, and refuses agents that would send
+ * plain text.
+ */
 import type { Node } from '@keelson/shared/model'
 import { whyMtuTooLarge } from '../../../placement/index.ts'
 import { type StateView, tunnelAddressOf } from '../../../state/index.ts'

@@ -1,4 +1,7 @@
-/** The nodes of the WireGuard mesh, and their records. */
+/**
+ * Reads the WireGuard mesh from the cluster state: its nodes, their public keys and the rollout
+ * phase.
+ */
 import type { Node, TransitEncryptionPhase } from '@keelson/shared/model'
 import type { ItemSpec, ItemStatus } from '@keelson/shared/node-items'
 import { type StateView, tunnelAddressOf } from '../../../state/index.ts'

@@ -1,4 +1,7 @@
-/** The item "wireguard", which has the UID of its node. */
+/**
+ * Sends each node its WireGuard address and peers, and records its report. The desired state entry
+ * has the node's UID.
+ */
 import { sameData } from '@keelson/shared/model'
 import { tunnelAddressOf } from '../../../state/index.ts'
 import type { DirectOnNodes } from '../../common/on-nodes.ts'

@@ -1,4 +1,4 @@
-/** Encryption in transit as the API, findings and metrics show it. */
+/** Computes the status of WireGuard encryption for the API, health findings and metrics. */
 import type { TransitEncryption } from '@keelson/shared/model'
 import { WIREGUARD_PORT } from '@keelson/shared/node-items'
 import { type StateView, tunnelAddressOf } from '../../../state/index.ts'

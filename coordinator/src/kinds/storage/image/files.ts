@@ -1,4 +1,7 @@
-/** Which files on the coordinator belong to which images. */
+/**
+ * Maps disk images to their files in the coordinator's upload store, and finds the files still in
+ * use.
+ */
 import type { Image } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { requireFound } from '../../common/lookup.ts'

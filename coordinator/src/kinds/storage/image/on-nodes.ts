@@ -1,4 +1,6 @@
-/** Images on nodes: one node verifies an image, and nodes with cache volumes write it to them. */
+/**
+ * Tells one node to verify a disk image, and nodes with cache volumes to write the image to them.
+ */
 
 import { contentUidOf, formatSize, type Image, sameData } from '@keelson/shared/model'
 import type { ItemSpec } from '@keelson/shared/node-items'

@@ -1,4 +1,7 @@
-/** Tenancy rules for images. */
+/**
+ * Declares which images are shared with tenants, and lets tenants create images from uploads or
+ * their own volumes.
+ */
 import type { Image } from '@keelson/shared/model'
 import { ref, type Tenancy } from '../../common/tenancy.ts'
 

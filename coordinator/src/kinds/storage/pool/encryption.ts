@@ -1,4 +1,7 @@
-/** Rules for encrypted pools. Their keys never reach a command or a record. */
+/**
+ * Validates a pool's encryption settings, and requests to unlock it or reveal its recovery key.
+ * Keys never reach a command or the store.
+ */
 import {
   isLocked,
   LUKS_CAPABILITY,

@@ -1,4 +1,7 @@
-/** The VMs, attachments and snapshots that depend on a volume. */
+/**
+ * Finds the VMs, attachments and snapshots that depend on a volume, and refuses the changes that
+ * they block.
+ */
 import { isExpendable, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isOnline, requireFound } from '../../common/lookup.ts'

@@ -1,4 +1,7 @@
-/** How a move reacts to the loss of its source, its target or another replica's node. */
+/**
+ * Decides whether a replica move continues, waits or ends when its source, its target or another
+ * replica's node is lost.
+ */
 
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import type { NodeLoss, Reaction } from '../../../operations/index.ts'

@@ -1,4 +1,4 @@
-/** When and where an unreplicated volume can move. It is unusable while it is copied. */
+/** Checks whether and where an unreplicated volume can move. It is unusable while it is copied. */
 import { isPersistentVolume, type Replica, type Volume } from '@keelson/shared/model'
 import { compileVm, demandOfVm, fleetView } from '../../../placement/index.ts'
 import type { StateView } from '../../../state/index.ts'

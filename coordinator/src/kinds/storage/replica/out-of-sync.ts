@@ -1,6 +1,7 @@
 /**
- * Writes that only one of two connected DRBD 8.4 replicas has. DRBD considers both UpToDate, and
- * its next resync can go in either direction, so an administrator has to choose.
+ * Detects writes that only one of two connected DRBD 8.4 replicas has, and refuses changes that
+ * could lose them. DRBD considers both UpToDate, and its next resync can go in either direction, so
+ * an administrator has to choose.
  */
 import {
   formatSize,

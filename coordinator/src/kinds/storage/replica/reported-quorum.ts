@@ -1,4 +1,4 @@
-/** Which replicas have DRBD quorum, according to the reports of their nodes. */
+/** Determines which replicas have DRBD quorum, from the reports of their nodes. */
 import { isDiskful, isJoining, isLinked, type Replica, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'

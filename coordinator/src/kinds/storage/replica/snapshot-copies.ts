@@ -1,6 +1,7 @@
 /**
- * What a move does to the snapshots of a volume. A copy on the source node is deleted only while a
- * node that keeps a replica has the snapshot too. Other snapshots are transferred first.
+ * Reserves, adopts and deletes snapshot copies as a replica moves. A copy on the source node is
+ * deleted only while a node that keeps a replica has the snapshot too. Other snapshots are
+ * transferred first.
  */
 import {
   isDiskful,

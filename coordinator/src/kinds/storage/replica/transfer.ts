@@ -1,4 +1,7 @@
-/** The part of a move that agents copy without DRBD: snapshots, and unreplicated volumes. */
+/**
+ * Plans and tracks the copies that agents make without DRBD during a move: snapshots and
+ * unreplicated volumes.
+ */
 import {
   contentUidOf,
   type DesiredTransfer,

@@ -1,4 +1,4 @@
-/** Settings of replication. */
+/** Cluster-wide settings for rebuilding lost replicas and for DRBD resyncs. */
 import type { ReplicationSettings } from '@keelson/shared/model'
 import { defineKind } from '../../kind.ts'
 import { decideUpdateReplicationSettings } from './settings.ts'

@@ -1,4 +1,7 @@
-/** Whether the replicas of a snapshot are identical, so that a restore needs no initial sync. */
+/**
+ * Determines whether the replicas of a snapshot are identical, so that a restore needs no initial
+ * sync.
+ */
 import type { SnapshotMoment, Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isConnected, outOfSyncBytes } from '../replica/newer-data.ts'

@@ -1,4 +1,7 @@
-/** Tenancy rules for volume snapshots. */
+/**
+ * Declares who owns a volume snapshot, which snapshot methods tenants may call, and which objects
+ * their requests may name.
+ */
 import { isHidden, type Snapshot } from '@keelson/shared/model'
 import { ref, type Tenancy } from '../../common/tenancy.ts'
 

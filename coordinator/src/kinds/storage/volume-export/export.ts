@@ -1,4 +1,4 @@
-/** Starting, advancing and ending exports. */
+/** Starts, advances and ends the export of a volume as qcow2, for a download or a new image. */
 import {
   cloneSnapshotName,
   formatSize,

@@ -1,4 +1,7 @@
-/** DRBD does not promote a node without quorum, so such an attach is refused or forced. */
+/**
+ * Refuses to attach a volume on a node without quorum unless forced, because DRBD does not promote
+ * such a node.
+ */
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'

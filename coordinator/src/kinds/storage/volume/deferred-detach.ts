@@ -1,6 +1,6 @@
 /**
- * A volume that a VM has released cannot always be detached at once. A condition records the
- * pending detach, which tells the attachment apart from one that a user made.
+ * Detaches a volume that a VM has released, at once or as soon as that is safe. A condition marks
+ * the pending detach, which tells the attachment apart from one that a user made.
  */
 import { DETACHING_FROM, setCondition } from '@keelson/shared/model'
 import { findConflict } from '../../../operations/index.ts'

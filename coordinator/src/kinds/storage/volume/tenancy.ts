@@ -1,4 +1,4 @@
-/** Tenancy rules for volumes. */
+/** Declares which volume methods tenants may call, and which objects their requests may name. */
 import { ref, type Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to volumes. Attachments and replica placement are for administrators. */

@@ -1,4 +1,4 @@
-/** The phase of a VM snapshot, which follows from its volume snapshots. */
+/** Derives and stores the phase of a VM snapshot from its volume snapshots. */
 
 import {
   isExpendable,

@@ -1,4 +1,4 @@
-/** Tenancy rules for VM snapshots. */
+/** Declares that tenants may snapshot, roll back and clone only their own VMs. */
 import { ref, type Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to VM snapshots. Snapshots and clones belong to the owner of their VM. */

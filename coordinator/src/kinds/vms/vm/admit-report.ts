@@ -1,4 +1,4 @@
-/** Validates an engine's status report for a VM. */
+/** Validates a VM status report from the engine that runs it, such as KubeVirt. */
 import { isIP } from 'node:net'
 import {
   type EngineReport,

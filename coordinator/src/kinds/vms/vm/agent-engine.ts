@@ -1,4 +1,7 @@
-/** Which VMs the agents run with libvirt. KubeVirt runs the others, and never the same ones. */
+/**
+ * Determines which VMs the agents run with libvirt. KubeVirt runs the others, and never the same
+ * ones.
+ */
 import type { Node, VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
 import { engineOf, needsLibvirt, type StateView, vmEngineStatus } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'

@@ -1,4 +1,7 @@
-/** The CPU model of a new VM: the cluster's default, and what "baseline" stands for. */
+/**
+ * Resolves the CPU model of a new VM: applies the cluster's default, and turns "baseline" into the
+ * newest model that all eligible nodes support.
+ */
 
 import {
   NO_RULES,

@@ -1,4 +1,4 @@
-/** The spec of a VM item. */
+/** Builds the VM definition that an agent receives in its node's desired state. */
 
 import { flatName, type RunPolicy, type VirtualMachine } from '@keelson/shared/model'
 import type { ItemSpec, VmDiskSpec } from '@keelson/shared/node-items'

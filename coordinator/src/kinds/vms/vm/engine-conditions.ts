@@ -1,4 +1,4 @@
-/** Derives a VM's conditions from its engine's report. */
+/** Derives a VM's conditions from the status that its engine (libvirt or KubeVirt) reports. */
 import type {
   Condition,
   EngineReport,

@@ -1,4 +1,4 @@
-/** The cluster's choice of VM engine. */
+/** Stores whether libvirt or KubeVirt runs new VMs, and keeps both from running the same VM. */
 import { sameData, type VirtualMachine } from '@keelson/shared/model'
 import {
   boundEngine,

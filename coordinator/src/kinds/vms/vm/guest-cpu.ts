@@ -1,4 +1,7 @@
-/** Whether another node can provide the CPU of a running guest, according to libvirt. */
+/**
+ * Records a running guest's CPU as libvirt reports it, and checks whether a migration target can
+ * provide it.
+ */
 import { fleetView } from '../../../placement/index.ts'
 import type { Draft, GuestCpu, StateView, VmRecord } from '../../../state/index.ts'
 import type { Report } from '../../common/on-nodes.ts'

@@ -1,4 +1,7 @@
-/** A VM keeps its node when it gets another interface or disk, so the node has to reach them. */
+/**
+ * Checks that a VM's node can reach an added interface or disk, because the VM stays on that node.
+ * Also detaches removed disks.
+ */
 import type { VirtualMachine } from '@keelson/shared/model'
 import { sharedVolumeCheck, whyUnreachable } from '../../../placement/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'

@@ -1,4 +1,4 @@
-/** VMs that agents run with libvirt. */
+/** Sends libvirt VMs to the agents of their nodes, and records the agents' status reports. */
 
 import type { ItemPart } from '@keelson/shared/node-items'
 import type { Draft, StateView } from '../../../state/index.ts'

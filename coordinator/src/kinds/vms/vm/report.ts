@@ -1,4 +1,4 @@
-/** Records an engine's report on a VM: its node and status. */
+/** Records a VM's node and status, as its engine (libvirt or KubeVirt) reports them. */
 
 import { type EngineReport, sameData, type VirtualMachine } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'

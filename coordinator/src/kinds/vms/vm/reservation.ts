@@ -1,6 +1,6 @@
 /**
- * The reservation of a resized VM. The guest keeps its old resources until its next start, so the
- * node reserves enough for either size.
+ * Computes the node capacity to reserve for a resized VM. The guest keeps its old resources until
+ * its next start, so the reservation covers either size.
  */
 import {
   type ComputeDemand,

@@ -1,4 +1,7 @@
-/** Tenancy rules for VMs. */
+/**
+ * Declares which VM and console methods tenants may call, and which objects their requests may
+ * name.
+ */
 import { ref, type Tenancy } from '../../common/tenancy.ts'
 
 /** Tenant access to VMs and their consoles. */

@@ -1,4 +1,6 @@
-/** Settings that a VM's engine or node would ignore. They are refused instead. */
+/**
+ * Finds and refuses VM settings that the VM's engine (libvirt or KubeVirt) or node would ignore.
+ */
 import type {
   ComputeDemand,
   DiskLimits,

@@ -1,4 +1,7 @@
-/** A VM and the network objects around it, as a manifest stores them; see `../source.ts`. */
+/**
+ * Captures a VM's configuration and its network objects for the backup manifest; see
+ * `../source.ts`.
+ */
 import type {
   LoadBalancerSpec,
   NetworkSpec,
