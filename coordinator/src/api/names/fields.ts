@@ -38,6 +38,7 @@ export const NAME_FIELDS: FieldTable<Declaration> = mergeFields<Declaration>(DEC
   ListEventsRequest: { subject: 'subject', subjects: 'subject' },
   WatchEventsRequest: { subject: 'subject', subjects: 'subject' },
   Finding: { subjects: 'subject' },
+  ToleranceGap: { subjects: 'subject' },
   ListOperationsRequest: SUBJECT,
   BackupCoverage: SUBJECT,
   DrainBlocker: SUBJECT,
