@@ -48,3 +48,9 @@ export async function untilAccelerator(
     (await cluster.ask('node', 'show', node)).node.status.hypervisor
   await expect.poll(read, { interval: 5_000 }).toMatchObject({ accelerator })
 }
+
+/** A busy guest would starve the agent on the node's only CPU, and snapshots would time out. */
+export async function lowerGuestPriority(host: LabHost): Promise<void> {
+  await host.ok(`echo 0 >/proc/sys/kernel/sched_autogroup_enabled
+    renice 10 --pgrp $(ps -o pgid= -C qemu-system-x86)`)
+}
