@@ -122,7 +122,11 @@ export async function inspectVm(
   const addresses = hasAgent && !isNew ? await options.libvirt.addresses(uid, signal) : new Map()
   const usualMs = hasAgent || plan.phase === 'Pending' ? ASK_MS : LOOK_MS
   const soonMs = isNew ? SETTLE_MS : ADDRESSES_MS
-  const waitMs = (hasAgent && addresses.size === 0) || lacksDiskSizes(situation) ? soonMs : usualMs
+  // If QEMU was too busy to say why it is paused, the guest may have crashed.
+  const isUnexplained =
+    plan.state === 'Running' && seen?.power.is === 'Paused' && seen.power.by === 'Libvirt'
+  const isIncomplete = isUnexplained || lacksDiskSizes(situation)
+  const waitMs = (hasAgent && addresses.size === 0) || isIncomplete ? soonMs : usualMs
   const report = withHardware(reportOf(plan, desired.spec, notes.startedAt, addresses), situation)
   const relayReason = situation.journey?.relayReason ?? options.arrivals.relayReason(uid)
   const cpuFeatures = await readCpuFeatures(vm, situation, options, signal)
