@@ -1,4 +1,4 @@
-/** Keeps the session of `keelson login` in the context file, beside any static token. */
+/** Saves the token from `keelson login` in the CLI's configuration file, beside any API token. */
 import { existsSync } from 'node:fs'
 import { mkdir, realpath } from 'node:fs/promises'
 import { dirname } from 'node:path'

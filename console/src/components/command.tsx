@@ -1,4 +1,6 @@
-/** A button that copies the CLI command equivalent to a page or finding. */
+/**
+ * A button that puts a CLI command on the clipboard, such as the one that shows the page's data.
+ */
 import { toast } from './toast.tsx'
 
 export function CopyCommand({

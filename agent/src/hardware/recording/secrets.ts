@@ -1,7 +1,7 @@
 /**
- * Finds identifying values in a hardware recording: serial numbers, MAC and IP addresses, UUIDs,
- * hostnames and other IDs. Most come from the report; the rest are matched by pattern or field
- * name. Pure.
+ * Finds the values to anonymize in a recording of a node's hardware files: serial numbers, MAC and
+ * IP addresses, UUIDs, hostnames and other IDs. Most come from the inventory; the rest are matched
+ * by pattern or field name. Pure.
  */
 import { isIP } from 'node:net'
 import { isPlaceholder } from '@keelson/shared/hardware'

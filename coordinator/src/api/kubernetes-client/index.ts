@@ -1,2 +1,5 @@
-/** Sends requests to the Kubernetes layer, for data that only Kubernetes has. */
+/**
+ * Forwards requests about managed apps and bundles, which are stored in Kubernetes, to the
+ * keelson-kubernetes controller.
+ */
 export * from './connections.ts'

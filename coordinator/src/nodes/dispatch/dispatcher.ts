@@ -1,7 +1,7 @@
 /**
  * The coordinator's side of agent sessions: admits nodes, receives reports and sends desired
- * states. Heartbeats, metrics and addresses stay in memory; only facts and transitions are
- * committed.
+ * states. Inventory and status changes are written to the store; heartbeats, metrics and addresses
+ * stay in memory.
  */
 
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
