@@ -12,6 +12,8 @@ export default defineConfig({
     hookTimeout: 900_000,
     expect: { poll: { timeout: 300_000 } },
     setupFiles: ['test/suites/seed.ts'],
+    // The CLI prints local times.
+    env: { TZ: 'UTC' },
     // Loading the product anew for each file takes a fifth of the time.
     isolate: false,
     fsModuleCache: true,
