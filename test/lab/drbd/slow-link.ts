@@ -8,7 +8,8 @@ export const SLOW_LINK_OPTIONS = { 'net.ping-timeout': '200', 'net.socket-check-
 const STATE_MESSAGE = [
   'match u32 0x8620ec20 0xffffffff at 52',
   'match u16 0x000e 0xffff at 58',
-  'match u32 0x08a0 0x1ff0 at 68',
+  // Inconsistent is disk state 4 in DRBD 8.4, and 5 in DRBD 9.
+  'match u32 0x08a0 0x1df0 at 68',
 ].join(' ')
 
 /** A delay on the messages in which a connected node reports an Inconsistent disk. */
