@@ -553,7 +553,7 @@ components:
     apis: [keelson.io]
     registry: keelson-registry
     chart: keelson
-    version: 0.3.0
+    version: 0.4.0
     namespace: keelson
     stateful: true
     dependsOn: [cilium, kubeovn, snapshot-controller]
