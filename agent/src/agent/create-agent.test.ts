@@ -132,6 +132,7 @@ describe('an agent', () => {
       'machine-pause',
       'tpm',
       'machine-tuning',
+      'machine-watchdog',
       'backupJob',
       'wireguard',
     ]

@@ -41,6 +41,7 @@ it('what is not said to be derived is shown as it is stored, for lists are chose
     spec: { router: 'inner', network: 'back', ports },
   })
   await report()
+  await ask('CreateSnapshot', { name: 'monday', volume: 'web-d' })
   expect(RESOURCES.map(({ message }) => message)).toContain('VirtualMachine')
   const sight = { state: state as StateView, presence: () => undefined }
   for (const { derived, kind, present } of RESOURCES) {

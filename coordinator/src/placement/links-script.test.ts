@@ -1,12 +1,12 @@
 /**
  * Golden scripts about parts of links, through the decisions of the coordinator:
  *
- *     host n1 eth0=25 eth1=0          links in Gbit/s, 0 for one that is down; all of them are one
+ *     node n1 eth0=25 eth1=0          links in Gbit/s, 0 for one that is down; all of them are one
  *                                     bond below the bridge "lan"
- *     create web 5                    a machine with so many Gbit/s of "lan"
+ *     create web 5                    a VM with so many Gbit/s of "lan"
  *     batch 5 web db app              several as one problem
  *     update web 10 | move web n2     it asks for more, or goes elsewhere
- *     enforce                         the loss of any one host is to be survived
+ *     enforce                         the loss of any one node is to be survived
  *     show web                        where it is, its standby, whether its place keeps its rules
  */
 import { fileURLToPath } from 'node:url'

@@ -22,6 +22,7 @@ describe('the command line', () => {
         dataDirectory: '/d',
         listen: '127.0.0.1:7443',
         metricsListen: '',
+        node: '',
         auditDays: 90,
         tenantRateLimit: 200,
         spreadFromNodes: 1_000,

@@ -53,14 +53,18 @@ it('notices out-of-sync blocks that were cleared without an event', async () => 
   expect(peer()?.outOfSyncBytes).toBe(0)
 })
 
-it('tells whether out-of-sync blocks may be the result of a verify', async () => {
+it.each([
+  { version: '9', fields: ' conn-name:n2', isReset: true },
+  { version: '8.4', fields: '', isReset: false },
+])('tells whether out-of-sync blocks may be from a verify on DRBD $version', async (drbd) => {
   const { peer, tell } = await startWatch(4)
   expect(peer()?.isUnverified).toBe(false)
   const seen = ['Off', 'Established', 'VerifyS', 'Established'].map((replication) => {
-    tell(`change ${PEER} replication:${replication}`)
+    tell(`change ${PEER}${drbd.fields} replication:${replication}`)
     return peer()?.isUnverified
   })
-  expect(seen).toEqual([true, true, false, false])
+  // DRBD 8.4 keeps the marks of a verify across a reconnect.
+  expect(seen).toEqual([drbd.isReset, drbd.isReset, false, false])
 })
 
 it.each([
