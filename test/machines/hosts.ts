@@ -146,6 +146,7 @@ export async function startGuestHosts(
       const shown = await ask(`node show ${node}`).catch(() => undefined)
       return shown?.node.status.capabilities?.includes('machine') || undefined
     })
+    await ask(`node label ${node} machine.keelson.io/emulation=true`)
     await ask(`pool create main --node ${node} --kind FILE_THIN --path /pool`)
     return host
   }
