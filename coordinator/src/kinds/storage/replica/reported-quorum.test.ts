@@ -32,3 +32,34 @@ it.each([
     expect(supersedesByQuorum(state, healing, on('b'), on('a'))).toBe(expected)
   },
 )
+
+it.each([
+  ['only the tiebreaker', ['c'], false],
+  ['the other replica', ['b', 'c'], true],
+])('judges a lost primary that was last connected to %s', async (_, lastPeers, expected) => {
+  const { script, state } = await prepareCluster({})
+  await script('volume move v --from b --to d', 'node offline a')
+  const volume = state.volumes.get('v')!
+  const dataOn = (node: string) => ({
+    role: node === 'a' ? 'Primary' : 'Secondary',
+    disk: node === 'c' ? 'Diskless' : 'UpToDate',
+  })
+  const replicas = volume.status.replicas.map((replica): Replica => {
+    const connected = replica.node === 'a' ? lastPeers : ['b', 'c', 'd']
+    const known = replica.node === 'a' ? ['b', 'c'] : ['a', 'b', 'c', 'd']
+    const peers = known
+      .filter((node) => node !== replica.node)
+      .map((node) => ({
+        ...dataOn(node),
+        node,
+        connection: connected.includes(node) ? 'Connected' : 'Connecting',
+        replication: 'Established',
+        outOfSyncBytes: 0,
+      }))
+    const replication = { ...dataOn(replica.node), peers, quorum: true, suspended: [] }
+    return { ...replica, replication }
+  })
+  const on = (name: string): Replica => replicas.find(({ node }) => node === name)!
+  const moving = { ...volume, status: { ...volume.status, replicas } }
+  expect(supersedesByQuorum(state, moving, on('b'), on('a'))).toBe(expected)
+})

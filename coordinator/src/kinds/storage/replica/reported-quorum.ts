@@ -36,6 +36,9 @@ export function supersedesByQuorum(
   const policy = state.classes.get(volume.spec.storageClass)?.spec.replication
   if (policy?.protocol === 'A' || !needsQuorum(state, volume) || !isQuorate(state, own))
     return false
+  // An empty new replica votes too, so it can give quorum to a stale one.
+  const hasDataPeer = current.status.replicas.some((one) => isDiskful(one) && reaches(own, one))
+  if (hasDataPeer && wasOnlyCurrentReplica(other)) return false
   const { replication } = { ...other, ...other.lastWords }
   if (replication?.quorum === undefined || mayWriteAlone(state, volume, other)) return false
   const voters = votersOf(state, volume)
@@ -45,6 +48,13 @@ export function supersedesByQuorum(
   const confirms = (one: Replica): boolean =>
     one !== other && !reaches(one, other) && (!isDiskful(one) || isQuorate(state, one))
   return partition.length * 2 > voters.length && partition.every(confirms)
+}
+
+/** Whether the replica last reported quorum without an up-to-date peer, as with a tiebreaker. */
+function wasOnlyCurrentReplica(replica: Replica): boolean {
+  const { replication } = { ...replica, ...replica.lastWords }
+  if (replication?.quorum !== true || replication.disk !== 'UpToDate') return false
+  return !replication.peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
 }
 
 /**
