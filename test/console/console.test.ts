@@ -241,6 +241,9 @@ describe('somebody sits down at a machine', () => {
 
   it('sees what it shows, types, and leaves by a key', async () => {
     await demo.keelson(`vm create ${name} --cpu 1 --memory 1GiB --disk 1GiB,replicas=2`)
+    await expect
+      .poll(() => demo.keelson(`vm show ${name} -o json`), { interval: 1_000 })
+      .toContain('PHASE_RUNNING')
     await open(`machines/${name}`)
     await page.getByRole('img', { name: `Screenshot of ${name}` }).waitFor()
     await page.getByRole('button', { name: 'Open console' }).click()
