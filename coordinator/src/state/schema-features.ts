@@ -49,7 +49,7 @@ export const NEW_IN_SCHEMA_18: NewFeatures = {
 }
 
 /** Features that need schema version 19. */
-export const NEW_IN_FORM_19: NewFeatures = {
+export const NEW_IN_SCHEMA_19: NewFeatures = {
   machine: ({ wipedPoolUids }) => wipedPoolUids && 'readmitted node with a wiped pool',
   node: ({ status }) =>
     status.maintenanceUntil === undefined ? undefined : 'node in maintenance mode',
@@ -61,3 +61,6 @@ export const NEW_IN_FORM_19: NewFeatures = {
       : undefined,
   cluster: ({ settings }) => settings && `cluster setting ${Object.keys(settings).join(', ')}`,
 }
+
+/** Features that need schema version 20. */
+export const NEW_IN_SCHEMA_20: NewFeatures = {}

@@ -27,9 +27,10 @@ import {
   type Write,
 } from './records.ts'
 import {
-  NEW_IN_FORM_19,
   NEW_IN_SCHEMA_17,
   NEW_IN_SCHEMA_18,
+  NEW_IN_SCHEMA_19,
+  NEW_IN_SCHEMA_20,
   type NewFeatures,
 } from './schema-features.ts'
 import { createSectionParser } from './shared-facts.ts'
@@ -187,7 +188,7 @@ function additive(features: NewFeatures, adds: readonly RecordKind[]): KindsChan
   }
 }
 
-const FORM_17 = additive(NEW_IN_SCHEMA_17, [
+const SCHEMA_17 = additive(NEW_IN_SCHEMA_17, [
   'volumeExport',
   'vmSnapshot',
   'dataBackupTarget',
@@ -198,14 +199,16 @@ const FORM_17 = additive(NEW_IN_SCHEMA_17, [
   'schedule',
 ])
 
-const FORM_18 = additive(NEW_IN_SCHEMA_18, [
+const SCHEMA_18 = additive(NEW_IN_SCHEMA_18, [
   'wireguard',
   'oidcProvider',
   'securityAudit',
   'securityAuditExpiry',
 ])
 
-const FORM_19 = additive(NEW_IN_FORM_19, [])
+const SCHEMA_19 = additive(NEW_IN_SCHEMA_19, [])
+
+const SCHEMA_20 = additive(NEW_IN_SCHEMA_20, [])
 
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */
 const CHANGES: readonly SchemaChange[] = [
@@ -321,9 +324,10 @@ const CHANGES: readonly SchemaChange[] = [
     },
   },
   SCOPED_NAMES,
-  FORM_17,
-  FORM_18,
-  FORM_19,
+  SCHEMA_17,
+  SCHEMA_18,
+  SCHEMA_19,
+  SCHEMA_20,
 ]
 
 /** The first schema version in which new objects of tenants get qualified IDs. */
