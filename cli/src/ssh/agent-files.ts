@@ -19,14 +19,19 @@ export const AGENT_DATA = '/var/lib/keelson-agent'
 
 const SYSTEMD = new URL('../../../deploy/systemd/', import.meta.url)
 
+/** A file of `deploy/systemd`. */
+export function readSystemdFile(name: string): Promise<string> {
+  return readFile(new URL(name, SYSTEMD), 'utf8')
+}
+
 /** The systemd unit installed on every node. */
 export function readUnit(): Promise<string> {
-  return readFile(new URL('keelson-agent.service', SYSTEMD), 'utf8')
+  return readSystemdFile('keelson-agent.service')
 }
 
 /** The systemd drop-in with which a node rolls back to its previous agent by itself. */
 export function readRollbackDropIn(): Promise<string> {
-  return readFile(new URL('keelson-agent-former.conf', SYSTEMD), 'utf8')
+  return readSystemdFile('keelson-agent-former.conf')
 }
 
 /** An agent's settings. */
@@ -35,11 +40,14 @@ export interface AgentSettings {
   readonly servers: readonly string[]
   readonly node: string
   readonly labels: Readonly<Record<string, string>>
+  readonly replicationAddress?: string
 }
 
 /** Text of the settings file. No value can hold a space: names, labels and addresses have none. */
-export function renderSettings({ servers, node, labels }: AgentSettings): string {
+export function renderSettings(settings: AgentSettings): string {
+  const { labels, node, replicationAddress, servers } = settings
   const flags = Object.entries(labels).map(([key, value]) => ` --label ${key}=${value}`)
+  if (replicationAddress) flags.push(` --replication-address ${replicationAddress}`)
   return [
     `KEELSON_SERVER=${servers.join(',')}`,
     `OPTIONS=--node ${node} --join-token-file ${TOKEN_FILE}${flags.join('')}`,

@@ -58,14 +58,14 @@ export async function installPackages(
 
 /** Writes unit and settings. */
 export async function writeService(host: RemoteHost, wish: DesiredInstallation): Promise<void> {
-  await writeFile(host, UNIT_FILE, wish.unit)
-  await writeFile(host, SETTINGS_FILE, wish.settings)
+  await writeRemoteFile(host, UNIT_FILE, wish.unit)
+  await writeRemoteFile(host, SETTINGS_FILE, wish.settings)
   await host.run('systemctl daemon-reload')
 }
 
 /** Leaves the join token where only root can read it. */
 export function writeToken(host: RemoteHost, token: string): Promise<void> {
-  return writeFile(host, TOKEN_FILE, token)
+  return writeRemoteFile(host, TOKEN_FILE, token)
 }
 
 /** Starts or restarts the agent, and enables it at boot. */
@@ -97,7 +97,11 @@ export function logText(line: string): string {
 }
 
 /** Replaces a file that only root can read, as a whole. */
-async function writeFile(host: RemoteHost, path: string, content: string): Promise<void> {
+export async function writeRemoteFile(
+  host: RemoteHost,
+  path: string,
+  content: string,
+): Promise<void> {
   await host.run(
     `set -e; umask 077; mkdir -p "$(dirname ${path})"
     cat >${path}.new && sync ${path}.new && mv ${path}.new ${path}`,

@@ -2,11 +2,12 @@
  * The CLI's known SSH hosts, in `hosts.yaml` beside the context file: each address, its first-seen
  * host key and its node name.
  */
+import { existsSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
-import { contextPaths, readContextFile } from '../context/index.ts'
+import { contextPaths } from '../context/index.ts'
 import type { Terminal } from '../terminal/index.ts'
 
 /** One SSH host. */
@@ -21,7 +22,7 @@ export interface KnownHost {
 
 /** All of them. Raises INVALID_ARGUMENT when the file cannot be read or understood. */
 export async function readKnownHosts(terminal: Terminal): Promise<readonly KnownHost[]> {
-  const path = await pathOf(terminal)
+  const path = pathOf(terminal)
   let text: string
   try {
     text = await readFile(path, 'utf8')
@@ -59,13 +60,13 @@ export async function recordNode(terminal: Terminal, node: string, ssh?: string)
 
 async function write(terminal: Terminal, hosts: readonly KnownHost[]): Promise<void> {
   const { stringify } = await import('yaml')
-  const path = await pathOf(terminal)
+  const path = pathOf(terminal)
   await mkdir(dirname(path), { recursive: true })
   await writeFileDurably(path, stringify({ hosts }))
 }
 
 /** Beside the context file in use; without one, in the user's configuration. */
-async function pathOf(terminal: Terminal): Promise<string> {
-  const used = await readContextFile(terminal)
-  return join(dirname(used?.path ?? contextPaths(terminal).at(-1) ?? ''), 'hosts.yaml')
+function pathOf(terminal: Terminal): string {
+  const paths = contextPaths(terminal)
+  return join(dirname(paths.find((path) => existsSync(path)) ?? paths.at(-1) ?? ''), 'hosts.yaml')
 }
