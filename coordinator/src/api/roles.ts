@@ -15,6 +15,7 @@ const CHANGES: Readonly<Partial<Record<Role, ReadonlySet<string>>>> = {
     'CreateSnapshot',
     'CreateSnapshotGroup',
     'OpenConsole',
+    'OpenSsh',
     'WriteConsole',
     'CaptureScreen',
   ]),

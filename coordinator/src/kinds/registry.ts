@@ -31,6 +31,7 @@ import { replication } from './storage/replication/index.ts'
 import { snapshot } from './storage/snapshot/index.ts'
 import { volume } from './storage/volume/index.ts'
 import { volumeExport } from './storage/volume-export/index.ts'
+import { sshKey } from './vms/ssh-key/index.ts'
 import { virtualMachine } from './vms/vm/index.ts'
 import { vmSnapshot } from './vms/vm-snapshot/index.ts'
 
@@ -52,6 +53,7 @@ export const KINDS = [
   snapshot,
   withRecovery(virtualMachine),
   vmSnapshot,
+  sshKey,
   backupTarget,
   backup,
   backupJob,

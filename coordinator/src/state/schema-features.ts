@@ -63,4 +63,7 @@ export const NEW_IN_SCHEMA_19: NewFeatures = {
 }
 
 /** Features that need schema version 20. */
-export const NEW_IN_SCHEMA_20: NewFeatures = {}
+export const NEW_IN_SCHEMA_20: NewFeatures = {
+  image: ({ spec }) => spec.catalog && 'catalog image',
+  node: ({ spec }) => (spec.witness ? 'witness node' : undefined),
+}

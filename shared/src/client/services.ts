@@ -59,6 +59,7 @@ export interface Services {
   readonly securityGroups: Service<typeof api.SecurityGroupServiceService>
   readonly settings: Service<typeof api.SettingServiceService>
   readonly snapshots: Service<typeof api.SnapshotServiceService>
+  readonly sshKeys: Service<typeof api.SshKeyServiceService>
   readonly storageClasses: Service<typeof api.StorageClassServiceService>
   readonly storagePools: Service<typeof api.StoragePoolServiceService>
   readonly tenants: Service<typeof api.TenantServiceService>
@@ -92,6 +93,7 @@ const SERVICES: Readonly<Record<keyof Services, ServiceMethods>> = {
   securityGroups: api.SecurityGroupServiceService,
   settings: api.SettingServiceService,
   snapshots: api.SnapshotServiceService,
+  sshKeys: api.SshKeyServiceService,
   storageClasses: api.StorageClassServiceService,
   storagePools: api.StoragePoolServiceService,
   tenants: api.TenantServiceService,

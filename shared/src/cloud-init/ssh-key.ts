@@ -2,6 +2,7 @@
  * Validates SSH public keys in the authorized_keys format. Messages never quote one: it may be a
  * secret.
  */
+import { hash } from 'node:crypto'
 
 /** Optional options, the key type, the base64 blob and an optional comment. */
 const KEY_LINE =
@@ -39,4 +40,10 @@ export function findKeyProblem(line: string): string | undefined {
     offset += 4 + (offset + 4 <= blob.length ? blob.readUInt32BE(offset) : 0)
   if (offset === blob.length && base64.length % 4 === 0) return undefined
   return `the ${type} key is truncated or damaged; copy it again as one line`
+}
+
+/** The fingerprint of a valid key, as `ssh-keygen -l` prints it. */
+export function keyFingerprint(line: string): string {
+  const blob = Buffer.from(KEY_LINE.exec(line)![2]!, 'base64')
+  return `SHA256:${hash('sha256', blob, 'base64').replace(/=+$/, '')}`
 }

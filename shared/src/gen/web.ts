@@ -52,7 +52,7 @@ export const watchNodes: Method<{ readonly labelSelector?: string; readonly reso
   answer: () => WatchNodesResponseShape,
 }
 
-export const updateNode: Method<{ readonly name?: string; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly schedulable?: boolean; readonly dryRun?: boolean; readonly setTaints?: readonly object[]; readonly removeTaints?: readonly string[]; readonly profile?: string }, UpdateNodeResponse> = {
+export const updateNode: Method<{ readonly name?: string; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly schedulable?: boolean; readonly dryRun?: boolean; readonly setTaints?: readonly object[]; readonly removeTaints?: readonly string[]; readonly profile?: string; readonly witness?: boolean }, UpdateNodeResponse> = {
   path: '/keelson.v1.NodeService/UpdateNode',
   answer: () => UpdateNodeResponseShape,
 }
@@ -92,7 +92,7 @@ export const reportPodUse: Method<{ readonly name?: string; readonly podUse?: ob
   answer: () => ReportPodUseResponseShape,
 }
 
-export const restoreNode: Method<{ readonly name?: string; readonly dryRun?: boolean }, RestoreNodeResponse> = {
+export const restoreNode: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly leaveVms?: boolean }, RestoreNodeResponse> = {
   path: '/keelson.v1.NodeService/RestoreNode',
   answer: () => RestoreNodeResponseShape,
 }
@@ -362,7 +362,7 @@ export const listAuditEntries: Method<{ readonly afterSequence?: number; readonl
   answer: () => ListAuditEntriesResponseShape,
 }
 
-export const createVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string; readonly kubernetes?: object }, CreateVirtualMachineResponse> = {
+export const createVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string; readonly kubernetes?: object; readonly noDefaultNetwork?: boolean; readonly noSavedKeys?: boolean; readonly noDefaultCloudInit?: boolean }, CreateVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/CreateVirtualMachine',
   answer: () => CreateVirtualMachineResponseShape,
 }
@@ -387,12 +387,12 @@ export const watchVirtualMachines: Method<{ readonly labelSelector?: string; rea
   answer: () => WatchVirtualMachinesResponseShape,
 }
 
-export const updateVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly runPolicy?: model.RunPolicy; readonly dryRun?: boolean; readonly kubernetes?: object }, UpdateVirtualMachineResponse> = {
+export const updateVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly runPolicy?: model.RunPolicy; readonly dryRun?: boolean; readonly kubernetes?: object; readonly graceSeconds?: number }, UpdateVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/UpdateVirtualMachine',
   answer: () => UpdateVirtualMachineResponseShape,
 }
 
-export const powerVirtualMachine: Method<{ readonly name?: string; readonly action?: model.PowerAction; readonly seenStarts?: number; readonly dryRun?: boolean }, PowerVirtualMachineResponse> = {
+export const powerVirtualMachine: Method<{ readonly name?: string; readonly action?: model.PowerAction; readonly seenStarts?: number; readonly graceSeconds?: number; readonly dryRun?: boolean }, PowerVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/PowerVirtualMachine',
   answer: () => PowerVirtualMachineResponseShape,
 }
@@ -437,7 +437,7 @@ export const setVmEngine: Method<{ readonly setting?: string; readonly dryRun?: 
   answer: () => SetVmEngineResponseShape,
 }
 
-export const getVmDefaults: Method<object, GetVmDefaultsResponse> = {
+export const getVmDefaults: Method<{ readonly tenant?: string }, GetVmDefaultsResponse> = {
   path: '/keelson.v1.VirtualMachineService/GetVmDefaults',
   answer: () => GetVmDefaultsResponseShape,
 }
@@ -710,6 +710,11 @@ export const openConsole: Method<{ readonly virtualMachine?: string }, OpenConso
 export const openDisplay: Method<{ readonly virtualMachine?: string; readonly dryRun?: boolean }, OpenDisplayResponse> = {
   path: '/keelson.v1.ConsoleService/OpenDisplay',
   answer: () => OpenDisplayResponseShape,
+}
+
+export const openSsh: Method<{ readonly virtualMachine?: string }, OpenSshResponse> = {
+  path: '/keelson.v1.ConsoleService/OpenSsh',
+  answer: () => OpenSshResponseShape,
 }
 
 export const writeConsole: Method<{ readonly console?: string; readonly input?: string }, WriteConsoleResponse> = {
@@ -1110,6 +1115,36 @@ export const checkSettings: Method<{ readonly values?: Readonly<Record<string, s
 export const updateSettings: Method<{ readonly values?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, UpdateSettingsResponse> = {
   path: '/keelson.v1.SettingService/UpdateSettings',
   answer: () => UpdateSettingsResponseShape,
+}
+
+export const createSshKey: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly tenant?: string }, CreateSshKeyResponse> = {
+  path: '/keelson.v1.SshKeyService/CreateSshKey',
+  answer: () => CreateSshKeyResponseShape,
+}
+
+export const updateSshKey: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean }, UpdateSshKeyResponse> = {
+  path: '/keelson.v1.SshKeyService/UpdateSshKey',
+  answer: () => UpdateSshKeyResponseShape,
+}
+
+export const listSshKeys: Method<{ readonly labelSelector?: string; readonly nameFilter?: string; readonly pageSize?: number; readonly pageToken?: string; readonly tenant?: string; readonly where?: readonly string[]; readonly orderBy?: string; readonly skip?: number; readonly countTotal?: boolean }, ListSshKeysResponse> = {
+  path: '/keelson.v1.SshKeyService/ListSshKeys',
+  answer: () => ListSshKeysResponseShape,
+}
+
+export const getSshKey: Method<{ readonly name?: string }, GetSshKeyResponse> = {
+  path: '/keelson.v1.SshKeyService/GetSshKey',
+  answer: () => GetSshKeyResponseShape,
+}
+
+export const watchSshKeys: Method<{ readonly labelSelector?: string; readonly resourceVersion?: number }, WatchSshKeysResponse> = {
+  path: '/keelson.v1.SshKeyService/WatchSshKeys',
+  answer: () => WatchSshKeysResponseShape,
+}
+
+export const deleteSshKey: Method<{ readonly name?: string; readonly dryRun?: boolean }, DeleteSshKeyResponse> = {
+  path: '/keelson.v1.SshKeyService/DeleteSshKey',
+  answer: () => DeleteSshKeyResponseShape,
 }
 
 export const createTenant: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly kubernetes?: object }, CreateTenantResponse> = {
@@ -1633,6 +1668,8 @@ export interface SetVmEngineResponse {
 
 export interface GetVmDefaultsResponse {
   readonly cpuModel: string
+  readonly defaults?: model.VmDefaults
+  readonly subnetDefaults?: boolean
 }
 
 export interface SetVmDefaultsResponse {
@@ -1883,6 +1920,11 @@ export interface OpenDisplayResponse {
   readonly console: string
   readonly output: string
   readonly migrated: boolean
+}
+
+export interface OpenSshResponse {
+  readonly console: string
+  readonly output: string
 }
 
 export interface WriteConsoleResponse {
@@ -2288,6 +2330,35 @@ export interface UpdateSettingsResponse {
   readonly settings: readonly model.Setting[]
 }
 
+export interface CreateSshKeyResponse {
+  readonly sshKey?: model.SshKey
+}
+
+export interface UpdateSshKeyResponse {
+  readonly sshKey?: model.SshKey
+}
+
+export interface ListSshKeysResponse {
+  readonly sshKeys: readonly model.SshKey[]
+  readonly nextPageToken: string
+  readonly resourceVersion: number
+  readonly totalSize?: number
+}
+
+export interface GetSshKeyResponse {
+  readonly sshKey?: model.SshKey
+}
+
+export interface WatchSshKeysResponse {
+  readonly type: model.WatchType
+  readonly sshKey?: model.SshKey
+  readonly resourceVersion: number
+}
+
+export interface DeleteSshKeyResponse {
+  readonly sshKey?: model.SshKey
+}
+
 export interface CreateTenantResponse {
   readonly tenant?: model.Tenant
 }
@@ -2445,6 +2516,7 @@ const NodeSpecShape: Shape = {
   schedulable: false,
   profile: '',
   taints: { maybe: [() => TaintShape] },
+  witness: { maybe: false },
 }
 
 const TaintShape: Shape = {
@@ -2474,6 +2546,7 @@ const NodeStatusShape: Shape = {
   transferAddress: { maybe: '' },
   power: { maybe: () => NodePowerShape },
   maintenanceUntil: { maybe: TIME },
+  displacedVmUids: { maybe: [''] },
   hypervisor: { maybe: () => NodeHypervisorShape },
 }
 
@@ -3941,6 +4014,7 @@ const VirtualMachineInterfaceShape: Shape = {
 const CloudInitShape: Shape = {
   sshKeys: [''],
   userData: '',
+  loginUser: { maybe: '' },
 }
 
 const VirtualMachineStatusShape: Shape = {
@@ -4116,6 +4190,18 @@ const SetVmEngineResponseShape: Shape = {
 
 const GetVmDefaultsResponseShape: Shape = {
   cpuModel: '',
+  defaults: { maybe: () => VmDefaultsShape },
+  subnetDefaults: { maybe: false },
+}
+
+const VmDefaultsShape: Shape = {
+  vcpus: 0,
+  memoryBytes: 0,
+  diskBytes: 0,
+  storageClass: '',
+  network: '',
+  cloudInit: false,
+  sshKeys: [''],
 }
 
 const SetVmDefaultsResponseShape: Shape = {
@@ -4645,6 +4731,11 @@ const OpenDisplayResponseShape: Shape = {
   migrated: false,
 }
 
+const OpenSshResponseShape: Shape = {
+  console: '',
+  output: '',
+}
+
 const WriteConsoleResponseShape: Shape = {
 }
 
@@ -4772,6 +4863,7 @@ const ImageSpecShape: Shape = {
   maxSizeBytes: { maybe: 0 },
   volume: { maybe: '' },
   private: { maybe: false },
+  catalog: { maybe: '' },
 }
 
 const ImageStatusShape: Shape = {
@@ -5472,6 +5564,49 @@ const CheckSettingsResponseShape: Shape = {
 
 const UpdateSettingsResponseShape: Shape = {
   settings: [() => SettingShape],
+}
+
+const CreateSshKeyResponseShape: Shape = {
+  sshKey: { maybe: () => SshKeyShape },
+}
+
+const SshKeyShape: Shape = {
+  meta: () => ObjectMetaShape,
+  spec: () => SshKeySpecShape,
+  status: () => SshKeyStatusShape,
+}
+
+const SshKeySpecShape: Shape = {
+  publicKey: '',
+}
+
+const SshKeyStatusShape: Shape = {
+  fingerprint: '',
+}
+
+const UpdateSshKeyResponseShape: Shape = {
+  sshKey: { maybe: () => SshKeyShape },
+}
+
+const ListSshKeysResponseShape: Shape = {
+  sshKeys: [() => SshKeyShape],
+  nextPageToken: '',
+  resourceVersion: 0,
+  totalSize: { maybe: 0 },
+}
+
+const GetSshKeyResponseShape: Shape = {
+  sshKey: { maybe: () => SshKeyShape },
+}
+
+const WatchSshKeysResponseShape: Shape = {
+  type: { after: 'WATCH_TYPE_' },
+  sshKey: { maybe: () => SshKeyShape },
+  resourceVersion: 0,
+}
+
+const DeleteSshKeyResponseShape: Shape = {
+  sshKey: { maybe: () => SshKeyShape },
 }
 
 const CreateTenantResponseShape: Shape = {

@@ -11,6 +11,7 @@ const OUTCOMES: Readonly<Partial<Record<FailureOutcome, readonly [string, Tone]>
   [FailureOutcome.FAILURE_OUTCOME_SURVIVES]: ['yes', 'good'],
   [FailureOutcome.FAILURE_OUTCOME_MANUAL]: ['only with manual fencing', 'warning'],
   [FailureOutcome.FAILURE_OUTCOME_STOPS]: ['no', 'bad'],
+  [FailureOutcome.FAILURE_OUTCOME_EMPTY]: ['none yet', 'plain'],
 }
 
 /** One verdict for each part, followed by what it lacks. */

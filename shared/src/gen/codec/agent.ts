@@ -32,6 +32,15 @@ export const coordinatorAddressesCodec = to.record<pb.CoordinatorAddresses, mode
   addresses: to.texts,
 })
 
+export const sshTargetCodec = to.record<pb.SshTarget, model.SshTarget>({
+  networkUid: to.text,
+  networkKey: to.number,
+  mtuBytes: to.number,
+  address: to.text,
+  macAddress: to.text,
+  sourceAddress: to.text,
+})
+
 export const consoleInputCodec = to.record<pb.ConsoleInput, model.ConsoleInput>({
   id: to.int64,
   machineUid: to.text,
@@ -39,6 +48,7 @@ export const consoleInputCodec = to.record<pb.ConsoleInput, model.ConsoleInput>(
   closes: to.bool,
   display: to.optional(to.bool),
   acknowledgedBytes: to.optional(to.number),
+  ssh: to.optional(sshTargetCodec),
 })
 
 export const consoleOutputCodec = to.record<pb.ConsoleOutput, model.ConsoleOutput>({
@@ -87,6 +97,7 @@ export const helloCodec = to.record<pb.Hello, model.Hello>({
   opensConsoles: to.unless(false, to.bool),
   capturesScreens: to.optional(to.bool),
   opensDisplays: to.optional(to.bool),
+  opensSsh: to.optional(to.bool),
   transferAddress: to.optional(to.text),
   hypervisor: to.optional(nodeHypervisorCodec),
 })

@@ -13,6 +13,7 @@ export const imageSpecCodec = to.record<pb.ImageSpec, model.ImageSpec>({
   maxSizeBytes: to.optional(to.int64),
   volume: to.optional(to.text),
   private: to.optional(to.bool),
+  catalog: to.optional(to.text),
 })
 
 export const imageCopyCodec = to.record<pb.ImageCopy, model.ImageCopy>({

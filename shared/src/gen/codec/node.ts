@@ -22,6 +22,7 @@ export const nodeSpecCodec = to.record<pb.NodeSpec, model.NodeSpec>({
   schedulable: to.bool,
   profile: to.text,
   taints: to.unlessEmpty(to.list(taintCodec)),
+  witness: to.optional(to.bool),
 })
 
 export const nodeResourcesCodec = to.record<pb.NodeResources, model.NodeResources>({
@@ -80,6 +81,7 @@ export const nodeStatusCodec = to.record<pb.NodeStatus, model.NodeStatus>({
   transferAddress: to.optional(to.text),
   power: to.optional(nodePowerCodec),
   maintenanceUntil: to.optional(to.time),
+  displacedVmUids: to.unlessEmpty(to.texts),
   hypervisor: to.optional(nodeHypervisorCodec),
 })
 

@@ -45,6 +45,7 @@ export const virtualMachineInterfaceCodec = to.record<pb.VirtualMachineInterface
 export const cloudInitCodec = to.record<pb.CloudInit, model.CloudInit>({
   sshKeys: to.texts,
   userData: to.text,
+  loginUser: to.optional(to.text),
 })
 
 export const virtualMachineSpecCodec = to.record<pb.VirtualMachineSpec, model.VirtualMachineSpec>({
@@ -160,4 +161,14 @@ export const vmEngineStatusCodec = to.record<pb.VmEngineStatus, model.VmEngineSt
   setting: to.text,
   kubevirtInstalled: to.bool,
   engine: to.text,
+})
+
+export const vmDefaultsCodec = to.record<pb.VmDefaults, model.VmDefaults>({
+  vcpus: to.number,
+  memoryBytes: to.int64,
+  diskBytes: to.int64,
+  storageClass: to.text,
+  network: to.text,
+  cloudInit: to.bool,
+  sshKeys: to.texts,
 })

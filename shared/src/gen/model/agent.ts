@@ -41,6 +41,22 @@ export interface CoordinatorAddresses {
   readonly addresses: readonly string[]
 }
 
+/** How a node reaches the SSH port of one of its VMs. */
+export interface SshTarget {
+  /** UID of the network. */
+  readonly networkUid: string
+  /** Tunnel key of the network. */
+  readonly networkKey: number
+  /** MTU of the network. */
+  readonly mtuBytes: number
+  /** IP address of the VM. */
+  readonly address: string
+  /** MAC address of the VM. */
+  readonly macAddress: string
+  /** Unallocated address in the VM's subnet to connect from. */
+  readonly sourceAddress: string
+}
+
 /**
  * Something for the serial console of a machine. The first of an id opens it, and ends whoever had it
  * open before.
@@ -61,6 +77,8 @@ export interface ConsoleInput {
    * from the VM while too much is unacknowledged.
    */
   readonly acknowledgedBytes?: number
+  /** Set if this is a connection to the VM's SSH port. It has flow control like a display. */
+  readonly ssh?: SshTarget
 }
 
 /** What a console says. */
@@ -148,6 +166,8 @@ export interface Hello {
   readonly capturesScreens?: boolean
   /** Whether the agent supports ConsoleInput.display. */
   readonly opensDisplays?: boolean
+  /** Whether the agent supports ConsoleInput.ssh. */
+  readonly opensSsh?: boolean
   /** IP address on which the agent serves transfers; absent if it does not support them. */
   readonly transferAddress?: string
   /** Absent until the agent has probed libvirt. */

@@ -22,6 +22,11 @@ export interface ImageSpec {
   readonly volume?: string
   /** Hides an image without a tenant from all tenants. A tenant's image is never shared. */
   readonly private?: boolean
+  /**
+   * Name of an official cloud image, such as "debian-13", instead of a URL or checksum. The leader
+   * downloads the current build, verifies it against the published checksum and stores the file.
+   */
+  readonly catalog?: string
 }
 
 /** A cached copy of an image in a pool: a volume that is only used as a clone source. */
@@ -57,7 +62,7 @@ export interface ImageStatus {
   readonly fileBytes?: number
   /** The storage quota that was left for the image at its creation; absent without a quota. */
   readonly quotaBytes?: number
-  /** SHA-256 of the qcow2 file that was made from spec.volume. */
+  /** SHA-256 of the qcow2 file that was made from spec.volume, or downloaded for spec.catalog. */
   readonly sha256?: string
 }
 

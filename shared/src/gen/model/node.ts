@@ -36,6 +36,8 @@ export interface NodeSpec {
   readonly profile: string
   /** Taints, which repel VMs and replicas that do not tolerate them. */
   readonly taints?: readonly Taint[]
+  /** Whether the node only holds DRBD tiebreakers: no VMs, data replicas or NAT gateways. */
+  readonly witness?: boolean
 }
 
 /** Countable resources of a node. */
@@ -143,6 +145,8 @@ export interface NodeStatus {
    * other nodes. The mode itself lasts until the node is restored or uncordoned.
    */
   readonly maintenanceUntil?: number
+  /** UIDs of the VMs that ran here when maintenance mode began, and have yet to move back. */
+  readonly displacedVmUids?: readonly string[]
   /** What libvirt offers VMs; absent if the agent has not reported it. */
   readonly hypervisor?: NodeHypervisor
 }

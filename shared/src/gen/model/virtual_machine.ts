@@ -73,6 +73,11 @@ export interface CloudInit {
   readonly sshKeys: readonly string[]
   /** Begins with "#cloud-config" or "#!", or is MIME; at most 32 KiB. Empty for none. */
   readonly userData: string
+  /**
+   * Account that "keelson vm ssh" logs in to. Setting it does not create the account. Defaults to
+   * that of the catalog image.
+   */
+  readonly loginUser?: string
 }
 
 /** Desired state of a VM. */
@@ -304,4 +309,22 @@ export interface VmEngineStatus {
   readonly kubevirtInstalled: boolean
   /** The engine in effect: "libvirt" or "KubeVirt". */
   readonly engine: string
+}
+
+/** Values that the coordinator gives a new VM if its spec omits them. */
+export interface VmDefaults {
+  /** vCPUs of a VM from an image. */
+  readonly vcpus: number
+  /** Memory of a VM from an image. */
+  readonly memoryBytes: number
+  /** Size of a disk from an image, unless the image is larger. */
+  readonly diskBytes: number
+  /** Class of a new disk that names no class, pool, nodes or replica count; empty for none. */
+  readonly storageClass: string
+  /** Network of a VM without interfaces; empty for none. */
+  readonly network: string
+  /** Whether a VM from an image gets cloud-init. */
+  readonly cloudInit: boolean
+  /** The owner's saved public keys. */
+  readonly sshKeys: readonly string[]
 }

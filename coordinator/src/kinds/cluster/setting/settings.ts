@@ -11,10 +11,32 @@ import { replicationField } from '../../storage/replication/settings.ts'
 import { defaultCpuModel, HOST_MODEL, setDefaultCpuModel } from '../../vms/vm/cpu-model.ts'
 import { setVmEngine } from '../../vms/vm/engine-setting.ts'
 import { defineSetting } from './define.ts'
-import { duration, identifier, ON_OFF, oneOf, wholeNumber } from './value-types.ts'
+import {
+  BASE_URL,
+  duration,
+  identifier,
+  ON_OFF,
+  oneOf,
+  orWord,
+  RESOURCE_NAME,
+  size,
+  wholeNumber,
+} from './value-types.ts'
 
 /** Read a value with, for example, `SETTINGS.nodeOfflineAfterMs.read(state)`. */
 export const SETTINGS = {
+  imageMirror: defineSetting({
+    name: 'image.mirror',
+    description: 'Server that replaces the publishers of catalog images',
+    type: orWord(BASE_URL, 'none', ''),
+    default: '',
+  }),
+  subnetDefaults: defineSetting({
+    name: 'network.subnet-defaults',
+    description: 'Give new subnets in manifests a gateway and DHCP',
+    type: ON_OFF,
+    default: false,
+  }),
   transitEncryption: defineSetting({
     name: 'network.transit-encryption',
     description: 'Send DRBD and overlay traffic through WireGuard',
@@ -65,6 +87,12 @@ export const SETTINGS = {
     type: wholeNumber(1, 64),
     ...replicationField('resyncsPerNode'),
   }),
+  vmCloudInit: defineSetting({
+    name: 'vm.cloud-init',
+    description: 'Turn on cloud-init for all new VMs from an image',
+    type: ON_OFF,
+    default: false,
+  }),
   vmCpuModel: defineSetting({
     name: 'vm.cpu-model',
     description: 'CPU model of new VMs that name none',
@@ -73,6 +101,18 @@ export const SETTINGS = {
     read: defaultCpuModel,
     write: setDefaultCpuModel,
   }),
+  vmCpus: defineSetting({
+    name: 'vm.cpus',
+    description: 'vCPUs of new VMs from an image',
+    type: wholeNumber(1, 1024),
+    default: 2,
+  }),
+  vmDiskBytes: defineSetting({
+    name: 'vm.disk-size',
+    description: 'Size of new VM disks from an image',
+    type: orWord(size('1MiB', '16TiB'), 'image', 0),
+    default: 0,
+  }),
   vmEngine: defineSetting({
     name: 'vm.engine',
     description: 'Engine that runs new VMs',
@@ -80,5 +120,23 @@ export const SETTINGS = {
     default: 'auto',
     read: (state) => state.cluster.get('info')?.vmEngine ?? 'auto',
     write: setVmEngine,
+  }),
+  vmMemoryBytes: defineSetting({
+    name: 'vm.memory',
+    description: 'Memory of new VMs from an image',
+    type: size('16MiB', '64TiB'),
+    default: 2 ** 31,
+  }),
+  vmNetwork: defineSetting({
+    name: 'vm.network',
+    description: 'Network of new VMs that name none',
+    type: orWord(RESOURCE_NAME, 'none', ''),
+    default: '',
+  }),
+  vmStorageClass: defineSetting({
+    name: 'vm.storage-class',
+    description: 'Storage class of new VM disks that name none',
+    type: orWord(RESOURCE_NAME, 'none', ''),
+    default: '',
   }),
 } as const

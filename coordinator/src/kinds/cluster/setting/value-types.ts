@@ -1,5 +1,5 @@
 /** The types of setting values, and their conversion from and to text. */
-import { formatDuration, parseDuration } from '@keelson/shared/model'
+import { formatDuration, parseDuration, parseSize } from '@keelson/shared/model'
 
 /** A value as it is stored. */
 export type SettingValue = boolean | number | string
@@ -67,6 +67,54 @@ export function identifier(accepts: string): ValueType<string> {
     accepts,
     parse: (text) => (/^[\w.+-]{1,80}$/.test(text) ? text : undefined),
     format: String,
+  }
+}
+
+/** A size in whole MiB within inclusive limits, stored in bytes. */
+export function size(min: string, max: string): ValueType<number> {
+  const [MIB, GIB] = [2 ** 20, 2 ** 30]
+  return {
+    accepts: `a size from ${min} to ${max}, in whole MiB`,
+    parse(text) {
+      try {
+        const bytes = parseSize(text)
+        return bytes % MIB === 0 ? within(bytes, parseSize(min), parseSize(max)) : undefined
+      } catch {
+        return undefined
+      }
+    },
+    format: (bytes) => (bytes % GIB === 0 ? `${bytes / GIB}GiB` : `${bytes / MIB}MiB`),
+  }
+}
+
+/** The name of a resource, which a manifest may create after it has applied the settings. */
+export const RESOURCE_NAME: ValueType<string> = {
+  accepts: 'a name',
+  parse: (text) => (/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(text) ? text : undefined),
+  format: String,
+}
+
+/** The URL of a directory, stored without a trailing slash. Settings hold no secrets. */
+export const BASE_URL: ValueType<string> = {
+  accepts: 'an HTTP or HTTPS URL without credentials or query',
+  parse(text) {
+    const url = text.length <= 500 ? URL.parse(text) : null
+    if (!url || !/^https?:$/.test(url.protocol)) return undefined
+    return url.href === url.origin + url.pathname ? url.href.replace(/\/+$/, '') : undefined
+  },
+  format: String,
+}
+
+/** A type with one more value, which is written as `word`. */
+export function orWord<T extends SettingValue>(
+  type: ValueType<T>,
+  word: string,
+  value: NoInfer<T>,
+): ValueType<T> {
+  return {
+    accepts: `${type.accepts}, or ${word}`,
+    parse: (text) => (text === word ? value : type.parse(text)),
+    format: (given) => (given === value ? word : type.format(given)),
   }
 }
 

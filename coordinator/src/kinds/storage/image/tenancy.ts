@@ -11,7 +11,7 @@ export const tenancy: Tenancy = {
   methods: { UploadImageFile: 'create' },
   fields: {
     // A checksum is looked up only among the uploads of the image's owner.
-    ImageSpec: { sha256: 'plain', sha512: 'plain', volume: ref('own', 'volume') },
+    ImageSpec: { catalog: 'plain', sha256: 'plain', sha512: 'plain', volume: ref('own', 'volume') },
     UploadImageFileRequest: { sha256: 'plain', uploadId: 'plain' },
   },
 }

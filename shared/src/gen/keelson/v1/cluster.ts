@@ -133,6 +133,8 @@ export const FailureOutcome = {
   FAILURE_OUTCOME_MANUAL: 2,
   /** FAILURE_OUTCOME_STOPS - It stays unavailable until the node returns. */
   FAILURE_OUTCOME_STOPS: 3,
+  /** FAILURE_OUTCOME_EMPTY - There are no volumes, or no running VMs, to evaluate. */
+  FAILURE_OUTCOME_EMPTY: 4,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -143,6 +145,7 @@ export namespace FailureOutcome {
   export type FAILURE_OUTCOME_SURVIVES = typeof FailureOutcome.FAILURE_OUTCOME_SURVIVES;
   export type FAILURE_OUTCOME_MANUAL = typeof FailureOutcome.FAILURE_OUTCOME_MANUAL;
   export type FAILURE_OUTCOME_STOPS = typeof FailureOutcome.FAILURE_OUTCOME_STOPS;
+  export type FAILURE_OUTCOME_EMPTY = typeof FailureOutcome.FAILURE_OUTCOME_EMPTY;
   export type UNRECOGNIZED = typeof FailureOutcome.UNRECOGNIZED;
 }
 
@@ -160,6 +163,9 @@ export function failureOutcomeFromJSON(object: any): FailureOutcome {
     case 3:
     case "FAILURE_OUTCOME_STOPS":
       return FailureOutcome.FAILURE_OUTCOME_STOPS;
+    case 4:
+    case "FAILURE_OUTCOME_EMPTY":
+      return FailureOutcome.FAILURE_OUTCOME_EMPTY;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -177,6 +183,8 @@ export function failureOutcomeToJSON(object: FailureOutcome): string {
       return "FAILURE_OUTCOME_MANUAL";
     case FailureOutcome.FAILURE_OUTCOME_STOPS:
       return "FAILURE_OUTCOME_STOPS";
+    case FailureOutcome.FAILURE_OUTCOME_EMPTY:
+      return "FAILURE_OUTCOME_EMPTY";
     case FailureOutcome.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";

@@ -59,9 +59,23 @@ export interface OpenDisplayResponse {
   migrated: boolean;
 }
 
+/** The VM to connect to. */
+export interface OpenSshRequest {
+  /** Name of the VM. */
+  virtualMachine: string;
+}
+
+/** SSH server output. */
+export interface OpenSshResponse {
+  /** ID for WriteConsole; set only in the first message, once the port has accepted the connection. */
+  console: string;
+  /** SSH protocol bytes. */
+  output: Buffer;
+}
+
 /** Console input. */
 export interface WriteConsoleRequest {
-  /** Console ID from the first OpenConsoleResponse or OpenDisplayResponse. */
+  /** Console ID from the first response of OpenConsole, OpenDisplay or OpenSsh. */
   console: string;
   /** Bytes as a keyboard would send them, at most 64 KiB. */
   input: Buffer;
@@ -435,6 +449,164 @@ export const OpenDisplayResponse: MessageFns<OpenDisplayResponse> = {
   },
 };
 
+function createBaseOpenSshRequest(): OpenSshRequest {
+  return { virtualMachine: "" };
+}
+
+export const OpenSshRequest: MessageFns<OpenSshRequest> = {
+  encode(message: OpenSshRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.virtualMachine !== "") {
+      writer.uint32(10).string(message.virtualMachine);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OpenSshRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOpenSshRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.virtualMachine = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): OpenSshRequest {
+    return {
+      virtualMachine: isSet(object.virtualMachine)
+        ? globalThis.String(object.virtualMachine)
+        : isSet(object.virtual_machine)
+        ? globalThis.String(object.virtual_machine)
+        : "",
+    };
+  },
+
+  toJSON(message: OpenSshRequest): unknown {
+    const obj: any = {};
+    if (message.virtualMachine !== "") {
+      obj.virtualMachine = message.virtualMachine;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<OpenSshRequest>, I>>(base?: I): OpenSshRequest {
+    return OpenSshRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<OpenSshRequest>, I>>(object: I): OpenSshRequest {
+    const message = createBaseOpenSshRequest();
+    message.virtualMachine = object.virtualMachine ?? "";
+    return message;
+  },
+};
+
+function createBaseOpenSshResponse(): OpenSshResponse {
+  return { console: "", output: Buffer.alloc(0) };
+}
+
+export const OpenSshResponse: MessageFns<OpenSshResponse> = {
+  encode(message: OpenSshResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.console !== "") {
+      writer.uint32(10).string(message.console);
+    }
+    if (message.output.length !== 0) {
+      writer.uint32(18).bytes(message.output);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OpenSshResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOpenSshResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.console = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.output = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): OpenSshResponse {
+    return {
+      console: isSet(object.console) ? globalThis.String(object.console) : "",
+      output: isSet(object.output) ? Buffer.from(bytesFromBase64(object.output)) : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: OpenSshResponse): unknown {
+    const obj: any = {};
+    if (message.console !== "") {
+      obj.console = message.console;
+    }
+    if (message.output.length !== 0) {
+      obj.output = base64FromBytes(message.output);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<OpenSshResponse>, I>>(base?: I): OpenSshResponse {
+    return OpenSshResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<OpenSshResponse>, I>>(object: I): OpenSshResponse {
+    const message = createBaseOpenSshResponse();
+    message.console = object.console ?? "";
+    message.output = object.output ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
 function createBaseWriteConsoleRequest(): WriteConsoleRequest {
   return { console: "", input: Buffer.alloc(0) };
 }
@@ -746,7 +918,22 @@ export const ConsoleServiceService = {
     responseSerialize: (value: OpenDisplayResponse): Buffer => Buffer.from(OpenDisplayResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): OpenDisplayResponse => OpenDisplayResponse.decode(value),
   },
-  /** Sends input to a console or display. NOT_FOUND if it is closed. */
+  /**
+   * Connects to TCP port 22 of a VM on a Keelson network, regardless of security groups, and
+   * streams the server's side. Send the client's side with WriteConsole, one call at a time. Waits
+   * until the port accepts connections. ABORTED when the VM leaves its node; otherwise fails like
+   * OpenConsole.
+   */
+  openSsh: {
+    path: "/keelson.v1.ConsoleService/OpenSsh" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: OpenSshRequest): Buffer => Buffer.from(OpenSshRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): OpenSshRequest => OpenSshRequest.decode(value),
+    responseSerialize: (value: OpenSshResponse): Buffer => Buffer.from(OpenSshResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): OpenSshResponse => OpenSshResponse.decode(value),
+  },
+  /** Sends input to a console, display or SSH connection. NOT_FOUND if it is closed. */
   writeConsole: {
     path: "/keelson.v1.ConsoleService/WriteConsole" as const,
     requestStream: false as const,
@@ -786,7 +973,14 @@ export interface ConsoleServiceServer extends UntypedServiceImplementation {
    * OpenConsole.
    */
   openDisplay: handleServerStreamingCall<OpenDisplayRequest, OpenDisplayResponse>;
-  /** Sends input to a console or display. NOT_FOUND if it is closed. */
+  /**
+   * Connects to TCP port 22 of a VM on a Keelson network, regardless of security groups, and
+   * streams the server's side. Send the client's side with WriteConsole, one call at a time. Waits
+   * until the port accepts connections. ABORTED when the VM leaves its node; otherwise fails like
+   * OpenConsole.
+   */
+  openSsh: handleServerStreamingCall<OpenSshRequest, OpenSshResponse>;
+  /** Sends input to a console, display or SSH connection. NOT_FOUND if it is closed. */
   writeConsole: handleUnaryCall<WriteConsoleRequest, WriteConsoleResponse>;
   /**
    * Takes a screenshot of a VM's display. FAILED_PRECONDITION if the VM is not running or its node
@@ -818,7 +1012,19 @@ export interface ConsoleServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<OpenDisplayResponse>;
-  /** Sends input to a console or display. NOT_FOUND if it is closed. */
+  /**
+   * Connects to TCP port 22 of a VM on a Keelson network, regardless of security groups, and
+   * streams the server's side. Send the client's side with WriteConsole, one call at a time. Waits
+   * until the port accepts connections. ABORTED when the VM leaves its node; otherwise fails like
+   * OpenConsole.
+   */
+  openSsh(request: OpenSshRequest, options?: Partial<CallOptions>): ClientReadableStream<OpenSshResponse>;
+  openSsh(
+    request: OpenSshRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<OpenSshResponse>;
+  /** Sends input to a console, display or SSH connection. NOT_FOUND if it is closed. */
   writeConsole(
     request: WriteConsoleRequest,
     callback: (error: ServiceError | null, response: WriteConsoleResponse) => void,

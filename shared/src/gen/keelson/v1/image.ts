@@ -134,7 +134,14 @@ export interface ImageSpec {
     | string
     | undefined;
   /** Hides an image without a tenant from all tenants. A tenant's image is never shared. */
-  private?: boolean | undefined;
+  private?:
+    | boolean
+    | undefined;
+  /**
+   * Name of an official cloud image, such as "debian-13", instead of a URL or checksum. The leader
+   * downloads the current build, verifies it against the published checksum and stores the file.
+   */
+  catalog?: string | undefined;
 }
 
 /** Observed state of an image. */
@@ -166,7 +173,7 @@ export interface ImageStatus {
   quotaBytes?:
     | bigint
     | undefined;
-  /** SHA-256 of the qcow2 file that was made from spec.volume. */
+  /** SHA-256 of the qcow2 file that was made from spec.volume, or downloaded for spec.catalog. */
   sha256?: string | undefined;
 }
 
@@ -426,7 +433,15 @@ export const Image: MessageFns<Image> = {
 };
 
 function createBaseImageSpec(): ImageSpec {
-  return { url: "", sha256: "", sha512: "", maxSizeBytes: undefined, volume: undefined, private: undefined };
+  return {
+    url: "",
+    sha256: "",
+    sha512: "",
+    maxSizeBytes: undefined,
+    volume: undefined,
+    private: undefined,
+    catalog: undefined,
+  };
 }
 
 export const ImageSpec: MessageFns<ImageSpec> = {
@@ -451,6 +466,9 @@ export const ImageSpec: MessageFns<ImageSpec> = {
     }
     if (message.private !== undefined) {
       writer.uint32(48).bool(message.private);
+    }
+    if (message.catalog !== undefined) {
+      writer.uint32(162).string(message.catalog);
     }
     return writer;
   },
@@ -516,6 +534,14 @@ export const ImageSpec: MessageFns<ImageSpec> = {
             message.private = reader.bool();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.catalog = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -540,6 +566,7 @@ export const ImageSpec: MessageFns<ImageSpec> = {
         : undefined,
       volume: isSet(object.volume) ? globalThis.String(object.volume) : undefined,
       private: isSet(object.private) ? globalThis.Boolean(object.private) : undefined,
+      catalog: isSet(object.catalog) ? globalThis.String(object.catalog) : undefined,
     };
   },
 
@@ -563,6 +590,9 @@ export const ImageSpec: MessageFns<ImageSpec> = {
     if (message.private !== undefined) {
       obj.private = message.private;
     }
+    if (message.catalog !== undefined) {
+      obj.catalog = message.catalog;
+    }
     return obj;
   },
 
@@ -579,6 +609,7 @@ export const ImageSpec: MessageFns<ImageSpec> = {
       : undefined;
     message.volume = object.volume ?? undefined;
     message.private = object.private ?? undefined;
+    message.catalog = object.catalog ?? undefined;
     return message;
   },
 };

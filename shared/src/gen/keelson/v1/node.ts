@@ -240,6 +240,8 @@ export interface NodeSpec {
   profile: string;
   /** Taints, which repel VMs and replicas that do not tolerate them. */
   taints: Taint[];
+  /** Whether the node only holds DRBD tiebreakers: no VMs, data replicas or NAT gateways. */
+  witness?: boolean | undefined;
 }
 
 /** A taint of a node, as in Kubernetes. */
@@ -320,6 +322,8 @@ export interface NodeStatus {
   maintenanceUntil?:
     | Date
     | undefined;
+  /** UIDs of the VMs that ran here when maintenance mode began, and have yet to move back. */
+  displacedVmUids: string[];
   /** What libvirt offers VMs; absent if the agent has not reported it. */
   hypervisor?: NodeHypervisor | undefined;
 }
@@ -607,6 +611,8 @@ export interface RestoreNodeRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** Do not live-migrate the VMs back that left for maintenance mode. */
+  leaveVms?: boolean | undefined;
 }
 
 /** The node. */
@@ -815,7 +821,14 @@ export interface UpdateNodeRequest {
    * Hardware profile it should match; empty for none, unchanged if absent. NOT_FOUND if neither the
    * cluster nor the coordinator's library has it.
    */
-  profile?: string | undefined;
+  profile?:
+    | string
+    | undefined;
+  /**
+   * Whether the node is a witness; unchanged if absent. FAILED_PRECONDITION while it has VMs, data
+   * replicas or NAT gateways.
+   */
+  witness?: boolean | undefined;
 }
 
 export interface UpdateNodeRequest_SetLabelsEntry {
@@ -1014,7 +1027,7 @@ export const Node: MessageFns<Node> = {
 };
 
 function createBaseNodeSpec(): NodeSpec {
-  return { schedulable: false, profile: "", taints: [] };
+  return { schedulable: false, profile: "", taints: [], witness: undefined };
 }
 
 export const NodeSpec: MessageFns<NodeSpec> = {
@@ -1027,6 +1040,9 @@ export const NodeSpec: MessageFns<NodeSpec> = {
     }
     for (const v of message.taints) {
       Taint.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.witness !== undefined) {
+      writer.uint32(80).bool(message.witness);
     }
     return writer;
   },
@@ -1068,6 +1084,14 @@ export const NodeSpec: MessageFns<NodeSpec> = {
             message.taints.push(Taint.decode(reader, reader.uint32()));
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.witness = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1085,6 +1109,7 @@ export const NodeSpec: MessageFns<NodeSpec> = {
       schedulable: isSet(object.schedulable) ? globalThis.Boolean(object.schedulable) : false,
       profile: isSet(object.profile) ? globalThis.String(object.profile) : "",
       taints: globalThis.Array.isArray(object?.taints) ? object.taints.map((e: any) => Taint.fromJSON(e)) : [],
+      witness: isSet(object.witness) ? globalThis.Boolean(object.witness) : undefined,
     };
   },
 
@@ -1099,6 +1124,9 @@ export const NodeSpec: MessageFns<NodeSpec> = {
     if (message.taints?.length) {
       obj.taints = message.taints.map((e) => Taint.toJSON(e));
     }
+    if (message.witness !== undefined) {
+      obj.witness = message.witness;
+    }
     return obj;
   },
 
@@ -1110,6 +1138,7 @@ export const NodeSpec: MessageFns<NodeSpec> = {
     message.schedulable = object.schedulable ?? false;
     message.profile = object.profile ?? "";
     message.taints = object.taints?.map((e) => Taint.fromPartial(e)) || [];
+    message.witness = object.witness ?? undefined;
     return message;
   },
 };
@@ -1237,6 +1266,7 @@ function createBaseNodeStatus(): NodeStatus {
     transferAddress: undefined,
     power: undefined,
     maintenanceUntil: undefined,
+    displacedVmUids: [],
     hypervisor: undefined,
   };
 }
@@ -1308,6 +1338,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     }
     if (message.maintenanceUntil !== undefined) {
       Timestamp.encode(toTimestamp(message.maintenanceUntil), writer.uint32(282).fork()).join();
+    }
+    for (const v of message.displacedVmUids) {
+      writer.uint32(362).string(v!);
     }
     if (message.hypervisor !== undefined) {
       NodeHypervisor.encode(message.hypervisor, writer.uint32(242).fork()).join();
@@ -1488,6 +1521,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             message.maintenanceUntil = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 45: {
+            if (tag !== 362) {
+              break;
+            }
+
+            message.displacedVmUids.push(reader.string());
+            continue;
+          }
           case 30: {
             if (tag !== 242) {
               break;
@@ -1574,6 +1615,11 @@ export const NodeStatus: MessageFns<NodeStatus> = {
         : isSet(object.maintenance_until)
         ? fromJsonTimestamp(object.maintenance_until)
         : undefined,
+      displacedVmUids: globalThis.Array.isArray(object?.displacedVmUids)
+        ? object.displacedVmUids.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.displaced_vm_uids)
+        ? object.displaced_vm_uids.map((e: any) => globalThis.String(e))
+        : [],
       hypervisor: isSet(object.hypervisor) ? NodeHypervisor.fromJSON(object.hypervisor) : undefined,
     };
   },
@@ -1640,6 +1686,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     if (message.maintenanceUntil !== undefined) {
       obj.maintenanceUntil = message.maintenanceUntil.toISOString();
     }
+    if (message.displacedVmUids?.length) {
+      obj.displacedVmUids = message.displacedVmUids;
+    }
     if (message.hypervisor !== undefined) {
       obj.hypervisor = NodeHypervisor.toJSON(message.hypervisor);
     }
@@ -1687,6 +1736,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
       ? NodePower.fromPartial(object.power)
       : undefined;
     message.maintenanceUntil = object.maintenanceUntil ?? undefined;
+    message.displacedVmUids = object.displacedVmUids?.map((e) => e) || [];
     message.hypervisor = (object.hypervisor !== undefined && object.hypervisor !== null)
       ? NodeHypervisor.fromPartial(object.hypervisor)
       : undefined;
@@ -4263,7 +4313,7 @@ export const DrainBlocker: MessageFns<DrainBlocker> = {
 };
 
 function createBaseRestoreNodeRequest(): RestoreNodeRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, leaveVms: undefined };
 }
 
 export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
@@ -4273,6 +4323,9 @@ export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.leaveVms !== undefined) {
+      writer.uint32(80).bool(message.leaveVms);
     }
     return writer;
   },
@@ -4306,6 +4359,14 @@ export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.leaveVms = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4326,6 +4387,11 @@ export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      leaveVms: isSet(object.leaveVms)
+        ? globalThis.Boolean(object.leaveVms)
+        : isSet(object.leave_vms)
+        ? globalThis.Boolean(object.leave_vms)
+        : undefined,
     };
   },
 
@@ -4337,6 +4403,9 @@ export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.leaveVms !== undefined) {
+      obj.leaveVms = message.leaveVms;
+    }
     return obj;
   },
 
@@ -4347,6 +4416,7 @@ export const RestoreNodeRequest: MessageFns<RestoreNodeRequest> = {
     const message = createBaseRestoreNodeRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.leaveVms = object.leaveVms ?? undefined;
     return message;
   },
 };
@@ -6235,6 +6305,7 @@ function createBaseUpdateNodeRequest(): UpdateNodeRequest {
     setTaints: [],
     removeTaints: [],
     profile: undefined,
+    witness: undefined,
   };
 }
 
@@ -6263,6 +6334,9 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
     }
     if (message.profile !== undefined) {
       writer.uint32(66).string(message.profile);
+    }
+    if (message.witness !== undefined) {
+      writer.uint32(160).bool(message.witness);
     }
     return writer;
   },
@@ -6347,6 +6421,14 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
             message.profile = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.witness = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6411,6 +6493,7 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
         ? object.remove_taints.map((e: any) => globalThis.String(e))
         : [],
       profile: isSet(object.profile) ? globalThis.String(object.profile) : undefined,
+      witness: isSet(object.witness) ? globalThis.Boolean(object.witness) : undefined,
     };
   },
 
@@ -6446,6 +6529,9 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
     if (message.profile !== undefined) {
       obj.profile = message.profile;
     }
+    if (message.witness !== undefined) {
+      obj.witness = message.witness;
+    }
     return obj;
   },
 
@@ -6470,6 +6556,7 @@ export const UpdateNodeRequest: MessageFns<UpdateNodeRequest> = {
     message.setTaints = object.setTaints?.map((e) => Taint.fromPartial(e)) || [];
     message.removeTaints = object.removeTaints?.map((e) => e) || [];
     message.profile = object.profile ?? undefined;
+    message.witness = object.witness ?? undefined;
     return message;
   },
 };

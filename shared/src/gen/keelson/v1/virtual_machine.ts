@@ -535,6 +535,11 @@ export interface CloudInit {
   sshKeys: string[];
   /** Begins with "#cloud-config" or "#!", or is MIME; at most 32 KiB. Empty for none. */
   userData: string;
+  /**
+   * Account that "keelson vm ssh" logs in to. Setting it does not create the account. Defaults to
+   * that of the catalog image.
+   */
+  loginUser?: string | undefined;
 }
 
 /** A disk of a VM. */
@@ -801,7 +806,19 @@ export interface CreateVirtualMachineRequest {
   /** Tenant that owns it and its new volumes; empty for no tenant. */
   tenant: string;
   /** Kubernetes object that manages the new resource. */
-  kubernetes?: KubernetesObject | undefined;
+  kubernetes?:
+    | KubernetesObject
+    | undefined;
+  /** Do not attach the default network to a VM without interfaces. */
+  noDefaultNetwork?:
+    | boolean
+    | undefined;
+  /** Do not add the owner's saved SSH keys to a VM that names none. */
+  noSavedKeys?:
+    | boolean
+    | undefined;
+  /** Do not turn on cloud-init for a VM without spec.cloud_init. */
+  noDefaultCloudInit?: boolean | undefined;
 }
 
 export interface CreateVirtualMachineRequest_LabelsEntry {
@@ -969,7 +986,15 @@ export interface UpdateVirtualMachineRequest {
    * Kubernetes object that manages the VM from now on. An empty one returns control to this API;
    * unchanged if absent.
    */
-  kubernetes?: KubernetesObject | undefined;
+  kubernetes?:
+    | KubernetesObject
+    | undefined;
+  /**
+   * Seconds that the guest has to shut down before it is powered off, at most 86400; 0 powers it
+   * off at once. Also applies to a stop in progress, counted from its start. Absent means 120.
+   * Only for libvirt VMs, with run_policy HALTED.
+   */
+  graceSeconds?: number | undefined;
 }
 
 export interface UpdateVirtualMachineRequest_SetLabelsEntry {
@@ -998,6 +1023,14 @@ export interface PowerVirtualMachineRequest {
    * makes retries safe. Absent skips the check.
    */
   seenStarts?:
+    | number
+    | undefined;
+  /**
+   * Seconds that the guest has to shut down before it is powered off, at most 86400; 0 powers it
+   * off at once. Also applies to a stop in progress, counted from its start. Absent means 120.
+   * Only for libvirt VMs, with STOP or RESTART. RESTART with 0 is a hard reset.
+   */
+  graceSeconds?:
     | number
     | undefined;
   /** Validate the request without changing anything. */
@@ -1111,14 +1144,40 @@ export interface SetVmEngineResponse {
   status: VmEngineStatus | undefined;
 }
 
-/** No fields. */
+/** Whose defaults to return. */
 export interface GetVmDefaultsRequest {
+  /** Owner of the new VM; absent for the caller. */
+  tenant?: string | undefined;
+}
+
+/** Values that the coordinator gives a new VM if its spec omits them. */
+export interface VmDefaults {
+  /** vCPUs of a VM from an image. */
+  vcpus: number;
+  /** Memory of a VM from an image. */
+  memoryBytes: bigint;
+  /** Size of a disk from an image, unless the image is larger. */
+  diskBytes: bigint;
+  /** Class of a new disk that names no class, pool, nodes or replica count; empty for none. */
+  storageClass: string;
+  /** Network of a VM without interfaces; empty for none. */
+  network: string;
+  /** Whether a VM from an image gets cloud-init. */
+  cloudInit: boolean;
+  /** The owner's saved public keys. */
+  sshKeys: string[];
 }
 
 /** The defaults for new VMs. */
 export interface GetVmDefaultsResponse {
   /** CPU model of VMs that name none. */
   cpuModel: string;
+  /** The other defaults; absent from coordinators up to 0.4.0. */
+  defaults?:
+    | VmDefaults
+    | undefined;
+  /** Whether a new subnet in a manifest gets a gateway and DHCP unless it says otherwise. */
+  subnetDefaults?: boolean | undefined;
 }
 
 /** Changes the defaults for new VMs. */
@@ -1583,7 +1642,7 @@ export const VirtualMachineSpec: MessageFns<VirtualMachineSpec> = {
 };
 
 function createBaseCloudInit(): CloudInit {
-  return { sshKeys: [], userData: "" };
+  return { sshKeys: [], userData: "", loginUser: undefined };
 }
 
 export const CloudInit: MessageFns<CloudInit> = {
@@ -1593,6 +1652,9 @@ export const CloudInit: MessageFns<CloudInit> = {
     }
     if (message.userData !== "") {
       writer.uint32(18).string(message.userData);
+    }
+    if (message.loginUser !== undefined) {
+      writer.uint32(26).string(message.loginUser);
     }
     return writer;
   },
@@ -1626,6 +1688,14 @@ export const CloudInit: MessageFns<CloudInit> = {
             message.userData = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.loginUser = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1650,6 +1720,11 @@ export const CloudInit: MessageFns<CloudInit> = {
         : isSet(object.user_data)
         ? globalThis.String(object.user_data)
         : "",
+      loginUser: isSet(object.loginUser)
+        ? globalThis.String(object.loginUser)
+        : isSet(object.login_user)
+        ? globalThis.String(object.login_user)
+        : undefined,
     };
   },
 
@@ -1661,6 +1736,9 @@ export const CloudInit: MessageFns<CloudInit> = {
     if (message.userData !== "") {
       obj.userData = message.userData;
     }
+    if (message.loginUser !== undefined) {
+      obj.loginUser = message.loginUser;
+    }
     return obj;
   },
 
@@ -1671,6 +1749,7 @@ export const CloudInit: MessageFns<CloudInit> = {
     const message = createBaseCloudInit();
     message.sshKeys = object.sshKeys?.map((e) => e) || [];
     message.userData = object.userData ?? "";
+    message.loginUser = object.loginUser ?? undefined;
     return message;
   },
 };
@@ -3755,7 +3834,17 @@ export const VirtualMachineInterfaceStatus: MessageFns<VirtualMachineInterfaceSt
 };
 
 function createBaseCreateVirtualMachineRequest(): CreateVirtualMachineRequest {
-  return { name: "", spec: undefined, labels: {}, dryRun: false, tenant: "", kubernetes: undefined };
+  return {
+    name: "",
+    spec: undefined,
+    labels: {},
+    dryRun: false,
+    tenant: "",
+    kubernetes: undefined,
+    noDefaultNetwork: undefined,
+    noSavedKeys: undefined,
+    noDefaultCloudInit: undefined,
+  };
 }
 
 export const CreateVirtualMachineRequest: MessageFns<CreateVirtualMachineRequest> = {
@@ -3777,6 +3866,15 @@ export const CreateVirtualMachineRequest: MessageFns<CreateVirtualMachineRequest
     }
     if (message.kubernetes !== undefined) {
       KubernetesObject.encode(message.kubernetes, writer.uint32(50).fork()).join();
+    }
+    if (message.noDefaultNetwork !== undefined) {
+      writer.uint32(160).bool(message.noDefaultNetwork);
+    }
+    if (message.noSavedKeys !== undefined) {
+      writer.uint32(168).bool(message.noSavedKeys);
+    }
+    if (message.noDefaultCloudInit !== undefined) {
+      writer.uint32(176).bool(message.noDefaultCloudInit);
     }
     return writer;
   },
@@ -3845,6 +3943,30 @@ export const CreateVirtualMachineRequest: MessageFns<CreateVirtualMachineRequest
             message.kubernetes = KubernetesObject.decode(reader, reader.uint32());
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.noDefaultNetwork = reader.bool();
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.noSavedKeys = reader.bool();
+            continue;
+          }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.noDefaultCloudInit = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3882,6 +4004,21 @@ export const CreateVirtualMachineRequest: MessageFns<CreateVirtualMachineRequest
         : false,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
       kubernetes: isSet(object.kubernetes) ? KubernetesObject.fromJSON(object.kubernetes) : undefined,
+      noDefaultNetwork: isSet(object.noDefaultNetwork)
+        ? globalThis.Boolean(object.noDefaultNetwork)
+        : isSet(object.no_default_network)
+        ? globalThis.Boolean(object.no_default_network)
+        : undefined,
+      noSavedKeys: isSet(object.noSavedKeys)
+        ? globalThis.Boolean(object.noSavedKeys)
+        : isSet(object.no_saved_keys)
+        ? globalThis.Boolean(object.no_saved_keys)
+        : undefined,
+      noDefaultCloudInit: isSet(object.noDefaultCloudInit)
+        ? globalThis.Boolean(object.noDefaultCloudInit)
+        : isSet(object.no_default_cloud_init)
+        ? globalThis.Boolean(object.no_default_cloud_init)
+        : undefined,
     };
   },
 
@@ -3911,6 +4048,15 @@ export const CreateVirtualMachineRequest: MessageFns<CreateVirtualMachineRequest
     if (message.kubernetes !== undefined) {
       obj.kubernetes = KubernetesObject.toJSON(message.kubernetes);
     }
+    if (message.noDefaultNetwork !== undefined) {
+      obj.noDefaultNetwork = message.noDefaultNetwork;
+    }
+    if (message.noSavedKeys !== undefined) {
+      obj.noSavedKeys = message.noSavedKeys;
+    }
+    if (message.noDefaultCloudInit !== undefined) {
+      obj.noDefaultCloudInit = message.noDefaultCloudInit;
+    }
     return obj;
   },
 
@@ -3937,6 +4083,9 @@ export const CreateVirtualMachineRequest: MessageFns<CreateVirtualMachineRequest
     message.kubernetes = (object.kubernetes !== undefined && object.kubernetes !== null)
       ? KubernetesObject.fromPartial(object.kubernetes)
       : undefined;
+    message.noDefaultNetwork = object.noDefaultNetwork ?? undefined;
+    message.noSavedKeys = object.noSavedKeys ?? undefined;
+    message.noDefaultCloudInit = object.noDefaultCloudInit ?? undefined;
     return message;
   },
 };
@@ -5319,6 +5468,7 @@ function createBaseUpdateVirtualMachineRequest(): UpdateVirtualMachineRequest {
     runPolicy: undefined,
     dryRun: false,
     kubernetes: undefined,
+    graceSeconds: undefined,
   };
 }
 
@@ -5350,6 +5500,9 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
     }
     if (message.kubernetes !== undefined) {
       KubernetesObject.encode(message.kubernetes, writer.uint32(66).fork()).join();
+    }
+    if (message.graceSeconds !== undefined) {
+      writer.uint32(160).uint32(message.graceSeconds);
     }
     return writer;
   },
@@ -5434,6 +5587,14 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
             message.kubernetes = KubernetesObject.decode(reader, reader.uint32());
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.graceSeconds = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5498,6 +5659,11 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
         ? globalThis.Boolean(object.dry_run)
         : false,
       kubernetes: isSet(object.kubernetes) ? KubernetesObject.fromJSON(object.kubernetes) : undefined,
+      graceSeconds: isSet(object.graceSeconds)
+        ? globalThis.Number(object.graceSeconds)
+        : isSet(object.grace_seconds)
+        ? globalThis.Number(object.grace_seconds)
+        : undefined,
     };
   },
 
@@ -5533,6 +5699,9 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
     if (message.kubernetes !== undefined) {
       obj.kubernetes = KubernetesObject.toJSON(message.kubernetes);
     }
+    if (message.graceSeconds !== undefined) {
+      obj.graceSeconds = Math.round(message.graceSeconds);
+    }
     return obj;
   },
 
@@ -5564,6 +5733,7 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
     message.kubernetes = (object.kubernetes !== undefined && object.kubernetes !== null)
       ? KubernetesObject.fromPartial(object.kubernetes)
       : undefined;
+    message.graceSeconds = object.graceSeconds ?? undefined;
     return message;
   },
 };
@@ -5755,7 +5925,7 @@ export const UpdateVirtualMachineResponse: MessageFns<UpdateVirtualMachineRespon
 };
 
 function createBasePowerVirtualMachineRequest(): PowerVirtualMachineRequest {
-  return { name: "", action: 0, seenStarts: undefined, dryRun: false };
+  return { name: "", action: 0, seenStarts: undefined, graceSeconds: undefined, dryRun: false };
 }
 
 export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> = {
@@ -5768,6 +5938,9 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
     }
     if (message.seenStarts !== undefined) {
       writer.uint32(24).uint32(message.seenStarts);
+    }
+    if (message.graceSeconds !== undefined) {
+      writer.uint32(160).uint32(message.graceSeconds);
     }
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
@@ -5812,6 +5985,14 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
             message.seenStarts = reader.uint32();
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.graceSeconds = reader.uint32();
+            continue;
+          }
           case 4: {
             if (tag !== 32) {
               break;
@@ -5841,6 +6022,11 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
         : isSet(object.seen_starts)
         ? globalThis.Number(object.seen_starts)
         : undefined,
+      graceSeconds: isSet(object.graceSeconds)
+        ? globalThis.Number(object.graceSeconds)
+        : isSet(object.grace_seconds)
+        ? globalThis.Number(object.grace_seconds)
+        : undefined,
       dryRun: isSet(object.dryRun)
         ? globalThis.Boolean(object.dryRun)
         : isSet(object.dry_run)
@@ -5860,6 +6046,9 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
     if (message.seenStarts !== undefined) {
       obj.seenStarts = Math.round(message.seenStarts);
     }
+    if (message.graceSeconds !== undefined) {
+      obj.graceSeconds = Math.round(message.graceSeconds);
+    }
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
@@ -5874,6 +6063,7 @@ export const PowerVirtualMachineRequest: MessageFns<PowerVirtualMachineRequest> 
     message.name = object.name ?? "";
     message.action = object.action ?? 0;
     message.seenStarts = object.seenStarts ?? undefined;
+    message.graceSeconds = object.graceSeconds ?? undefined;
     message.dryRun = object.dryRun ?? false;
     return message;
   },
@@ -6977,11 +7167,14 @@ export const SetVmEngineResponse: MessageFns<SetVmEngineResponse> = {
 };
 
 function createBaseGetVmDefaultsRequest(): GetVmDefaultsRequest {
-  return {};
+  return { tenant: undefined };
 }
 
 export const GetVmDefaultsRequest: MessageFns<GetVmDefaultsRequest> = {
-  encode(_: GetVmDefaultsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: GetVmDefaultsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== undefined) {
+      writer.uint32(10).string(message.tenant);
+    }
     return writer;
   },
 
@@ -6998,6 +7191,14 @@ export const GetVmDefaultsRequest: MessageFns<GetVmDefaultsRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7010,32 +7211,235 @@ export const GetVmDefaultsRequest: MessageFns<GetVmDefaultsRequest> = {
     }
   },
 
-  fromJSON(_: any): GetVmDefaultsRequest {
-    return {};
+  fromJSON(object: any): GetVmDefaultsRequest {
+    return { tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : undefined };
   },
 
-  toJSON(_: GetVmDefaultsRequest): unknown {
+  toJSON(message: GetVmDefaultsRequest): unknown {
     const obj: any = {};
+    if (message.tenant !== undefined) {
+      obj.tenant = message.tenant;
+    }
     return obj;
   },
 
   create<I extends Exact<DeepPartial<GetVmDefaultsRequest>, I>>(base?: I): GetVmDefaultsRequest {
     return GetVmDefaultsRequest.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<GetVmDefaultsRequest>, I>>(_: I): GetVmDefaultsRequest {
+  fromPartial<I extends Exact<DeepPartial<GetVmDefaultsRequest>, I>>(object: I): GetVmDefaultsRequest {
     const message = createBaseGetVmDefaultsRequest();
+    message.tenant = object.tenant ?? undefined;
+    return message;
+  },
+};
+
+function createBaseVmDefaults(): VmDefaults {
+  return { vcpus: 0, memoryBytes: 0n, diskBytes: 0n, storageClass: "", network: "", cloudInit: false, sshKeys: [] };
+}
+
+export const VmDefaults: MessageFns<VmDefaults> = {
+  encode(message: VmDefaults, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.vcpus !== 0) {
+      writer.uint32(8).uint32(message.vcpus);
+    }
+    if (message.memoryBytes !== 0n) {
+      if (BigInt.asUintN(64, message.memoryBytes) !== message.memoryBytes) {
+        throw new globalThis.Error("value provided for field message.memoryBytes of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.memoryBytes);
+    }
+    if (message.diskBytes !== 0n) {
+      if (BigInt.asUintN(64, message.diskBytes) !== message.diskBytes) {
+        throw new globalThis.Error("value provided for field message.diskBytes of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.diskBytes);
+    }
+    if (message.storageClass !== "") {
+      writer.uint32(34).string(message.storageClass);
+    }
+    if (message.network !== "") {
+      writer.uint32(42).string(message.network);
+    }
+    if (message.cloudInit !== false) {
+      writer.uint32(48).bool(message.cloudInit);
+    }
+    for (const v of message.sshKeys) {
+      writer.uint32(58).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VmDefaults {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVmDefaults();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.vcpus = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.memoryBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.diskBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.storageClass = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.network = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.cloudInit = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.sshKeys.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): VmDefaults {
+    return {
+      vcpus: isSet(object.vcpus) ? globalThis.Number(object.vcpus) : 0,
+      memoryBytes: isSet(object.memoryBytes)
+        ? BigInt(object.memoryBytes)
+        : isSet(object.memory_bytes)
+        ? BigInt(object.memory_bytes)
+        : 0n,
+      diskBytes: isSet(object.diskBytes)
+        ? BigInt(object.diskBytes)
+        : isSet(object.disk_bytes)
+        ? BigInt(object.disk_bytes)
+        : 0n,
+      storageClass: isSet(object.storageClass)
+        ? globalThis.String(object.storageClass)
+        : isSet(object.storage_class)
+        ? globalThis.String(object.storage_class)
+        : "",
+      network: isSet(object.network) ? globalThis.String(object.network) : "",
+      cloudInit: isSet(object.cloudInit)
+        ? globalThis.Boolean(object.cloudInit)
+        : isSet(object.cloud_init)
+        ? globalThis.Boolean(object.cloud_init)
+        : false,
+      sshKeys: globalThis.Array.isArray(object?.sshKeys)
+        ? object.sshKeys.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.ssh_keys)
+        ? object.ssh_keys.map((e: any) => globalThis.String(e))
+        : [],
+    };
+  },
+
+  toJSON(message: VmDefaults): unknown {
+    const obj: any = {};
+    if (message.vcpus !== 0) {
+      obj.vcpus = Math.round(message.vcpus);
+    }
+    if (message.memoryBytes !== 0n) {
+      obj.memoryBytes = message.memoryBytes.toString();
+    }
+    if (message.diskBytes !== 0n) {
+      obj.diskBytes = message.diskBytes.toString();
+    }
+    if (message.storageClass !== "") {
+      obj.storageClass = message.storageClass;
+    }
+    if (message.network !== "") {
+      obj.network = message.network;
+    }
+    if (message.cloudInit !== false) {
+      obj.cloudInit = message.cloudInit;
+    }
+    if (message.sshKeys?.length) {
+      obj.sshKeys = message.sshKeys;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<VmDefaults>, I>>(base?: I): VmDefaults {
+    return VmDefaults.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VmDefaults>, I>>(object: I): VmDefaults {
+    const message = createBaseVmDefaults();
+    message.vcpus = object.vcpus ?? 0;
+    message.memoryBytes = (object.memoryBytes !== undefined && object.memoryBytes !== null)
+      ? BigInt(object.memoryBytes)
+      : 0n;
+    message.diskBytes = (object.diskBytes !== undefined && object.diskBytes !== null) ? BigInt(object.diskBytes) : 0n;
+    message.storageClass = object.storageClass ?? "";
+    message.network = object.network ?? "";
+    message.cloudInit = object.cloudInit ?? false;
+    message.sshKeys = object.sshKeys?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBaseGetVmDefaultsResponse(): GetVmDefaultsResponse {
-  return { cpuModel: "" };
+  return { cpuModel: "", defaults: undefined, subnetDefaults: undefined };
 }
 
 export const GetVmDefaultsResponse: MessageFns<GetVmDefaultsResponse> = {
   encode(message: GetVmDefaultsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.cpuModel !== "") {
       writer.uint32(10).string(message.cpuModel);
+    }
+    if (message.defaults !== undefined) {
+      VmDefaults.encode(message.defaults, writer.uint32(18).fork()).join();
+    }
+    if (message.subnetDefaults !== undefined) {
+      writer.uint32(24).bool(message.subnetDefaults);
     }
     return writer;
   },
@@ -7061,6 +7465,22 @@ export const GetVmDefaultsResponse: MessageFns<GetVmDefaultsResponse> = {
             message.cpuModel = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.defaults = VmDefaults.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.subnetDefaults = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7080,6 +7500,12 @@ export const GetVmDefaultsResponse: MessageFns<GetVmDefaultsResponse> = {
         : isSet(object.cpu_model)
         ? globalThis.String(object.cpu_model)
         : "",
+      defaults: isSet(object.defaults) ? VmDefaults.fromJSON(object.defaults) : undefined,
+      subnetDefaults: isSet(object.subnetDefaults)
+        ? globalThis.Boolean(object.subnetDefaults)
+        : isSet(object.subnet_defaults)
+        ? globalThis.Boolean(object.subnet_defaults)
+        : undefined,
     };
   },
 
@@ -7087,6 +7513,12 @@ export const GetVmDefaultsResponse: MessageFns<GetVmDefaultsResponse> = {
     const obj: any = {};
     if (message.cpuModel !== "") {
       obj.cpuModel = message.cpuModel;
+    }
+    if (message.defaults !== undefined) {
+      obj.defaults = VmDefaults.toJSON(message.defaults);
+    }
+    if (message.subnetDefaults !== undefined) {
+      obj.subnetDefaults = message.subnetDefaults;
     }
     return obj;
   },
@@ -7097,6 +7529,10 @@ export const GetVmDefaultsResponse: MessageFns<GetVmDefaultsResponse> = {
   fromPartial<I extends Exact<DeepPartial<GetVmDefaultsResponse>, I>>(object: I): GetVmDefaultsResponse {
     const message = createBaseGetVmDefaultsResponse();
     message.cpuModel = object.cpuModel ?? "";
+    message.defaults = (object.defaults !== undefined && object.defaults !== null)
+      ? VmDefaults.fromPartial(object.defaults)
+      : undefined;
+    message.subnetDefaults = object.subnetDefaults ?? undefined;
     return message;
   },
 };
