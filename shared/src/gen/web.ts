@@ -502,7 +502,7 @@ export const setBackupTargetSecrets: Method<{ readonly name?: string; readonly r
   answer: () => SetBackupTargetSecretsResponseShape,
 }
 
-export const scanBackupTarget: Method<{ readonly name?: string }, ScanBackupTargetResponse> = {
+export const scanBackupTarget: Method<{ readonly name?: string; readonly readData?: boolean; readonly takeOver?: boolean }, ScanBackupTargetResponse> = {
   path: '/keelson.v1.BackupTargetService/ScanBackupTarget',
   answer: () => ScanBackupTargetResponseShape,
 }
@@ -582,7 +582,7 @@ export const watchSchedules: Method<{ readonly labelSelector?: string; readonly 
   answer: () => WatchSchedulesResponseShape,
 }
 
-export const runSchedule: Method<{ readonly name?: string; readonly dryRun?: boolean }, RunScheduleResponse> = {
+export const runSchedule: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly releaseHeld?: boolean }, RunScheduleResponse> = {
   path: '/keelson.v1.ScheduleService/RunSchedule',
   answer: () => RunScheduleResponseShape,
 }
@@ -4238,6 +4238,8 @@ const BackupStatusShape: Shape = {
   verifiedAt: { maybe: TIME },
   restoredAt: { maybe: TIME },
   damaged: false,
+  sourceDeletedAt: { maybe: TIME },
+  orderedAt: { maybe: TIME },
 }
 
 const BackupDiskShape: Shape = {
@@ -4304,6 +4306,8 @@ const BackupTargetStatusShape: Shape = {
   message: '',
   scanning: false,
   scannedAt: { maybe: TIME },
+  writeError: { maybe: '' },
+  otherWriter: { maybe: '' },
 }
 
 const UpdateBackupTargetResponseShape: Shape = {
@@ -4419,6 +4423,7 @@ const ScheduleSpecShape: Shape = {
   keepWeekly: 0,
   keepMonthly: 0,
   suspended: false,
+  keepDeletedDays: { maybe: 0 },
 }
 
 const ScheduleStatusShape: Shape = {
@@ -4428,6 +4433,7 @@ const ScheduleStatusShape: Shape = {
   lastSuccessAt: { maybe: TIME },
   sourceCount: 0,
   expiredCount: 0,
+  heldCount: { maybe: 0 },
 }
 
 const ScheduleRunShape: Shape = {
@@ -4485,6 +4491,7 @@ const BackupCoverageShape: Shape = {
   lastRestoreAt: { maybe: TIME },
   scheduled: false,
   overdue: false,
+  unavailableCount: { maybe: 0 },
 }
 
 const BackupSummaryShape: Shape = {
@@ -5642,6 +5649,7 @@ const TenantResourcesShape: Shape = {
   devices: { mapOf: 0 },
   extended: { mapOf: 0 },
   outsideAddresses: { maybe: 0 },
+  backupBytes: { maybe: 0 },
 }
 
 const TenantStatusShape: Shape = {

@@ -31,6 +31,8 @@ export const backupStatusCodec = to.record<pb.BackupStatus, model.BackupStatus>(
   verifiedAt: to.optional(to.time),
   restoredAt: to.optional(to.time),
   damaged: to.bool,
+  sourceDeletedAt: to.optional(to.time),
+  orderedAt: to.optional(to.time),
 })
 
 export const backupCodec = to.record<pb.Backup, model.Backup>({

@@ -19,6 +19,8 @@ export const backupTargetStatusCodec = to.record<pb.BackupTargetStatus, model.Ba
   message: to.text,
   scanning: to.bool,
   scannedAt: to.optional(to.time),
+  writeError: to.optional(to.text),
+  otherWriter: to.optional(to.text),
 })
 
 export const backupTargetCodec = to.record<pb.BackupTarget, model.BackupTarget>({

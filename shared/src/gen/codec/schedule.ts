@@ -21,6 +21,7 @@ export const scheduleSpecCodec = to.record<pb.ScheduleSpec, model.ScheduleSpec>(
   keepWeekly: to.number,
   keepMonthly: to.number,
   suspended: to.bool,
+  keepDeletedDays: to.optional(to.number),
 })
 
 export const scheduleFailureCodec = to.record<pb.ScheduleFailure, model.ScheduleFailure>({
@@ -46,6 +47,7 @@ export const scheduleStatusCodec = to.record<pb.ScheduleStatus, model.ScheduleSt
   lastSuccessAt: to.optional(to.time),
   sourceCount: to.number,
   expiredCount: to.number,
+  heldCount: to.optional(to.number),
 })
 
 export const scheduleCodec = to.record<pb.Schedule, model.Schedule>({
@@ -62,6 +64,7 @@ export const backupCoverageCodec = to.record<pb.BackupCoverage, model.BackupCove
   lastRestoreAt: to.optional(to.time),
   scheduled: to.bool,
   overdue: to.bool,
+  unavailableCount: to.optional(to.number),
 })
 
 export const backupSummaryCodec = to.record<pb.BackupSummary, model.BackupSummary>({

@@ -21,6 +21,7 @@ export const tenantResourcesCodec = to.record<pb.TenantResources, model.TenantRe
   devices: to.int64Map,
   extended: to.int64Map,
   outsideAddresses: to.optional(to.number),
+  backupBytes: to.optional(to.int64),
 })
 
 export const tenantSpecCodec = to.record<pb.TenantSpec, model.TenantSpec>({

@@ -51,8 +51,18 @@ export interface BackupStatus {
   readonly verifiedAt?: number
   /** When a restore last succeeded. A restore compares the checksums of all data. */
   readonly restoredAt?: number
-  /** A verification or restore found missing or corrupt data. A later success clears it. */
+  /**
+   * The target lacks data of the backup, or has corrupt data. A scan clears it when missing data is
+   * back, and a successful verification or restore always does.
+   */
   readonly damaged: boolean
+  /** When the cluster learned that the volume or VM had been deleted. */
+  readonly sourceDeletedAt?: number
+  /**
+   * Replaces meta.created_at for ordering backups. Set only if an earlier backup has a later date,
+   * because the clock was wrong.
+   */
+  readonly orderedAt?: number
 }
 
 /** A point-in-time copy of a volume or VM in a backup target. It outlives its source. */

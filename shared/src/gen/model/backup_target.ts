@@ -17,7 +17,10 @@ export interface BackupTargetSpec {
   readonly bandwidthBytesPerSecond: number
   /** Jobs that one node runs against this target at a time; 0 means 2. */
   readonly maxJobsPerNode: number
-  /** Refuse to create or delete backups, as for a target that another cluster writes to. */
+  /**
+   * Refuse to create or delete backups, as for a target that another cluster writes to.
+   * Clearing it takes the target over from that cluster.
+   */
   readonly readOnly: boolean
 }
 
@@ -31,6 +34,13 @@ export interface BackupTargetStatus {
   readonly scanning: boolean
   /** When the last scan completed; absent before the first. */
   readonly scannedAt?: number
+  /** Why the last write failed, as when the target is full. Hidden from tenants. */
+  readonly writeError?: string
+  /**
+   * ID of another cluster that writes to the target. This cluster can then only read it, until it
+   * takes the target over. Hidden from tenants.
+   */
+  readonly otherWriter?: string
 }
 
 /** An S3 bucket or a directory that holds encrypted backups. */

@@ -36,6 +36,11 @@ export interface ScheduleSpec {
   readonly keepMonthly: number
   /** Start no further runs. */
   readonly suspended: boolean
+  /**
+   * Delete all the schedule's backups of a VM or volume this many days after it was deleted, at
+   * most 3650. Absent or 0 keeps them. Only for BACKUP.
+   */
+  readonly keepDeletedDays?: number
 }
 
 /** A source that a run could not process. */
@@ -83,6 +88,11 @@ export interface ScheduleStatus {
    * run deletes them.
    */
   readonly expiredCount: number
+  /**
+   * Expired snapshots or backups that are kept because they predate a restore of the cluster state,
+   * which may have undone their pins. Absent for none.
+   */
+  readonly heldCount?: number
 }
 
 /**
@@ -98,7 +108,7 @@ export interface Schedule {
   readonly status: ScheduleStatus
 }
 
-/** The backups of one VM or volume. Only Ready, undamaged backups count. */
+/** The backups of one VM or volume. Only Ready, undamaged backups in a Ready target count. */
 export interface BackupCoverage {
   /** The source, such as "vm/web" or "volume/data". */
   readonly subject: string
@@ -114,6 +124,8 @@ export interface BackupCoverage {
   readonly scheduled: boolean
   /** Whether such a schedule has been due twice since the newest backup in its target. */
   readonly overdue: boolean
+  /** Further backups, whose target cannot be opened now. Absent for none. */
+  readonly unavailableCount?: number
 }
 
 /** Totals of the backup coverage. */

@@ -50,6 +50,8 @@ export interface TenantResources {
   readonly extended: Readonly<Record<string, number>>
   /** Addresses of VMs, routers and load balancers on external networks. */
   readonly outsideAddresses?: number
+  /** Data of backups in all targets, in bytes before compression and deduplication. */
+  readonly backupBytes?: number
 }
 
 /** Desired state of a tenant. */

@@ -155,8 +155,20 @@ export interface BackupStatus {
   restoredAt?:
     | Date
     | undefined;
-  /** A verification or restore found missing or corrupt data. A later success clears it. */
+  /**
+   * The target lacks data of the backup, or has corrupt data. A scan clears it when missing data is
+   * back, and a successful verification or restore always does.
+   */
   damaged: boolean;
+  /** When the cluster learned that the volume or VM had been deleted. */
+  sourceDeletedAt?:
+    | Date
+    | undefined;
+  /**
+   * Replaces meta.created_at for ordering backups. Set only if an earlier backup has a later date,
+   * because the clock was wrong.
+   */
+  orderedAt?: Date | undefined;
 }
 
 /** One volume in a backup. */
@@ -590,6 +602,8 @@ function createBaseBackupStatus(): BackupStatus {
     verifiedAt: undefined,
     restoredAt: undefined,
     damaged: false,
+    sourceDeletedAt: undefined,
+    orderedAt: undefined,
   };
 }
 
@@ -618,6 +632,12 @@ export const BackupStatus: MessageFns<BackupStatus> = {
     }
     if (message.damaged !== false) {
       writer.uint32(64).bool(message.damaged);
+    }
+    if (message.sourceDeletedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.sourceDeletedAt), writer.uint32(74).fork()).join();
+    }
+    if (message.orderedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.orderedAt), writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -699,6 +719,22 @@ export const BackupStatus: MessageFns<BackupStatus> = {
             message.damaged = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.sourceDeletedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.orderedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -737,6 +773,16 @@ export const BackupStatus: MessageFns<BackupStatus> = {
         ? fromJsonTimestamp(object.restored_at)
         : undefined,
       damaged: isSet(object.damaged) ? globalThis.Boolean(object.damaged) : false,
+      sourceDeletedAt: isSet(object.sourceDeletedAt)
+        ? fromJsonTimestamp(object.sourceDeletedAt)
+        : isSet(object.source_deleted_at)
+        ? fromJsonTimestamp(object.source_deleted_at)
+        : undefined,
+      orderedAt: isSet(object.orderedAt)
+        ? fromJsonTimestamp(object.orderedAt)
+        : isSet(object.ordered_at)
+        ? fromJsonTimestamp(object.ordered_at)
+        : undefined,
     };
   },
 
@@ -766,6 +812,12 @@ export const BackupStatus: MessageFns<BackupStatus> = {
     if (message.damaged !== false) {
       obj.damaged = message.damaged;
     }
+    if (message.sourceDeletedAt !== undefined) {
+      obj.sourceDeletedAt = message.sourceDeletedAt.toISOString();
+    }
+    if (message.orderedAt !== undefined) {
+      obj.orderedAt = message.orderedAt.toISOString();
+    }
     return obj;
   },
 
@@ -782,6 +834,8 @@ export const BackupStatus: MessageFns<BackupStatus> = {
     message.verifiedAt = object.verifiedAt ?? undefined;
     message.restoredAt = object.restoredAt ?? undefined;
     message.damaged = object.damaged ?? false;
+    message.sourceDeletedAt = object.sourceDeletedAt ?? undefined;
+    message.orderedAt = object.orderedAt ?? undefined;
     return message;
   },
 };

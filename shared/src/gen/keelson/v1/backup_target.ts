@@ -35,9 +35,9 @@ export const BackupTargetPhase = {
   BACKUP_TARGET_PHASE_UNSPECIFIED: 0,
   /** BACKUP_TARGET_PHASE_PENDING - Waiting for its secrets, or being checked by a node. Next: Ready, Failed. */
   BACKUP_TARGET_PHASE_PENDING: 1,
-  /** BACKUP_TARGET_PHASE_READY - A node has opened the target with the recovery key. Next: Pending. */
+  /** BACKUP_TARGET_PHASE_READY - A node has opened the target with the recovery key. Next: Failed. */
   BACKUP_TARGET_PHASE_READY: 2,
-  /** BACKUP_TARGET_PHASE_FAILED - The check failed; see message. Next: Pending. */
+  /** BACKUP_TARGET_PHASE_FAILED - A scan or job could not open the target; see message. Next: Pending, Ready. */
   BACKUP_TARGET_PHASE_FAILED: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -116,7 +116,10 @@ export interface BackupTargetSpec {
   bandwidthBytesPerSecond: bigint;
   /** Jobs that one node runs against this target at a time; 0 means 2. */
   maxJobsPerNode: number;
-  /** Refuse to create or delete backups, as for a target that another cluster writes to. */
+  /**
+   * Refuse to create or delete backups, as for a target that another cluster writes to.
+   * Clearing it takes the target over from that cluster.
+   */
   readOnly: boolean;
 }
 
@@ -129,7 +132,18 @@ export interface BackupTargetStatus {
   /** Whether a node is checking the target or listing its backups. */
   scanning: boolean;
   /** When the last scan completed; absent before the first. */
-  scannedAt?: Date | undefined;
+  scannedAt?:
+    | Date
+    | undefined;
+  /** Why the last write failed, as when the target is full. Hidden from tenants. */
+  writeError?:
+    | string
+    | undefined;
+  /**
+   * ID of another cluster that writes to the target. This cluster can then only read it, until it
+   * takes the target over. Hidden from tenants.
+   */
+  otherWriter?: string | undefined;
 }
 
 /** A target to create. */
@@ -204,6 +218,12 @@ export interface SetBackupTargetSecretsResponse {
 export interface ScanBackupTargetRequest {
   /** Resource name. */
   name: string;
+  /** Compare the checksums of all stored data, instead of a sample. */
+  readData?:
+    | boolean
+    | undefined;
+  /** Make this cluster the target's writer. The previous writer can then only read it. */
+  takeOver?: boolean | undefined;
 }
 
 /** The target being scanned. */
@@ -555,7 +575,14 @@ export const BackupTargetSpec: MessageFns<BackupTargetSpec> = {
 };
 
 function createBaseBackupTargetStatus(): BackupTargetStatus {
-  return { phase: 0, message: "", scanning: false, scannedAt: undefined };
+  return {
+    phase: 0,
+    message: "",
+    scanning: false,
+    scannedAt: undefined,
+    writeError: undefined,
+    otherWriter: undefined,
+  };
 }
 
 export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
@@ -571,6 +598,12 @@ export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
     }
     if (message.scannedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.scannedAt), writer.uint32(34).fork()).join();
+    }
+    if (message.writeError !== undefined) {
+      writer.uint32(42).string(message.writeError);
+    }
+    if (message.otherWriter !== undefined) {
+      writer.uint32(50).string(message.otherWriter);
     }
     return writer;
   },
@@ -620,6 +653,22 @@ export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
             message.scannedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.writeError = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.otherWriter = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -642,6 +691,16 @@ export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
         : isSet(object.scanned_at)
         ? fromJsonTimestamp(object.scanned_at)
         : undefined,
+      writeError: isSet(object.writeError)
+        ? globalThis.String(object.writeError)
+        : isSet(object.write_error)
+        ? globalThis.String(object.write_error)
+        : undefined,
+      otherWriter: isSet(object.otherWriter)
+        ? globalThis.String(object.otherWriter)
+        : isSet(object.other_writer)
+        ? globalThis.String(object.other_writer)
+        : undefined,
     };
   },
 
@@ -659,6 +718,12 @@ export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
     if (message.scannedAt !== undefined) {
       obj.scannedAt = message.scannedAt.toISOString();
     }
+    if (message.writeError !== undefined) {
+      obj.writeError = message.writeError;
+    }
+    if (message.otherWriter !== undefined) {
+      obj.otherWriter = message.otherWriter;
+    }
     return obj;
   },
 
@@ -671,6 +736,8 @@ export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
     message.message = object.message ?? "";
     message.scanning = object.scanning ?? false;
     message.scannedAt = object.scannedAt ?? undefined;
+    message.writeError = object.writeError ?? undefined;
+    message.otherWriter = object.otherWriter ?? undefined;
     return message;
   },
 };
@@ -1429,13 +1496,19 @@ export const SetBackupTargetSecretsResponse: MessageFns<SetBackupTargetSecretsRe
 };
 
 function createBaseScanBackupTargetRequest(): ScanBackupTargetRequest {
-  return { name: "" };
+  return { name: "", readData: undefined, takeOver: undefined };
 }
 
 export const ScanBackupTargetRequest: MessageFns<ScanBackupTargetRequest> = {
   encode(message: ScanBackupTargetRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
+    }
+    if (message.readData !== undefined) {
+      writer.uint32(16).bool(message.readData);
+    }
+    if (message.takeOver !== undefined) {
+      writer.uint32(24).bool(message.takeOver);
     }
     return writer;
   },
@@ -1461,6 +1534,22 @@ export const ScanBackupTargetRequest: MessageFns<ScanBackupTargetRequest> = {
             message.name = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.readData = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.takeOver = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1474,13 +1563,31 @@ export const ScanBackupTargetRequest: MessageFns<ScanBackupTargetRequest> = {
   },
 
   fromJSON(object: any): ScanBackupTargetRequest {
-    return { name: isSet(object.name) ? globalThis.String(object.name) : "" };
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      readData: isSet(object.readData)
+        ? globalThis.Boolean(object.readData)
+        : isSet(object.read_data)
+        ? globalThis.Boolean(object.read_data)
+        : undefined,
+      takeOver: isSet(object.takeOver)
+        ? globalThis.Boolean(object.takeOver)
+        : isSet(object.take_over)
+        ? globalThis.Boolean(object.take_over)
+        : undefined,
+    };
   },
 
   toJSON(message: ScanBackupTargetRequest): unknown {
     const obj: any = {};
     if (message.name !== "") {
       obj.name = message.name;
+    }
+    if (message.readData !== undefined) {
+      obj.readData = message.readData;
+    }
+    if (message.takeOver !== undefined) {
+      obj.takeOver = message.takeOver;
     }
     return obj;
   },
@@ -1491,6 +1598,8 @@ export const ScanBackupTargetRequest: MessageFns<ScanBackupTargetRequest> = {
   fromPartial<I extends Exact<DeepPartial<ScanBackupTargetRequest>, I>>(object: I): ScanBackupTargetRequest {
     const message = createBaseScanBackupTargetRequest();
     message.name = object.name ?? "";
+    message.readData = object.readData ?? undefined;
+    message.takeOver = object.takeOver ?? undefined;
     return message;
   },
 };
@@ -2490,7 +2599,10 @@ export const BackupTargetServiceService = {
     responseDeserialize: (value: Buffer): SetBackupTargetSecretsResponse =>
       SetBackupTargetSecretsResponse.decode(value),
   },
-  /** Checks the target, and imports the backups in it that this cluster does not list. */
+  /**
+   * Checks the target, marks the backups whose data it lacks as damaged, and imports those that
+   * this cluster does not list. FAILED_PRECONDITION for the takeover of a read-only target.
+   */
   scanBackupTarget: {
     path: "/keelson.v1.BackupTargetService/ScanBackupTarget" as const,
     requestStream: false as const,
@@ -2568,7 +2680,10 @@ export interface BackupTargetServiceServer extends UntypedServiceImplementation 
    * recovery key once the target has been Ready.
    */
   setBackupTargetSecrets: handleUnaryCall<SetBackupTargetSecretsRequest, SetBackupTargetSecretsResponse>;
-  /** Checks the target, and imports the backups in it that this cluster does not list. */
+  /**
+   * Checks the target, marks the backups whose data it lacks as damaged, and imports those that
+   * this cluster does not list. FAILED_PRECONDITION for the takeover of a read-only target.
+   */
   scanBackupTarget: handleUnaryCall<ScanBackupTargetRequest, ScanBackupTargetResponse>;
   /** Lists targets in order of name. */
   listBackupTargets: handleUnaryCall<ListBackupTargetsRequest, ListBackupTargetsResponse>;
@@ -2638,7 +2753,10 @@ export interface BackupTargetServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetBackupTargetSecretsResponse) => void,
   ): ClientUnaryCall;
-  /** Checks the target, and imports the backups in it that this cluster does not list. */
+  /**
+   * Checks the target, marks the backups whose data it lacks as damaged, and imports those that
+   * this cluster does not list. FAILED_PRECONDITION for the takeover of a read-only target.
+   */
   scanBackupTarget(
     request: ScanBackupTargetRequest,
     callback: (error: ServiceError | null, response: ScanBackupTargetResponse) => void,

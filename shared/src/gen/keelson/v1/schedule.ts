@@ -206,6 +206,11 @@ export interface ScheduleSpec {
   keepMonthly: number;
   /** Start no further runs. */
   suspended: boolean;
+  /**
+   * Delete all the schedule's backups of a VM or volume this many days after it was deleted, at
+   * most 3650. Absent or 0 keeps them. Only for BACKUP.
+   */
+  keepDeletedDays?: number | undefined;
 }
 
 /** Observed state of a schedule. */
@@ -233,6 +238,11 @@ export interface ScheduleStatus {
    * run deletes them.
    */
   expiredCount: number;
+  /**
+   * Expired snapshots or backups that are kept because they predate a restore of the cluster state,
+   * which may have undone their pins. Absent for none.
+   */
+  heldCount?: number | undefined;
 }
 
 /** One run of a schedule. */
@@ -267,7 +277,7 @@ export interface ScheduleFailure {
   retryAt?: Date | undefined;
 }
 
-/** The backups of one VM or volume. Only Ready, undamaged backups count. */
+/** The backups of one VM or volume. Only Ready, undamaged backups in a Ready target count. */
 export interface BackupCoverage {
   /** The source, such as "vm/web" or "volume/data". */
   subject: string;
@@ -287,6 +297,8 @@ export interface BackupCoverage {
   scheduled: boolean;
   /** Whether such a schedule has been due twice since the newest backup in its target. */
   overdue: boolean;
+  /** Further backups, whose target cannot be opened now. Absent for none. */
+  unavailableCount?: number | undefined;
 }
 
 /** Totals of the backup coverage. */
@@ -446,6 +458,8 @@ export interface RunScheduleRequest {
   name: string;
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /** Apply the retention rules also to what status.held_count counts, from now on. */
+  releaseHeld?: boolean | undefined;
 }
 
 /** The started run. */
@@ -599,6 +613,7 @@ function createBaseScheduleSpec(): ScheduleSpec {
     keepWeekly: 0,
     keepMonthly: 0,
     suspended: false,
+    keepDeletedDays: undefined,
   };
 }
 
@@ -639,6 +654,9 @@ export const ScheduleSpec: MessageFns<ScheduleSpec> = {
     }
     if (message.suspended !== false) {
       writer.uint32(96).bool(message.suspended);
+    }
+    if (message.keepDeletedDays !== undefined) {
+      writer.uint32(104).uint32(message.keepDeletedDays);
     }
     return writer;
   },
@@ -752,6 +770,14 @@ export const ScheduleSpec: MessageFns<ScheduleSpec> = {
             message.suspended = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.keepDeletedDays = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -802,6 +828,11 @@ export const ScheduleSpec: MessageFns<ScheduleSpec> = {
         ? globalThis.Number(object.keep_monthly)
         : 0,
       suspended: isSet(object.suspended) ? globalThis.Boolean(object.suspended) : false,
+      keepDeletedDays: isSet(object.keepDeletedDays)
+        ? globalThis.Number(object.keepDeletedDays)
+        : isSet(object.keep_deleted_days)
+        ? globalThis.Number(object.keep_deleted_days)
+        : undefined,
     };
   },
 
@@ -843,6 +874,9 @@ export const ScheduleSpec: MessageFns<ScheduleSpec> = {
     if (message.suspended !== false) {
       obj.suspended = message.suspended;
     }
+    if (message.keepDeletedDays !== undefined) {
+      obj.keepDeletedDays = Math.round(message.keepDeletedDays);
+    }
     return obj;
   },
 
@@ -863,6 +897,7 @@ export const ScheduleSpec: MessageFns<ScheduleSpec> = {
     message.keepWeekly = object.keepWeekly ?? 0;
     message.keepMonthly = object.keepMonthly ?? 0;
     message.suspended = object.suspended ?? false;
+    message.keepDeletedDays = object.keepDeletedDays ?? undefined;
     return message;
   },
 };
@@ -875,6 +910,7 @@ function createBaseScheduleStatus(): ScheduleStatus {
     lastSuccessAt: undefined,
     sourceCount: 0,
     expiredCount: 0,
+    heldCount: undefined,
   };
 }
 
@@ -897,6 +933,9 @@ export const ScheduleStatus: MessageFns<ScheduleStatus> = {
     }
     if (message.expiredCount !== 0) {
       writer.uint32(48).uint32(message.expiredCount);
+    }
+    if (message.heldCount !== undefined) {
+      writer.uint32(56).uint32(message.heldCount);
     }
     return writer;
   },
@@ -962,6 +1001,14 @@ export const ScheduleStatus: MessageFns<ScheduleStatus> = {
             message.expiredCount = reader.uint32();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.heldCount = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1006,6 +1053,11 @@ export const ScheduleStatus: MessageFns<ScheduleStatus> = {
         : isSet(object.expired_count)
         ? globalThis.Number(object.expired_count)
         : 0,
+      heldCount: isSet(object.heldCount)
+        ? globalThis.Number(object.heldCount)
+        : isSet(object.held_count)
+        ? globalThis.Number(object.held_count)
+        : undefined,
     };
   },
 
@@ -1029,6 +1081,9 @@ export const ScheduleStatus: MessageFns<ScheduleStatus> = {
     if (message.expiredCount !== 0) {
       obj.expiredCount = Math.round(message.expiredCount);
     }
+    if (message.heldCount !== undefined) {
+      obj.heldCount = Math.round(message.heldCount);
+    }
     return obj;
   },
 
@@ -1047,6 +1102,7 @@ export const ScheduleStatus: MessageFns<ScheduleStatus> = {
     message.lastSuccessAt = object.lastSuccessAt ?? undefined;
     message.sourceCount = object.sourceCount ?? 0;
     message.expiredCount = object.expiredCount ?? 0;
+    message.heldCount = object.heldCount ?? undefined;
     return message;
   },
 };
@@ -1348,6 +1404,7 @@ function createBaseBackupCoverage(): BackupCoverage {
     lastRestoreAt: undefined,
     scheduled: false,
     overdue: false,
+    unavailableCount: undefined,
   };
 }
 
@@ -1373,6 +1430,9 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
     }
     if (message.overdue !== false) {
       writer.uint32(56).bool(message.overdue);
+    }
+    if (message.unavailableCount !== undefined) {
+      writer.uint32(64).uint32(message.unavailableCount);
     }
     return writer;
   },
@@ -1446,6 +1506,14 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
             message.overdue = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.unavailableCount = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1479,6 +1547,11 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
         : undefined,
       scheduled: isSet(object.scheduled) ? globalThis.Boolean(object.scheduled) : false,
       overdue: isSet(object.overdue) ? globalThis.Boolean(object.overdue) : false,
+      unavailableCount: isSet(object.unavailableCount)
+        ? globalThis.Number(object.unavailableCount)
+        : isSet(object.unavailable_count)
+        ? globalThis.Number(object.unavailable_count)
+        : undefined,
     };
   },
 
@@ -1505,6 +1578,9 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
     if (message.overdue !== false) {
       obj.overdue = message.overdue;
     }
+    if (message.unavailableCount !== undefined) {
+      obj.unavailableCount = Math.round(message.unavailableCount);
+    }
     return obj;
   },
 
@@ -1520,6 +1596,7 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
     message.lastRestoreAt = object.lastRestoreAt ?? undefined;
     message.scheduled = object.scheduled ?? false;
     message.overdue = object.overdue ?? false;
+    message.unavailableCount = object.unavailableCount ?? undefined;
     return message;
   },
 };
@@ -3084,7 +3161,7 @@ export const DeleteScheduleResponse: MessageFns<DeleteScheduleResponse> = {
 };
 
 function createBaseRunScheduleRequest(): RunScheduleRequest {
-  return { name: "", dryRun: false };
+  return { name: "", dryRun: false, releaseHeld: undefined };
 }
 
 export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
@@ -3094,6 +3171,9 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
     }
     if (message.dryRun !== false) {
       writer.uint32(16).bool(message.dryRun);
+    }
+    if (message.releaseHeld !== undefined) {
+      writer.uint32(24).bool(message.releaseHeld);
     }
     return writer;
   },
@@ -3127,6 +3207,14 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.releaseHeld = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3147,6 +3235,11 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      releaseHeld: isSet(object.releaseHeld)
+        ? globalThis.Boolean(object.releaseHeld)
+        : isSet(object.release_held)
+        ? globalThis.Boolean(object.release_held)
+        : undefined,
     };
   },
 
@@ -3158,6 +3251,9 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.releaseHeld !== undefined) {
+      obj.releaseHeld = message.releaseHeld;
+    }
     return obj;
   },
 
@@ -3168,6 +3264,7 @@ export const RunScheduleRequest: MessageFns<RunScheduleRequest> = {
     const message = createBaseRunScheduleRequest();
     message.name = object.name ?? "";
     message.dryRun = object.dryRun ?? false;
+    message.releaseHeld = object.releaseHeld ?? undefined;
     return message;
   },
 };

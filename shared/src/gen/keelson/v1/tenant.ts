@@ -259,7 +259,11 @@ export interface TenantResources {
    */
   extended: { [key: string]: bigint };
   /** Addresses of VMs, routers and load balancers on external networks. */
-  outsideAddresses?: number | undefined;
+  outsideAddresses?:
+    | number
+    | undefined;
+  /** Data of backups in all targets, in bytes before compression and deduplication. */
+  backupBytes?: bigint | undefined;
 }
 
 export interface TenantResources_ClassStorageBytesEntry {
@@ -880,6 +884,7 @@ function createBaseTenantResources(): TenantResources {
     devices: {},
     extended: {},
     outsideAddresses: undefined,
+    backupBytes: undefined,
   };
 }
 
@@ -932,6 +937,12 @@ export const TenantResources: MessageFns<TenantResources> = {
     });
     if (message.outsideAddresses !== undefined) {
       writer.uint32(96).uint32(message.outsideAddresses);
+    }
+    if (message.backupBytes !== undefined) {
+      if (BigInt.asUintN(64, message.backupBytes) !== message.backupBytes) {
+        throw new globalThis.Error("value provided for field message.backupBytes of type uint64 too large");
+      }
+      writer.uint32(104).uint64(message.backupBytes);
     }
     return writer;
   },
@@ -1054,6 +1065,14 @@ export const TenantResources: MessageFns<TenantResources> = {
             message.outsideAddresses = reader.uint32();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.backupBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1156,6 +1175,11 @@ export const TenantResources: MessageFns<TenantResources> = {
         : isSet(object.outside_addresses)
         ? globalThis.Number(object.outside_addresses)
         : undefined,
+      backupBytes: isSet(object.backupBytes)
+        ? BigInt(object.backupBytes)
+        : isSet(object.backup_bytes)
+        ? BigInt(object.backup_bytes)
+        : undefined,
     };
   },
 
@@ -1215,6 +1239,9 @@ export const TenantResources: MessageFns<TenantResources> = {
     if (message.outsideAddresses !== undefined) {
       obj.outsideAddresses = Math.round(message.outsideAddresses);
     }
+    if (message.backupBytes !== undefined) {
+      obj.backupBytes = message.backupBytes.toString();
+    }
     return obj;
   },
 
@@ -1265,6 +1292,9 @@ export const TenantResources: MessageFns<TenantResources> = {
       {},
     );
     message.outsideAddresses = object.outsideAddresses ?? undefined;
+    message.backupBytes = (object.backupBytes !== undefined && object.backupBytes !== null)
+      ? BigInt(object.backupBytes)
+      : undefined;
     return message;
   },
 };
