@@ -1,7 +1,7 @@
 /**
  * Builds the package in dist/npm: the programs and client as modules, and the agent as one file per
  * thread, which can be packed into a Node executable. `build.ts DIRECTORY` builds only the agent,
- * in that directory.
+ * in that directory, and `build.ts DIRECTORY --coordinator` only the other programs.
  */
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
@@ -165,17 +165,27 @@ const onlyTypes: Plugin = {
   },
 }
 
+async function buildPrograms(dir: string, input: Record<string, string>): Promise<void> {
+  await build({ ...DAEMON_OPTIONS.input, input }, { dir, format: 'esm' })
+  await build(
+    { ...CLI_OPTIONS.input, input: CLI_SOURCE },
+    { ...CLI_OPTIONS.output, dir, entryFileNames: 'keelson.cjs' },
+  )
+}
+
+async function buildCoordinator(directory: string): Promise<void> {
+  await buildPrograms(directory, MODULES)
+  await buildFiles({ 'pino-pretty': FILES['pino-pretty']! }, directory, [])
+  writeFileSync(join(directory, 'LICENSES.txt'), `${licences()}\n`)
+}
+
 async function buildPackage(): Promise<void> {
   const client = join(PACKAGE, 'client.ts')
   const output: OutputOptions = { dir: PACKAGE, format: 'esm' }
   rmSync(PACKAGE, { recursive: true, force: true })
   mkdirSync(PACKAGE, { recursive: true })
   writeFileSync(client, clientEntry())
-  await build({ ...DAEMON_OPTIONS.input, input: { ...MODULES, client } }, output)
-  await build(
-    { ...CLI_OPTIONS.input, input: CLI_SOURCE },
-    { ...CLI_OPTIONS.output, dir: PACKAGE, entryFileNames: 'keelson.cjs' },
-  )
+  await buildPrograms(PACKAGE, { ...MODULES, client })
   // Checking types works without it.
   const { dts }: { dts(options: object): Plugin } = await import('rolldown-plugin-dts' as string)
   const external = (id: string, _: unknown, isResolved: boolean) => isResolved && !TYPED.test(id)
@@ -203,6 +213,7 @@ function licences(): string {
     .join(`\n\n${'-'.repeat(80)}\n\n`)
 }
 
-const [, , directory] = process.argv
+const [, , directory, only] = process.argv
 if (directory === undefined) await buildPackage()
+else if (only === '--coordinator') await buildCoordinator(resolve(directory))
 else await buildFiles(AGENT, resolve(directory), NOT_THE_AGENTS)

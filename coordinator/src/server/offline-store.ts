@@ -1,4 +1,4 @@
-/** Restores or migrates the cluster store while no coordinator runs. */
+/** Restores, recovers or migrates the cluster store while no coordinator runs. */
 
 import { mkdtempDisposable, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -48,9 +48,7 @@ export async function restoreClusterStore(order: RestoreOrder, tell: Tell): Prom
 }
 
 async function restoreFile({ dataDirectory, etcd, file }: RestoreOrder, tell: Tell): Promise<void> {
-  await verifyBackup(file, ({ key, value }) => {
-    if (key === CLUSTER_INFO) RECORD_SCHEMAS.decode('cluster', 'info', value)
-  })
+  await checkReadable(file)
   const data = await openDataDirectory(dataDirectory)
   try {
     if (etcd) await withEtcd(etcd, (store) => intoEtcd(file, store, data, tell, asRestored))
@@ -58,6 +56,40 @@ async function restoreFile({ dataDirectory, etcd, file }: RestoreOrder, tell: Te
   } finally {
     await data.close()
   }
+}
+
+/**
+ * Restores etcd from its own contents, which may lack the last changes after a loss of quorum. The
+ * coordinators then check the records against the nodes, as after any restore. Can be repeated.
+ */
+export async function recoverClusterStore(
+  { dataDirectory, etcd }: Extract<OfflineStoreCommand, { command: 'recover' }>,
+  tell: Tell,
+): Promise<void> {
+  const data = await openDataDirectory(dataDirectory)
+  const file = join(data.path, 'recovering.backup')
+  try {
+    await withEtcd(etcd, async (store, location) => {
+      // After an interruption, the file has the only complete copy.
+      if (await isUsable(store)) {
+        if (!(await store.get(CLUSTER_INFO)))
+          throw new KeelsonError('FAILED_PRECONDITION', `${location} holds no cluster`)
+        await rm(file, { force: true })
+        await writeBackup(store, file, systemClock)
+      }
+      await checkReadable(file)
+      await intoEtcd(file, store, data, tell, asRestored)
+      await rm(file)
+    })
+  } finally {
+    await data.close()
+  }
+}
+
+async function checkReadable(file: string): Promise<void> {
+  await verifyBackup(file, ({ key, value }) => {
+    if (key === CLUSTER_INFO) RECORD_SCHEMAS.decode('cluster', 'info', value)
+  })
 }
 
 /** The text of a record with the marks that begin a recovery, in the schema version that it has. */

@@ -37,6 +37,7 @@ export interface CertificateAuthority {
 }
 
 type CryptoKey = webcrypto.CryptoKey
+type Usage = 'serverAuth' | 'clientAuth'
 
 /** What goes into one certificate. */
 export interface CertificateRequest {
@@ -47,7 +48,7 @@ export interface CertificateRequest {
   readonly generation?: number | undefined
   /** The subject's key: SPKI in DER, or a CryptoKey. */
   readonly publicKey: Uint8Array<ArrayBuffer> | CryptoKey
-  readonly usage: 'serverAuth' | 'clientAuth'
+  readonly usage: Usage | readonly Usage[]
   readonly names: readonly { readonly type: 'dns' | 'ip' | 'url'; readonly value: string }[]
   readonly validForMs: number
 }
@@ -113,7 +114,9 @@ export async function loadAuthority(
         extensions: [
           new x509.BasicConstraintsExtension(false, undefined, true),
           new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-          new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage[request.usage]]),
+          new x509.ExtendedKeyUsageExtension(
+            [request.usage].flat().map((usage) => x509.ExtendedKeyUsage[usage]),
+          ),
           new x509.SubjectAlternativeNameExtension([...request.names]),
           await x509.AuthorityKeyIdentifierExtension.create(issuer),
         ],

@@ -2,6 +2,7 @@
 export * from './authority.ts'
 export * from './bundle.ts'
 export * from './certificate.ts'
+export * from './etcd-certificate.ts'
 export * from './identity.ts'
 export * from './migration-credentials.ts'
 export { pairSecret } from './pair-secret.ts'

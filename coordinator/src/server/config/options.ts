@@ -11,6 +11,7 @@ export type Invocation =
   | { readonly command: 'run'; readonly options: RunOptions }
   | OfflineStoreCommand
   | { readonly command: 'list-backups'; readonly from: TargetOptions }
+  | { readonly command: 'renew-etcd-cert'; readonly directory: string }
   | { readonly command: 'help' | 'version' }
 
 /** What to do to a store while no coordinator runs. */
@@ -30,6 +31,7 @@ export type OfflineStoreCommand =
       /** From etcd into the data directory. */
       readonly back: boolean
     }
+  | { readonly command: 'recover'; readonly dataDirectory: string; readonly etcd: EtcdOptions }
 
 /** How a coordinator runs. */
 export interface RunOptions {
@@ -45,6 +47,8 @@ export interface RunOptions {
   readonly servers: readonly string[]
   /** The node that this coordinator runs on; empty to detect it. */
   readonly node: string
+  /** The leader's etcd lease; absent for the default. */
+  readonly leaseMs?: number
   /** From this number of nodes, standby coordinators also accept agent sessions. */
   readonly spreadFromNodes: number
   /** Where to write a CLI context with an admin token, if there is none yet; empty for nowhere. */
@@ -72,6 +76,8 @@ Usage:
   keelson-coordinator restore --data DIR [--store URL] --from LOCATION --key-file FILE ID|latest
   keelson-coordinator list-backups --from LOCATION --key-file FILE
   keelson-coordinator migrate --data DIR --store URL [--back]
+  keelson-coordinator recover --data DIR --store URL
+  keelson-coordinator renew-etcd-cert DIR
 
 Flags of run:
   --data DIR          data directory (mode 0700)
@@ -86,6 +92,8 @@ Flags of run:
                       election (default: an embedded store in --data)
   --store-ca FILE     etcd CA certificate; add --store-cert FILE and --store-key FILE for mTLS
   --store-user NAME   etcd user, with --store-password-file FILE
+  --lease-seconds N   the leader's etcd lease, 2 to 300; longer suits slow servers but delays
+                      failover (default 2, or KEELSON_LEASE_SECONDS)
   --spread-from N     from N nodes on, accept agent connections as a standby too (default 1000)
   --console-cert FILE  TLS certificate for browsers, with --console-key FILE; selected by SNI, so
                       nodes and the CLI must use other names
@@ -101,9 +109,12 @@ Flags of restore and list-backups, for scheduled backups in a backup target:
   --credentials-file FILE  for S3: sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
   --region NAME       S3 region
 
-Stop all coordinators before restore or migrate. restore replaces the store with a backup from
+Stop all coordinators before restore, migrate or recover.
+restore replaces the store with a backup from
 "keelson cluster backup" and keeps the previous store in the data directory. migrate moves the
 cluster state from the embedded store in --data to the etcd in --store; --back reverses this.
+recover treats the contents of etcd as a restored backup; run it after etcd --force-new-cluster.
+renew-etcd-cert renews the etcd certificate that "keelson cluster init" put in DIR, if it is due.
 
 Exit codes: 2 for invalid flags, 6 if a newer version wrote the store, 1 for other errors.
 
@@ -114,7 +125,7 @@ Examples:
 `
 
 /** Reads the command line; raises INVALID_ARGUMENT. */
-export function parseInvocation(args: readonly string[]): Invocation {
+export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv = {}): Invocation {
   let parsed: ReturnType<typeof parse>
   try {
     parsed = parse(args)
@@ -126,7 +137,11 @@ export function parseInvocation(args: readonly string[]): Invocation {
   if (values.version) return { command: 'version' }
   const [command = 'run', file, ...rest] = positionals
   if (command === 'list-backups') return { command, from: targetOptions(values) }
-  if (command !== 'run' && command !== 'restore' && command !== 'migrate')
+  if (command === 'renew-etcd-cert') {
+    if (file !== undefined && rest.length === 0) return { command, directory: file }
+    throw new KeelsonError('INVALID_ARGUMENT', `${command} takes one directory`)
+  }
+  if (command !== 'run' && command !== 'restore' && command !== 'migrate' && command !== 'recover')
     throw new KeelsonError('INVALID_ARGUMENT', `unknown command "${command}"`)
   if (values.data === undefined) throw new KeelsonError('INVALID_ARGUMENT', '--data is missing')
   const hasTarget = Object.keys(TARGET_FLAGS).some((flag) => flag in values)
@@ -139,9 +154,10 @@ export function parseInvocation(args: readonly string[]): Invocation {
   }
   if (hasTarget) throw new KeelsonError('INVALID_ARGUMENT', `${command} takes no backup target`)
   if (file !== undefined) throw new KeelsonError('INVALID_ARGUMENT', `unexpected "${file}"`)
-  if (command === 'migrate') {
+  if (command !== 'run') {
     const { etcd } = etcdOptions(values)
-    if (etcd === undefined) throw new KeelsonError('INVALID_ARGUMENT', 'migrate needs --store')
+    if (etcd === undefined) throw new KeelsonError('INVALID_ARGUMENT', `${command} needs --store`)
+    if (command === 'recover') return { command, dataDirectory: values.data, etcd }
     return { command, dataDirectory: values.data, etcd, back: values.back }
   }
   return {
@@ -160,10 +176,18 @@ export function parseInvocation(args: readonly string[]): Invocation {
       logLevel: checkLevel(values['log-level']),
       logPretty: values['log-pretty'],
       checked: values.check,
+      ...leaseOptions(values['lease-seconds'] ?? env.KEELSON_LEASE_SECONDS),
       ...consoleOptions(values),
       ...etcdOptions(values),
     },
   }
+}
+
+function leaseOptions(text: string | undefined): Pick<RunOptions, 'leaseMs'> {
+  if (text === undefined) return {}
+  const seconds = checkCount(text, '--lease-seconds')
+  if (seconds >= 2 && seconds <= 300) return { leaseMs: seconds * 1_000 }
+  throw new KeelsonError('INVALID_ARGUMENT', '--lease-seconds must be from 2 to 300')
 }
 
 function consoleOptions({
@@ -189,6 +213,7 @@ function parse(args: readonly string[]) {
       advertise: { type: 'string', multiple: true, default: [] },
       servers: { type: 'string', default: '' },
       node: { type: 'string', default: '' },
+      'lease-seconds': { type: 'string' },
       'spread-from': { type: 'string', default: '1000' },
       'cli-context': { type: 'string', default: '' },
       'console-cert': { type: 'string' },

@@ -1,0 +1,107 @@
+/** Decides whether servers can form or join one control plane. */
+import { isIP } from 'node:net'
+import { KeelsonError } from '@keelson/shared/errors'
+import { type EtcdMember, memberAt, readEtcd } from './etcd-members.ts'
+import { type InspectedServer, inspectServers } from './inspect.ts'
+import type { ControlPlaneServer } from './server.ts'
+
+/** A reason to refuse, with the way out. */
+export interface ControlPlaneProblem {
+  readonly server: string
+  readonly text: string
+}
+
+/** Finds everything that `setUpControlPlane` would refuse, without changing anything. */
+export async function checkControlPlane(
+  servers: readonly ControlPlaneServer[],
+): Promise<ControlPlaneProblem[]> {
+  const inspected = await inspectServers(servers)
+  const problems = serverProblems(inspected)
+  if (problems.length > 0) return problems
+  return membershipProblems(inspected, (await readEtcd(inspected))?.members ?? [])
+}
+
+/** Raises FAILED_PRECONDITION if there are problems. */
+export function refuseProblems(problems: readonly ControlPlaneProblem[]): void {
+  if (problems.length === 0) return
+  throw new KeelsonError('FAILED_PRECONDITION', 'the control plane cannot be changed', {
+    details: problems.map(({ server, text }) => `${server}: ${text}`),
+  })
+}
+
+/** The problems that show without asking etcd. */
+export function serverProblems(servers: readonly InspectedServer[]): ControlPlaneProblem[] {
+  return servers.flatMap((server) => {
+    const text = identityProblem(server, servers) ?? dataProblem(server, servers)
+    return text === undefined ? [] : [{ server: server.name, text }]
+  })
+}
+
+function identityProblem(
+  server: InspectedServer,
+  all: readonly InspectedServer[],
+): string | undefined {
+  const { address, name, role, state } = server
+  // Both become words of scripts and settings.
+  if (!/^[a-z0-9][a-z0-9.-]*$/.test(name)) return 'is not a valid node name'
+  if (!isIP(address)) return `"${address}" is not an IP address`
+  const first = all.find((one) => one.name === name || one.address === address)!
+  if (first !== server) return `has the name or address of ${first.name} at ${first.address}`
+  if (all.every((one) => one.role === 'witness')) return 'a witness needs a coordinator'
+  if (!state.hasEtcdData) return undefined
+  if (state.memberName !== name || state.memberAddress !== address)
+    return `is the etcd member ${state.memberName} at ${state.memberAddress}, and must keep that name and address`
+  if (state.isWitness !== (role === 'witness'))
+    return `is not a ${role}; to change its role, remove it and add it again`
+  return undefined
+}
+
+function dataProblem(server: InspectedServer, all: readonly InspectedServer[]): string | undefined {
+  const { state } = server
+  if (state.hasOtherEtcd)
+    return 'etcd.service is running; if nothing uses it, run there: systemctl mask --now etcd'
+  if (
+    state.hasEmbeddedStore ||
+    (!state.isManaged && (state.clusterId !== '' || state.isCoordinatorRunning))
+  )
+    return 'has a coordinator that was set up by hand; if it is unused, stop it and move /var/lib/keelson away'
+  const founder = all.find((one) => one.state.hasEtcdData)
+  if (state.clusterId !== '' && !founder)
+    return `belongs to cluster ${state.clusterId}, but no server has its etcd data; see keelson cluster recover --help`
+  if (founder && (state.hasEtcdData || state.clusterId !== '') && !sharesAuthority(server, founder))
+    return `belongs to a different cluster than ${founder.name}`
+  return undefined
+}
+
+/** Whether two servers belong to the same control plane. */
+export function sharesAuthority(a: InspectedServer, b: InspectedServer): boolean {
+  return a.state.authorities.some((one) => b.state.authorities.includes(one))
+}
+
+/** The problems between the servers and etcd's member list. */
+export function membershipProblems(
+  servers: readonly InspectedServer[],
+  members: readonly EtcdMember[],
+): ControlPlaneProblem[] {
+  const voters = members.filter(({ isLearner }) => !isLearner)
+  const isGrowing = servers.some(({ address }) => !memberAt(voters, address))
+  return voters.flatMap(({ address, name }) => {
+    const server = servers.find((one) => one.address === address)
+    if (server && !server.state.hasEtcdData)
+      return {
+        server: name,
+        text: `has lost its etcd data; run: keelson cluster coordinator replace ${name} ssh://…`,
+      }
+    if (!server && isGrowing)
+      return {
+        server: name,
+        text: `is an etcd member at ${address}, and must take part when another server joins`,
+      }
+    if (isGrowing && server!.state.authorities.length > 1)
+      return {
+        server: name,
+        text: 'finish the CA rotation first: keelson cluster coordinator rotate-etcd-ca',
+      }
+    return []
+  })
+}

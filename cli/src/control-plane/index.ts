@@ -1,0 +1,11 @@
+/**
+ * Installs and changes coordinators and etcd members over SSH. Each procedure derives its remaining
+ * steps from the servers, so an interrupted one continues when it is repeated.
+ */
+export * from './checks.ts'
+export * from './inspect.ts'
+export * from './layout.ts'
+export * from './release.ts'
+export * from './server.ts'
+export * from './services.ts'
+export * from './set-up.ts'

@@ -1,0 +1,88 @@
+/** Reads what a server has of a control plane, without changing it. */
+import type { RemoteHost } from '@keelson/shared/exec'
+import { bundleFingerprints } from '@keelson/shared/pki'
+import { COORDINATOR_DATA, ETCD_CONFIG, ETCD_DATA, RELEASE_DIRECTORY } from './layout.ts'
+import { type ControlPlaneServer, inParallel, naming } from './server.ts'
+
+/** What was found; texts are empty for what is absent. */
+export interface ServerState {
+  /** The cluster of the coordinator's data directory. */
+  readonly clusterId: string
+  /** When its coordinator first joined the cluster, in epoch milliseconds. */
+  readonly joinedAt: number
+  readonly hasEmbeddedStore: boolean
+  /** Whether the CLI has set up etcd here, or has begun to. */
+  readonly isManaged: boolean
+  /** Fingerprints of the etcd CAs that it trusts, which identify its control plane. */
+  readonly authorities: readonly string[]
+  readonly memberName: string
+  readonly memberAddress: string
+  readonly isWitness: boolean
+  readonly hasEtcdData: boolean
+  readonly isEtcdRunning: boolean
+  /** Whether Debian's own etcd.service runs. */
+  readonly hasOtherEtcd: boolean
+  /** The ID of the release that `current` links to. */
+  readonly release: string
+  readonly isCoordinatorRunning: boolean
+  /** The release ID and CLUSTER_OPTIONS of the coordinator's process. */
+  readonly runningRelease: string
+  readonly runningOptions: string
+}
+
+/** A server and its state. */
+export interface InspectedServer extends ControlPlaneServer {
+  readonly state: ServerState
+}
+
+const SCRIPT = `
+  exec 2>/dev/null
+  say() { printf '%s\\t%s\\n' "$1" "$2"; }
+  say cluster "$(cat ${COORDINATOR_DATA}/cluster-id)"
+  say joined "$(stat -c %Y ${COORDINATOR_DATA}/cluster-id)"
+  [ ! -d ${COORDINATOR_DATA}/store ] || say embedded yes
+  [ ! -e ${ETCD_CONFIG}/ca.key ] || say managed yes
+  say authorities "$(base64 -w0 ${ETCD_CONFIG}/ca.pem)"
+  [ ! -e ${ETCD_CONFIG}/etcd.env ] || . ${ETCD_CONFIG}/etcd.env
+  say name "$ETCD_NAME"
+  say address "$KEELSON_ADDRESS"
+  say role "$KEELSON_ROLE"
+  [ ! -d ${ETCD_DATA}/member/wal ] || say data yes
+  ! systemctl -q is-active keelson-etcd || say etcd yes
+  ! systemctl -q is-active etcd || say other yes
+  say release "$(readlink ${RELEASE_DIRECTORY})"
+  pid=$(systemctl show -P MainPID keelson-coordinator)
+  say program "$(readlink /proc/$pid/exe)"
+  say options "$(tr '\\0' '\\n' </proc/$pid/environ | sed -n 's/^CLUSTER_OPTIONS=//p')"`
+
+/** Also works on a server that has nothing installed. */
+export async function inspectServer(host: RemoteHost): Promise<ServerState> {
+  const lines = (await host.run(SCRIPT)).split('\n')
+  const values = new Map(lines.map((line) => line.split('\t') as [string, string]))
+  const text = (name: string): string => values.get(name) ?? ''
+  return {
+    clusterId: text('cluster'),
+    joinedAt: Number(text('joined')) * 1_000,
+    hasEmbeddedStore: values.has('embedded'),
+    isManaged: values.has('managed'),
+    authorities: bundleFingerprints(Buffer.from(text('authorities'), 'base64').toString()),
+    memberName: text('name'),
+    memberAddress: text('address'),
+    isWitness: text('role') === 'witness',
+    hasEtcdData: values.has('data'),
+    isEtcdRunning: values.has('etcd'),
+    hasOtherEtcd: values.has('other'),
+    release: text('release'),
+    isCoordinatorRunning: text('program') !== '',
+    runningRelease: /\/keelson-coordinator\/(\w+)\//.exec(text('program'))?.[1] ?? '',
+    runningOptions: text('options'),
+  }
+}
+
+/** Inspects servers in parallel. */
+export function inspectServers(servers: readonly ControlPlaneServer[]): Promise<InspectedServer[]> {
+  return inParallel(servers, async (server) => ({
+    ...server,
+    state: await naming(server.name, inspectServer(server.host)),
+  }))
+}

@@ -1,0 +1,143 @@
+/** Runs steps on a control plane server: locking, scripts, files and retries. */
+import { PassThrough } from 'node:stream'
+import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
+import type { RemoteHost } from '@keelson/shared/exec'
+import { sleep } from '@keelson/shared/runtime'
+import { duration } from '../output/index.ts'
+import type { Session } from '../verb/index.ts'
+
+/** A server that is, or will be, part of the control plane. */
+export interface ControlPlaneServer {
+  /** Its node name, which also names its etcd member. */
+  readonly name: string
+  /** Its IP address on the cluster network. */
+  readonly address: string
+  readonly host: RemoteHost
+  /** A witness votes in etcd, but runs no coordinator. */
+  readonly role: 'coordinator' | 'witness'
+}
+
+/** Announces a step on the named server. */
+export type Report = (server: string, text: string) => void
+
+/** A file that root owns. */
+export interface RemoteFile {
+  readonly path: string
+  readonly content: string
+  /** Octal. */
+  readonly mode: string
+  readonly group?: string
+}
+
+const PATIENCE_MS = 900_000
+const RETRY_MS = 1_000
+/** The lock of a killed command is released within moments. */
+const LOCK_WAIT_SECONDS = 5
+
+/** Excludes other commands until the connection closes. Raises FAILED_PRECONDITION. */
+export function lockServer(host: RemoteHost, name: string): Promise<void> {
+  const script = `exec 9>/run/keelson-setup.lock
+    if flock -w ${LOCK_WAIT_SECONDS} 9; then echo locked; exec cat; else echo busy; fi`
+  const busy = new KeelsonError(
+    'FAILED_PRECONDITION',
+    `another keelson command is changing ${name}`,
+    {
+      reason: 'in-use',
+      details: [
+        'wait for it; if its workstation is gone, end the process that holds /run/keelson-setup.lock',
+      ],
+    },
+  )
+  return new Promise((resolve, reject) => {
+    function onLine(line: string): void {
+      if (line === 'locked') resolve()
+      if (line === 'busy') reject(busy)
+    }
+    host.run(script, { input: new PassThrough(), onLine }).catch(reject)
+  })
+}
+
+/** Runs a script that stops at its first failure. Errors name the server. */
+export function runOn(
+  { host, name }: Pick<ControlPlaneServer, 'host' | 'name'>,
+  script: string,
+  input = '',
+): Promise<string> {
+  return naming(
+    name,
+    host.run(`set -e; umask 022; PATH=$PATH:/usr/sbin:/sbin\n${script}`, { input }),
+  )
+}
+
+/** Puts a server's name in front of the error of a step. */
+export function naming<T>(name: string, step: Promise<T>): Promise<T> {
+  return step.catch((error) => {
+    const { code, details } = KeelsonError.from(error)
+    throw new KeelsonError(code, `${name}: ${errorChain(error)}`, { details })
+  })
+}
+
+/** Replaces the files that differ, in order, each atomically and durably. */
+export async function installFiles(
+  server: ControlPlaneServer,
+  files: readonly RemoteFile[],
+): Promise<void> {
+  const lines = files.map(
+    ({ content, group = 'root', mode, path }) =>
+      `${path} ${mode} ${group} ${Buffer.from(content).toString('base64')}\n`,
+  )
+  await runOn(
+    server,
+    `while read -r path mode group content; do
+      ! echo "$content" | base64 -d | cmp -s - "$path" || continue
+      mkdir -p "\${path%/*}"
+      install -m "$mode" -g "$group" /dev/null "$path.new"
+      echo "$content" | base64 -d >"$path.new"
+      sync "$path.new"
+      mv "$path.new" "$path"
+      sync "\${path%/*}"
+    done`,
+    lines.join(''),
+  )
+}
+
+/**
+ * Repeats `attempt` while it returns nothing or its remote command fails. Raises DEADLINE_EXCEEDED
+ * with the last failure; `what` continues "waiting for".
+ */
+export async function waitFor<T>(
+  session: Session,
+  what: string,
+  attempt: () => Promise<T | undefined | false>,
+): Promise<T> {
+  const { clock, signal } = session.terminal
+  const timeoutMs = session.givenTimeoutMs ?? PATIENCE_MS
+  const deadline = clock.now() + timeoutMs
+  for (let details: readonly string[] = []; ; ) {
+    try {
+      const result = await attempt()
+      if (result !== undefined && result !== false) return result
+    } catch (error) {
+      if (!isCode(error, 'UNKNOWN')) throw error
+      details = KeelsonError.from(error).details
+    }
+    if (clock.now() > deadline)
+      throw new KeelsonError(
+        'DEADLINE_EXCEEDED',
+        `gave up waiting for ${what} after ${duration(timeoutMs)}`,
+        { details },
+      )
+    session.progress.show(`waiting for ${what}`)
+    await sleep(clock, RETRY_MS, signal)
+  }
+}
+
+/** Like `Promise.all`, but no step is still running when it fails. */
+export async function inParallel<T, R>(
+  items: readonly T[],
+  step: (item: T) => Promise<R>,
+): Promise<R[]> {
+  const steps = items.map(step)
+  await Promise.allSettled(steps)
+  return Promise.all(steps)
+}
