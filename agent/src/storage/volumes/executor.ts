@@ -13,6 +13,7 @@ import {
   type ConcurrencyClass,
   concurrencyClassOf,
   type ItemKey,
+  isSlowGrowth,
   locksOf,
   type Step,
   type StepLocks,
@@ -79,6 +80,7 @@ const STEPS_AT_ONCE: Readonly<Record<ConcurrencyClass, number>> = {
   Return: 128,
   Transfer: 4,
   Work: 8,
+  Zero: 4,
 }
 /** How long a stop waits for what is under way. */
 export const STOP_GRACE_MS = 5_000
@@ -126,6 +128,13 @@ export function createExecutor(options: ExecutorOptions): Executor {
       if (exclude(locks, other.locks)) return false
     }
     return sameLane < STEPS_AT_ONCE[lane]
+  }
+
+  /** The growth starts again once DRBD needs nothing more. */
+  function preemptGrowth({ item, type }: Step): void {
+    const other = running.get(item)
+    if (type === 'EnsureResource' && isSlowGrowth(other?.step))
+      other?.abort.abort(new KeelsonError('CANCELLED', 'a DRBD change comes first'))
   }
 
   function start(step: Step): void {
@@ -185,6 +194,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
       for (const [item, { at }] of done) if (clock.now() - at >= REPEAT_MS) done.delete(item)
       untried = 0
       for (const step of wanted) {
+        preemptGrowth(step)
         if (canStart(step)) start(step)
         else if (!running.has(step.item) && !failureOf(step) && !wasJustDone(step)) untried++
       }

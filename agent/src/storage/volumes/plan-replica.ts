@@ -16,12 +16,13 @@ import {
   isReplicated,
   planResource,
   planResourceRemoval,
+  planRoleChange,
   planWithoutBacking,
   type Replicated,
   withAttainableSize,
 } from './plan-resource.ts'
 import { planMovingReplica } from './plan-transfer.ts'
-import type { EnsureReplica } from './step.ts'
+import { type EnsureReplica, isSlowGrowth } from './step.ts'
 import type { PoolListing } from './view.ts'
 
 /** Plans one replica. */
@@ -80,6 +81,8 @@ function planReplicated(
     const planned = { ...minimalReplicaPlan(wanted, phase, message), item, ...(step && { step }) }
     return planWithoutBacking(context, wanted, planned)
   }
+  const urgent = isSlowGrowth(backing.step) && planRoleChange(context, wanted, volume)
+  if (urgent) return urgent
   const planned = planResource(context, possible, volume)
   return backing.step ? { ...planned, step: backing.step } : planned
 }
@@ -171,7 +174,7 @@ function planExisting(
     return {
       ...base,
       observed: { ...seen, message: `growing to ${formatSize(wantedBytes)}` },
-      step: ensure(wanted, pool, reason, false),
+      step: { ...ensure(wanted, pool, reason, false), grows: true },
     }
   }
   const observed = { ...seen, message: volume.warnings.join('; ') }

@@ -2,6 +2,7 @@ import type { DesiredReplica, DesiredReplication, PeerState } from '@keelson/sha
 import { describe, expect, it } from 'vitest'
 import type { ResourceState } from '../drbd/index.ts'
 import {
+  desiredPool,
   desiredReplica,
   desiredSnapshot,
   desiredState,
@@ -141,6 +142,22 @@ describe('a replicated replica', () => {
       type: 'EnsureResource',
     })
     expect(planOne({ ...larger, provisioned: false }, view()).step).toMatchObject(grown)
+  })
+
+  it('changes its role before it zeroes added space in a thick pool', () => {
+    const stepFor = (primary: boolean, role: ResourceState['role']) => {
+      const desired = desiredState({
+        pools: [desiredPool('p1', { kind: 'LVM' })],
+        replicas: [wanted({ sizeBytes: 2 * MIB, replication: { ...replication, primary } })],
+      })
+      const seen = storageView({ p1: listed({ volumes: [made] }) })
+      const inputs = { replication: view(resource({ role }), 'differs') }
+      return planStorage(desired, seen, able, inputs).replicas[0]!.step
+    }
+    const roleChange = { type: 'EnsureResource', resource: { sizeBytes: MIB } }
+    expect(stepFor(true, 'Secondary')).toMatchObject(roleChange)
+    expect(stepFor(false, 'Primary')).toMatchObject(roleChange)
+    expect(stepFor(true, 'Primary')).toMatchObject({ type: 'EnsureReplica', grows: true })
   })
 
   it('then the replicated device on it', () => {

@@ -127,6 +127,19 @@ export function planResource(
   return { ...waiting(planned, 'being created'), made }
 }
 
+/** Plans a due promotion or demotion at the current size, so that it need not wait for a resize. */
+export function planRoleChange(
+  context: PlanContext,
+  wanted: Replicated,
+  backing: VolumeState,
+): StorageItemPlan<ObservedReplica> | undefined {
+  const state = context.replication?.list()?.get(wanted.volumeUid)
+  if (!state?.sizeBytes || (state.role === 'Primary') === wanted.replication.primary)
+    return undefined
+  const planned = planResource(context, { ...wanted, sizeBytes: state.sizeBytes }, backing)
+  return planned.step && planned
+}
+
 function resourceConfig(
   context: PlanContext,
   wanted: Replicated,
@@ -154,7 +167,7 @@ function resourceConfig(
   }
 }
 
-/** Whether its backing device begins as zeros; plain logical volumes show what was there before. */
+/** Whether its backing device begins as zeros; an older agent did not zero thick LVM ones. */
 function readsAsZeros(context: PlanContext, { poolUid, sourceSnapshotUid }: Replicated): boolean {
   return sourceSnapshotUid === '' && context.pool(poolUid)?.config.kind !== 'LVM'
 }

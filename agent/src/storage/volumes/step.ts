@@ -40,6 +40,8 @@ export interface EnsureReplica extends StepHead {
   readonly volume: VolumeConfig
   /** Whether it does not exist yet. */
   readonly creates: boolean
+  /** Set if it is attached and only too small. */
+  readonly grows?: boolean
 }
 
 /** Removes a replica. */
@@ -166,9 +168,9 @@ function keysOf(step: Step): readonly string[] {
 /**
  * Steps of one class do not delay those of another. `Copy` may copy a whole volume and take hours.
  * `Return` reactivates existing volumes, which drivers batch. `Transfer` copies from other nodes.
- * `Work` is everything else.
+ * `Zero` fills new thick logical volumes. `Work` is everything else.
  */
-export type ConcurrencyClass = 'Copy' | 'Return' | 'Transfer' | 'Work'
+export type ConcurrencyClass = 'Copy' | 'Return' | 'Transfer' | 'Work' | 'Zero'
 
 /** The concurrency class of a step. */
 export function concurrencyClassOf(step: Step): ConcurrencyClass {
@@ -177,7 +179,13 @@ export function concurrencyClassOf(step: Step): ConcurrencyClass {
   if (step.type === 'EnsureResource') return step.resource.provisioned ? 'Return' : 'Work'
   if (step.type !== 'EnsureReplica') return 'Work'
   if (!step.creates) return 'Return'
-  return step.volume.sourceSnapshotUid === undefined ? 'Work' : 'Copy'
+  if (step.volume.sourceSnapshotUid !== undefined) return 'Copy'
+  return step.pool.kind === 'LVM' ? 'Zero' : 'Work'
+}
+
+/** Whether the step grows a thick logical volume, which can take hours of zeroing. */
+export function isSlowGrowth(step: Step | undefined): boolean {
+  return step?.type === 'EnsureReplica' && step.grows === true && step.pool.kind === 'LVM'
 }
 
 /** Whether the step makes or keeps something, and so is pointless once the item is to go. */

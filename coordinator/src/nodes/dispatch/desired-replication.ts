@@ -8,29 +8,19 @@ import {
   isClearingForRollback,
   isDiskful,
   type Replica,
-  type StoragePoolKind,
   sourceOf,
   type Volume,
   type VolumeVerification,
 } from '@keelson/shared/model'
 import { pairSecret } from '@keelson/shared/pki'
+import { readsAsZeros } from '../../kinds/index.ts'
 import {
   connectedReplicas,
   firstReplica,
   needsQuorum,
   parkedNode,
-  poolId,
   type StateView,
 } from '../../state/index.ts'
-
-/** Kinds whose new volumes read as zeros everywhere. */
-const ZEROED: ReadonlySet<StoragePoolKind> = new Set<StoragePoolKind>([
-  'LVM_THIN',
-  'ZFS',
-  'ZFS_THIN',
-  'FILE',
-  'FILE_THIN',
-])
 
 /**
  * Undefined if the replica is unreplicated or being removed, or if the agent has no replication
@@ -135,10 +125,7 @@ function beginsEqual(state: StateView, volume: Volume): boolean {
   const copies = status.replicas.filter(isDiskful)
   if (copies.length === 1) return true
   if (status.move) return false
-  const zeroed = copies.every(({ node, pool }) => {
-    const found = state.pools.get(poolId(node, pool))
-    return found !== undefined && ZEROED.has(found.spec.kind) && !found.status.unzeroed
-  })
+  const zeroed = readsAsZeros(state, volume)
   const from = sourceOf(volume)
   if (from === '') return zeroed
   const source = state.snapshots.get(from)

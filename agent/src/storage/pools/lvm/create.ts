@@ -7,7 +7,6 @@ import type { CallOptions, PoolConfig, VolumeConfig } from '../driver.ts'
 import { listRecords } from '../volume-records.ts'
 import { withActiveSnapshot } from './activation.ts'
 import {
-  allocateThickVolume,
   createFilledVolume,
   createThinSnapshot,
   createThinVolume,
@@ -20,6 +19,7 @@ import type { LogicalVolume } from './report.ts'
 import { sizeOf, sizeTagOf, takenBytes } from './sizes.ts'
 import type { LvmTags } from './tags.ts'
 import { withSpace } from './trash.ts'
+import { enableZeroing } from './zeroing.ts'
 
 /** Creates a volume, from a snapshot where one is named; it is active afterwards. */
 export async function createVolume(
@@ -42,6 +42,7 @@ export async function createVolume(
   }
   const name = volumeDeviceName(wanted.uid)
   const volume = { name, marks, deviceBytes }
+  await enableZeroing(context, contents, options)
   const isThin = contents.thinPool !== undefined
   const request = { what: `volume ${wanted.name}`, neededBytes: isThin ? 0 : deviceBytes }
   return withSpace(context, pool, contents, request, async () => {
@@ -83,9 +84,6 @@ async function createThick(
   options: CallOptions,
 ): Promise<void> {
   const group = contents.group.name
-  const isBacking = volume.marks.backing !== undefined
-  // Replication copies everything or knows what was never written; it needs no zeros.
-  if (isBacking && source === undefined) return allocateThickVolume(context, group, volume, options)
   const fill = async (path: string) => {
     const copiedBytes = source?.volume.sizeBytes ?? 0
     if (source !== undefined)
@@ -93,7 +91,7 @@ async function createThick(
         copyDevice(context, from, path, copiedBytes, options),
       )
     const rest = { offsetBytes: copiedBytes, sizeBytes: volume.deviceBytes }
-    if (!isBacking) await zeroDevice(context, path, rest, options)
+    await zeroDevice(context, path, rest, options)
   }
   await createFilledVolume(context, pool, contents, { ...volume, isActive: true }, fill, options)
 }

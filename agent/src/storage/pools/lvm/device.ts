@@ -6,7 +6,8 @@ import { readFileSync } from 'node:fs'
 import { constants, open, realpath } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
-import type { CallOptions } from '../driver.ts'
+import { formatSize } from '@keelson/shared/model'
+import type { CallOptions, CopyProgress } from '../driver.ts'
 import { errnoOf, ifExists } from '../errno.ts'
 import { parseWriteCounters } from '../file/loop.ts'
 import { describeHolders } from '../holders.ts'
@@ -65,7 +66,11 @@ export async function zeroDevice(
   const range = ['--offset', String(offsetBytes), '--length', String(sizeBytes - offsetBytes)]
   const args = ['--zeroout', '--step', String(ZERO_STEP_BYTES), ...range, path]
   const totalBytes = sizeBytes - offsetBytes
-  await whileReporting(context, path, totalBytes, options, () =>
+  const onProgress = (progress: CopyProgress): void => {
+    const note = `zeroed ${formatSize(progress.copiedBytes)} of ${formatSize(totalBytes)}`
+    options.onProgress?.({ ...progress, note })
+  }
+  await whileReporting(context, path, totalBytes, { onProgress }, () =>
     fill(context, 'blkdiscard', args, options),
   )
   // The tool leaves what it wrote in the disk's own cache.

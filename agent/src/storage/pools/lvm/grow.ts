@@ -9,6 +9,7 @@ import { devicePath, zeroDevice } from './device.ts'
 import { zeroedName } from './names.ts'
 import { sizeTagOf } from './sizes.ts'
 import { withSpace } from './trash.ts'
+import { enableZeroing } from './zeroing.ts'
 
 /** Grows a volume's device so that `sizeBytes` fit in; what is added reads as zeros. */
 export async function growVolume(
@@ -26,8 +27,9 @@ export async function growVolume(
   if (addedBytes > 0) {
     const what = `growing volume ${marks.name} to ${formatSize(sizeBytes)}`
     const neededBytes = thinPool === undefined ? addedBytes : 0
+    await enableZeroing(context, contents, options)
     await withSpace(context, pool, contents, { what, neededBytes }, () =>
-      thinPool === undefined && marks.backing === undefined
+      thinPool === undefined
         ? addZeros(context, pool, contents, item, addedBytes, options)
         : extend(context, group.name, volume.name, addedBytes, options),
     )

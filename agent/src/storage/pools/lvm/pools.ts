@@ -22,6 +22,7 @@ import { describeSnapshot } from './snapshots.ts'
 import { deleteTags, parseLvmTags, tagsOf } from './tags.ts'
 import { emptyTrash } from './trash.ts'
 import { describeVolume } from './volumes.ts'
+import { describeZeroingRepair, enableZeroing } from './zeroing.ts'
 
 /** See StorageDriver.preparePool. */
 export async function preparePool(
@@ -49,6 +50,7 @@ export async function preparePool(
   }
   if (record?.phase !== 'prepared') await writePoolRecord(context.stateDirectory, pool, 'prepared')
   context.step('pool recorded')
+  if (await enableZeroing(context, contents, options)) contents = await openPool(context, pool)
   // Last, because the pool works also without the disks that cannot be added.
   contents = await extendPool(context, pool, contents, options)
   await clearPendingDisks(context, pool)
@@ -66,7 +68,7 @@ export async function listPool(
   const present = new Set(contents.volumes.map((volume) => volume.uid))
   const [host, repair, records, volumes] = await Promise.all([
     context.hostFilter(),
-    describeExtension(pool, contents),
+    describeZeroingRepair(contents) ?? describeExtension(pool, contents),
     listRecords(context, pool),
     Promise.all(contents.volumes.map((item) => describeVolume(context, contents.group, item))),
   ])

@@ -9,6 +9,29 @@ const MAX_SCOPES = 32
 const MAX_CA_LENGTH = 65_536
 const WORD = /^[!-~]{1,256}$/
 
+/** The standard claims that users edit in their profile, and that no provider verifies. */
+const PROFILE_CLAIMS: readonly string[] = [
+  'name',
+  'given_name',
+  'family_name',
+  'middle_name',
+  'nickname',
+  'preferred_username',
+  'profile',
+  'picture',
+  'website',
+  'gender',
+  'birthdate',
+  'zoneinfo',
+  'locale',
+  'address',
+]
+
+/** Whether the claim is self-asserted, and so must not grant a role. */
+export function isProfileClaim(claim: string): boolean {
+  return PROFILE_CLAIMS.includes(claim)
+}
+
 /** Whether secrets may be sent to the URL: it uses HTTPS, or stays on this host. */
 export function isSecureUrl({ hostname, protocol }: URL): boolean {
   const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)
@@ -49,6 +72,10 @@ export function admitOidcSettings(settings: OidcSettings): OidcSettings {
   checkIssuer(settings.issuer)
   checkWord('the client ID', settings.clientId)
   checkGroups(settings.groups)
+  if (isProfileClaim(settings.groupsClaim))
+    refuseInvalid(
+      `the claim "${settings.groupsClaim}" cannot grant roles, because users may be able to choose it; use a groups claim, "email" or "sub"`,
+    )
   if (scopes.length > MAX_SCOPES) refuseInvalid(`at most ${MAX_SCOPES} scopes can be requested`)
   for (const scope of scopes) checkWord('a scope', scope)
   const isCa = issuerCaPem.includes('BEGIN CERTIFICATE') && !issuerCaPem.includes('PRIVATE KEY')
