@@ -138,7 +138,11 @@ async function startSession(
   return { token: text, record: record('userToken', id)!, grants }
 }
 
-function noAccess({ groups, user }: Person, tenant: string, claim: string): KeelsonError {
+function noAccess(
+  { groups, unverified, user }: Person,
+  tenant: string,
+  claim: string,
+): KeelsonError {
   const scope = tenant === '' ? 'this cluster' : `tenant "${tenant}"`
   const more = groups.length > MAX_LISTED_GROUPS ? ', …' : ''
   const detail =
@@ -146,6 +150,6 @@ function noAccess({ groups, user }: Person, tenant: string, claim: string): Keel
       ? `the identity provider sent no groups in the claim "${claim}"`
       : `groups from the identity provider: ${groups.slice(0, MAX_LISTED_GROUPS).join(', ')}${more}`
   return new KeelsonError('PERMISSION_DENIED', `no group of "${user}" grants access to ${scope}`, {
-    details: [detail],
+    details: [unverified ?? detail],
   })
 }

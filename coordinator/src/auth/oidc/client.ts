@@ -7,7 +7,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { OidcSettings } from '@keelson/shared/model'
 import * as openid from 'openid-client'
 import type { OidcProvider } from '../../state/index.ts'
-import { type Person, personOf } from './claims.ts'
+import { needsUserInfo, type Person, personOf } from './claims.ts'
 import { withOidcErrors } from './errors.ts'
 import { providerFetch, secureUrl } from './fetch.ts'
 import type { BrowserFlow, DeviceFlow } from './flow-token.ts'
@@ -71,10 +71,10 @@ async function identify(
 ): Promise<Person> {
   const claims = tokens.claims()
   if (!claims) throw new Error('the identity provider sent no ID token')
-  const isComplete = settings.groupsClaim in claims && settings.usernameClaim in claims
-  if (isComplete || !config.serverMetadata().userinfo_endpoint) return personOf(claims, settings)
+  if (!needsUserInfo(claims, settings) || !config.serverMetadata().userinfo_endpoint)
+    return personOf(claims, settings)
   const userInfo = await openid.fetchUserInfo(config, tokens.access_token, claims.sub)
-  return personOf({ ...userInfo, ...claims }, settings)
+  return personOf(claims, settings, userInfo)
 }
 
 /** Starts the authorization code flow, and returns the provider's page. */

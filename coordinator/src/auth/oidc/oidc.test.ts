@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { personOf } from './claims.ts'
+import { needsUserInfo, personOf } from './claims.ts'
 import { secureUrl } from './fetch.ts'
 import { createSignInLimit } from './limit.ts'
 
@@ -11,6 +11,40 @@ it.each([
 ])('reads the claims %j', (claims, user, groups) => {
   const settings = { usernameClaim: 'name', groupsClaim: 'groups' }
   expect(personOf({ sub: '42', ...claims }, settings)).toEqual({ subject: '42', user, groups })
+})
+
+const email = 'ops@example.com'
+
+it.each<[claim: string, idToken: object, userInfo: Record<string, unknown>, groups: string[]]>([
+  ['email', { email, email_verified: true }, {}, [email]],
+  ['email', { email, email_verified: 'true' }, {}, [email]],
+  ['email', { email }, { email, email_verified: true }, [email]],
+  ['email', { email, email_verified: false }, {}, []],
+  ['email', { email, email_verified: 'false' }, {}, []],
+  ['email', { email }, {}, []],
+  ['email', { email }, { email: 'eve@example.com', email_verified: true }, []],
+  ['email', { email_verified: true }, { email }, []],
+  ['email', { email, email_verified: true }, { email, email_verified: false }, []],
+  ['email', { email: `/${email}`, email_verified: true }, {}, []],
+  ['phone_number', { phone_number: '+1', email_verified: true }, {}, []],
+  ['phone_number', { phone_number: '+1', phone_number_verified: true }, {}, ['+1']],
+  ['preferred_username', { preferred_username: 'ops' }, {}, []],
+  ['team', { team: 'ops', team_verified: false }, {}, []],
+  ['groups', { groups: ['ops'], email_verified: false }, {}, ['ops']],
+  ['sub', {}, {}, ['42']],
+  ['sub', { sub: 'tenant-shop-admin' }, {}, []],
+])('trusts "%s" of %j and %j for the groups %j', (groupsClaim, idToken, userInfo, groups) => {
+  const settings = { usernameClaim: 'name', groupsClaim }
+  expect(personOf({ sub: '42', ...idToken }, settings, userInfo).groups).toEqual(groups)
+})
+
+it('asks UserInfo about an address, and does not name a user after an unverified one', () => {
+  const settings = { usernameClaim: 'email', groupsClaim: 'email' }
+  expect(needsUserInfo({ email }, settings)).toBe(true)
+  expect(personOf({ sub: '42', email, email_verified: 'false' }, settings)).toMatchObject({
+    user: 'oidc:42',
+    unverified: expect.stringContaining('"email_verified" is not true'),
+  })
 })
 
 it.each(['http://id.test', 'http://127.0.0.1.id.test', 'javascript:1', ''])(
