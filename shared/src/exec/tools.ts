@@ -16,7 +16,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   e2fsprogs: ['filefrag', 'mkfs.ext4', 'resize2fs'],
   ethtool: ['ethtool'],
   gzip: ['gzip'],
-  'fence-agents': ['fence_ipmilan', 'fence_redfish'],
+  'fence-agents': ['fence_ipmilan'],
   ipmitool: ['ipmitool'],
   iproute2: ['ip', 'ss'],
   kmod: ['modprobe'],

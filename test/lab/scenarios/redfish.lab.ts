@@ -1,4 +1,4 @@
-/** The fencer's commands, with the real fence_redfish against sushy-tools. Boots no node. */
+/** The fencer's Redfish commands against sushy-tools. Boots no node. */
 import type { BmcCommand, BmcResult } from '@keelson/shared/model'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { runOnBmc } from '../../fencing/fencer.ts'

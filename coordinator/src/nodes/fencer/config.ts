@@ -150,6 +150,6 @@ function isBmcUrl({
   if (username || password || search || hash) return false
   if (!/^(\w[\w.-]*|\[[\da-f:]+\])$/.test(hostname)) return false
   if (protocol === 'ipmi:') return pathname === '' || pathname === '/'
-  // Given no system, fence_redfish switches off the last one that the BMC lists.
+  // One BMC can manage several systems.
   return protocol === 'redfish:' && /\/Systems\/[^/]+\/?$/i.test(pathname)
 }

@@ -1,23 +1,16 @@
-/** The interface that the IPMI and Redfish power drivers implement, and their shared helpers. */
+/** The interface that the IPMI and Redfish power drivers implement. */
 
-/** Access to one BMC. */
+/** A server's power. One that is still powering off is On. */
+export type Power = 'On' | 'Off'
+
+/** Access to one BMC, for one command. Methods reject when that command's signal aborts. */
 export interface BmcDriver {
-  /** Program of the package fence-agents. */
-  readonly agent: string
-  readonly agentOptions: Readonly<Record<string, string>>
-  readonly env: Readonly<Record<string, string>>
-  /**
-   * The system's UUID or serial number, as `identifyBy` selects; empty if the BMC reports none.
-   * Fence agents cannot read either.
-   */
-  identify(signal: AbortSignal): Promise<string>
+  /** The system's UUID or serial number, as `identifyBy` selects; empty if the BMC reports none. */
+  identify(): Promise<string>
+  readPower(): Promise<Power>
+  /** Resolves once the BMC reports the state, which it may do already. */
+  switchPower(wanted: Power): Promise<void>
 }
 
-/** Upper limit for a tool. A command's own deadline, which aborts its signal, is shorter. */
-export const TOOL_TIMEOUT_MS = 120_000
-
-/** The last line that a tool printed, without the timestamp that fence agents add. */
-export function lastLine(output: string): string {
-  const lines = output.split('\n').map((line) => line.replace(/^.*ERROR: /, '').trim())
-  return lines.findLast((line) => line !== '' && !line.startsWith('Please use')) ?? 'no output'
-}
+/** How long a BMC has to reach a requested state, within the command's deadline. */
+export const SWITCH_SECONDS = 40
