@@ -216,6 +216,53 @@ describe('automatic fencing', () => {
     expect(scene.off.size).toBe(2)
   })
 
+  it('fences a second failed node of five, and only confirms a third', async () => {
+    await using scene = await startScene(5)
+    const { cluster, home, off, peer } = scene
+    const nodeOfDb = (): string => cluster.state.virtualMachines.get('db')!.status.node
+    await cluster.call('CreateVirtualMachine', vm('db', disksOn('n2', 'n3')))
+    scene.addFencer()
+    scene.hang('n4')
+    await cluster.wait(11)
+    await cluster.call('ConfirmNodeOff', { name: 'n4' })
+    scene.hang(home)
+    await cluster.wait(25)
+    expect([[...off], scene.vmNode()]).toEqual([[home], peer])
+    const third = nodeOfDb()
+    scene.hang(third)
+    await cluster.wait(25)
+    expect([[...off], nodeOfDb()]).toEqual([[home], third])
+    expect(scene.power(third)!.notFencedReason).toContain('more than half')
+    off.add(third)
+    await cluster.wait(25)
+    expect(nodeOfDb()).toBe(third === 'n2' ? 'n3' : 'n2')
+  })
+
+  it('does not count a node that is off for maintenance', async () => {
+    await using scene = await startScene(3)
+    const { cluster, home, off, peer } = scene
+    scene.addFencer()
+    await cluster.call('UpdateNode', { name: 'n2', schedulable: false })
+    off.add('n2')
+    scene.hang('n2')
+    await cluster.wait(10)
+    scene.hang(home)
+    await cluster.wait(25)
+    expect([[...off], scene.vmNode()]).toEqual([['n2', home], peer])
+  })
+
+  it("fences a node that fails before a new VM's volume is attached", async () => {
+    await using scene = await startScene()
+    const { cluster } = scene
+    const nodeOfDb = (): string => cluster.state.virtualMachines.get('db')!.status.node
+    scene.addFencer()
+    await cluster.call('CreateVirtualMachine', vm('db', disksOn('n2', 'n3')))
+    const first = nodeOfDb()
+    scene.hang(first)
+    await cluster.wait(40)
+    expect([[...scene.off], nodeOfDb()]).toEqual([[first], first === 'n2' ? 'n3' : 'n2'])
+  })
+
   it('starts over when fencer and leader die between power-off and confirmation', async () => {
     await using scene = await startScene()
     const { cluster, home, off, peer } = scene

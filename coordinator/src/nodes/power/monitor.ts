@@ -7,6 +7,8 @@ import type { Bmcs, PowerDeps } from './bmcs.ts'
 const CHECK_PERIOD_MS = 300_000
 /** After a failure, such as for a new node whose inventory had not arrived yet. */
 const RECHECK_MS = 60_000
+/** An Offline node that loses power can be confirmed off, even if it may not be switched off. */
+const OFFLINE_PERIOD_MS = 20_000
 const MAX_CONCURRENT_CHECKS = 8
 
 /** What the monitor needs besides the BMCs. */
@@ -35,8 +37,7 @@ export function createMonitor(options: MonitorOptions, bmcs: Bmcs): Monitor {
   function isDue({ meta: { name }, status }: Node): boolean {
     if (running.has(name) || bmcs.isInUse(name) || isSuspended(name)) return false
     const last = checked.get(name)
-    const periodMs = status.power?.problem ? RECHECK_MS : CHECK_PERIOD_MS
-    return last?.phase !== status.phase || steady.now() - last.at >= periodMs
+    return last?.phase !== status.phase || steady.now() - last.at >= periodMsOf(status)
   }
 
   /** Whether the node's fencers have all reconnected with configurations that omit it. */
@@ -65,4 +66,9 @@ export function createMonitor(options: MonitorOptions, bmcs: Bmcs): Monitor {
       for (const node of due.slice(0, MAX_CONCURRENT_CHECKS - running.size)) start(node)
     },
   }
+}
+
+function periodMsOf({ phase, power }: Node['status']): number {
+  if (power?.problem) return RECHECK_MS
+  return phase === 'Offline' && power?.state === 'On' ? OFFLINE_PERIOD_MS : CHECK_PERIOD_MS
 }

@@ -1,9 +1,10 @@
 /** Decides whether an Offline node may be powered off without an administrator. */
 import { isDiskful, type Node, type Volume } from '@keelson/shared/model'
 import { countByPhase, createSelection, type StateView } from '../../../state/index.ts'
-import { isOnline } from '../../common/lookup.ts'
+import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
 import { replicasNewerThan } from '../../storage/replica/newer-data.ts'
 import { connectedPeerOf } from '../../storage/replica/unreachable-node.ts'
+import { needsPlacement } from '../../vms/vm/phase.ts'
 import { workloadsReleasedBy } from '../node/confirm-off.ts'
 
 /** Servers with much memory spend minutes in their firmware. */
@@ -12,31 +13,62 @@ const BOOT_MINUTES = 10
 /** Nodes for which a fencer is or was configured. */
 export const nodesWithBmc = createSelection(({ status }: Node) => status.power !== undefined)
 
+const offlineNodes = createSelection(({ status }: Node) => status.phase === 'Offline')
+
 /** Why an Offline node must not be fenced now; undefined if it may be. */
 export function whyNotFence(state: StateView, node: Node, now: number): string | undefined {
   const { name } = node.meta
   if (!node.status.power?.automatic) return 'automatic fencing is disabled for it'
   if (isBooting(node, now)) return `it was powered on less than ${BOOT_MINUTES} minutes ago`
-  if (exceedsOfflineLimit(state, name))
-    return 'more than a third of all nodes are offline, which suggests a network failure'
+  const tooMany = whyTooManyOffline(state, [name])
+  if (tooMany !== undefined) return tooMany
   const peer = connectedPeer(state, name)
   if (peer !== undefined) return `${peer} still replicates with it, so only its agent may be down`
   // This spares drained nodes, which may be in the middle of a firmware update.
-  const { volumes } = workloadsReleasedBy(state, name)
-  if (!volumes.some((volume) => hasSurvivor(state, state.volumes.get(volume)!, name)))
+  if (!volumesNeededOn(state, name).some((volume) => hasSurvivor(state, volume, name)))
     return 'it uses no volume that is known to be up to date on another node'
   return undefined
 }
 
-/**
- * Whether more than one node and more than a third are offline, counting `lost`. Fenced nodes count
- * too, so that a fault which follows its workload cannot power off the whole cluster.
- */
+/** Includes the disks of VMs that were placed on the node but have not attached them yet. */
+function volumesNeededOn(state: StateView, node: string): readonly Volume[] {
+  const { machines, volumes } = workloadsReleasedBy(state, node)
+  const disks = machines
+    .flatMap((name) => state.virtualMachines.get(name) ?? [])
+    .filter(({ spec, status }) => status.node === node && needsPlacement(spec))
+    .flatMap(({ status }) => status.disks.map(({ volume }) => volume))
+  return [...volumes, ...disks].flatMap((name) => state.volumes.get(name) ?? [])
+}
+
+/** Whether too many nodes are offline to power off those in `lost`, which may still be online. */
 export function exceedsOfflineLimit(state: StateView, ...lost: readonly string[]): boolean {
-  const counts = countByPhase(state.nodes)
-  const offline = (counts.get('Offline') ?? 0) + lost.filter((node) => isOnline(state, node)).length
-  const total = state.nodes.size - (counts.get('Pending') ?? 0)
-  return offline > 1 && offline * 3 > total
+  return whyTooManyOffline(state, lost) !== undefined
+}
+
+/** The limits prevent mass power-offs, so they do not apply to nodes that are off already. */
+function whyTooManyOffline(state: StateView, lost: readonly string[]): string | undefined {
+  const targets = lost.flatMap((name) => state.nodes.get(name) ?? [])
+  if (targets.every(isKnownOff)) return undefined
+  const unplanned = offlineNodes(state.nodes).filter((node) => !isDownForMaintenance(node))
+  const failed = [...new Set([...targets, ...unplanned])]
+  const unexplained = failed.filter((node) => !isKnownOff(node)).length
+  const total = state.nodes.size - (countByPhase(state.nodes).get('Pending') ?? 0)
+  if (unexplained > 1 && unexplained * 3 > total)
+    return 'more than a third of all nodes are offline and may be running, which suggests a network failure'
+  // A fault that follows its workload must not power off one node after the other.
+  if (failed.length > 1 && failed.length * 2 > total)
+    return 'more than half of all nodes have failed, including those that are off'
+  return undefined
+}
+
+function isKnownOff(node: Node): boolean {
+  const { phase, power } = node.status
+  if (phase !== 'Offline') return false
+  return power?.state === 'Off' || currentOffConfirmation(node) !== undefined
+}
+
+function isDownForMaintenance(node: Node): boolean {
+  return !node.spec.schedulable && (isKnownOff(node) || node.status.maintenanceUntil !== undefined)
 }
 
 /** Whether a user has powered the node on recently, and its agent has yet to reconnect. */
