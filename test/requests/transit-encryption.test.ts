@@ -87,6 +87,32 @@ it('keeps the tunnels while an offline node still encrypts, until it is deleted'
   expect(phase()).toBe('Disabled')
 })
 
+it("removes a revoked node's key from its peers, and readmits the node with a new one", async () => {
+  const peersOfN0 = (): string[] => specOn(0)!.peers.map(({ node }) => node)
+  await set(true)
+  await confirm(5)
+  const { admission, pipeline } = cluster.term()
+  await pipeline.submit(admission.plain('RevokeNodeCertificate', 'test', { node: 'n2' }))
+  await cluster.wait(1)
+  expect(peersOfN0()).toEqual(['n1'])
+
+  await cluster.call('CreateJoinToken', { node: 'n2' })
+  const token = [...cluster.state.joinTokens.values()].find(({ node }) => node === 'n2')!
+  const enrollment = {
+    node: 'n2',
+    labels: {},
+    joinTokenId: token.id,
+    joinSecretSha256: token.secretSha256,
+    machineKeySha256: 'new',
+  }
+  await pipeline.submit(admission.plain('EnrollNode', 'test', enrollment))
+  await confirm(3)
+  expect(peersOfN0()).toEqual(['n1'])
+  expect(transitEncryptionStatus(cluster.state).nodes[2]!.problem).toContain('key is revoked')
+  await confirm(1, { publicKey: Buffer.alloc(32, 9).toString('base64') })
+  expect(peersOfN0()).toEqual(['n1', 'n2'])
+})
+
 it.each<[string, Partial<Hello>]>([
   ['agent is too old', { capabilities: [] }],
   ['not a routable IPv4', { replication: { ...drbdOf('n2', 9), address: '2001:db8::2' } }],

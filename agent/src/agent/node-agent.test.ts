@@ -48,6 +48,15 @@ async function start(options: RunOptions): Promise<Agent> {
 }
 
 describe('the agent of a real host', () => {
+  it('discards its old WireGuard key when it enrolls', async () => {
+    const directory = join(root, 'agent/wireguard')
+    await mkdir(directory, { recursive: true })
+    await writeFile(join(directory, 'private.pem'), 'leaked')
+    await start(optionsOf(['--node', 'n1']))
+    await expect.poll(() => coordinator.sessions).toHaveLength(1)
+    expect(await readdir(directory)).toEqual([])
+  })
+
   it('joins, says hello, and is known by the same name ever after', async () => {
     const first = await start(optionsOf(['--node', 'n1', '--label', 'rack=a']))
     await expect.poll(() => coordinator.sessions).toHaveLength(1)

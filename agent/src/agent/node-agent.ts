@@ -37,7 +37,7 @@ import { createNodeDiskTools } from '../hardware/disk-tools/index.ts'
 import { createSysReader, type InventoryWatch, startInventory } from '../hardware/index.ts'
 import { openFileLedger, readLedgerFile, requiresEncryption } from '../ledger/index.ts'
 import { createPortCounters } from '../networks/ovn/index.ts'
-import { openWireguard } from '../networks/wireguard/index.ts'
+import { discardWireguardKey, openWireguard } from '../networks/wireguard/index.ts'
 import type { NodePluginOptions } from '../storage/csi/index.ts'
 import { ensureFilesystem, findHolders, installUdevRules } from '../storage/pools/index.ts'
 import { createTlsTransport } from '../storage/transfer/index.ts'
@@ -133,6 +133,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     labels,
     joinToken: () => readJoinToken(options),
     heldCluster: () => ledger.current()?.clusterId ?? '',
+    onEnrolled: () => discardWireguardKey(dataDirectory),
     clock,
     rng,
     log,

@@ -37,6 +37,8 @@ export interface CredentialsOptions {
   readonly joinToken: () => Promise<string | undefined>
   /** The cluster whose data the node holds; empty for none. */
   readonly heldCluster: () => string
+  /** Discards other secrets of an earlier membership, before the new identity is stored. */
+  readonly onEnrolled?: () => Promise<void>
   readonly clock: Clock
   readonly rng: Rng
   readonly log: Pick<Logger, 'info' | 'warn'>
@@ -141,6 +143,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     const { labels } = options
     const host = { node, labels, machineKey, clusterId }
     const next = await enroll({ ...host, servers: servers(), joinToken: token, signal })
+    await options.onEnrolled?.()
     isDisowned = false
     log.info({ node, clusterId: next.clusterId, until: endOf(next) }, 'joined the cluster')
     return take(next)

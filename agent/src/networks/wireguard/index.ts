@@ -4,4 +4,5 @@
  * route when the interface or the peer is missing.
  */
 export { openWireguard } from './driver.ts'
+export { discardWireguardKey } from './keys.ts'
 export { simulateWireguard } from './simulated.ts'

@@ -3,7 +3,7 @@
  */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, readFile } from 'node:fs/promises'
+import { mkdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
@@ -15,10 +15,21 @@ export interface KeyPair {
 }
 
 const KEY_BYTES = 32
+const KEY_FILE = 'private.pem'
+
+/** The directory with the key and the interface's configuration. */
+export function wireguardDirectory(dataDirectory: string): string {
+  return join(dataDirectory, 'wireguard')
+}
+
+/** Deletes the key, if there is one. The tunnel's next check generates another. */
+export function discardWireguardKey(dataDirectory: string): Promise<void> {
+  return rm(join(wireguardDirectory(dataDirectory), KEY_FILE), { force: true })
+}
 
 /** Reads the key pair, and generates it if there is none. */
 export async function ensureKeyPair(directory: string): Promise<KeyPair> {
-  const path = join(directory, 'private.pem')
+  const path = join(directory, KEY_FILE)
   if (!existsSync(path)) {
     await mkdir(directory, { recursive: true, mode: 0o700 })
     const { privateKey } = generateKeyPairSync('x25519')

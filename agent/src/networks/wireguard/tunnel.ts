@@ -9,7 +9,7 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import { type ItemSpec, type ItemStatus, WIREGUARD_PORT } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
 import { listLinks, removeTunnel, runBatch, TIMEOUT_MS } from './ip.ts'
-import { ensureKeyPair } from './keys.ts'
+import { ensureKeyPair, wireguardDirectory } from './keys.ts'
 import { INTERFACE, tunnelCommands } from './routing.ts'
 
 /** What the tunnel uses on the node. */
@@ -35,7 +35,7 @@ const MAX_REPORTED_PEERS = 50
 
 /** Changes nothing until it is called. */
 export function createTunnel({ clock, dataDirectory, runner, sysroot }: TunnelDeps): Tunnel {
-  const directory = join(dataDirectory, 'wireguard')
+  const directory = wireguardDirectory(dataDirectory)
   let loadedConfig = ''
 
   async function wg(...args: string[]): Promise<string> {

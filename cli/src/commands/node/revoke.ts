@@ -9,7 +9,8 @@ export const revoke = defineVerb({
   summary: "revoke a node's certificate and disconnect its agent",
   description:
     'The node keeps its record and data. It goes Offline, so failover, fencing and replica ' +
-    'replacement apply as for any offline node. "node enroll" readmits it.',
+    'replacement apply as for any offline node. With encryption in transit, its WireGuard key is ' +
+    'revoked too, which cuts off its replication and overlay traffic. "node enroll" readmits it.',
   args: { name: argument('name of the node', 'node') },
   flags: mutationFlags,
   examples: ['node revoke n3 --dry-run', 'node revoke n3'],

@@ -3,6 +3,7 @@ import type { JoinToken } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
+import { revokeTunnelKey } from '../../networks/transit-encryption/mesh.ts'
 
 /** Whether the node was revoked and has not been readmitted. */
 export function isRevoked(state: StateView, node: string): boolean {
@@ -14,7 +15,7 @@ export function revokedNodes(state: StateView): readonly string[] {
   return state.hostKeys.sortedIds().filter((node) => isRevoked(state, node))
 }
 
-/** Revokes every certificate that the node has had, and the join tokens restricted to it. */
+/** Revokes all of the node's certificates, its WireGuard key and the join tokens for it. */
 export function decideRevokeNodeCertificate(
   state: StateView,
   { node, stamp }: CommandOf<'RevokeNodeCertificate'>,
@@ -24,6 +25,7 @@ export function decideRevokeNodeCertificate(
   // A plain counter would repeat itself after a restore from a backup.
   const certificateGeneration = Math.max(Math.ceil(stamp.now), (key.certificateGeneration ?? 0) + 1)
   draft.put('machine', node, { ...key, certificateGeneration, revokedAt: stamp.now })
+  revokeTunnelKey(draft, node)
   for (const token of state.joinTokens.values())
     if (token.node === node && token.expiresAt > stamp.now) draft.remove('joinToken', token.id)
   draft.event('Warning', 'NodeCertificateRevoked', `node/${node}`, 'its agent is refused')
@@ -38,6 +40,8 @@ export function readmitNode(
 ): Decision {
   const { revokedAt: _, ...key } = requireFound(state.hostKeys.get(node), 'node', node)
   const draft = createDraft(state, stamp)
+  // An earlier release may have revoked the node without recording its key.
+  revokeTunnelKey(draft, node)
   // A reinstalled agent does not remember its pools, and its disks may have other names.
   const wipedPoolUids = [...state.nodeIndex.poolsOn(node)]
     .sort()

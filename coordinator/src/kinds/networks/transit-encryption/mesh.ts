@@ -4,7 +4,7 @@
  */
 import type { Node, TransitEncryptionPhase } from '@keelson/shared/model'
 import type { ItemSpec, ItemStatus } from '@keelson/shared/node-items'
-import { type StateView, tunnelAddressOf } from '../../../state/index.ts'
+import { type Draft, type StateView, tunnelAddressOf } from '../../../state/index.ts'
 import { checksumOf } from '../../common/on-nodes.ts'
 
 declare module '../../../state/records.ts' {
@@ -23,12 +23,16 @@ export interface TunnelRecord {
   readonly reported: ItemStatus<'wireguard'>
   /** Why the node cannot set up the tunnel; empty if it can. */
   readonly failure: string
+  /** Public keys that the node had when it was revoked. */
+  readonly revokedKeys?: readonly string[]
 }
 
 /** A node with its record. */
 export interface Member {
   readonly node: Node
   readonly tunnel: TunnelRecord
+  /** The node is revoked, or still has a key from before its readmission. */
+  readonly isKeyRevoked: boolean
 }
 
 /** The cluster's phase. */
@@ -50,12 +54,29 @@ export function membersOf(state: StateView): readonly Member[] {
     .sortedIds()
     .map((name) => state.nodes.get(name)!)
     .filter(({ meta, status }) => status.agentVersion !== '' && !meta.deletionRequestedAt)
-    .map((node) => ({ node, tunnel: tunnelOf(state, node.meta.uid) }))
+    .map((node) => memberOf(state, node))
 }
 
-/** The members that have reported a key, and a checksum of them. */
+function memberOf(state: StateView, node: Node): Member {
+  const tunnel = tunnelOf(state, node.meta.uid)
+  const isRevoked = state.hostKeys.get(node.meta.name)?.revokedAt !== undefined
+  const isListed = tunnel.revokedKeys?.includes(tunnel.reported.publicKey ?? '') ?? false
+  return { node, tunnel, isKeyRevoked: isRevoked || isListed }
+}
+
+/** Bars the node's current key from the mesh. The rollout then updates its peers. */
+export function revokeTunnelKey(draft: Draft, node: string): void {
+  const uid = draft.state.nodes.get(node)?.meta.uid ?? ''
+  const tunnel = tunnelOf(draft.state, uid)
+  const { reported, revokedKeys = [] } = tunnel
+  if (!reported.publicKey || revokedKeys.includes(reported.publicKey)) return
+  draft.put('wireguard', uid, { ...tunnel, revokedKeys: [...revokedKeys, reported.publicKey] })
+}
+
+/** The members that have reported a valid key, and a checksum of them. */
 export function meshOf(members: readonly Member[]): Pick<ItemSpec<'wireguard'>, 'mesh' | 'peers'> {
-  const peers = members.flatMap(({ node, tunnel }) => {
+  const peers = members.flatMap(({ isKeyRevoked, node, tunnel }) => {
+    if (isKeyRevoked) return []
     const { publicKey } = tunnel.reported
     return publicKey ? { node: node.meta.name, address: tunnelAddressOf(node), publicKey } : []
   })

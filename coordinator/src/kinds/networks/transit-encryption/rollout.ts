@@ -68,7 +68,7 @@ function enableNext(draft: Draft, members: readonly Member[], mesh: string): voi
     reported.mesh === mesh &&
     reported.encrypts === encrypts &&
     !reported.unreached?.length
-  if (!members.every(isReady)) return
+  if (!members.every(isReady) || members.some(({ isKeyRevoked }) => isKeyRevoked)) return
   const next = members.find(({ tunnel }) => !tunnel.encrypts)
   if (next) update(draft, next, { encrypts: true })
   else setPhase(draft, 'Enabled')

@@ -20,7 +20,11 @@ export function transitEncryptionStatus(state: StateView): TransitEncryption {
   }
 }
 
-function problemOf(state: StateView, { node, tunnel }: Member): string {
+function problemOf(state: StateView, { isKeyRevoked, node, tunnel }: Member): string {
+  if (isKeyRevoked)
+    return node.status.phase === 'Online'
+      ? "its key is revoked; delete wireguard/private.pem in the agent's data directory"
+      : 'its key is revoked'
   if (node.status.phase !== 'Online') return 'the node is offline'
   if (tunnel.failure !== '') return tunnel.failure
   const { unreached = [] } = tunnel.reported
