@@ -3,7 +3,7 @@
  * for in its own time, and tells; what it tells may be old when it arrives.
  */
 import { reportVirtualMachineCommand } from '@keelson/coordinator/kinds'
-import type { EngineReport, VirtualMachine } from '@keelson/shared/model'
+import { type EngineReport, sameData, type VirtualMachine } from '@keelson/shared/model'
 import { type Rng, sleep } from '@keelson/shared/runtime'
 import { request } from './request.ts'
 import type { World } from './world.ts'
@@ -15,6 +15,7 @@ export async function runEngine(world: World, signal: AbortSignal): Promise<void
   const { clock, rng } = world
   /** Host of each guest. */
   const guests = new Map<string, string>()
+  const lastReports = new WeakMap<VirtualMachine, EngineReport | undefined>()
   const isAlive = (node: string): boolean => world.hosts.some(({ name }) => name === node)
   try {
     for (;;) {
@@ -22,6 +23,9 @@ export async function runEngine(world: World, signal: AbortSignal): Promise<void
       for (const machine of vmsOf(world)) {
         const { name } = machine.meta
         const told = carryOn(rng, guests, isAlive, machine)
+        // The last report left this record as it was.
+        if (told && sameData(lastReports.get(machine), told)) continue
+        lastReports.set(machine, told)
         await request(world, ({ admission }) =>
           reportVirtualMachineCommand(admission, ACTOR, name, told),
         )

@@ -25,9 +25,6 @@ export interface DeadNode {
 export function checkRecovery(world: World, dead: DeadNode): string[] {
   const state = world.state()
   if (!state) return ['no coordinator serves']
-  for (const { meta, status } of state.volumes.values())
-    if (status.phase !== 'Ready')
-      world.note(`status of volume/${meta.name}: ${JSON.stringify(status)}`)
   const running = [...state.operations.values()].filter(({ phase }) => phase === 'Running')
   return [
     ...running.flatMap((operation) => checkWait(world, operation, dead)),
@@ -72,7 +69,8 @@ function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean 
   const own = replicas.find(({ node }) => node === dead.name)
   if (!own) return false
   const survivors = upToDateNodes(world, volume)
-  if (survivors.length === 0) return true
+  // The coordinator cannot tell whether a replica that was out of contact missed writes.
+  if (replicas.every((one) => !survivors.includes(one.node) || one.quorumHistory)) return true
   const { replication } = { ...own, ...own.lastWords }
   const wasInUse =
     replication?.role === 'Primary' || attachments?.some(({ node }) => node === dead.name)

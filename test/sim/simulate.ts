@@ -11,6 +11,7 @@ import { checkLosses, checkWorld } from './checks.ts'
 import { runEngine } from './engine.ts'
 import { confirmOff, heal, type Loss, loseSnapshots, runFaults } from './faults.ts'
 import { TOKEN_HASH, TOKEN_ID } from './host.ts'
+import { runUntilIdle } from './idle.ts'
 import { deleteLostNode, destroyNode } from './node-loss.ts'
 import { checkRecovery, watchReplicaRemovals } from './node-loss-checks.ts'
 import { type Expectations, request } from './request.ts'
@@ -34,6 +35,7 @@ export interface Verdict {
 }
 
 const CLIENTS = 3
+const SETUP_MS = 5_000
 /** Virtual time under faults, and after healing. */
 const CHAOS_MS = 120_000
 const CALM_MS = 300_000
@@ -63,7 +65,7 @@ export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdic
   const users = createUsers(world)
   const setUp = setUpWorld(world)
   setUp.catch(fail)
-  await world.clock.run(30_000)
+  await world.clock.run(SETUP_MS)
   if (problems.length === 0) {
     const clients = Array.from({ length: CLIENTS }, (_, index) =>
       runClient(world, expectations, `c${index}`, abort.signal).catch(fail),
@@ -84,7 +86,13 @@ export async function simulate(seed: number, chaosMs = CHAOS_MS): Promise<Verdic
       .catch(fail)
     let waiting = clients.length
     for (const client of clients) client.then(() => waiting--)
-    await world.clock.run(CALM_MS)
+    await runUntilIdle(world, CALM_MS, () => {
+      if (waiting > 0) return ['clients wait']
+      return deadNode
+        ? checkRecovery(world, { name: deadNode, isConfirmedOff: false })
+        : checkWorld(world, expectations)
+    })
+    noteUnreadyVolumes(world)
     if (waiting > 0) problems.push(`${waiting} clients still wait for an answer`)
     if (deadNode) problems.push(...(await recover(world, expectations, deadNode, fail)))
     problems.push(...checkWorld(world, expectations), ...users.problems())
@@ -120,13 +128,22 @@ async function recover(
   const problems = checkRecovery(world, { name, isConfirmedOff: false })
   if (world.rng.next() < 0.5) {
     confirmOff(world, name).catch(fail)
-    await world.clock.run(RECOVERY_MS)
-    problems.push(...checkRecovery(world, { name, isConfirmedOff: true }))
+    const check = (): string[] => checkRecovery(world, { name, isConfirmedOff: true })
+    await runUntilIdle(world, RECOVERY_MS, check)
+    noteUnreadyVolumes(world)
+    problems.push(...check())
   }
   deleteLostNode(world, expectations, name).catch(fail)
-  await world.clock.run(RECOVERY_MS)
+  await runUntilIdle(world, RECOVERY_MS, () => checkWorld(world, expectations))
+  noteUnreadyVolumes(world)
   if (world.state()?.nodes.has(name)) problems.push(`${name} could not be deleted`)
   return problems
+}
+
+function noteUnreadyVolumes(world: World): void {
+  for (const { meta, status } of world.state()?.volumes.values() ?? [])
+    if (status.phase !== 'Ready')
+      world.note(`status of volume/${meta.name}: ${JSON.stringify(status)}`)
 }
 
 /** Every host takes snapshots, loses one, and has to say so, first to itself and then to others. */
@@ -146,7 +163,7 @@ async function loseEverywhere(
   const losses = loseSnapshots(world)
   await world.clock.run(LOSS_MS)
   heal(world).catch(fail)
-  await world.clock.run(LOSS_MS)
+  await runUntilIdle(world, LOSS_MS, () => checkLosses(world, losses))
   return losses
 }
 

@@ -50,7 +50,8 @@ export function createVirtualClock(startMs: number): VirtualClock {
         if (entry.cancelled) continue
         now = entry.at
         entry.callback()
-        await settle()
+        // From within a microtask, the next tick comes once no other microtask is left.
+        await new Promise(process.nextTick)
       }
       now = end
     },

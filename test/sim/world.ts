@@ -23,6 +23,8 @@ import { createVirtualClock, type VirtualClock } from './virtual-clock.ts'
 /** A world and the hands that change it. */
 export interface World {
   readonly rng: Rng
+  /** Every tenth seed sits out idle time too, in which a late timer could do harm. */
+  readonly waitsInFull: boolean
   readonly clock: VirtualClock
   readonly network: Network
   /** What connects the hosts' replicas. */
@@ -72,6 +74,7 @@ export function createWorld(seed: number): World {
 
   const world: World = {
     rng,
+    waitsInFull: seed % 10 === 0,
     clock,
     network,
     replication,
