@@ -38,7 +38,7 @@ export function decideRecordObserved(
   const { node, observed, stamp } = command
   const draft = createDraft(state, stamp)
   for (const item of observed.pools) recordPool(draft, node, item)
-  for (const item of observed.replicas) recordReplica(draft, node, item)
+  for (const item of observed.replicas) recordReplica(draft, node, item, observed.full)
   for (const item of observed.snapshots) recordSnapshot(draft, node, item)
   for (const item of observed.holds ?? []) recordIoSuspension(draft, node, item)
   for (const item of observed.diskTasks ?? []) recordDiskTask(draft, node, item)

@@ -71,7 +71,7 @@ function pieces(
   size: number,
 ): ObservedState[] {
   const { pools, replicas, snapshots } = observed
-  const none = { ...observed, full: false, pools: [], replicas: [], snapshots: [] }
+  const none = { ...observed, pools: [], replicas: [], snapshots: [] }
   // One that fails takes all snapshots of its moment with it.
   const held: ObservedState[] = [
     ...holds.map((hold) => ({ ...none, holds: [hold] })),

@@ -2,6 +2,15 @@
 import type { DesiredTransfer } from '../../gen/model/agent.ts'
 import type * as contract from '../../gen/model/volume.ts'
 
+/** What a replica's present report does not show about its part in the quorum. */
+export type QuorumHistory =
+  /** It was offline or without quorum while another node could write. */
+  | 'Absent'
+  /** It voted without having the data, so its vote proves nothing about its sync source. */
+  | 'Unsynced'
+  /** It was the writer, and current replicas have quorum without it. */
+  | 'Outvoted'
+
 /** One copy or tiebreaker of a volume on one node. */
 export interface Replica extends contract.Replica {
   /**
@@ -9,6 +18,8 @@ export interface Replica extends contract.Replica {
    * its disk. Only for decisions; not shown to users.
    */
   readonly lastWords?: Pick<Replica, 'replication' | 'reportedAt'>
+  /** Unset for a replica that is known to have every acknowledged write. */
+  readonly quorumHistory?: QuorumHistory
   /** The content that the node has to delete when it returns, because it missed a rollback. */
   readonly staleContentUid?: string
 }

@@ -29,15 +29,17 @@ import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import { describeReplicaLocations, withNewDataReplica } from './allocation.ts'
 import { vmRequiringLocalReplica } from './busy.ts'
+import { requireCurrentReplica } from './membership.ts'
 import { moveSnapshots } from './move-start.ts'
 import { placeAddedReplica } from './move-target.ts'
 import {
   dataReplicas,
   describeReplicaPhases,
+  hasSynced,
   isComplete,
   requireInitialized,
 } from './preconditions.ts'
-import { hasSynced, retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
+import { retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'
 import { snapshotsOn } from './snapshot-copies.ts'
 import { reconcileTiebreaker } from './tiebreaker.ts'
@@ -87,6 +89,7 @@ export function addReplica(
     refuseVolume(volume, `already has the maximum of ${copies.length} replicas`)
   if (!copies.some(({ phase }) => phase === 'Ready'))
     refuseVolume(volume, `has no replica that is Ready: ${describeReplicaPhases(copies)}`)
+  requireCurrentReplica(state, volume)
   const { place, report } = placeAddedReplica(state, volume, command)
   const { replicas } = volume.status
   const { copy: added, replicas: all } = withNewDataReplica(state, replicas, place)

@@ -25,6 +25,7 @@ import {
   withNewDataReplica,
 } from './allocation.ts'
 import { attachedUser } from './busy.ts'
+import { requireCurrentReplica } from './membership.ts'
 import { findMovableReplica } from './move-source.ts'
 import {
   type MoveRequest,
@@ -95,7 +96,7 @@ export function hasOnlySnapshotsOn(state: StateView, volume: Volume, node: strin
   return !hasReplica && snapshotsOn(state, volume, node).length > 0
 }
 
-/** Starts to move a replica that may leave, with these snapshots. Refuses only for placement. */
+/** Starts to move a replica that may leave, with these snapshots. Refuses before any write. */
 export function beginMove(
   draft: Draft,
   volume: Volume,
@@ -108,6 +109,7 @@ export function beginMove(
   const subject = `volume/${volume.meta.name}`
   const hasData = isDiskful(leaving)
   const offline = leaving.drbdNodeId === undefined
+  if (!offline) requireCurrentReplica(state, volume)
   const needs = targetNeeds(state, volume, leaving, snapshots)
   const allowed = hasData ? withTargetAllowed(volume, request) : volume
   const { place, report } = placeMovedReplica(state, allowed, leaving, { ...request, needs })

@@ -1,6 +1,8 @@
 /** Determines which replicas may have newer data than others, from each node's last report. */
 import { formatSize, isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
 import { connectedReplicas, type StateView } from '../../../state/index.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { holdersOfMissedWrites } from './missed-writes.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
 import { supersedesByQuorum } from './reported-quorum.ts'
 
@@ -9,13 +11,32 @@ export interface NewerReplica {
   readonly node: string
   /** What is known of the difference, as a part of a sentence. */
   readonly words: string
+  /** No report shows a difference, but none rules it out. */
+  readonly isUnreported?: boolean
 }
 
-/**
- * Replicas that were or could have been written while disconnected from the one on this node. For
- * an offline node, or one that is back but cannot report yet, the last report is the best evidence.
- */
+/** Replicas that were or could have been written while disconnected from this one. */
 export function replicasNewerThan(
+  state: StateView,
+  volume: Volume,
+  own: Replica,
+): readonly NewerReplica[] {
+  const reported = reportedNewerThan(state, volume, own)
+  const unreported = holdersOfMissedWrites(volume, own)
+    .filter(
+      ({ lastWords, node, phase }) => lastWords || phase === 'Unknown' || !isOnline(state, node),
+    )
+    .filter(({ node }) => reported.every((one) => one.node !== node))
+    .map(({ node }) => ({
+      node,
+      words: `${node} may have been written while ${own.node} was out of contact`,
+      isUnreported: true,
+    }))
+  return [...reported, ...unreported]
+}
+
+/** For an offline node, or one that is back but cannot report yet, its last report counts. */
+function reportedNewerThan(
   state: StateView,
   volume: Volume,
   own: Replica,

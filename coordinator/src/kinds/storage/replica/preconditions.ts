@@ -1,5 +1,5 @@
 /** Lists a volume's data replicas, and checks that they are fully created and synced. */
-import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
+import { isDiskful, type Replica, type Volume, wasProvisioned } from '@keelson/shared/model'
 import { refuseVolume } from '../../common/refuse.ts'
 
 /** Raises FAILED_PRECONDITION until the replicas have their size and agree on their data. */
@@ -24,6 +24,14 @@ export function isBeforeFirstSync({ status }: Volume): boolean {
 /** Replicas with data that are not on their way out. */
 export function dataReplicas({ status }: Volume): readonly Replica[] {
   return status.replicas.filter((one) => isDiskful(one) && one.phase !== 'Deleting')
+}
+
+/** Whether the replica had all of the volume's data when its node last reported on it. */
+export function hasSynced(replica: Replica): boolean {
+  const { phase, replication } = { ...replica, ...replica.lastWords }
+  if (!wasProvisioned(replica)) return false
+  if (!replication) return phase === 'Ready' || phase === 'Unknown'
+  return replication.disk === 'UpToDate' || replication.disk === 'Outdated'
 }
 
 /** "n1 is Pending; n2 is Failed, why". */

@@ -12,13 +12,13 @@ import {
   type Replica,
   sourceOf,
   type Volume,
-  wasProvisioned,
 } from '@keelson/shared/model'
 import { offlineWait, type Wait } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { whyMembershipFrozen } from './membership.ts'
 import { replicasNewerThan } from './newer-data.ts'
-import { dataReplicas, describeReplicaPhases } from './preconditions.ts'
+import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
 import { isTransferred } from './transfer.ts'
 import { connectedPeerOf, isUsedOn, mayStillWrite } from './unreachable-node.ts'
 import { touchNodes, withoutAttachment, withReplicasDeleting } from './volume-record.ts'
@@ -46,7 +46,9 @@ export function whyNotRemovable(
   const { node } = replica
   if (isOnline(state, node) && isUsedOn(volume, node))
     return { problem: 'it is in use there', remedy: 'detach it first' }
-  if (!isDiskful(replica)) return undefined
+  // Fewer than three voters turn quorum off.
+  if (!isDiskful(replica))
+    return isNew || replica.role === 'Diskless' ? undefined : whyMembershipFrozen(state, volume)
   if (mayStillWrite(state, volume, node))
     return {
       problem: 'it was in use there and may still be written',
@@ -61,6 +63,7 @@ export function whyNotRemovable(
   if (isNew && !hasSynced(replica)) return undefined
   if (canStartFromSnapshot(state, volume, others)) return undefined
   return (
+    whyMembershipFrozen(state, volume) ??
     whyLastCurrent(state, volume, replica, others) ??
     whyNeededForRedundancy(state, volume, replica, others)
   )
@@ -121,14 +124,6 @@ export function waitForAgent(state: StateView, volume: Volume, node: string): Wa
   if (witness === undefined) return undefined
   const reason = `the agent on ${node}, which is unreachable although ${witness} still replicates with the node`
   return { reason, node, remedy: `start the agent on ${node}, or power the node off` }
-}
-
-/** Whether the replica had all of the volume's data when its node last reported on it. */
-export function hasSynced(replica: Replica): boolean {
-  const { phase, replication } = { ...replica, ...replica.lastWords }
-  if (!wasProvisioned(replica)) return false
-  if (!replication) return phase === 'Ready' || phase === 'Unknown'
-  return replication.disk === 'UpToDate' || replication.disk === 'Outdated'
 }
 
 /** Before the first sync, the snapshot that a volume starts from has all of its data. */

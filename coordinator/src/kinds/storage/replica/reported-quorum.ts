@@ -2,6 +2,7 @@
 import { isDiskful, isJoining, isLinked, type Replica, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { mayHaveMissedWrites } from './missed-writes.ts'
 
 /** Whether an online node reports quorum and up-to-date data. */
 export function isQuorate(state: StateView, { node, replication }: Replica): boolean {
@@ -37,6 +38,7 @@ export function supersedesByQuorum(
   if (policy?.protocol === 'A' || !needsQuorum(state, volume) || !isQuorate(state, own))
     return false
   // An empty new replica votes too, so it can give quorum to a stale one.
+  if (mayHaveMissedWrites(own)) return false
   const hasDataPeer = current.status.replicas.some((one) => isDiskful(one) && reaches(own, one))
   if (hasDataPeer && wasOnlyCurrentReplica(other)) return false
   const { replication } = { ...other, ...other.lastWords }

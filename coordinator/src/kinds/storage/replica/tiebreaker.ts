@@ -4,7 +4,9 @@ import { claimsOn } from '../../../operations/index.ts'
 import { betterTiebreaker, demandOfVolume, placeTiebreaker } from '../../../placement/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { freeDrbdNodeId, newTiebreaker } from './allocation.ts'
+import { whyMembershipFrozen } from './membership.ts'
 import { dataReplicas } from './preconditions.ts'
+import { retireReplica } from './removal.ts'
 import { isUsedOn } from './unreachable-node.ts'
 import { volumeSubject, withStatus } from './volume-record.ts'
 
@@ -15,17 +17,17 @@ export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
   const copies = beside.length
   const witness = replicas.find(({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting')
   const isWanted = copies > 0 && copies % 2 === 0
-  if (witness && isWanted) return volume
+  // Healing makes up for a change that has to wait.
+  if (isWanted === (witness !== undefined) || whyMembershipFrozen(draft.state, volume))
+    return volume
+  if (witness && !isUsedOn(volume, witness.node)) return retireReplica(draft, volume, witness)
   if (witness) {
     // Where the volume is used, the device stays until it is detached; it only votes no more.
-    const leaving: Replica = isUsedOn(volume, witness.node)
-      ? { ...witness, role: 'Diskless' }
-      : { ...witness, phase: 'Deleting' }
+    const leaving: Replica = { ...witness, role: 'Diskless' }
     return withStatus(volume, {
       replicas: replicas.map((one) => (one === witness ? leaving : one)),
     })
   }
-  if (!isWanted) return volume
   const demand = demandOfVolume(volume)
   // Who is leaving, or holds no data, cannot vote; its failure domain is as free as any other.
   const others = replicas.map(({ node }) => node).filter((node) => !beside.includes(node))

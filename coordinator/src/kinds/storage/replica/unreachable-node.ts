@@ -3,6 +3,7 @@ import { countedReplicas, isDiskful, type Replica, type Volume } from '@keelson/
 import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { currentOffConfirmation, isOnline } from '../../common/lookup.ts'
 import { replicationSettings } from '../replication/settings.ts'
+import { mayHaveMissedWrites } from './missed-writes.ts'
 import { isConnected } from './newer-data.ts'
 import { mayWriteAlone } from './reported-quorum.ts'
 
@@ -79,6 +80,7 @@ function isElsewhere(state: StateView, replica: Replica, node: string): boolean 
   const { phase, replication } = replica
   // A rebooted replica and a tiebreaker are two votes of three, yet DRBD gives them no quorum.
   if (isDiskful(replica) && replication?.quorum === false) return false
+  if (mayHaveMissedWrites(replica)) return false
   const link = replication?.peers.find((peer) => peer.node === node)
   return isOnline(state, replica.node) && phase === 'Ready' && link?.connection !== 'Connected'
 }

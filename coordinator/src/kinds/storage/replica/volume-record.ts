@@ -23,6 +23,7 @@ import {
 } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
+import { trackMissedWrites } from './missed-writes.ts'
 
 /** Record access for operations on volumes. None advances on a volume that is being deleted. */
 export const VOLUME_OPERATION_SUBJECT: Pick<OperationType<Volume>, 'find' | 'put'> = {
@@ -127,7 +128,7 @@ export function putVolume(draft: Draft, wanted: Volume): void {
   const { attachments = [], conditions, discardingNode, replicas } = wanted.status
   // Who has no replica any more, or drops it, has no changes to give up.
   const loser = replicas.find((one) => one.node === discardingNode && one.phase !== 'Deleting')
-  const volume = withStatus(wanted, { discardingNode: loser?.node })
+  const volume = trackMissedWrites(draft.state, withStatus(wanted, { discardingNode: loser?.node }))
   const phase = phaseOfVolume(volume)
   const left = conditions.filter(({ type }) => {
     if (type.startsWith(DETACHING_FROM))

@@ -37,8 +37,8 @@ import { findSnapshot, findVolume, isOnline, requireFound } from '../../common/l
 import { refusePrecondition } from '../../common/refuse.ts'
 import { recordRequest, retriedRollback } from '../../common/request-id.ts'
 import { withSnapshotHoldersFirst } from '../replica/allocation.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
-import { hasSynced, retireReplica, waitForAgent, waitToRetire } from '../replica/removal.ts'
+import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
+import { retireReplica, waitForAgent, waitToRetire } from '../replica/removal.ts'
 import {
   findReplica,
   putVolume,

@@ -11,6 +11,7 @@ import type { CommandOf } from '../../common/command.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { freeDrbdNodeId, newReplica } from '../replica/allocation.ts'
+import { acceptAsCurrent } from '../replica/missed-writes.ts'
 import { isConnected, isOutdatedAndDisconnected, replicasNewerThan } from '../replica/newer-data.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { withStatus } from '../replica/volume-record.ts'
@@ -62,13 +63,14 @@ export function withUsableReplica(
         ],
       },
     )
-  const lost = new Set([...silenced, ...newer.map((one) => one.node)])
+  const lost = new Set([...silenced, ...newer.flatMap((one) => (one.isUnreported ? [] : one.node))])
   const losers = replicas.filter((one) => isDiskful(one) && lost.has(one.node))
   if (losers.length > 1)
     refuseVolume(volume, `has newer data on ${losers.length} nodes; attach it on one of them`)
-  const [loser] = losers
-  if (!loser && discardingNode !== node) return volume
-  return withStatus(volume, { discardingNode: loser?.node })
+  const loser = losers[0] ?? newer[0]
+  const accepted = acceptAsCurrent(volume, node)
+  if (!loser && discardingNode !== node) return accepted
+  return withStatus(accepted, { discardingNode: loser?.node })
 }
 
 /**

@@ -47,8 +47,8 @@ import {
 } from '../replica/allocation.ts'
 import { refuseAttached, refuseInUse } from '../replica/busy.ts'
 import { placeAddedReplica, whyReplicationIncompatible } from '../replica/move-target.ts'
-import { dataReplicas } from '../replica/preconditions.ts'
-import { hasSynced, retireReplica, waitToRetire } from '../replica/removal.ts'
+import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
+import { retireReplica, waitToRetire } from '../replica/removal.ts'
 import {
   completeVolumeSpec,
   findReplica,

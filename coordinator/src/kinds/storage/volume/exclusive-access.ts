@@ -2,9 +2,10 @@
  * Ensures that a volume is attached elsewhere only after every possible writer has detached or is
  * fenced.
  */
-import type { Volume } from '@keelson/shared/model'
+import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
+import { isOnline } from '../../common/lookup.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { connectedPeerOf, isConfirmedOff, lacksMajority } from '../replica/unreachable-node.ts'
 
@@ -19,7 +20,10 @@ export function requireUnused(
 ): readonly string[] {
   const { attachments = [], discardingNode, replicas } = volume.status
   const attached = attachments.map((one) => one.node)
-  const primary = replicas.filter(({ replication }) => replication?.role === 'Primary')
+  // The removal guard retires the replica of an offline node only once it cannot write.
+  const isRetired = (one: Replica): boolean =>
+    isDiskful(one) && one.phase === 'Deleting' && !isOnline(state, one.node)
+  const primary = replicas.filter((one) => one.replication?.role === 'Primary' && !isRetired(one))
   const users = new Set([...attached, ...primary.map((one) => one.node)])
   users.delete(node)
   const silenced: string[] = []

@@ -146,7 +146,7 @@ const short = createSelection(isShort)
 const offline = createSelection(({ status }: Node) => status.phase === 'Offline')
 
 function isShort(volume: Volume): boolean {
-  return volume.status.phase !== 'Deleting' && (lacksCopy(volume) || lacksVote(volume))
+  return volume.status.phase !== 'Deleting' && (lacksCopy(volume) || hasWrongParity(volume))
 }
 
 function lacksCopy(volume: Volume): boolean {
@@ -154,12 +154,13 @@ function lacksCopy(volume: Volume): boolean {
   return copies.length < volume.spec.replicas && copies[0]?.drbdNodeId !== undefined
 }
 
-function lacksVote(volume: Volume): boolean {
+/** Whether a tiebreaker is missing, or is left beside an odd number of replicas. */
+function hasWrongParity(volume: Volume): boolean {
   const { replicas } = volume.status
   const isThere = replicas.some(({ phase, role }) => role === 'TieBreaker' && phase !== 'Deleting')
   const copies = dataReplicas(volume)
-  const isEven = copies.length > 0 && copies.length % 2 === 0
-  return !isThere && isEven && copies.every(({ phase }) => phase === 'Ready')
+  const isEven = copies.length % 2 === 0
+  return copies.length > 0 && isThere !== isEven && copies.every(({ phase }) => phase === 'Ready')
 }
 
 /** Begins to make a lost or missing replica again, or notes at the volume why it cannot be. */
@@ -170,7 +171,7 @@ export function decideHealVolume(
   const draft = createDraft(state, stamp)
   const volume = state.volumes.get(name)
   if (!volume || !isMeant(state, name, node, stamp.now)) return draft.decision({ name })
-  if (node === '' && !lacksCopy(volume)) return addVote(draft, volume)
+  if (node === '' && !lacksCopy(volume)) return restoreParity(draft, volume)
   try {
     const operation =
       node === ''
@@ -187,7 +188,7 @@ export function decideHealVolume(
 }
 
 /** A tiebreaker needs no sync; if no node can hold one, the volume goes without. */
-function addVote(draft: Draft, volume: Volume): Decision {
+function restoreParity(draft: Draft, volume: Volume): Decision {
   const { name } = volume.meta
   const next = findConflict(draft.state, volumeSubject(volume), 'add-tiebreaker')
     ? volume
@@ -197,7 +198,7 @@ function addVote(draft: Draft, volume: Volume): Decision {
   touchNodes(draft, next)
   draft.event(
     'Normal',
-    'TieBreakerAdded',
+    dataReplicas(next).length % 2 === 0 ? 'TieBreakerAdded' : 'TieBreakerRemoved',
     `volume/${name}`,
     describeReplicaLocations(next.status.replicas),
   )

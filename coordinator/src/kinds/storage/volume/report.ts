@@ -14,6 +14,7 @@ import type { Draft } from '../../../state/index.ts'
 import { isImageCopy, removeImageCacheEntry } from '../image-copy/index.ts'
 import { replicaAdd } from '../replica/add.ts'
 import { firstFree } from '../replica/allocation.ts'
+import { trackMissedWrites } from '../replica/missed-writes.ts'
 import { volumeMove } from '../replica/move.ts'
 import { followOutOfSync } from '../replica/out-of-sync.ts'
 import { applyReportToVolume, replicaWithReport } from '../replica/report.ts'
@@ -31,8 +32,13 @@ import { recordReplicaCleared } from '../snapshot/rollback.ts'
 import { snapshotRestore } from './clone.ts'
 import { volumeResize } from './resize.ts'
 
-/** Records how a replica on the node fares. */
-export function recordReplica(draft: Draft, node: string, report: ObservedReplica): void {
+/** Records how a replica on the node fares. `isFirst` marks the first report of a session. */
+export function recordReplica(
+  draft: Draft,
+  node: string,
+  report: ObservedReplica,
+  isFirst = false,
+): void {
   const name = draft.state.nodeIndex.volumeByUid(report.volumeUid)
   const volume = name === undefined ? undefined : draft.get('volume', name)
   const replica = volume?.status.replicas.find((candidate) => candidate.node === node)
@@ -57,7 +63,9 @@ export function recordReplica(draft: Draft, node: string, report: ObservedReplic
   const known = advanceVolumeOperation(draft, volumeVerify, withVerifyResult(told, node, item))
   if (known === volume && sameReport(next, replica)) return
   const replicas = volume.status.replicas.map((other) => (other === replica ? next : other))
-  putReportedVolume(draft, known, replicas)
+  const reconnected = isFirst ? node : undefined
+  const tracked = trackMissedWrites(draft.state, withStatus(known, { replicas }), reconnected)
+  putReportedVolume(draft, known, tracked.status.replicas)
   if (wasProvisioned(next) && !wasProvisioned(replica)) draft.touchNode(node)
   const subject = `volume/${volume.meta.name}`
   if (next.phase === replica.phase) return

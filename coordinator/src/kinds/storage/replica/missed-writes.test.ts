@@ -1,0 +1,136 @@
+import { describe, expect, it } from 'vitest'
+import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
+import { nextReport } from '../../../testing/operations/agents.ts'
+import {
+  type ModelCluster,
+  prepareCluster,
+  type Scenario,
+} from '../../../testing/operations/index.ts'
+import { replicationState } from '../../../testing/replicated.ts'
+
+interface Report {
+  /** The disconnected peers, one letter each. */
+  readonly without?: string
+  readonly quorum?: boolean
+  readonly disk?: string
+  readonly isFirst?: boolean
+}
+
+/** Each of the nodes, one letter each, reports on the volume `v`. */
+function report({ run, state }: ModelCluster, nodes: string, given: Report = {}): void {
+  const { isFirst = false, without = '', ...faults } = given
+  for (const node of nodes) {
+    const apart = new Map([...without].map((peer) => [peer, 0]))
+    const desired = deriveDesiredState(state, node).replicas[0]!
+    const replication = replicationState(desired, { quorum: true, apart, ...faults })!
+    const observed = nextReport(state, node)
+    const replicas = [{ ...observed.replicas[0]!, replication }]
+    run('RecordObserved', node, { node, observed: { ...observed, replicas, full: isFirst } })
+  }
+}
+
+/** The primary a never reports again after this, so its record says that all is well. */
+async function attachedOnA(layout: Scenario['layout'] = 'two replicas'): Promise<ModelCluster> {
+  const cluster = await prepareCluster({ layout, prepare: ['volume attach v --node a'] })
+  report(cluster, 'abc')
+  return cluster
+}
+
+async function loseA(cluster: ModelCluster): Promise<void> {
+  await cluster.script('node offline a')
+  cluster.run('RefreshVolumes', '', { volumes: ['v'] })
+}
+
+function heal({ advance, run, state }: ModelCluster): string | undefined {
+  advance(3_600_000)
+  run('HealVolume', 'v', { volume: 'v', node: 'a' })
+  return state.volumes.get('v')!.status.move?.toNode
+}
+
+describe.each(['two replicas', 'three nodes'] as const)('%s', (layout) => {
+  async function withStaleSurvivor(): Promise<ModelCluster> {
+    const cluster = await attachedOnA(layout)
+    report(cluster, 'bc', { without: 'a', quorum: false })
+    await loseA(cluster)
+    await cluster.script('node confirm-off a')
+    return cluster
+  }
+
+  it('does not heal from a replica that lost quorum, until it is forced', async () => {
+    const cluster = await withStaleSurvivor()
+    expect(heal(cluster)).toBeUndefined()
+    const { conditions } = cluster.state.volumes.get('v')!.status
+    expect(conditions.find(({ type }) => type === 'Healed')?.message).toMatch(
+      /a may have writes that b lacks; bring a back, or .* attach v --node b --force/,
+    )
+    await cluster.script('volume attach v --node b --force')
+    expect(heal(cluster)).toBeDefined()
+  })
+
+  it.each([
+    ['replica add v', 'a may have writes that b lacks'],
+    ['volume move v --from a', 'a may have writes that b lacks'],
+    ['replica remove v --node c', 'a may have writes that b lacks'],
+    ['node lose a', 'only node "a" has the newest data'],
+  ])('refuses %s', async (command, refusal) => {
+    await expect((await withStaleSurvivor()).script(command)).rejects.toThrow(refusal)
+  })
+
+  it('trusts the replica again when the primary returns', async () => {
+    const cluster = await withStaleSurvivor()
+    await cluster.script('drbd a 9')
+    report(cluster, 'abc')
+    const { replicas } = cluster.state.volumes.get('v')!.status
+    expect(replicas.filter(({ quorumHistory }) => quorumHistory)).toEqual([])
+  })
+
+  it('heals from a replica that kept quorum, across leader changes', async () => {
+    const cluster = await attachedOnA(layout)
+    report(cluster, 'bc', { without: 'a', isFirst: true })
+    await loseA(cluster)
+    const target = heal(cluster)!
+    report(cluster, 'b', { without: 'a', isFirst: true })
+    report(cluster, target, { without: 'a' })
+    if (layout === 'three nodes') await cluster.script('node confirm-off a')
+    await cluster.script('volume attach v --node b')
+  })
+
+  it('heals a volume that was not in use, without quorum', async () => {
+    const cluster = await prepareCluster({ layout })
+    report(cluster, 'abc')
+    report(cluster, 'bc', { without: 'a', quorum: false, isFirst: true })
+    await loseA(cluster)
+    expect(heal(cluster)).toBeDefined()
+  })
+})
+
+it.each<[string, Report, boolean]>([
+  ['stayed in contact', { without: 'a' }, true],
+  ['rebooted unnoticed', { without: 'a', isFirst: true }, false],
+  ['lost quorum', { without: 'ad', quorum: false }, false],
+  ['had only the empty replica', { without: 'ac' }, false],
+])('judges a replica that %s while another was being added', async (_, first, isCurrent) => {
+  const cluster = await attachedOnA()
+  await cluster.script('volume move v --from a --to d')
+  report(cluster, 'd', { without: 'a', disk: 'Inconsistent' })
+  report(cluster, 'b', first)
+  report(cluster, 'c', { without: 'a' })
+  await loseA(cluster)
+  await cluster.script('node confirm-off a')
+  report(cluster, 'db', { without: 'a' })
+  for (const node of 'bd') {
+    const attach = { volume: 'v', node, sharedMs: 0, force: false, dryRun: true }
+    expect(cluster.attempt('AttachVolume', attach)?.reason).toBe(
+      isCurrent ? undefined : 'breaks-redundancy',
+    )
+  }
+})
+
+it('trusts two of three replicas after a power cut, although one resyncs', async () => {
+  const cluster = await attachedOnA('three replicas')
+  report(cluster, 'b', { without: 'ac', quorum: false, isFirst: true })
+  report(cluster, 'c', { without: 'a', disk: 'Inconsistent', isFirst: true })
+  await loseA(cluster)
+  report(cluster, 'bc', { without: 'a' })
+  expect(heal(cluster)).toBeDefined()
+})
