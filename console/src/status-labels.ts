@@ -70,7 +70,7 @@ export const urgencyTone = ({ urgency }: Pick<Finding, 'urgency'>): Tone =>
 export const SUBJECT_PAGES = new Map<string, string>()
 
 /** Where a subject of an event, an operation or a finding is shown. */
-export function hrefOf(subject: string): string | undefined {
+export function subjectHref(subject: string): string | undefined {
   const [kind = '', name = '', ...rest] = subject.split('/')
   // "app/tenant-shop/Postgres/db"
   if (kind === 'app') return routeHref('apps', [name, ...rest].join('/'))

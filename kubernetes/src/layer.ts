@@ -4,14 +4,14 @@ import type { Channel } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import {
+  buildEvent,
   type Connection,
+  collectionPath,
   createApiServer,
   EVENTS,
-  eventOf,
   type KubeObject,
   keyOf,
   type ObjectKind,
-  pathOf,
 } from './api-server/index.ts'
 import { createAppRequestHandlers, serveAppRequests } from './app-requests/index.ts'
 import type { Cluster } from './cluster/index.ts'
@@ -20,7 +20,7 @@ import { type ExtenderState, serveScheduler } from './extender/index.ts'
 import {
   CLAIMS,
   type ControllerContext,
-  controllersOf,
+  createAllControllers,
   createClaimLookup,
   PERSISTENT_VOLUMES,
   readApps,
@@ -53,7 +53,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
   const common = { clock: systemClock, rng: systemRng, signal }
   const mirrors = new Map<string, Mirror<KubeObject>>()
   const api = createApiServer(connection, systemRng, (kind, key) =>
-    mirrors.get(pathOf(kind))?.expect(key),
+    mirrors.get(collectionPath(kind))?.expect(key),
   )
   const world: ControllerContext = {
     api,
@@ -61,7 +61,7 @@ export async function startLayer(options: LayerOptions): Promise<void> {
     log,
     now: systemClock.now,
     objects<T extends KubeObject>(kind: ObjectKind, pick?: (object: T) => T) {
-      const name = pathOf(kind)
+      const name = collectionPath(kind)
       const mirror =
         mirrors.get(name) ??
         createMirror<KubeObject>({
@@ -93,12 +93,12 @@ export async function startLayer(options: LayerOptions): Promise<void> {
       return () => end.abort()
     },
     tell(happening) {
-      const event = eventOf(happening, systemClock.now())
+      const event = buildEvent(happening, systemClock.now())
       api.apply(EVENTS, event).catch((err) => log.debug({ err }, 'an event is lost'))
     },
   }
   const catalogue = new Map((await readApps(APPS)).map((app) => [app.plural, app]))
-  world.run(controllersOf(world, version, catalogue))
+  world.run(createAllControllers(world, version, catalogue))
   void serveAppRequests(createAppRequestHandlers(world, catalogue), {
     ...common,
     channel,

@@ -4,7 +4,7 @@ import { nouns } from '@keelson/cli/commands'
 import { runProgram } from '@keelson/cli/program'
 import { describe, expect, it } from 'vitest'
 import { parse, stringify } from 'yaml'
-import { DASHBOARDS, render } from '../../deploy/src/dashboards/index.ts'
+import { DASHBOARDS, renderDashboard } from '../../deploy/src/dashboards/index.ts'
 
 const DEPLOY = new URL('../../deploy/', import.meta.url)
 const read = (path: string) => readFileSync(new URL(path, DEPLOY), 'utf8')
@@ -29,7 +29,7 @@ function expectCurrent(path: string, content: unknown): void {
 
 describe('dashboards', () => {
   it.each(Object.entries(DASHBOARDS))('%s.json is what its source says', (name, dashboard) => {
-    expectCurrent(`grafana/${name}.json`, render(dashboard))
+    expectCurrent(`grafana/${name}.json`, renderDashboard(dashboard))
   })
 
   it('are all in the ConfigMap, and known to the operator', () => {

@@ -2,7 +2,7 @@
 import type { InterfaceSpec } from '@keelson/shared/node-items'
 import { expect, it, onTestFinished } from 'vitest'
 import { createTestSwitch } from '../../agent/src/networks/bridges/switch-fixture.ts'
-import { tapNameOf } from '../../agent/src/vms/libvirt/index.ts'
+import { tapDeviceName } from '../../agent/src/vms/libvirt/index.ts'
 import { openVmSwitchPorts } from '../../agent/src/vms/ports.ts'
 
 it("forwards a VM's packets after a restart has replaced its link", async () => {
@@ -33,8 +33,8 @@ it("forwards a VM's packets after a restart has replaced its link", async () => 
   for (const message of ['first start', 'restart']) {
     await openVmSwitchPorts(ovs.runner, ovs.socket).plug([nic], new AbortController().signal)
     const before = received()
-    addPair(tapNameOf(nic), 'guest')
+    addPair(tapDeviceName(nic), 'guest')
     await expect.poll(broadcast, { message }).toBeGreaterThan(before)
-    ovs.ip('link', 'delete', tapNameOf(nic))
+    ovs.ip('link', 'delete', tapDeviceName(nic))
   }
 })

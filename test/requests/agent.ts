@@ -14,7 +14,7 @@ import {
   withDelta,
 } from '@keelson/shared/model'
 import { decodeItem } from '@keelson/shared/node-items'
-import { summarizeStored } from '../../agent/src/ledger/index.ts'
+import { summarizeStoredState } from '../../agent/src/ledger/index.ts'
 import { readBridgeSpec } from '../../agent/src/networks/bridges/spec.ts'
 import { readDesiredNetworking } from '../../agent/src/networks/ovn/desired-state.ts'
 import { readDesiredVm } from '../../agent/src/vms/spec.ts'
@@ -162,7 +162,7 @@ export function createTestAgent(
       await session.receive({ type: 'hello', hello })
       await session.receive({ type: 'inventory', sections: [NICS] })
       if (!desired) return
-      const stored = reportsStored && { stored: summarizeStored(desired) }
+      const stored = reportsStored && { stored: summarizeStoredState(desired) }
       await session.receive({ type: 'observed', observed: { ...observe(term), ...stored } })
     },
     disconnect() {

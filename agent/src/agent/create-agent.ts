@@ -16,7 +16,7 @@ import {
   type SessionTransport,
   startSession,
 } from '../connection/session/index.ts'
-import { type Ledger, summarizeStored } from '../ledger/index.ts'
+import { type Ledger, summarizeStoredState } from '../ledger/index.ts'
 import type { CreateDriver } from '../reconcile/index.ts'
 import type { PoolKeys } from '../storage/pools/index.ts'
 import {
@@ -134,7 +134,7 @@ export function createAgent(deps: AgentDeps): Agent {
       return { ...facts, ...own, ...(itemKinds.length > 0 && { itemKinds }) }
     },
     ledgerGeneration: () => ledger.current()?.generation ?? 0,
-    stored: () => ledger.current() && summarizeStored(ledger.current()!),
+    stored: () => ledger.current() && summarizeStoredState(ledger.current()!),
     async store(desired) {
       const teller = session?.status().sessions
       await ledger.store(desired)

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { writeFileDurably } from '@keelson/shared/exec'
-import { type Growth, grownWithin, updateCounterGrowth } from '@keelson/shared/hardware'
+import { type CounterGrowth, grownWithin, updateCounterGrowth } from '@keelson/shared/hardware'
 import type { Clock } from '@keelson/shared/runtime'
 
 /** Counters by name, with their growth in the last day. */
@@ -29,7 +29,7 @@ const MARK_MS = 600_000
 const FORGOTTEN_MS = 7 * 24 * 3_600_000
 
 interface Entry {
-  readonly growth: Growth
+  readonly growth: CounterGrowth
   readonly seenAt: number
 }
 
@@ -37,7 +37,7 @@ interface Entry {
 export function createCounterHistory(clock: Clock, path?: string): CounterHistory {
   const entries = new Map(path === undefined ? [] : readBook(path))
   let isChanged = false
-  const put = (name: string, growth: Growth) => {
+  const put = (name: string, growth: CounterGrowth) => {
     if (entries.get(name)?.growth !== growth) isChanged = true
     entries.set(name, { growth, seenAt: clock.now() })
   }

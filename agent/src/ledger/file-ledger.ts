@@ -10,7 +10,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 import type { DesiredState } from '@keelson/shared/model'
 import { requiresEncryption } from './encryption.ts'
-import { type Ledger, markProvisioned, successorOf } from './ledger.ts'
+import { type Ledger, markProvisioned, mergeNextDesiredState } from './ledger.ts'
 
 /** Written only with encryption in transit, so that an agent that would ignore it cannot start. */
 const VERSION = 2
@@ -72,7 +72,7 @@ export async function openFileLedger(options: FileLedgerOptions): Promise<Ledger
   return {
     damage,
     current: () => stored,
-    store: (desired) => inTurn(() => put(successorOf(stored, desired, node))),
+    store: (desired) => inTurn(() => put(mergeNextDesiredState(stored, desired, node))),
     recordMade: (items) =>
       inTurn(async () => {
         const marked = stored && markProvisioned(stored, items)

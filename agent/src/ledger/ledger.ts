@@ -60,7 +60,7 @@ export function checkSuccessor(
 }
 
 /** `next` as it takes the place of `stored`. Raises as `checkSuccessor` does. */
-export function successorOf(
+export function mergeNextDesiredState(
   stored: DesiredState | undefined,
   next: DesiredState,
   node: string,
@@ -126,7 +126,7 @@ export function createMemoryLedger(node: string, initial?: DesiredState): Ledger
     damage: undefined,
     current: () => stored,
     async store(desired) {
-      stored = successorOf(stored, desired, node)
+      stored = mergeNextDesiredState(stored, desired, node)
     },
     async recordMade(items) {
       stored &&= markProvisioned(stored, items)

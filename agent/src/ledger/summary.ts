@@ -7,7 +7,7 @@ import type { DesiredItem, DesiredState } from '@keelson/shared/model'
 import { type ItemPart, specField } from '@keelson/shared/node-items'
 
 /** The node's VMs with their ports, networks and diskless replicas; no secrets or user data. */
-export function summarizeStored(stored: DesiredState): DesiredState {
+export function summarizeStoredState(stored: DesiredState): DesiredState {
   const { clusterId, generation, items = [], node, replicas } = stored
   return {
     clusterId,

@@ -15,7 +15,7 @@ export function range(count: number): number[] {
 }
 
 /** A serial number as makers print them. */
-export function serial(rng: Rng, length = 7): string {
+export function fakeSerialNumber(rng: Rng, length = 7): string {
   return rng.uuid().replaceAll('-', '').slice(0, length).toUpperCase()
 }
 
@@ -57,7 +57,7 @@ function scsiName(index: number): string {
 
 function inventDisk(kernelName: string, kind: ServerModelDisks, rng: Rng): PhysicalDisk {
   const { firmware, hasPools, hasSystem, model, rpm, sizeBytes, transport } = kind
-  const own = serial(rng, 12)
+  const own = fakeSerialNumber(rng, 12)
   return {
     uid: `${model.replaceAll(' ', '_')}_${own}`,
     identity: 'SERIAL',

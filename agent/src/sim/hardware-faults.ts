@@ -127,7 +127,7 @@ function withBadLink(nics: NicFacts, change: (link: NetworkLink) => NetworkLink)
 }
 
 /** What is not known of links that come and go. */
-export function gapsOf({ links }: NicFacts): readonly Gap[] {
+export function flappingLinkGaps({ links }: NicFacts): readonly Gap[] {
   const unsteady = links.filter(({ carrier }) => carrier === undefined)
   return unsteady.map(({ name }) => ({
     path: `links[${name}].carrier`,

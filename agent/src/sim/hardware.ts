@@ -17,10 +17,10 @@ import type {
 } from '@keelson/shared/model'
 import { NO_METRICS, SECTION_NAMES } from '@keelson/shared/model'
 import { type Rng, seededRng } from '@keelson/shared/runtime'
-import { range, serial, simulateDisks, simulateNics, simulatePci } from './devices.ts'
+import { fakeSerialNumber, range, simulateDisks, simulateNics, simulatePci } from './devices.ts'
 import {
   correctedErrors,
-  gapsOf,
+  flappingLinkGaps,
   type HardwareFault,
   withHardwareFaults,
   withWear,
@@ -109,7 +109,7 @@ export function simulateHardware(
 function sectionOf(name: SectionName, facts: FactsBySection, now: number): HardwareSection {
   const text = JSON.stringify(facts[name])
   const sha256 = createHash('sha256').update(text).digest('hex')
-  const gaps = name === 'nics' ? gapsOf(facts.nics) : []
+  const gaps = name === 'nics' ? flappingLinkGaps(facts.nics) : []
   const status = gaps.length > 0 ? 'PARTIAL' : 'OK'
   const meta = { name, sha256, collectMs: 0, status, gaps, collectedAt: now } as const
   return { name, meta, facts: facts[name] } as HardwareSection
@@ -128,11 +128,11 @@ function inventSystem(shape: ServerModel, rng: Rng): SystemFacts {
   return {
     vendor,
     product,
-    serial: serial(rng),
+    serial: fakeSerialNumber(rng),
     uuid: rng.uuid(),
     bios,
-    board: { vendor, name: 'mainboard', serial: serial(rng, 14) },
-    chassis: { vendor, type: 'Rack Mount Chassis', serial: serial(rng) },
+    board: { vendor, name: 'mainboard', serial: fakeSerialNumber(rng, 14) },
+    chassis: { vendor, type: 'Rack Mount Chassis', serial: fakeSerialNumber(rng) },
     bootMode: 'UEFI',
     secureBoot: true,
     tpmVersion: '2.0',
@@ -221,7 +221,7 @@ function inventMemory({ dimms }: ServerModel, totalBytes: number, rng: Rng): Mem
       speedMts: dimms.speedMts,
       configuredMts: dimms.speedMts,
       manufacturer: 'Samsung',
-      serial: serial(rng, 8),
+      serial: fakeSerialNumber(rng, 8),
       rank: 2,
     })),
     emptySlots: [],

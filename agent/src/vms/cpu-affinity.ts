@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { parseCpuList } from '@keelson/shared/hardware'
 import type { VmBinding } from '@keelson/shared/node-items'
-import { isProcessOf } from './process.ts'
+import { isVmProcess } from './process.ts'
 
 /** A VM on this node. */
 export interface AffinityGuest {
@@ -33,7 +33,7 @@ export function createCpuAffinity(
 
   async function confine(guest: AffinityGuest, shared: readonly number[]): Promise<void> {
     const { binding, cpuIds, pid, uid, vcpus } = guest
-    if (!pid || binding?.cpuIds.length || !(await isProcessOf(uid, pid, sysroot))) return
+    if (!pid || binding?.cpuIds.length || !(await isVmProcess(uid, pid, sysroot))) return
     const cells = await Promise.all(
       (binding?.numaNodes ?? []).map((id) => readCpus(`node/node${id}/cpulist`)),
     )

@@ -4,7 +4,7 @@ import { rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { exists } from '@keelson/shared/exec'
 import type { VmPlanInput } from './plan-context.ts'
-import { findProcess } from './process.ts'
+import { findQemuProcess } from './process.ts'
 
 /** Points "<uid>.vnc" in the console directory at the socket, or removes it if there is none. */
 export async function linkDisplay(
@@ -19,6 +19,6 @@ export async function linkDisplay(
   const path = join(sysroot, socket)
   if (await exists(path)) return symlink(path, link)
   // libvirt is in another mount namespace than the agent.
-  const pid = await findProcess(uid, sysroot)
+  const pid = await findQemuProcess(uid, sysroot)
   if (pid !== undefined) await symlink(join(sysroot, 'proc', String(pid), 'root', socket), link)
 }

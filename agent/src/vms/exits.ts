@@ -26,7 +26,7 @@ const LONGEST_PAUSE_MS = 300_000
 export const LONG_RUN_MS = 600_000
 
 /** The record of an exit. */
-export function exitRecordOf(end: ShutoffReason): VmExitRecord {
+export function createExitRecord(end: ShutoffReason): VmExitRecord {
   return { type: 'NoteEnd', why: WORDS[end], isFailure: end !== 'ShutDown' }
 }
 

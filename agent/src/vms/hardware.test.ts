@@ -18,7 +18,7 @@ import { MINIMAL_VM } from '@keelson/shared/testing'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { readLayout } from './libvirt/domain-hardware.ts'
 import { parseRoot } from './libvirt/xml.ts'
-import { findProcess } from './process.ts'
+import { findQemuProcess } from './process.ts'
 import { createVmTestNode, type TestNode } from './testing/index.ts'
 
 type Change = Partial<ItemSpec<'machine'>>
@@ -55,13 +55,13 @@ const monitor = (command: string): string =>
   node.libvirt.virsh('qemu-monitor-command', WEB, '--hmp', command)
 const liveLayout = () => readLayout(parseRoot(node.libvirt.virsh('dumpxml', WEB)))
 const readProcess = async (uid: string, file: string): Promise<string> =>
-  readFileSync(`/proc/${await findProcess(uid, '/')}/${file}`, 'utf8')
+  readFileSync(`/proc/${await findQemuProcess(uid, '/')}/${file}`, 'utf8')
 const allowedCpus = (task: string): readonly number[] =>
   parseCpuList(/Cpus_allowed_list:\s*(\S+)/.exec(readFileSync(`${task}/status`, 'utf8'))![1]!)
 
 /** The CPUs that any thread of a VM may use. */
 async function cpusOf(uid: string): Promise<readonly number[]> {
-  const tasks = `/proc/${await findProcess(uid, '/')}/task`
+  const tasks = `/proc/${await findQemuProcess(uid, '/')}/task`
   return [...new Set(readdirSync(tasks).flatMap((id) => allowedCpus(join(tasks, id))))]
 }
 

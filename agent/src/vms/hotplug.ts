@@ -2,9 +2,9 @@
 
 import type { InterfaceSpec, VmLayout } from '@keelson/shared/node-items'
 import {
-  aliasOf,
   type DomainNodeSettings,
   escapeXml,
+  interfaceAlias,
   type ObservedDomain,
   type ObservedVmNic,
   renderInterface,
@@ -58,5 +58,7 @@ export function hasDesiredSize({ memoryBytes, vcpus }: VmSpec, { size }: Observe
 }
 
 function isSame(wanted: InterfaceSpec, { alias, macAddress }: ObservedVmNic): boolean {
-  return alias === '' ? macAddress === wanted.macAddress.toLowerCase() : alias === aliasOf(wanted)
+  return alias === ''
+    ? macAddress === wanted.macAddress.toLowerCase()
+    : alias === interfaceAlias(wanted)
 }

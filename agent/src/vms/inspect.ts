@@ -11,14 +11,14 @@ import {
 } from './libvirt/index.ts'
 import { type IncomingMigrations, planMigration } from './migration/index.ts'
 import type { PerformOptions } from './perform.ts'
-import { layoutOf, planCrash, planThaw, planVm } from './plan.ts'
+import { planCrash, planThaw, planVm, resolveDeviceLayout } from './plan.ts'
 import type { VmAction, VmPlanInput } from './plan-context.ts'
 import { planWatchdog } from './plan-fencing.ts'
 import { findKernelBridges } from './ports.ts'
 import { readBootId } from './records.ts'
 import type { RunCandidate, RunPermissions } from './run-permission.ts'
 import { type DesiredVm, type ValidVm, volumesOf } from './spec.ts'
-import { plainReport, reportOf } from './status.ts'
+import { buildVmReport, plainReport } from './status.ts'
 import { readSizes } from './volumes.ts'
 
 /** What the driver remembers about a VM. */
@@ -111,7 +111,7 @@ export async function inspectVm(
   if (plan.step) {
     const step: VmStep = { type: plan.step.type, action: plan.step, situation }
     if (QUIET.has(step.type)) return { step }
-    return { step, report: reportOf(plan, desired.spec, notes.startedAt, new Map()) }
+    return { step, report: buildVmReport(plan, desired.spec, notes.startedAt, new Map()) }
   }
   const hasAgent = plan.state === 'Running' && seen?.hasAgent === true
   // A frozen guest does not answer, so it keeps its last report.
@@ -127,7 +127,10 @@ export async function inspectVm(
     plan.state === 'Running' && seen?.power.is === 'Paused' && seen.power.by === 'Libvirt'
   const isIncomplete = isUnexplained || lacksDiskSizes(situation)
   const waitMs = (hasAgent && addresses.size === 0) || isIncomplete ? soonMs : usualMs
-  const report = withHardware(reportOf(plan, desired.spec, notes.startedAt, addresses), situation)
+  const report = withHardware(
+    buildVmReport(plan, desired.spec, notes.startedAt, addresses),
+    situation,
+  )
   const relayReason = situation.journey?.relayReason ?? options.arrivals.relayReason(uid)
   const cpuFeatures = await readCpuFeatures(vm, situation, options, signal)
   return {
@@ -160,7 +163,7 @@ function withHardware(
 ): ItemReport<'machine'> {
   const { seen, wanted } = situation
   if (!wanted || !seen?.mark) return report
-  const layout = layoutOf(wanted, situation)
+  const layout = resolveDeviceLayout(wanted, situation)
   return { ...report, status: { ...report.status, layout, binding: seen.binding } }
 }
 

@@ -14,7 +14,7 @@ import type { OutgoingMigrations } from './migration/index.ts'
 import { wasOomKilled } from './oom.ts'
 import type { VmAction, VmPlanInput } from './plan-context.ts'
 import type { VmSwitchPorts } from './ports.ts'
-import { findProcess } from './process.ts'
+import { findQemuProcess } from './process.ts'
 import type { VmRecordStore, VmRunRecord } from './records.ts'
 import { whyDiskUnusable } from './volumes.ts'
 
@@ -45,7 +45,7 @@ export async function performStep(
 ): Promise<void> {
   const note = (next: VmRunRecord) => notebook.write(uid, next)
   const noteStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
-    const pid = await findProcess(uid, sysroot)
+    const pid = await findQemuProcess(uid, sysroot)
     const frozen = step.type === 'NoteStart' && notes.isFrozen && { isFrozen: true }
     return note({
       bootId,

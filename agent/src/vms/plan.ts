@@ -2,7 +2,7 @@
 
 import type { VmLayout, VmState } from '@keelson/shared/node-items'
 import { describeDiskFault, planDisks } from './disks.ts'
-import { exitRecordOf, restartBackoffMs, statusWithoutRestart } from './exits.ts'
+import { createExitRecord, restartBackoffMs, statusWithoutRestart } from './exits.ts'
 import { hasDesiredSize, planHotplug } from './hotplug.ts'
 import { assignLayout, type ObservedDomain, renderDomain } from './libvirt/index.ts'
 import type { VmPlan, VmPlanInput } from './plan-context.ts'
@@ -27,7 +27,7 @@ export function planVm(situation: VmPlanInput): VmPlan {
       'libvirt has a domain with this UUID that Keelson does not manage; it is left alone'
     return { phase: 'Failed', state: 'Failed', message }
   }
-  const { mark, xml } = renderDomain(uid, wanted, layoutOf(wanted, situation), host)
+  const { mark, xml } = renderDomain(uid, wanted, resolveDeviceLayout(wanted, situation), host)
   if (seen?.mark?.definition !== mark.definition) {
     const state = seen && seen.power.is !== 'Off' ? 'Running' : 'Starting'
     return { ...pending(wanted.isRunning ? state : 'Stopped', ''), step: { type: 'Define', xml } }
@@ -50,7 +50,7 @@ export function planCrash({ notes, seen }: VmPlanInput): VmPlan | undefined {
 }
 
 /** A running guest has the last word. A stopped one may have run on another node since. */
-export function layoutOf(wanted: VmSpec, { host, seen }: VmPlanInput): VmLayout {
+export function resolveDeviceLayout(wanted: VmSpec, { host, seen }: VmPlanInput): VmLayout {
   const known = [wanted.layout, seen?.layout].filter((one) => one !== undefined)
   return assignLayout(wanted, seen?.power.is === 'Off' ? known : known.reverse(), host.machineTypes)
 }
@@ -116,7 +116,7 @@ function planStart(situation: VmPlanInput, wanted: VmSpec, seen: ObservedDomain)
   const isOwnEnd = notes.bootId === bootId && !notes.asked && !isOfEarlierStart(situation)
   if (isOwnEnd && notes.startedAt !== undefined && seen.power.is === 'Off') {
     const { ended } = notes
-    if (ended === undefined) return { ...starting, step: exitRecordOf(seen.power.why) }
+    if (ended === undefined) return { ...starting, step: createExitRecord(seen.power.why) }
     const stay = statusWithoutRestart(wanted.restarts, ended)
     if (stay) return stay
     const againAt = ended.at + restartBackoffMs(notes.ends ?? 1)
@@ -152,7 +152,7 @@ function planRun(
     }
   if (firmwareStamp !== undefined && firmwareStamp !== notes.firmware?.stamp)
     return { ...running, step: { type: 'SaveFirmware' } }
-  const layout = layoutOf(wanted, situation)
+  const layout = resolveDeviceLayout(wanted, situation)
   const { isForStart, waitsFor, ...disks } = planDisks(
     wanted.disks,
     seen.disks,

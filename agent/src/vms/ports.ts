@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type CommandRunner, findTool } from '@keelson/shared/exec'
 import type { InterfaceSpec } from '@keelson/shared/node-items'
-import { tapNameOf } from './libvirt/index.ts'
+import { tapDeviceName } from './libvirt/index.ts'
 
 /** The VM ports of a node's switch. */
 export interface VmSwitchPorts {
@@ -41,10 +41,10 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
     async plug(interfaces, signal) {
       // The userspace datapath keeps reading a restarted VM's old link unless ovs-vswitchd sees
       // the port removed. A daemon that is down has no old link, so a timeout is harmless.
-      const removals = interfaces.map((one) => ['--if-exists', 'del-port', tapNameOf(one)])
+      const removals = interfaces.map((one) => ['--if-exists', 'del-port', tapDeviceName(one)])
       await change(removals, signal, true).catch(() => signal.throwIfAborted())
       const commands = interfaces.flatMap((one) => {
-        const link = tapNameOf(one)
+        const link = tapDeviceName(one)
         const id = `external_ids:iface-id=${JSON.stringify(one.port)}`
         return [
           ['--if-exists', 'del-port', link],

@@ -3,16 +3,16 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 /** Its id; undefined if there is none. */
-export async function findProcess(uid: string, sysroot: string): Promise<number | undefined> {
+export async function findQemuProcess(uid: string, sysroot: string): Promise<number | undefined> {
   const pids = (await readdir(join(sysroot, 'proc'))).map(Number).filter(Number.isInteger)
-  for (const pid of pids) if (await isProcessOf(uid, pid, sysroot).catch(() => false)) return pid
+  for (const pid of pids) if (await isVmProcess(uid, pid, sysroot).catch(() => false)) return pid
   return undefined
 }
 
 /**
  * Whether the VM's process has this PID; false once it starts exiting. Throws if that is unknown.
  */
-export async function isProcessOf(uid: string, pid: number, sysroot: string): Promise<boolean> {
+export async function isVmProcess(uid: string, pid: number, sysroot: string): Promise<boolean> {
   const file = join(sysroot, 'proc', String(pid), 'cmdline')
   const line = await readFile(file, 'utf8').catch((error) => {
     if (error.code === 'ENOENT' || error.code === 'ESRCH') return ''

@@ -23,7 +23,7 @@ export function plainReport(
 }
 
 /** The report that follows from a plan. `addresses` are by MAC address. */
-export function reportOf(
+export function buildVmReport(
   { gaveUp, message, movedTo, phase, state, step }: VmPlan,
   spec: VmSpec | undefined,
   startedAt: number | undefined,

@@ -7,7 +7,7 @@ import type { Timer } from '@keelson/shared/runtime'
 import type { Environment } from '../reconcile/index.ts'
 import type { TrackedVm } from './inspect.ts'
 import { FENCED, mustFence } from './plan-fencing.ts'
-import { findProcess, isProcessOf } from './process.ts'
+import { findQemuProcess, isVmProcess } from './process.ts'
 import type { VmRecordStore } from './records.ts'
 import type { RunPermissions } from './run-permission.ts'
 
@@ -41,8 +41,8 @@ export function createWatchdog(
 
   async function fence(uid: string): Promise<void> {
     const noted = (await notebook.read(uid)).pid
-    const isCurrent = noted !== undefined && (await isProcessOf(uid, noted, sysroot))
-    const pid = isCurrent ? noted : await findProcess(uid, sysroot)
+    const isCurrent = noted !== undefined && (await isVmProcess(uid, noted, sysroot))
+    const pid = isCurrent ? noted : await findQemuProcess(uid, sysroot)
     if (pid === undefined) return
     process.kill(pid, 'SIGKILL')
     log.warn({ item: uid, pid }, 'VM killed: this node has neither quorum nor a coordinator')

@@ -7,7 +7,7 @@ import { resolveTarget, type Target } from '../context/index.ts'
 import {
   EXIT_CODES,
   type ExitCode,
-  exitCodeOf,
+  exitCodeForError,
   renderErrorJson,
   renderErrorText,
   translateFieldNames,
@@ -43,7 +43,7 @@ export async function runCli(words: readonly string[], terminal: Terminal): Prom
     const error = translateFieldNames(words, raised)
     const paint = paintFor(terminal.stderr, terminal.env)
     terminal.stderr.write(wantsJson(words) ? renderErrorJson(error) : renderErrorText(error, paint))
-    return exitCodeOf(error)
+    return exitCodeForError(error)
   } finally {
     for (const client of clients) client.close()
   }

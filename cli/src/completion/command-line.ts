@@ -7,14 +7,14 @@ import type { Completion, Flag, Flags, Noun, Verb, VerbGroup } from '../verb/ind
 import { isGroup } from '../verb/index.ts'
 
 /** A word that could stand at the cursor. */
-export interface Candidate {
+export interface CompletionCandidate {
   readonly word: string
   readonly summary: string
 }
 
 /** What could stand at the cursor. */
-export type Expected =
-  | { readonly kind: 'words'; readonly candidates: readonly Candidate[] }
+export type ExpectedAtCursor =
+  | { readonly kind: 'words'; readonly candidates: readonly CompletionCandidate[] }
   | { readonly kind: 'value'; readonly complete: Completion }
   | { readonly kind: 'nothing' }
 
@@ -24,7 +24,7 @@ export interface CursorContext {
   readonly current: string
   /** What stays in front of each candidate, such as "--output=" or "n1,". */
   readonly prefix: string
-  readonly expected: Expected
+  readonly expected: ExpectedAtCursor
   /** How many characters of a candidate, with its prefix, the shell has already and keeps. */
   readonly kept: number
   /** Values of the global flags typed so far, by camelCase name. */
@@ -70,7 +70,7 @@ interface Walk {
   // biome-ignore lint/suspicious/noExplicitAny: each flag has its own type.
   pending(): Flag<any> | undefined
   /** What a word that is not a flag may be. */
-  expected(): Expected
+  expected(): ExpectedAtCursor
 }
 
 function createWalk(nouns: readonly Noun[]): Walk {
@@ -157,13 +157,13 @@ function valuePlace(
   flag: Flag<any>,
 ): Omit<CursorContext, 'globals' | 'kept'> {
   const comma = Array.isArray(flag.absent) ? typed.lastIndexOf(',') + 1 : 0
-  const expected: Expected = flag.complete
+  const expected: ExpectedAtCursor = flag.complete
     ? { kind: 'value', complete: flag.complete }
     : { kind: 'nothing' }
   return { current: typed.slice(comma), prefix: before + typed.slice(0, comma), expected }
 }
 
-function flagWords(flags: Flags): Expected {
+function flagWords(flags: Flags): ExpectedAtCursor {
   const candidates = Object.entries(flags).map(([name, flag]) => ({
     word: flag.negatable ? `--no-${flagName(name)}` : `--${flagName(name)}`,
     summary: flag.summary,

@@ -4,7 +4,7 @@ import { contractOf, requestFor } from '@keelson/shared/contract'
 import { qualifiedName } from '@keelson/shared/model'
 import type { Client } from '../client/index.ts'
 import type { Noun } from '../verb/index.ts'
-import type { Candidate } from './command-line.ts'
+import type { CompletionCandidate } from './command-line.ts'
 
 /** Which names are wanted. */
 export interface NameQuery {
@@ -15,7 +15,7 @@ export interface NameQuery {
   readonly nouns: readonly Noun[]
 }
 
-type Names = (client: Pick<Client, 'call'>) => Promise<readonly Candidate[]>
+type Names = (client: Pick<Client, 'call'>) => Promise<readonly CompletionCandidate[]>
 
 /** What has names and is no resource of its own. */
 export const NON_RESOURCE_NAMES: Readonly<Record<string, Names>> = {
@@ -47,7 +47,7 @@ interface Listed {
 export async function namesOf(
   { current, kind, nouns }: NameQuery,
   client: Pick<Client, 'call'>,
-): Promise<readonly Candidate[]> {
+): Promise<readonly CompletionCandidate[]> {
   const other = NON_RESOURCE_NAMES[kind]
   if (other) return other(client)
   const resource = nouns.find(({ name }) => name === kind)?.resource

@@ -1,7 +1,7 @@
 import { CODES, type Code, KeelsonError, type Reason } from '@keelson/shared/errors'
 import { describe, expect, it } from 'vitest'
 import { noPaint } from '../output/index.ts'
-import { exitCodeOf } from './exit-code.ts'
+import { exitCodeForError } from './exit-code.ts'
 import { renderErrorJson, renderErrorText } from './render.ts'
 
 const EXPECTED: Readonly<Record<Code, number>> = {
@@ -25,7 +25,7 @@ const EXPECTED: Readonly<Record<Code, number>> = {
 
 describe('exit codes', () => {
   it.each(Object.entries(EXPECTED) as [Code, number][])('%s ends with %i', (code, expected) => {
-    expect(exitCodeOf(new KeelsonError(code, 'x'))).toBe(expected)
+    expect(exitCodeForError(new KeelsonError(code, 'x'))).toBe(expected)
   })
 
   it('no code is without an exit code', () => {
@@ -40,7 +40,7 @@ describe('exit codes', () => {
     ['FAILED_PRECONDITION', 'in-use', 6],
     ['OUT_OF_RANGE', 'compacted', 1],
   ])('%s because of %s ends with %i', (code, reason, expected) => {
-    expect(exitCodeOf(new KeelsonError(code, 'x', { reason }))).toBe(expected)
+    expect(exitCodeForError(new KeelsonError(code, 'x', { reason }))).toBe(expected)
   })
 })
 

@@ -43,7 +43,7 @@ const BY_CODE: Readonly<Record<Code, ExitCode>> = {
 }
 
 /** The exit code of an error: its reason counts before its code. */
-export function exitCodeOf(error: KeelsonError): ExitCode {
+export function exitCodeForError(error: KeelsonError): ExitCode {
   if (error.reason === 'not-placeable' || error.reason === 'over-quota')
     return EXIT_CODES.notPlaceable
   if (error.reason === 'breaks-redundancy') return EXIT_CODES.breaksRedundancy

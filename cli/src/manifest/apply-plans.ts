@@ -9,9 +9,9 @@ import { differenceText } from './compare.ts'
 import { type Plan, type PlanSummary, problemOfChange } from './plan.ts'
 import { preflight } from './preflight.ts'
 import { inFile } from './read.ts'
-import { send } from './send.ts'
+import { sendStep } from './send.ts'
 import type { SettingTexts } from './settings.ts'
-import { awaitsData, type Step, stepsFor } from './steps.ts'
+import { awaitsData, plansToSteps, type Step } from './steps.ts'
 
 /** How plans are carried out. */
 export interface ApplyPlansOptions {
@@ -31,7 +31,7 @@ export async function applyPlans(
   const [problem] = plans.flatMap(({ problems }) => problems)
   if (problem) throw problem
   warnOfGaps(session, plans)
-  const planned = stepsFor(plans)
+  const planned = plansToSteps(plans)
   if (!settings && planned.length === 0) return
   if (!settings && planned.length === 1 && !dryRun) return run(session, planned, wait)
   const { steps, unchecked } = await preflight(session, planned, settings)
@@ -62,14 +62,14 @@ async function run(session: Session, steps: readonly Step[], wait: boolean): Pro
   }
   async function perform(step: Step): Promise<unknown> {
     try {
-      return await send(session, step, false)
+      return await sendStep(session, step, false)
     } catch (error) {
       const { code, reason } = KeelsonError.from(error)
       const isTooEarly = code === 'FAILED_PRECONDITION' || reason === 'not-placeable'
       if (!isTooEarly || pending.length === 0) throw error
       // Even with --no-wait, a volume needs its pool and its image to be ready.
       await settle()
-      return send(session, step, false)
+      return sendStep(session, step, false)
     }
   }
   for (const [index, step] of steps.entries()) {

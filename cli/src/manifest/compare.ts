@@ -48,11 +48,11 @@ function canonicalAddresses(text: string): string {
 }
 
 /** What has to change in `before` for it to be `after`. */
-export function differencesOf(before: unknown, after: unknown, field: string): Difference[] {
+export function diffSpecs(before: unknown, after: unknown, field: string): Difference[] {
   if (fingerprint(before, field) === fingerprint(after, field)) return []
   if (!isGroup(before) || !isGroup(after)) return [{ field, before, after }]
   const keys = new Set([...Object.keys(before), ...Object.keys(after)])
-  return [...keys].flatMap((key) => differencesOf(before[key], after[key], `${field}.${key}`))
+  return [...keys].flatMap((key) => diffSpecs(before[key], after[key], `${field}.${key}`))
 }
 
 /** Whether a value is a message or a map. */

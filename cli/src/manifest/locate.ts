@@ -12,14 +12,14 @@ import type { Session } from '../verb/index.ts'
 import type { Manifest } from './read.ts'
 
 /** A resource of any kind. */
-export interface Stored {
+export interface StoredResource {
   readonly meta?: ObjectMeta
 }
 
 /** The name to use in requests, and the resource if it exists. */
-export interface Located {
+export interface LocatedResource {
   readonly id: string
-  readonly found: Stored | undefined
+  readonly found: StoredResource | undefined
 }
 
 /** The resource of that name; undefined if it does not exist. */
@@ -27,13 +27,13 @@ export async function getResource(
   session: Session,
   { address, resource }: Pick<AnyResource, 'address' | 'resource'>,
   name: string,
-): Promise<Stored | undefined> {
+): Promise<StoredResource | undefined> {
   const { get, item } = contractOf(resource)
   const client = await session.client()
   const answer = await ifFound(
     client.call(get, requestFor(get, address?.request(name, {}) ?? { name })),
   )
-  return (answer as Readonly<Record<string, Stored>> | undefined)?.[item]
+  return (answer as Readonly<Record<string, StoredResource>> | undefined)?.[item]
 }
 
 /** Moves the tenant of "shop/web", or else that of `--tenant`, to `meta.tenant`. */
@@ -48,13 +48,14 @@ export function withOwner(manifest: Manifest, flag = ''): Manifest {
 }
 
 /** A manifest without a tenant describes the caller's own resource, or a cluster-wide name. */
-export async function locate(
+export async function locateResource(
   session: Session,
   definition: AnyResource,
   { name, shown, spec, tenant }: Manifest,
   others: readonly Manifest[],
-): Promise<Located> {
-  const get = (id: string): Promise<Stored | undefined> => getResource(session, definition, id)
+): Promise<LocatedResource> {
+  const get = (id: string): Promise<StoredResource | undefined> =>
+    getResource(session, definition, id)
   const found = await get(name).catch((error: unknown) => {
     if (KeelsonError.from(error).reason === 'ambiguous') return 'ambiguous' as const
     throw error

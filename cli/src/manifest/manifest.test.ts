@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { differencesOf, differenceText, mergeManifestValue, parseManifests } from './index.ts'
+import { differenceText, diffSpecs, mergeManifestValue, parseManifests } from './index.ts'
 
 const NOUNS = [
   { name: 'class', resource: 'StorageClass' },
@@ -78,7 +78,7 @@ it('what a file leaves out stays, null unsets, and items of lists are found by n
 it('differences are told field by field, sizes as sizes', () => {
   const before = { sizeBytes: '1073741824', open: true, same: { a: 1 }, labels: { a: 'b' } }
   const after = { sizeBytes: '2147483648', same: { a: 1 }, labels: { c: 'd' }, count: 3 }
-  expect(differencesOf(before, after, 'spec').map(differenceText)).toEqual([
+  expect(diffSpecs(before, after, 'spec').map(differenceText)).toEqual([
     'spec.sizeBytes 1GiB → 2GiB',
     'spec.open true → false',
     'spec.labels.a b → unset',

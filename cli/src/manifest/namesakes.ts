@@ -5,14 +5,14 @@
 import { qualifiedName } from '@keelson/shared/model'
 import type { Session } from '../verb/index.ts'
 import { getResource } from './locate.ts'
-import { subjectsOf } from './order.ts'
+import { providedResources } from './order.ts'
 import { localSubject, type Plan } from './plan.ts'
 
 /** The plans, with tenants in the names that could mean another resource during the run. */
 export async function withExactNames(session: Session, plans: readonly Plan[]): Promise<Plan[]> {
   const owners = new Map<string, Set<string>>()
   for (const plan of plans)
-    for (const subject of subjectsOf(plan))
+    for (const subject of providedResources(plan))
       owners.set(subject, (owners.get(subject) ?? new Set<string>()).add(plan.tenant))
 
   /** Requests name the source of a snapshot or restore outside the spec, so for the caller. */

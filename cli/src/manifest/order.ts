@@ -75,7 +75,13 @@ function valuesAt(root: unknown, path: string): unknown[] {
 }
 
 /** Subjects of the resources that a plan refers to, without tenants. */
-export function referencesOf({ definition, madeWith, manifest, spec, tenant }: Plan): string[] {
+export function referencedResources({
+  definition,
+  madeWith,
+  manifest,
+  spec,
+  tenant,
+}: Plan): string[] {
   const resource: ResourceName = definition.resource
   const owner = resource === 'Tenant' ? manifest.name : tenant
   const fields = Object.entries(REFERENCES[resource] ?? {})
@@ -92,7 +98,7 @@ export function referencesOf({ definition, madeWith, manifest, spec, tenant }: P
 }
 
 /** Subjects of a plan's resource and of those created with it, without tenants. */
-export function subjectsOf({ companions, subject }: Plan): string[] {
+export function providedResources({ companions, subject }: Plan): string[] {
   return [localSubject(subject), ...companions.keys()]
 }
 
@@ -117,7 +123,7 @@ export function inDependencyOrder(plans: readonly Plan[]): Plan[] {
 /** The plans that each plan needs, without the references that would close a cycle. */
 function prerequisitesOf(plans: readonly Plan[]): ReadonlyMap<Plan, readonly Plan[]> {
   const providers = Map.groupBy(
-    plans.flatMap((plan) => subjectsOf(plan).map((subject) => ({ plan, subject }))),
+    plans.flatMap((plan) => providedResources(plan).map((subject) => ({ plan, subject }))),
     ({ subject }) => subject,
   )
   const needs = new Map<Plan, readonly Plan[]>()
@@ -125,7 +131,7 @@ function prerequisitesOf(plans: readonly Plan[]): ReadonlyMap<Plan, readonly Pla
   function visit(plan: Plan): boolean {
     if (visited.has(plan)) return needs.has(plan)
     visited.add(plan)
-    const referenced = referencesOf(plan).flatMap((subject) => providers.get(subject) ?? [])
+    const referenced = referencedResources(plan).flatMap((subject) => providers.get(subject) ?? [])
     needs.set(plan, referenced.map((one) => one.plan).filter(visit))
     return true
   }

@@ -5,8 +5,8 @@ import { type Code, KeelsonError } from '@keelson/shared/errors'
 import { usageError } from '../errors/index.ts'
 import type { AnyResource, Values } from '../resource/index.ts'
 import type { Session } from '../verb/index.ts'
-import { type Difference, differencesOf, differenceText } from './compare.ts'
-import { getResource, locate, withOwner } from './locate.ts'
+import { type Difference, differenceText, diffSpecs } from './compare.ts'
+import { getResource, locateResource, withOwner } from './locate.ts'
 import { mergeManifestValue } from './merge.ts'
 import type { Manifest } from './read.ts'
 
@@ -70,7 +70,7 @@ export async function planFor(
   const spec = specOver({}, definition, manifest)
   const address = definition.kind.id(message.fromJSON({ meta: { name }, spec }))
   const { found, id } = definition.isTenantOwned
-    ? await locate(session, definition, manifest, others)
+    ? await locateResource(session, definition, manifest, others)
     : { id: address, found: await getResource(session, definition, address) }
   const common = { manifest, definition, subject: `${definition.kind.singular}/${id}` }
   // A profile of the library is there before anybody has made it.
@@ -87,7 +87,7 @@ export async function planFor(
     }
   const before = message.toJSON(found) as Standing
   const merged = merge(common, before, whole)
-  const isSame = differencesOf(before.spec, merged.spec, 'spec').length === 0
+  const isSame = diffSpecs(before.spec, merged.spec, 'spec').length === 0
   const after = isSame ? merged : await withCanonicalSpec(session, common, merged)
   const differences = compare(common, before, after)
   return {
@@ -107,13 +107,13 @@ export async function planFor(
 }
 
 /** The part of a subject after its noun: "n1/local". */
-export function idOf({ subject }: Subject): string {
+export function subjectId({ subject }: Subject): string {
   return subject.slice(subject.indexOf('/') + 1)
 }
 
 /** The fields of a request that name the resource. */
-export function addressOf(plan: Subject): { readonly name: string } {
-  return plan.definition.address?.request(idOf(plan), {}) ?? { name: idOf(plan) }
+export function requestNameFields(plan: Subject): { readonly name: string } {
+  return plan.definition.address?.request(subjectId(plan), {}) ?? { name: subjectId(plan) }
 }
 
 /** "volume/data" for "volume/shop/data". */
@@ -151,9 +151,9 @@ function compare(
   const [stored, wanted] = [before, after].map(({ spec }) => desiredPart(definition, spec))
   const owner = before.meta?.tenant ?? ''
   return [
-    ...differencesOf(before.meta?.labels ?? {}, after.meta?.labels ?? {}, 'meta.labels'),
-    ...differencesOf(stored, wanted, 'spec'),
-    ...differencesOf(owner, manifest.tenant || owner, 'meta.tenant'),
+    ...diffSpecs(before.meta?.labels ?? {}, after.meta?.labels ?? {}, 'meta.labels'),
+    ...diffSpecs(stored, wanted, 'spec'),
+    ...diffSpecs(owner, manifest.tenant || owner, 'meta.tenant'),
   ]
 }
 
@@ -171,7 +171,7 @@ async function withCanonicalSpec(
   asked: Standing,
 ): Promise<Standing> {
   const client = await session.client()
-  const request = { kind: plan.definition.kind.singular, name: idOf(plan), spec: asked.spec }
+  const request = { kind: plan.definition.kind.singular, name: subjectId(plan), spec: asked.spec }
   try {
     const { spec = {} } = await client.call(ResourceServiceService.checkSpec, request)
     return { ...asked, spec }

@@ -6,7 +6,7 @@ import { PlacementReport, type RefusedCall, ResourceServiceService } from '@keel
 import { CODES, type Code, isCode, KeelsonError, type Reason } from '@keelson/shared/errors'
 import type { Session } from '../verb/index.ts'
 import { inFile } from './read.ts'
-import { send } from './send.ts'
+import { sendStep } from './send.ts'
 import type { SettingTexts } from './settings.ts'
 import { awaitsData, dependsOn, type Step } from './steps.ts'
 
@@ -110,7 +110,7 @@ async function check(
 async function checkSeparately(session: Session, steps: readonly Step[]): Promise<Refusal[]> {
   const refusals: Refusal[] = []
   for (const [index, step] of steps.entries())
-    await send(session, step, true).catch((cause: unknown) => {
+    await sendStep(session, step, true).catch((cause: unknown) => {
       const error = KeelsonError.from(cause)
       if (['CANCELLED', 'DEADLINE_EXCEEDED', 'UNAVAILABLE'].includes(error.code)) throw error
       const earlier = steps.slice(0, index)

@@ -7,8 +7,8 @@ import { contractOf } from '@keelson/shared/contract'
 import { localName } from '@keelson/shared/model'
 import type { ManifestCall, Values } from '../resource/index.ts'
 import { mergeManifestValue } from './merge.ts'
-import { referencesOf, subjectsOf } from './order.ts'
-import { addressOf, idOf, localSubject, type Plan } from './plan.ts'
+import { providedResources, referencedResources } from './order.ts'
+import { localSubject, type Plan, requestNameFields, subjectId } from './plan.ts'
 
 /** One call for a plan. */
 export interface Step extends ManifestCall {
@@ -20,7 +20,7 @@ export interface Step extends ManifestCall {
 const LABEL = 'meta.labels.'
 
 /** The calls for plans that are in dependency order. */
-export function stepsFor(plans: readonly Plan[]): Step[] {
+export function plansToSteps(plans: readonly Plan[]): Step[] {
   const missing = new Set(plans.filter(({ action }) => action === 'create'))
   const steps: Step[] = []
   const completions: Step[] = []
@@ -63,7 +63,12 @@ function createStep(plan: Plan, spec: Values): Step {
 
 function replaceStep(plan: Plan): Step {
   const method = contractOf(plan.definition.resource).update!
-  return { method, request: { ...addressOf(plan), spec: plan.spec }, plan, effect: 'replace' }
+  return {
+    method,
+    request: { ...requestNameFields(plan), spec: plan.spec },
+    plan,
+    effect: 'replace',
+  }
 }
 
 function specSteps(plan: Plan): Step[] {
@@ -73,7 +78,7 @@ function specSteps(plan: Plan): Step[] {
   )
   if (spec !== undefined && fields.size > 0) return [replaceStep(plan)]
   return [...fields].flatMap((field): Step[] => {
-    const call = changes?.[field]?.(idOf(plan), plan.spec[field], plan.stored[field])
+    const call = changes?.[field]?.(subjectId(plan), plan.spec[field], plan.stored[field])
     return call ? [{ ...call, plan, effect: 'patch' }] : []
   })
 }
@@ -85,7 +90,7 @@ function labelSteps(plan: Plan): Step[] {
   if (labels.length === 0) return []
   const request = {
     kind: plan.definition.kind.singular,
-    name: idOf(plan),
+    name: subjectId(plan),
     setLabels: Object.fromEntries(labels.filter(([, value]) => value !== undefined)),
     removeLabels: labels.flatMap(([key, value]) => (value === undefined ? [key] : [])),
   }
@@ -94,8 +99,8 @@ function labelSteps(plan: Plan): Step[] {
 
 /** Whether a step refers to a resource that one of `others` creates or changes. */
 export function dependsOn(step: Step, others: readonly Step[]): boolean {
-  const needed = new Set([localSubject(step.plan.subject), ...referencesOf(step.plan)])
-  return others.some(({ plan }) => subjectsOf(plan).some((subject) => needed.has(subject)))
+  const needed = new Set([localSubject(step.plan.subject), ...referencedResources(step.plan)])
+  return others.some(({ plan }) => providedResources(plan).some((subject) => needed.has(subject)))
 }
 
 /** Whether a step needs volume data that nodes first have to provide for an `earlier` step. */

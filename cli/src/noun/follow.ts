@@ -6,7 +6,7 @@ import { matchesName } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import { follow } from '../client/index.ts'
 import type { Column } from '../output/index.ts'
-import { changeWord, type Kind, subjectOf } from '../resource/index.ts'
+import { formatChangeType, type Kind, subjectOf } from '../resource/index.ts'
 import { liveOutput, type Session, streamEnd } from '../verb/index.ts'
 
 /** The fields all watch responses share. */
@@ -108,7 +108,10 @@ export function watchTargetNotFound(kind: string, name: string): KeelsonError {
 
 /** Ages are of the moment a row is written: a watch may last for days. */
 function columnsOf<Item>(kind: Kind<Item>, clock: Clock): readonly Column<Change<Item>>[] {
-  const change: Column<Change<Item>> = { title: 'CHANGE', cell: ({ type }) => changeWord(type) }
+  const change: Column<Change<Item>> = {
+    title: 'CHANGE',
+    cell: ({ type }) => formatChangeType(type),
+  }
   const columns = kind.columns(clock.now()).map((column, index) => ({
     ...column,
     cell: ({ item }: Change<Item>) => kind.columns(clock.now())[index]!.cell(item),

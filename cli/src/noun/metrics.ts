@@ -36,7 +36,7 @@ export function metricsVerb({
     examples: [`${noun} readings ${example}`, `${noun} readings ${example} --since 7d`],
     async run({ args: { name }, flags: { filter = '', since = HOUR_MS }, session }) {
       const client = await session.client()
-      const wish = { kind: noun, name, nameFilter: filter, periodSeconds: secondsOf(since) }
+      const wish = { kind: noun, name, nameFilter: filter, periodSeconds: toPeriodSeconds(since) }
       const answer = await client.call(ResourceServiceService.getResourceReadings, wish)
       await printMetrics(session, answer, since)
     },
@@ -44,7 +44,7 @@ export function metricsVerb({
 }
 
 /** A period as requests have it. */
-export const secondsOf = (periodMs: number): number => Math.ceil(periodMs / 1_000)
+export const toPeriodSeconds = (periodMs: number): number => Math.ceil(periodMs / 1_000)
 
 /** Prints the metrics of the last `periodMs`. */
 export async function printMetrics(

@@ -11,7 +11,7 @@ import {
   text,
   type Verb,
 } from '../verb/index.ts'
-import { updateIfSameSpec, type Versioned } from './update.ts'
+import { updateIfSameSpec, type VersionedResource } from './update.ts'
 
 /** What users read of a verb. */
 interface Words {
@@ -94,7 +94,7 @@ export function specVerbs<T extends object, Spec, Values>(
         const client = await session.client()
         const read = async () =>
           requireResponseField(
-            itemOf<Versioned<Spec>>(await client.call(get, { name })),
+            itemOf<VersionedResource<Spec>>(await client.call(get, { name })),
             `${noun} "${name}"`,
           )
         const before = await read()

@@ -7,7 +7,7 @@ import { isCode } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
 
 /** A resource as it was read. */
-export interface Versioned<Spec = unknown> {
+export interface VersionedResource<Spec = unknown> {
   readonly meta?: ObjectMeta | undefined
   readonly spec?: Spec | undefined
 }
@@ -20,8 +20,8 @@ const MAX_ATTEMPTS = 10
  * has changed or the resource was recreated.
  */
 export async function updateIfSameSpec<Response>(
-  base: Versioned,
-  read: () => Promise<Versioned>,
+  base: VersionedResource,
+  read: () => Promise<VersionedResource>,
   update: (expectedResourceVersion: bigint) => Promise<Response>,
 ): Promise<Response> {
   let latest = base

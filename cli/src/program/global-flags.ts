@@ -42,7 +42,7 @@ type Values = {
 }
 
 /** The parser's values with the defaults filled in. */
-export function globalsOf(values: Values): Globals {
+export function resolveGlobalFlags(values: Values): Globals {
   const { context, server, token, tokenFile, ca, timeout } = values
   return {
     context: { context, server, token, tokenFile, ca },

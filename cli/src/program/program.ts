@@ -16,7 +16,7 @@ import {
   type Verb,
   type VerbGroup,
 } from '../verb/index.ts'
-import { GLOBAL_FLAGS, type Globals, globalsOf } from './global-flags.ts'
+import { GLOBAL_FLAGS, type Globals, resolveGlobalFlags } from './global-flags.ts'
 
 /** What the parser needs around it. */
 export interface ProgramOptions {
@@ -94,7 +94,7 @@ function createProgram({ nouns, version, stdout, openSession }: ProgramOptions):
   addFlags(program, GLOBAL_FLAGS)
   for (const noun of nouns)
     program.addCommand(child(program, noun.name, noun.summary).helpGroup(noun.heading))
-  const open = () => openSession(globalsOf(program.opts()))
+  const open = () => openSession(resolveGlobalFlags(program.opts()))
   program.hook('preSubcommand', async (_, command) => {
     const noun = nouns.find(({ name }) => name === command.name())
     if (noun) fill(command, await noun.load(), open)

@@ -74,7 +74,7 @@ export function describeConditions(
 }
 
 /** A watch event's type as text. */
-export function changeWord(type: WatchType): string {
+export function formatChangeType(type: WatchType): string {
   return enumLabel(watchTypeToJSON(type), 'WATCH_TYPE_')
 }
 

@@ -16,7 +16,7 @@ import {
   type PhysicalDisk,
 } from '@keelson/shared/model'
 import type { TalosResource } from './client.ts'
-import { asTexts, flagOf, numberOf, type Spec, textOf } from './spec.ts'
+import { asBoolean, asTexts, asWholeNumber, type Spec, textOf } from './spec.ts'
 import type { TalosView } from './view.ts'
 
 const TRANSPORTS: Readonly<Record<string, DiskTransport>> = {
@@ -86,10 +86,10 @@ export function diskFacts({ list, gap }: TalosView): DiskFacts {
       firmware: textOf(spec, 'firmware_version'),
       transport: raw.transport,
       sizeBytes: raw.sizeBytes,
-      logicalBlockBytes: numberOf(spec, 'sector_size'),
+      logicalBlockBytes: asWholeNumber(spec, 'sector_size'),
       // Talos leaves out what is false.
-      rotational: flagOf(spec, 'rotational') ?? false,
-      readOnly: flagOf(spec, 'readonly'),
+      rotational: asBoolean(spec, 'rotational') ?? false,
+      readOnly: asBoolean(spec, 'readonly'),
       namespaceId: raw.namespaceId,
       usage: verdict?.usage,
       signature: verdict?.signature ?? '',
@@ -133,7 +133,7 @@ function noteMissing(disks: readonly PhysicalDisk[], gap: TalosView['gap']): voi
 
 /** Volumes, arrays and loop devices are disks to Talos; optical drives too. */
 function isPhysical({ spec }: TalosResource): boolean {
-  return textOf(spec, 'bus_path') !== '/virtual' && flagOf(spec, 'cdrom') !== true
+  return textOf(spec, 'bus_path') !== '/virtual' && asBoolean(spec, 'cdrom') !== true
 }
 
 function marksOf({ id, spec }: TalosResource): TalosDisk {
@@ -145,7 +145,7 @@ function marksOf({ id, spec }: TalosResource): TalosDisk {
     serial: textOf(spec, 'serial'),
     wwid: textOf(spec, 'wwid'),
     transport: TRANSPORTS[textOf(spec, 'transport') ?? ''],
-    sizeBytes: numberOf(spec, 'size'),
+    sizeBytes: asWholeNumber(spec, 'size'),
     namespaceId: namespace === undefined ? undefined : Number(namespace),
     spec,
   }
@@ -153,10 +153,10 @@ function marksOf({ id, spec }: TalosResource): TalosDisk {
 
 function partitionOf({ id, spec }: TalosResource): DiskPartition {
   return compact({
-    number: numberOf(spec, 'partition_index') ?? 0,
+    number: asWholeNumber(spec, 'partition_index') ?? 0,
     kernelName: id,
-    startBytes: numberOf(spec, 'offset'),
-    sizeBytes: numberOf(spec, 'size'),
+    startBytes: asWholeNumber(spec, 'offset'),
+    sizeBytes: asWholeNumber(spec, 'size'),
     type: textOf(spec, 'partition_type')?.toLowerCase(),
     uuid: textOf(spec, 'partition_uuid')?.toLowerCase(),
     label: textOf(spec, 'partition_label'),

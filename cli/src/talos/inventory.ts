@@ -2,7 +2,7 @@
  * Builds a hardware report, in the agent's format, from Talos API responses. Each section has one
  * gap that lists what Talos does not provide. Pure.
  */
-import { sectionOf } from '@keelson/shared/hardware'
+import { buildHardwareSection } from '@keelson/shared/hardware'
 import type { Gap, HardwareInventory, SectionName } from '@keelson/shared/model'
 import type { TalosResponses } from './client.ts'
 import { diskFacts } from './disks.ts'
@@ -39,7 +39,7 @@ const NOT_TOLD: Readonly<Partial<Record<SectionName, string>>> = {
 export function talosInventory(answers: TalosResponses, period: TalosPeriod): HardwareInventory {
   const section = <N extends SectionName>(
     name: N,
-    factsOf: (view: TalosView) => Parameters<typeof sectionOf<N>>[1]['facts'],
+    factsOf: (view: TalosView) => Parameters<typeof buildHardwareSection<N>>[1]['facts'],
   ) => {
     const gaps: Gap[] = []
     const silent = NOT_TOLD[name]?.replaceAll(' ', ', ')
@@ -54,7 +54,7 @@ export function talosInventory(answers: TalosResponses, period: TalosPeriod): Ha
       },
       gap: (path, reason) => void gaps.push({ path, reason }),
     })
-    return sectionOf(name, { facts, gaps, ...period })
+    return buildHardwareSection(name, { facts, gaps, ...period })
   }
   return {
     node: hostnameOf(answers),

@@ -3,7 +3,7 @@ import { compact } from '@keelson/shared/hardware'
 import type { LinkDuplex, LinkKind, NetworkLink, NicFacts } from '@keelson/shared/model'
 import { byName } from '@keelson/shared/model'
 import type { TalosResource } from './client.ts'
-import { flagOf, numberOf, type Spec, textOf } from './spec.ts'
+import { asBoolean, asWholeNumber, type Spec, textOf } from './spec.ts'
 import type { TalosView } from './view.ts'
 
 /** The kernel's names of kinds of links. */
@@ -33,10 +33,10 @@ export function nicFacts({ list, gap }: TalosView): NicFacts {
   const nameOf = (index: number | undefined) =>
     index === undefined || index === 0
       ? undefined
-      : shown.find(({ spec }) => numberOf(spec, 'index') === index)?.id
+      : shown.find(({ spec }) => asWholeNumber(spec, 'index') === index)?.id
   const slavesOf = (master: Spec) =>
     shown
-      .filter(({ spec }) => numberOf(spec, 'masterIndex') === numberOf(master, 'index'))
+      .filter(({ spec }) => asWholeNumber(spec, 'masterIndex') === asWholeNumber(master, 'index'))
       .map(({ id }) => id)
   gap('links.permanentMac', 'Talos reports this only for physical adapters')
   return { links: shown.map((link) => describe(link, pci, nameOf, slavesOf)) }
@@ -53,13 +53,13 @@ function describe(
   const kind = kindOf(spec, device)
   const flags = textOf(spec, 'flags')?.split(',')
   const adminUp = flags?.includes('UP')
-  const speedMbps = numberOf(spec, 'speedMbit')
+  const speedMbps = asWholeNumber(spec, 'speedMbit')
   return compact({
     name: id,
     kind,
     mac: address(spec, 'hardwareAddr'),
     permanentMac: address(spec, 'permanentAddr'),
-    mtu: numberOf(spec, 'mtu'),
+    mtu: asWholeNumber(spec, 'mtu'),
     adminUp,
     carrier: adminUp ? flags?.includes('LOWER_UP') : undefined,
     operstate: textOf(spec, 'operationalState')?.toLowerCase(),
@@ -74,17 +74,17 @@ function describe(
     firmware: device && textOf(spec, 'firmwareVersion'),
     vendorId: device && textOf(device, 'vendor_id'),
     deviceId: device && textOf(device, 'product_id'),
-    master: nameOf(numberOf(spec, 'masterIndex')),
+    master: nameOf(asWholeNumber(spec, 'masterIndex')),
     bond: kind === 'BOND' ? bondOf(spec, slavesOf(spec)) : undefined,
     bridge:
       kind === 'BRIDGE'
         ? compact({
             ports: slavesOf(spec),
-            spanningTree: flagOf(spec, 'bridgeMaster', 'stp', 'enabled'),
-            vlanFiltering: flagOf(spec, 'bridgeMaster', 'vlan', 'filteringEnabled'),
+            spanningTree: asBoolean(spec, 'bridgeMaster', 'stp', 'enabled'),
+            vlanFiltering: asBoolean(spec, 'bridgeMaster', 'vlan', 'filteringEnabled'),
           })
         : undefined,
-    vlan: kind === 'VLAN' ? vlanOf(spec, nameOf(numberOf(spec, 'linkIndex'))) : undefined,
+    vlan: kind === 'VLAN' ? vlanOf(spec, nameOf(asWholeNumber(spec, 'linkIndex'))) : undefined,
   })
 }
 
@@ -112,11 +112,11 @@ function bondOf(spec: Spec, slaves: readonly string[]) {
     slaves,
     lacpRate: textOf(spec, 'bondMaster', 'lacpRate'),
     transmitHashPolicy: textOf(spec, 'bondMaster', 'xmitHashPolicy'),
-    minLinks: numberOf(spec, 'bondMaster', 'minLinks'),
+    minLinks: asWholeNumber(spec, 'bondMaster', 'minLinks'),
   })
 }
 
 function vlanOf(spec: Spec, parent: string | undefined) {
-  const id = numberOf(spec, 'vlan', 'vlanID')
+  const id = asWholeNumber(spec, 'vlan', 'vlanID')
   return id === undefined ? undefined : compact({ id, parent })
 }

@@ -34,7 +34,7 @@ function spelling(key: string): string {
 }
 
 /** A whole number that is not negative. */
-export function numberOf(spec: Spec, ...keys: readonly string[]): number | undefined {
+export function asWholeNumber(spec: Spec, ...keys: readonly string[]): number | undefined {
   const text = textOf(spec, ...keys)
   if (text === undefined || !/^\d+$/.test(text)) return undefined
   const value = Number(text)
@@ -42,7 +42,7 @@ export function numberOf(spec: Spec, ...keys: readonly string[]): number | undef
 }
 
 /** "true" or "false". */
-export function flagOf(spec: Spec, ...keys: readonly string[]): boolean | undefined {
+export function asBoolean(spec: Spec, ...keys: readonly string[]): boolean | undefined {
   const text = textOf(spec, ...keys)
   return text === 'true' ? true : text === 'false' ? false : undefined
 }

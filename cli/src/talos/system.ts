@@ -12,7 +12,7 @@ import {
   type SystemFacts,
 } from '@keelson/shared/model'
 import type { CPUInfo } from '@keelson/shared/talos-api'
-import { flagOf, numberOf, type Spec, textOf } from './spec.ts'
+import { asBoolean, asWholeNumber, type Spec, textOf } from './spec.ts'
 import type { TalosView } from './view.ts'
 
 /** A text of the firmware that says something. */
@@ -33,7 +33,7 @@ export function systemFacts({ list }: TalosView): SystemFacts {
     sku: text('skuNumber'),
     serial: text('serialnumber'),
     uuid: text('uuid')?.toLowerCase(),
-    secureBoot: security && flagOf(security.spec, 'secureBoot'),
+    secureBoot: security && asBoolean(security.spec, 'secureBoot'),
   })
 }
 
@@ -90,9 +90,9 @@ function packagesOf(cpus: readonly CPUInfo[]): readonly CpuPackage[] {
 
 /** Empty sockets have no cores. */
 function processorOf({ spec }: { readonly spec: Spec }, id: number): readonly CpuPackage[] {
-  const cores = numberOf(spec, 'coreEnabled') ?? numberOf(spec, 'coreCount')
+  const cores = asWholeNumber(spec, 'coreEnabled') ?? asWholeNumber(spec, 'coreCount')
   if (cores === undefined || cores === 0) return []
-  const threads = numberOf(spec, 'threadCount') ?? cores
+  const threads = asWholeNumber(spec, 'threadCount') ?? cores
   const vendor = firmwareText(spec, 'manufacturer')
   return [compact({ id, vendor, modelName: firmwareText(spec, 'productName'), cores, threads })]
 }
@@ -107,14 +107,14 @@ const USABLE_PART = 0.75
 export function memoryFacts({ answers, list, gap }: TalosView): MemoryFacts {
   const modules = list('memoryModules')
   const dimms = modules.flatMap(({ id, spec }): Dimm[] => {
-    const mebibytes = numberOf(spec, 'sizeMiB')
+    const mebibytes = asWholeNumber(spec, 'sizeMiB')
     if (mebibytes === undefined || mebibytes === 0) return []
     return [
       compact({
         locator: textOf(spec, 'deviceLocator') ?? id,
         bank: firmwareText(spec, 'bankLocator'),
         sizeBytes: mebibytes * 2 ** 20,
-        speedMts: numberOf(spec, 'speed'),
+        speedMts: asWholeNumber(spec, 'speed'),
         manufacturer: firmwareText(spec, 'manufacturer'),
         partNumber: firmwareText(spec, 'productName'),
         serial: firmwareText(spec, 'serialNumber'),
@@ -135,7 +135,7 @@ export function memoryFacts({ answers, list, gap }: TalosView): MemoryFacts {
     installedBytes: known && isPlain ? moduleBytes : undefined,
     slots: known ? modules.length : undefined,
     dimms,
-    emptySlots: modules.filter(({ spec }) => !numberOf(spec, 'sizeMiB')).map(({ id }) => id),
+    emptySlots: modules.filter(({ spec }) => !asWholeNumber(spec, 'sizeMiB')).map(({ id }) => id),
     hugePages: [],
   })
 }
@@ -180,7 +180,7 @@ export function osFacts({ list, gap }: TalosView): OsFacts {
     modules: INVENTORY_KERNEL_MODULES.map((name) =>
       loaded.has(name) ? { name, state: 'LOADED' as const } : { name },
     ),
-    clock: compact({ synchronized: time && flagOf(time.spec, 'synced') }),
+    clock: compact({ synchronized: time && asBoolean(time.spec, 'synced') }),
     watchdogs: [],
   })
 }

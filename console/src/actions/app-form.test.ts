@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { fieldsOfSchema, type Schema, specWith } from './app-form.ts'
+import { applyFormToSpec, fieldsOfSchema, type Schema } from './app-form.ts'
 
 const SCHEMA: Schema = {
   properties: {
@@ -42,9 +42,9 @@ it('writes what was changed, and leaves the rest as it is', () => {
   const values = Object.fromEntries(
     fieldsOfSchema(SCHEMA, spec).map(({ initial = '', name }) => [name, initial]),
   )
-  expect(specWith(SCHEMA, spec, values)).toEqual(spec)
+  expect(applyFormToSpec(SCHEMA, spec, values)).toEqual(spec)
   const changed = { ...values, replicas: '4', 'backup.enabled': 'yes', topics: 'a\n\nb\n' }
-  expect(specWith(SCHEMA, spec, { ...changed, users: '{"ann": {}}', size: '' })).toEqual({
+  expect(applyFormToSpec(SCHEMA, spec, { ...changed, users: '{"ann": {}}', size: '' })).toEqual({
     replicas: 4,
     unknown: 1,
     topics: ['a', 'b'],
@@ -52,6 +52,6 @@ it('writes what was changed, and leaves the rest as it is', () => {
     backup: { enabled: true },
   })
   expect(spec.replicas).toBe(3)
-  expect(specWith(SCHEMA, {}, { replicas: 'many' })).toEqual({ replicas: 'many' })
-  expect(() => specWith(SCHEMA, {}, { users: '{ann' })).toThrow(/^users is not valid JSON: /)
+  expect(applyFormToSpec(SCHEMA, {}, { replicas: 'many' })).toEqual({ replicas: 'many' })
+  expect(() => applyFormToSpec(SCHEMA, {}, { users: '{ann' })).toThrow(/^users is not valid JSON: /)
 })

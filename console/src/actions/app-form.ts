@@ -77,7 +77,7 @@ export function fieldsOfSchema(schema: Schema, spec: Spec = {}): readonly Field[
 }
 
 /** The spec with the user's form changes applied; everything else is unchanged. */
-export function specWith(schema: Schema, spec: Spec, values: Values): Spec {
+export function applyFormToSpec(schema: Schema, spec: Spec, values: Values): Spec {
   const result = structuredClone(spec) as Record<string, unknown>
   for (const leaf of leavesOf(schema)) {
     const name = leaf.path.join('.')

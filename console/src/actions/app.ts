@@ -5,7 +5,7 @@ import { applyApp, callApi, deleteApp } from '@keelson/shared/web'
 import { countWithNoun } from '../format.ts'
 import { shellQuote, withJsonInput } from '../forms/index.ts'
 import type { Action } from './action.ts'
-import { fieldsOfSchema, specWith } from './app-form.ts'
+import { applyFormToSpec, fieldsOfSchema } from './app-form.ts'
 
 const APPS_GROUP = 'apps.cozystack.io'
 
@@ -48,11 +48,11 @@ export function createAppAction(
         apiVersion: `${APPS_GROUP}/v1alpha1`,
         kind: kind.kind,
         metadata: { name: values['/name'], namespace: namespaceOfTenant(values['/tenant'] ?? '') },
-        spec: specWith(schema, {}, values),
+        spec: applyFormToSpec(schema, {}, values),
       }),
     async run(_, values, dryRun) {
       const { '/name': name = '', '/tenant': owner = '' } = values
-      const spec = JSON.stringify(specWith(schema, {}, values))
+      const spec = JSON.stringify(applyFormToSpec(schema, {}, values))
       const namespace = namespaceOfTenant(owner)
       const order = { kind: kind.kind, name, namespace, spec, dryRun }
       return taken(`${kind.kind} ${name}`, (await callApi(applyApp, order)).warnings)
@@ -73,10 +73,10 @@ export function editAppAction(kind: AppKind): Action<App> {
     commandOf: (app, values) =>
       withJsonInput(`${kubectl('patch', app)} --type json --patch-file /dev/stdin`, [
         { op: 'test', path: '/metadata/generation', value: app.meta.generation },
-        { op: 'add', path: '/spec', value: specWith(schema, JSON.parse(app.spec), values) },
+        { op: 'add', path: '/spec', value: applyFormToSpec(schema, JSON.parse(app.spec), values) },
       ]),
     async run(app, values, dryRun) {
-      const spec = JSON.stringify(specWith(schema, JSON.parse(app.spec), values))
+      const spec = JSON.stringify(applyFormToSpec(schema, JSON.parse(app.spec), values))
       const expectedGeneration = app.meta.generation
       const change = { ...appRequestFields(app), spec, expectedGeneration, dryRun }
       return taken(app.meta.name, (await callApi(applyApp, change)).warnings)

@@ -20,7 +20,7 @@ export async function retryOnConflict<Result>(update: () => Promise<Result>): Pr
 }
 
 /** A resource with a spec. */
-export interface Stored {
+export interface StoredResource {
   readonly meta: ObjectMeta
   readonly spec: object
 }
@@ -31,8 +31,8 @@ export interface Stored {
  */
 export function writeIfUnchanged<Result>(
   noun: string,
-  { meta, spec }: Stored,
-  read: () => Promise<Stored | undefined>,
+  { meta, spec }: StoredResource,
+  read: () => Promise<StoredResource | undefined>,
   write: (expectedResourceVersion: number) => Promise<Result>,
 ): Promise<Result> {
   return retryOnConflict(async () => {

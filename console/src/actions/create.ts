@@ -6,7 +6,7 @@ import { type PlacementReport, qualifiedName, type TenantResources } from '@keel
 import { callApi, createTenant, createVolume } from '@keelson/shared/web'
 import { cli, nameField, TENANT_FIELD, useImageOptions } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
-import { quotaFields, quotaWith } from './quota.ts'
+import { applyFormToQuota, quotaFields } from './quota.ts'
 import { RemainingQuota } from './remaining-quota.tsx'
 import { STORAGE_FIELDS, volumeSpecOf } from './vm-fields.ts'
 
@@ -66,7 +66,7 @@ export const CREATE_TENANT: Action<Managed> = {
     ...quotaFields(UNBOUNDED),
   ],
   async run(_, { name = '', ...values }, dryRun) {
-    const spec = { quota: quotaWith(UNBOUNDED, values) }
+    const spec = { quota: applyFormToQuota(UNBOUNDED, values) }
     const { tenant } = await callApi(createTenant, { name, spec, dryRun })
     return `${name}: below ${tenant?.spec.parent}`
   },

@@ -4,7 +4,7 @@ import { CopyCommand, Dialog, State } from '../components/index.ts'
 import { type Named, refetchQueries } from '../data/index.ts'
 import { countWithNoun, percent } from '../format.ts'
 import { Fields } from '../forms/index.ts'
-import { hrefOf } from '../status-labels.ts'
+import { subjectHref } from '../status-labels.ts'
 import type { Action, Managed, Outcome } from './action.ts'
 import { useFormState } from './form-state.ts'
 import { runAll } from './outcomes.ts'
@@ -77,7 +77,7 @@ export function ActionDialog<Row extends Managed>(props: ActionDialogProps<Row>)
     onProgress(undefined)
   }
   const isMade = done?.every(({ isWell }) => isWell) && action.makes
-  const made = isMade ? hrefOf(isMade(values)) : undefined
+  const made = isMade ? subjectHref(isMade(values)) : undefined
   return (
     <Dialog
       kind={action.isWide ? 'deed wide-form' : 'deed'}

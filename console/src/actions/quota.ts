@@ -28,23 +28,23 @@ export function quotaFields(quota: TenantResources): readonly Field[] {
 }
 
 /** A count; what is none must not become "no bound". */
-export function numberOf(text: string): number {
+export function parseCount(text: string): number {
   const value = Number(text)
   if (text.trim() !== '' && Number.isFinite(value) && value >= 0) return value
   throw new Error(`"${text}" is not a number`)
 }
 
 /** The quota with what was typed; amounts without a field stay. */
-export function quotaWith(
+export function applyFormToQuota(
   before: TenantResources,
   { cpus = '', machines = '', memory = '', storage = '' }: Values,
 ): TenantResources {
   const { cpuMillis, memoryBytes, storageBytes, virtualMachines, ...rest } = before
   return {
     ...rest,
-    ...(cpus.trim() && { cpuMillis: numberOf(cpus) * 1000 }),
+    ...(cpus.trim() && { cpuMillis: parseCount(cpus) * 1000 }),
     ...(memory.trim() && { memoryBytes: parseSize(memory) }),
     ...(storage.trim() && { storageBytes: parseSize(storage) }),
-    ...(machines.trim() && { virtualMachines: numberOf(machines) }),
+    ...(machines.trim() && { virtualMachines: parseCount(machines) }),
   }
 }

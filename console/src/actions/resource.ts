@@ -10,7 +10,7 @@ import {
   type Values,
 } from '../forms/index.ts'
 import type { Action, Managed } from './action.ts'
-import { type Stored, writeIfUnchanged } from './conflict.ts'
+import { type StoredResource, writeIfUnchanged } from './conflict.ts'
 
 interface NameRequest {
   readonly name?: string
@@ -18,7 +18,7 @@ interface NameRequest {
 }
 
 /** The form of a resource, for both creating and editing it. */
-export interface ResourceForm<Row extends Stored, Response> {
+export interface ResourceForm<Row extends StoredResource, Response> {
   /** As in manifests, in prose and in the CLI: "LoadBalancer", "load balancer", "load-balancer". */
   readonly kind: string
   readonly noun: string
@@ -41,7 +41,7 @@ const methodName = ({ path }: { readonly path: string }): string =>
   path.slice(path.lastIndexOf('/') + 1)
 
 /** The "New …" action. */
-export function createAction<Row extends Stored, Response>(
+export function createAction<Row extends StoredResource, Response>(
   form: ResourceForm<Row, Response>,
 ): Action<Managed> {
   return {
@@ -70,7 +70,7 @@ export function createAction<Row extends Stored, Response>(
 }
 
 /** The "Edit" action. It refuses to overwrite a change made since the form was opened. */
-export function editAction<Row extends Stored, Response>(
+export function editAction<Row extends StoredResource, Response>(
   form: ResourceForm<Row, Response>,
 ): Action<Row> {
   return {

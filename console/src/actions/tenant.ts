@@ -3,7 +3,7 @@ import type { Tenant } from '@keelson/shared/model'
 import { callApi, deleteTenant, updateTenant } from '@keelson/shared/web'
 import { cli } from '../forms/index.ts'
 import type { Action } from './action.ts'
-import { quotaFields, quotaWith } from './quota.ts'
+import { applyFormToQuota, quotaFields } from './quota.ts'
 
 /** All of them. */
 export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
@@ -20,7 +20,7 @@ export const TENANT_ACTIONS: readonly Action<Tenant>[] = [
     isForOne: true,
     fieldsOf: (tenants) => tenants.flatMap(({ spec }) => quotaFields(spec.quota)),
     async run({ meta, spec }, values, dryRun) {
-      const changed = { ...spec, quota: quotaWith(spec.quota, values) }
+      const changed = { ...spec, quota: applyFormToQuota(spec.quota, values) }
       const expectedResourceVersion = meta.resourceVersion
       await callApi(updateTenant, {
         name: meta.name,

@@ -1,6 +1,6 @@
 import type { ReadingSeries } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { chartDefinitionsOf } from './chart-definitions.ts'
+import { selectCharts } from './chart-definitions.ts'
 
 const series = (name: string, ...values: readonly number[]): ReadingSeries => ({
   name,
@@ -8,7 +8,7 @@ const series = (name: string, ...values: readonly number[]): ReadingSeries => ({
 })
 
 it('has a chart for each thing that is told, and none for the others', () => {
-  const found = chartDefinitionsOf({ kind: 'node', name: 'a' }, [
+  const found = selectCharts({ kind: 'node', name: 'a' }, [
     series('bmc.sensors[Inlet Temp].value', 21, 22),
     series('bmc.sensors[System Power].value', 212, 1_250),
     series('clock.offsetUs', 3),
@@ -27,7 +27,7 @@ it('has a chart for each thing that is told, and none for the others', () => {
 })
 
 it('shows the warmest disk of each time, also where one of them told nothing', () => {
-  const [disks] = chartDefinitionsOf({ kind: 'node', name: 'a' }, [
+  const [disks] = selectCharts({ kind: 'node', name: 'a' }, [
     series('disks[a].temperatureCelsius', 30, 44),
     series('disks[b].temperatureCelsius', 35),
   ])
@@ -36,7 +36,7 @@ it('shows the warmest disk of each time, also where one of them told nothing', (
 
 it('has the readings of volumes, pools and machines', () => {
   const written = (kind: 'volume' | 'pool' | 'vm', ...told: readonly ReadingSeries[]) =>
-    chartDefinitionsOf({ kind, name: 'a/data' }, told).map(
+    selectCharts({ kind, name: 'a/data' }, told).map(
       ({ points, title, write }) => `${title}: ${write(points[0]!.value)}`,
     )
   expect(written('volume', series('allocatedBytes', 2 ** 30))).toEqual(['Written: 1 GiB'])

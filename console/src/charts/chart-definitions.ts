@@ -12,7 +12,7 @@ export interface ChartDefinition {
 }
 
 /** A resource that has metrics. */
-export interface Subject {
+export interface ChartSubject {
   readonly kind: 'node' | 'pool' | 'volume' | 'vm'
   /** The resource's name; "node/name" for a pool. */
   readonly name: string
@@ -22,8 +22,8 @@ const rate = (value: number) => `${bytes(value)}/s`
 const celsius = (value: number) => `${Math.round(value)} °C`
 
 /** The charts, most used first. A metric without data has none. */
-export function chartDefinitionsOf(
-  { kind, name: subject }: Subject,
+export function selectCharts(
+  { kind, name: subject }: ChartSubject,
   series: readonly ReadingSeries[],
 ): readonly ChartDefinition[] {
   const pointsOf: PointsOf = (isWanted) =>
@@ -35,7 +35,7 @@ export function chartDefinitionsOf(
 type PointsOf = (isWanted: (name: string) => boolean) => readonly (readonly ReadingPoint[])[]
 
 const KINDS: Readonly<
-  Record<Subject['kind'], (pointsOf: PointsOf, name: string) => readonly ChartDefinition[]>
+  Record<ChartSubject['kind'], (pointsOf: PointsOf, name: string) => readonly ChartDefinition[]>
 > = {
   node: ofNode,
   pool: ofPool,

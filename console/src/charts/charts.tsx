@@ -6,7 +6,7 @@ import { QueryView, Section } from '../components/index.ts'
 import { useEvents, useQuery } from '../data/index.ts'
 import { clock, formatDateTime, humanizeName } from '../format.ts'
 import { currentRoute, setQuery } from '../route.ts'
-import { type ChartDefinition, chartDefinitionsOf, type Subject } from './chart-definitions.ts'
+import { type ChartDefinition, type ChartSubject, selectCharts } from './chart-definitions.ts'
 import type { Plot } from './plot.ts'
 
 interface Period {
@@ -28,7 +28,7 @@ const MOST_EVENTS = 100
  * Charts of what was measured, over the period that the address names, and events of the same
  * things.
  */
-export function Charts({ of: subjects }: { readonly of: readonly Subject[] }) {
+export function Charts({ of: subjects }: { readonly of: readonly ChartSubject[] }) {
   const word = currentRoute().query.get('period')
   const period = PERIODS.find((one) => one.word === word) ?? HOUR
   const names = subjects.map(({ kind, name }) => `${kind}/${name}`)
@@ -62,7 +62,7 @@ export function Charts({ of: subjects }: { readonly of: readonly Subject[] }) {
 }
 
 interface MetricsProps {
-  readonly of: Subject
+  readonly of: ChartSubject
   readonly period: Period
   readonly events: readonly Event[]
 }
@@ -88,7 +88,7 @@ function Metrics({ events, of: subject, period }: MetricsProps) {
 }
 
 interface DrawnProps {
-  readonly subject: Subject
+  readonly subject: ChartSubject
   readonly series: readonly ReadingSeries[]
   readonly events: readonly Event[]
   readonly intervalMs: number
@@ -97,7 +97,7 @@ interface DrawnProps {
 }
 
 function Drawn({ events, intervalMs, periodMs, series, subject, until }: DrawnProps) {
-  const measured = chartDefinitionsOf(subject, series)
+  const measured = selectCharts(subject, series)
   if (measured.length === 0) return <p class="dim">No metrics for this period.</p>
   const [from, to] = [until - periodMs, until]
   const inside = events.filter(({ time }) => time >= from)

@@ -8,13 +8,13 @@ import {
   type Named,
   type PagedListRequest,
   type PagedListResponse,
-  type Source,
+  type RowSource,
   useRows,
 } from '../data/index.ts'
 import { useRedraw } from '../redraw.ts'
 import { usePageKeys } from './keys.ts'
 import { useStableRows } from './stable-rows.ts'
-import { ROW_PX, scrolledTo, windowOf } from './visible-rows.ts'
+import { ROW_PX, scrollOffsetToReveal, visibleRowWindow } from './visible-rows.ts'
 
 /** A column of a list. */
 export interface ListColumn<Row, Notes = undefined> {
@@ -29,7 +29,7 @@ export interface ListColumn<Row, Notes = undefined> {
 /** What is shown, and what the user does with it. */
 export interface ListProps<Row extends Named, Listed extends PagedListResponse, Notes> {
   readonly label: string
-  readonly source: Source<Row, Listed>
+  readonly source: RowSource<Row, Listed>
   readonly question: PagedListRequest
   readonly total: number
   readonly columns: readonly ListColumn<Row, Notes>[]
@@ -59,7 +59,11 @@ export function List<Row extends Named, Listed extends PagedListResponse, Notes>
   const redraw = useRedraw()
   const root = useRef<HTMLDivElement>(null)
   const viewPx = (root.current?.clientHeight ?? innerHeight) - TITLES_PX
-  const { end, first, heightPx, topPx } = windowOf(total, viewPx, root.current?.scrollTop ?? 0)
+  const { end, first, heightPx, topPx } = visibleRowWindow(
+    total,
+    viewPx,
+    root.current?.scrollTop ?? 0,
+  )
   const rows = useRows(source, question, { first, end })
   const notes = props.useNotes(rows.known)
   const still = useStableRows(rows)
@@ -79,7 +83,7 @@ export function List<Row extends Named, Listed extends PagedListResponse, Notes>
     const place = Math.max(0, Math.min(total - 1, at + by))
     setCursor({ name: still.at(place)?.meta.name ?? '', place })
     const view = root.current
-    const top = view ? scrolledTo(place, total, viewPx, view.scrollTop) : undefined
+    const top = view ? scrollOffsetToReveal(place, total, viewPx, view.scrollTop) : undefined
     if (view && top !== undefined) view.scrollTop = top
   }
   usePageKeys((key) => {

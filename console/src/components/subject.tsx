@@ -1,6 +1,6 @@
 /** A link to the resource that an event, finding or task is about. */
 import type { ComponentChildren } from 'preact'
-import { hrefOf } from '../status-labels.ts'
+import { subjectHref } from '../status-labels.ts'
 
 export function Subject({
   children,
@@ -12,7 +12,7 @@ export function Subject({
   readonly kind?: string
   readonly children?: ComponentChildren
 }) {
-  const href = hrefOf(of)
+  const href = subjectHref(of)
   const content = children ?? of
   if (href === undefined) return <span class={kind}>{content}</span>
   return (

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest'
-import { ROW_PX, scrolledTo, windowOf } from './visible-rows.ts'
+import { ROW_PX, scrollOffsetToReveal, visibleRowWindow } from './visible-rows.ts'
 
 const VIEW_PX = 600
 
 describe.each([0, 1, 19, 20, 1_000, 100_000, 5_000_000])('a list of %i rows', (rowCount) => {
-  const { heightPx } = windowOf(rowCount, VIEW_PX, 0)
+  const { heightPx } = visibleRowWindow(rowCount, VIEW_PX, 0)
   const farthestPx = Math.max(0, heightPx - VIEW_PX)
 
   it('fills its view, wherever it is scrolled to', () => {
     for (const part of [0, 0.1, 0.5, 0.999, 1]) {
       const scrolledPx = part * farthestPx
-      const { end, first, topPx } = windowOf(rowCount, VIEW_PX, scrolledPx)
+      const { end, first, topPx } = visibleRowWindow(rowCount, VIEW_PX, scrolledPx)
       expect(topPx).toBeLessThan(scrolledPx + 1)
       const belowPx = topPx + (end - first) * ROW_PX
       expect(belowPx).toBeGreaterThanOrEqual(Math.min(heightPx, scrolledPx + VIEW_PX) - 1)
@@ -19,15 +19,16 @@ describe.each([0, 1, 19, 20, 1_000, 100_000, 5_000_000])('a list of %i rows', (r
   })
 
   it('ends with its last row', () => {
-    expect(windowOf(rowCount, VIEW_PX, farthestPx).end).toBe(rowCount)
+    expect(visibleRowWindow(rowCount, VIEW_PX, farthestPx).end).toBe(rowCount)
   })
 
   it('brings every row into sight', () => {
     for (const row of [0, Math.floor(rowCount / 3), rowCount - 1].filter(
       (one) => one >= 0 && one < rowCount,
     )) {
-      const scrolledPx = scrolledTo(row, rowCount, VIEW_PX, farthestPx / 2) ?? farthestPx / 2
-      const { end, first, topPx } = windowOf(rowCount, VIEW_PX, scrolledPx)
+      const scrolledPx =
+        scrollOffsetToReveal(row, rowCount, VIEW_PX, farthestPx / 2) ?? farthestPx / 2
+      const { end, first, topPx } = visibleRowWindow(rowCount, VIEW_PX, scrolledPx)
       expect(row).toBeGreaterThanOrEqual(first)
       expect(row).toBeLessThan(end)
       const y = topPx + (row - first) * ROW_PX

@@ -6,7 +6,7 @@ export const ROW_PX = 31
 const TALLEST_PX = 8_000_000
 
 /** How a list stands in its view. */
-export interface Window {
+export interface RowWindow {
   /** Height of what is scrolled through. */
   readonly heightPx: number
   /** First row in sight, and the one behind the last. */
@@ -17,7 +17,7 @@ export interface Window {
 }
 
 /** The rows in sight of a view that is scrolled that far. */
-export function windowOf(rowCount: number, viewPx: number, scrolledPx: number): Window {
+export function visibleRowWindow(rowCount: number, viewPx: number, scrolledPx: number): RowWindow {
   const allPx = rowCount * ROW_PX
   const heightPx = Math.min(allPx, TALLEST_PX)
   const part = heightPx > viewPx ? Math.min(1, Math.max(0, scrolledPx) / (heightPx - viewPx)) : 0
@@ -29,13 +29,13 @@ export function windowOf(rowCount: number, viewPx: number, scrolledPx: number): 
 }
 
 /** How far to scroll so that a row is in sight; undefined if it is. */
-export function scrolledTo(
+export function scrollOffsetToReveal(
   row: number,
   rowCount: number,
   viewPx: number,
   scrolledPx: number,
 ): number | undefined {
-  const { heightPx, topPx, first } = windowOf(rowCount, viewPx, scrolledPx)
+  const { heightPx, topPx, first } = visibleRowWindow(rowCount, viewPx, scrolledPx)
   const y = topPx + (row - first) * ROW_PX
   if (y >= scrolledPx && y + ROW_PX <= scrolledPx + viewPx) return undefined
   const allPx = rowCount * ROW_PX

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { commandOf, filterOf, type Grammar, withWord } from './filter.ts'
+import { type FilterGrammar, filterToCliCommand, parseFilter, toggleFilterTerm } from './filter.ts'
 
-const grammar: Grammar = {
+const grammar: FilterGrammar = {
   is: {
     short: { title: 'Short', where: 'status.phase=Degraded' },
     moving: { title: 'Moving', where: 'status.move.toNode!=' },
@@ -19,22 +19,22 @@ describe('what is typed above a list', () => {
     ['tenant:shop|bank', '', ['meta.tenant=shop|bank']],
     ['spec.sizeBytes>=1TiB', '', ['spec.sizeBytes>=1TiB']],
   ])('%j', (text, nameFilter, where) => {
-    expect(filterOf(text, grammar)).toEqual({ nameFilter, where })
+    expect(parseFilter(text, grammar)).toEqual({ nameFilter, where })
   })
 
   it.each(['is:shor', 'is:', 'tenant:', 'rack:a', 'is:toString', 'toString:x', 'two parts'])(
     'finds nothing for %j, and says why',
-    (text) => expect(filterOf(text, grammar).problem).toMatch(/\.$/),
+    (text) => expect(parseFilter(text, grammar).problem).toMatch(/\.$/),
   )
 
   it('gets and loses a word', () => {
-    expect(withWord('db', 'is:short')).toBe('is:short db')
-    expect(withWord('is:short db', 'is:short')).toBe('db')
+    expect(toggleFilterTerm('db', 'is:short')).toBe('is:short db')
+    expect(toggleFilterTerm('is:short db', 'is:short')).toBe('db')
   })
 
   it('is a command that a shell takes as it is', () => {
-    const filter = filterOf("meta.name=a';rm db", grammar)
-    expect(commandOf('volume', filter, '-spec.sizeBytes')).toBe(
+    const filter = parseFilter("meta.name=a';rm db", grammar)
+    expect(filterToCliCommand('volume', filter, '-spec.sizeBytes')).toBe(
       "keelson volume list --match=db --where 'meta.name=a'\\'';rm' --sort-by=-spec.sizeBytes",
     )
   })

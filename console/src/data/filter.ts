@@ -4,15 +4,15 @@
  */
 
 /** A word after "is:". */
-export interface Trait {
+export interface StateFilter {
   readonly title: string
   /** A condition with "=" or "!=". */
   readonly where: string
 }
 
 /** The words that a list knows. */
-export interface Grammar {
-  readonly is: Readonly<Record<string, Trait>>
+export interface FilterGrammar {
+  readonly is: Readonly<Record<string, StateFilter>>
   /** Words that take a value, with the field that has it. */
   readonly fields: Readonly<Record<string, string>>
 }
@@ -28,7 +28,7 @@ export interface Filter {
 const partsOf = (text: string) => text.split(/\s+/).filter((part) => part !== '')
 
 /** The conditions of a text. */
-export function filterOf(text: string, grammar: Grammar): Filter {
+export function parseFilter(text: string, grammar: FilterGrammar): Filter {
   const where: string[] = []
   const names: string[] = []
   for (const part of partsOf(text)) {
@@ -36,7 +36,11 @@ export function filterOf(text: string, grammar: Grammar): Filter {
     else if (part.includes(':')) {
       const condition = conditionOf(part, grammar)
       if (condition === undefined)
-        return { nameFilter: '', where: [], problem: `Unknown filter ${part}. ${wordsOf(grammar)}` }
+        return {
+          nameFilter: '',
+          where: [],
+          problem: `Unknown filter ${part}. ${suggestFilterTerms(grammar)}`,
+        }
       where.push(condition)
     } else names.push(part.toLowerCase())
   }
@@ -46,7 +50,7 @@ export function filterOf(text: string, grammar: Grammar): Filter {
   return { nameFilter, where }
 }
 
-function conditionOf(part: string, { fields, is }: Grammar): string | undefined {
+function conditionOf(part: string, { fields, is }: FilterGrammar): string | undefined {
   const isNot = part.startsWith('-')
   const [word = '', ...rest] = (isNot ? part.slice(1) : part).split(':')
   const value = rest.join(':')
@@ -67,7 +71,7 @@ const turned = (condition: string) =>
   condition.includes('!=') ? condition.replace('!=', '=') : condition.replace('=', '!=')
 
 /** For those who do not know what can be typed. */
-export function wordsOf({ fields, is }: Grammar): string {
+export function suggestFilterTerms({ fields, is }: FilterGrammar): string {
   const words = [
     ...Object.keys(is).map((word) => `is:${word}`),
     ...Object.keys(fields).map((word) => `${word}:`),
@@ -76,17 +80,21 @@ export function wordsOf({ fields, is }: Grammar): string {
 }
 
 /** Whether a text has a word. */
-export const hasWord = (text: string, word: string) => partsOf(text).includes(word)
+export const hasFilterTerm = (text: string, word: string) => partsOf(text).includes(word)
 
 /** The text with a word, or without it if it had it. */
-export function withWord(text: string, word: string): string {
+export function toggleFilterTerm(text: string, word: string): string {
   const parts = partsOf(text)
   const rest = parts.filter((part) => part !== word)
   return (rest.length < parts.length ? rest : [word, ...parts]).join(' ')
 }
 
 /** The command that lists the same, safe to paste into a shell. */
-export function commandOf(noun: string, { nameFilter, where }: Filter, orderBy: string): string {
+export function filterToCliCommand(
+  noun: string,
+  { nameFilter, where }: Filter,
+  orderBy: string,
+): string {
   const quoted = (text: string) =>
     /^[\w.:=/-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
   return [

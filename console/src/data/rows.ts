@@ -19,7 +19,7 @@ export interface PagedListResponse {
 }
 
 /** A kind of things that can be listed. */
-export interface Source<Row, Listed extends PagedListResponse = PagedListResponse> {
+export interface RowSource<Row, Listed extends PagedListResponse = PagedListResponse> {
   readonly method: Method<PagedListRequest, Listed>
   readonly rowsOf: (answer: Listed) => readonly Row[]
   /** Kinds whose changes matter, as `useQuery` has them. */
@@ -32,13 +32,13 @@ export interface Source<Row, Listed extends PagedListResponse = PagedListRespons
 const dependenceOf = ({
   everyMs,
   on,
-}: Pick<Source<never>, 'everyMs' | 'on'>): QueryDependencies => ({
+}: Pick<RowSource<never>, 'everyMs' | 'on'>): QueryDependencies => ({
   on,
   ...(everyMs !== undefined && { everyMs }),
 })
 
 /** Rows from `first` up to, without, `end`. */
-export interface Span {
+export interface RowRange {
   readonly first: number
   readonly end: number
 }
@@ -68,7 +68,7 @@ const REST_MS = 90
 
 /** The first rows, how many there are, and why there are none. */
 export function useFirstRows<Row, Listed extends PagedListResponse>(
-  source: Source<Row, Listed>,
+  source: RowSource<Row, Listed>,
   question: PagedListRequest,
 ): QueryResult<Listed> {
   const dependence = { ...dependenceOf(source), keepsShown: true } as const
@@ -77,7 +77,7 @@ export function useFirstRows<Row, Listed extends PagedListResponse>(
 
 /** How many there are. */
 export function useTotal<Row, Listed extends PagedListResponse>(
-  source: Source<Row, Listed>,
+  source: RowSource<Row, Listed>,
   question: PagedListRequest,
 ): number | undefined {
   const counted = { ...question, pageSize: 1, countTotal: true }
@@ -87,9 +87,9 @@ export function useTotal<Row, Listed extends PagedListResponse>(
 
 /** The rows around a span. */
 export function useRows<Row extends Named, Listed extends PagedListResponse>(
-  source: Source<Row, Listed>,
+  source: RowSource<Row, Listed>,
   question: PagedListRequest,
-  span: Span,
+  span: RowRange,
 ): Rows<Row> {
   const { method, rowsOf } = source
   const dependence = dependenceOf(source)
@@ -126,7 +126,7 @@ interface Pieces {
 }
 
 /** The pieces that have a span and what is around it. */
-function piecesOf({ end, first }: Span): Pieces {
+function piecesOf({ end, first }: RowRange): Pieces {
   const before = Math.floor(Math.max(0, first - MARGIN) / PIECE)
   return { before, behind: Math.min(before + 1, Math.floor((end + MARGIN) / PIECE)) }
 }

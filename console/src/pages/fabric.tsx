@@ -6,7 +6,7 @@ import { CopyCommand, QueryView, Section, State } from '../components/index.ts'
 import { useQuery, useRacks } from '../data/index.ts'
 import { countWithNoun } from '../format.ts'
 import { type HashRoute, routeHref, setQuery } from '../route.ts'
-import { type Attachment, fabricOf, GroupCard, useWiring } from './fabric/index.ts'
+import { type Attachment, buildFabric, GroupCard, useWiring } from './fabric/index.ts'
 
 export function FabricPage({ query }: HashRoute) {
   const answer = useRacks()
@@ -67,7 +67,7 @@ function Wired({
   readonly children?: ComponentChildren
 }) {
   const { questions, wired } = useWiring(nodes)
-  const { groups, troubled, unknown } = fabricOf(wired)
+  const { groups, troubled, unknown } = buildFabric(wired)
   const switches = groups.flatMap((group) => group.switches)
   const isKnown = wired.length === nodes.length
   return (

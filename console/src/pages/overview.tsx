@@ -3,7 +3,7 @@
 import { Events, lazy, Section } from '../components/index.ts'
 import { useEvents, useStatus } from '../data/index.ts'
 import {
-  Losses,
+  FailureToleranceSummary,
   RackMap,
   RemainingCapacity,
   ReplicationHealth,
@@ -27,7 +27,7 @@ export function Overview() {
         <div class="grid overview-b">
           <ReplicationHealth />
           <RemainingCapacity />
-          <Losses />
+          <FailureToleranceSummary />
         </div>
       )}
       <div class="grid overview-c">

@@ -2,7 +2,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { CopyCommand, Dialog } from '../components/index.ts'
 import { describeFailure } from './relay.ts'
-import type { Viewer } from './vnc.ts'
+import type { VncViewer } from './vnc.ts'
 
 interface Props {
   readonly name: string
@@ -12,7 +12,7 @@ interface Props {
 export function DisplayDialog({ name, onClose }: Props) {
   const screen = useRef<HTMLDivElement>(null)
   const firstButton = useRef<HTMLButtonElement>(null)
-  const [viewer, setViewer] = useState<Viewer>()
+  const [viewer, setViewer] = useState<VncViewer>()
   const [endReason, setEndReason] = useState('')
   const [attempt, setAttempt] = useState(0)
 

@@ -6,7 +6,7 @@ import { MAX_CONSOLE_INPUT_BYTES } from '@keelson/shared/model'
 import { ApiCallError, callApi, writeConsole } from '@keelson/shared/web'
 
 /** Sends input in order. */
-export interface Input {
+export interface InputSender {
   /** Starts sending, to the console with this ID. */
   open(console: string): void
   /** Queues a copy of `bytes`. */
@@ -14,7 +14,7 @@ export interface Input {
 }
 
 /** Keeps one WriteConsole call in flight, because concurrent calls could overtake each other. */
-export function createInput(signal: AbortSignal): Input {
+export function createInputSender(signal: AbortSignal): InputSender {
   let console = ''
   let queued = ''
   let isSending = false

@@ -1,6 +1,6 @@
 /** Connects the browser to a VM's serial console, with the same two calls as the CLI. */
 import { follow, openConsole } from '@keelson/shared/web'
-import { createInput, describeFailure, fromBase64 } from './relay.ts'
+import { createInputSender, describeFailure, fromBase64 } from './relay.ts'
 
 /** The terminal that displays a VM's console. */
 export interface Tty {
@@ -24,7 +24,7 @@ export function openSerialSession(
 ): SerialSession {
   const abort = new AbortController()
   const { signal } = abort
-  const input = createInput(signal)
+  const input = createInputSender(signal)
 
   async function listen(): Promise<string> {
     try {

@@ -1,10 +1,10 @@
 /** Runs noVNC over OpenDisplay and WriteConsole. Loaded when a display is opened. */
 import { follow, openDisplay } from '@keelson/shared/web'
 import RFB from '@novnc/novnc'
-import { createInput, describeFailure, fromBase64 } from './relay.ts'
+import { createInputSender, describeFailure, fromBase64 } from './relay.ts'
 
 /** Controls of a connected display. */
-export type Viewer = Pick<RFB, 'focus' | 'sendCtrlAltDel'>
+export type VncViewer = Pick<RFB, 'focus' | 'sendCtrlAltDel'>
 
 /** Which VM to show, and in which element. */
 export interface DisplayOptions {
@@ -12,7 +12,7 @@ export interface DisplayOptions {
   readonly target: HTMLElement
   readonly signal: AbortSignal
   /** Called after each VNC handshake. */
-  readonly onConnect: (viewer: Viewer) => void
+  readonly onConnect: (viewer: VncViewer) => void
 }
 
 /** The members of a WebSocket that noVNC requires. It sets the handlers. */
@@ -42,7 +42,7 @@ export async function showDisplay(options: DisplayOptions): Promise<string> {
 async function runSession(options: DisplayOptions): Promise<'Migrated' | 'Stopped'> {
   const abort = new AbortController()
   const signal = AbortSignal.any([abort.signal, options.signal])
-  const input = createInput(signal)
+  const input = createInputSender(signal)
   const channel: Channel = {
     binaryType: 'arraybuffer',
     protocol: '',

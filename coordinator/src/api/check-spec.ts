@@ -10,7 +10,7 @@ import type { UnaryHandler } from '@keelson/shared/grpc'
 import type { ObjectMeta } from '@keelson/shared/model'
 import { canonicalSpec, findResource, refuseField, requireFound } from '../kinds/index.ts'
 import { requireReadAccess } from './authorization.ts'
-import { callerOf, presentMessage, resolveSpec } from './names/index.ts'
+import { presentMessage, resolveCaller, resolveSpec } from './names/index.ts'
 import type { CurrentTerm } from './term.ts'
 
 interface Stored {
@@ -33,7 +33,7 @@ export function checkSpecHandler(
     if (resource.kind === 'hardwareProfile') return { spec }
     const { message } = contractOf(resource.message)
     const codec = resource.codec as Codec<object, Stored>
-    const caller = callerOf(whole, context)
+    const caller = resolveCaller(whole, context)
     const scope = { caller, home: stored.meta.tenant ?? '', isClusterWide: false, known: new Map() }
     const written = message.fromJSON(expandEnumNames(type, { spec }))
     const asked = resolveSpec(scope, { kind: resource.kind, id: name }, typeOf(type), {

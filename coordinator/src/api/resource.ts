@@ -31,7 +31,7 @@ import {
 import type { ReadonlyTable, RecordKind, RecordTypes } from '../state/index.ts'
 import type { Committed } from '../store/commit/index.ts'
 import { requireReadAccess } from './authorization.ts'
-import { pageOf, parseListQuery, watch } from './listing/index.ts'
+import { paginateTable, parseListQuery, watch } from './listing/index.ts'
 import { authorizeMutation } from './mutation.ts'
 import { presentWatchStep } from './present.ts'
 import type { CurrentTerm, Term } from './term.ts'
@@ -80,7 +80,7 @@ function readingHandlers(current: CurrentTerm, resource: AnyResource): Handlers 
     const order = newestFirst ? 'descending' : 'ascending'
     const fits = selected(term, request)
     const choice = { ...parseListQuery(listed(term), request), fits }
-    const page = pageOf(tableOf(term), request, choice, order)
+    const page = paginateTable(tableOf(term), request, choice, order)
     const response = {
       [items]: page.items.map((one) => presentRecord(term, resource, one)),
       nextPageToken: page.nextPageToken,

@@ -5,10 +5,10 @@ import {
   type Admission,
   type AssignedResource,
   type AssignmentKey,
+  assignmentSubject,
   DUAL_PRIMARY_MS,
   routersNeedingFailover,
   staleAssignments,
-  subjectOf,
   TRACKED_KINDS,
   type TrackedOnNodes,
   unwantedAssignments,
@@ -18,7 +18,7 @@ import {
 import type { StateView } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { createRoundRobin, findInBatches } from './batching.ts'
-import { type IsolationDeps, inspect, isolate, submitInBatches } from './isolation.ts'
+import { type IsolationDeps, isolate, submitInBatches, tryInspectRecord } from './isolation.ts'
 
 const ACTOR = 'controller/carriers'
 /** Nodes per transaction; each writes a record and its desired state's generation. */
@@ -103,7 +103,9 @@ export function createAssignmentController(
     for (let round = 0; round < MOST_ROUNDS; round++) {
       const untold = await findInBatches(clock, resources, (some) =>
         some.flatMap(
-          (one) => inspect(deps, subjectOf(one), () => staleAssignments(state, [one])) ?? [],
+          (one) =>
+            tryInspectRecord(deps, assignmentSubject(one), () => staleAssignments(state, [one])) ??
+            [],
         ),
       )
       const carriers = [...untold, ...unwantedAssignments(state, deps.onSkip)]
@@ -111,7 +113,7 @@ export function createAssignmentController(
       await submitInBatches<AssignmentKey>(deps, carriers, {
         size: NODES_PER_COMMAND,
         signal,
-        subjectOf,
+        subjectOf: assignmentSubject,
         commandOf: (carriers) => admission.plain('TellCarriers', ACTOR, { carriers }),
       })
     }
@@ -121,7 +123,7 @@ export function createAssignmentController(
   async function attachVolumes(signal: AbortSignal): Promise<void> {
     const now = clock.now()
     for (const item of state.table('hostItem').values()) {
-      const wishes = inspect(deps, subjectOf(item), () => [
+      const wishes = tryInspectRecord(deps, assignmentSubject(item), () => [
         ...volumesToAttach(state, item).map((volume) => ({ volume, sharedMs: 0 })),
         ...volumesNeedingDualPrimary(state, item, now).map((volume) => ({
           volume,

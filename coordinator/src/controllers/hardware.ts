@@ -8,7 +8,7 @@ import {
 } from '../kinds/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { findInBatches } from './batching.ts'
-import { type IsolationDeps, inspect, submitInBatches } from './isolation.ts'
+import { type IsolationDeps, submitInBatches, tryInspectRecord } from './isolation.ts'
 
 /** What the controller needs. */
 export interface HardwareDeps extends IsolationDeps {
@@ -33,7 +33,9 @@ export function createHardwareController(deps: HardwareDeps): () => Promise<void
     const changed = changes?.flatMap((change) => nodesToRecheck(state, change))
     const nodes = [...new Set(changed ?? state.nodes.sortedIds())]
     const misjudged = await findInBatches(clock, nodes, (some) =>
-      some.filter((name) => inspect(deps, `node/${name}`, () => isConformanceStale(state, name))),
+      some.filter((name) =>
+        tryInspectRecord(deps, `node/${name}`, () => isConformanceStale(state, name)),
+      ),
     )
     const hasAllNodes = await submitInBatches(deps, misjudged, {
       size: JUDGED_PER_COMMAND,
@@ -43,7 +45,7 @@ export function createHardwareController(deps: HardwareDeps): () => Promise<void
     const changedPools = changes?.flatMap(({ id, kind }) => (kind === 'pool' ? [id] : [])) ?? []
     const below = nodes.flatMap((node) => [...state.nodeIndex.poolsOn(node)])
     const pools = [...new Set([...changedPools, ...below])].filter((id) =>
-      inspect(deps, `pool/${id}`, () => isPoolHealthStale(state, id)),
+      tryInspectRecord(deps, `pool/${id}`, () => isPoolHealthStale(state, id)),
     )
     const hasAllPools = await submitInBatches(deps, pools, {
       size: JUDGED_PER_COMMAND,

@@ -31,7 +31,11 @@ export async function isolate(
 }
 
 /** Reads something about one record; undefined if that throws. */
-export function inspect<T>(deps: IsolationDeps, subject: string, read: () => T): T | undefined {
+export function tryInspectRecord<T>(
+  deps: IsolationDeps,
+  subject: string,
+  read: () => T,
+): T | undefined {
   try {
     return read()
   } catch (error) {
@@ -41,7 +45,7 @@ export function inspect<T>(deps: IsolationDeps, subject: string, read: () => T):
 }
 
 /** How items become commands. */
-export interface Batching<T> {
+export interface BatchOptions<T> {
   /** Most items in one command. */
   readonly size: number
   readonly signal?: AbortSignal
@@ -57,7 +61,7 @@ export interface Batching<T> {
 export async function submitInBatches<T>(
   deps: IsolationDeps,
   items: readonly T[],
-  batching: Batching<T>,
+  batching: BatchOptions<T>,
 ): Promise<boolean> {
   const { commandOf, signal, size, subjectOf } = batching
   let isComplete = true

@@ -2,7 +2,7 @@
 import type { Clock } from '@keelson/shared/runtime'
 import type { NodePresence } from '../kinds/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
-import { type MetricsHistory, samplesOf } from '../telemetry/metrics-history/index.ts'
+import { collectSamples, type MetricsHistory } from '../telemetry/metrics-history/index.ts'
 
 /** What the controller needs. */
 export interface MetricsControllerDeps {
@@ -24,5 +24,5 @@ export async function recordMetricsHistory({
     const present = presence(node)
     return present?.connected ? present.readings : undefined
   }
-  await readings?.record(clock.now(), () => samplesOf(pipeline.state, metricsOf))
+  await readings?.record(clock.now(), () => collectSamples(pipeline.state, metricsOf))
 }

@@ -12,7 +12,7 @@ import {
 import { createSelection, type StateView } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { createRoundRobin, findInBatches } from './batching.ts'
-import { type IsolationDeps, inspect, isolate, submitInBatches } from './isolation.ts'
+import { type IsolationDeps, isolate, submitInBatches, tryInspectRecord } from './isolation.ts'
 
 /** What the controller needs. */
 export interface VmDeps extends IsolationDeps {
@@ -55,7 +55,7 @@ export function createVmController(deps: VmDeps): () => Promise<void> {
     const judged = inTurn(names)
     const { position } = state.journal
     const stale = await findInBatches(clock, touchedSince(state, lookedUpTo) ?? names, (some) =>
-      some.filter((name) => inspect(deps, `vm/${name}`, () => hasStalePhase(state, name))),
+      some.filter((name) => tryInspectRecord(deps, `vm/${name}`, () => hasStalePhase(state, name))),
     )
     const all = [...new Set([...stale, ...judged])]
     await submitInBatches(deps, all, {

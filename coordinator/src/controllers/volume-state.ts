@@ -3,7 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type Admission, misplacedTiebreaker, needsRefresh } from '../kinds/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { createRoundRobin } from './batching.ts'
-import { type IsolationDeps, inspect, isolate, submitInBatches } from './isolation.ts'
+import { type IsolationDeps, isolate, submitInBatches, tryInspectRecord } from './isolation.ts'
 
 /** What the controller needs. */
 export interface VolumeStateDeps extends IsolationDeps {
@@ -32,7 +32,8 @@ export function createVolumeController(deps: VolumeStateDeps): () => Promise<voi
     for (const { meta, status } of state.nodes.values()) {
       if (status.phase === 'Online') continue
       for (const volume of state.nodeIndex.volumesOn(meta.name))
-        if (inspect(deps, `volume/${volume}`, () => needsRefresh(state, volume))) names.add(volume)
+        if (tryInspectRecord(deps, `volume/${volume}`, () => needsRefresh(state, volume)))
+          names.add(volume)
     }
     return [...names]
   }

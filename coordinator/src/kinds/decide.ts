@@ -18,7 +18,7 @@ import { decideUpdateLabels } from './labels.ts'
 import { enforceLimits } from './limits/index.ts'
 import { decideCleanUpLostNode, decideDeleteEmptyNode } from './node-removal.ts'
 import { decideRecordObserved } from './observed.ts'
-import { objectsOf, withOwners } from './ownership.ts'
+import { objectsBlockingDeletion, withOwners } from './ownership.ts'
 import { decideSetDeletionProtection } from './protect.ts'
 import { KINDS } from './registry.ts'
 import { enforceUniqueNames } from './unique-names.ts'
@@ -29,7 +29,7 @@ const EVERY = {
     decideAdvanceSchedule(state, command, decideChecked),
   DeleteNode: decideDeleteEmptyNode,
   DeleteTenant: (state: StateView, command: CommandOf<'DeleteTenant'>): Decision =>
-    decideDeleteTenant(state, command, objectsOf(state, command.name)),
+    decideDeleteTenant(state, command, objectsBlockingDeletion(state, command.name)),
   ForgetNode: decideCleanUpLostNode,
   RecordObserved: decideRecordObserved,
   SetDeletionProtection: decideSetDeletionProtection,

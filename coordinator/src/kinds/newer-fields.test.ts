@@ -6,7 +6,12 @@ import { KeelsonError } from '@keelson/shared/errors'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { StateView, Write } from '../state/index.ts'
-import { commandsOf, createPopulatedWorld, walkRunOptions, walks } from '../testing/index.ts'
+import {
+  actionToCommands,
+  arbitraryWalks,
+  createPopulatedWorld,
+  walkRunOptions,
+} from '../testing/index.ts'
 
 const KINDS = ['node', 'pool', 'class', 'volume', 'snapshot', 'virtualMachine'] as const
 
@@ -55,10 +60,10 @@ const recordsOf = (state: StateView) =>
   })
 
 it('what a newer version has added to records stays when this one changes them', () => {
-  const keeps = fc.property(walks(30), (actions) => {
+  const keeps = fc.property(arbitraryWalks(30), (actions) => {
     const world = createPopulatedWorld()
     for (const action of actions)
-      for (const command of commandsOf(world, action)) {
+      for (const command of actionToCommands(world, action)) {
         const before = recordsOf(world.state).map((one) => ({
           ...one,
           value: withNewer(one.value),

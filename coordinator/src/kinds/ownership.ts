@@ -57,7 +57,7 @@ export function isVisibleTo(
 }
 
 /** Subjects of the objects that block the deletion of a tenant. */
-export function objectsOf(state: StateView, tenant: string): readonly string[] {
+export function objectsBlockingDeletion(state: StateView, tenant: string): readonly string[] {
   return [...OWNED_KINDS.values()].flatMap(({ isInternal, kind, resource }) =>
     [...state.table(kind).values()]
       .filter(({ meta }) => meta.tenant === tenant && !isInternal?.(meta.name))

@@ -9,8 +9,8 @@ import { describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import { MAXIMUM_WRITES, type StateView } from '../state/index.ts'
 import {
-  type Action,
-  commandsOf,
+  actionToCommands,
+  arbitraryWalks,
   convergedEngineReport,
   convergedReport,
   createPopulatedWorld,
@@ -18,9 +18,9 @@ import {
   healingCommands,
   replicatingHello,
   reportOf,
+  type WalkAction,
   type World,
   walkRunOptions,
-  walks,
 } from '../testing/index.ts'
 import {
   type Command,
@@ -42,10 +42,10 @@ interface Step {
 /** Looks at the state before a step; what it returns looks at the step. */
 type Property = (state: StateView, command: Command) => (step: Step) => void
 
-function walk(actions: readonly Action[], property: Property): World {
+function walk(actions: readonly WalkAction[], property: Property): World {
   const world = createPopulatedWorld()
   for (const action of actions)
-    for (const command of commandsOf(world, action)) {
+    for (const command of actionToCommands(world, action)) {
       const check = property(world.state, command)
       check({ world, command, decision: attempt(() => world.decide(command)) })
     }
@@ -388,7 +388,7 @@ const REPEATABLE: ReadonlySet<Command['type']> = new Set<Command['type']>([
 describe('at every step of every walk', () => {
   it.each(Object.entries(PROPERTIES))('%s', (_name, property) => {
     fc.assert(
-      fc.property(walks(100), (actions) => void walk(actions, property)),
+      fc.property(arbitraryWalks(100), (actions) => void walk(actions, property)),
       walkRunOptions(60),
     )
   })
@@ -397,7 +397,7 @@ describe('at every step of every walk', () => {
 describe('at the end of every walk', () => {
   it('hosts that do what they are told finish everything', () => {
     fc.assert(
-      fc.property(walks(100), (actions) => {
+      fc.property(arbitraryWalks(100), (actions) => {
         const world = walk(actions, () => () => undefined)
         settle(world)
         const { state } = world

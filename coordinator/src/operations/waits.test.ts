@@ -1,6 +1,6 @@
 import type { OperationWait } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { operationTroubles } from '../telemetry/findings/operations.ts'
+import { stalledOperationFindings } from '../telemetry/findings/operations.ts'
 import { type ModelCluster, prepareCluster } from '../testing/operations/index.ts'
 
 const MOVE = 'volume move v --from a --to d'
@@ -10,7 +10,7 @@ function waitOf({ state }: ModelCluster): OperationWait | undefined {
 }
 
 function stalledSubjects({ state }: ModelCluster): string[] {
-  return operationTroubles(state).flatMap(({ cases }) => cases.map(({ subject }) => subject))
+  return stalledOperationFindings(state).flatMap(({ cases }) => cases.map(({ subject }) => subject))
 }
 
 it('names an offline node at once, and reports a problem until the operation ends', async () => {

@@ -9,8 +9,8 @@ import {
   volumeDemand,
 } from './fixture.ts'
 import {
+  buildClusterModel,
   checkGuarantee,
-  clusterModelOf,
   createFlavorCounter,
   fleetView,
   placedRules,
@@ -119,7 +119,7 @@ describe('a pool that shrinks below what it has promised', () => {
     const { moves } = plan(scene)
     expect(moves.every(({ toNode }) => toNode !== 'n0')).toBe(true)
     const steps = [{ type: 'DrainNode' as const, node: 'n0' }]
-    const [result] = simulateSteps(clusterModelOf(fleetView(scene.state)), steps)
+    const [result] = simulateSteps(buildClusterModel(fleetView(scene.state)), steps)
     expect(result!.moves.map(({ toNode }) => toNode)).toEqual(['n2', 'n2', 'n2', 'n2'])
   })
 })

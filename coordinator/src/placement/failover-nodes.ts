@@ -10,11 +10,11 @@ import type { Fleet, PlacedVm } from './fleet/index.ts'
 import {
   assignStandbys,
   bestStandby,
+  combinedDomainLoss,
   createDomains,
   describeVmNeeds,
   domainName,
   evaluateLoss,
-  lossOf,
   mayStandBy,
   type PlacedRules,
 } from './guarantee/index.ts'
@@ -158,7 +158,7 @@ function shortagesOf(fleet: Fleet, rules: PlacedRules, without: readonly PlacedV
   const lost = [...new Set(without.map(({ node }) => domains.of[node]!))]
   return lost.slice(0, MOST_TOLD).map((index) => {
     const domain = domains.list[index]!
-    const { holds, summary } = evaluateLoss(fleet, rules, lossOf(domains, [domain]))
+    const { holds, summary } = evaluateLoss(fleet, rules, combinedDomainLoss(domains, [domain]))
     if (!holds) return summary
     const one = without.find(({ node }) => domains.of[node] === index)!
     const outside = `outside ${domainName(lossLabel, domain.value)}`

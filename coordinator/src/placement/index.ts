@@ -23,16 +23,16 @@ export * from './policy/index.ts'
 export { brokenRules, checkRules, rescheduleVm, rescheduleVmOn } from './reschedule.ts'
 export {
   type AffinitySubject,
+  affinitySubjectId,
   type CompiledVm,
   type CompiledVolume,
   commonModel,
   compileVm,
   compileVolume,
-  cpuOf,
   EMULATION_LABEL,
-  idOf,
   modelObstacle,
   type NodeCpuInfo,
+  nodeCpuInfo,
   type PlacedAffinitySubject,
   reachingNodes,
   SHARED_SWITCH,
@@ -63,9 +63,9 @@ export {
 export { type BrokenRule, brokenVolumeRules } from './volume-compliance.ts'
 export * from './warnings.ts'
 export {
+  buildClusterModel,
   type CapacityQuery,
   checkGuarantee,
-  clusterModelOf,
   createFlavorCounter,
   placedRules,
   simulateSteps,

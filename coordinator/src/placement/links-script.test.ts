@@ -11,7 +11,7 @@
  */
 import { fileURLToPath } from 'node:url'
 import type { HardwareSection, NetworkLink, VirtualMachineSpec } from '@keelson/shared/model'
-import { playScript, type ScriptHandler, scriptsIn } from '@keelson/shared/testing'
+import { listScripts, playScript, type ScriptHandler } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
 import { type Command, planVirtualMachines } from '../kinds/index.ts'
 import {
@@ -138,7 +138,7 @@ function createHandler(): ScriptHandler {
 }
 
 describe('golden scripts of links', () => {
-  it.each(scriptsIn(TESTDATA))('%s', async (name) => {
+  it.each(listScripts(TESTDATA))('%s', async (name) => {
     const { actual, expected } = await playScript(TESTDATA, name, createHandler())
     expect(actual).toBe(expected)
   })

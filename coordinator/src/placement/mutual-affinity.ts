@@ -6,9 +6,9 @@ import type { Chooser } from './choose/index.ts'
 import { chooseWithinGuarantees, type GuaranteedChoice } from './enforce-guarantees.ts'
 import type { Fleet, PlacementChoice } from './fleet/index.ts'
 import {
+  affinitySubjectId,
   type CompiledVm,
   compileAffinityRules,
-  idOf,
   type PlacedAffinitySubject,
 } from './rules/index.ts'
 import type { FleetView } from './view/index.ts'
@@ -56,7 +56,7 @@ function brokenBetween(
       for (const node of part.nodes) {
         const reason = check(node)
         if (reason !== null)
-          return `${idOf(part)} would be on ${view.fleet.nodes[node]!.name}: ${reason}`
+          return `${affinitySubjectId(part)} would be on ${view.fleet.nodes[node]!.name}: ${reason}`
       }
   }
   return undefined

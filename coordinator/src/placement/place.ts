@@ -93,7 +93,7 @@ export function placeVm(
   const found = chooseWithMutualAffinity(view, view.fleet, chooser, vm, (choice) =>
     thingsOf(view, subject, demand, vm, choice, undefined),
   )
-  return placementOf({ view, fleet: view.fleet, vm, demand, ...found, others: [] }, options)
+  return decisionToPlacement({ view, fleet: view.fleet, vm, demand, ...found, others: [] }, options)
 }
 
 const BRIEF: PlaceOptions = { explain: false }
@@ -114,7 +114,7 @@ export function placeVms(state: StateView, wanted: readonly VmToPlace[]): readon
   const finish = (index: number, vm: CompiledVm, kept: GuaranteedChoice) => {
     const { demand, subject } = wanted[index]!
     const { choice } = kept
-    const found = placementOf({ view, fleet, vm, demand, ...kept, others }, BRIEF)
+    const found = decisionToPlacement({ view, fleet, vm, demand, ...kept, others }, BRIEF)
     placements[index] = found
     if (!choice) return
     applyChoice(fleet, vm.request, choice)
@@ -204,7 +204,10 @@ const NOWHERE = {
 } as const
 
 /** Converts a decision to its placement and report. */
-export function placementOf(decided: VmPlacementDecision, options: PlaceOptions): VmPlacement {
+export function decisionToPlacement(
+  decided: VmPlacementDecision,
+  options: PlaceOptions,
+): VmPlacement {
   const { choice, demand, fleet, vm, refusal, view } = decided
   const { compute } = demand
   if (!choice)

@@ -6,7 +6,7 @@ import { canStandBy, createChooser } from './choose/index.ts'
 import { chooseWithinGuarantees, createBreachCheck } from './enforce-guarantees.ts'
 import { type Fleet, MEMORY } from './fleet/index.ts'
 import { checkBandwidthInPlace, oversubscribedLinks } from './link-bandwidth.ts'
-import { placementOf } from './place.ts'
+import { decisionToPlacement } from './place.ts'
 import { type CompiledVm, compileVm, vmRules } from './rules/index.ts'
 import type { PlacementSubject, PlaceOptions, VmPlacement } from './types.ts'
 import { demandOfVm, fleetView, withoutVm } from './view/index.ts'
@@ -26,7 +26,7 @@ export function rescheduleVm(
   const fleet = view.fleet.clone()
   withoutVm(fleet, subject.name)
   const found = chooseWithinGuarantees(view, fleet, createChooser(fleet, vm.policy.weights), vm)
-  return placementOf({ view, fleet, vm, demand, ...found, others: [] }, options)
+  return decisionToPlacement({ view, fleet, vm, demand, ...found, others: [] }, options)
 }
 
 /**
@@ -59,7 +59,7 @@ export function rescheduleVmOn(
   const standby = seat ? standbyFor(fleet, vm, seat.node, before?.standby ?? -1, keeps) : undefined
   if (seat && standby !== undefined) {
     const choice = { ...seat, standby }
-    return placementOf({ view, fleet, vm, demand, choice, others: [] }, options)
+    return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
   }
   // On failure, report as for a VM that is pinned to this node.
   const bound = { ...demand, rules: { ...demand.rules, nodes: [node] } }

@@ -5,7 +5,12 @@
  */
 import { isDiskful, type Volume, type VolumeDemand } from '@keelson/shared/model'
 import { replicationProfileOf, type StateView } from '../state/index.ts'
-import { compileTiebreaker, seedOf, shortLabel, type TiebreakerRequest } from './rules/index.ts'
+import {
+  compileTiebreaker,
+  seedFromUid,
+  shortLabel,
+  type TiebreakerRequest,
+} from './rules/index.ts'
 import type { PlacementSubject } from './types.ts'
 import { demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 
@@ -61,7 +66,7 @@ export function placeTiebreaker(
 ): string {
   const view = fleetView(state)
   const hosts = nodes.map((node) => view.fleet.nodeRow(node))
-  return createTiebreakerChooser(view).choose(demand, seedOf(uid), hosts).node
+  return createTiebreakerChooser(view).choose(demand, seedFromUid(uid), hosts).node
 }
 
 /**
@@ -87,7 +92,7 @@ export function betterTiebreaker(state: StateView, volume: Volume): string {
   const taken = new Set(others.map(({ node }) => view.fleet.nodeRow(node)))
   const open = request.mask.open.map((isOpen, node) => (taken.has(node) ? 0 : isOpen))
   const free = { ...request, mask: { ...request.mask, open } }
-  const best = bestNode(view, free, seedOf(meta.uid), nodes, new Map())
+  const best = bestNode(view, free, seedFromUid(meta.uid), nodes, new Map())
   return best >= 0 && crowdingOf(best) < crowdingOf(now) ? view.fleet.nodes[best]!.name : ''
 }
 

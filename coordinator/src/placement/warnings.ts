@@ -4,9 +4,9 @@ import { poolId, type StateView } from '../state/index.ts'
 import { applyChoice } from './choose/index.ts'
 import type { Fleet, PlacementChoice } from './fleet/index.ts'
 import {
+  combinedDomainLoss,
   createDomains,
   evaluateLoss,
-  lossOf,
   type PlacedRules,
   type VmRules,
   volumeBreach,
@@ -104,9 +104,13 @@ function newlyBroken(view: FleetView, { fleet, node, rules }: World, label: stri
   const load = (index: number) => (index === own ? Infinity : after.list[index]!.vms.length)
   const judged = [...after.list.keys()].sort((a, b) => load(b) - load(a)).slice(0, MOST_JUDGED)
   return judged.flatMap((index) => {
-    const verdict = evaluateLoss(fleet, rules, lossOf(after, [after.list[index]!]))
+    const verdict = evaluateLoss(fleet, rules, combinedDomainLoss(after, [after.list[index]!]))
     if (verdict.holds) return []
-    const held = evaluateLoss(view.fleet, rules, lossOf(before, [before.list[index]!])).holds
+    const held = evaluateLoss(
+      view.fleet,
+      rules,
+      combinedDomainLoss(before, [before.list[index]!]),
+    ).holds
     return held ? [verdict.summary] : []
   })
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { REVISION_HEADER } from '@keelson/shared/grpc'
-import { readPages } from '@keelson/shared/http'
+import { loadStaticFiles } from '@keelson/shared/http'
 import { type Health, serveApi } from '../api/index.ts'
 import { authenticate, authenticateClusterWide } from '../auth/authentication.ts'
 import {
@@ -89,7 +89,7 @@ export async function openEndpoints(
   const server = createApiListener(deps, trust, termFor, {
     clusterId,
     coordinators: () => coordinators,
-    pages: await readPages(fileURLToPath(CONSOLE)),
+    pages: await loadStaticFiles(fileURLToPath(CONSOLE)),
     certificateFor: await loadBrowserCertificate(options, deps),
     divert: (head, lane, here) =>
       among?.forwarding ? among.forwarding.divert(head, lane, here) : here(),

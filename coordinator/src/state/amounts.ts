@@ -45,7 +45,7 @@ export function amountsOf(resources: TenantResources): Amounts {
 }
 
 /** Converts amounts to their API form. */
-export function resourcesOf(amounts: Amounts): TenantResources {
+export function amountsToResources(amounts: Amounts): TenantResources {
   const groups = { classStorageBytes: {}, devices: {}, extended: {} }
   const resources: Record<string, unknown> = {}
   for (const [key, amount] of [...amounts].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -63,7 +63,7 @@ export function splitKey(key: string): readonly [group: string, name?: string] {
 }
 
 /** Adds to a sum in place; what becomes 0 goes. */
-export function addTo(sum: Map<string, number>, amounts: Amounts, sign: 1 | -1): void {
+export function addAmounts(sum: Map<string, number>, amounts: Amounts, sign: 1 | -1): void {
   for (const [key, amount] of amounts) {
     const next = (sum.get(key) ?? 0) + sign * amount
     if (next === 0) sum.delete(key)

@@ -42,7 +42,7 @@ import type {
   Write,
 } from './records.ts'
 import { RECORD_KINDS } from './schema-versions.ts'
-import { createFactSharing } from './shared-facts.ts'
+import { createFactDeduplicator } from './shared-facts.ts'
 import { createTable, type ReadonlyTable, type Table } from './table.ts'
 import { createTenantIndex, type TenantIndex, type WritableTenantIndex } from './tenant-index.ts'
 
@@ -153,7 +153,7 @@ function stateOf(indexes: Indexes, origin: StateView | undefined): ClusterState 
   ) as unknown as Tables
   const begunAt = origin?.journal.position
   const journal = createJournal()
-  const shareFacts = createFactSharing()
+  const shareFacts = createFactDeduplicator()
   let revision = origin?.revision ?? 0
   let lastEventSequence = origin?.lastEventSequence ?? 0
 

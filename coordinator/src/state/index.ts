@@ -25,13 +25,13 @@ export * from './selections.ts'
 export { createTable, lowerBound, type ReadonlyTable } from './table.ts'
 export {
   imageBytes,
-  ownUsageOf,
-  quotaUsageOf,
+  ownResourceUsage,
+  quotaUsedByRecord,
   type RecordUsage,
   type TenantAccount,
   type TenantIndex,
-  unusedGrantOf,
-  usedBy,
+  totalOwnUsage,
+  unusedNamespaceGrant,
 } from './tenant-index.ts'
 export * from './tenant-restrictions.ts'
 export * from './vm-engine.ts'

@@ -101,7 +101,7 @@ export function firstReplica({ status }: Volume): Replica | undefined {
 }
 
 /** Nodes that have a replica of a volume of this node. */
-export function peersOf(state: StateView, node: string): readonly string[] {
+export function replicationPeerNodes(state: StateView, node: string): readonly string[] {
   const peers = new Set<string>()
   for (const name of state.nodeIndex.volumesOn(node))
     for (const replica of state.volumes.get(name)?.status.replicas ?? []) peers.add(replica.node)

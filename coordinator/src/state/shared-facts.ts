@@ -8,13 +8,13 @@ import { type HardwareSection, type SectionName, sameData } from '@keelson/share
 const ALIKE: ReadonlySet<SectionName> = new Set(['cpu', 'numa', 'pci'])
 
 /** The section to keep in place of `before`: an equal one, with facts that others may have. */
-export type ShareFacts = (
+export type DeduplicateFacts = (
   section: HardwareSection | undefined,
   before: HardwareSection | undefined,
 ) => HardwareSection | undefined
 
 /** For the sections of one state. */
-export function createFactSharing(): ShareFacts {
+export function createFactDeduplicator(): DeduplicateFacts {
   const known = new Map<string, { readonly facts: HardwareSection['facts']; users: number }>()
 
   function release({ facts, meta }: HardwareSection): void {

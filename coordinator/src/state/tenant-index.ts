@@ -16,7 +16,7 @@ import {
   type VirtualMachine,
   type Volume,
 } from '@keelson/shared/model'
-import { type Amounts, addTo, amountsOf, classKey, deviceKey } from './amounts.ts'
+import { type Amounts, addAmounts, amountsOf, classKey, deviceKey } from './amounts.ts'
 import { heldCompute } from './held-compute.ts'
 import { createOverlayMap, type MapLike } from './overlay-map.ts'
 import type { Write } from './records.ts'
@@ -81,7 +81,7 @@ const NO_STANDING: TenantAccount = {
 }
 
 /** What a tenant uses by itself of one sort, with what its namespace may use at any moment. */
-export function ownUsageOf(
+export function ownResourceUsage(
   { direct, drawn, granted }: Pick<TenantAccount, 'direct' | 'drawn' | 'granted'>,
   key: string,
 ): number {
@@ -89,17 +89,20 @@ export function ownUsageOf(
 }
 
 /** What the namespace of a tenant was granted and does not use. */
-export function unusedGrantOf({ drawn, granted, usedThere }: TenantAccount, key: string): number {
+export function unusedNamespaceGrant(
+  { drawn, granted, usedThere }: TenantAccount,
+  key: string,
+): number {
   const used = Math.max(drawn.get(key) ?? 0, usedThere.get(key) ?? 0)
   return Math.max(0, (granted.get(key) ?? 0) - used)
 }
 
 /** What a tenant uses itself of every sort, pods and claims of its namespace included. */
-export function usedBy(standing: TenantAccount): Map<string, number> {
+export function totalOwnUsage(standing: TenantAccount): Map<string, number> {
   const used = new Map<string, number>()
   for (const part of [standing.direct, standing.drawn, standing.usedThere])
     for (const key of part.keys()) {
-      const amount = ownUsageOf(standing, key) - unusedGrantOf(standing, key)
+      const amount = ownResourceUsage(standing, key) - unusedNamespaceGrant(standing, key)
       const there = Math.max(amount, standing.usedThere.get(key) ?? 0)
       if (there > 0) used.set(key, there)
     }
@@ -204,7 +207,7 @@ export const QUOTA_KINDS = Object.keys(USES) as readonly Counted[]
 const isCounted = (kind: Write['kind']): kind is Counted => kind in USES
 
 /** The quota that a record uses; undefined if it has no tenant or is not counted. */
-export function quotaUsageOf({
+export function quotaUsedByRecord({
   kind,
   value,
 }: Pick<Write, 'kind' | 'value'>): RecordUsage | undefined {
@@ -238,7 +241,7 @@ function indexOf(
     return fresh
   }
   const loadOf = (standing: TenantAccount, key: string) =>
-    ownUsageOf(standing, key) + (standing.children.get(key) ?? 0)
+    ownResourceUsage(standing, key) + (standing.children.get(key) ?? 0)
   const chargeOf = (standing: TenantAccount, key: string) =>
     Math.max(standing.quota.get(key) ?? 0, loadOf(standing, key))
 
@@ -254,14 +257,14 @@ function indexOf(
       if (more !== 0) grown.set(key, more)
     }
     if (parent !== '' && grown.size > 0)
-      change(parent, grown.keys(), ({ children: sum }) => addTo(sum, grown, 1))
+      change(parent, grown.keys(), ({ children: sum }) => addAmounts(sum, grown, 1))
     if (Object.values(standing).every(({ size }) => size === 0)) standings.delete(tenant)
   }
 
   function take({ direct, drawn, tenant }: RecordUsage, sign: 1 | -1): void {
     change(tenant, [...direct.keys(), ...drawn.keys()], (standing) => {
-      addTo(standing.direct, direct, sign)
-      addTo(standing.drawn, drawn, sign)
+      addAmounts(standing.direct, direct, sign)
+      addAmounts(standing.drawn, drawn, sign)
     })
   }
 
@@ -304,8 +307,8 @@ function indexOf(
       ),
     replace(write, before) {
       if (write.kind === 'tenant') return indexTenant(write.id, write.value, before !== undefined)
-      const was = quotaUsageOf({ kind: write.kind, value: before } as Write)
-      const is = quotaUsageOf(write)
+      const was = quotaUsedByRecord({ kind: write.kind, value: before } as Write)
+      const is = quotaUsedByRecord(write)
       if (was && is && isSame(was, is)) return
       if (was) take(was, -1)
       if (is) take(is, 1)

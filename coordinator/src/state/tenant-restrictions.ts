@@ -29,7 +29,7 @@ export function maxPriorityOf(state: StateView, tenant: string): number {
 }
 
 /** The lowest limit of an interface, its tenant and their ancestors, in bit/s; 0 for none. */
-export function interfaceLimitOf(state: StateView, tenant: string, own = 0): number {
+export function effectiveInterfaceLimit(state: StateView, tenant: string, own = 0): number {
   const limits = (tenant === '' ? [] : tenantAncestry(tenant))
     .map((name) => state.table('tenant').get(name)?.spec.interfaceLimitBitsPerSecond ?? 0)
     .concat(own)

@@ -3,12 +3,12 @@ import type { VirtualMachine } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
-  commandsOf,
+  actionToCommands,
+  arbitraryWalks,
   createPopulatedWorld,
   NODES,
   VOLUMES,
   walkRunOptions,
-  walks,
 } from '../testing/index.ts'
 import { createClusterState, createTrialState, type StateView } from './cluster-state.ts'
 import type { Write } from './records.ts'
@@ -85,7 +85,7 @@ function vm(key: number): Write {
 describe('a trial', () => {
   it('is what its origin would become on any walk, and leaves that alone', () => {
     fc.assert(
-      fc.property(walks(60), fc.nat(), (actions, cut) => {
+      fc.property(arbitraryWalks(60), fc.nat(), (actions, cut) => {
         const world = createPopulatedWorld()
         const { state } = world
         const all = RECORD_KINDS.map((kind): Transaction => {
@@ -93,7 +93,7 @@ describe('a trial', () => {
           return [entries.map(([id, value]) => ({ kind, id, value }) as Write), state.revision]
         })
         for (const action of actions)
-          for (const command of commandsOf(world, action))
+          for (const command of actionToCommands(world, action))
             try {
               all.push([world.decide(command).writes, state.revision])
             } catch (error) {

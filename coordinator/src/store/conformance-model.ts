@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { type Change, type Guard, type Operation, readAll, type Store } from './store.ts'
 
 /** One transaction of a run. */
-export interface Step {
+export interface ModelTransaction {
   /** Whether each guard holds: it names the record as it stands after all earlier steps, or not. */
   readonly guards: readonly { readonly key: string; readonly holds: boolean }[]
   readonly operations: readonly Operation[]
@@ -25,7 +25,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
 )
 
 /** A run of transactions on few keys, so that they meet. */
-export const steps: fc.Arbitrary<readonly Step[]> = fc.array(
+export const arbitraryTransactions: fc.Arbitrary<readonly ModelTransaction[]> = fc.array(
   fc.record({
     guards: fc.array(fc.record({ key: keys, holds: fc.boolean() }), { maxLength: 2 }),
     operations: fc.uniqueArray(operation, { selector: ({ key }) => key, maxLength: 4 }),
@@ -49,7 +49,7 @@ function createModel() {
   const records = new Map<string, { readonly value: string; readonly step: number }>()
   return {
     records,
-    apply(step: number, round: number, { guards, operations }: Step): Effect[] {
+    apply(step: number, round: number, { guards, operations }: ModelTransaction): Effect[] {
       if (!guards.every(({ holds }) => holds)) return []
       const effects: Effect[] = []
       for (const operation of operations) {
@@ -79,7 +79,7 @@ function mayBeAbsent(effects: readonly Effect[], index: number): boolean {
 /** Runs the steps on a new store and on the model. Raises AssertionError where they differ. */
 export async function checkAgainstModel(
   fixture: { readonly store: Store; reopen(): Promise<Store> },
-  run: readonly Step[],
+  run: readonly ModelTransaction[],
 ): Promise<void> {
   let { store } = fixture
   const model = createModel()
@@ -91,7 +91,7 @@ export async function checkAgainstModel(
   let watchFrom = store.revision + 1
   const revisionOf = async (step: number) => (await results[step]) as number
 
-  async function guardsOf({ guards }: Step): Promise<Guard[]> {
+  async function guardsOf({ guards }: ModelTransaction): Promise<Guard[]> {
     const found: Guard[] = []
     for (const { key, holds } of guards) {
       const record = model.records.get(key)

@@ -11,7 +11,7 @@ import { systemClock } from '@keelson/shared/runtime'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { restoreBackup, writeBackup } from './backup.ts'
-import { checkAgainstModel, steps } from './conformance-model.ts'
+import { arbitraryTransactions, checkAgainstModel } from './conformance-model.ts'
 import {
   type Change,
   type Guard,
@@ -26,7 +26,7 @@ import {
 } from './store.ts'
 
 /** A store under test and the place its data is in. */
-export interface Fixture {
+export interface StoreFixture {
   readonly store: Store
   /** Closes the store and reopens it from its durable data. */
   reopen(): Promise<Store>
@@ -51,9 +51,9 @@ const outcomeOf = (promise: Promise<unknown>): Promise<string> =>
   )
 
 /** Runs the suite; `open` makes an empty store each time. */
-export function storeConformance(name: string, open: () => Promise<Fixture>): void {
+export function storeConformance(name: string, open: () => Promise<StoreFixture>): void {
   describe(`${name} keeps the contract of Store`, () => {
-    let fixture: Fixture
+    let fixture: StoreFixture
     let store: Store
     beforeEach(async () => {
       fixture = await open()
@@ -387,7 +387,7 @@ function describeLimits({ store }: Use): void {
   })
 }
 
-function describeBackups({ store }: Use, open: () => Promise<Fixture>): void {
+function describeBackups({ store }: Use, open: () => Promise<StoreFixture>): void {
   it('hold everything and restore it into another store', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'keelson-backup-'))
     const path = join(directory, 'backup.jsonl')
@@ -410,9 +410,9 @@ function describeBackups({ store }: Use, open: () => Promise<Fixture>): void {
   })
 }
 
-function describeProperties(open: () => Promise<Fixture>): void {
+function describeProperties(open: () => Promise<StoreFixture>): void {
   it('is atomic, ordered, guarded, durable and watched like a plain map', async () => {
-    const property = fc.asyncProperty(steps, async (run) => {
+    const property = fc.asyncProperty(arbitraryTransactions, async (run) => {
       const fixture = await open()
       try {
         await checkAgainstModel(fixture, run)

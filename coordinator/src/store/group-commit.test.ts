@@ -1,6 +1,6 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { describe, expect, it } from 'vitest'
-import { createGroupCommit, type Outcome } from './group-commit.ts'
+import { createGroupCommit, type TransactionOutcome } from './group-commit.ts'
 import { createHistory } from './history.ts'
 import type { Transaction } from './store.ts'
 
@@ -23,7 +23,7 @@ function start() {
     revision,
     gather: () => Promise.resolve(),
     write(group) {
-      const { promise, resolve, reject } = Promise.withResolvers<readonly Outcome[]>()
+      const { promise, resolve, reject } = Promise.withResolvers<readonly TransactionOutcome[]>()
       groups.push({
         keys: group.map(({ operations }) => operations[0]?.key ?? ''),
         succeed: () =>

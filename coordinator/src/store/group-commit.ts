@@ -9,7 +9,7 @@ import type { History } from './history.ts'
 import { type Change, checkTransaction, type Transaction } from './store.ts'
 
 /** What became of one transaction of a group. */
-export type Outcome =
+export type TransactionOutcome =
   | {
       readonly type: 'committed'
       /** Its own revision, or the one it saw if it changed nothing. */
@@ -35,7 +35,7 @@ export interface GroupCommitOptions {
    * Applies the transactions in order, each with its guards judged after those before it, all of
    * them durable together when it resolves. Raises a KeelsonError if nothing may be acknowledged.
    */
-  readonly write: (group: readonly Transaction[]) => Promise<readonly Outcome[]>
+  readonly write: (group: readonly Transaction[]) => Promise<readonly TransactionOutcome[]>
   /** How many of the transactions, at least 1, fit in one `write`; all by default. */
   readonly fitting?: (waiting: readonly Transaction[]) => number
   /** Waits for more transactions before a group begins that finds none under way. */
@@ -88,7 +88,7 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
     return queue.splice(0, fitting ?? count)
   }
 
-  function settle({ transaction, resolve, reject }: Waiting, outcome: Outcome): void {
+  function settle({ transaction, resolve, reject }: Waiting, outcome: TransactionOutcome): void {
     if (outcome.type === 'conflict') {
       reject(conflictError(transaction, outcome))
       return
@@ -119,7 +119,8 @@ export function createGroupCommit(options: GroupCommitOptions): GroupCommit {
         // A store that was stopped meanwhile acknowledges nothing, even what became durable.
         if (failure) throw failure
         assert(outcomes.length === group.length, 'every transaction has an outcome')
-        for (const [index, waiting] of group.entries()) settle(waiting, outcomes[index] as Outcome)
+        for (const [index, waiting] of group.entries())
+          settle(waiting, outcomes[index] as TransactionOutcome)
       } catch (error) {
         const known = KeelsonError.from(error, 'UNAVAILABLE', 'commit failed')
         for (const waiting of group) waiting.reject(known)
@@ -171,7 +172,7 @@ function changesOf(
 
 function conflictError(
   transaction: Transaction,
-  conflict: Extract<Outcome, { type: 'conflict' }>,
+  conflict: Extract<TransactionOutcome, { type: 'conflict' }>,
 ): KeelsonError {
   const guard = transaction.guards[conflict.guard]
   assert(guard, 'a conflict names a guard')

@@ -5,7 +5,7 @@
  */
 import { assert, errorChain, KeelsonError } from '@keelson/shared/errors'
 import { type Clock, sleep } from '@keelson/shared/runtime'
-import { createGroupCommit, type Outcome } from './group-commit.ts'
+import { createGroupCommit, type TransactionOutcome } from './group-commit.ts'
 import { createHistory, type HistoryLimits } from './history.ts'
 import {
   checkKey,
@@ -174,7 +174,7 @@ function sortedUnder(disk: MemoryDisk, prefix: string): KeyValue[] {
   return records.sort((a, b) => (a.key < b.key ? -1 : 1))
 }
 
-function apply(disk: MemoryDisk, { guards, operations }: Transaction): Outcome {
+function apply(disk: MemoryDisk, { guards, operations }: Transaction): TransactionOutcome {
   for (const [index, guard] of guards.entries()) {
     const modRevision = disk.records.get(guard.key)?.modRevision ?? 0
     if (modRevision !== guard.modRevision) return { type: 'conflict', guard: index, modRevision }

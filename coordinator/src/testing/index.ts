@@ -10,9 +10,9 @@ export * from './report.ts'
 export { createDecideScript } from './script-verbs.ts'
 export { newDisk, vmSpec, volumeDisk } from './script-vms.ts'
 export * from './show.ts'
-export { type Action, NODES, VOLUMES, walkRunOptions, walks } from './walk.ts'
+export { arbitraryWalks, NODES, VOLUMES, type WalkAction, walkRunOptions } from './walk.ts'
 export {
-  commandsOf,
+  actionToCommands,
   createPopulatedWorld,
   healingCommands,
   populate,

@@ -9,7 +9,7 @@
 import type { ScriptCommand } from '@keelson/shared/testing'
 import { deriveDesiredState } from '../nodes/dispatch/index.ts'
 import { reportOf } from './report.ts'
-import { list, record, submit, type Verb } from './script-tools.ts'
+import { list, recordReport, submit, type Verb } from './script-tools.ts'
 
 /** See above. */
 export const BRIDGE_VERBS: Readonly<Record<string, Verb>> = {
@@ -25,7 +25,7 @@ export const BRIDGE_VERBS: Readonly<Record<string, Verb>> = {
   failed: (world, _command, [node = '', ...words]) => {
     const { items = [] } = deriveDesiredState(world.state, node)
     const how = { phase: 'Failed', message: words.join(' '), status: {} } as const
-    return record(
+    return recordReport(
       world,
       node,
       reportOf({ items: items.map(({ kind, uid }) => ({ kind, uid, ...how })) }),

@@ -11,7 +11,7 @@
 import type { HardwareSection, HealthVerdict } from '@keelson/shared/model'
 import { isPoolHealthStale, poolsToDrain, tasksOf } from '../kinds/index.ts'
 import { reportOf } from './report.ts'
-import { record, submit, type Verb } from './script-tools.ts'
+import { recordReport, submit, type Verb } from './script-tools.ts'
 import { stampedCommand, type World } from './world.ts'
 
 /** See above. */
@@ -53,7 +53,7 @@ export const DISK_VERBS: Readonly<Record<string, Verb>> = {
     const phase = how === 'failed' ? 'Failed' : 'Ready'
     const message = how === 'failed' ? 'it is mounted' : ''
     const diskTasks = tasksOf(world.state, node).map(({ id }) => ({ id, phase, message }) as const)
-    return record(world, node, reportOf({ diskTasks }))
+    return recordReport(world, node, reportOf({ diskTasks }))
   },
 }
 

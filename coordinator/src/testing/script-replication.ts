@@ -22,7 +22,7 @@ import type {
 import type { ScriptCommand } from '@keelson/shared/testing'
 import { whyNotReboot } from '../kinds/index.ts'
 import { deriveDesiredState } from '../nodes/dispatch/index.ts'
-import { peersOf } from '../state/index.ts'
+import { replicationPeerNodes } from '../state/index.ts'
 import { drbdOf } from './replicated.ts'
 import { helloOf } from './report.ts'
 import { list, submit, type Verb } from './script-tools.ts'
@@ -75,7 +75,7 @@ export const REPLICATION_VERBS: Readonly<Record<string, Verb>> = {
       ...(transferAddress && { transferAddress }),
     })
     world.run('RecordHello', node, { hello, address: '' })
-    world.run('RefreshDocuments', node, { nodes: peersOf(state, node) })
+    world.run('RefreshDocuments', node, { nodes: replicationPeerNodes(state, node) })
     return ''
   },
   disks(world, _command, [node = '', ...texts]) {

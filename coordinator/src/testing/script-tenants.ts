@@ -18,7 +18,7 @@ import {
 } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
 import { admitTenantSpec, countedTenants, missingTenants, usageRows } from '../kinds/index.ts'
-import { type Amounts, amountsOf, resourcesOf } from '../state/index.ts'
+import { type Amounts, amountsOf, amountsToResources } from '../state/index.ts'
 import { list, pairs, submit, type Verb } from './script-tools.ts'
 import type { World } from './world.ts'
 
@@ -94,7 +94,7 @@ function resources(text: string | undefined) {
     if (key === 'storage' && name) return [`classStorageBytes/${name}`, number] as const
     return [KEYS[key] ?? word, number] as const
   })
-  return resourcesOf(new Map(amounts))
+  return amountsToResources(new Map(amounts))
 }
 
 function words(amounts: Amounts): string {

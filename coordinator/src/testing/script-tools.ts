@@ -21,15 +21,15 @@ export function submit<T extends Command['type']>(
 }
 
 /** Records a report as dispatch does: with the steps of operations that it makes due. */
-export function record(world: World, node: string, observed: ObservedState): string {
+export function recordReport(world: World, node: string, observed: ObservedState): string {
   const lines = [submit(world, 'RecordObserved', node, { node, observed })]
   for (const name of operationsDueAfterReport(world.state, observed))
-    lines.push(...advance(world, name))
+    lines.push(...stepOperation(world, name))
   return lines.join('\n')
 }
 
 /** Takes the next step of an operation; shows what it did, and nothing if it was not due. */
-export function advance(world: World, name: string): string[] {
+export function stepOperation(world: World, name: string): string[] {
   const stamp = world.stamp(`advance ${world.state.operations.get(name)?.subject}`)
   const decision = world.decide({ type: 'AdvanceOperation', stamp, name })
   if (decision.writes.length === 0) return []

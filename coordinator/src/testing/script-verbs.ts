@@ -29,7 +29,15 @@ import { MAINTENANCE_VERBS } from './script-maintenance.ts'
 import { NETWORK_VERBS } from './script-networks.ts'
 import { REPLICATION_VERBS } from './script-replication.ts'
 import { TENANT_VERBS } from './script-tenants.ts'
-import { advance, list, longKey, pairs, record, submit, type Verb } from './script-tools.ts'
+import {
+  list,
+  longKey,
+  pairs,
+  recordReport,
+  stepOperation,
+  submit,
+  type Verb,
+} from './script-tools.ts'
 import { VM_VERBS } from './script-vms.ts'
 import { showDesired, showRefusal, showState } from './show.ts'
 import { createWorld, type World } from './world.ts'
@@ -238,12 +246,13 @@ const VERBS: Readonly<Record<string, Verb>> = {
       keepOperations: Number(flag('operations') ?? 1000),
     }),
 
-  report: (world, _command, [node = '']) => record(world, node, convergedReport(world.state, node)),
+  report: (world, _command, [node = '']) =>
+    recordReport(world, node, convergedReport(world.state, node)),
   observed: (world, _command, [node = '', ...items]) =>
-    record(world, node, reportOf(parseItems(world.state, node, items))),
+    recordReport(world, node, reportOf(parseItems(world.state, node, items))),
   advance: (world) =>
     steppedOperations(world.state)
-      .flatMap((name) => advance(world, name))
+      .flatMap((name) => stepOperation(world, name))
       .join('\n') || 'nothing is due',
 }
 

@@ -20,7 +20,7 @@ import {
 import type { ReadonlyTable, StateView } from '../state/index.ts'
 import { drbdOf } from './replicated.ts'
 import { convergedReport, helloOf, observedPool } from './report.ts'
-import { type Action, CLASSES, NODES, VOLUMES } from './walk.ts'
+import { CLASSES, NODES, VOLUMES, type WalkAction } from './walk.ts'
 import { replicationCommand } from './walk-replication.ts'
 import { vmCommand } from './walk-vms.ts'
 import {
@@ -49,13 +49,14 @@ export function* populate(
   yield stampedCommand(scene, 'UpdateReplicationSettings', 'settings', { settings })
   for (let index = 0; index < nodeCount; index++) {
     const node = `n${index}` as (typeof NODES)[number]
-    yield* commandsOf(scene, { does: 'enroll', node })
-    yield* commandsOf(scene, { does: 'hello', node, ledger: 0 })
-    yield* commandsOf(scene, { does: 'label', node, rack: `r${index % 3}` })
-    yield* commandsOf(scene, { does: 'createPool', node, pool: 'p0', kind: 'FILE_THIN' })
-    yield* commandsOf(scene, { does: 'report', node })
+    yield* actionToCommands(scene, { does: 'enroll', node })
+    yield* actionToCommands(scene, { does: 'hello', node, ledger: 0 })
+    yield* actionToCommands(scene, { does: 'label', node, rack: `r${index % 3}` })
+    yield* actionToCommands(scene, { does: 'createPool', node, pool: 'p0', kind: 'FILE_THIN' })
+    yield* actionToCommands(scene, { does: 'report', node })
   }
-  for (const name of CLASSES) yield* commandsOf(scene, { does: 'createClass', storageClass: name })
+  for (const name of CLASSES)
+    yield* actionToCommands(scene, { does: 'createClass', storageClass: name })
 }
 
 /** A world that is populated. */
@@ -66,9 +67,9 @@ export function createPopulatedWorld(): World {
 }
 
 /** The commands an action means, each made for the state after those before it. */
-export function* commandsOf(
+export function* actionToCommands(
   scene: CommandContext,
-  step: Action,
+  step: WalkAction,
 ): Generator<Command, void, undefined> {
   if (step.does === 'heal') return yield* healingCommands(scene)
   if (step.does !== 'reportAll') return yield* withSteps(scene, commandOf(scene, step))
@@ -110,7 +111,7 @@ export function* withSteps(
 
 function commandOf(
   scene: CommandContext,
-  step: Exclude<Action, { readonly does: 'heal' | 'reportAll' }>,
+  step: Exclude<WalkAction, { readonly does: 'heal' | 'reportAll' }>,
 ): Command {
   switch (step.does) {
     case 'report':
@@ -152,7 +153,7 @@ function commandOf(
 }
 
 type Rest = Exclude<
-  Action,
+  WalkAction,
   {
     readonly does:
       | 'report'

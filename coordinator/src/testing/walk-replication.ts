@@ -1,10 +1,10 @@
 /** Translates the random replica actions of property tests (`walk.ts`) to coordinator commands. */
 import type { Command } from '../kinds/index.ts'
-import type { Action } from './walk.ts'
+import type { WalkAction } from './walk.ts'
 import { type CommandContext, stampedCommand } from './world.ts'
 
 /** The command of an action about replicas; undefined for another. */
-export function replicationCommand(scene: CommandContext, step: Action): Command | undefined {
+export function replicationCommand(scene: CommandContext, step: WalkAction): Command | undefined {
   const { state } = scene
   switch (step.does) {
     case 'attachVolume': {

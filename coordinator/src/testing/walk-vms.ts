@@ -2,13 +2,13 @@
 import { NO_RULES, type VirtualMachineDisk } from '@keelson/shared/model'
 import { type Command, type CommandOf, planVirtualMachines } from '../kinds/index.ts'
 import { newDisk, vmSpec, volumeDisk } from './script-vms.ts'
-import type { Action } from './walk.ts'
+import type { WalkAction } from './walk.ts'
 import { type CommandContext, stampedCommand } from './world.ts'
 
 const GIB = 2 ** 30
 
 /** The command, or undefined for actions about other things. */
-export function vmCommand(scene: CommandContext, step: Action): Command | undefined {
+export function vmCommand(scene: CommandContext, step: WalkAction): Command | undefined {
   switch (step.does) {
     case 'createMachine':
       return creation(scene, step)
@@ -35,7 +35,7 @@ function oneThatExists({ state: { virtualMachines } }: CommandContext, drawn: st
   return virtualMachines.has(drawn) ? drawn : (virtualMachines.sortedIds()[0] ?? drawn)
 }
 
-type Of<T extends Action['does']> = Extract<Action, { readonly does: T }>
+type Of<T extends WalkAction['does']> = Extract<WalkAction, { readonly does: T }>
 
 const COMPUTE = vmSpec().compute
 

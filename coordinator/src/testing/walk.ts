@@ -28,7 +28,7 @@ const PHASES = [
 ] as const
 
 /** One thing that happens. */
-export type Action = {
+export type WalkAction = {
   readonly [K in keyof Actions]: { readonly does: K } & Actions[K]
 }[keyof Actions]
 
@@ -141,10 +141,10 @@ function action<K extends keyof Actions>(
   fields: { readonly [F in keyof Actions[K]]: fc.Arbitrary<Actions[K][F]> },
 ) {
   const arbitrary = fc.record({ does: fc.constant(does), ...fields })
-  return { weight, arbitrary: arbitrary as unknown as fc.Arbitrary<Action> }
+  return { weight, arbitrary: arbitrary as unknown as fc.Arbitrary<WalkAction> }
 }
 
-const anyAction: fc.Arbitrary<Action> = fc.oneof(
+const anyAction: fc.Arbitrary<WalkAction> = fc.oneof(
   action(8, 'createVolume', {
     volume,
     sizeGib: fc.integer({ min: 1, max: 3 }),
@@ -223,7 +223,7 @@ const anyAction: fc.Arbitrary<Action> = fc.oneof(
 )
 
 /** A walk of up to `maxLength` actions. */
-export function walks(maxLength: number): fc.Arbitrary<Action[]> {
+export function arbitraryWalks(maxLength: number): fc.Arbitrary<WalkAction[]> {
   return fc.array(anyAction, { maxLength, size: 'max' })
 }
 

@@ -1,7 +1,7 @@
 /** The Grafana dashboard for the coordinators. */
 
 import type { Dashboard } from './dashboard.ts'
-import { FEW, lines, NONE, orZero, stat, table, YES } from './panels.ts'
+import { EXPECT_YES, EXPECT_ZERO, FEW, lines, orZero, stat, table } from './panels.ts'
 
 const commits = (part: string) =>
   `histogram_quantile(${part}, sum by (le) (rate(keelson_commit_duration_seconds_bucket[5m])))`
@@ -30,7 +30,7 @@ export const coordinator: Dashboard = {
       }),
       stat('Failing controllers', 'sum(keelson_controller_failing)', { colours: FEW }),
       stat('Unhealthy etcd members', orZero('sum(keelson_store_member_healthy == bool 0)'), {
-        colours: NONE,
+        colours: EXPECT_ZERO,
       }),
       stat('Store free space', 'min(keelson_store_free_bytes)', {
         unit: 'bytes',
@@ -89,7 +89,7 @@ export const coordinator: Dashboard = {
         query: 'max by (controller) (keelson_controller_passes_total)',
         order: ['Well', 'Controller'],
         columns: {
-          Well: { ...YES, query: '1 - max by (controller) (keelson_controller_failing)' },
+          Well: { ...EXPECT_YES, query: '1 - max by (controller) (keelson_controller_failing)' },
           'Rounds in 10 minutes': {
             query: 'sum by (controller) (increase(keelson_controller_passes_total[10m]))',
             decimals: 0,

@@ -1,5 +1,5 @@
 /** Dashboards from rows of panels, as Grafana imports them. */
-import { letterOf, type Panel } from './panels.ts'
+import { type Panel, queryRefId } from './panels.ts'
 
 /** What somebody looks at together. */
 export interface Dashboard {
@@ -11,12 +11,12 @@ export interface Dashboard {
   /** Where its queries are asked. */
   readonly source?: 'prometheus' | 'loki'
   /** What can be chosen above it: a name, and the query for its values. */
-  readonly choices?: Readonly<Record<string, Choice>>
-  readonly rows: readonly Row[]
+  readonly choices?: Readonly<Record<string, DashboardVariable>>
+  readonly rows: readonly PanelRow[]
 }
 
 /** What stands for "$name" in the queries. */
-export type Choice =
+export type DashboardVariable =
   | {
       readonly title: string
       /** "label_values(…)". */
@@ -30,12 +30,12 @@ export type Choice =
   | { readonly title: string; readonly typed: true }
 
 /** Panels beside each other, equally wide; the height is in Grafana's steps of 38 pixels. */
-export type Row = readonly [height: number, ...panels: (Panel | readonly [Panel, number])[]]
+export type PanelRow = readonly [height: number, ...panels: (Panel | readonly [Panel, number])[]]
 
 const COLUMNS = 24
 
 /** The file that Grafana reads. */
-export function render(dashboard: Dashboard): unknown {
+export function renderDashboard(dashboard: Dashboard): unknown {
   const { choices = {}, description, rows, source = 'prometheus', title, uid } = dashboard
   const datasource = { type: source, uid: '$source' }
   let y = 0
@@ -47,7 +47,7 @@ export function render(dashboard: Dashboard): unknown {
       datasource,
       gridPos: { h, w, x, y: top },
       targets: panel.targets.map((target, index) => ({
-        refId: letterOf(index),
+        refId: queryRefId(index),
         datasource,
         ...target,
       })),

@@ -1,20 +1,20 @@
 /** The Grafana dashboard for one node. */
 
 import type { Dashboard } from './dashboard.ts'
-import { type Column, lines, stat, table, YES } from './panels.ts'
-import { FULL, HEAT, memoryUsed, poolsUsed, WEAR } from './queries.ts'
+import { EXPECT_YES, lines, stat, type TableColumn, table } from './panels.ts'
+import { DISK_TEMPERATURE, DISK_WEAR, FULL, memoryUsed, poolsUsed } from './queries.ts'
 
 const HERE = '{node="$node"}'
 
 /** For each disk of the node. */
-function ofDisks(reading: string, look: Omit<Column, 'query'> = {}): Column {
+function ofDisks(reading: string, look: Omit<TableColumn, 'query'> = {}): TableColumn {
   return { ...look, query: `max by (disk) (keelson_node_disk_${reading}${HERE})` }
 }
 
 const ERRORS = { colours: ['text', [1, 'orange']] } as const
 
 /** One node, selected at the top or in the node table. */
-export const host: Dashboard = {
+export const nodeDashboard: Dashboard = {
   uid: 'keelson-host',
   title: 'one node',
   description: 'Health and hardware metrics of one node.',
@@ -22,13 +22,13 @@ export const host: Dashboard = {
   rows: [
     [
       4,
-      stat('Online', `max(keelson_node_online${HERE})`, YES),
-      stat('Schedulable', `max(keelson_node_schedulable${HERE})`, YES),
+      stat('Online', `max(keelson_node_online${HERE})`, EXPECT_YES),
+      stat('Schedulable', `max(keelson_node_schedulable${HERE})`, EXPECT_YES),
       stat('Up for', `max(keelson_node_uptime_seconds${HERE})`, { unit: 's', decimals: 0 }),
       stat('Memory in use', memoryUsed(HERE), FULL),
       stat('Pools in use', poolsUsed('node', HERE), FULL),
-      stat('Hottest disk', `max(keelson_node_disk_temperature_celsius${HERE})`, HEAT),
-      stat('Most worn disk', `max(keelson_node_disk_wear_used_ratio${HERE})`, WEAR),
+      stat('Hottest disk', `max(keelson_node_disk_temperature_celsius${HERE})`, DISK_TEMPERATURE),
+      stat('Most worn disk', `max(keelson_node_disk_wear_used_ratio${HERE})`, DISK_WEAR),
       stat('Clock is ahead by', `max(keelson_node_clock_offset_seconds${HERE})`, { unit: 's' }),
     ],
     [
@@ -56,8 +56,8 @@ export const host: Dashboard = {
         query: `max by (disk) (keelson_node_disk_temperature_celsius${HERE} or keelson_node_disk_power_on_seconds${HERE})`,
         order: ['-Worn'],
         columns: {
-          Temperature: ofDisks('temperature_celsius', HEAT),
-          Worn: ofDisks('wear_used_ratio', { ...WEAR, min: 0, max: 1, isBar: true }),
+          Temperature: ofDisks('temperature_celsius', DISK_TEMPERATURE),
+          Worn: ofDisks('wear_used_ratio', { ...DISK_WEAR, min: 0, max: 1, isBar: true }),
           'Spare left': ofDisks('spare_ratio', { unit: 'percentunit' }),
           'Media errors': ofDisks('media_errors', ERRORS),
           Reallocated: ofDisks('reallocated_sectors', ERRORS),

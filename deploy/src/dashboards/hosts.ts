@@ -1,29 +1,42 @@
 /** The Grafana dashboard for all nodes. */
 
 import type { Dashboard } from './dashboard.ts'
-import { FEW, highest, lines, NONE, orZero, stat, table, YES } from './panels.ts'
-import { FULL, HEAT, memoryUsed, poolsUsed, RACKS, TO_HOST, TROUBLE, WEAR } from './queries.ts'
+import { EXPECT_YES, EXPECT_ZERO, FEW, lines, orZero, stat, table, topSeries } from './panels.ts'
+import {
+  DISK_TEMPERATURE,
+  DISK_WEAR,
+  FULL,
+  memoryUsed,
+  NODE_LINK,
+  NODE_RACKS,
+  poolsUsed,
+  UNHEALTHY_PARTS,
+} from './queries.ts'
 
 const HOTTEST = 'max by (node) (keelson_node_disk_temperature_celsius)'
 
 /** All nodes, starting with those that need attention. */
-export const hosts: Dashboard = {
+export const nodesDashboard: Dashboard = {
   uid: 'keelson-hosts',
   title: 'hosts',
   description: 'Health of all nodes.',
   rows: [
     [
       4,
-      stat('Away', 'sum(keelson_node_online == bool 0)', { colours: NONE }),
+      stat('Away', 'sum(keelson_node_online == bool 0)', { colours: EXPECT_ZERO }),
       stat('Cordoned', 'sum(keelson_node_schedulable == bool 0)', { colours: FEW }),
-      stat('Unhealthy disks', orZero(`sum(keelson_node_parts{part="disk",${TROUBLE}})`), {
-        colours: NONE,
+      stat('Unhealthy disks', orZero(`sum(keelson_node_parts{part="disk",${UNHEALTHY_PARTS}})`), {
+        colours: EXPECT_ZERO,
       }),
-      stat('Other unhealthy parts', orZero(`sum(keelson_node_parts{part!="disk",${TROUBLE}})`), {
-        colours: FEW,
-      }),
-      stat('Most worn disk', 'max(keelson_node_disk_wear_used_ratio)', WEAR),
-      stat('Hottest disk', 'max(keelson_node_disk_temperature_celsius)', HEAT),
+      stat(
+        'Other unhealthy parts',
+        orZero(`sum(keelson_node_parts{part!="disk",${UNHEALTHY_PARTS}})`),
+        {
+          colours: FEW,
+        },
+      ),
+      stat('Most worn disk', 'max(keelson_node_disk_wear_used_ratio)', DISK_WEAR),
+      stat('Hottest disk', 'max(keelson_node_disk_temperature_celsius)', DISK_TEMPERATURE),
       stat('Fullest memory', `max(${memoryUsed()})`, FULL),
       stat('Unsynchronized clocks', 'sum(keelson_node_clock_synchronized == bool 0)', {
         colours: FEW,
@@ -33,22 +46,22 @@ export const hosts: Dashboard = {
       13,
       table('All nodes', {
         labels: { node: 'Host', rack: 'Rack' },
-        query: RACKS,
-        link: TO_HOST,
+        query: NODE_RACKS,
+        link: NODE_LINK,
         order: ['Online', '-Parts in trouble', 'Host'],
         columns: {
-          Online: { ...YES, query: 'max by (node) (keelson_node_online)' },
-          'Takes work': { ...YES, query: 'max by (node) (keelson_node_schedulable)' },
+          Online: { ...EXPECT_YES, query: 'max by (node) (keelson_node_online)' },
+          'Takes work': { ...EXPECT_YES, query: 'max by (node) (keelson_node_schedulable)' },
           'Parts in trouble': {
-            query: `sum by (node) (keelson_node_parts{${TROUBLE}}) or 0 * max by (node) (keelson_node_online)`,
-            colours: NONE,
+            query: `sum by (node) (keelson_node_parts{${UNHEALTHY_PARTS}}) or 0 * max by (node) (keelson_node_online)`,
+            colours: EXPECT_ZERO,
           },
           'Load 5m': { query: 'max by (node) (keelson_node_load_5m)', decimals: 1 },
           Memory: { ...FULL, query: memoryUsed(), isBar: true },
           Pools: { ...FULL, query: poolsUsed('node'), isBar: true },
-          'Hottest disk': { ...HEAT, query: HOTTEST },
+          'Hottest disk': { ...DISK_TEMPERATURE, query: HOTTEST },
           'Most worn disk': {
-            ...WEAR,
+            ...DISK_WEAR,
             query: 'max by (node) (keelson_node_disk_wear_used_ratio)',
           },
           'Link changes, 1d': {
@@ -62,9 +75,9 @@ export const hosts: Dashboard = {
     ],
     [
       8,
-      lines('Highest load', { '{{node}}': highest(8, 'max by (node) (keelson_node_load_5m)') }),
-      lines('Fullest memory', { '{{node}}': highest(8, memoryUsed()) }, FULL),
-      lines('Hottest disks', { '{{node}}': highest(8, HOTTEST) }, { unit: 'celsius' }),
+      lines('Highest load', { '{{node}}': topSeries(8, 'max by (node) (keelson_node_load_5m)') }),
+      lines('Fullest memory', { '{{node}}': topSeries(8, memoryUsed()) }, FULL),
+      lines('Hottest disks', { '{{node}}': topSeries(8, HOTTEST) }, { unit: 'celsius' }),
     ],
   ],
 }

@@ -1,7 +1,7 @@
 /** The Grafana dashboard for logs. */
 
 import type { Dashboard } from './dashboard.ts'
-import { lines, logs as linesOfLogs } from './panels.ts'
+import { lines, logsPanel as linesOfLogs } from './panels.ts'
 
 /** As `deploy/opentelemetry/keelson.yaml` labels them. */
 const CHOSEN =

@@ -15,12 +15,15 @@ export type Unit =
   | 'dateTimeFromNow'
 
 /** From which number on a value gets a colour; below all of them it has the first. */
-export type Colours = readonly [lowest: string, ...(readonly [from: number, colour: string])[]]
+export type ColourThresholds = readonly [
+  lowest: string,
+  ...(readonly [from: number, colour: string])[],
+]
 
 /** How numbers look. */
-export interface Look {
+export interface ValueFormat {
   readonly unit?: Unit
-  readonly colours?: Colours
+  readonly colours?: ColourThresholds
   /** Words in place of numbers. */
   readonly words?: Readonly<Record<number, string>>
   readonly decimals?: number
@@ -34,14 +37,14 @@ export interface Look {
 export interface Panel {
   readonly type: string
   readonly title: string
-  readonly targets: readonly Target[]
+  readonly targets: readonly QueryTarget[]
   readonly options: object
   readonly transformations?: readonly object[]
   readonly fieldConfig: { readonly defaults: object; readonly overrides: readonly object[] }
 }
 
 /** A query as Grafana has it. */
-export interface Target {
+export interface QueryTarget {
   readonly expr: string
   readonly legendFormat?: string
   readonly format?: string
@@ -50,15 +53,18 @@ export interface Target {
 }
 
 /** What is right at 0. */
-export const NONE: Colours = ['green', [1, 'red']]
+export const EXPECT_ZERO: ColourThresholds = ['green', [1, 'red']]
 /** What is usual at 0, and worth a look otherwise. */
-export const FEW: Colours = ['green', [1, 'orange']]
+export const FEW: ColourThresholds = ['green', [1, 'orange']]
 /** What fills up. */
-export const FILLING: Colours = ['green', [0.8, 'orange'], [0.9, 'red']]
+export const FILL_LEVEL: ColourThresholds = ['green', [0.8, 'orange'], [0.9, 'red']]
 /** What is wrong below 0. */
-export const ENOUGH: Colours = ['red', [0, 'green']]
+export const EXPECT_NON_NEGATIVE: ColourThresholds = ['red', [0, 'green']]
 /** Yes and no, where no is wrong. */
-export const YES: Look = { words: { 0: 'no', 1: 'yes' }, colours: ['red', [1, 'green']] }
+export const EXPECT_YES: ValueFormat = {
+  words: { 0: 'no', 1: 'yes' },
+  colours: ['red', [1, 'green']],
+}
 
 /** The same, or 0 where nothing matches; still nothing while no coordinator leads. */
 export function orZero(query: string): string {
@@ -66,13 +72,13 @@ export function orZero(query: string): string {
 }
 
 /** Of many lines those that are highest now. */
-export function highest(count: number, query: string): string {
+export function topSeries(count: number, query: string): string {
   const now = query.replace(/\bkeelson_\w+(\{[^}]*\})?(\[\w+\])?/g, '$& @ end()')
   return `(${query}) and topk(${count}, ${now})`
 }
 
 /** One number, large. Without colours it is neither good nor bad. */
-export function stat(title: string, query: string, look: Look = {}): Panel {
+export function stat(title: string, query: string, look: ValueFormat = {}): Panel {
   return panel({
     type: 'stat',
     title,
@@ -109,7 +115,7 @@ const TINTS: Readonly<Record<string, string>> = {
 export function lines(
   title: string,
   queries: Readonly<Record<string, string>>,
-  { colours: _, isStacked = false, ...look }: Look & { readonly isStacked?: boolean } = {},
+  { colours: _, isStacked = false, ...look }: ValueFormat & { readonly isStacked?: boolean } = {},
 ): Panel {
   return panel({
     type: 'timeseries',
@@ -135,7 +141,7 @@ export function lines(
 }
 
 /** Lines of logs, the newest first. */
-export function logs(title: string, query: string): Panel {
+export function logsPanel(title: string, query: string): Panel {
   return panel({
     type: 'logs',
     title,
@@ -150,7 +156,12 @@ export function logs(title: string, query: string): Panel {
 }
 
 /** A bar for each thing that the labels name. */
-export function bars(title: string, name: string, query: string, look: Look = {}): Panel {
+export function barsPanel(
+  title: string,
+  name: string,
+  query: string,
+  look: ValueFormat = {},
+): Panel {
   return panel({
     type: 'bargauge',
     title,
@@ -167,19 +178,19 @@ export function bars(title: string, name: string, query: string, look: Look = {}
 }
 
 /** A column of a table: a query with a value for each row. */
-export interface Column extends Look {
+export interface TableColumn extends ValueFormat {
   readonly query: string
   /** A bar beside the number. */
   readonly isBar?: boolean
 }
 
 /** A table with a row for everything that the labels name. */
-export interface Rows {
+export interface TableOptions {
   /** Labels with the titles of their columns. */
   readonly labels: Readonly<Record<string, string>>
   /** Answers with each row, whatever its value. */
   readonly query: string
-  readonly columns?: Readonly<Record<string, Column>>
+  readonly columns?: Readonly<Record<string, TableColumn>>
   /** What a click on the first column opens. */
   readonly link?: string
   /** Of the first column, in pixels, where names are long. */
@@ -191,13 +202,13 @@ export interface Rows {
 /** A table of the present. */
 export function table(
   title: string,
-  { columns = {}, labels, link, order = [], query, width }: Rows,
+  { columns = {}, labels, link, order = [], query, width }: TableOptions,
 ): Panel {
   const queries = [query, ...Object.values(columns).map((column) => column.query)]
   const targets = queries.map((expr) => ({ expr, format: 'table', instant: true }))
   // The value of a single query has no letter.
   const [rows = '', ...values] =
-    queries.length === 1 ? ['Value'] : queries.map((_, index) => `Value #${letterOf(index)}`)
+    queries.length === 1 ? ['Value'] : queries.map((_, index) => `Value #${queryRefId(index)}`)
   const titles = Object.keys(columns)
   const shown = { ...labels, ...Object.fromEntries(values.map((one, at) => [one, titles[at]!])) }
   return panel({
@@ -241,7 +252,7 @@ function panel({
   overrides = [],
   ...panel
 }: Omit<Panel, 'fieldConfig'> & {
-  readonly look?: Look
+  readonly look?: ValueFormat
   readonly color?: object
   readonly custom?: object
   readonly overrides?: readonly object[]
@@ -250,7 +261,7 @@ function panel({
   return { ...panel, fieldConfig: { defaults, overrides } }
 }
 
-function cellOf(column: Column) {
+function cellOf(column: TableColumn) {
   const cell = column.isBar
     ? { type: 'gauge', mode: 'basic', valueDisplayMode: 'text' }
     : { type: column.colours ? 'color-text' : 'auto' }
@@ -265,7 +276,7 @@ function overrideOf(title: string, properties: object) {
   }
 }
 
-function defaultsOf({ colours, decimals, max, min, nothing, unit = 'short', words }: Look) {
+function defaultsOf({ colours, decimals, max, min, nothing, unit = 'short', words }: ValueFormat) {
   const [lowest = 'text', ...steps] = colours ?? []
   return {
     unit,
@@ -292,6 +303,6 @@ function wordsOf(words: Readonly<Record<number, string>>) {
 }
 
 /** "A" for the first query: how Grafana tells their answers apart. */
-export function letterOf(index: number): string {
+export function queryRefId(index: number): string {
   return String.fromCharCode(65 + index)
 }

@@ -1,8 +1,8 @@
 /** The Grafana dashboard for placement. */
 
 import type { Dashboard } from './dashboard.ts'
-import { bars, ENOUGH, FEW, lines, orZero, stat, table } from './panels.ts'
-import { FULL, TO_HOST, withRack } from './queries.ts'
+import { barsPanel, EXPECT_NON_NEGATIVE, FEW, lines, orZero, stat, table } from './panels.ts'
+import { FULL, NODE_LINK, withRack } from './queries.ts'
 
 const free = withRack('max by (node, pool) (keelson_pool_free_bytes)')
 const size = withRack('max by (node, pool) (keelson_pool_size_bytes)')
@@ -42,12 +42,12 @@ export const placement: Dashboard = {
       stat('Free without the largest node', `min(${leftWithout('node')})`, {
         unit: 'bytes',
         decimals: 1,
-        colours: ENOUGH,
+        colours: EXPECT_NON_NEGATIVE,
       }),
       stat('Free without the largest rack', `min(${leftWithout('rack')})`, {
         unit: 'bytes',
         decimals: 1,
-        colours: ENOUGH,
+        colours: EXPECT_NON_NEGATIVE,
       }),
       stat('Free memory', 'sum(keelson_node_memory_available_bytes)', {
         unit: 'bytes',
@@ -57,7 +57,7 @@ export const placement: Dashboard = {
     ],
     [
       8,
-      bars(
+      barsPanel(
         'Pools in use, by rack',
         '{{pool}} {{rack}}',
         `1 - sum by (pool, rack) (${free}) / (sum by (pool, rack) (${size}) > 0)`,
@@ -66,7 +66,7 @@ export const placement: Dashboard = {
       table('Unschedulable nodes', {
         labels: { node: 'Host', rack: 'Rack', why: 'Because' },
         query: TAKES_NOTHING,
-        link: TO_HOST,
+        link: NODE_LINK,
       }),
     ],
     [

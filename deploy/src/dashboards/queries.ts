@@ -1,30 +1,39 @@
 /** Query fragments and value formats that several dashboards share. */
-import { FILLING, type Look } from './panels.ts'
+import { FILL_LEVEL, type ValueFormat } from './panels.ts'
 
 /** Parts that somebody should look at. */
-export const TROUBLE = 'verdict=~"WARN|FAILING|FAILED"'
+export const UNHEALTHY_PARTS = 'verdict=~"WARN|FAILING|FAILED"'
 
 /** Used endurance of a disk. */
-export const WEAR: Look = {
+export const DISK_WEAR: ValueFormat = {
   unit: 'percentunit',
   decimals: 0,
   colours: ['green', [0.8, 'orange'], [0.95, 'red']],
 }
 /** Temperature of a disk. */
-export const HEAT: Look = { unit: 'celsius', colours: ['green', [60, 'orange'], [70, 'red']] }
+export const DISK_TEMPERATURE: ValueFormat = {
+  unit: 'celsius',
+  colours: ['green', [60, 'orange'], [70, 'red']],
+}
 /** What can be full. */
-export const FULL: Look = { unit: 'percentunit', decimals: 0, min: 0, max: 1, colours: FILLING }
+export const FULL: ValueFormat = {
+  unit: 'percentunit',
+  decimals: 0,
+  min: 0,
+  max: 1,
+  colours: FILL_LEVEL,
+}
 
 /** Links a node to its dashboard. */
-export const TO_HOST = '/d/keelson-host?var-node=$' + '{__value.text}'
+export const NODE_LINK = '/d/keelson-host?var-node=$' + '{__value.text}'
 
 /** Every node with its rack, or "–". */
-export const RACKS =
+export const NODE_RACKS =
   'max by (node, rack) (label_replace(keelson_node_info, "rack", "–", "rack", ""))'
 
 /** A value for each node or node component, with the rack next to its name. */
 export function withRack(query: string): string {
-  return `${query} * on (node) group_left (rack) ${RACKS}`
+  return `${query} * on (node) group_left (rack) ${NODE_RACKS}`
 }
 
 /** The fraction of memory in use on each node. */

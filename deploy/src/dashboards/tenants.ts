@@ -1,7 +1,16 @@
 /** The Grafana dashboard for tenants. */
 
 import type { Dashboard } from './dashboard.ts'
-import { type Column, FEW, highest, lines, NONE, orZero, stat, table } from './panels.ts'
+import {
+  EXPECT_ZERO,
+  FEW,
+  lines,
+  orZero,
+  stat,
+  type TableColumn,
+  table,
+  topSeries,
+} from './panels.ts'
 import { FULL } from './queries.ts'
 
 /** Part of its quota that each tenant uses, with those below it. */
@@ -11,12 +20,12 @@ function share(resource: string): string {
   return `${of('used_in_tree')} / (${of('quota')} > 0)`
 }
 
-const column = (resource: string): Column => {
+const column = (resource: string): TableColumn => {
   return { ...FULL, query: `max by (tenant) (${share(resource)})`, isBar: true }
 }
 
 const used = (resource: string) =>
-  highest(10, `max by (tenant) (keelson_tenant_used{resource="${resource}"})`)
+  topSeries(10, `max by (tenant) (keelson_tenant_used{resource="${resource}"})`)
 
 /** What tenants use, beside what they may. */
 export const tenants: Dashboard = {
@@ -28,7 +37,7 @@ export const tenants: Dashboard = {
       4,
       stat('Tenants', 'count(count by (tenant) (keelson_tenant_used_in_tree))'),
       stat('At quota', orZero(`count(max by (tenant) (${share('.+')}) >= 1)`), {
-        colours: NONE,
+        colours: EXPECT_ZERO,
       }),
       stat('At 90% of quota', orZero(`count(max by (tenant) (${share('.+')}) >= 0.9)`), {
         colours: FEW,

@@ -1,8 +1,8 @@
 /** The Grafana dashboard for volumes. */
 
 import type { Dashboard } from './dashboard.ts'
-import { FEW, lines, NONE, orZero, stat, table, YES } from './panels.ts'
-import { FULL, poolsUsed, TO_HOST, withRack } from './queries.ts'
+import { EXPECT_YES, EXPECT_ZERO, FEW, lines, orZero, stat, table } from './panels.ts'
+import { FULL, NODE_LINK, poolsUsed, withRack } from './queries.ts'
 
 const LEFT = 'max(keelson_resync_remaining_bytes)'
 /** Bytes a second by which that becomes less. */
@@ -16,7 +16,7 @@ export const volumes: Dashboard = {
   rows: [
     [
       4,
-      stat('Failed', orZero('sum(keelson_volumes{phase="Failed"})'), { colours: NONE }),
+      stat('Failed', orZero('sum(keelson_volumes{phase="Failed"})'), { colours: EXPECT_ZERO }),
       stat('Degraded', orZero('sum(keelson_volumes{phase="Degraded"})'), { colours: FEW }),
       stat('Ready', orZero('sum(keelson_volumes{phase="Ready"})')),
       stat('Replicas not ready', orZero('sum(keelson_replicas{phase!="Ready"})'), { colours: FEW }),
@@ -26,7 +26,7 @@ export const volumes: Dashboard = {
         decimals: 0,
         nothing: '–',
       }),
-      stat('Pools not ready', 'sum(keelson_pool_ready == bool 0)', { colours: NONE }),
+      stat('Pools not ready', 'sum(keelson_pool_ready == bool 0)', { colours: EXPECT_ZERO }),
       stat('Fullest pool', `max(${poolsUsed('node, pool')})`, FULL),
     ],
     [
@@ -44,12 +44,12 @@ export const volumes: Dashboard = {
       table('Pools', {
         labels: { node: 'Host', rack: 'Rack', pool: 'Pool' },
         query: withRack('max by (node, pool) (keelson_pool_ready)'),
-        link: TO_HOST,
+        link: NODE_LINK,
         order: ['Ready', 'Disks sound', '-In use'],
         columns: {
-          Ready: { ...YES, query: 'max by (node, pool) (keelson_pool_ready)' },
+          Ready: { ...EXPECT_YES, query: 'max by (node, pool) (keelson_pool_ready)' },
           'Disks sound': {
-            ...YES,
+            ...EXPECT_YES,
             query:
               '1 - max by (node, pool) (keelson_pool_condition{condition="Sound",status="False"}) or max by (node, pool) (keelson_pool_ready >= bool 0)',
           },

@@ -4,7 +4,7 @@ import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { Rng } from '@keelson/shared/runtime'
 import type { MirrorStep } from '../mirror/index.ts'
 import type { Connection } from './connection.ts'
-import { type KubeObject, keyOf, type ObjectKind, pathOf, pathOfKey } from './objects.ts'
+import { collectionPath, type KubeObject, keyOf, type ObjectKind, pathOfKey } from './objects.ts'
 
 /** By this name the API server knows which fields of an object are ours. */
 const MANAGER = 'keelson'
@@ -111,7 +111,7 @@ export function createApiServer(
       resourceVersion: from,
       timeoutSeconds: String(seconds),
     }
-    for await (const line of lines({ path: pathOf(kind), query, signal })) {
+    for await (const line of lines({ path: collectionPath(kind), query, signal })) {
       const { object, type } = line as Told<T>
       if (type === 'ERROR') {
         const code = object.code === 410 ? 'OUT_OF_RANGE' : 'UNAVAILABLE'
@@ -135,7 +135,8 @@ export function createApiServer(
       }: { namespace?: string; query?: Readonly<Record<string, string>> } = {},
     ) {
       const all: T[] = []
-      for await (const { items } of pages<T>(pathOf(kind, namespace), query)) all.push(...items)
+      for await (const { items } of pages<T>(collectionPath(kind, namespace), query))
+        all.push(...items)
       return all
     },
     async apply(kind, object) {
@@ -154,7 +155,7 @@ export function createApiServer(
     async create(kind, object, part) {
       const path = part
         ? `${pathOfKey(kind, keyOf(object))}/${part}`
-        : pathOf(kind, object.metadata.namespace)
+        : collectionPath(kind, object.metadata.namespace)
       const body = { apiVersion: kind.apiVersion, kind: kind.kind, ...object }
       const made = await ask({ method: 'POST', path, query: { fieldManager: MANAGER }, body })
       if (!part) onMade?.(kind, keyOf(made as KubeObject))
@@ -162,7 +163,9 @@ export function createApiServer(
     },
     async write(kind, object, { isDry, onWarning }) {
       const isNew = object.metadata.resourceVersion === undefined
-      const path = isNew ? pathOf(kind, object.metadata.namespace) : pathOfKey(kind, keyOf(object))
+      const path = isNew
+        ? collectionPath(kind, object.metadata.namespace)
+        : pathOfKey(kind, keyOf(object))
       const query = { fieldManager: MANAGER, ...(isDry && DRY) }
       const body = { ...object, apiVersion: kind.apiVersion, kind: kind.kind }
       return ask({
@@ -191,7 +194,7 @@ export function createApiServer(
       let isListed = from !== 0n
       try {
         if (!isListed)
-          for await (const { items, metadata } of pages<T>(pathOf(kind), {}, signal)) {
+          for await (const { items, metadata } of pages<T>(collectionPath(kind), {}, signal)) {
             const resourceVersion = BigInt(metadata.resourceVersion)
             for (const item of items)
               yield { type: WatchType.WATCH_TYPE_ADDED, item: lean(item), resourceVersion }

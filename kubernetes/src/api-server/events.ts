@@ -25,7 +25,10 @@ export interface ObjectEvent {
  * Builds an Event object. Repeating a reason for the same object updates the time of the same
  * event, so that a lasting problem does not flood the list.
  */
-export function eventOf({ message, object, reason, type }: ObjectEvent, now: number): KubeObject {
+export function buildEvent(
+  { message, object, reason, type }: ObjectEvent,
+  now: number,
+): KubeObject {
   const { name, namespace = 'default', uid = '' } = object.metadata
   const { apiVersion, kind } = object
   const time = `${new Date(now).toISOString().slice(0, 19)}Z`

@@ -99,7 +99,7 @@ export function keyOf({ metadata: { name, namespace } }: KubeObject): string {
 }
 
 /** Path of all objects of a kind, or of those in a namespace. */
-export function pathOf({ apiVersion, plural }: ObjectKind, namespace?: string): string {
+export function collectionPath({ apiVersion, plural }: ObjectKind, namespace?: string): string {
   const group = apiVersion.includes('/') ? `/apis/${apiVersion}` : `/api/${apiVersion}`
   const place = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`
   return `${group}${place}/${plural}`
@@ -108,5 +108,5 @@ export function pathOf({ apiVersion, plural }: ObjectKind, namespace?: string): 
 /** Path of one object. */
 export function pathOfKey(kind: ObjectKind, key: string): string {
   const [name = '', namespace] = key.split('/').reverse()
-  return `${pathOf(kind, namespace)}/${encodeURIComponent(name)}`
+  return `${collectionPath(kind, namespace)}/${encodeURIComponent(name)}`
 }

@@ -1,6 +1,10 @@
 /** Reads the status of installed platform components (a bundle's Helm releases) from Flux. */
 import { type BundleComponent, ComponentState } from '@keelson/shared/api'
-import { type ComponentStatus, type KubeObject, statusOf } from '@keelson/shared/bundles'
+import {
+  type ComponentStatus,
+  deriveComponentStatuses,
+  type KubeObject,
+} from '@keelson/shared/bundles'
 import type { ControllerContext } from '../kinds/index.ts'
 
 /** What Flux is given, and charts, which say why one cannot be had. */
@@ -32,9 +36,11 @@ export async function readFluxComponents({
       return lists.flat()
     }),
   )
-  return statusOf(found.flat() as readonly KubeObject[]).map(({ component, state, ...rest }) => ({
-    ...rest,
-    name: component,
-    state: STATES[state],
-  }))
+  return deriveComponentStatuses(found.flat() as readonly KubeObject[]).map(
+    ({ component, state, ...rest }) => ({
+      ...rest,
+      name: component,
+      state: STATES[state],
+    }),
+  )
 }

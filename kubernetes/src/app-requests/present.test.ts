@@ -2,10 +2,10 @@ import { AppPhase } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import {
   type AppResource,
-  endpointsOf,
-  phaseOf,
+  appPhase,
   presentAppDetails,
   presentAppSummary,
+  serviceEndpoints,
 } from './present.ts'
 
 const metadata = { name: 'db', namespace: 'tenant-shop', uid: 'u', generation: 2 }
@@ -24,7 +24,7 @@ it.each([
   [{ metadata }, AppPhase.APP_PHASE_PROGRESSING],
   [{ metadata: { ...metadata, deletionTimestamp: '2026-01-01' } }, AppPhase.APP_PHASE_DELETING],
 ])('says how far %j is', (order, phase) => {
-  expect(phaseOf(order)).toBe(phase)
+  expect(appPhase(order)).toBe(phase)
 })
 
 it('finds where a service answers', () => {
@@ -33,12 +33,12 @@ it('finds where a service answers', () => {
     spec: { ports: [{ port: 5432 }], externalIPs: ['192.0.2.1'] },
     status: { loadBalancer: { ingress: [{ ip: '192.0.2.1' }, { ip: '2001:db8::1' }] } },
   }
-  expect(endpointsOf(service)).toEqual([
+  expect(serviceEndpoints(service)).toEqual([
     'db-rw.tenant-shop.svc:5432',
     '192.0.2.1:5432',
     '[2001:db8::1]:5432',
   ])
-  expect(endpointsOf({ metadata })).toEqual([])
+  expect(serviceEndpoints({ metadata })).toEqual([])
 })
 
 it('lists apps in short, and tells all of one', () => {

@@ -44,7 +44,7 @@ const PERSON_NEEDED: readonly (string | undefined)[] = [
 ]
 
 /** How far an app is, by its condition Ready. */
-export function phaseOf({ metadata, status }: AppResource): AppPhase {
+export function appPhase({ metadata, status }: AppResource): AppPhase {
   if (metadata.deletionTimestamp) return AppPhase.APP_PHASE_DELETING
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')
   if ((status?.observedGeneration ?? Infinity) < (metadata.generation ?? 0))
@@ -72,7 +72,7 @@ export function presentAppSummary({ kind }: Pick<ManagedApp, 'kind'>, order: App
       kubernetes: { kind, name, namespace, uid },
     },
     status: {
-      phase: phaseOf(order),
+      phase: appPhase(order),
       conditions: (status.conditions ?? []).map((one) => ({
         type: one.type,
         reason: one.reason ?? '',
@@ -106,14 +106,14 @@ export function presentAppDetails(
         ...one,
         message: conditions[index]?.message ?? '',
       })),
-      endpoints: services.flatMap(endpointsOf),
+      endpoints: services.flatMap(serviceEndpoints),
       objects: objects.map(({ kind, name }) => ({ kind, name, namespace, uid: '' })),
     },
   }
 }
 
 /** Where a Service answers, inside the cluster and outside. */
-export function endpointsOf({ metadata, spec, status }: Service): readonly string[] {
+export function serviceEndpoints({ metadata, spec, status }: Service): readonly string[] {
   const outside = (status?.loadBalancer?.ingress ?? []).map(({ hostname, ip }) => ip ?? hostname)
   const hosts = [
     hostOf(metadata.name, metadata.namespace ?? ''),

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import {
-  ancestorsOf,
+  ancestorNamespaces,
+  childNamespace,
   isTenantNamespace,
-  namespaceFor,
-  parentOf,
+  parentNamespace,
   tenantObjectKey,
 } from './tenant-tree.ts'
 
@@ -13,10 +13,10 @@ it.each([
   ['tenant-acme', 'dev', 'tenant-acme-dev', ['tenant-root', 'tenant-acme']],
   ['tenant-acme', 'root', 'tenant-acme-root', ['tenant-root', 'tenant-acme']],
 ])('%s/%s owns the namespace %s', (parent, name, namespace, ancestors) => {
-  expect(namespaceFor(parent, name)).toBe(namespace)
+  expect(childNamespace(parent, name)).toBe(namespace)
   expect(tenantObjectKey(namespace)).toBe(`${parent}/${name}`)
-  expect(ancestorsOf(namespace)).toEqual(ancestors)
-  expect(parentOf(namespace)).toBe(ancestors.at(-1))
+  expect(ancestorNamespaces(namespace)).toEqual(ancestors)
+  expect(parentNamespace(namespace)).toBe(ancestors.at(-1))
   expect(isTenantNamespace(namespace)).toBe(true)
 })
 

@@ -21,24 +21,24 @@ export function tenantNameOf(namespace: string): string {
 export const ROOT_NAMESPACE = namespaceOf(ROOT_TENANT)
 
 /** Namespace for what a tenant owns, which is called `name` in the namespace of its parent. */
-export function namespaceFor(parent: string, name: string): string {
+export function childNamespace(parent: string, name: string): string {
   if (parent !== ROOT_NAMESPACE) return `${parent}-${name}`
   return namespaceOf(name)
 }
 
 /** Namespace of the parent; undefined for the root. */
-export function parentOf(namespace: string): string | undefined {
+export function parentNamespace(namespace: string): string | undefined {
   const parent = parentTenant(tenantNameOf(namespace))
   return parent === '' ? undefined : namespaceOf(parent)
 }
 
 /** "namespace/name" of the Tenant that has a namespace. */
 export function tenantObjectKey(namespace: string): string {
-  return `${parentOf(namespace) ?? ROOT_NAMESPACE}/${namespace.slice(namespace.lastIndexOf('-') + 1)}`
+  return `${parentNamespace(namespace) ?? ROOT_NAMESPACE}/${namespace.slice(namespace.lastIndexOf('-') + 1)}`
 }
 
 /** Namespaces of all ancestors, the root first. */
-export function ancestorsOf(namespace: string): readonly string[] {
-  const parent = parentOf(namespace)
-  return parent === undefined ? [] : [...ancestorsOf(parent), parent]
+export function ancestorNamespaces(namespace: string): readonly string[] {
+  const parent = parentNamespace(namespace)
+  return parent === undefined ? [] : [...ancestorNamespaces(parent), parent]
 }

@@ -18,7 +18,7 @@ export function isReplicated({ status }: Volume): boolean {
 }
 
 /** Nodes that may write to it; one without replication belongs to the node it is on. */
-export function writerNodesOf(volume: Volume): readonly string[] {
+export function volumeWriterNodes(volume: Volume): readonly string[] {
   const { attachments, replicas } = volume.status!
   return (isReplicated(volume) ? attachments : replicas).map(({ node }) => node)
 }

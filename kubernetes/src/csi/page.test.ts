@@ -1,20 +1,20 @@
 import { expect, it } from 'vitest'
 import type { Resource } from '../mirror/index.ts'
-import { pageOf } from './page.ts'
+import { paginateByName } from './page.ts'
 
 const things = (...names: string[]) => names.map((name) => ({ meta: { name } }) as Resource)
 const names = (items: readonly Resource[]) => items.map(({ meta }) => meta?.name)
 
 it('goes on after the last item, whatever was added or removed meanwhile', () => {
-  const first = pageOf(things('c', 'a', 'b', 'd'), 2, '')
+  const first = paginateByName(things('c', 'a', 'b', 'd'), 2, '')
   expect(names(first.items)).toEqual(['a', 'b'])
-  const second = pageOf(things('aa', 'c', 'd', 'e'), 2, first.nextToken)
+  const second = paginateByName(things('aa', 'c', 'd', 'e'), 2, first.nextToken)
   expect(names(second.items)).toEqual(['c', 'd'])
-  const last = pageOf(things('e'), 0, second.nextToken)
+  const last = paginateByName(things('e'), 0, second.nextToken)
   expect([names(last.items), last.nextToken]).toEqual([['e'], ''])
 })
 
 it('refuses what is no page', () => {
-  expect(() => pageOf([], 0, 'bogus')).toThrow(expect.objectContaining({ code: 'ABORTED' }))
-  expect(() => pageOf([], -1, '')).toThrow('max_entries is negative')
+  expect(() => paginateByName([], 0, 'bogus')).toThrow(expect.objectContaining({ code: 'ABORTED' }))
+  expect(() => paginateByName([], -1, '')).toThrow('max_entries is negative')
 })

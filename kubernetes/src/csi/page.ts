@@ -10,7 +10,7 @@ const AFTER = 'after '
  * page. What is added or removed between two pages shifts nothing. Raises ABORTED for a token that
  * is none.
  */
-export function pageOf<T extends Resource>(
+export function paginateByName<T extends Resource>(
   items: readonly T[],
   most: number,
   token: string,

@@ -2,11 +2,11 @@ import { NODE_SEGMENT } from '@keelson/shared/csi'
 import { describe, expect, it } from 'vitest'
 import {
   candidateNodeSets,
+  chooseSizeBytes,
   claimLabels,
-  nameFor,
-  ownerOf,
   parseClassParameters,
-  sizeFor,
+  resolveVolumeOwner,
+  toKeelsonName,
 } from './request.ts'
 
 const GIB = 2n ** 30n
@@ -14,8 +14,10 @@ const on = (...nodes: string[]) => nodes.map((node) => ({ segments: { [NODE_SEGM
 
 it('keeps the names that Kubernetes gives, and makes names of all others', () => {
   const claim = 'pvc-0f9c1d52-6b1e-4d8b-9d7c-1f3c5a7e9b21'
-  expect(nameFor(claim)).toBe(claim)
-  const names = ['Upper', 'x'.repeat(128), 'global', 'minor-7', 'a b', '$(reboot)'].map(nameFor)
+  expect(toKeelsonName(claim)).toBe(claim)
+  const names = ['Upper', 'x'.repeat(128), 'global', 'minor-7', 'a b', '$(reboot)'].map(
+    toKeelsonName,
+  )
   expect(new Set(names).size).toBe(names.length)
   for (const name of names) expect(name).toMatch(/^csi-[0-9a-f]{40}$/)
 })
@@ -26,7 +28,7 @@ it('knows whose volumes are, by the namespaces of their claims', () => {
     'csi.storage.k8s.io/pvc/name': 'db-0',
   })
   const tenants = new Map([['acme', {}]])
-  expect(ownerOf('pvc-0f9c', claim('tenant-acme'), tenants)).toEqual({
+  expect(resolveVolumeOwner('pvc-0f9c', claim('tenant-acme'), tenants)).toEqual({
     tenant: 'acme',
     kubernetes: {
       kind: 'PersistentVolumeClaim',
@@ -36,7 +38,7 @@ it('knows whose volumes are, by the namespaces of their claims', () => {
     },
   })
   for (const namespace of ['default', 'tenant-other', ''])
-    expect(ownerOf('pvc-0f9c', claim(namespace), tenants)).toEqual({})
+    expect(resolveVolumeOwner('pvc-0f9c', claim(namespace), tenants)).toEqual({})
 })
 
 describe('a class', () => {
@@ -76,15 +78,15 @@ describe('a size', () => {
     ['what is copied is larger', { requiredBytes: GIB, limitBytes: 0n }, 2n * GIB, 2n * GIB],
     ['only something is copied', undefined, 2n * GIB, 2n * GIB],
   ])('when %s', (_, range, least, size) => {
-    expect(sizeFor(range, least)).toBe(size)
+    expect(chooseSizeBytes(range, least)).toBe(size)
   })
 
   it('is refused above the limit, with both', () => {
     const range = { requiredBytes: GIB, limitBytes: GIB }
-    expect(() => sizeFor(range, 2n * GIB)).toThrow(
+    expect(() => chooseSizeBytes(range, 2n * GIB)).toThrow(
       'the volume needs 2 GiB, which exceeds the requested limit of 1 GiB',
     )
-    expect(() => sizeFor({ requiredBytes: -1n, limitBytes: 0n })).toThrow('negative')
+    expect(() => chooseSizeBytes({ requiredBytes: -1n, limitBytes: 0n })).toThrow('negative')
   })
 })
 

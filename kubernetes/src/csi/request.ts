@@ -10,7 +10,7 @@ import { CLAIM_NAME, CLAIM_NAMESPACE, isTenantNamespace, tenantNameOf } from '..
  * Name of what Kubernetes calls so: the same, if it can be one. Claims and snapshots of Kubernetes
  * are called "pvc-<uid>" and "snapshot-<uid>".
  */
-export function nameFor(asked: string): string {
+export function toKeelsonName(asked: string): string {
   if (isValid(() => checkNewVolumeName(checkName('volume', asked)))) return asked
   return `csi-${createHash('sha256').update(asked).digest('hex').slice(0, 40)}`
 }
@@ -56,13 +56,13 @@ export function parseClassParameters(
 }
 
 /** Namespace and name of the claim that a volume is asked for; empty if it is for none. */
-export function claimIn(parameters: Readonly<Record<string, string>>): readonly string[] {
+export function requestedClaim(parameters: Readonly<Record<string, string>>): readonly string[] {
   return ['namespace', 'name'].map((part) => parameters[`${ADDED}pvc/${part}`] ?? '')
 }
 
 /** Labels that lead from a volume back to its claim, as far as its names can be values. */
 export function claimLabels(parameters: Readonly<Record<string, string>>): Record<string, string> {
-  const [namespace = '', name = ''] = claimIn(parameters)
+  const [namespace = '', name = ''] = requestedClaim(parameters)
   const labels = [
     [CLAIM_NAMESPACE, namespace],
     [CLAIM_NAME, name],
@@ -72,7 +72,7 @@ export function claimLabels(parameters: Readonly<Record<string, string>>): Recor
 }
 
 /** Whose a volume is; nothing for the operator's own. */
-export interface Owner {
+export interface VolumeOwner {
   readonly tenant?: string
   readonly kubernetes?: Readonly<Record<'kind' | 'name' | 'namespace' | 'uid', string>>
 }
@@ -82,12 +82,12 @@ export interface Owner {
  * namespace was granted. `asked` is what Kubernetes calls the volume: "pvc-" and the uid of the
  * claim.
  */
-export function ownerOf(
+export function resolveVolumeOwner(
   asked: string,
   parameters: Readonly<Record<string, string>>,
   tenants: ReadonlyMap<string, unknown>,
-): Owner {
-  const [namespace = '', name = ''] = claimIn(parameters)
+): VolumeOwner {
+  const [namespace = '', name = ''] = requestedClaim(parameters)
   const tenant = tenantNameOf(namespace)
   if (!isTenantNamespace(namespace) || !tenants.has(tenant)) return {}
   const uid = asked.replace(/^pvc-/, '')
@@ -100,7 +100,7 @@ const DEFAULT_BYTES = 2n ** 30n
 const SMALLEST_BYTES = 2n ** 20n
 
 /** Size to make, `leastBytes` or more. Raises OUT_OF_RANGE if none will do. */
-export function sizeFor(range: CapacityRange | undefined, leastBytes = 0n): bigint {
+export function chooseSizeBytes(range: CapacityRange | undefined, leastBytes = 0n): bigint {
   const { limitBytes = 0n, requiredBytes = 0n } = range ?? {}
   if (limitBytes < 0n || requiredBytes < 0n)
     throw new KeelsonError('INVALID_ARGUMENT', 'capacity_range must not be negative')

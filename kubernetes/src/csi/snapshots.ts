@@ -5,8 +5,8 @@ import type { Snapshot as CsiSnapshot, ControllerService as Methods } from '@kee
 import { ifFound } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Cluster } from '../cluster/index.ts'
-import { pageOf } from './page.ts'
-import { nameFor } from './request.ts'
+import { paginateByName } from './page.ts'
+import { toKeelsonName } from './request.ts'
 import { waitForDeletion, waitForResource } from './wait.ts'
 
 type Handlers = Pick<
@@ -22,7 +22,7 @@ export function snapshotHandlers({ api, snapshots }: Cluster): Handlers {
   return {
     async createSnapshot(request, context) {
       const volume = requiredName('source_volume_id', request.sourceVolumeId)
-      const name = nameFor(requiredName('name', request.name))
+      const name = toKeelsonName(requiredName('name', request.name))
       const { snapshot } = await api.snapshots.createSnapshot({ name, volume })
       const deadlineMs = Math.min(context.deadlineMs, Date.now() + SOON_MS)
       const taken = { ...ofSnapshot(name), isSettled: isReady }
@@ -46,7 +46,7 @@ export function snapshotHandlers({ api, snapshots }: Cluster): Handlers {
           (snapshotId === '' || meta?.name === snapshotId) &&
           (sourceVolumeId === '' || spec?.volume === sourceVolumeId),
       )
-      const { items, nextToken } = pageOf(there, maxEntries, startingToken)
+      const { items, nextToken } = paginateByName(there, maxEntries, startingToken)
       return { entries: items.map((item) => ({ snapshot: csiSnapshot(item) })), nextToken }
     },
   }

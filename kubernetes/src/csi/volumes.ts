@@ -14,18 +14,18 @@ import type {
 } from '@keelson/shared/csi-api'
 import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { type Cluster, isReplicated, writerNodesOf } from '../cluster/index.ts'
-import { pageOf } from './page.ts'
+import { type Cluster, isReplicated, volumeWriterNodes } from '../cluster/index.ts'
+import { paginateByName } from './page.ts'
 import {
   type ClassParameters,
   candidateNodeSets,
-  claimIn,
+  chooseSizeBytes,
   claimLabels,
-  nameFor,
-  type Owner,
-  ownerOf,
   parseClassParameters,
-  sizeFor,
+  requestedClaim,
+  resolveVolumeOwner,
+  toKeelsonName,
+  type VolumeOwner,
 } from './request.ts'
 import { statefulSetSpread } from './statefulset-spread.ts'
 import { storageClassRules, waitForDeletion, waitForResource } from './wait.ts'
@@ -40,7 +40,7 @@ export function volumeHandlers(cluster: Cluster): Handlers {
   const { api, volumes } = cluster
   return {
     async createVolume(request, context) {
-      const name = nameFor(requiredName('name', request.name))
+      const name = toKeelsonName(requiredName('name', request.name))
       if (request.volumeCapabilities.length === 0) parseVolumeCapability(undefined)
       for (const capability of request.volumeCapabilities) parseVolumeCapability(capability)
       const source = await sourceOf(cluster, request.volumeContentSource)
@@ -49,8 +49,8 @@ export function volumeHandlers(cluster: Cluster): Handlers {
         source,
         wish: parseClassParameters(request.parameters),
         ...forClaim(request.parameters),
-        owner: ownerOf(request.name, request.parameters, cluster.tenants.all()),
-        sizeBytes: sizeFor(request.capacityRange, source?.sizeBytes),
+        owner: resolveVolumeOwner(request.name, request.parameters, cluster.tenants.all()),
+        sizeBytes: chooseSizeBytes(request.capacityRange, source?.sizeBytes),
       }
       const { replicas, storageClass } = wanted.wish
       const copies = replicas || (await storageClassRules(cluster, storageClass))?.replicas || 1
@@ -73,10 +73,10 @@ export function volumeHandlers(cluster: Cluster): Handlers {
 
     async listVolumes({ maxEntries, startingToken }) {
       const there = [...volumes.all().values()].filter(({ meta }) => !meta?.deletionRequestedAt)
-      const { items, nextToken } = pageOf(there, maxEntries, startingToken)
+      const { items, nextToken } = paginateByName(there, maxEntries, startingToken)
       const entries = items.map((volume) => ({
         volume: csiVolume(volume),
-        status: { publishedNodeIds: [...writerNodesOf(volume)] },
+        status: { publishedNodeIds: [...volumeWriterNodes(volume)] },
       }))
       return { entries, nextToken }
     },
@@ -85,7 +85,7 @@ export function volumeHandlers(cluster: Cluster): Handlers {
       const name = requiredName('volume_id', volumeId)
       if (!capacityRange) throw new KeelsonError('INVALID_ARGUMENT', 'capacity_range is missing')
       const { volume } = await api.volumes.getVolume({ name })
-      const sizeBytes = sizeFor(capacityRange, volume?.spec?.sizeBytes)
+      const sizeBytes = chooseSizeBytes(capacityRange, volume?.spec?.sizeBytes)
       const grown = await api.volumes.resizeVolume({ name, sizeBytes }).catch(refuseSize)
       const hasGrown = (item: Volume | undefined) =>
         item === undefined || item.status!.actualSizeBytes >= sizeBytes
@@ -134,7 +134,7 @@ async function sourceOf(
 interface Wanted {
   readonly name: string
   readonly labels: Record<string, string>
-  readonly owner: Owner
+  readonly owner: VolumeOwner
   /** How it stands to other volumes. */
   readonly rules: DeepPartial<PlacementRules> | undefined
   readonly sizeBytes: bigint
@@ -144,7 +144,7 @@ interface Wanted {
 
 /** What follows from the claim that a volume is made for. */
 function forClaim(parameters: Readonly<Record<string, string>>): Pick<Wanted, 'labels' | 'rules'> {
-  const [namespace = '', name = ''] = claimIn(parameters)
+  const [namespace = '', name = ''] = requestedClaim(parameters)
   const { labels, rules } = statefulSetSpread(namespace, name)
   return { labels: { ...claimLabels(parameters), ...labels }, rules }
 }

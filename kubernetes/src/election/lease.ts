@@ -7,9 +7,9 @@ import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import { type Clock, sleep } from '@keelson/shared/runtime'
 import {
   type Connection,
+  collectionPath,
   type KubeObject,
   type ObjectKind,
-  pathOf,
   pathOfKey,
 } from '../api-server/index.ts'
 
@@ -149,7 +149,7 @@ async function write(
   const renewTime = new Date(clock.now()).toISOString().replace('Z', '000Z')
   await connection.ask({
     method: current ? 'PUT' : 'POST',
-    path: current ? pathOfKey(LEASES, lease) : pathOf(LEASES, namespace),
+    path: current ? pathOfKey(LEASES, lease) : collectionPath(LEASES, namespace),
     body: {
       metadata: current?.metadata ?? { name },
       spec: { holderIdentity, leaseDurationSeconds: DURATION_SECONDS, renewTime },

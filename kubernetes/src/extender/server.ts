@@ -6,7 +6,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { Node } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { type ClaimLookup, type Pod, volumesOf } from '../kinds/index.ts'
+import { type ClaimLookup, findPodVolumes, type Pod } from '../kinds/index.ts'
 import { localityScores, whyCannotMount } from './scoring.ts'
 
 /** The cached state that the extender answers from. */
@@ -78,7 +78,7 @@ async function answer(request: IncomingMessage, picture: ExtenderState): Promise
       'a scheduler extender request needs Pod, and NodeNames or Nodes',
     )
   await picture.listed
-  const volumes = volumesOf(question.Pod, picture.claimed())
+  const volumes = findPodVolumes(question.Pod, picture.claimed())
   if (request.url === '/prioritize') {
     const scores = localityScores(volumes)
     return names.map((node) => ({ Host: node, Score: scores.get(picture.hostOf(node)) ?? 0 }))

@@ -29,29 +29,34 @@ import {
 import { createPodUsageController } from './pod/index.ts'
 import { pools } from './pool/index.ts'
 import { publishKind } from './published/index.ts'
-import { SECURITY_GROUPS } from './security-group/index.ts'
+import { SECURITY_GROUP_MODULE } from './security-group/index.ts'
 import {
   createDefaultClassController,
   createStorageClassController,
   createStorageProfileController,
 } from './storage-class/index.ts'
-import { TENANTS } from './tenant/index.ts'
-import { VIRTUAL_MACHINES } from './virtual-machine/index.ts'
-import { DISKS } from './vm-disk/index.ts'
-import { createInstanceGuestResolver, INSTANCES } from './vm-instance/index.ts'
+import { TENANT_MODULE } from './tenant/index.ts'
+import { VIRTUAL_MACHINE_MODULE } from './virtual-machine/index.ts'
+import { VM_DISK_MODULE } from './vm-disk/index.ts'
+import { createInstanceGuestResolver, VM_INSTANCE_MODULE } from './vm-instance/index.ts'
 import { volumes } from './volume/index.ts'
 
 /** Records of the coordinator that are shown as objects. */
 const PUBLISHED = [publishKind(hosts), publishKind(pools), publishKind(volumes)]
 
 /** Kinds of the group that Cozystack has, too. */
-const APPS: readonly GroupKindModule[] = [TENANTS, DISKS, INSTANCES, VIRTUAL_MACHINES]
+const APPS: readonly GroupKindModule[] = [
+  TENANT_MODULE,
+  VM_DISK_MODULE,
+  VM_INSTANCE_MODULE,
+  VIRTUAL_MACHINE_MODULE,
+]
 
 /**
  * All controllers; `version` is the layer's own. The catalogue has apps that can be ordered, and
  * gets those that the cluster's operators add.
  */
-export function controllersOf(
+export function createAllControllers(
   world: ControllerContext,
   version: string,
   catalogue: Map<string, ManagedApp>,
@@ -65,7 +70,7 @@ export function controllersOf(
     ),
     ...PUBLISHED.map(({ controller }) => controller(world)),
     ...createGroupControllers(APPS_GROUP, apps, version, world),
-    ...createGroupControllers(SDN_GROUP, [SECURITY_GROUPS], version, world),
+    ...createGroupControllers(SDN_GROUP, [SECURITY_GROUP_MODULE], version, world),
     createCustomAppController(world, version, {
       builtIn: pluralsOf(apps),
       catalogue,

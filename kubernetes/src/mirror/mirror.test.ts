@@ -2,7 +2,7 @@ import { WatchType } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
-import { createMirror, type MirrorStep, nameOf, type Resource } from './mirror.ts'
+import { createMirror, type MirrorStep, type Resource, resourceKey } from './mirror.ts'
 
 interface Thing extends Resource {
   readonly size: number
@@ -27,7 +27,7 @@ function setup() {
   let wake: () => void = () => undefined
   const mirror = createMirror<Thing>({
     clock,
-    keyOf: nameOf,
+    keyOf: resourceKey,
     signal: stop.signal,
     onInterruption: () => undefined,
     async *watch(from) {

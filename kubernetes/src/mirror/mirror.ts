@@ -13,7 +13,7 @@ export interface Resource {
 }
 
 /** Name of a thing among those of its kind. */
-export function nameOf({ meta }: Resource): string {
+export function resourceKey({ meta }: Resource): string {
   return meta?.name ?? ''
 }
 

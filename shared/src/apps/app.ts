@@ -2,13 +2,19 @@
 import { Environment } from '@marcbachmann/cel-js'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 import { credentialsRole } from './credentials-role.ts'
-import { isMap, type Scope, type Types, ValueNotReady, type Variables } from './expressions.ts'
+import {
+  isMap,
+  type Scope,
+  ValueNotReady,
+  type Variables,
+  type VariableTypes,
+} from './expressions.ts'
 import { shortenObjectName, withFunctions } from './functions.ts'
 import { type Monitoring, monitoringObjects } from './monitoring.ts'
 import { createKeyring, formerUsers } from './passwords.ts'
-import { type AppSchema, expandSchema, toCelValueWithDefaults, typeOf } from './schema.ts'
+import { type AppSchema, expandSchema, registerCelType, toCelValueWithDefaults } from './schema.ts'
 import { createTemplates } from './template.ts'
-import { readData, type YamlDiagnostic } from './yaml-diagnostics.ts'
+import { parseYamlFile, type YamlDiagnostic } from './yaml-diagnostics.ts'
 
 /** An object of Kubernetes that an app becomes. */
 export interface AppObject {
@@ -106,9 +112,9 @@ type Source = Readonly<Record<(typeof REQUIRED)[number], unknown>> &
   Readonly<Partial<Record<(typeof OPTIONAL)[number], unknown>>>
 
 /** Variables that do not depend on the spec or the cluster. */
-const IDENTITY: Types = { name: 'string', tenant: 'string', labels: 'map<string, string>' }
+const IDENTITY: VariableTypes = { name: 'string', tenant: 'string', labels: 'map<string, string>' }
 /** Variables of all templates but `cleanup`. */
-const COMMON: Types = {
+const COMMON: VariableTypes = {
   ...IDENTITY,
   formerUsers: 'list<string>',
   live: 'map<string, dyn>',
@@ -121,7 +127,7 @@ const OPTIONS = { homogeneousAggregateLiterals: false, enableOptionalTypes: true
  * begins with its place: "app.yaml:12:5: …".
  */
 export function loadApp(text: string, file: string): App {
-  const { content, refuse } = readData(text, file)
+  const { content, refuse } = parseYamlFile(text, file)
   const source = content as Source
   refuse(mistakesOfKeys(source))
   const mistakes: YamlDiagnostic[] = []
@@ -154,7 +160,7 @@ function build(source: Source, mistakes: YamlDiagnostic[]): App {
   let keyring = createKeyring({})
   const password = (name: string) => keyring.get(name)
   const typed = withFunctions(new Environment(OPTIONS), password)
-  typed.registerVariable('spec', typeOf(schema, 'Spec', typed))
+  typed.registerVariable('spec', registerCelType(schema, 'Spec', typed))
   const untyped = new Environment({ ...OPTIONS, unlistedVariablesAreDyn: true })
   const templates = createTemplates(typed, withFunctions(untyped, password))
 

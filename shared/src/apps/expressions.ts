@@ -1,15 +1,15 @@
 /** Compiles the CEL expressions in app templates: type-checked once, evaluated many times. */
 import { type Environment, EvaluationError, Optional } from '@marcbachmann/cel-js'
-import type { Path, YamlDiagnostic } from './yaml-diagnostics.ts'
+import type { YamlDiagnostic, YamlPath } from './yaml-diagnostics.ts'
 
 /** Variables of a template, and whatever else has keys. */
 export type Scope = Readonly<Record<string, unknown>>
 /** The same while a template is filled: thousands of values look them up. */
 export type Variables = Map<string, unknown>
 /** Their types, as CEL calls them. */
-export type Types = Readonly<Record<string, string>>
+export type VariableTypes = Readonly<Record<string, string>>
 /** Gives a value of a template. */
-export type Compute = (variables: Variables) => unknown
+export type Evaluator = (variables: Variables) => unknown
 
 /** A value needs something that the cluster does not have yet. */
 export class ValueNotReady extends Error {}
@@ -19,25 +19,29 @@ export const ABSENT = Symbol('absent')
 
 /** An expression that can be computed, and what type CEL finds that it has. */
 export interface Expression {
-  readonly compute: Compute
+  readonly compute: Evaluator
   readonly type: string
 }
 
 /** Makes expressions; what is wrong with one comes into `mistakes`. */
-export type Compile = (source: string, path: Path, types: Types) => Expression
+export type ExpressionCompiler = (
+  source: string,
+  path: YamlPath,
+  types: VariableTypes,
+) => Expression
 
 /** A variable, or a field of one: most expressions are no more than that. */
 const FIELDS = /^\s*([a-z]\w*(?:\.[a-z]\w*)*)\s*$/i
 
 /** `typed` knows the types and finds mistakes, `untyped` computes. */
-export function createCompile(
+export function createExpressionCompiler(
   typed: Environment,
   untyped: Environment,
   mistakes: YamlDiagnostic[],
-): Compile {
-  const environments = new WeakMap<Types, Environment>()
+): ExpressionCompiler {
+  const environments = new WeakMap<VariableTypes, Environment>()
 
-  function environmentOf(types: Types): Environment {
+  function environmentOf(types: VariableTypes): Environment {
     const known = environments.get(types)
     if (known) return known
     const fresh = typed.clone()

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto'
 import { type Environment, Optional } from '@marcbachmann/cel-js'
 import { isMap } from './expressions.ts'
-import { hasLimits, sizingOf } from './presets.ts'
-import { amountOf } from './quantity.ts'
+import { containerResources, hasLimits } from './presets.ts'
+import { parseQuantity } from './quantity.ts'
 import { celToJson } from './template.ts'
 
 /** Adds the functions; `password` gives the one of a name, the same as long as the app lives. */
@@ -16,10 +16,10 @@ export function withFunctions(
     .registerFunction('given(dyn): optional<dyn>', (value) =>
       isEmpty(value) ? Optional.none() : Optional.of(value),
     )
-    .registerFunction('sizing(dyn, string): dyn', (own, preset) => sizingOf(own, preset))
+    .registerFunction('sizing(dyn, string): dyn', (own, preset) => containerResources(own, preset))
     .registerFunction('hasLimits(dyn, dyn): bool', hasLimits)
     .registerFunction('bytesOf(dyn): int', (quantity) =>
-      BigInt(Math.floor(amountOf(String(quantity)))),
+      BigInt(Math.floor(parseQuantity(String(quantity)))),
     )
     .registerFunction('kebab(string): string', kebab)
     .registerFunction('json(dyn): string', (value) => JSON.stringify(celToJson(value)))

@@ -8,7 +8,12 @@ export * from './app.ts'
 export { type CrdValidator, createCrdValidator, type Definition } from './crd-validation.ts'
 export { isMap, type Scope } from './expressions.ts'
 export { deepMergeMaps } from './functions.ts'
-export { amountOf } from './quantity.ts'
+export { parseQuantity } from './quantity.ts'
 export { type AppSchema, findIgnoredFields, unknownFields } from './schema.ts'
-export { createTemplates, type Render } from './template.ts'
-export { type DataFile, type Path, readData, type YamlDiagnostic } from './yaml-diagnostics.ts'
+export { createTemplates, type RenderTemplate } from './template.ts'
+export {
+  type ParsedYamlFile,
+  parseYamlFile,
+  type YamlDiagnostic,
+  type YamlPath,
+} from './yaml-diagnostics.ts'

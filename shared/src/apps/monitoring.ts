@@ -20,7 +20,7 @@ export interface Monitoring {
 }
 
 /** The monitored app. */
-export interface Monitored {
+export interface MonitoredApp {
   readonly kind: string
   readonly name: string
   readonly namespace: string
@@ -39,7 +39,7 @@ const DOWN: Alert = {
 const PANEL = { w: 12, h: 8 }
 
 /** The objects by ID. */
-export function monitoringObjects(section: Monitoring, app: Monitored): [string, object][] {
+export function monitoringObjects(section: Monitoring, app: MonitoredApp): [string, object][] {
   const matchers = `namespace="${app.namespace}",job="${section.job}"`
   const query = (expr: string) => expr.replaceAll('$app', matchers)
   const objects: [string, object][] = [['keelson:alerts', alertRules(section, app, query)]]
@@ -47,7 +47,7 @@ export function monitoringObjects(section: Monitoring, app: Monitored): [string,
   return objects
 }
 
-function alertRules({ alerts }: Monitoring, app: Monitored, query: (expr: string) => string) {
+function alertRules({ alerts }: Monitoring, app: MonitoredApp, query: (expr: string) => string) {
   const rules = Object.entries({ Down: DOWN, ...alerts }).map(([name, alert]) => ({
     alert: `${app.kind}${name}`,
     expr: query(alert.expr),
@@ -63,7 +63,7 @@ function alertRules({ alerts }: Monitoring, app: Monitored, query: (expr: string
   }
 }
 
-function dashboard({ panels }: Monitoring, app: Monitored, query: (expr: string) => string) {
+function dashboard({ panels }: Monitoring, app: MonitoredApp, query: (expr: string) => string) {
   const title = `${app.kind} ${app.namespace}/${app.name}`
   const all = { 'Servers up': { expr: 'sum(up{$app})', unit: 'short' }, ...panels }
   const model = {

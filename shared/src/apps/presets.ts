@@ -1,5 +1,5 @@
 /** Converts Cozystack's resource presets, such as "small", to a container's limits and requests. */
-import { amountOf, formatBytes } from './quantity.ts'
+import { formatBytes, parseQuantity } from './quantity.ts'
 
 const MIB = 2 ** 20
 const SIZES = ['nano', 'micro', 'small', 'medium', 'large', 'xlarge', '2xlarge', '4xlarge']
@@ -47,14 +47,14 @@ const SCRATCH_BYTES = 2 ** 31
 const SCRATCH_PER_REQUEST = 40
 
 /** Limits and requests of a container: those that are named, over those of a preset. */
-export function sizingOf(own: Partial<Preset>, preset: string) {
+export function containerResources(own: Partial<Preset>, preset: string) {
   const known = PRESETS[preset]
   if (!known) throw new RangeError(`there is no preset "${preset}"`)
   const limits = { cpu: own.cpu || known.cpu, memory: own.memory || known.memory }
   return {
     limits: { ...limits, 'ephemeral-storage': formatBytes(SCRATCH_BYTES) },
     requests: {
-      cpu: formatCpus(amountOf(limits.cpu) / CPUS_PER_REQUEST),
+      cpu: formatCpus(parseQuantity(limits.cpu) / CPUS_PER_REQUEST),
       memory: limits.memory,
       'ephemeral-storage': formatBytes(Math.floor(SCRATCH_BYTES / SCRATCH_PER_REQUEST)),
     },
@@ -69,6 +69,6 @@ export function hasLimits(
   const actual = container.resources?.limits ?? {}
   // It also rounds up to thousandths; the tolerance is a little less than one.
   return (['cpu', 'memory'] as const).every(
-    (key) => Math.abs(amountOf(actual[key] ?? '0') - amountOf(limits[key])) < 0.000_999,
+    (key) => Math.abs(parseQuantity(actual[key] ?? '0') - parseQuantity(limits[key])) < 0.000_999,
   )
 }

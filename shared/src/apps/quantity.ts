@@ -21,7 +21,7 @@ const UNITS: Readonly<Record<string, number>> = {
 const QUANTITY = /^([+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)([numk]|[MGTPE]i?|Ki)?$/
 
 /** The number that a quantity such as "500m" or "10Gi" stands for; raises a RangeError. */
-export function amountOf(quantity: string): number {
+export function parseQuantity(quantity: string): number {
   const [, number, unit = ''] = QUANTITY.exec(quantity) ?? []
   if (number === undefined) throw new RangeError(`"${quantity}" is not a quantity such as 10Gi`)
   return Number(number) * UNITS[unit]!

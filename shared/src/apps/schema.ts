@@ -6,7 +6,7 @@ import type { Environment } from '@marcbachmann/cel-js'
 import { suggestion } from '../errors/index.ts'
 import { asNamedList } from './named-list.ts'
 import { PRESETS } from './presets.ts'
-import type { Path, YamlDiagnostic } from './yaml-diagnostics.ts'
+import type { YamlDiagnostic, YamlPath } from './yaml-diagnostics.ts'
 
 /** A structural schema as the API server has it, as far as apps need one. */
 export interface AppSchema {
@@ -125,7 +125,7 @@ const IDLE: AppSchema = {
 }
 
 /** The whole schema of a short one; what is wrong with it comes into `mistakes`. */
-export function expandSchema(short: Short, path: Path, mistakes: YamlDiagnostic[]): AppSchema {
+export function expandSchema(short: Short, path: YamlPath, mistakes: YamlDiagnostic[]): AppSchema {
   const { additionalProperties, is, items, old, orMapByName, properties, ...own } = short
   const known = [...OWN_KEYS, ...PLAIN_KEYS]
   for (const key of Object.keys(own))
@@ -191,14 +191,14 @@ function withoutDefault({ default: _, ...schema }: AppSchema): AppSchema {
 }
 
 /** Name of the CEL type of a schema; objects are made known to the environment. */
-export function typeOf(schema: AppSchema, name: string, environment: Environment): string {
+export function registerCelType(schema: AppSchema, name: string, environment: Environment): string {
   if (schema['x-kubernetes-int-or-string']) return 'string'
-  if (schema.items) return `list<${typeOf(schema.items, `${name}Item`, environment)}>`
+  if (schema.items) return `list<${registerCelType(schema.items, `${name}Item`, environment)}>`
   if (schema.additionalProperties)
-    return `map<string, ${typeOf(schema.additionalProperties, `${name}Value`, environment)}>`
+    return `map<string, ${registerCelType(schema.additionalProperties, `${name}Value`, environment)}>`
   if (schema.properties) {
     const fields = Object.entries(schema.properties).map(
-      ([key, field]) => [key, typeOf(field, `${name}_${key}`, environment)] as const,
+      ([key, field]) => [key, registerCelType(field, `${name}_${key}`, environment)] as const,
     )
     environment.registerType(name, { fields: Object.fromEntries(fields) })
     return name

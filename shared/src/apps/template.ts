@@ -11,43 +11,43 @@
 import type { Environment } from '@marcbachmann/cel-js'
 import {
   ABSENT,
-  type Compile,
-  type Compute,
-  createCompile,
+  createExpressionCompiler,
+  type Evaluator,
+  type ExpressionCompiler,
   isMap,
   type Scope,
-  type Types,
   ValueNotReady,
   type Variables,
+  type VariableTypes,
 } from './expressions.ts'
-import type { Path, YamlDiagnostic } from './yaml-diagnostics.ts'
+import type { YamlDiagnostic, YamlPath } from './yaml-diagnostics.ts'
 
 const CONTROL = /^\$(?:if (?<condition>.+)|for (?<first>\w+)(?:, (?<second>\w+))? in (?<over>.+))$/s
 
 /** Gives the value of a template. Variables as a map are taken as they are, which is quicker. */
-export type Render = (scope: Scope | Variables) => unknown
+export type RenderTemplate = (scope: Scope | Variables) => unknown
 
 /** Compiles templates; all their mistakes are in one list. */
 export interface Templates {
   readonly mistakes: YamlDiagnostic[]
   /** Any tree. */
-  tree(node: unknown, path: Path, types: Types): Render
+  tree(node: unknown, path: YamlPath, types: VariableTypes): RenderTemplate
   /** A tree that other templates compute with: what is in it stays as CEL has it. */
-  variable(node: unknown, path: Path, types: Types): Render
+  variable(node: unknown, path: YamlPath, types: VariableTypes): RenderTemplate
   /** A map whose entries wait each by itself: the value is then a `ValueNotReady`. */
   entries(
     node: unknown,
-    path: Path,
-    types: Types,
+    path: YamlPath,
+    types: VariableTypes,
   ): (scope: Scope | Variables) => Map<string, unknown>
   /** An expression without `${}`. */
-  expression(source: string, path: Path, types: Types): Render
+  expression(source: string, path: YamlPath, types: VariableTypes): RenderTemplate
 }
 
 /** `typed` knows the types and finds mistakes, `untyped` computes. */
 export function createTemplates(typed: Environment, untyped: Environment): Templates {
   const mistakes: YamlDiagnostic[] = []
-  const compile = createCompile(typed, untyped, mistakes)
+  const compile = createExpressionCompiler(typed, untyped, mistakes)
   const trees = createTrees(compile, mistakes, celToJson)
   const variables = createTrees(compile, mistakes, (value) => value)
   const open =
@@ -64,23 +64,23 @@ export function createTemplates(typed: Environment, untyped: Environment): Templ
 }
 
 /** Puts the value of a key where it belongs. */
-type Put<T> = (into: T, key: string, compute: Compute, variables: Variables) => void
+type Put<T> = (into: T, key: string, compute: Evaluator, variables: Variables) => void
 type Part<T> = (variables: Variables, into: T) => void
 /** Variables of a loop are set while it goes on: copies of all would take longer than the rest. */
 type Each = (variables: Variables, visit: () => void) => void
 
 /** `convert` makes what a template gives of what CEL computes. */
 function createTrees(
-  compile: Compile,
+  compile: ExpressionCompiler,
   mistakes: YamlDiagnostic[],
   convert: (value: unknown) => unknown,
 ) {
-  function wrong(path: Path, message: string): Compute {
+  function wrong(path: YamlPath, message: string): Evaluator {
     mistakes.push({ path, message })
     return () => undefined
   }
 
-  function text(source: string, path: Path, types: Types): Compute {
+  function text(source: string, path: YamlPath, types: VariableTypes): Evaluator {
     const parts = partsOf(source)
     if (!parts) return wrong(path, `"${source}" has no closing }`)
     const pieces = parts.map((part) =>
@@ -106,7 +106,7 @@ function createTrees(
   }
 
   /** What stands below a control word is there for each call of `visit`. */
-  function control(key: string, path: Path, types: Types) {
+  function control(key: string, path: YamlPath, types: VariableTypes) {
     const { condition, first, over, second } = CONTROL.exec(key)?.groups ?? {}
     if (condition !== undefined) {
       const { compute, type } = compile(condition, path, types)
@@ -140,7 +140,7 @@ function createTrees(
     }
   }
 
-  function parts<T>(node: object, path: Path, types: Types, put: Put<T>): Part<T>[] {
+  function parts<T>(node: object, path: YamlPath, types: VariableTypes, put: Put<T>): Part<T>[] {
     return Object.entries(node).map(([key, value]): Part<T> => {
       const at = [...path, key]
       if (key.startsWith('$if ') || key.startsWith('$for ')) {
@@ -163,7 +163,7 @@ function createTrees(
     })
   }
 
-  function list(nodes: readonly unknown[], path: Path, types: Types): Compute {
+  function list(nodes: readonly unknown[], path: YamlPath, types: VariableTypes): Evaluator {
     const items = nodes.map((node, index): Part<unknown[]> => {
       const at = [...path, index]
       const [key = '', ...others] = isMap(node) ? Object.keys(node) : []
@@ -189,7 +189,7 @@ function createTrees(
     }
   }
 
-  function tree(node: unknown, path: Path, types: Types): Compute {
+  function tree(node: unknown, path: YamlPath, types: VariableTypes): Evaluator {
     if (isPlain(node)) return () => node
     if (typeof node === 'string') return text(node, path, types)
     if (Array.isArray(node)) return list(node, path, types)
@@ -203,7 +203,7 @@ function createTrees(
 
   return {
     tree,
-    entries(node: unknown, path: Path, types: Types) {
+    entries(node: unknown, path: YamlPath, types: VariableTypes) {
       const all = parts(isMap(node) ? node : {}, path, types, putEntry)
       return (variables: Variables) => {
         const result = new Map<string, unknown>()

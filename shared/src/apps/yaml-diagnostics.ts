@@ -3,23 +3,23 @@ import { type Document, isNode, LineCounter, parseDocument } from 'yaml'
 import { KeelsonError } from '../errors/index.ts'
 
 /** Keys and positions from the top of the file to a value. */
-export type Path = readonly (number | string)[]
+export type YamlPath = readonly (number | string)[]
 
 /** An error in a file. */
 export interface YamlDiagnostic {
-  readonly path: Path
+  readonly path: YamlPath
   readonly message: string
 }
 
 /** What a file has. */
-export interface DataFile {
+export interface ParsedYamlFile {
   readonly content: Readonly<Record<string, unknown>>
   /** Raises INVALID_ARGUMENT with a line of detail for each mistake; nothing if there are none. */
   refuse(mistakes: readonly YamlDiagnostic[]): void
 }
 
 /** Reads YAML. Raises INVALID_ARGUMENT with the place where it is none. */
-export function readData(text: string, file: string): DataFile {
+export function parseYamlFile(text: string, file: string): ParsedYamlFile {
   const lines = new LineCounter()
   const document = parseDocument(text, { lineCounter: lines, merge: true })
   const fail = (details: readonly string[]): never => {

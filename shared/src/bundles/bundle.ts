@@ -2,11 +2,11 @@
 import { Environment } from '@marcbachmann/cel-js'
 import {
   createTemplates,
-  type Path,
-  type Render,
-  readData,
+  parseYamlFile,
+  type RenderTemplate,
   type Scope,
   type YamlDiagnostic,
+  type YamlPath,
 } from '../apps/index.ts'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 
@@ -45,11 +45,11 @@ export interface Component {
   /** Whether it belongs to what was chosen, from `settings` and `chosen`. */
   readonly isWanted: (scope: Scope) => boolean
   /** What the chart is given. */
-  readonly values: Render
+  readonly values: RenderTemplate
   /** Objects that are there before the chart. */
-  readonly objects: Render
+  readonly objects: RenderTemplate
   /** Kustomize patches for the chart's output. Their templates also see the final `values`. */
-  readonly patches: Render
+  readonly patches: RenderTemplate
 }
 
 /** A question that a bundle asks. */
@@ -98,7 +98,7 @@ const PATCH_TYPES = { ...TYPES, values: 'map<string, dyn>' } as const
  * of each mistake.
  */
 export function loadBundle(name: string, read: (name: string) => string): Bundle {
-  const file = readData(read(name), `${name}.yaml`)
+  const file = parseYamlFile(read(name), `${name}.yaml`)
   const { known, source } = wholeOf(file.content, read, [name])
   const mistakes: YamlDiagnostic[] = unknownKeys(file.content, KEYS, [])
   for (const [name, part] of Object.entries(source.components)) {
@@ -180,7 +180,7 @@ function wholeOf(content: Source, read: (name: string) => string, way: readonly 
       'INVALID_ARGUMENT',
       `${way[0]}.yaml includes its own components recursively`,
     )
-  const base = wholeOf(readData(read(from), `${from}.yaml`).content, read, [...way, from])
+  const base = wholeOf(parseYamlFile(read(from), `${from}.yaml`).content, read, [...way, from])
   const theirs = base.source.components
   // In their order, with what differs; then what is new.
   const names = [
@@ -204,7 +204,7 @@ function settingsIn(part: Source): readonly string[] {
   return [...names]
 }
 
-function unknownKeys(source: Source, known: readonly string[], path: Path): YamlDiagnostic[] {
+function unknownKeys(source: Source, known: readonly string[], path: YamlPath): YamlDiagnostic[] {
   return Object.keys(source ?? {}).flatMap((key) =>
     known.includes(key)
       ? []

@@ -9,7 +9,7 @@ export interface ChartLocation {
 }
 
 /** Where an address is, or its copy: "https://mirror/charts.io" for "https://charts.io". */
-export function chartLocationOf(address: string, mirror: string): ChartLocation {
+export function resolveChartLocation(address: string, mirror: string): ChartLocation {
   const kind = address.endsWith('.git') ? 'GitRepository' : 'HelmRepository'
   const [, scheme = '', path = ''] = /^(\w+):\/\/(.+)$/.exec(address) ?? []
   if (mirror === '') return { kind, url: address, insecure: false }

@@ -73,7 +73,7 @@ export function prerequisiteObjects(
 }
 
 /** Sources and releases, each after what it needs. */
-export function releasesOf(
+export function renderFluxObjects(
   bundle: Bundle,
   chosen: readonly SelectedComponent[],
 ): readonly KubeObject[] {

@@ -4,7 +4,7 @@ import type { KubeObject } from './flux.ts'
 import { type BundleClusterState, planBundle } from './plan.ts'
 import { selectComponents } from './select-components.ts'
 import { NO_BUNDLE_OPTIONS, readSettings, writeSettings } from './settings.ts'
-import { statusOf } from './status.ts'
+import { deriveComponentStatuses } from './status.ts'
 
 const bundle = loadBundle(
   'small',
@@ -187,7 +187,7 @@ it('tells the first real cause, and who only waits', () => {
   const after = { dependsOn: [{ name: 'db', namespace: 'd' }] }
   const found = [release('ok', { status: 'True' }), release('site', failed, after), source]
   expect(
-    statusOf([...found, release('db', failed), release('new', undefined)]).map(
+    deriveComponentStatuses([...found, release('db', failed), release('new', undefined)]).map(
       ({ component, message, state }) => [component, state, message],
     ),
   ).toEqual([

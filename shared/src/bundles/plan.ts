@@ -6,7 +6,7 @@ import {
   BUNDLE_NAMESPACE,
   type KubeObject,
   prerequisiteObjects,
-  releasesOf,
+  renderFluxObjects,
 } from './flux.ts'
 import {
   type BundleOptions,
@@ -37,7 +37,7 @@ export interface BundleClusterState {
 }
 
 /** What becomes of a component. */
-export interface Step {
+export interface ComponentStep {
   readonly component: string
   readonly namespace: string
   readonly version: string
@@ -57,7 +57,7 @@ export interface MissingPrerequisite {
 /** All that would happen, in this order. */
 export interface BundlePlan {
   readonly lacks: readonly MissingPrerequisite[]
-  readonly steps: readonly Step[]
+  readonly steps: readonly ComponentStep[]
   /** Namespaces and the like that are not there, or are different. */
   readonly foundation: readonly KubeObject[]
   /** To be installed by helm, one after another. */
@@ -88,7 +88,7 @@ export function planBundle(
   found: BundleClusterState,
   { replace, takeOver }: Consent = { replace: false, takeOver: [] },
 ): BundlePlan {
-  const live = new Map(found.objects.map((object) => [keyOf(object), object]))
+  const live = new Map(found.objects.map((object) => [kubeObjectKey(object), object]))
   const left = new Map(
     [...bundle.components.values()].flatMap((component) => {
       const why = takeOver.includes(component.name) ? '' : ownerOf(component, found, live)
@@ -107,12 +107,12 @@ export function planBundle(
     },
     data: writeSettings(bundle.name, wishes),
   }
-  const differs = (object: KubeObject) => !covers(live.get(keyOf(object)), object)
-  const releases = releasesOf(bundle, chosen)
-  const wanted = new Map(releases.map((release) => [keyOf(release), release]))
-  const steps = chosen.map(({ component }): Step => {
+  const differs = (object: KubeObject) => !covers(live.get(kubeObjectKey(object)), object)
+  const releases = renderFluxObjects(bundle, chosen)
+  const wanted = new Map(releases.map((release) => [kubeObjectKey(release), release]))
+  const steps = chosen.map(({ component }): ComponentStep => {
     const { name, namespace, version } = component
-    const key = keyOf({ kind: 'HelmRelease', metadata: { name, namespace } })
+    const key = kubeObjectKey({ kind: 'HelmRelease', metadata: { name, namespace } })
     const [before, after] = [live.get(key), wanted.get(key)]
     const step = { component: name, namespace, version }
     if (first.some((one) => one.component === component))
@@ -129,7 +129,7 @@ export function planBundle(
     releases: releases.filter(differs),
     steps: [
       ...steps,
-      ...[...left].flatMap(([name, message]): Step[] => {
+      ...[...left].flatMap(([name, message]): ComponentStep[] => {
         const component = bundle.components.get(name)!
         const { namespace, version } = component
         if (!wished.has(name)) return []
@@ -146,7 +146,7 @@ function ownerOf(
   found: BundleClusterState,
   live: ReadonlyMap<string, KubeObject>,
 ): string {
-  const known = live.get(keyOf({ kind: 'HelmRelease', metadata: { name, namespace } }))
+  const known = live.get(kubeObjectKey({ kind: 'HelmRelease', metadata: { name, namespace } }))
   if (known)
     return known.metadata.labels?.[BUNDLE_LABEL]
       ? ''
@@ -162,13 +162,25 @@ function ownerOf(
 function sparesOf(
   found: BundleClusterState,
   wanted: ReadonlyMap<string, KubeObject>,
-): readonly Step[] {
-  return found.objects.flatMap((object): Step[] => {
+): readonly ComponentStep[] {
+  return found.objects.flatMap((object): ComponentStep[] => {
     const { labels, name, namespace = '' } = object.metadata
-    if (object.kind !== 'HelmRelease' || !labels?.[BUNDLE_LABEL] || wanted.has(keyOf(object)))
+    if (
+      object.kind !== 'HelmRelease' ||
+      !labels?.[BUNDLE_LABEL] ||
+      wanted.has(kubeObjectKey(object))
+    )
       return []
     const message = `keeps running; kubectl delete helmrelease -n ${namespace} ${name} removes it`
-    return [{ component: name, namespace, version: versionOf(object), action: 'spare', message }]
+    return [
+      {
+        component: name,
+        namespace,
+        version: releaseChartVersion(object),
+        action: 'spare',
+        message,
+      },
+    ]
   })
 }
 
@@ -186,7 +198,7 @@ function lacksOf(
     if (running && talos && isOlder(running, talos))
       lacks.push({ what: `${node.name} has Talos ${running}, not ${talos}`, isFatal: true })
   }
-  const other = objects.find((one) => keyOf(one) === `ConfigMap ${BUNDLE_NAMESPACE}/bundle`)
+  const other = objects.find((one) => kubeObjectKey(one) === `ConfigMap ${BUNDLE_NAMESPACE}/bundle`)
     ?.data?.['bundle-name']
   if (other && other !== name)
     lacks.push({
@@ -210,12 +222,12 @@ function storageLacks(
 }
 
 /** "Kind namespace/name". */
-export function keyOf({ kind, metadata }: Pick<KubeObject, 'kind' | 'metadata'>): string {
+export function kubeObjectKey({ kind, metadata }: Pick<KubeObject, 'kind' | 'metadata'>): string {
   return `${kind} ${metadata.namespace ? `${metadata.namespace}/` : ''}${metadata.name}`
 }
 
 /** Version of the chart that a release asks for; empty if its source has it. */
-export function versionOf({ spec }: KubeObject): string {
+export function releaseChartVersion({ spec }: KubeObject): string {
   return spec?.chart?.spec?.version ?? ''
 }
 
@@ -243,7 +255,7 @@ function covers(live: unknown, wanted: unknown, exactly = false): boolean {
 }
 
 function changesOf(before: KubeObject, after: KubeObject): string {
-  const [from, to] = [versionOf(before), versionOf(after)]
+  const [from, to] = [releaseChartVersion(before), releaseChartVersion(after)]
   const others = Object.keys(after.spec).filter(
     (key) => !covers(before.spec?.[key], after.spec[key], key === 'values'),
   )

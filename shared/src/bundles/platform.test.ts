@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { loadBundle } from './bundle.ts'
 import type { KubeObject } from './flux.ts'
-import { type BundleClusterState, type BundlePlan, keyOf, planBundle } from './plan.ts'
+import { type BundleClusterState, type BundlePlan, kubeObjectKey, planBundle } from './plan.ts'
 import type { BundleOptions } from './select-components.ts'
 import { NO_BUNDLE_OPTIONS } from './settings.ts'
 
@@ -32,7 +32,7 @@ function plan(
 }
 
 function find({ foundation, releases }: BundlePlan, key: string): KubeObject | undefined {
-  return [...foundation, ...releases].find((object) => keyOf(object) === key)
+  return [...foundation, ...releases].find((object) => kubeObjectKey(object) === key)
 }
 
 const withRegistry = (address: string): Partial<BundleOptions> => ({

@@ -2,7 +2,7 @@
 import { deepMergeMaps, isMap, type Scope } from '../apps/index.ts'
 import { KeelsonError, suggestion } from '../errors/index.ts'
 import type { Bundle, Component } from './bundle.ts'
-import { type ChartLocation, chartLocationOf, registryLocation } from './chart-location.ts'
+import { type ChartLocation, registryLocation, resolveChartLocation } from './chart-location.ts'
 
 /** The user's choices for a bundle. */
 export interface BundleOptions {
@@ -79,7 +79,7 @@ export function selectComponents(
         values,
         place: registry
           ? registryLocation(registry)
-          : chartLocationOf(component.address, wishes.mirror),
+          : resolveChartLocation(component.address, wishes.mirror),
         patches: component.patches({ settings, chosen, values }) as readonly Scope[],
         objects: component.objects({ settings, chosen }) as readonly Scope[],
       }

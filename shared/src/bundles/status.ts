@@ -1,6 +1,6 @@
 /** Derives the status of a bundle's components, with the root cause of each failure. */
 import { BUNDLE_LABEL, type KubeObject } from './flux.ts'
-import { keyOf, versionOf } from './plan.ts'
+import { kubeObjectKey, releaseChartVersion } from './plan.ts'
 
 /** A component on a cluster. */
 export interface ComponentStatus {
@@ -24,21 +24,23 @@ const readyOf = ({ status }: KubeObject): Condition | undefined =>
   (status?.conditions as readonly Condition[] | undefined)?.find(({ type }) => type === 'Ready')
 
 /** All components of bundles; those with trouble of their own first, then those that wait. */
-export function statusOf(objects: readonly KubeObject[]): readonly ComponentStatus[] {
-  const all = new Map(objects.map((object) => [keyOf(object), object]))
+export function deriveComponentStatuses(
+  objects: readonly KubeObject[],
+): readonly ComponentStatus[] {
+  const all = new Map(objects.map((object) => [kubeObjectKey(object), object]))
   const releases = objects.filter(
     ({ kind, metadata }) => kind === 'HelmRelease' && metadata.labels?.[BUNDLE_LABEL],
   )
   const unready = new Set(
-    releases.filter((release) => !isCurrent(release)).map((release) => keyOf(release)),
+    releases.filter((release) => !isCurrent(release)).map((release) => kubeObjectKey(release)),
   )
   const statuses = releases.map((release): ComponentStatus => {
     const { name, namespace = '' } = release.metadata
-    const common = { component: name, namespace, version: versionOf(release) }
+    const common = { component: name, namespace, version: releaseChartVersion(release) }
     if (release.spec.suspend === true) return { ...common, state: 'suspended', message: '' }
     if (isCurrent(release)) return { ...common, state: 'ready', message: '' }
     const others = ((release.spec.dependsOn ?? []) as readonly KubeObject['metadata'][])
-      .filter((metadata) => unready.has(keyOf({ kind: 'HelmRelease', metadata })))
+      .filter((metadata) => unready.has(kubeObjectKey({ kind: 'HelmRelease', metadata })))
       .map((metadata) => metadata.name)
     if (others.length > 0)
       return { ...common, state: 'waiting', message: `for ${others.join(', ')}` }
@@ -67,8 +69,10 @@ function causeOf(release: KubeObject, all: ReadonlyMap<string, KubeObject>): str
   const { chart } = release.spec
   const [namespace = '', name = ''] = String(release.status?.helmChart ?? '').split('/')
   const parts = [
-    all.get(keyOf({ kind: chart?.spec?.sourceRef?.kind, metadata: chart?.spec?.sourceRef ?? {} })),
-    all.get(keyOf({ kind: 'HelmChart', metadata: { name, namespace } })),
+    all.get(
+      kubeObjectKey({ kind: chart?.spec?.sourceRef?.kind, metadata: chart?.spec?.sourceRef ?? {} }),
+    ),
+    all.get(kubeObjectKey({ kind: 'HelmChart', metadata: { name, namespace } })),
     release,
   ]
   const trouble = parts.find((part) => part && readyOf(part)?.status === 'False')

@@ -24,7 +24,7 @@ export function isKeyLine(line: string): boolean {
 }
 
 /** The key type that a blob names. */
-export function keyTypeOf(blob: Buffer): string {
+export function parseKeyType(blob: Buffer): string {
   return blob.length < 4 ? '' : blob.toString('latin1', 4, 4 + blob.readUInt32BE(0))
 }
 
@@ -33,7 +33,7 @@ export function findKeyProblem(line: string): string | undefined {
   if (!isKeyLine(line)) return 'expected a public key on one line, such as "ssh-ed25519 AAAA… name"'
   const [, type = '', base64 = ''] = KEY_LINE.exec(line)!
   const blob = Buffer.from(base64, 'base64')
-  if (keyTypeOf(blob) !== type) return `the key data is not of type ${type}`
+  if (parseKeyType(blob) !== type) return `the key data is not of type ${type}`
   if (type.includes('-cert-')) return undefined
   let offset = 0
   for (let left = FIELD_COUNTS[type] ?? ECDSA_FIELD_COUNT; left > 0; left--)

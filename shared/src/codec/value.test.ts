@@ -5,7 +5,7 @@ import { type FieldPath, fieldAt, pathsOf } from '../fields/index.ts'
 import { codecName } from '../generator/fields.ts'
 import { anyMessage, MESSAGES } from './fixture.ts'
 import * as codecs from './index.ts'
-import { readerOf } from './index.ts'
+import { createFieldReader } from './index.ts'
 
 const API: Readonly<Record<string, unknown>> = { ...api }
 const CODECS: Readonly<Record<string, unknown>> = { ...codecs }
@@ -43,7 +43,7 @@ it.each(RESOURCES)('every field of a $name is read as JSON has it', (message) =>
   expect(paths.length).toBeGreaterThan(5)
   const readers = paths.flatMap((path) => {
     const field = fieldAt(message.typeName, path)
-    return field.type === 'group' ? [] : [{ path, field, read: readerOf(codec, field) }]
+    return field.type === 'group' ? [] : [{ path, field, read: createFieldReader(codec, field) }]
   })
   fc.assert(
     fc.property(anyMessage(message), (value) => {
@@ -62,7 +62,7 @@ it.each(RESOURCES)('every field of a $name is read as JSON has it', (message) =>
 
 it('what users call as they like is no field of the language', () => {
   const read = (path: string, record: object) =>
-    readerOf(
+    createFieldReader(
       codecs.objectMetaCodec as codecs.Writer,
       fieldAt('keelson.v1.ObjectMeta', path),
     )(record)

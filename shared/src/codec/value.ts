@@ -15,7 +15,10 @@ export type Writer = Pick<Codec<unknown, unknown>, 'fields' | 'write'>
 type Read = (value: unknown) => Value
 
 /** Reads a field of records; behind a list on the way it is the list of what its entries have. */
-export function readerOf(codec: Writer, { steps, type }: FieldPath): (record: unknown) => Value {
+export function createFieldReader(
+  codec: Writer,
+  { steps, type }: FieldPath,
+): (record: unknown) => Value {
   const plain = type === 'word' ? wordValue : plainValue
   const isGroup = type === 'group'
   return follow(codec, steps, (value, last) => {

@@ -26,7 +26,7 @@ export function typeOf(message: string): DescMessage {
 }
 
 /** What a field is called in JSON. */
-export function jsonNameOf({ jsonName }: DescField): string {
+export function fieldJsonName({ jsonName }: DescField): string {
   return jsonName
 }
 

@@ -5,7 +5,7 @@
 import { type DescEnum, type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
 import { KeelsonError, suggestion } from '../errors/index.ts'
-import { jsonNameOf, shortEnumName, typeOf } from './contract.ts'
+import { fieldJsonName, shortEnumName, typeOf } from './contract.ts'
 
 /** One step of the way into a generated message. */
 export interface FieldStep {
@@ -48,7 +48,8 @@ export function fieldAt(message: string, path: string): FieldPath {
     const here = parts.slice(0, at + 1).join('.')
     if (!type) throw unknown(`${here} is not known: ${parts[at - 1]} has no fields`)
     field = type.fields.find((one) => one.jsonName === key)
-    if (!field) throw unknown(`${here} is not known${suggestion(key, type.fields.map(jsonNameOf))}`)
+    if (!field)
+      throw unknown(`${here} is not known${suggestion(key, type.fields.map(fieldJsonName))}`)
     steps.push(stepTo(field))
     type = field.message
     if (field.fieldKind === 'list' && /^\d+$/.test(parts[at + 1] ?? ''))

@@ -8,15 +8,17 @@ import { describe, expect, it } from 'vitest'
 import { MESSAGES } from '../codec/fixture.ts'
 import * as record from '../codec/record.ts'
 import * as exceptions from './exceptions.ts'
-import { fieldsOf } from './fields.ts'
-import { filesOf } from './files.ts'
+import { mapMessageFields } from './fields.ts'
+import { generateFiles } from './files.ts'
 
 const BUF = fileURLToPath(import.meta.resolve('@bufbuild/buf/bin/buf'))
 const NOTE = fileURLToPath(new URL('testdata/note.proto', import.meta.url))
 
 const contract = fromBinary(FileDescriptorSetSchema, execFileSync(BUF, ['build', NOTE, '-o', '-']))
 const files = new Map(
-  filesOf([...createFileRegistry(contract).files].filter(({ name }) => name.endsWith('note'))),
+  generateFiles(
+    [...createFileRegistry(contract).files].filter(({ name }) => name.endsWith('note')),
+  ),
 )
 
 describe('a new kind needs nothing but its contract', () => {
@@ -126,7 +128,9 @@ it('what a released message got later may be absent: records of before lack it',
   )
   const late = types.flatMap((message) => {
     const before = released.getMessage(message.typeName)
-    const fields = before ? fieldsOf(message).filter(({ wire }) => wire.kind === 'field') : []
+    const fields = before
+      ? mapMessageFields(message).filter(({ wire }) => wire.kind === 'field')
+      : []
     return fields.filter(({ isOptional, wire }) => !isOptional && !before?.field[wire.localName])
   })
   // Make it `optional` in the contract, or a list absent when empty in exceptions.ts.

@@ -11,7 +11,7 @@ import {
   ScalarType,
 } from '@bufbuild/protobuf'
 import { BY_HAND, DEFAULTS, IN_CAPITALS, RENAMED } from './exceptions.ts'
-import { type Field, fieldsOf, literal } from './fields.ts'
+import { type Field, mapMessageFields, toTypeScriptLiteral } from './fields.ts'
 
 /** Methods and messages of all files as one module. */
 export function generateWebModule(contract: readonly DescFile[]): string {
@@ -105,7 +105,7 @@ function scalarType(scalar: ScalarType | undefined): 'boolean' | 'number' | 'str
 
 /** The fields of a message as `Shape` has them. */
 function rowsOf(message: DescMessage): readonly string[] {
-  const fields = isOwn(message) ? ownFields(message) : fieldsOf(message)
+  const fields = isOwn(message) ? ownFields(message) : mapMessageFields(message)
   return fields.map(({ isOptional, name, wire }) => {
     if (wire.kind === 'oneof') {
       const cases = wire.fields.map((field) => `${field.localName}: ${valueShape(field)}`)
@@ -132,7 +132,7 @@ function valueShape({ enum: words, localName, message, parent, scalar }: DescFie
   }
   const zero = { boolean: 'false', number: '0', string: "''" }[scalarType(scalar)]
   const fallback = DEFAULTS[`${parent.name}.${localName}`]
-  return fallback === undefined ? zero : literal(fallback)
+  return fallback === undefined ? zero : toTypeScriptLiteral(fallback)
 }
 
 /** A word loses what all words of its enum begin with, if it has no name of its own. */
@@ -145,7 +145,7 @@ function enumShape(type: DescEnum): string {
     `after: '${type.values[0]?.name.replace(/UNSPECIFIED$/, '')}'`,
     ...(IN_CAPITALS.has(type.name) ? ['inCapitals: true'] : []),
     ...(names.length > 0 ? [`called: { ${names.join(', ')} }`] : []),
-    ...(fallback === undefined ? [] : [`unset: ${literal(fallback)}`]),
+    ...(fallback === undefined ? [] : [`unset: ${toTypeScriptLiteral(fallback)}`]),
   ]
   return `{ ${parts.join(', ')} }`
 }

@@ -29,12 +29,12 @@ export interface DuplexSession<In, Out> extends AsyncIterable<In> {
 }
 
 /** A stream that signals when it can accept more messages. */
-export interface Draining extends EventEmitter {
+export interface DrainableStream extends EventEmitter {
   readonly writableNeedDrain: boolean
 }
 
 /** Resolves when the buffer has space again, or `signal` aborts. */
-export async function drained(stream: Draining, signal: AbortSignal): Promise<void> {
+export async function waitForDrain(stream: DrainableStream, signal: AbortSignal): Promise<void> {
   if (stream.writableNeedDrain && !signal.aborted)
     await once(stream, 'drain', { signal }).catch(() => undefined)
 }
@@ -60,7 +60,7 @@ export interface OwnedSession<In, Out> {
 
 /** Wraps a call's stream. */
 export function createDuplexSession<In, Out>(
-  stream: Draining,
+  stream: DrainableStream,
   ends: DuplexEnds<In, Out>,
 ): OwnedSession<In, Out> {
   const abort = new AbortController()
@@ -76,7 +76,7 @@ export function createDuplexSession<In, Out>(
   }
 
   async function sendInTurn(message: Out): Promise<void> {
-    if (stream.writableNeedDrain) await drained(stream, signal)
+    if (stream.writableNeedDrain) await waitForDrain(stream, signal)
     signal.throwIfAborted()
     if (closed) throw new KeelsonError('CANCELLED', 'this side has closed the session')
     ends.write(message)

@@ -12,10 +12,10 @@ import type {
   StreamHandler,
   UnaryHandler,
 } from './calls.ts'
-import { createDuplexSession, drained } from './duplex.ts'
+import { createDuplexSession, waitForDrain } from './duplex.ts'
 import type { Method } from './methods.ts'
 import type { EncodedResponse } from './response-size.ts'
-import { failureOf, type ReportCodec } from './status.ts'
+import { type ReportCodec, toPortFailure } from './status.ts'
 import { TRAILER_LIMIT_HEADER, trailerLimit } from './trailers.ts'
 
 /** A method with what answers it, if anything does; sessions are for gRPC alone. */
@@ -56,7 +56,7 @@ export async function dispatchCall(
   const addresses = addressHeader(taking, call)
   function end(error?: KeelsonError): void {
     const failure =
-      error && failureOf(error, reports, trailerLimit(call.header(TRAILER_LIMIT_HEADER)))
+      error && toPortFailure(error, reports, trailerLimit(call.header(TRAILER_LIMIT_HEADER)))
     const hint = error?.code === 'UNAVAILABLE' && addresses
     lane.end(failure && { ...failure, trailers: { ...failure.trailers, ...hint } })
   }
@@ -70,7 +70,7 @@ export async function dispatchCall(
   if (stream)
     return calls.stream(stream, request, call, {
       write: (response) => lane.write(method.responseSerialize(response)),
-      drained: (signal) => drained(lane, signal),
+      drained: (signal) => waitForDrain(lane, signal),
       end,
     })
   try {

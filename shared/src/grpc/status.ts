@@ -68,7 +68,7 @@ export function toServiceError(
 }
 
 /** The same for a port, which ends a call with it. */
-export function failureOf(
+export function toPortFailure(
   error: KeelsonError,
   reports?: ReportCodec,
   limitBytes?: number,

@@ -4,7 +4,7 @@
  */
 
 /** What is remembered of one counter. */
-export interface Growth {
+export interface CounterGrowth {
   /** Its last value. */
   readonly value: number
   /** Since when it is watched. */
@@ -22,7 +22,11 @@ const STEP_MS = 600_000
  * A counter's history after another sample. A value below the last means that the counter was
  * reset. Returns the same object if nothing changed.
  */
-export function updateCounterGrowth(known: Growth | undefined, value: number, now: number): Growth {
+export function updateCounterGrowth(
+  known: CounterGrowth | undefined,
+  value: number,
+  now: number,
+): CounterGrowth {
   if (known === undefined) return { value, since: now, steps: [] }
   const steps = known.steps.filter(([at]) => now - at < KEPT_MS)
   const by = value - known.value
@@ -36,7 +40,11 @@ export function updateCounterGrowth(known: Growth | undefined, value: number, no
 }
 
 /** How much a counter grew within the time before now; 0 for one that is not known. */
-export function grownWithin(known: Growth | undefined, windowMs: number, now: number): number {
+export function grownWithin(
+  known: CounterGrowth | undefined,
+  windowMs: number,
+  now: number,
+): number {
   const recent = known?.steps.filter(([at]) => now - at < windowMs) ?? []
   return recent.reduce((sum, [, by]) => sum + by, 0)
 }

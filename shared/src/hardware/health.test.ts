@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { NetworkLink, PartHealth } from '../model/index.ts'
-import { type Growth, grownWithin, updateCounterGrowth } from './growth.ts'
+import { type CounterGrowth, grownWithin, updateCounterGrowth } from './growth.ts'
 import {
   assessBmc,
   assessDisk,
@@ -106,7 +106,7 @@ describe('the verdict on other parts', () => {
 describe('the growth of a counter', () => {
   const HOUR = 3_600_000
   const after = (...values: readonly (readonly [hour: number, value: number])[]) =>
-    values.reduce<Growth | undefined>(
+    values.reduce<CounterGrowth | undefined>(
       (known, [hour, value]) => updateCounterGrowth(known, value, hour * HOUR),
       undefined,
     )

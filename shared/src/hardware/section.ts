@@ -19,7 +19,7 @@ export interface SectionReading<N extends SectionName> {
 }
 
 /** Puts a section together. */
-export function sectionOf<N extends SectionName>(
+export function buildHardwareSection<N extends SectionName>(
   name: N,
   { facts, gaps, startedAt, collectedAt }: SectionReading<N>,
 ): HardwareSection {

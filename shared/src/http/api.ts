@@ -12,11 +12,11 @@ import {
   type WebRequest,
 } from '../grpc/index.ts'
 import { createIncomingCall } from './call.ts'
-import { type ForwardTarget, forward, mayForward } from './forward.ts'
-import { createLines } from './lines.ts'
+import { type ForwardTarget, forwardRequest, mayForward } from './forward.ts'
+import { createJsonLinesWriter } from './lines.ts'
 import { readMessage, writeMessage } from './message.ts'
 import { createReply, type Reply } from './reply.ts'
-import type { Pages } from './static-files.ts'
+import type { StaticFileHandler } from './static-files.ts'
 import { HttpError } from './status.ts'
 
 /** What the API does not know by itself. */
@@ -30,7 +30,7 @@ export interface HttpApiOptions {
   /** Headers that identify the client to that server. */
   readonly forwardingHeaders?: (peer: string) => Readonly<Record<string, string>>
   /** Files for browsers. */
-  readonly pages?: Pages
+  readonly pages?: StaticFileHandler
 }
 
 /** Methods of other packages are for agents and for tools, which speak gRPC. */
@@ -50,7 +50,7 @@ export function createHttpApi(options: HttpApiOptions): (served: Served) => WebL
       checkOrigin(request)
       const elsewhere = options.elsewhere?.()
       if (elsewhere && mayForward(request))
-        return forward(request, reply, elsewhere, options.forwardingHeaders?.(request.peer))
+        return forwardRequest(request, reply, elsewhere, options.forwardingHeaders?.(request.peer))
       const method = methodAt(path, served.methods)
       if (request.method !== 'POST')
         throw new HttpError(405, 'UNIMPLEMENTED', `${path} takes POST only`, { allow: 'POST' })
@@ -117,7 +117,7 @@ async function call(
     return reply.json(200, json, { 'server-timing': `cpu;dur=${cpuMsSince(before)}` })
   }
   if (stream) {
-    const lines = createLines(reply, { keepalive: limits.keepalive, reports })
+    const lines = createJsonLinesWriter(reply, { keepalive: limits.keepalive, reports })
     incoming.onGone(() => reply.isOver() || lines.end(callEndedError(incoming)))
     const answers = async function* (_: undefined, context: Parameters<typeof stream>[1]) {
       const message = await read()

@@ -5,7 +5,7 @@ import { KeelsonError } from '../errors/index.ts'
 import type { IncomingCall, WebRequest, WebResponse } from '../grpc/index.ts'
 import { parseTimeout } from '../port/index.ts'
 import { LONGEST_TIMER_MS } from '../runtime/index.ts'
-import { tokenIn } from './session-cookie.ts'
+import { readCookieToken } from './session-cookie.ts'
 
 /** Methods that ignore the cookie, so that a revoked session does not prevent the next sign-in. */
 const SIGN_IN = /\/(SignIn|GetSignInOptions|BeginBrowserSignIn|FinishBrowserSignIn)$/
@@ -21,7 +21,7 @@ export function createIncomingCall(
 ): IncomingCall {
   const { certificate, peer } = request
   const usesCookie = request.headers.origin && !SIGN_IN.test(method)
-  const token = usesCookie && tokenIn(request.headers.cookie, clusterId)
+  const token = usesCookie && readCookieToken(request.headers.cookie, clusterId)
   const shown = token ? { authorization: `Bearer ${token}` } : {}
   const headers: IncomingHttpHeaders = { ...shown, ...request.headers }
   const timeoutMs = timeoutOf(headers['grpc-timeout']?.toString())

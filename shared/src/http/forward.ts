@@ -26,7 +26,7 @@ export function mayForward({ headers }: WebRequest): boolean {
 }
 
 /** Lets another server answer; it sees the request as this one does. */
-export function forward(
+export function forwardRequest(
   request: WebRequest,
   reply: Reply,
   { address, authorityPem }: ForwardTarget,

@@ -12,19 +12,19 @@ import { statusJson } from './status.ts'
 const LET_IN_MS = 200
 
 /** The outlet of a stream. */
-export interface Lines extends ResponseSink<string> {
+export interface JsonLinesWriter extends ResponseSink<string> {
   /** Call it once the request is read: a slow, invalid body must still get its HTTP status. */
   start(): void
 }
 
 /** Sends responses that are JSON already. */
-export function createLines(
+export function createJsonLinesWriter(
   reply: Reply,
   {
     keepalive,
     reports,
   }: { readonly keepalive: Keepalive; readonly reports: ReportCodec | undefined },
-): Lines {
+): JsonLinesWriter {
   const { response } = reply
   let hasRoom = true
   const write = (line: string) => {

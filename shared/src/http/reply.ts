@@ -1,7 +1,7 @@
 /** Wraps an HTTP response so that only the first reply is sent. */
 import type { KeelsonError } from '../errors/index.ts'
 import type { ReportCodec, WebResponse } from '../grpc/index.ts'
-import { headOf, statusJson } from './status.ts'
+import { errorResponseHead, statusJson } from './status.ts'
 
 /** Responses must not be cached, framed, rendered as a page or loaded cross-origin. */
 const PROTECTION = {
@@ -48,7 +48,7 @@ export function createReply(response: WebResponse, reports: ReportCodec | undefi
     json: (status, text, headers) => send(status, 'application/json', `${text}\n`, headers),
     text: (status, line) => send(status, 'text/plain; charset=utf-8', `${line}\n`),
     refuse(error) {
-      const { headers, status } = headOf(error)
+      const { headers, status } = errorResponseHead(error)
       reply.json(status, JSON.stringify(statusJson(error, reports)), headers)
     },
   }

@@ -11,7 +11,10 @@ export function sessionCookie(clusterId: string, token: string, seconds: number)
 }
 
 /** The token in the header Cookie; undefined if there is none of this cluster. */
-export function tokenIn(cookies: string | undefined, clusterId: string): string | undefined {
+export function readCookieToken(
+  cookies: string | undefined,
+  clusterId: string,
+): string | undefined {
   const start = `${nameFor(clusterId)}=`
   const found = cookies?.split(/;\s*/).find((cookie) => cookie.startsWith(start))
   return found?.slice(start.length) || undefined

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { createGunzip } from 'node:zlib'
 import { expect, it } from 'vitest'
-import { readPages } from './static-files.ts'
+import { loadStaticFiles } from './static-files.ts'
 
 const HASH = '0123456789ab'
 
@@ -15,7 +15,7 @@ it('gives the files of a directory to browsers, and nothing else', async () => {
   mkdirSync(join(directory.path, HASH))
   writeFileSync(join(directory.path, 'index.html'), '<title>Keelson</title>')
   writeFileSync(join(directory.path, HASH, 'main.js'), 'let a = 1\n'.repeat(100))
-  const pages = await readPages(directory.path)
+  const pages = await loadStaticFiles(directory.path)
   await using server = createServer(({ headers, method = '', url = '' }, response) => {
     if (!pages({ headers, method, url }, response)) response.writeHead(404).end()
   })
@@ -41,6 +41,6 @@ it('gives the files of a directory to browsers, and nothing else', async () => {
 })
 
 it('has no page where none was made', async () => {
-  const pages = await readPages(join(tmpdir(), 'keelson-no-such-directory'))
+  const pages = await loadStaticFiles(join(tmpdir(), 'keelson-no-such-directory'))
   expect(pages({ headers: {}, method: 'GET', url: '/' } as never, {} as never)).toBe(false)
 })

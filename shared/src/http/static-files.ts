@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib'
 import type { WebRequest, WebResponse } from '../grpc/index.ts'
 
 /** Answers a request for a file; false if there is none. */
-export type Pages = (
+export type StaticFileHandler = (
   request: Pick<WebRequest, 'headers' | 'method' | 'url'>,
   response: Pick<WebResponse, 'writeHead'> & { end(body?: Buffer): void },
 ) => boolean
@@ -39,7 +39,7 @@ interface PageFile {
 }
 
 /** Reads all files below a directory; none are there if it does not exist. */
-export async function readPages(directory: string): Promise<Pages> {
+export async function loadStaticFiles(directory: string): Promise<StaticFileHandler> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true }).catch(() => [])
   const files = new Map<string, PageFile>()
   for (const entry of entries.filter((one) => one.isFile())) {

@@ -44,7 +44,7 @@ const STATUS: Readonly<Record<Code, number>> = {
 }
 
 /** The status line and headers of an error. */
-export function headOf(error: KeelsonError): Pick<HttpError, 'status' | 'headers'> {
+export function errorResponseHead(error: KeelsonError): Pick<HttpError, 'status' | 'headers'> {
   if (error instanceof HttpError) return error
   const headers: Record<string, string> =
     error.code === 'UNAUTHENTICATED' ? { 'www-authenticate': 'Bearer' } : {}

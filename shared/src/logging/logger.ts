@@ -7,7 +7,7 @@ import { createRequire } from 'node:module'
 import { isatty } from 'node:tty'
 import { destination, type Logger as PinoLogger, pino } from 'pino'
 import type { prettyFactory } from 'pino-pretty'
-import { loggable } from './redact.ts'
+import { redactForLog } from './redact.ts'
 
 /** Processes of the project that log. */
 export type ProcessName = 'coordinator' | 'agent' | 'sim-agent' | 'cli' | 'kubernetes' | 'fencer'
@@ -81,8 +81,8 @@ function wrap(log: PinoLogger): Logger {
       const entry = typeof fields === 'string' ? {} : fields
       const text = typeof fields === 'string' ? fields : message
       log[level](
-        loggable(entry instanceof Error ? { err: entry } : entry),
-        loggable(text) as string | undefined,
+        redactForLog(entry instanceof Error ? { err: entry } : entry),
+        redactForLog(text) as string | undefined,
       )
     }
   return {
@@ -92,7 +92,7 @@ function wrap(log: PinoLogger): Logger {
     warn: method('warn'),
     error: method('error'),
     fatal: method('fatal'),
-    child: (fields) => wrap(log.child(loggable(fields) as Record<string, unknown>)),
+    child: (fields) => wrap(log.child(redactForLog(fields) as Record<string, unknown>)),
   }
 }
 

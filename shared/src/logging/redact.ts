@@ -14,20 +14,20 @@ const DEPTH_LIMIT = 8
 const ITEMS_LIMIT = 100
 
 /** A value as it may be logged: secrets censored, errors as data, depth and length bounded. */
-export function loggable(value: unknown, depth = 0): unknown {
+export function redactForLog(value: unknown, depth = 0): unknown {
   if (typeof value === 'string') return value.replace(SECRET_TEXT, CENSORED)
   if (typeof value === 'bigint') return value.toString()
   if (typeof value !== 'object' || value === null) return value
-  if (value instanceof Error) return loggable(asData(value), depth)
+  if (value instanceof Error) return redactForLog(asData(value), depth)
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? null : value.toISOString()
   if (ArrayBuffer.isView(value)) return `[${value.byteLength} bytes]`
   if (depth >= DEPTH_LIMIT) return '[deeper]'
-  if (value instanceof Map || value instanceof Set) return loggable([...value], depth)
+  if (value instanceof Map || value instanceof Set) return redactForLog([...value], depth)
   if (Array.isArray(value))
-    return value.slice(0, ITEMS_LIMIT).map((item) => loggable(item, depth + 1))
+    return value.slice(0, ITEMS_LIMIT).map((item) => redactForLog(item, depth + 1))
   const result: Record<string, unknown> = {}
   for (const [name, field] of Object.entries(value))
-    result[name] = SECRET_NAME.test(name) ? CENSORED : loggable(field, depth + 1)
+    result[name] = SECRET_NAME.test(name) ? CENSORED : redactForLog(field, depth + 1)
   return result
 }
 

@@ -5,7 +5,7 @@
 import { type KeyObject, sign } from 'node:crypto'
 
 /** ASN.1 tags. */
-export const TAG = {
+export const ASN1_TAG = {
   boolean: 0x01,
   integer: 0x02,
   bitString: 0x03,
@@ -27,19 +27,25 @@ const COMMON_NAME = Buffer.from('550403', 'hex')
 const ECDSA_WITH_SHA256 = Buffer.from('2a8648ce3d040302', 'hex')
 
 /** The algorithm that `signed` uses. */
-export const SIGNATURE_ALGORITHM: Buffer = der(TAG.sequence, der(TAG.objectId, ECDSA_WITH_SHA256))
+export const SIGNATURE_ALGORITHM: Buffer = der(
+  ASN1_TAG.sequence,
+  der(ASN1_TAG.objectId, ECDSA_WITH_SHA256),
+)
 
 /** A subject or issuer with only a common name. */
 export function distinguishedName(commonName: string): Buffer {
-  const value = der(TAG.utf8String, Buffer.from(commonName))
-  return der(TAG.sequence, der(TAG.set, der(TAG.sequence, der(TAG.objectId, COMMON_NAME), value)))
+  const value = der(ASN1_TAG.utf8String, Buffer.from(commonName))
+  return der(
+    ASN1_TAG.sequence,
+    der(ASN1_TAG.set, der(ASN1_TAG.sequence, der(ASN1_TAG.objectId, COMMON_NAME), value)),
+  )
 }
 
 /** The body of a certificate or signing request, with its ECDSA signature. */
-export function signed(body: Buffer, privateKey: KeyObject): Buffer {
+export function signDer(body: Buffer, privateKey: KeyObject): Buffer {
   // The leading zero counts the unused bits of the last byte.
-  const signature = der(TAG.bitString, Buffer.of(0), sign('sha256', body, privateKey))
-  return der(TAG.sequence, body, SIGNATURE_ALGORITHM, signature)
+  const signature = der(ASN1_TAG.bitString, Buffer.of(0), sign('sha256', body, privateKey))
+  return der(ASN1_TAG.sequence, body, SIGNATURE_ALGORITHM, signature)
 }
 
 /** One DER value: tag, length, contents. */
@@ -55,7 +61,7 @@ export function der(tag: number, ...contents: readonly Uint8Array[]): Buffer {
 }
 
 /** DER as a PEM block. */
-export function pem(label: string, bytes: Buffer): string {
+export function encodePem(label: string, bytes: Buffer): string {
   const lines = bytes.toString('base64').match(/.{1,64}/g) ?? []
   return `-----BEGIN ${label}-----\n${lines.join('\n')}\n-----END ${label}-----\n`
 }

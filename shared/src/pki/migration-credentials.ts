@@ -4,7 +4,7 @@
  */
 import { generateKeyPairSync, getDiffieHellman, type KeyObject, randomUUID } from 'node:crypto'
 import type { KeyPairPem } from './certificate.ts'
-import { der, distinguishedName, pem, SIGNATURE_ALGORITHM, signed, TAG } from './der.ts'
+import { ASN1_TAG, der, distinguishedName, encodePem, SIGNATURE_ALGORITHM, signDer } from './der.ts'
 
 /** The host name in the target's certificate. */
 export const MIGRATION_SERVER_NAME = 'migration.keelson.invalid'
@@ -16,12 +16,12 @@ export interface MigrationCredentials extends KeyPairPem {
 
 /** Trust ends with the migration, so the dates are open and the nodes' clocks do not matter. */
 const VALIDITY = der(
-  TAG.sequence,
-  der(TAG.utcTime, Buffer.from('700102000000Z')),
-  der(TAG.generalizedTime, Buffer.from('99991231235959Z')),
+  ASN1_TAG.sequence,
+  der(ASN1_TAG.utcTime, Buffer.from('700102000000Z')),
+  der(ASN1_TAG.generalizedTime, Buffer.from('99991231235959Z')),
 )
-const VERSION_3 = der(TAG.explicit0, der(TAG.integer, Buffer.of(2)))
-const TRUE = der(TAG.boolean, Buffer.of(0xff))
+const VERSION_3 = der(ASN1_TAG.explicit0, der(ASN1_TAG.integer, Buffer.of(2)))
+const TRUE = der(ASN1_TAG.boolean, Buffer.of(0xff))
 /** 2.5.29.19 */
 const BASIC_CONSTRAINTS = Buffer.from('551d13', 'hex')
 /** 2.5.29.17 */
@@ -35,17 +35,17 @@ export function createMigrationCredentials(): Record<'server' | 'client', Migrat
 
   function certify(subject: string, key: KeyObject, extensions: readonly Buffer[]): string {
     const body = der(
-      TAG.sequence,
+      ASN1_TAG.sequence,
       VERSION_3,
-      der(TAG.integer, Buffer.of(++serialNumber)),
+      der(ASN1_TAG.integer, Buffer.of(++serialNumber)),
       SIGNATURE_ALGORITHM,
       distinguishedName(issuer),
       VALIDITY,
       distinguishedName(subject),
       key.export({ type: 'spki', format: 'der' }),
-      der(TAG.explicit3, der(TAG.sequence, ...extensions)),
+      der(ASN1_TAG.explicit3, der(ASN1_TAG.sequence, ...extensions)),
     )
-    return pem('CERTIFICATE', signed(body, authority.privateKey))
+    return encodePem('CERTIFICATE', signDer(body, authority.privateKey))
   }
 
   const authorityPem = certify(issuer, authority.publicKey, [extension(BASIC_CONSTRAINTS, TRUE)])
@@ -59,19 +59,25 @@ export function createMigrationCredentials(): Record<'server' | 'client', Migrat
     }
   }
 
-  const name = extension(SUBJECT_ALT_NAME, der(TAG.dnsName, Buffer.from(MIGRATION_SERVER_NAME)))
+  const name = extension(
+    SUBJECT_ALT_NAME,
+    der(ASN1_TAG.dnsName, Buffer.from(MIGRATION_SERVER_NAME)),
+  )
   return { server: issue('target', name), client: issue('source') }
 }
 
 /** Group 14 of RFC 3526. Without parameters, QEMU searches for a prime before every migration. */
 export function dhParametersPem(): string {
   const group = getDiffieHellman('modp14')
-  const prime = der(TAG.integer, Buffer.of(0), group.getPrime())
-  return pem('DH PARAMETERS', der(TAG.sequence, prime, der(TAG.integer, group.getGenerator())))
+  const prime = der(ASN1_TAG.integer, Buffer.of(0), group.getPrime())
+  return encodePem(
+    'DH PARAMETERS',
+    der(ASN1_TAG.sequence, prime, der(ASN1_TAG.integer, group.getGenerator())),
+  )
 }
 
 /** A critical extension whose value is a sequence of `fields`. */
 function extension(id: Buffer, ...fields: readonly Buffer[]): Buffer {
-  const value = der(TAG.octetString, der(TAG.sequence, ...fields))
-  return der(TAG.sequence, der(TAG.objectId, id), TRUE, value)
+  const value = der(ASN1_TAG.octetString, der(ASN1_TAG.sequence, ...fields))
+  return der(ASN1_TAG.sequence, der(ASN1_TAG.objectId, id), TRUE, value)
 }

@@ -4,7 +4,7 @@
  */
 import { generateKeyPairSync } from 'node:crypto'
 import { nodeUri } from './certificate.ts'
-import { der, distinguishedName, pem, signed, TAG } from './der.ts'
+import { ASN1_TAG, der, distinguishedName, encodePem, signDer } from './der.ts'
 
 /** A certificate signing request and the private key it belongs to. */
 export interface SigningRequest {
@@ -21,15 +21,15 @@ export function createSigningRequest(nodeName: string): SigningRequest {
   nodeUri('any', nodeName)
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const info = der(
-    TAG.sequence,
-    der(TAG.integer, Buffer.from([0])),
+    ASN1_TAG.sequence,
+    der(ASN1_TAG.integer, Buffer.from([0])),
     distinguishedName(nodeName),
     publicKey.export({ type: 'spki', format: 'der' }),
     // No attributes.
-    der(TAG.explicit0),
+    der(ASN1_TAG.explicit0),
   )
   return {
-    csrPem: pem('CERTIFICATE REQUEST', signed(info, privateKey)),
+    csrPem: encodePem('CERTIFICATE REQUEST', signDer(info, privateKey)),
     privateKeyPem: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
   }
 }

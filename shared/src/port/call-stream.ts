@@ -5,12 +5,12 @@ import { EventEmitter } from 'node:events'
 import type { OutgoingHttpHeaders } from 'node:http'
 import { FLOW_WINDOW, FLOW_WINDOW_STEP } from './frame-batching.ts'
 import {
-  type Bytes,
   type ClientFrame,
   type Failure,
-  pack,
+  type PackedBytes,
+  packBytes,
   type ServerFrame,
-  unpack,
+  unpackBytes,
 } from './frames.ts'
 
 /** Emits "drain" when more can be sent, and "gone" when the client leaves early. */
@@ -51,7 +51,7 @@ export function openPortCallStream(
   lanes: PortCallStreams,
   send: (note: ServerFrame) => void,
 ): PortCallStream {
-  const waiting: Bytes[] = []
+  const waiting: PackedBytes[] = []
   let room = FLOW_WINDOW.out
   let taken = 0
   let [isOver, hasEnded] = [false, false]
@@ -90,7 +90,7 @@ export function openPortCallStream(
     const bytes = waiting.shift()
     if (bytes === undefined) return hasEnded ? null : undefined
     if (++taken % FLOW_WINDOW_STEP === 0) say(['room', id, FLOW_WINDOW_STEP])
-    return unpack(bytes)
+    return unpackBytes(bytes)
   }
   async function* incoming(): AsyncGenerator<Buffer, void, undefined> {
     say(['room', id, FLOW_WINDOW.in])
@@ -120,11 +120,11 @@ export function openPortCallStream(
     writableNeedDrain: false,
     head: (status: number, headers: OutgoingHttpHeaders) => say(['head', id, status, headers]),
     write(bytes: Buffer): boolean {
-      say(['data', id, pack(bytes)])
+      say(['data', id, packBytes(bytes)])
       lane.writableNeedDrain = --room <= 0
       return room > 0
     },
-    answer: (bytes: Buffer) => finish(['answer', id, pack(bytes)]),
+    answer: (bytes: Buffer) => finish(['answer', id, packBytes(bytes)]),
     end: (failure?: Failure) => finish(['end', id, failure]),
     cut: () => finish(['cut', id]),
     incoming,

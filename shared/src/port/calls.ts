@@ -13,7 +13,7 @@ import {
   type sendUnaryData,
   status,
 } from '@grpc/grpc-js'
-import { type CallHead, type Failure, type PortMethod, pack } from './frames.ts'
+import { type CallHead, type Failure, type PortMethod, packBytes } from './frames.ts'
 import type { Client, Relay } from './relay.ts'
 
 type Unary = ServerUnaryCall<Buffer, Buffer>
@@ -38,7 +38,7 @@ export function addMethod(server: Server, method: PortMethod, relay: Relay): voi
   const { isServed, name, path, requestStream, responseStream } = method
   function pass(call: Unary | Stream | Session, respond?: sendUnaryData<Buffer>): void {
     const client = respond ? unaryClient(call, respond) : streamClient(call as Stream | Session)
-    const request = 'request' in call ? pack(call.request) : ''
+    const request = 'request' in call ? packBytes(call.request) : ''
     const head = headOf(call)
     const leave = relay.begin(client, (id) => ['call', id, head, request])
     const events: EventEmitter = call

@@ -7,15 +7,15 @@ import type { ChannelOptions } from '@grpc/grpc-js'
 import type { KeyPairPem } from '../pki/index.ts'
 
 /** Bytes as Latin-1. A Buffer would take along all of the pool that it is cut from. */
-export type Bytes = string
+export type PackedBytes = string
 
 /** Bytes to be sent to another thread. */
-export const pack = (bytes: Buffer): Bytes => bytes.toString('latin1')
+export const packBytes = (bytes: Buffer): PackedBytes => bytes.toString('latin1')
 /** Bytes from another thread. */
-export const unpack = (bytes: Bytes): Buffer => Buffer.from(bytes, 'latin1')
+export const unpackBytes = (bytes: PackedBytes): Buffer => Buffer.from(bytes, 'latin1')
 
 /** Who calls. */
-export interface Head {
+export interface CallerInfo {
   /** Address and port of the client. */
   readonly peer: string
   readonly headers: IncomingHttpHeaders
@@ -24,7 +24,7 @@ export interface Head {
 }
 
 /** How a call of gRPC begins. */
-export interface CallHead extends Head {
+export interface CallHead extends CallerInfo {
   /** "/package.Service/Method". */
   readonly path: string
   /** In epoch milliseconds; Infinity for none. */
@@ -32,7 +32,7 @@ export interface CallHead extends Head {
 }
 
 /** How a request of HTTP begins that is not gRPC. */
-export interface RequestHead extends Head {
+export interface RequestHead extends CallerInfo {
   readonly method: string
   readonly url: string
 }
@@ -71,7 +71,7 @@ export interface PortConfig {
 }
 
 /** Frames of an active call, by its ID; `room` grants credit for that many more messages. */
-type Flow = ['data', id: number, bytes: Bytes] | ['room', id: number, messages: number]
+type Flow = ['data', id: number, bytes: PackedBytes] | ['room', id: number, messages: number]
 
 /** What a client does with a call: `end` says that it has sent all. */
 export type ClientFrame = Flow | ['end', id: number] | ['gone', id: number]
@@ -80,14 +80,14 @@ export type ClientFrame = Flow | ['end', id: number] | ['gone', id: number]
 export type ServerFrame =
   | Flow
   | ['head', id: number, status: number, headers: OutgoingHttpHeaders]
-  | ['answer', id: number, bytes: Bytes]
+  | ['answer', id: number, bytes: PackedBytes]
   | ['end', id: number, failure: Failure | undefined]
   | ['cut', id: number]
 
 /** From the port. A call that has one request brings it along. */
-export type FromPort =
+export type FrameFromPort =
   | ClientFrame
-  | ['call', id: number, head: CallHead, request: Bytes]
+  | ['call', id: number, head: CallHead, request: PackedBytes]
   | ['request', id: number, head: RequestHead]
   | ['name', id: number, serverName: string]
   | ['listening', port: number]
@@ -95,7 +95,7 @@ export type FromPort =
   | ['pulse', readUntilMs: number]
 
 /** To the port. */
-export type ToPort =
+export type FrameToPort =
   | ServerFrame
   | ['listen', order: PortConfig]
   | ['certificate', pair: KeyPairPem, authorityPem: string]

@@ -5,8 +5,8 @@ import type { KeyPairPem } from '../pki/index.ts'
 import { createAdmissionQueue } from './admission-queue.ts'
 import { openPortCallStream, type PortCallStream, type PortCallStreams } from './call-stream.ts'
 import { createFrameSender } from './frame-batching.ts'
-import type { CallHead, FromPort, PortConfig, RequestHead, ToPort } from './frames.ts'
-import { unpack } from './frames.ts'
+import type { CallHead, FrameFromPort, FrameToPort, PortConfig, RequestHead } from './frames.ts'
+import { unpackBytes } from './frames.ts'
 import type { StartedPort } from './start.ts'
 
 /** The handlers of incoming calls and requests. */
@@ -34,15 +34,15 @@ export async function openPort(
   order: Omit<PortConfig, 'asksNames' | 'hasWeb'>,
   takers: PortHandlers,
 ): Promise<OpenPort> {
-  const send = createFrameSender<ToPort>(line)
+  const send = createFrameSender<FrameToPort>(line)
   const lanes: PortCallStreams = new Map()
   const listening = Promise.withResolvers<number>()
   const turns = createAdmissionQueue()
 
-  function hear(note: FromPort): void {
+  function hear(note: FrameFromPort): void {
     switch (note[0]) {
       case 'call':
-        return takers.call(note[2], openPortCallStream(note[1], lanes, send), unpack(note[3]))
+        return takers.call(note[2], openPortCallStream(note[1], lanes, send), unpackBytes(note[3]))
       case 'request':
         return takers.request?.(note[2], openPortCallStream(note[1], lanes, send))
       case 'name':
@@ -62,7 +62,7 @@ export async function openPort(
   }
 
   // Node would hand over a thousand bundles without a look at its timers.
-  line.on('message', async (notes: readonly FromPort[]) => {
+  line.on('message', async (notes: readonly FrameFromPort[]) => {
     await turns.next()
     for (const note of notes) hear(note)
   })

@@ -4,7 +4,13 @@
 import type { OutgoingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import { FLOW_WINDOW_STEP, type SendFrame } from './frame-batching.ts'
-import { type Failure, type FromPort, pack, type ServerFrame, unpack } from './frames.ts'
+import {
+  type Failure,
+  type FrameFromPort,
+  packBytes,
+  type ServerFrame,
+  unpackBytes,
+} from './frames.ts'
 
 /** The way to a client, by whichever protocol. */
 export interface Client {
@@ -24,7 +30,7 @@ export interface Client {
 /** Numbers calls. */
 export interface Relay {
   /** Announces a call to the server; returns the function to call when its client has left. */
-  begin(client: Client, opening: (id: number) => FromPort): () => void
+  begin(client: Client, opening: (id: number) => FrameFromPort): () => void
   hear(note: ServerFrame): void
 }
 
@@ -39,7 +45,7 @@ interface Call {
 }
 
 /** No call is under way yet. */
-export function createRelay(send: SendFrame<FromPort>): Relay {
+export function createRelay(send: SendFrame<FrameFromPort>): Relay {
   const calls = new Map<number, Call>()
   let begun = 0
 
@@ -53,7 +59,7 @@ export function createRelay(send: SendFrame<FromPort>): Relay {
     call.room += messages
     if (call.read) return void source.resume()
     call.read = (bytes) => {
-      send(['data', id, pack(bytes)], call.client.isSession)
+      send(['data', id, packBytes(bytes)], call.client.isSession)
       if (--call.room <= 0) source.pause()
     }
     source.on('data', call.read).on('end', () => send(['end', id]))
@@ -77,13 +83,13 @@ export function createRelay(send: SendFrame<FromPort>): Relay {
         case 'head':
           return client.head(note[2], note[3])
         case 'data':
-          return client.write(unpack(note[2]), () => {
+          return client.write(unpackBytes(note[2]), () => {
             if (++call.sentCount % FLOW_WINDOW_STEP === 0) send(['room', id, FLOW_WINDOW_STEP])
           })
         case 'room':
           return client.source && giveRoom(id, call, client.source, note[2])
         case 'answer':
-          return forget(id, call).answer(unpack(note[2]))
+          return forget(id, call).answer(unpackBytes(note[2]))
         case 'end':
           return forget(id, call).end(note[2])
         case 'cut':

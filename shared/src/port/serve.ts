@@ -5,16 +5,16 @@ import type { MessagePort } from 'node:worker_threads'
 import { Server, ServerCredentials } from '@grpc/grpc-js'
 import { addMethod } from './calls.ts'
 import { createFrameSender } from './frame-batching.ts'
-import type { FromPort, PortConfig, ToPort } from './frames.ts'
+import type { FrameFromPort, FrameToPort, PortConfig } from './frames.ts'
 import { createListener, type Listener } from './listener.ts'
 import { createRelay } from './relay.ts'
 import { type HeartbeatCounter, sendThreadHeartbeats } from './thread-heartbeat.ts'
 import { ignoreLongTimeouts } from './timeouts.ts'
-import { createWeb, passRequest } from './web.ts'
+import { createHttpServers, relayHttpRequest } from './web.ts'
 
 /** Serves the other end of `line` until either side closes it. */
 export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
-  const send = createFrameSender<FromPort>(line)
+  const send = createFrameSender<FrameFromPort>(line)
   const relay = createRelay(send)
   /** Handshakes waiting for the certificate to present. */
   const asking = new Map<number, (context: SecureContext | undefined) => void>()
@@ -30,7 +30,8 @@ export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
     ignoreLongTimeouts()
     const grpc = new Server({ ...order.limits, 'grpc.enable_channelz': 0 })
     for (const method of order.methods) addMethod(grpc, method, relay)
-    const web = order.hasWeb && createWeb((...exchange) => passRequest(relay, ...exchange), grpc)
+    const web =
+      order.hasWeb && createHttpServers((...exchange) => relayHttpRequest(relay, ...exchange), grpc)
     // The listener has done the handshake already.
     const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure())
     const listener = createListener({
@@ -54,7 +55,7 @@ export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
     if (heard) sendThreadHeartbeats(heard, (readUntilMs) => send(['pulse', readUntilMs]))
   }
 
-  function hear(note: ToPort): void {
+  function hear(note: FrameToPort): void {
     switch (note[0]) {
       case 'listen':
         return listen(note[1])
@@ -74,7 +75,7 @@ export function servePort(line: MessagePort, heard?: HeartbeatCounter): void {
     }
   }
 
-  line.on('message', (notes: readonly ToPort[]) => {
+  line.on('message', (notes: readonly FrameToPort[]) => {
     for (const note of notes) hear(note)
   })
   line.on('close', () => open?.close(0))

@@ -17,14 +17,14 @@ import type { Client, Relay } from './relay.ts'
 type WebListener = (request: IncomingMessage, response: ServerResponse) => void
 
 /** Who takes connections of HTTP/1.1. */
-export interface Web {
+export interface HttpServers {
   accept(connection: Duplex): void
   /** Connections end after the answers that are under way. */
   close(): void
 }
 
 /** Gives `listener` what comes over HTTP/1.1, and what comes to `grpc` and is not for it. */
-export function createWeb(listener: WebListener, grpc: Server): Web {
+export function createHttpServers(listener: WebListener, grpc: Server): HttpServers {
   // An import would load all that this module offers, such as `fetch`: megabytes.
   const http1 = process.getBuiltinModule('node:http').createServer(listener)
   let closing = false
@@ -52,7 +52,10 @@ export function createWeb(listener: WebListener, grpc: Server): Web {
 }
 
 /** Passes a request to `relay`. */
-export function passRequest(relay: Relay, ...[request, response]: Parameters<WebListener>): void {
+export function relayHttpRequest(
+  relay: Relay,
+  ...[request, response]: Parameters<WebListener>
+): void {
   const { headers, method = '', url = '' } = request
   const socket = request.socket as TLSSocket
   const peer = `${socket.remoteAddress}:${socket.remotePort}`

@@ -9,7 +9,7 @@ import {
   parseSize,
 } from '../model/index.ts'
 import { describeExpectation, normalizeExpectation } from './expectation.ts'
-import { factOf } from './facts.ts'
+import { findFact } from './facts.ts'
 import { API_VERSION, FILE_SCHEMA, type Schema } from './schema.ts'
 
 /** Far more than is needed to describe a node's components. */
@@ -69,7 +69,7 @@ function checkWords(spec: HardwareProfileSpec): HardwareProfileSpec {
   for (const set of [labels, ...made.map((one) => one.labels ?? {})]) checkLabels(set)
   const roles = Object.values(disks).map(({ sizeBytes }) => sizeBytes)
   const facts = Object.entries({ ...match, ...expect }).flatMap(([path, wish]) =>
-    factOf(path)?.kind === 'Bytes' ? [wish] : [],
+    findFact(path)?.kind === 'Bytes' ? [wish] : [],
   )
   for (const wish of [...roles, ...facts])
     if (wish) describeExpectation('Bytes', normalizeExpectation(wish))

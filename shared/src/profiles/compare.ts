@@ -13,7 +13,14 @@ import {
   meetsExpectation,
   normalizeExpectation,
 } from './expectation.ts'
-import { type Device, devicesOf, type Fact, factOf, ROLE_FACTS, valueAt } from './facts.ts'
+import {
+  type Device,
+  type Fact,
+  findFact,
+  ROLE_FACTS,
+  reportedDevices,
+  valueAtPath,
+} from './facts.ts'
 
 /** One fact that is not as expected. */
 export interface Deviation {
@@ -38,7 +45,7 @@ const RANK: Readonly<Record<Severity, number>> = { block: 0, warn: 1, info: 2 }
  * Every wish of `wishes` that does not hold, the worst first. `spec` says which devices have which
  * role; it must have passed `checkRoles`.
  */
-export function deviations(
+export function findDeviations(
   spec: HardwareProfileSpec,
   wishes: FactExpectations,
   sections: readonly HardwareSection[],
@@ -47,7 +54,7 @@ export function deviations(
     .sort()
     .flatMap((path) => {
       const wish = normalizeExpectation(wishes[path]!)
-      const fact = factOf(path)
+      const fact = findFact(path)
       const actual = fact && difference(fact, path, wish, spec, sections)
       if (!fact || actual === undefined) return []
       const { severity: asked = 'warn' } = wish
@@ -66,10 +73,10 @@ function difference(
   sections: readonly HardwareSection[],
 ): string | undefined {
   if (fact.of === 'Host') {
-    const value = valueAt(sections, path)
+    const value = valueAtPath(sections, path)
     if (value !== undefined)
       return meetsExpectation(fact.kind, wish, value) ? undefined : describeValue(fact.kind, value)
-    const total = path === 'memory.installedBytes' && valueAt(sections, 'memory.totalBytes')
+    const total = path === 'memory.installedBytes' && valueAtPath(sections, 'memory.totalBytes')
     if (typeof total !== 'number') return NOT_KNOWN
     if (meetsExpectation(fact.kind, wish, total, KERNEL_LACK_PERCENT)) return undefined
     return `${describeValue(fact.kind, total)} usable`
@@ -87,7 +94,7 @@ function inRole(
   spec: HardwareProfileSpec,
   sections: readonly HardwareSection[],
 ): readonly Device[] | undefined {
-  const all = devicesOf(sections, list)
+  const all = reportedDevices(sections, list)
   if (role === undefined) return all
   const kind = list as keyof typeof ROLE_FACTS
   return all?.filter((device) => hasRole(device, kind, spec[kind]?.[role] ?? {}))

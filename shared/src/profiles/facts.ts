@@ -87,7 +87,7 @@ export type Fact =
     }
 
 /** The fact a path names, or undefined if there is none. */
-export function factOf(path: string): Fact | undefined {
+export function findFact(path: string): Fact | undefined {
   const kind = own(NODE_FACTS, path)
   if (kind) return { of: 'Host', kind }
   const words = path.split('.')
@@ -115,7 +115,7 @@ function own<T>(table: Readonly<Record<string, T>>, key: string): T | undefined 
 }
 
 /** What stands at a path of the report; undefined if it is not known. */
-export function valueAt(sections: readonly HardwareSection[], path: string): unknown {
+export function valueAtPath(sections: readonly HardwareSection[], path: string): unknown {
   const [name, ...keys] = path.split('.')
   let value: unknown = sections.find((section) => section.name === name)?.facts
   for (const key of keys) value = (value as Device | undefined)?.[key]
@@ -126,12 +126,12 @@ export function valueAt(sections: readonly HardwareSection[], path: string): unk
  * The devices of a list; undefined if the node has not reported them. Only physical ports count as
  * links.
  */
-export function devicesOf(
+export function reportedDevices(
   sections: readonly HardwareSection[],
   list: string,
 ): readonly Device[] | undefined {
-  if (list === 'disks') return valueAt(sections, 'disks.disks') as readonly Device[] | undefined
-  if (list !== 'links') return valueAt(sections, list) as readonly Device[] | undefined
-  const links = valueAt(sections, 'nics.links') as readonly Device[] | undefined
+  if (list === 'disks') return valueAtPath(sections, 'disks.disks') as readonly Device[] | undefined
+  if (list !== 'links') return valueAtPath(sections, list) as readonly Device[] | undefined
+  const links = valueAtPath(sections, 'nics.links') as readonly Device[] | undefined
   return links?.filter(({ kind }) => kind === 'PHYSICAL')
 }

@@ -13,7 +13,7 @@ export {
   type FindProfile,
   findProfileDeviations,
   matchingProfiles,
-  mismatches,
+  profileMismatchReasons,
   type ResolvedProfile,
   resolveProfile,
 } from './resolve.ts'

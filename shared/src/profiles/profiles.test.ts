@@ -7,7 +7,7 @@ import type {
   PhysicalDisk,
 } from '../model/index.ts'
 import { checkProfileFile, checkProfileSpec } from './check.ts'
-import { deviations } from './compare.ts'
+import { findDeviations } from './compare.ts'
 import { describeExpectation, matchesWildcard, meetsExpectation } from './expectation.ts'
 import type { FactKind } from './facts.ts'
 import { matchingProfiles, resolveProfile } from './resolve.ts'
@@ -108,7 +108,7 @@ describe('a host', () => {
       ['warn memory.dimms.sizeBytes: 2 × 1 GiB, 1 × 2 GiB, expected all the same'],
     ],
   ])('%s', (_, wishes, changes, expected) => {
-    const found = deviations(ROLES, wishes, node(changes))
+    const found = findDeviations(ROLES, wishes, node(changes))
     expect(
       found.map((one) => `${one.severity} ${one.fact}: ${one.actual}, expected ${one.expected}`),
     ).toEqual(expected)

@@ -1,8 +1,8 @@
 /** Resolves the inheritance of hardware profiles, and matches nodes to profiles. */
 import { KeelsonError } from '../errors/index.ts'
 import type { FactExpectations, HardwareProfileSpec, HardwareSection } from '../model/index.ts'
-import { type Deviation, deviations } from './compare.ts'
-import { factOf, type ROLE_FACTS } from './facts.ts'
+import { type Deviation, findDeviations } from './compare.ts'
+import { findFact, type ROLE_FACTS } from './facts.ts'
 
 /** A profile with what it inherits put in. */
 export interface ResolvedProfile {
@@ -66,7 +66,7 @@ function inherit(own: HardwareProfileSpec, base: HardwareProfileSpec): HardwareP
 function checkRoles(name: string, spec: HardwareProfileSpec): void {
   const paths = Object.keys({ ...spec.match, ...spec.expect })
   const asked = paths.flatMap((path) => {
-    const fact = factOf(path)
+    const fact = findFact(path)
     if (fact?.of !== 'Devices' || fact.role === undefined) return []
     return { at: path, list: fact.list as keyof typeof ROLE_FACTS, role: fact.role }
   })
@@ -86,11 +86,11 @@ function checkRoles(name: string, spec: HardwareProfileSpec): void {
 }
 
 /** The reasons why a node does not match this profile; empty if it does. */
-export function mismatches(
+export function profileMismatchReasons(
   { spec }: ResolvedProfile,
   sections: readonly HardwareSection[],
 ): readonly Deviation[] {
-  return deviations(spec, spec.match ?? {}, sections)
+  return findDeviations(spec, spec.match ?? {}, sections)
 }
 
 /** A node's deviations from its profile, worst first. Being a different model counts as one. */
@@ -103,7 +103,7 @@ export function findProfileDeviations(
   const kind: FactExpectations = Object.fromEntries(
     Object.entries(match).filter(([path]) => !alsoExpected(path)),
   )
-  return deviations(profile.spec, { ...kind, ...expect }, sections)
+  return findDeviations(profile.spec, { ...kind, ...expect }, sections)
 }
 
 /**
@@ -115,7 +115,9 @@ export function matchingProfiles(
   sections: readonly HardwareSection[],
 ): readonly ResolvedProfile[] {
   const found = profiles.filter(
-    (one) => Object.keys(one.spec.match ?? {}).length > 0 && mismatches(one, sections).length === 0,
+    (one) =>
+      Object.keys(one.spec.match ?? {}).length > 0 &&
+      profileMismatchReasons(one, sections).length === 0,
   )
   const bases = new Set(found.flatMap(({ lineage }) => lineage.slice(1)))
   return found.filter(({ name }) => !bases.has(name))

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { playScript, replay, type ScriptHandler, scriptsIn } from './script.ts'
+import { listScripts, playScript, replayScript, type ScriptHandler } from './script.ts'
 
 const echo: ScriptHandler = ({ words, flag, has }) =>
   `${words.join('|')} size=${flag('size') ?? 'none'}${has('dry-run') ? ' dry' : ''}`
@@ -10,7 +10,7 @@ const echo: ScriptHandler = ({ words, flag, has }) =>
 describe('replaying a script', () => {
   it('puts the output of each block after its dashes and keeps comments and empty lines', async () => {
     const script = ['# Why.', '', 'a b', 'c --size 1GiB', '----', 'stale', '', 'd', ''].join('\n')
-    expect(await replay(script, echo)).toBe(
+    expect(await replayScript(script, echo)).toBe(
       [
         '# Why.',
         '',
@@ -29,8 +29,8 @@ describe('replaying a script', () => {
   })
 
   it('is stable: replaying its own result changes nothing', async () => {
-    const once = await replay('a\n\nb --dry-run --size 1\n----\nold\n\n\n', echo)
-    expect(await replay(once, echo)).toBe(once)
+    const once = await replayScript('a\n\nb --dry-run --size 1\n----\nold\n\n\n', echo)
+    expect(await replayScript(once, echo)).toBe(once)
   })
 
   const words: [text: string, output: string][] = [
@@ -40,11 +40,11 @@ describe('replaying a script', () => {
     ['a --dry-run --size 1', 'a size=1 dry'],
   ]
   it.each(words)('%s', async (text, output) => {
-    expect(await replay(text, echo)).toBe(`${text}\n----\n${output}\n`)
+    expect(await replayScript(text, echo)).toBe(`${text}\n----\n${output}\n`)
   })
 
   it('prints nothing for a command that says nothing', async () => {
-    expect(await replay('a\n', () => '')).toBe('a\n----\n')
+    expect(await replayScript('a\n', () => '')).toBe('a\n----\n')
   })
 
   const refused: [name: string, text: string, handler: ScriptHandler, message: string][] = [
@@ -53,7 +53,7 @@ describe('replaying a script', () => {
     ['output with an empty line', 'a', () => 'x\n\ny', 'prints an empty line'],
   ]
   it.each(refused)('refuses %s', async (_name, text, handler, message) => {
-    await expect(replay(text, handler)).rejects.toThrow(message)
+    await expect(replayScript(text, handler)).rejects.toThrow(message)
   })
 })
 
@@ -71,7 +71,7 @@ describe('a script file', () => {
     const path = join(directory, 'b.txt')
     writeFileSync(path, 'a\n----\nold\n')
     writeFileSync(join(directory, 'notes.md'), '# no script\n')
-    expect(scriptsIn(directory)).toEqual(['b.txt'])
+    expect(listScripts(directory)).toEqual(['b.txt'])
     vi.stubEnv('UPDATE_GOLDEN', '')
     const played = await playScript(directory, 'b.txt', echo)
     expect(played).toEqual({ expected: 'a\n----\nold\n', actual: 'a\n----\na size=none\n' })

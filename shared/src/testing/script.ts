@@ -38,7 +38,7 @@ export interface PlayedScript {
 }
 
 /** Names of the scripts (`*.txt`) in a directory, in order. */
-export function scriptsIn(directory: string): string[] {
+export function listScripts(directory: string): string[] {
   return readdirSync(directory)
     .filter((name) => name.endsWith('.txt'))
     .sort()
@@ -52,14 +52,14 @@ export async function playScript(
 ): Promise<PlayedScript> {
   const path = join(directory, name)
   const expected = readFileSync(path, 'utf8')
-  const actual = await replay(expected, handler)
+  const actual = await replayScript(expected, handler)
   if (process.env.UPDATE_GOLDEN !== '1') return { expected, actual }
   writeFileSync(path, actual)
   return { expected: actual, actual }
 }
 
 /** The script with the output its commands have now. Raises what the handler raises. */
-export async function replay(script: string, handler: ScriptHandler): Promise<string> {
+export async function replayScript(script: string, handler: ScriptHandler): Promise<string> {
   const lines = script.replace(/\n+$/, '').split('\n')
   const result: string[] = []
   for (let at = 0; at < lines.length; ) {

@@ -12,7 +12,7 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2'
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
-import { createConnectionMachine } from '@keelson/agent/connection/session'
+import { createConnectionStateMachine } from '@keelson/agent/connection/session'
 import { simulateHardware } from '@keelson/agent/sim'
 import { helloOf, observedPool, observedReplica, reportOf } from '@keelson/coordinator/testing'
 import { AgentServiceService } from '@keelson/shared/agent-api'
@@ -92,7 +92,7 @@ process.once('message', () => {
 
 async function createHost(index: number) {
   const node = hostName(index)
-  const machine = createConnectionMachine(systemRng)
+  const machine = createConnectionStateMachine(systemRng)
   const cert = await authority.sign({
     commonName: node,
     publicKey,

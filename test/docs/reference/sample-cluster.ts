@@ -3,7 +3,7 @@ import type { Term } from '@keelson/coordinator/api'
 import { admitNetworkSpec } from '@keelson/coordinator/kinds'
 import type { StateView } from '@keelson/coordinator/state'
 import {
-  commandsOf,
+  actionToCommands,
   createPopulatedWorld,
   helloOf,
   vmSpec,
@@ -61,7 +61,7 @@ function addStorage(world: World): void {
     sourceSnapshot: '',
   }
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
-  for (const command of commandsOf(world, { does: 'reportAll' })) world.decide(command)
+  for (const command of actionToCommands(world, { does: 'reportAll' })) world.decide(command)
   const halted = vmSpec({
     runPolicy: 'Halted',
     disks: [

@@ -16,7 +16,7 @@ export type PeerCredentials = Pick<
 >
 
 /** What both sides of a connection are set up with. */
-export function tlsOptionsOf({ authorityPem, certificatePem, privateKeyPem }: PeerCredentials) {
+export function peerTlsOptions({ authorityPem, certificatePem, privateKeyPem }: PeerCredentials) {
   return {
     ca: authorityPem,
     cert: certificatePem,

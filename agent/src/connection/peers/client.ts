@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers'
 import type { TLSSocket } from 'node:tls'
 import { type Code, KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
-import { authenticatePeer, type PeerCredentials, tlsOptionsOf } from './authentication.ts'
+import { authenticatePeer, type PeerCredentials, peerTlsOptions } from './authentication.ts'
 import { PEER_PORT } from './listener.ts'
 
 /** Another node of the cluster. */
@@ -70,7 +70,7 @@ async function send(
     host,
     port,
     agent: false,
-    ...tlsOptionsOf(proof),
+    ...peerTlsOptions(proof),
     ...request,
     // Who it is, is looked at below, before anything is sent.
     rejectUnauthorized: false,

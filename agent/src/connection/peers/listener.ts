@@ -6,7 +6,7 @@ import type { Duplex } from 'node:stream'
 import type { TLSSocket } from 'node:tls'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Clock } from '@keelson/shared/runtime'
-import { authenticatePeer, type PeerCredentials, tlsOptionsOf } from './authentication.ts'
+import { authenticatePeer, type PeerCredentials, peerTlsOptions } from './authentication.ts'
 import { type ChunkInspector, joinStreams } from './splice.ts'
 
 /** The default listening port, the same on every node. */
@@ -69,7 +69,7 @@ export async function listenForPeers(options: PeerListenerOptions): Promise<Peer
     socket.on('error', () => undefined)
     try {
       proof = await options.proof()
-      server.setSecureContext(tlsOptionsOf(proof))
+      server.setSecureContext(peerTlsOptions(proof))
       if (!socket.destroyed) server.emit('connection', socket)
     } catch {
       socket.destroy()

@@ -20,7 +20,7 @@ import { answerPoolKey, sendHolders, sendScreenshot } from './requests.ts'
 import {
   type ConnectionLimits,
   type ConnectionState,
-  createConnectionMachine,
+  createConnectionStateMachine,
 } from './state-machine.ts'
 import type { SessionLink, SessionTransport } from './transport.ts'
 
@@ -72,7 +72,7 @@ export function startSession(options: SessionOptions): Session {
   const { clock, content, log, transport } = options
   // A clock that is set back, as after a power cut, must not delay reconnection.
   const steady = createSteadyClock(clock)
-  const machine = createConnectionMachine(options.rng, options.limits)
+  const machine = createConnectionStateMachine(options.rng, options.limits)
   const { promise: ended, resolve: end } = Promise.withResolvers<KeelsonError | undefined>()
   let attempt: AbortController | undefined
   let current: Current | undefined

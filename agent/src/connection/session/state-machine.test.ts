@@ -1,7 +1,7 @@
 import type { Code } from '@keelson/shared/errors'
 import { seededRng } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
-import { createConnectionMachine } from './state-machine.ts'
+import { createConnectionStateMachine } from './state-machine.ts'
 
 /** Chance that always says the most: waits are their ceilings. */
 const longest = { next: () => 1 }
@@ -11,7 +11,7 @@ const longest = { next: () => 1 }
  * whenever it asked to; the transcript has one line per event and per action.
  */
 function play(script: string): string {
-  const machine = createConnectionMachine(longest, { connectTimeoutMs: 30_000 })
+  const machine = createConnectionStateMachine(longest, { connectTimeoutMs: 30_000 })
   const lines: string[] = []
   const note = (now: number, what: string) => {
     const wake = machine.wakeAt()
@@ -147,7 +147,7 @@ describe('the connection machine', () => {
   })
 
   it('does not take a lost contest after a long session for a second agent', () => {
-    const machine = createConnectionMachine(longest)
+    const machine = createConnectionStateMachine(longest)
     machine.start(0)
     for (let now = 0; now < 1e6; now += 100_000) {
       expect(machine.run(now + 50)).toBe('Connect')
@@ -159,7 +159,7 @@ describe('the connection machine', () => {
 
   it('spreads the tries of many agents', () => {
     const waits = Array.from({ length: 100 }, (_, seed) => {
-      const machine = createConnectionMachine(seededRng(seed))
+      const machine = createConnectionStateMachine(seededRng(seed))
       machine.start(0)
       machine.run(0)
       machine.failed(0, 'UNAVAILABLE')
@@ -171,7 +171,7 @@ describe('the connection machine', () => {
   })
 
   it('ignores what comes too late', () => {
-    const machine = createConnectionMachine(longest)
+    const machine = createConnectionStateMachine(longest)
     machine.failed(0, 'UNAVAILABLE')
     machine.welcomed(0, 1_000)
     expect(machine.state()).toBe('Void')

@@ -29,7 +29,7 @@ export interface ConnectionLimits {
 }
 
 /** The state machine of one connection. */
-export interface ConnectionMachine {
+export interface ConnectionStateMachine {
   state(): ConnectionState
   /** Ends of connections in a row, none of which stood for long. */
   failures(): number
@@ -70,10 +70,10 @@ const CONTEST_MS = 60_000
 const CONTESTS_LOST = 3
 
 /** Creates a state machine in state Void; `rng` adds jitter to connection attempts. */
-export function createConnectionMachine(
+export function createConnectionStateMachine(
   rng: Pick<Rng, 'next'>,
   limits: ConnectionLimits = {},
-): ConnectionMachine {
+): ConnectionStateMachine {
   const backoff = limits.backoff ?? { initialMs: 200, maximumMs: 5_000 }
   const slowRetryMs = limits.slowRetryMs ?? 30_000
   const connectTimeoutMs = limits.connectTimeoutMs ?? 120_000

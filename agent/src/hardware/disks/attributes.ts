@@ -1,10 +1,10 @@
 /** Lists the disks in /sys/block and reads their sysfs attributes, without opening any device. */
 import type { DiskBay, DiskTransport, DiskZoning, RaidVolume } from '@keelson/shared/model'
 import {
-  flag,
   nonEmptyText,
+  parseBoolean,
   pciAddressOf,
-  printable,
+  printableAscii,
   type SysReader,
   uint,
 } from '../sysfs/index.ts'
@@ -82,7 +82,7 @@ export function readDisk(reader: SysReader, kernelName: string): RawDisk | undef
   const raid = scsiAddress === undefined ? undefined : raidVolume(place)
   const deviceNumber = text('dev')
   const udev = readUdev(reader, deviceNumber)
-  const kernelModel = printable(device('model') ?? device('name'))
+  const kernelModel = printableAscii(device('model') ?? device('name'))
   const sectors = uint(text('size'))
   const rpm = ata?.rpm ?? vpdRpm(reader.bytes(`${block}/device/vpd_pgb1`))
   const discardBytes = uint(text('queue/discard_max_bytes'))
@@ -91,25 +91,25 @@ export function readDisk(reader: SysReader, kernelName: string): RawDisk | undef
     sysPath,
     deviceNumber,
     udev,
-    vendor: diskVendor(printable(device('vendor'))),
+    vendor: diskVendor(printableAscii(device('vendor'))),
     model: ata?.model ?? longerModel(kernelModel, udev) ?? kernelModel,
     kernelModel,
     serial: diskSerial(reader, block),
-    wwid: printable(text('wwid') ?? device('wwid')),
+    wwid: printableAscii(text('wwid') ?? device('wwid')),
     firmware:
-      ata?.firmware ?? printable(device('firmware_rev') ?? device('rev') ?? device('fwrev')),
+      ata?.firmware ?? printableAscii(device('firmware_rev') ?? device('rev') ?? device('fwrev')),
     transport: raid === undefined ? transport(place) : 'RAID',
     sizeBytes: sectors === undefined ? undefined : sectors * 512,
     logicalBlockBytes: uint(text('queue/logical_block_size')),
     physicalBlockBytes: uint(text('queue/physical_block_size')),
     optimalIoBytes: positive(uint(text('queue/optimal_io_size'))),
-    rotational: flag(text('queue/rotational')),
+    rotational: parseBoolean(text('queue/rotational')),
     rpm: rpm === 0 ? undefined : rpm,
     discard: discardBytes === undefined ? undefined : discardBytes > 0,
     volatileWriteCache: WRITE_CACHES[text('queue/write_cache') ?? ''],
     zoning: ZONINGS[text('queue/zoned') ?? ''],
-    removable: flag(text('removable')),
-    readOnly: flag(text('ro')),
+    removable: parseBoolean(text('removable')),
+    readOnly: parseBoolean(text('ro')),
     numaNode: pci === undefined ? undefined : uint(reader.text(`${pci}/numa_node`)),
     bay: readBay(reader, block) ?? readPciBay(reader, pciAddress, kernelName),
     raid,
@@ -143,14 +143,14 @@ function diskVendor(text: string | undefined): string | undefined {
 
 /** udev asks an ATA disk for its full model; without page 0x89 that is the only source. */
 function longerModel(kernelModel: string | undefined, udev: UdevRecord): string | undefined {
-  const full = printable(udev.properties.get('ID_MODEL_ENC'))
+  const full = printableAscii(udev.properties.get('ID_MODEL_ENC'))
   return kernelModel !== undefined && full?.startsWith(kernelModel) ? full : undefined
 }
 
 function diskSerial(reader: SysReader, block: string): string | undefined {
   return (
-    printable(reader.text(`${block}/serial`)) ??
-    printable(reader.text(`${block}/device/serial`)) ??
+    printableAscii(reader.text(`${block}/serial`)) ??
+    printableAscii(reader.text(`${block}/device/serial`)) ??
     vpdSerial(reader.bytes(`${block}/device/vpd_pg80`))
   )
 }

@@ -8,7 +8,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import type { DiskContent } from '@keelson/shared/hardware'
 import type { Clock } from '@keelson/shared/runtime'
 import { type PartitionEntry, readPartitionTable } from './partition-table.ts'
-import { findSignatures, isBlank, SAMPLE_BYTES, type Sample } from './signatures.ts'
+import { type DeviceSample, findSignatures, isBlank, SAMPLE_BYTES } from './signatures.ts'
 
 /** Which device to look at. */
 export interface ProbeRequest {
@@ -157,7 +157,11 @@ async function checkDevice(handle: FileHandle, deviceNumber: string): Promise<vo
     throw new Error(`its node is device ${major}:${minor}, not ${deviceNumber}`)
 }
 
-async function readSample(handle: FileHandle, start: number, sizeBytes: number): Promise<Sample> {
+async function readSample(
+  handle: FileHandle,
+  start: number,
+  sizeBytes: number,
+): Promise<DeviceSample> {
   const length = Math.min(SAMPLE_BYTES, sizeBytes)
   return {
     sizeBytes,

@@ -18,7 +18,7 @@ import type {
 import { type CollectContext, compact, type SysReader } from '../sysfs/index.ts'
 import { diskNames, type RawDisk, readDisk } from './attributes.ts'
 import type { DeviceContent, DeviceProbe } from './device-probe.ts'
-import { diskLocationOf } from './location.ts'
+import { stableDiskLocation } from './location.ts'
 import { type Mounts, readMounts } from './mounts.ts'
 import { readHolders, readPartitions } from './partitions.ts'
 
@@ -57,7 +57,7 @@ export async function collectDisks(
     found.map(({ raw, partitions }) => ({
       raw,
       label: ownLabel(partitions),
-      place: diskLocationOf(reader, raw),
+      place: stableDiskLocation(reader, raw),
     })),
     gap,
   )

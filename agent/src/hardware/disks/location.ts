@@ -11,7 +11,7 @@ import type { RawDisk } from './attributes.ts'
 const NOISE = /^(block|nvme|nvme\d+|virtio\d+|target[\d:]+|rport-.*|mmc_host|devices|virtual)$/
 
 /** The location of a disk, such as "pci-0000:00:1f.2/ata1/0:0:0". */
-export function diskLocationOf(reader: SysReader, disk: RawDisk): string {
+export function stableDiskLocation(reader: SysReader, disk: RawDisk): string {
   const { sysPath, pciAddress, kernelName, namespaceId } = disk
   const namespace = namespaceId === undefined ? '' : `/ns${namespaceId}`
   if (kernelName.startsWith('nvme') && pciAddress) return `pci-${pciAddress}${namespace}`

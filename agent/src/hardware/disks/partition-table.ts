@@ -2,7 +2,7 @@
  * Parses GPT (UEFI 2.10 §5.3) and MBR partition tables, as far as needed to tell what a disk is
  * used for. Pure.
  */
-import { type Sample, sampleAt } from './signatures.ts'
+import { type DeviceSample, sliceSample } from './signatures.ts'
 
 /** A table and what it says of each partition, by number. */
 export interface PartitionTable {
@@ -22,15 +22,15 @@ const GPT_SIGNATURE = 'EFI PART'
 const NO_TYPE = '00000000-0000-0000-0000-000000000000'
 
 /** Reads the table of a whole disk; undefined if there is none. */
-export function readPartitionTable(sample: Sample): PartitionTable | undefined {
+export function readPartitionTable(sample: DeviceSample): PartitionTable | undefined {
   return readGpt(sample) ?? readMbr(sample)
 }
 
-function readGpt(sample: Sample): PartitionTable | undefined {
+function readGpt(sample: DeviceSample): PartitionTable | undefined {
   // The header is in the second block, whose size the disk chooses; the last block has a copy.
   for (const blockBytes of [512, 4096]) {
     for (const at of [blockBytes, sample.sizeBytes - blockBytes]) {
-      const header = sampleAt(sample, at, 92)
+      const header = sliceSample(sample, at, 92)
       if (header?.toString('latin1', 0, 8) === GPT_SIGNATURE)
         return { kind: 'gpt', entries: gptEntries(sample, header, blockBytes) }
     }
@@ -39,7 +39,7 @@ function readGpt(sample: Sample): PartitionTable | undefined {
 }
 
 function gptEntries(
-  sample: Sample,
+  sample: DeviceSample,
   header: Buffer,
   blockBytes: number,
 ): ReadonlyMap<number, PartitionEntry> {
@@ -49,7 +49,7 @@ function gptEntries(
   const entryBytes = header.readUInt32LE(84)
   if (entryBytes < 128 || entryBytes > 4096) return entries
   for (let index = 0; index < count; index++) {
-    const entry = sampleAt(sample, start + index * entryBytes, 128)
+    const entry = sliceSample(sample, start + index * entryBytes, 128)
     if (entry === undefined) break
     const type = guid(entry.subarray(0, 16))
     if (type === NO_TYPE) continue
@@ -68,8 +68,8 @@ function guid(raw: Buffer): string {
   return [swapped(0, 4), swapped(4, 6), swapped(6, 8), part(8, 10), part(10, 16)].join('-')
 }
 
-function readMbr(sample: Sample): PartitionTable | undefined {
-  const sector = sampleAt(sample, 0, 512)
+function readMbr(sample: DeviceSample): PartitionTable | undefined {
+  const sector = sliceSample(sample, 0, 512)
   if (sector === undefined || sector.readUInt16LE(510) !== 0xaa55) return undefined
   const entries = new Map<number, PartitionEntry>()
   for (let index = 0; index < 4; index++) {

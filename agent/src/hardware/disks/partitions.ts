@@ -1,6 +1,13 @@
 /** Reads a block device's partitions and holders from the kernel and udev. */
 import type { DiskHolder, DiskHolderKind, DiskPartition } from '@keelson/shared/model'
-import { assignments, byName, compact, nonEmptyText, type SysReader, uint } from '../sysfs/index.ts'
+import {
+  byName,
+  compact,
+  nonEmptyText,
+  parseKeyValueLines,
+  type SysReader,
+  uint,
+} from '../sysfs/index.ts'
 import type { RawDisk } from './attributes.ts'
 import type { Mounts } from './mounts.ts'
 import { readUdev } from './udev.ts'
@@ -31,7 +38,7 @@ function readPartition(
   const path = `/sys/block/${disk.kernelName}/${kernelName}`
   const number = uint(reader.text(`${path}/partition`))
   if (number === undefined) return undefined
-  const uevent = assignments(reader.text(`${path}/uevent`))
+  const uevent = parseKeyValueLines(reader.text(`${path}/uevent`))
   const { properties } = readUdev(reader, nonEmptyText(reader.text(`${path}/dev`)))
   const mount = mounts.byDevice.get(kernelName)
   return compact({
@@ -84,11 +91,11 @@ function describeHolder(reader: SysReader, kernelName: string): DiskHolder {
   const path = `/sys/class/block/${kernelName}/dm`
   const kind = MAPPER_KINDS[(reader.text(`${path}/uuid`) ?? '').split('-')[0] ?? ''] ?? 'OTHER'
   const name = reader.text(`${path}/name`) ?? kernelName
-  return { kind, name: kind === 'LVM' ? volumeGroupOf(name) : name }
+  return { kind, name: kind === 'LVM' ? parseVolumeGroupName(name) : name }
 }
 
 /** Device mapper joins group and volume by "-" and doubles the ones in either. */
-export function volumeGroupOf(mapperName: string): string {
+export function parseVolumeGroupName(mapperName: string): string {
   const group = /^((?:[^-]|--)+)-(?!-)/.exec(mapperName)?.[1] ?? mapperName
   return group.replaceAll('--', '-')
 }

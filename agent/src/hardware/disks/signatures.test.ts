@@ -5,12 +5,18 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { tempTree } from '../test-trees.ts'
 import { readPartitionTable } from './partition-table.ts'
-import { findSignatures, isBlank, SAMPLE_BYTES, type Sample, sampleAt } from './signatures.ts'
+import {
+  type DeviceSample,
+  findSignatures,
+  isBlank,
+  SAMPLE_BYTES,
+  sliceSample,
+} from './signatures.ts'
 
 type Piece = readonly [offset: number, bytes: Buffer]
 
 /** A device of zeros with bytes at some offsets, as its two ends. */
-function sampleOf(sizeBytes: number, pieces: readonly Piece[]): Sample {
+function sampleOf(sizeBytes: number, pieces: readonly Piece[]): DeviceSample {
   const length = Math.min(SAMPLE_BYTES, sizeBytes)
   const sample = { sizeBytes, head: Buffer.alloc(length), tail: Buffer.alloc(length) }
   for (const [offset, bytes] of pieces) {
@@ -34,7 +40,7 @@ const CAPTURES = JSON.parse(
   readFileSync(new URL('../testdata/signatures.json', import.meta.url), 'utf8'),
 ) as Readonly<Record<string, Capture>>
 
-function captured(name: string): Sample {
+function captured(name: string): DeviceSample {
   const capture = CAPTURES[name]
   if (capture === undefined) throw new Error(`no capture ${name}`)
   const pieces = capture.pieces.map(([at, hex]) => [at, Buffer.from(hex, 'hex')] as const)
@@ -194,7 +200,7 @@ describe('blankness', () => {
           const sample = sampleOf(n, [[0, Buffer.from(raw).subarray(0, n)]])
           expect(Array.isArray(findSignatures(sample))).toBe(true)
           expect(() => readPartitionTable(sample)).not.toThrow()
-          expect(sampleAt(sample, n, 1)).toBeUndefined()
+          expect(sliceSample(sample, n, 1)).toBeUndefined()
         },
       ),
       { numRuns: 100 },

@@ -8,7 +8,7 @@
 export const SAMPLE_BYTES = 512 * 2 ** 10
 
 /** The two ends of a device or partition; they overlap on a small one. */
-export interface Sample {
+export interface DeviceSample {
   readonly sizeBytes: number
   /** From byte 0. */
   readonly head: Buffer
@@ -79,7 +79,11 @@ const FORMATS: readonly Format[] = [
 ]
 
 /** `length` bytes at an offset from the start, if they are within the sample. */
-export function sampleAt(sample: Sample, offset: number, length: number): Buffer | undefined {
+export function sliceSample(
+  sample: DeviceSample,
+  offset: number,
+  length: number,
+): Buffer | undefined {
   if (offset < 0 || offset + length > sample.sizeBytes) return undefined
   if (offset + length <= sample.head.length) return sample.head.subarray(offset, offset + length)
   const inTail = offset - (sample.sizeBytes - sample.tail.length)
@@ -87,7 +91,7 @@ export function sampleAt(sample: Sample, offset: number, length: number): Buffer
 }
 
 /** Names of everything recognised, the owner of the device first; no partition tables. */
-export function findSignatures(sample: Sample): readonly string[] {
+export function findSignatures(sample: DeviceSample): readonly string[] {
   const found = new Set<string>()
   for (const format of FORMATS) {
     if (!found.has(format.name) && matches(sample, format)) found.add(format.name)
@@ -101,7 +105,7 @@ export function findSignatures(sample: Sample): readonly string[] {
 }
 
 /** Whether both ends read as zeros. */
-export function isBlank({ head, tail }: Sample): boolean {
+export function isBlank({ head, tail }: DeviceSample): boolean {
   return isZero(head) && isZero(tail)
 }
 
@@ -111,11 +115,11 @@ function isZero(part: Buffer): boolean {
   return part.equals(ZEROS.subarray(0, part.length))
 }
 
-function matches(sample: Sample, { offset, magic }: Format): boolean {
+function matches(sample: DeviceSample, { offset, magic }: Format): boolean {
   const wanted = typeof magic === 'string' ? Buffer.from(magic, 'latin1') : magic
   const at = typeof offset === 'function' ? offset(sample.sizeBytes) : offset
   const start = at < 0 && typeof offset === 'number' ? sample.sizeBytes + at : at
-  return sampleAt(sample, start, wanted.length)?.equals(wanted) ?? false
+  return sliceSample(sample, start, wanted.length)?.equals(wanted) ?? false
 }
 
 const UBERBLOCK_MAGICS = [hex('0cb1ba0000000000'), hex('0000000000bab10c')]
@@ -125,11 +129,11 @@ const ZFS_LABEL_BYTES = 256 * KiB
  * A ZFS device carries four labels of 256 KiB, two at each end; the second half of a label is a
  * ring of uberblocks. One block with the magic is enough.
  */
-function hasUberblock(sample: Sample): boolean {
+function hasUberblock(sample: DeviceSample): boolean {
   const end = floorTo(sample.sizeBytes, ZFS_LABEL_BYTES)
   for (const label of [0, ZFS_LABEL_BYTES, end - 2 * ZFS_LABEL_BYTES, end - ZFS_LABEL_BYTES]) {
     for (let at = label + 128 * KiB; at < label + ZFS_LABEL_BYTES; at += KiB) {
-      const magic = sampleAt(sample, at, 8)
+      const magic = sliceSample(sample, at, 8)
       if (magic && UBERBLOCK_MAGICS.some((known) => known.equals(magic))) return true
     }
   }
@@ -137,8 +141,8 @@ function hasUberblock(sample: Sample): boolean {
 }
 
 /** ext2, ext3 or ext4 by the features in the superblock. */
-function extVersion(sample: Sample): string | undefined {
-  const superblock = sampleAt(sample, 1024, 256)
+function extVersion(sample: DeviceSample): string | undefined {
+  const superblock = sliceSample(sample, 1024, 256)
   if (superblock === undefined || superblock.readUInt16LE(56) !== 0xef53) return undefined
   const hasJournal = (superblock.readUInt32LE(92) & 0x4) !== 0
   const hasExtents = (superblock.readUInt32LE(96) & 0x40) !== 0

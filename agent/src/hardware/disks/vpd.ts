@@ -2,12 +2,12 @@
  * Parses the SCSI vital product data that the kernel cached in sysfs when it probed the disk: the
  * serial number (page 0x80), ATA identification (0x89) and rotation rate (0xB1).
  */
-import { printable } from '../sysfs/index.ts'
+import { printableAscii } from '../sysfs/index.ts'
 
 /** Serial number of page 0x80. */
 export function vpdSerial(page: Buffer | undefined): string | undefined {
   if (page === undefined || page.length < 4 || page[1] !== 0x80) return undefined
-  return printable(page.subarray(4, 4 + page.readUInt16BE(2)))
+  return printableAscii(page.subarray(4, 4 + page.readUInt16BE(2)))
 }
 
 /** What an ATA disk says of itself, in full; SCSI's own fields cut the model at 16 characters. */
@@ -25,8 +25,8 @@ export function vpdAta(page: Buffer | undefined): AtaIdentity | undefined {
   if (page === undefined || page.length < IDENTIFY_OFFSET + 512 || page[1] !== 0x89)
     return undefined
   const words = page.subarray(IDENTIFY_OFFSET, IDENTIFY_OFFSET + 512)
-  const model = printable(swapped(words, 27, 20))
-  const firmware = printable(swapped(words, 23, 4))
+  const model = printableAscii(swapped(words, 27, 20))
+  const firmware = printableAscii(swapped(words, 23, 4))
   const rpm = rotation(words.readUInt16LE(217 * 2))
   return {
     ...(model && { model }),

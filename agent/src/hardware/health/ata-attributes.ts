@@ -69,7 +69,7 @@ interface Attribute {
 }
 
 /** Reads the attributes of `smartctl -j`; of other disks than ATA's nothing is known. */
-export function ataAttributesOf(json: Json): AtaAttributes {
+export function parseAtaAttributes(json: Json): AtaAttributes {
   const rows = json
     .at('ata_smart_attributes', 'table')
     .list()

@@ -20,7 +20,7 @@ const PREDICTS: DiskExceptions = { ...NONE, predictsFailure: true }
 const TEMPERATURE: DiskExceptions = { ...NONE, isBeyondTemperature: true }
 
 /** Reads the assessment of `smartctl -j`, of whichever kind of disk. */
-export function exceptionsOf(json: Json): DiskExceptions {
+export function parseDiskExceptions(json: Json): DiskExceptions {
   const status = json.at('smart_status')
   const warning =
     json.at('nvme_smart_health_information_log', 'critical_warning').count() ??

@@ -4,7 +4,7 @@
  */
 import type { DiskReading } from '@keelson/shared/model'
 import { compact } from '../sysfs/index.ts'
-import { type AtaAttributes, ataAttributesOf } from './ata-attributes.ts'
+import { type AtaAttributes, parseAtaAttributes } from './ata-attributes.ts'
 import type { Json } from './tool-json.ts'
 
 /** Counters of which new errors speak against a disk. */
@@ -40,7 +40,7 @@ const NVME_UNIT_BYTES = 512_000
 /** Reads the numbers of `smartctl -j -x`. */
 export function parseSmartMetrics(json: Json): SmartMetrics {
   const nvme = (key: string) => json.at(NVME, key).count()
-  const attributes = ataAttributesOf(json)
+  const attributes = parseAtaAttributes(json)
   const statistic = statisticsOf(json)
   const errors: Readonly<Record<Counter, Readonly<Partial<Record<Source, number | undefined>>>>> = {
     mediaErrors: {

@@ -6,7 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { ControllerDisk } from '@keelson/shared/model'
 import { compact } from '../sysfs/index.ts'
-import { type DiskExceptions, exceptionsOf } from './disk-exceptions.ts'
+import { type DiskExceptions, parseDiskExceptions } from './disk-exceptions.ts'
 import { parseSmartMetrics, type SmartMetrics } from './smart-metrics.ts'
 import { type Json, parseJson } from './tool-json.ts'
 
@@ -59,7 +59,7 @@ export function parseSmart(output: string): SmartResult {
     const message = json.at('smartctl', 'messages', 'string').text()
     return { kind: 'silence', reason: message ?? 'the disk does not report its health' }
   }
-  const answer = { ...numbers, ...exceptionsOf(json), identity: identityOf(json) }
+  const answer = { ...numbers, ...parseDiskExceptions(json), identity: identityOf(json) }
   return { kind: 'answer', answer }
 }
 

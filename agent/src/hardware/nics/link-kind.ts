@@ -1,6 +1,6 @@
 /** Classifies an interface in /sys/class/net, using only sysfs. */
 import type { LinkKind } from '@keelson/shared/model'
-import { assignments, type SysReader, uint } from '../sysfs/index.ts'
+import { parseKeyValueLines, type SysReader, uint } from '../sysfs/index.ts'
 
 const GUEST_NAMES = /^(veth|tap|vnet|cali|lxc|fwln|fwpr|fwbr)/
 const TUNNEL_TYPES = new Set(['vxlan', 'geneve', 'gre', 'gretap', 'ipip', 'wireguard', 'sit'])
@@ -46,5 +46,5 @@ export function linkKind(
 }
 
 function devtype(reader: SysReader, path: string): string | undefined {
-  return assignments(reader.text(`${path}/uevent`)).get('DEVTYPE')
+  return parseKeyValueLines(reader.text(`${path}/uevent`)).get('DEVTYPE')
 }

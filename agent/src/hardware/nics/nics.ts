@@ -17,8 +17,8 @@ import {
   byName,
   type CollectContext,
   compact,
-  flag,
   nonEmptyText,
+  parseBoolean,
   pciAddressOf,
   type SysReader,
   uint,
@@ -131,7 +131,7 @@ async function readLink(
       (text('addr_assign_type') === '0' ? mac : undefined),
     mtu: uint(text('mtu')),
     adminUp,
-    carrier: flag(text('carrier')),
+    carrier: parseBoolean(text('carrier')),
     operstate: text('operstate'),
     ...(adminUp && (await readSpeed(reader, path))),
     ...device,
@@ -219,7 +219,7 @@ function readBridge(reader: SysReader, path: string, shown: ReadonlySet<string>)
   return compact({
     ports: reader.names(`${path}/brif`).filter((port) => shown.has(port)),
     spanningTree: stp === undefined ? undefined : stp > 0,
-    vlanFiltering: flag(reader.text(`${path}/bridge/vlan_filtering`)),
+    vlanFiltering: parseBoolean(reader.text(`${path}/bridge/vlan_filtering`)),
   })
 }
 

@@ -1,15 +1,15 @@
 /** Reads and parses /proc, /sys and host files below a sysroot. */
 export { hostFile, hostText } from './host-files.ts'
 export {
-  assignments,
   byName,
   colonLines,
   compact,
-  flag,
   nonEmptyText,
   numberList,
+  parseBoolean,
+  parseKeyValueLines,
   pciAddressOf,
-  printable,
+  printableAscii,
   sizeBytes,
   uint,
 } from './parse.ts'

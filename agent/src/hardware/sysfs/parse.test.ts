@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { volumeGroupOf } from '../disks/partitions.ts'
+import { parseVolumeGroupName } from '../disks/partitions.ts'
 import { vpdAta, vpdRpm, vpdSerial } from '../disks/vpd.ts'
 import {
-  assignments,
   compact,
   numberList,
+  parseKeyValueLines,
   pciAddressOf,
-  printable,
+  printableAscii,
   sizeBytes,
   uint,
 } from './parse.ts'
@@ -47,7 +47,7 @@ describe('sizeBytes', () => {
 })
 
 it('assignments take the quotes of os-release away', () => {
-  const values = assignments('ID=debian\nPRETTY_NAME="Debian \\"12\\""\n# comment\nEMPTY=\n')
+  const values = parseKeyValueLines('ID=debian\nPRETTY_NAME="Debian \\"12\\""\n# comment\nEMPTY=\n')
   expect(Object.fromEntries(values)).toEqual({
     ID: 'debian',
     PRETTY_NAME: 'Debian "12"',
@@ -56,8 +56,8 @@ it('assignments take the quotes of os-release away', () => {
 })
 
 it('printable drops padding and control characters', () => {
-  expect(printable(Buffer.from('S64GNE0R \0\x01\n'))).toBe('S64GNE0R')
-  expect(printable(Buffer.from([0, 0]))).toBeUndefined()
+  expect(printableAscii(Buffer.from('S64GNE0R \0\x01\n'))).toBe('S64GNE0R')
+  expect(printableAscii(Buffer.from([0, 0]))).toBeUndefined()
 })
 
 it('compact drops undefined values only', () => {
@@ -72,13 +72,13 @@ it('pciAddressOf takes the last device on the path, also in a domain of five dig
   expect(pciAddressOf('/sys/devices/virtual/net/lo')).toBeUndefined()
 })
 
-describe('volumeGroupOf', () => {
+describe('parseVolumeGroupName', () => {
   it.each([
     ['vg0-root', 'vg0'],
     ['keel--nvme-thin_tdata', 'keel-nvme'],
     ['ceph--1f--2e-osd--block--7', 'ceph-1f-2e'],
     ['plain', 'plain'],
-  ])('%s → %s', (name, group) => expect(volumeGroupOf(name)).toBe(group))
+  ])('%s → %s', (name, group) => expect(parseVolumeGroupName(name)).toBe(group))
 })
 
 describe('vital product data', () => {

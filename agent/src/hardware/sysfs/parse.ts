@@ -13,7 +13,7 @@ export function uint(text: string | undefined): number | undefined {
 }
 
 /** "1" and "0", "Y" and "N". */
-export function flag(text: string | undefined): boolean | undefined {
+export function parseBoolean(text: string | undefined): boolean | undefined {
   if (text === '1' || text === 'Y') return true
   return text === '0' || text === 'N' ? false : undefined
 }
@@ -24,7 +24,7 @@ export function nonEmptyText(text: string | undefined): string | undefined {
 }
 
 /** Printable ASCII of a fixed-width field: padding and control characters go. */
-export function printable(raw: Buffer | string | undefined): string | undefined {
+export function printableAscii(raw: Buffer | string | undefined): string | undefined {
   if (raw === undefined) return undefined
   const text = typeof raw === 'string' ? raw : raw.toString('latin1')
   return nonEmptyText(
@@ -49,7 +49,7 @@ export function numberList(text: string | undefined): readonly number[] {
 }
 
 /** Lines "KEY=value"; quotes around a value (os-release) go. */
-export function assignments(text: string | undefined): ReadonlyMap<string, string> {
+export function parseKeyValueLines(text: string | undefined): ReadonlyMap<string, string> {
   const values = new Map<string, string>()
   for (const line of (text ?? '').split('\n')) {
     const at = line.indexOf('=')

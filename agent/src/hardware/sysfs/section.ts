@@ -1,5 +1,5 @@
 /** Runs the collector of one inventory section, yielding to the event loop as it goes. */
-import { sectionOf } from '@keelson/shared/hardware'
+import { buildHardwareSection } from '@keelson/shared/hardware'
 import type { FactsBySection, Gap, HardwareSection, SectionName } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { SysReader } from './reader.ts'
@@ -61,5 +61,5 @@ export async function collectSection<N extends SectionName>(
   // Were the clock set meanwhile, the difference could be a number that no message can carry.
   const collectMs = Math.round(performance.now() - startedAt)
   const read = { facts, gaps: [...gaps.values()], startedAt: collectedAt - collectMs, collectedAt }
-  return sectionOf(name, read)
+  return buildHardwareSection(name, read)
 }

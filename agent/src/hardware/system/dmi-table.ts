@@ -4,7 +4,7 @@
  * every access is checked against the structure's length.
  */
 import type { Dimm } from '@keelson/shared/model'
-import { compact, printable } from '../sysfs/index.ts'
+import { compact, printableAscii } from '../sysfs/index.ts'
 
 /** What the table says about memory. */
 export interface MemoryTable {
@@ -95,7 +95,7 @@ function parseStructures(table: Buffer): readonly Structure[] {
 
 function stringAt({ body, strings }: Structure, offset: number): string | undefined {
   const index = offset < body.length ? body.readUInt8(offset) : 0
-  const text = index === 0 ? undefined : printable(strings[index - 1])
+  const text = index === 0 ? undefined : printableAscii(strings[index - 1])
   return text === undefined || NO_TEXT.test(text) ? undefined : text
 }
 

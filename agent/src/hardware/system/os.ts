@@ -5,13 +5,13 @@
 import { INVENTORY_KERNEL_MODULES } from '@keelson/shared/hardware'
 import type { ClockFacts, KernelModule, KernelModuleState, OsFacts } from '@keelson/shared/model'
 import {
-  assignments,
   type CollectContext,
   compact,
-  flag,
   hostFile,
   hostText,
   nonEmptyText,
+  parseBoolean,
+  parseKeyValueLines,
   type SysReader,
 } from '../sysfs/index.ts'
 import { readClockState } from './clock-sync.ts'
@@ -36,7 +36,7 @@ export async function collectOs(context: CollectContext, index: ModuleIndex): Pr
     return text
   }
   const kernelRelease = read('kernelRelease', '/proc/sys/kernel/osrelease')
-  const release = assignments(read('distribution', '/etc/os-release'))
+  const release = parseKeyValueLines(read('distribution', '/etc/os-release'))
   return compact({
     hostname: read('hostname', '/proc/sys/kernel/hostname'),
     distribution: release.get('ID'),
@@ -50,8 +50,8 @@ export async function collectOs(context: CollectContext, index: ModuleIndex): Pr
     modules: readModules(context, index, kernelRelease),
     kvmDevice: reader.exists('/dev/kvm'),
     kvmNested:
-      flag(reader.text('/sys/module/kvm_intel/parameters/nested')) ??
-      flag(reader.text('/sys/module/kvm_amd/parameters/nested')),
+      parseBoolean(reader.text('/sys/module/kvm_intel/parameters/nested')) ??
+      parseBoolean(reader.text('/sys/module/kvm_amd/parameters/nested')),
     clock: readClock(context),
     watchdogs: reader
       .names('/sys/class/watchdog')

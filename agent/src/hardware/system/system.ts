@@ -5,7 +5,7 @@ import {
   type CollectContext,
   compact,
   nonEmptyText,
-  printable,
+  printableAscii,
   type SysReader,
 } from '../sysfs/index.ts'
 
@@ -76,7 +76,7 @@ function dmiText(context: CollectContext, path: string, file: string): string | 
 
 /** Reads a value that many servers legitimately lack. */
 function optionalText(reader: SysReader, file: string): string | undefined {
-  const text = printable(reader.text(`${DMI}/${file}`))
+  const text = printableAscii(reader.text(`${DMI}/${file}`))
   return text === undefined || isPlaceholder(text) ? undefined : text
 }
 

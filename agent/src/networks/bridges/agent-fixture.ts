@@ -42,7 +42,7 @@ const SETTINGS = {
 }
 
 /** All explicit settings of a bridge, its ports and their interfaces. */
-export function settingsOf({ vsctl }: TestSwitch, name: string): string {
+export function readBridgeSettings({ vsctl }: TestSwitch, name: string): string {
   const lines = (...args: string[]) =>
     vsctl(...args)
       .split('\n')

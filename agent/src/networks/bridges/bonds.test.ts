@@ -1,7 +1,7 @@
 import type { ObservedItem } from '@keelson/shared/model'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { Runner } from '../../reconcile/index.ts'
-import { absentBridgeItem, bridgeItem, settingsOf, startBridges } from './agent-fixture.ts'
+import { absentBridgeItem, bridgeItem, readBridgeSettings, startBridges } from './agent-fixture.ts'
 import { createTestSwitch, type TestSwitch } from './switch-fixture.ts'
 
 let node: TestSwitch
@@ -163,7 +163,7 @@ it('leaves alone what OVN has made, also when our own bridge goes', async () => 
     '--',
     ...patch('int-lan', 'lan-int'),
   )
-  const before = settingsOf(node, 'br-int')
+  const before = readBridgeSettings(node, 'br-int')
   const runner = agent()
   runner.offer([withPorts(bond())])
   const owner = 'bond uplink of bridge br-int, which Keelson does not manage'
@@ -176,6 +176,6 @@ it('leaves alone what OVN has made, also when our own bridge goes', async () => 
   await seen(runner, { phase: 'Failed', message })
   node.vsctl('del-port', 'br-lan', 'lan-int')
   await seen(runner, { phase: 'Absent' })
-  expect(settingsOf(node, 'br-int')).toBe(before)
+  expect(readBridgeSettings(node, 'br-int')).toBe(before)
   expect(node.vsctl('get', 'Open_vSwitch', '.', 'external_ids:ovn-bridge')).toBe('br-int\n')
 })

@@ -4,7 +4,7 @@ import type { Runner } from '../../reconcile/index.ts'
 import {
   absentBridgeItem,
   bridgeItem as bridge,
-  settingsOf,
+  readBridgeSettings,
   startBridges,
 } from './agent-fixture.ts'
 import { createTestSwitch, type TestSwitch } from './switch-fixture.ts'
@@ -100,7 +100,7 @@ describe('a bridge', () => {
     const first = agent()
     first.offer([lan])
     await seen(first, { phase: 'Ready' })
-    const before = settingsOf(node, 'br-lan')
+    const before = readBridgeSettings(node, 'br-lan')
     await first.stop()
     await node.kill('daemon')
     const second = agent()
@@ -108,13 +108,13 @@ describe('a bridge', () => {
     await seen(second, { phase: 'Ready' })
     await node.start('daemon')
     await seen(second, { phase: 'Ready' })
-    expect(settingsOf(node, 'br-lan')).toBe(before)
+    expect(readBridgeSettings(node, 'br-lan')).toBe(before)
     await node.kill('server')
     await expect.poll(() => second.capabilities()).toEqual([])
     await node.start('server')
     await expect.poll(() => second.capabilities()).toEqual(['bridge'])
     await seen(second, { phase: 'Ready', message: '' })
-    expect(settingsOf(node, 'br-lan')).toBe(before)
+    expect(readBridgeSettings(node, 'br-lan')).toBe(before)
   })
 })
 
@@ -140,7 +140,7 @@ describe('what is not ours', () => {
       'eth2',
       'eth3',
     )
-    const before = settingsOf(node, 'br-ext')
+    const before = readBridgeSettings(node, 'br-ext')
     const runner = agent()
     const cases: [DesiredItem, string][] = [
       [bridge('u1', 'br-ext', []), 'bridge br-ext already exists and is not managed by Keelson'],
@@ -171,7 +171,7 @@ describe('what is not ours', () => {
     await expect
       .poll(() => runner.observed().map(({ phase }) => phase))
       .toEqual(cases.map(() => 'Absent'))
-    expect(settingsOf(node, 'br-ext')).toBe(before)
+    expect(readBridgeSettings(node, 'br-ext')).toBe(before)
   })
 
   it('is no longer in the way as soon as somebody has removed it', async () => {

@@ -10,7 +10,7 @@ import { type NodeLinks, readAddresses } from './host-links.ts'
 import { observeBridges, planBridgeItem } from './plan-bridge.ts'
 import { checkStep, findManagementPort, withoutPort } from './port-check.ts'
 import type { BridgeStep } from './step.ts'
-import { COLUMNS, DATABASE, readSwitch, type SwitchBridge } from './switch.ts'
+import { MONITORED_COLUMNS, OVS_DATABASE, readSwitch, type SwitchBridge } from './switch.ts'
 import { changeBridge, makeBridge, removeBridge, waitForLinkUpOperations } from './transactions.ts'
 import { createTrialRunner, observeTrial, type TrialDeps } from './trial/index.ts'
 
@@ -35,8 +35,8 @@ export function createBridgeDriver(
   const { clock, clusterId, readLinks, rng, runner, socket } = deps
   const database = openOvsDatabase({
     path: socket,
-    name: DATABASE,
-    columns: COLUMNS,
+    name: OVS_DATABASE,
+    columns: MONITORED_COLUMNS,
     clock,
     rng,
     onChange: onNews,
@@ -59,7 +59,7 @@ export function createBridgeDriver(
   function bridgesNow(): readonly SwitchBridge[] {
     const tables = database.tables()
     // Every bridge hangs on one row, which the service of Open vSwitch makes when it starts.
-    if (tables?.get(DATABASE)?.size) return readSwitch(tables)
+    if (tables?.get(OVS_DATABASE)?.size) return readSwitch(tables)
     const problem = tables
       ? 'has not been set up: ovs-vsctl init'
       : `is not responding at ${socket}`

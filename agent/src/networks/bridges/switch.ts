@@ -1,10 +1,10 @@
 /** Reads bridges, their ports and their ownership from the Open vSwitch database. */
-import { decodeStringMap, membersOf, type OvsRow, type OvsTables, UID_KEY } from '../ovsdb/index.ts'
+import { decodeSet, decodeStringMap, type OvsRow, type OvsTables, UID_KEY } from '../ovsdb/index.ts'
 
 /** Name of the database. */
-export const DATABASE = 'Open_vSwitch'
+export const OVS_DATABASE = 'Open_vSwitch'
 /** What has to be known of it. Statistics are not: they would be pushed every few seconds. */
-export const COLUMNS = {
+export const MONITORED_COLUMNS = {
   Open_vSwitch: ['ovs_version'],
   Bridge: ['name', 'datapath_type', 'ports', 'external_ids'],
   Port: ['name', 'interfaces', 'external_ids', 'tag', 'bond_mode', 'lacp'],
@@ -81,10 +81,10 @@ export interface SwitchBridge {
 /** Every bridge in the database. */
 export function readSwitch(tables: OvsTables): readonly SwitchBridge[] {
   const rows = (
-    table: keyof typeof COLUMNS,
+    table: keyof typeof MONITORED_COLUMNS,
     ids: unknown,
   ): readonly (readonly [string, OvsRow])[] =>
-    membersOf(ids).flatMap((id) => {
+    decodeSet(ids).flatMap((id) => {
       const row = tables.get(table)?.get(String(id))
       return row === undefined ? [] : [[String(id), row]]
     })
@@ -131,5 +131,5 @@ function readLink([row, link]: readonly [string, OvsRow], bridge: unknown): Swit
 
 /** The value of a column that has one or none; the schema says of which type. */
 function only<T>(column: unknown): T | undefined {
-  return membersOf(column)[0] as T | undefined
+  return decodeSet(column)[0] as T | undefined
 }

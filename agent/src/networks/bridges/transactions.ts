@@ -19,7 +19,7 @@ import {
 import { type BridgeOwner, insertPort, updatePort } from './port-transactions.ts'
 import type { Datapath, PortSpec } from './spec.ts'
 import type { BridgeStep } from './step.ts'
-import { DATABASE, type SwitchBridge } from './switch.ts'
+import { OVS_DATABASE, type SwitchBridge } from './switch.ts'
 
 const DATAPATH_TYPES: Readonly<Record<Datapath, string>> = { System: 'system', Userspace: 'netdev' }
 
@@ -41,7 +41,7 @@ export function makeBridge(
     ...insertOwnPort(name),
     ...ports.flatMap((port, index) => insertPort(port, index, { uid, clusterId })),
     { op: 'insert', table: 'Bridge', 'uuid-name': 'bridge', row },
-    mutateOperation(DATABASE, [], ['bridges', 'insert', namedUuidRef('bridge')]),
+    mutateOperation(OVS_DATABASE, [], ['bridges', 'insert', namedUuidRef('bridge')]),
   ]
 }
 
@@ -110,7 +110,10 @@ export function detachManagementPort(
 
 /** Removes a bridge of ours. Its ports go with it. */
 export function removeBridge(bridge: SwitchBridge): readonly Operation[] {
-  return [oursIs(bridge), mutateOperation(DATABASE, [], ['bridges', 'delete', uuidRef(bridge.row)])]
+  return [
+    oursIs(bridge),
+    mutateOperation(OVS_DATABASE, [], ['bridges', 'delete', uuidRef(bridge.row)]),
+  ]
 }
 
 /** Operations that wait until ovs-vswitchd sees that a link is up. */

@@ -18,17 +18,17 @@ import {
   readDesiredNetworking,
 } from './desired-state.ts'
 import { changingNetworks, NORTHBOUND, northboundRows } from './northbound/index.ts'
-import { createOvn, type Databases, tablesOf } from './ovn.ts'
+import { createOvn, type OvnDatabases, requireTables } from './ovn.ts'
 import {
   type ChassisConfig,
   missingBridges,
   planSwitchCleanup,
   planSwitchSetup,
-  SWITCH,
   SWITCH_COLUMNS,
+  SWITCH_DATABASE,
 } from './ovs-config.ts'
 import { createOvnProgress, type Items } from './progress.ts'
-import { networksIn, rowChanges } from './row-diff.ts'
+import { networkUidsWithRows, rowChanges } from './row-diff.ts'
 import {
   hasChassis,
   pluggedPorts,
@@ -36,7 +36,11 @@ import {
   SOUTHBOUND,
   southboundChanges,
 } from './southbound.ts'
-import { NO_OBSERVED_NETWORKING, type ObservedNetworking, reportOf } from './status.ts'
+import {
+  buildNetworkItemReport,
+  NO_OBSERVED_NETWORKING,
+  type ObservedNetworking,
+} from './status.ts'
 
 /** Dependencies of the OVN driver. */
 export interface OvnDriverDeps extends Omit<DaemonOptions, 'clock'> {
@@ -63,7 +67,7 @@ export function createOvnDriver(
   const ovn = createOvn({ ...host, clock, rng, onChange: onNews })
   const nodeSwitch = openOvsDatabase({
     path: switchSocket,
-    name: SWITCH,
+    name: SWITCH_DATABASE,
     columns: SWITCH_COLUMNS,
     clock,
     rng,
@@ -86,7 +90,7 @@ export function createOvnDriver(
     plan: (tables: OvsTables, user: ChassisConfig) => readonly Operation[],
   ): Promise<void> {
     const user = { node, clusterId: clusterId(), directory, datapath: datapath() }
-    const operations = plan(tablesOf(nodeSwitch, SWITCH), user)
+    const operations = plan(requireTables(nodeSwitch, SWITCH_DATABASE), user)
     if (operations.length > 0) await nodeSwitch.transact(operations)
   }
 
@@ -94,12 +98,12 @@ export function createOvnDriver(
   async function write(
     all: Items,
     document: DesiredNetworking,
-    { north, south }: Databases,
+    { north, south }: OvnDatabases,
   ): Promise<Items> {
-    const northTables = tablesOf(north, NORTHBOUND)
+    const northTables = requireTables(north, NORTHBOUND)
     const changing = changingNetworks(northTables, document)
     const above = rowChanges(northTables, northboundRows(document, node), changing)
-    const southTables = tablesOf(south, SOUTHBOUND)
+    const southTables = requireTables(south, SOUTHBOUND)
     const below = southboundChanges(southTables, remotePorts(document, node))
     // Nothing waits for ovn-controller until it has registered its chassis.
     const isCounted = hasChassis(southTables, node) && countsIn(north) !== undefined
@@ -139,15 +143,15 @@ export function createOvnDriver(
       progress.reset()
     }
     const settled = await write(all, document, databases)
-    const southTables = tablesOf(databases.south, SOUTHBOUND)
+    const southTables = requireTables(databases.south, SOUTHBOUND)
     const plugged = pluggedPorts(southTables)
     const silent = findUnhealthyBackends(southTables, document.routers)
     const isSettled = [...all].every((item) => settled.has(item))
     const step = countsIn(databases.north)?.carriedOut
     if (isSettled || step !== last.step) last = { step, at: clock.now() }
     const isLate = clock.now() - last.at > LATE_MS
-    const missing = missingBridges(tablesOf(nodeSwitch, SWITCH), document, node)
-    if (isSettled && networksIn(tablesOf(databases.north, NORTHBOUND)).size === 0) {
+    const missing = missingBridges(requireTables(nodeSwitch, SWITCH_DATABASE), document, node)
+    if (isSettled && networkUidsWithRows(requireTables(databases.north, NORTHBOUND)).size === 0) {
       await ovn.remove()
       await changeSwitch(planSwitchCleanup)
     }
@@ -169,7 +173,7 @@ export function createOvnDriver(
       await nodeSwitch.tried
       known = await bring(items, wanted, signal)
     },
-    report: (item) => reportOf(item, wanted, known, node),
+    report: (item) => buildNetworkItemReport(item, wanted, known, node),
     async close() {
       await Promise.all([ovn.stop(), nodeSwitch.stop()])
     },
@@ -178,6 +182,6 @@ export function createOvnDriver(
 
 /** How far OVN is; undefined until northd has begun to count. */
 function countsIn(north: OvsDatabase) {
-  const [row] = tablesOf(north, NORTHBOUND).get('NB_Global')?.values() ?? []
+  const [row] = requireTables(north, NORTHBOUND).get('NB_Global')?.values() ?? []
   return row && { written: Number(row.nb_cfg), carriedOut: Number(row.hv_cfg) }
 }

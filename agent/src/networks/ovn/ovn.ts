@@ -10,7 +10,7 @@ import { NORTHBOUND, NORTHBOUND_COLUMNS } from './northbound/index.ts'
 import { SOUTHBOUND, SOUTHBOUND_COLUMNS } from './southbound.ts'
 
 /** Both databases, while their servers answer. */
-export interface Databases {
+export interface OvnDatabases {
   readonly north: OvsDatabase
   readonly south: OvsDatabase
   /** A daemon had to be started: it has carried out nothing yet. */
@@ -24,7 +24,7 @@ export interface Ovn {
   /** Whether any part of the instance exists on the node. */
   isThere(): Promise<boolean>
   /** Starts what does not run. Raises UNAVAILABLE when a database does not answer. */
-  open(signal: AbortSignal): Promise<Databases>
+  open(signal: AbortSignal): Promise<OvnDatabases>
   /** Ends everything and forgets it. */
   remove(): Promise<void>
   /** Lets go of it; the daemons go on. */
@@ -42,7 +42,7 @@ export interface OvnOptions extends DaemonOptions {
 export function createOvn(options: OvnOptions): Ovn {
   const { clock, onChange, rng, runDirectory } = options
   const daemons = createDaemons(options)
-  let copies: Omit<Databases, 'isFresh'> | undefined
+  let copies: Omit<OvnDatabases, 'isFresh'> | undefined
 
   async function close(): Promise<void> {
     const { north, south } = copies ?? {}
@@ -84,7 +84,7 @@ export function createOvn(options: OvnOptions): Ovn {
 }
 
 /** What a database holds. Raises UNAVAILABLE when its server does not answer. */
-export function tablesOf(database: OvsDatabase, name: string): OvsTables {
+export function requireTables(database: OvsDatabase, name: string): OvsTables {
   const tables = database.tables()
   if (tables) return tables
   throw new KeelsonError('UNAVAILABLE', `the database ${name} does not answer`)

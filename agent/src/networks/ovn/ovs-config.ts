@@ -7,10 +7,10 @@ import { sameData } from '@keelson/shared/model'
 import {
   assertNoRow,
   CLUSTER_KEY,
+  decodeSet,
   decodeStringMap,
   type Mutation,
   mapOf,
-  membersOf,
   mutateOperation,
   namedUuidRef,
   type Operation,
@@ -24,7 +24,7 @@ import { chassisOf } from './chassis.ts'
 import type { DesiredNetworking } from './desired-state.ts'
 
 /** Name of the database. */
-export const SWITCH = 'Open_vSwitch'
+export const SWITCH_DATABASE = 'Open_vSwitch'
 /** What has to be known of it. */
 export const SWITCH_COLUMNS = {
   Open_vSwitch: ['external_ids'],
@@ -172,13 +172,13 @@ export function missingBridges(
 
 /** Where an OVN has its database that calls the whole switch its own. */
 function otherOvn(tables: OvsTables): string | undefined {
-  const [row] = tables.get(SWITCH)?.values() ?? []
+  const [row] = tables.get(SWITCH_DATABASE)?.values() ?? []
   return decodeStringMap(row?.external_ids).get('ovn-remote')
 }
 
 /** Our settings as they are. */
 function settingsIn(tables: OvsTables, { node }: ChassisConfig): Readonly<Record<string, string>> {
-  const [row] = tables.get(SWITCH)?.values() ?? []
+  const [row] = tables.get(SWITCH_DATABASE)?.values() ?? []
   const ours = new Set(SETTINGS.map((setting) => `${setting}-${chassisOf(node)}`))
   return Object.fromEntries(
     [...decodeStringMap(row?.external_ids)].filter(([key]) => ours.has(key)),
@@ -191,7 +191,7 @@ function findBridge(tables: OvsTables) {
   if (found === undefined) return undefined
   const [uuid, { external_ids, ports }] = found
   const owner = decodeStringMap(external_ids).get(UID_KEY)
-  return { uuid, owner, ports: membersOf(ports) }
+  return { uuid, owner, ports: decodeSet(ports) }
 }
 
 /** Ports between our bridge and those with wires, which the controller leaves behind. */
@@ -203,7 +203,7 @@ function findPatches(tables: OvsTables): ReadonlySet<unknown> {
 
 function unplug(tables: OvsTables, ports: ReadonlySet<unknown>): readonly Operation[] {
   return [...(tables.get('Bridge') ?? [])].flatMap(([uuid, row]) => {
-    const gone = membersOf(row.ports).filter((port) => ports.has(port))
+    const gone = decodeSet(row.ports).filter((port) => ports.has(port))
     if (gone.length === 0) return []
     const rows = setOf(gone.map((port) => uuidRef(String(port))))
     return [mutateOperation('Bridge', [uuidCondition(uuid)], ['ports', 'delete', rows])]
@@ -240,5 +240,5 @@ function makeBridge({ clusterId, datapath, directory }: ChassisConfig): readonly
 }
 
 function changeSwitch(mutations: readonly Mutation[]): Operation {
-  return mutateOperation(SWITCH, [], ...mutations)
+  return mutateOperation(SWITCH_DATABASE, [], ...mutations)
 }

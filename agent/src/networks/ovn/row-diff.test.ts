@@ -8,8 +8,8 @@ import { seededRng, systemClock } from '@keelson/shared/runtime'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import {
+  decodeSet,
   decodeStringMap,
-  membersOf,
   type OvsDatabase,
   openOvsDatabase,
   UID_KEY,
@@ -100,7 +100,7 @@ function content(): readonly string[] {
     ),
   )
   const textOf = (value: unknown) => {
-    const members = [...membersOf(value), ...decodeStringMap(value)]
+    const members = [...decodeSet(value), ...decodeStringMap(value)]
     return members.map((member) => marks.get(String(member)) ?? String(member)).toSorted()
   }
   return tables

@@ -3,9 +3,9 @@
  * their tags; untagged rows are left alone.
  */
 import {
+  decodeSet,
   decodeStringMap,
   mapOf,
-  membersOf,
   namedUuidRef,
   type Operation,
   type OvsRow,
@@ -55,7 +55,7 @@ function knownRows(tables: OvsTables): ReadonlyMap<string, KnownRow> {
 }
 
 /** Uids of the networks that have rows. */
-export function networksIn(tables: OvsTables): ReadonlySet<string> {
+export function networkUidsWithRows(tables: OvsTables): ReadonlySet<string> {
   return new Set([...knownRows(tables).values()].flatMap(({ network }) => network ?? []))
 }
 
@@ -81,7 +81,7 @@ export function rowChanges(
     const there = known.get(row.uid)
     if (there === undefined) return [insertRow(row, names.get(row.uid)!, linkTo)]
     const linkChanges = Object.entries(row.links ?? {}).flatMap(([name, uids]) => {
-      const linked = membersOf(there.row[name]).flatMap((uuid) => marks.get(String(uuid)) ?? [])
+      const linked = decodeSet(there.row[name]).flatMap((uuid) => marks.get(String(uuid)) ?? [])
       return memberChanges(name, linked, uids, linkTo)
     })
     return changeRow(there, contentOf(row), linkChanges)
@@ -123,7 +123,7 @@ function changeRow(
 ): readonly Operation[] {
   const different = Object.entries(columns).filter(([name, value]) => !isSame(row[name], value))
   const mutations = different.flatMap(([name, value]) =>
-    isMembers(value) ? memberChanges(name, membersOf(row[name]), value) : [],
+    isMembers(value) ? memberChanges(name, decodeSet(row[name]), value) : [],
   )
   const whole = different.filter(([, value]) => !isMembers(value))
   const update = Object.fromEntries(whole.map(([name, value]) => [name, written(value)]))
@@ -162,7 +162,7 @@ function written(value: Row['columns'][string]): unknown {
 
 function isSame(there: unknown, value: Row['columns'][string]): boolean {
   if (isMembers(value)) {
-    const members = new Set(membersOf(there))
+    const members = new Set(decodeSet(there))
     const own = new Set<unknown>(value)
     return members.size === own.size && [...own].every((member) => members.has(member))
   }

@@ -8,7 +8,7 @@ import {
   type NetworkKind,
   readDesiredNetworking,
 } from './desired-state.ts'
-import { NO_OBSERVED_NETWORKING, reportOf } from './status.ts'
+import { buildNetworkItemReport, NO_OBSERVED_NETWORKING } from './status.ts'
 
 /** Reports every valid item as applied at once. No port has an interface. */
 export function simulateNetworks(node: string): BatchDriver<NetworkKind> {
@@ -27,6 +27,6 @@ export function simulateNetworks(node: string): BatchDriver<NetworkKind> {
       problems = { ...problems, refusals: readDesiredNetworking(items, node).refusals }
       known = { ...NO_OBSERVED_NETWORKING, settled: new Set(items) }
     },
-    report: (item) => reportOf(item, problems, known, node),
+    report: (item) => buildNetworkItemReport(item, problems, known, node),
   }
 }

@@ -3,9 +3,9 @@
  * database. OVN before 23.06 does not derive those bindings itself.
  */
 import {
+  decodeSet,
   decodeStringMap,
   mapOf,
-  membersOf,
   namedUuidRef,
   type Operation,
   type OvsTables,
@@ -98,8 +98,8 @@ export function southboundChanges(
   })
 
   const bindings = [...(tables.get('Port_Binding') ?? [])].map(([uuid, row]) => {
-    const [place] = membersOf(row.chassis)
-    const [second] = membersOf(row.additional_chassis)
+    const [place] = decodeSet(row.chassis)
+    const [second] = decodeSet(row.additional_chassis)
     return { uuid, port: String(row.logical_port), type: row.type, place, second }
   })
   const wishes = new Map(ports.map((port) => [port.uid, port]))
@@ -148,7 +148,7 @@ function remoteNodes(tables: OvsTables): ReadonlyMap<string, string> {
 
 /** The tunnel endpoint of a node. */
 function endOf(tables: OvsTables, node: string): unknown {
-  const [end] = membersOf(tables.get('Chassis')?.get(node)?.encaps)
+  const [end] = decodeSet(tables.get('Chassis')?.get(node)?.encaps)
   return tables.get('Encap')?.get(String(end))?.ip
 }
 
@@ -183,6 +183,6 @@ export function hasChassis(tables: OvsTables, node: string): boolean {
 /** Ports that OVN has bound to interfaces on this node. */
 export function pluggedPorts(tables: OvsTables): ReadonlySet<string> {
   const rows = [...(tables.get('Port_Binding')?.values() ?? [])]
-  const plugged = rows.filter(({ type, up }) => type === '' && membersOf(up)[0] === true)
+  const plugged = rows.filter(({ type, up }) => type === '' && decodeSet(up)[0] === true)
   return new Set(plugged.map((row) => String(row.logical_port)))
 }

@@ -1,7 +1,11 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { readDesiredNetworking } from './desired-state.ts'
-import { NO_OBSERVED_NETWORKING, type ObservedNetworking, reportOf } from './status.ts'
+import {
+  buildNetworkItemReport,
+  NO_OBSERVED_NETWORKING,
+  type ObservedNetworking,
+} from './status.ts'
 import { createTenant } from './testing/index.ts'
 
 const [h1, h2] = [1, 2].map((n) => ({ node: `h${n}`, tunnelAddress: `10.77.0.${n}` }))
@@ -46,7 +50,7 @@ it.each<
   ['a port of another host', red.port(12, h2!), {}, undefined],
 ])('%s', (_, item, known, fate) => {
   const document = readDesiredNetworking(item.kind === 'port' ? [network, item] : [item], 'h1')
-  const told = reportOf(item, document, { ...NO_OBSERVED_NETWORKING, ...known }, 'h1')
+  const told = buildNetworkItemReport(item, document, { ...NO_OBSERVED_NETWORKING, ...known }, 'h1')
   if (fate === undefined) expect(told).toBeUndefined()
   else expect(told).toMatchObject(fate)
 })

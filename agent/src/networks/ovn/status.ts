@@ -30,7 +30,7 @@ export const NO_OBSERVED_NETWORKING: ObservedNetworking = {
 const LATE = 'OVN has not applied the configuration: see journalctl -t ovn-northd -t ovn-controller'
 
 /** Undefined for a port on another node, which that node reports. */
-export function reportOf(
+export function buildNetworkItemReport(
   item: DesiredItem,
   { refusals, unreached }: Pick<DesiredNetworking, 'refusals' | 'unreached'>,
   known: ObservedNetworking,

@@ -8,7 +8,12 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type DesiredItem, type DesiredState, sameData } from '@keelson/shared/model'
 import { decodeItem, type ItemReport } from '@keelson/shared/node-items'
 import { createKeyedQueue } from '@keelson/shared/runtime'
-import { type Ledger, requiresEncryption, successorOf, wireguardItem } from '../../ledger/index.ts'
+import {
+  type Ledger,
+  mergeNextDesiredState,
+  requiresEncryption,
+  wireguardItem,
+} from '../../ledger/index.ts'
 import { type BatchDriver, describeError } from '../../reconcile/index.ts'
 import { removeRules, runBatch } from './ip.ts'
 import { blockingCommands } from './routing.ts'
@@ -84,7 +89,7 @@ export async function openWireguard(ledger: Ledger, host: WireguardNode): Promis
       store: (desired) =>
         queue.run('rules', async () => {
           if (wireguardItem(desired) ?? wireguardItem(ledger.current()))
-            await block(successorOf(ledger.current(), desired, node))
+            await block(mergeNextDesiredState(ledger.current(), desired, node))
           await ledger.store(desired)
         }),
     },

@@ -4,7 +4,7 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
-import { INTERFACE, RULE_PRIORITY, TABLES } from './routing.ts'
+import { INTERFACE, ROUTING_TABLES, RULE_PRIORITY } from './routing.ts'
 
 /** An entry of `ip -json address`. */
 export interface Link {
@@ -64,7 +64,7 @@ interface InTable {
 }
 
 function isOurs({ table }: InTable): boolean {
-  return Object.values<number>(TABLES).includes(Number(table))
+  return Object.values<number>(ROUTING_TABLES).includes(Number(table))
 }
 
 async function list<T>(runner: CommandRunner, query: readonly string[]): Promise<readonly T[]> {

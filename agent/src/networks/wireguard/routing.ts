@@ -9,7 +9,7 @@ import { GENEVE_PORT } from '../ovn/index.ts'
 /** Name of the WireGuard interface. */
 export const INTERFACE = 'keelson-wg'
 /** The routing tables. */
-export const TABLES = { overlay: 6091, drbd: 6094 } as const
+export const ROUTING_TABLES = { overlay: 6091, drbd: 6094 } as const
 /** Before the rules of CNI plugins and VPN clients. */
 export const RULE_PRIORITY = 6
 
@@ -44,12 +44,12 @@ export function blockingCommands(
   ]
   const addresses = new Set([...spec.peers, ...drbdPeers].map(({ address }) => address))
   return [
-    unreachable('default', TABLES.overlay),
-    ...[...addresses].map((address) => unreachable(address, TABLES.drbd)),
-    rule('udp', `dport ${GENEVE_PORT}`, TABLES.overlay),
+    unreachable('default', ROUTING_TABLES.overlay),
+    ...[...addresses].map((address) => unreachable(address, ROUTING_TABLES.drbd)),
+    rule('udp', `dport ${GENEVE_PORT}`, ROUTING_TABLES.overlay),
     // An ICMP error quotes the decrypted packet that caused it.
-    rule('icmp', 'to all', TABLES.drbd),
-    ...selectors.map((selector) => rule('tcp', selector, TABLES.drbd)),
+    rule('icmp', 'to all', ROUTING_TABLES.drbd),
+    ...selectors.map((selector) => rule('tcp', selector, ROUTING_TABLES.drbd)),
   ]
 }
 
@@ -62,12 +62,12 @@ export function tunnelCommands(
   linkMtuBytes: number,
 ): readonly string[] {
   const through = `dev ${INTERFACE} src ${address} metric 1 ${PROTOCOL}`
-  const drbd = `table ${TABLES.drbd} mtu ${mtuInsideWireguard(linkMtuBytes)}`
+  const drbd = `table ${ROUTING_TABLES.drbd} mtu ${mtuInsideWireguard(linkMtuBytes)}`
   return [
     `link set ${INTERFACE} mtu ${linkMtuBytes} up`,
     // Even loose reverse-path filtering drops packets on an interface without an address.
     `address replace 169.254.60.94/32 dev ${INTERFACE} scope host`,
-    `route replace default ${through} table ${TABLES.overlay}`,
+    `route replace default ${through} table ${ROUTING_TABLES.overlay}`,
     ...peers.map((peer) => `route replace ${peer.address} ${through} ${drbd}`),
   ]
 }

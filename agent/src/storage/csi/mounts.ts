@@ -8,11 +8,11 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import type { Filesystem } from '@keelson/shared/model'
 import {
-  deviceNumberOf,
   ensureFilesystem,
   findContent,
   ifExists,
   type MountEntry,
+  readDeviceNumber,
   readOwnMounts,
   wrapSystemErrors,
 } from '../pools/index.ts'
@@ -27,15 +27,15 @@ export function resolveMountPath(path: string): Promise<string | undefined> {
 }
 
 /** What is mounted at a place; undefined if nothing is. */
-export async function mountedAt(place: string): Promise<MountEntry | undefined> {
+export async function findMountAt(place: string): Promise<MountEntry | undefined> {
   return (await readOwnMounts()).findLast(({ mountPoint }) => mountPoint === place)
 }
 
 /** Whether the device is mounted at a place; FAILED_PRECONDITION if something else is. */
 export async function isMounted(device: string, place: string): Promise<boolean> {
-  const found = await mountedAt(place)
+  const found = await findMountAt(place)
   if (found === undefined) return false
-  if (found.device === (await deviceNumberOf(device))) return true
+  if (found.device === (await readDeviceNumber(device))) return true
   throw new KeelsonError('FAILED_PRECONDITION', `${found.source} is already mounted at ${place}`)
 }
 
@@ -47,7 +47,7 @@ export async function mount(runner: CommandRunner, args: readonly string[]): Pro
 /** Takes away what is mounted at a place; FAILED_PRECONDITION while it is used. */
 export async function unmount(runner: CommandRunner, place: string): Promise<void> {
   const failureCode = 'FAILED_PRECONDITION'
-  while (await mountedAt(place))
+  while (await findMountAt(place))
     await runner.run({ file: 'umount', args: [place], timeoutMs: MOUNT_MS, failureCode })
 }
 
@@ -109,7 +109,7 @@ export async function growFilesystem(
   device: string,
   place: string,
 ): Promise<void> {
-  const { filesystem } = (await mountedAt(place)) ?? {}
+  const { filesystem } = (await findMountAt(place)) ?? {}
   const [file, args] =
     filesystem === 'xfs' ? ['xfs_growfs', ['-d', place]] : ['resize2fs', [device]]
   await runner.run({ file, args, timeoutMs: GROW_MS, failureCode: 'INTERNAL' })

@@ -24,10 +24,10 @@ import { createKeyedQueue } from '@keelson/shared/runtime'
 import { ifExists, wrapSystemErrors } from '../pools/index.ts'
 import {
   checkSectorSize,
+  findMountAt,
   growFilesystem,
   isMounted,
   mount,
-  mountedAt,
   prepareFilesystem,
   removeMountPoint,
   resolveMountPath,
@@ -209,7 +209,7 @@ async function showDirectory(
 
 /** The pod gets the device as a file of its own. */
 async function showDevice(runner: CommandRunner, device: string, place: string): Promise<void> {
-  if (await mountedAt(place)) return
+  if (await findMountAt(place)) return
   const handle = await wrapSystemErrors(`make ${place}`, () => open(place, 'a', 0o600))
   await handle.close()
   await mount(runner, ['--bind', device, place])
@@ -223,7 +223,7 @@ async function existing(path: string): Promise<string> {
 
 async function mountPointAt(path: string): Promise<string> {
   const place = await resolveMountPath(path)
-  if (place !== undefined && (await ifExists(mountedAt(place)))) return place
+  if (place !== undefined && (await ifExists(findMountAt(place)))) return place
   throw new KeelsonError('NOT_FOUND', `no volume is mounted at ${path}`)
 }
 

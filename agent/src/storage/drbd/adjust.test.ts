@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { adjust } from './adjust.ts'
+import { adjustResource } from './adjust.ts'
 import type { DrbdContext } from './context.ts'
 
 const SHOWN = `resource data {
@@ -35,7 +35,7 @@ async function adjustFile(shown: string | undefined, wanted: string) {
     },
     watch: { find: () => (shown === undefined ? undefined : {}) },
   }
-  await adjust(context as unknown as DrbdContext, 'data')
+  await adjustResource(context as unknown as DrbdContext, 'data')
   return { given, file }
 }
 

@@ -2,7 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { isLinked } from '@keelson/shared/model'
 import { ensureDeviceLink, removeLinkTo } from '../pools/index.ts'
-import { adjust } from './adjust.ts'
+import { adjustResource } from './adjust.ts'
 import { repairConfigLinks } from './config-links.ts'
 import { type DrbdContext, type ResourceContext, renderDesiredConfig } from './context.ts'
 import { checkMetadata, isAttached, relocateMetadata } from './create-metadata.ts'
@@ -12,7 +12,7 @@ import { requireClosed } from './in-use.ts'
 import { isIsolatedPrimary } from './plan-role.ts'
 import { checkPort } from './port.ts'
 import type { ResourceRecord } from './records.ts'
-import { connectedPeers, hashOf, withoutTwoPrimaries } from './render.ts'
+import { connectedPeers, hashResourceConfig, withoutTwoPrimaries } from './render.ts'
 
 /** How long a returning node waits for its peers, which may also be down. */
 const PEERS_MS = 15_000
@@ -21,7 +21,7 @@ const PEERS_MS = 15_000
  * Validates, writes and applies the configuration with the DRBD tools. On failure, restores the
  * previous configuration so that the files match the kernel.
  */
-export async function configure(subject: ResourceContext): Promise<void> {
+export async function configureResource(subject: ResourceContext): Promise<void> {
   const { context, config, record, kernel, signal } = subject
   const { files } = context
   const { text, hash } = renderDesiredConfig(context, config)
@@ -41,7 +41,7 @@ export async function configure(subject: ResourceContext): Promise<void> {
   if (text !== before || gone.length > 0) await files.write(config.name, text)
   try {
     if (isSimple) await context.bringUp(config.name)
-    else await adjust(context, config.name, signal)
+    else await adjustResource(context, config.name, signal)
   } catch (error) {
     if (before !== undefined) await files.write(config.name, before)
     if (isSimple && config.disk !== undefined) await explainFailure(subject)
@@ -116,7 +116,7 @@ async function partFrom(subject: ResourceContext, gone: FormerPeers): Promise<vo
   }
   const alone = { ...config, replication: { ...config.replication, peers: [] } }
   await files.write(config.name, renderDesiredConfig(context, alone).text)
-  await adjust(context, config.name, signal)
+  await adjustResource(context, config.name, signal)
   await tools.adm(files.pathOf(config.name), ['disconnect', config.name], { signal })
   await subject.settle(
     (state) =>
@@ -193,6 +193,6 @@ export async function expireDualPrimary(
   if (before === undefined) return records.save({ ...record, twoPrimariesUntil: 0 })
   const text = withoutTwoPrimaries(before)
   await files.write(record.name, text)
-  await adjust(context, record.name)
-  await records.save({ ...record, configHash: hashOf(text), twoPrimariesUntil: 0 })
+  await adjustResource(context, record.name)
+  await records.save({ ...record, configHash: hashResourceConfig(text), twoPrimariesUntil: 0 })
 }

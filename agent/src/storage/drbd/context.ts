@@ -8,7 +8,7 @@ import type { KernelResource, KernelWatch } from './kernel/index.ts'
 import type { LinkSpeeds } from './link-speeds.ts'
 import type { StepName } from './plan.ts'
 import type { RecordStore, ResourceRecord } from './records.ts'
-import { hashOf, renderResource } from './render.ts'
+import { hashResourceConfig, renderResource } from './render.ts'
 import type { RetryTracker } from './retries.ts'
 import type { DrbdTools } from './tools.ts'
 import type { DrbdProfile } from './versions.ts'
@@ -55,7 +55,7 @@ export interface ResourceContext {
 const SETTLE_MS = 3_000
 
 /** Creates the resource's record if there is none. */
-export function resourceContextOf(
+export function ensureResourceContext(
   context: DrbdContext,
   config: ResourceConfig,
   signal?: AbortSignal,
@@ -124,12 +124,12 @@ export function renderDesiredConfig(context: DrbdContext, config: ResourceConfig
   const last = lastRendered.get(config.replication)
   if (last && sameData(last.of, of)) return last
   const text = renderResource(...of)
-  const rendered = { text, hash: hashOf(text), of }
+  const rendered = { text, hash: hashResourceConfig(text), of }
   lastRendered.set(config.replication, rendered)
   return rendered
 }
 
 /** Key of a resource's attempts at a step. */
-export function retryKeyOf(uid: string, step: StepName): string {
+export function stepRetryKey(uid: string, step: StepName): string {
   return `${uid} ${step}`
 }

@@ -17,9 +17,9 @@ import { expireDualPrimary, removeRecorded } from './configure.ts'
 import {
   allowsTwoPrimaries,
   type DrbdContext,
+  ensureResourceContext,
   renderDesiredConfig,
-  resourceContextOf,
-  retryKeyOf,
+  stepRetryKey,
 } from './context.ts'
 import type { ReplicationDriver, ResourceCallOptions, ResourceConfig } from './driver.ts'
 import { watchKernel } from './kernel/index.ts'
@@ -174,7 +174,7 @@ function lackOf(context: DrbdContext, config: ResourceConfig): PendingResourceSt
     twoPrimaries: allowsTwoPrimaries(context, config),
     record: context.records.get(config.uid),
     kernel: context.watch.find(config.name),
-    isDue: (step) => context.attempts.isDue(retryKeyOf(config.uid, step)),
+    isDue: (step) => context.attempts.isDue(stepRetryKey(config.uid, step)),
   })
 }
 
@@ -204,7 +204,7 @@ async function ensure(
 ): Promise<void> {
   await awaitAccount(context, signal)
   checkName(context, config)
-  const subject = resourceContextOf(context, config, signal)
+  const subject = ensureResourceContext(context, config, signal)
   const done = new Set<string>()
   for (;;) {
     signal?.throwIfAborted()

@@ -17,7 +17,7 @@ export async function setSyncPaused(subject: ResourceContext, paused: boolean): 
 }
 
 /** Starts an online verify with the peers that this node is responsible for. */
-export async function verify(subject: ResourceContext): Promise<boolean> {
+export async function startOnlineVerify(subject: ResourceContext): Promise<boolean> {
   const { config, context, kernel } = subject
   for (const peer of peersToVerify(config, context.profile, kernel())) {
     if (peer === undefined || isVerifying(peer)) continue

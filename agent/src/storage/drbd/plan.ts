@@ -5,8 +5,8 @@
 import { isLinked } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
 import {
+  canClearOutOfSyncBlocks,
   findDisputedPeer,
-  hasStaleMarks,
   type KernelPeer,
   type KernelResource,
   ONLY_PEER,
@@ -282,7 +282,7 @@ function findCopying({
     peer?.disk === 'UpToDate' && (peer.replication === 'Established' || isVerifying(peer))
   if (kernel?.device?.disk !== 'UpToDate') return undefined
   // Stale marks would count as differences, so wait until a reconnect has cleared them.
-  if (known.some((peer) => hasStaleMarks(kernel, peer))) return undefined
+  if (known.some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has an online verify pending' }
 }

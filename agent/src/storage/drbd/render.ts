@@ -51,7 +51,7 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
 }
 
 /** Fingerprint of a rendered configuration. */
-export function hashOf(text: string): string {
+export function hashResourceConfig(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 16)
 }
 

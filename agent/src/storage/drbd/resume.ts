@@ -13,7 +13,7 @@ import { hasStuckRequests, isDualPrimary, isUserSuspended } from './suspend-stat
 const RETRY_MS = 1_000
 
 /** Runs `resume-io` when it is due and safe. */
-export interface Resumer {
+export interface IoResumer {
   /** Resumes one resource if it can now. Resolves to whether its I/O was suspended until now. */
   resume(record: ResourceRecord): Promise<boolean>
   /** Resumes every resource that is suspended without a lease. */
@@ -24,7 +24,10 @@ export interface Resumer {
 }
 
 /** `isLeased` identifies volumes that must stay suspended. */
-export function createResumer(context: DrbdContext, isLeased: (uid: string) => boolean): Resumer {
+export function createIoResumer(
+  context: DrbdContext,
+  isLeased: (uid: string) => boolean,
+): IoResumer {
   const { clock, files, profile, records, tools, watch, warn } = context
   const running = new Map<string, Promise<boolean>>()
   let retry: Timer | undefined

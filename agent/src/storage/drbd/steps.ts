@@ -2,13 +2,13 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { isLinked } from '@keelson/shared/model'
 import { ensureDeviceLink } from '../pools/index.ts'
-import { adjust } from './adjust.ts'
-import { configure, takeDown } from './configure.ts'
-import { type ResourceContext, retryKeyOf } from './context.ts'
+import { adjustResource } from './adjust.ts'
+import { configureResource, takeDown } from './configure.ts'
+import { type ResourceContext, stepRetryKey } from './context.ts'
 import { makeMetadata } from './create-metadata.ts'
 import { confirmFirstSync, isUnwritten, resolveDispute } from './handshake.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
-import { setSyncPaused, verify } from './peer-steps.ts'
+import { setSyncPaused, startOnlineVerify } from './peer-steps.ts'
 import {
   canAutoResolveSplitBrain,
   findRecordUpdates,
@@ -28,7 +28,7 @@ const CONNECT_IN_USE_MS = 15_000
 export const STEPS: Readonly<Record<StepName, Step>> = {
   takeDown,
   makeMetadata,
-  configure,
+  configure: configureResource,
   attach: (subject) => patiently(subject, 'attach', () => attach(subject)),
   remember: (subject) => subject.remember(findRecordUpdates(situationOf(subject)) ?? {}),
   demote,
@@ -46,7 +46,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   promote: (subject) => patiently(subject, 'promote', () => promote(subject)),
   pauseSync: (subject) => setSyncPaused(subject, true),
   resumeSync: (subject) => setSyncPaused(subject, false),
-  verify: (subject) => patiently(subject, 'verify', () => verify(subject)),
+  verify: (subject) => patiently(subject, 'verify', () => startOnlineVerify(subject)),
 }
 
 type Kernel = ReturnType<ResourceContext['kernel']>
@@ -61,7 +61,7 @@ async function patiently(
   action: () => Promise<boolean>,
 ): Promise<void> {
   const { attempts } = subject.context
-  const key = retryKeyOf(subject.config.uid, step)
+  const key = stepRetryKey(subject.config.uid, step)
   const isInUse = subject.config.replication.primary
   attempts.note(key, isInUse ? CONNECT_IN_USE_MS : undefined)
   // A step that fails is the caller's to try again, and stays lacking so that the error is seen.
@@ -78,7 +78,7 @@ function adm({ context, config, signal }: ResourceContext, command: string, ...o
 }
 
 async function attach(subject: ResourceContext): Promise<boolean> {
-  await configure(subject)
+  await configureResource(subject)
   return subject.settle((kernel) => kernel?.device?.disk !== 'Diskless')
 }
 
@@ -130,7 +130,7 @@ async function connect(subject: ResourceContext): Promise<boolean> {
   )
     return discard(subject)
   // Connects what is not connected, and leaves the others as they are.
-  await adjust(context, config.name, subject.signal)
+  await adjustResource(context, config.name, subject.signal)
   // A connection that is refused again ends within a moment of having been made.
   return subject.settle((kernel) => !!kernel?.peers.length && kernel.peers.every(isLinked))
 }

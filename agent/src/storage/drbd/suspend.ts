@@ -9,7 +9,7 @@ import type { DrbdContext } from './context.ts'
 import type { SuspendLease } from './driver.ts'
 import type { KernelResource } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
-import { createResumer } from './resume.ts'
+import { createIoResumer } from './resume.ts'
 import { findUnsyncedPeer, isDrained, isDualPrimary, isUserSuspended } from './suspend-state.ts'
 
 const POLL_MS = 100
@@ -27,7 +27,7 @@ export interface Suspensions {
 /** Starts with no lease. */
 export function createSuspensions(context: DrbdContext): Suspensions {
   const leases = new Map<SuspendLease, readonly string[]>()
-  const resumer = createResumer(context, (uid) =>
+  const resumer = createIoResumer(context, (uid) =>
     [...leases.values()].some((uids) => uids.includes(uid)),
   )
 

@@ -5,7 +5,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ExportChunk, SnapshotSource, StepContext } from '../../reconcile/index.ts'
 import {
-  batchesOf,
+  batchStoredClusters,
   type ClusterMap,
   createClusterMap,
   type Extent,
@@ -73,7 +73,7 @@ async function withoutZeros(
 }
 
 function* extentsOf(map: ClusterMap): Generator<Extent> {
-  for (const { extents } of batchesOf(map)) yield* extents
+  for (const { extents } of batchStoredClusters(map)) yield* extents
 }
 
 function advance({ onProgress, signal }: StepContext, activity: string, fraction: number): void {

@@ -8,7 +8,7 @@ import { describeProcessExit, startCompanion } from '@keelson/shared/exec'
 import type { StepContext } from '../../reconcile/index.ts'
 import { freeBytesAt, requireFreeSpace } from './download.ts'
 import { type Compression, invalidImageError, type SizeLimit } from './inspect.ts'
-import { sandboxed, timeLimitMs } from './sandbox.ts'
+import { sandboxCommand, timeLimitMs } from './sandbox.ts'
 
 /** A file to decompress. */
 export interface Decompression {
@@ -36,7 +36,9 @@ export async function decompress(
 ): Promise<void> {
   const { compression, from } = job
   const { size } = await stat(from)
-  const child = await startCompanion(await sandboxed(compression, ['--decompress', '--stdout']))
+  const child = await startCompanion(
+    await sandboxCommand(compression, ['--decompress', '--stdout']),
+  )
   const ended = describeProcessExit(child)
   let stderr = ''
   child.stderr.on('data', (text) => (stderr = `${stderr}${text}`.slice(-300)))

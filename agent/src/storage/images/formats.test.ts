@@ -17,7 +17,7 @@ import { systemClock } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { openImageFileCache } from './cache.ts'
 import { sizeLimit } from './inspect.ts'
-import { SANDBOX_ID, sandboxed } from './sandbox.ts'
+import { SANDBOX_ID, sandboxCommand } from './sandbox.ts'
 import { fetchImage, type ImageStepDeps, writeImage } from './steps.ts'
 
 const MIB = 2 ** 20
@@ -130,7 +130,7 @@ it.each<[string, () => Buffer, string]>([
 
 it("runs tools without privileges, network or access to the agent's files", async () => {
   const files = ['status', 'limits', 'net/route'].map((name) => `/proc/self/${name}`)
-  const command = await sandboxed('cat', [...files, join(directory, 'disk.raw')])
+  const command = await sandboxCommand('cat', [...files, join(directory, 'disk.raw')])
   const { stderr, stdout } = await runner.run({
     ...command,
     timeoutMs: 300_000,

@@ -63,7 +63,7 @@ const OTHERS: readonly (readonly [offset: number, hex: string, what: string, cur
 ]
 
 /** The compression of a file that begins with these bytes. */
-export function compressionOf(head: Buffer): Compression | undefined {
+export function detectCompression(head: Buffer): Compression | undefined {
   return COMPRESSIONS.find(([hex]) => head.toString('hex', 0, 8).startsWith(hex))?.[1]
 }
 

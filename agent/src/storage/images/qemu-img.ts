@@ -4,7 +4,7 @@ import { type FileHandle, open, rm } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandResult, CommandRunner } from '@keelson/shared/exec'
 import type { ImageFormat } from './inspect.ts'
-import { SANDBOX_ID, sandboxed, timeLimitMs } from './sandbox.ts'
+import { SANDBOX_ID, sandboxCommand, timeLimitMs } from './sandbox.ts'
 
 /** An image file whose header has been inspected. */
 export interface ImageInput {
@@ -67,7 +67,7 @@ async function run(
   // qemu-img reopens the descriptor. The private directory keeps everyone else out.
   await file.chmod(0o644)
   const result = await runner.run({
-    ...(await sandboxed('qemu-img', args)),
+    ...(await sandboxCommand('qemu-img', args)),
     descriptors: [file.fd, ...outputs],
     signal,
     timeoutMs: timeLimitMs(sizeBytes),

@@ -15,7 +15,7 @@ import { decompress } from './decompress.ts'
 import { download } from './download.ts'
 import {
   checkSize,
-  compressionOf,
+  detectCompression,
   HEAD_BYTES,
   type ImageFacts,
   inspectImage,
@@ -71,7 +71,7 @@ export async function fetchImage(
       await rename(path, original)
       isDownloaded = true
     }
-    const compression = compressionOf(await readHead(original))
+    const compression = detectCompression(await readHead(original))
     if (compression)
       await decompress({ compression, from: original, to: path, limit: source.limit }, call)
     const plain = compression ? path : original

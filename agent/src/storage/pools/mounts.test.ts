@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { mountsOf, parseMountinfo } from './mounts.ts'
+import { parseDeviceMounts, parseMountinfo } from './mounts.ts'
 
 const MOUNTINFO = `22 27 0:21 / /proc rw,relatime - proc proc rw
 40 27 7:3 / /srv/a\\040b rw,relatime shared:1 - ext4 /dev/loop3 rw
@@ -14,7 +14,7 @@ describe('the mounts of a device', () => {
     ['by path where the number is made up', '7:4', '/dev/loop4', ['/srv/btrfs']],
     ['not by a prefix of either', '7:0', '/dev/loop', []],
   ])('are found %s', (_, number, path, mountPoints) => {
-    const found = mountsOf(MOUNTINFO, [number], path)
+    const found = parseDeviceMounts(MOUNTINFO, [number], path)
     expect(found.map(({ mountPoint }) => mountPoint)).toEqual(mountPoints)
   })
 })

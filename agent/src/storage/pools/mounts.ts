@@ -21,7 +21,7 @@ export async function findMounts(devicePath: string): Promise<Mount[]> {
   const numbers = await ifExists(numbersOf(devicePath))
   if (numbers === undefined) return []
   return (await readMountTables()).flatMap(({ mountinfo, root }) =>
-    mountsOf(mountinfo, numbers, devicePath).map(({ device, mountPoint }) => ({
+    parseDeviceMounts(mountinfo, numbers, devicePath).map(({ device, mountPoint }) => ({
       device,
       mountPoint,
       path: `${root}${mountPoint}`,
@@ -30,7 +30,7 @@ export async function findMounts(devicePath: string): Promise<Mount[]> {
 }
 
 /** Mounts in mountinfo text, by device number or, as btrfs needs it, by the device's path. */
-export function mountsOf(
+export function parseDeviceMounts(
   mountinfo: string,
   numbers: readonly string[],
   devicePath: string,
@@ -79,7 +79,7 @@ function fromOctal(text: string): string {
 }
 
 /** Number of a device as in tables of mounts, such as "7:3". */
-export async function deviceNumberOf(devicePath: string): Promise<string> {
+export async function readDeviceNumber(devicePath: string): Promise<string> {
   return formatDeviceNumber((await stat(devicePath)).rdev)
 }
 
@@ -90,7 +90,7 @@ export function formatDeviceNumber(rdev: number): string {
 
 /** "7:3" of the device, then those of its partitions. */
 async function numbersOf(devicePath: string): Promise<string[]> {
-  const number = await deviceNumberOf(devicePath)
+  const number = await readDeviceNumber(devicePath)
   const directory = `/sys/dev/block/${number}`
   const children = await readdir(directory).catch(() => [])
   const partitions = await Promise.all(

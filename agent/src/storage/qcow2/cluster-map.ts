@@ -59,7 +59,7 @@ export function createClusterMap(
 }
 
 /** Stored clusters that are adjacent in the file. */
-export interface Batch {
+export interface ClusterBatch {
   /** Whole clusters. */
   readonly buffer: Buffer
   /** Views of `buffer`, without the padding after the end of the disk. */
@@ -67,7 +67,11 @@ export interface Batch {
 }
 
 /** Lays out the stored clusters in file order, alternating between two buffers. */
-export function* batchesOf({ clusterBytes, data, sizeBytes }: ClusterMap): Generator<Batch> {
+export function* batchStoredClusters({
+  clusterBytes,
+  data,
+  sizeBytes,
+}: ClusterMap): Generator<ClusterBatch> {
   const buffers = [alignedBuffer(BATCH_BYTES), alignedBuffer(BATCH_BYTES)]
   let extents: Extent[] = []
   let usedBytes = 0

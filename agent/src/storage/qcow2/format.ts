@@ -7,7 +7,7 @@ export const MAGIC = 0x51_46_49_fb
 export const HEADER_BYTES = 104
 
 /** Byte offsets of header fields. */
-export const HEADER = {
+export const HEADER_OFFSETS = {
   magic: 0,
   version: 4,
   backingFileOffset: 8,
@@ -30,6 +30,6 @@ export const ENTRY_BYTES = 8
 export const ZERO_ENTRY = 1n
 
 /** The L1 or L2 entry of an uncompressed cluster with a refcount of 1. */
-export function entryFor(fileOffset: number): bigint {
+export function encodeTableEntry(fileOffset: number): bigint {
   return (1n << 63n) | BigInt(fileOffset)
 }

@@ -5,12 +5,19 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   BATCH_BYTES,
-  batchesOf,
+  batchStoredClusters,
   type ClusterMap,
   createClusterMap,
   type Extent,
 } from './cluster-map.ts'
-import { ENTRY_BYTES, entryFor, HEADER, HEADER_BYTES, MAGIC, ZERO_ENTRY } from './format.ts'
+import {
+  ENTRY_BYTES,
+  encodeTableEntry,
+  HEADER_BYTES,
+  HEADER_OFFSETS,
+  MAGIC,
+  ZERO_ENTRY,
+} from './format.ts'
 
 /** Receives stored data. The next batch is decoded meanwhile, but calls do not overlap. */
 export type ExtentSink = (extents: readonly Extent[]) => Promise<void>
@@ -30,7 +37,7 @@ export async function readQcow2(
   await using input = createByteReader(chunks)
   const map = await readMetadata(input, maxSizeBytes)
   let ready: readonly Extent[] = []
-  for (const { buffer, extents } of batchesOf(map)) {
+  for (const { buffer, extents } of batchStoredClusters(map)) {
     for (const result of await Promise.allSettled([sink(ready), input.fill(buffer)]))
       if (result.status === 'rejected') throw result.reason
     ready = extents
@@ -42,16 +49,19 @@ export async function readQcow2(
 
 async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<ClusterMap> {
   const header = await input.fill(Buffer.alloc(HEADER_BYTES))
-  check(header.readUInt32BE(HEADER.magic) === MAGIC, 'it has no qcow2 header')
-  check(header.readUInt32BE(HEADER.version) === 3, 'its version is not 3')
-  check(header.readBigUInt64BE(HEADER.incompatibleFeatures) === 0n, 'it has unknown features')
-  const clusterBytes = 2 ** header.readUInt32BE(HEADER.clusterBits)
-  const sizeBytes = Number(header.readBigUInt64BE(HEADER.size))
+  check(header.readUInt32BE(HEADER_OFFSETS.magic) === MAGIC, 'it has no qcow2 header')
+  check(header.readUInt32BE(HEADER_OFFSETS.version) === 3, 'its version is not 3')
+  check(
+    header.readBigUInt64BE(HEADER_OFFSETS.incompatibleFeatures) === 0n,
+    'it has unknown features',
+  )
+  const clusterBytes = 2 ** header.readUInt32BE(HEADER_OFFSETS.clusterBits)
+  const sizeBytes = Number(header.readBigUInt64BE(HEADER_OFFSETS.size))
   check(clusterBytes >= 4096 && clusterBytes <= BATCH_BYTES, 'its cluster size is unsupported')
   check(sizeBytes <= maxSizeBytes, 'it is larger than the disk')
 
   const cluster = Buffer.alloc(clusterBytes)
-  const l1Offset = Number(header.readBigUInt64BE(HEADER.l1Offset))
+  const l1Offset = Number(header.readBigUInt64BE(HEADER_OFFSETS.l1Offset))
   await input.fill(cluster.subarray(HEADER_BYTES))
   while (input.position() < l1Offset) await input.fill(cluster)
   const perTable = clusterBytes / ENTRY_BYTES
@@ -60,7 +70,7 @@ async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<Cl
 
   let nextOffset = input.position()
   function expectNext(entry: bigint): void {
-    check(entry === entryFor(nextOffset), 'its clusters are not in order')
+    check(entry === encodeTableEntry(nextOffset), 'its clusters are not in order')
     nextOffset += clusterBytes
   }
 

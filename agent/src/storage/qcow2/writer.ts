@@ -2,8 +2,15 @@
  * Encodes a disk as a qcow2 stream, in this order: header, refcount table and blocks, L1 table, L2
  * tables, data.
  */
-import { type Batch, batchesOf, type ClusterMap } from './cluster-map.ts'
-import { ENTRY_BYTES, entryFor, HEADER, HEADER_BYTES, MAGIC, ZERO_ENTRY } from './format.ts'
+import { batchStoredClusters, type ClusterBatch, type ClusterMap } from './cluster-map.ts'
+import {
+  ENTRY_BYTES,
+  encodeTableEntry,
+  HEADER_BYTES,
+  HEADER_OFFSETS,
+  MAGIC,
+  ZERO_ENTRY,
+} from './format.ts'
 
 /** The disk to read. Buffers are aligned for direct I/O. */
 export interface ImageSource {
@@ -76,23 +83,23 @@ function header(
   backingFile?: string,
 ): Buffer {
   const buffer = Buffer.alloc(clusterBytes)
-  buffer.writeUInt32BE(MAGIC, HEADER.magic)
-  buffer.writeUInt32BE(3, HEADER.version)
-  buffer.writeUInt32BE(Math.log2(clusterBytes), HEADER.clusterBits)
-  buffer.writeBigUInt64BE(BigInt(sizeBytes), HEADER.size)
-  buffer.writeUInt32BE(layout.l1Entries, HEADER.l1Entries)
-  buffer.writeBigUInt64BE(BigInt(layout.l1 * clusterBytes), HEADER.l1Offset)
-  buffer.writeBigUInt64BE(BigInt(clusterBytes), HEADER.refcountTableOffset)
-  buffer.writeUInt32BE(layout.refcountBlocks - 1, HEADER.refcountTableClusters)
-  buffer.writeUInt32BE(Math.log2(8 * REFCOUNT_ONE.length), HEADER.refcountOrder)
-  buffer.writeUInt32BE(HEADER_BYTES, HEADER.headerLength)
+  buffer.writeUInt32BE(MAGIC, HEADER_OFFSETS.magic)
+  buffer.writeUInt32BE(3, HEADER_OFFSETS.version)
+  buffer.writeUInt32BE(Math.log2(clusterBytes), HEADER_OFFSETS.clusterBits)
+  buffer.writeBigUInt64BE(BigInt(sizeBytes), HEADER_OFFSETS.size)
+  buffer.writeUInt32BE(layout.l1Entries, HEADER_OFFSETS.l1Entries)
+  buffer.writeBigUInt64BE(BigInt(layout.l1 * clusterBytes), HEADER_OFFSETS.l1Offset)
+  buffer.writeBigUInt64BE(BigInt(clusterBytes), HEADER_OFFSETS.refcountTableOffset)
+  buffer.writeUInt32BE(layout.refcountBlocks - 1, HEADER_OFFSETS.refcountTableClusters)
+  buffer.writeUInt32BE(Math.log2(8 * REFCOUNT_ONE.length), HEADER_OFFSETS.refcountOrder)
+  buffer.writeUInt32BE(HEADER_BYTES, HEADER_OFFSETS.headerLength)
   if (backingFile === undefined) return buffer
   const formatLength = buffer.write('qcow2', HEADER_BYTES + 8)
   buffer.writeUInt32BE(BACKING_FORMAT_EXTENSION, HEADER_BYTES)
   buffer.writeUInt32BE(formatLength, HEADER_BYTES + 4)
   const nameLength = buffer.write(backingFile, BACKING_FILE_OFFSET)
-  buffer.writeBigUInt64BE(BigInt(BACKING_FILE_OFFSET), HEADER.backingFileOffset)
-  buffer.writeUInt32BE(nameLength, HEADER.backingFileLength)
+  buffer.writeBigUInt64BE(BigInt(BACKING_FILE_OFFSET), HEADER_OFFSETS.backingFileOffset)
+  buffer.writeUInt32BE(nameLength, HEADER_OFFSETS.backingFileLength)
   return buffer
 }
 
@@ -118,7 +125,10 @@ function* mappingTables(
 ): Generator<Buffer> {
   const l1 = Buffer.alloc((layout.l2 - layout.l1) * clusterBytes)
   for (const [position, table] of layout.tables.entries())
-    l1.writeBigUInt64BE(entryFor((layout.l2 + position) * clusterBytes), table * ENTRY_BYTES)
+    l1.writeBigUInt64BE(
+      encodeTableEntry((layout.l2 + position) * clusterBytes),
+      table * ENTRY_BYTES,
+    )
   yield l1
   const perTable = clusterBytes / ENTRY_BYTES
   const l2 = Buffer.alloc(clusterBytes)
@@ -128,7 +138,7 @@ function* mappingTables(
     for (let index = 0; index < perTable; index++) {
       const cluster = table * perTable + index
       if (data.has(cluster))
-        l2.writeBigUInt64BE(entryFor(next++ * clusterBytes), index * ENTRY_BYTES)
+        l2.writeBigUInt64BE(encodeTableEntry(next++ * clusterBytes), index * ENTRY_BYTES)
       else if (zero.has(cluster)) l2.writeBigUInt64BE(ZERO_ENTRY, index * ENTRY_BYTES)
     }
     yield l2
@@ -136,9 +146,12 @@ function* mappingTables(
 }
 
 /** Reads the stored clusters, each batch while the previous one is being consumed. */
-export async function* readBatches(map: ClusterMap, source: ImageSource): AsyncGenerator<Batch> {
-  let ready: Batch | undefined
-  for (const { buffer, extents } of batchesOf(map)) {
+export async function* readBatches(
+  map: ClusterMap,
+  source: ImageSource,
+): AsyncGenerator<ClusterBatch> {
+  let ready: ClusterBatch | undefined
+  for (const { buffer, extents } of batchStoredClusters(map)) {
     const reads = Promise.allSettled(
       extents.map(({ data, offsetBytes }) => source.read(data, offsetBytes)),
     )

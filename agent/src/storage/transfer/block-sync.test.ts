@@ -4,7 +4,7 @@ import { seededRng } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
 import type { BlockDevice } from './block-device.ts'
 import { type ReceiveOptions, receiveBlocks, sendBlocks } from './block-sync.ts'
-import { framesOn } from './frames.ts'
+import { createFrameStream } from './frames.ts'
 
 const MIB = 2 ** 20
 const PAGE = 4096
@@ -34,12 +34,13 @@ async function sync(
   options: Partial<ReceiveOptions> = {},
 ) {
   const [near, far] = duplexPair()
-  const frames = framesOn(far, 'target')
+  const frames = createFrameStream(far, 'target')
   sendBlocks(frames, source, await source.sizeBytes()).catch(frames.sendError)
   const defaults = { isMutable: true, grow: async () => undefined, discard: async () => undefined }
-  await receiveBlocks(framesOn(near, 'source'), target, { ...defaults, ...options }).finally(() =>
-    far.destroy(),
-  )
+  await receiveBlocks(createFrameStream(near, 'source'), target, {
+    ...defaults,
+    ...options,
+  }).finally(() => far.destroy())
 }
 
 function sparseData(seed: number): Buffer {

@@ -12,7 +12,7 @@ import { hash } from 'node:crypto'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallOptions } from '../pools/index.ts'
 import { alignedBuffer, type BlockDevice } from './block-device.ts'
-import type { Frames } from './frames.ts'
+import type { FrameStream } from './frames.ts'
 
 const PAGE_BYTES = 4096
 const BLOCK_BYTES = 64 * 1024
@@ -29,7 +29,7 @@ const ZEROS = Buffer.alloc(SEGMENT_BYTES)
 
 /** Answers the target's requests. Raises UNAVAILABLE when the target disconnects. */
 export async function sendBlocks(
-  frames: Frames,
+  frames: FrameStream,
   device: BlockDevice,
   sizeBytes: number,
 ): Promise<never> {
@@ -62,7 +62,7 @@ export interface ReceiveOptions extends CallOptions {
 
 /** Copies, flushes, then reads back and compares. Raises DATA_LOSS if the devices still differ. */
 export async function receiveBlocks(
-  frames: Frames,
+  frames: FrameStream,
   device: BlockDevice,
   { discard, grow, isMutable, onProgress }: ReceiveOptions,
 ): Promise<void> {
@@ -105,7 +105,7 @@ interface Segment {
 
 /** Yields each segment with the source's reply to its digests. */
 async function* compare(
-  frames: Frames,
+  frames: FrameStream,
   device: BlockDevice,
   offsets: readonly number[],
   totalBytes: number,

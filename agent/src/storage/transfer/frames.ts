@@ -11,7 +11,7 @@ const DATA = 0
 const ERROR = 1
 
 /** One end of a connection. */
-export interface Frames {
+export interface FrameStream {
   /** Sends a copy of the parts as one message. */
   send(parts: readonly Buffer[]): void
   /** Makes the peer's `receive` raise this error. */
@@ -21,7 +21,7 @@ export interface Frames {
 }
 
 /** Wraps a stream. `peer` names the other node in errors. */
-export function framesOn(stream: Duplex, peer: string): Frames {
+export function createFrameStream(stream: Duplex, peer: string): FrameStream {
   // `receive` reports stream errors.
   stream.on('error', () => undefined)
   const chunks: AsyncIterator<Buffer> = stream[Symbol.asyncIterator]()

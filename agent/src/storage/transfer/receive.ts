@@ -39,7 +39,7 @@ export interface ReceiveTools {
 }
 
 /** Receives one item. A snapshot is created only from verified data, so it is never partial. */
-export async function receive(
+export async function receiveTransfer(
   { clock, driver, transport }: ReceiveTools,
   { pool, snapshot, transfer, volume: config }: ReceiveRequest,
   options: CallOptions,

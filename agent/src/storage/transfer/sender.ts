@@ -6,7 +6,7 @@ import { type DesiredTransfer, sourceInUseMessage } from '@keelson/shared/model'
 import { describeHolders, errnoOf, findHolders } from '../pools/index.ts'
 import { openBlockDevice } from './block-device.ts'
 import { sendBlocks } from './block-sync.ts'
-import { type Frames, framesOn } from './frames.ts'
+import { createFrameStream, type FrameStream } from './frames.ts'
 import type { TransferSource } from './transport.ts'
 
 /** Serves the snapshots and the volume of a transfer, on one connection at a time. */
@@ -25,7 +25,7 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
   let connection: Duplex | undefined
   let sending = Promise.resolve()
 
-  async function send(frames: Frames, uid: string): Promise<void> {
+  async function send(frames: FrameStream, uid: string): Promise<void> {
     if (volumeUid !== undefined)
       claim ??= await claimDevice(source.volumeDevice(volumeUid), transfer.source.node)
     const sendFrom = async (path: string) => {
@@ -46,7 +46,7 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
       const [outer, inner] = duplexPair()
       outer.once('close', () => inner.destroy())
       connection = outer
-      const frames = framesOn(inner, transfer.target.node)
+      const frames = createFrameStream(inner, transfer.target.node)
       sending = sending.then(() => send(frames, uid)).catch(frames.sendError)
       return outer
     },

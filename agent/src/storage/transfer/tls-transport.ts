@@ -16,7 +16,7 @@ import {
 import type { CallOptions } from '../pools/index.ts'
 import { openBlockDevice } from './block-device.ts'
 import { receiveBlocks } from './block-sync.ts'
-import { framesOn } from './frames.ts'
+import { createFrameStream } from './frames.ts'
 import { createSender, type Sender } from './sender.ts'
 import type { PullRequest, TransferTransport } from './transport.ts'
 
@@ -103,7 +103,7 @@ async function pull(
       throw new KeelsonError('UNAVAILABLE', 'the source has not accepted the transfer', { cause })
     },
   )
-  const frames = framesOn(stream, source.node)
+  const frames = createFrameStream(stream, source.node)
   const socket = addAbortSignal(signal, stream as Socket)
   socket.setNoDelay().setTimeout(STALL_MS, () => socket.destroy())
 

@@ -10,7 +10,7 @@ import type {
   StorageDriver,
   VolumeState,
 } from '../pools/driver.ts'
-import { receive, type TransferTransport } from '../transfer/index.ts'
+import { receiveTransfer, type TransferTransport } from '../transfer/index.ts'
 import { isStorageStep, type ResourceStep, type Step, type StorageStep } from './step.ts'
 
 /** What a step brought about, as far as the driver says. */
@@ -71,7 +71,7 @@ async function performStorageStep(
     case 'Receive':
       if (!transfers)
         throw new KeelsonError('FAILED_PRECONDITION', 'this agent does not support transfers')
-      return receive({ clock, driver, transport: transfers }, step, options)
+      return receiveTransfer({ clock, driver, transport: transfers }, step, options)
     case 'RemoveSnapshot':
       await driver.removeSnapshot(pool, step.snapshotUid, options)
       return {}

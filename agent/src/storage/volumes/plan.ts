@@ -28,7 +28,7 @@ import type {
 } from './plan-context.ts'
 import { planSnapshot } from './plan-snapshot.ts'
 import { planScratchRemoval } from './plan-transfer.ts'
-import { NO_CAPACITY, poolCapacityOf } from './pool-capacity.ts'
+import { computePoolCapacity, NO_CAPACITY } from './pool-capacity.ts'
 import type { ItemKey, Reclaim, RemoveReplica, Step } from './step.ts'
 import type { NodeStorageView, PoolListing, PoolView } from './view.ts'
 
@@ -167,7 +167,7 @@ function planPool(context: PlanContext, wanted: DesiredPool): StorageItemPlan<Ob
     uid: wanted.uid,
     phase,
     message,
-    ...(seen?.kind === 'Listed' ? poolCapacityOf(view, seen.listing) : NO_CAPACITY),
+    ...(seen?.kind === 'Listed' ? computePoolCapacity(view, seen.listing) : NO_CAPACITY),
     orphans: seen?.kind === 'Listed' ? orphansOf(desired, wanted, seen.listing) : [],
   })
   // A pool of a kind that this node does not support can still be removed.

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { PoolState } from '../pools/driver.ts'
 import { MIB, poolWithFreeSpace, volume } from './fixture.ts'
-import { poolCapacityOf } from './pool-capacity.ts'
+import { computePoolCapacity } from './pool-capacity.ts'
 import type { PoolListing } from './view.ts'
 
 function listing(state: Partial<PoolState>, ...sizes: readonly number[]): PoolListing {
@@ -18,7 +18,7 @@ function rooms(...listings: readonly PoolListing[]) {
     listings.map((one, index) => [`p${index}`, { kind: 'Listed' as const, listing: one }]),
   )
   return listings.map((one) => {
-    const { freeBytes, totalBytes } = poolCapacityOf(view, one)
+    const { freeBytes, totalBytes } = computePoolCapacity(view, one)
     return [totalBytes / MIB, freeBytes / MIB]
   })
 }
@@ -44,7 +44,7 @@ it('of pools on one file system is counted once', () => {
 
 it('tells of the pool what it knows besides', () => {
   const metadata = { totalBytes: 8, freeBytes: 4 }
-  expect(poolCapacityOf(new Map(), listing({ metadata, unzeroed: true }))).toMatchObject({
+  expect(computePoolCapacity(new Map(), listing({ metadata, unzeroed: true }))).toMatchObject({
     metadataTotalBytes: 8,
     metadataFreeBytes: 4,
     unzeroed: true,

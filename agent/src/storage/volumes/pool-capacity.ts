@@ -11,7 +11,7 @@ export const NO_CAPACITY: Room = { totalBytes: 0, freeBytes: 0, reflink: false }
  * The capacity of a listed pool. Shared backing storage counts once: each pool gets its usage plus
  * an equal share of the rest.
  */
-export function poolCapacityOf(view: NodeStorageView, listing: PoolListing): Room {
+export function computePoolCapacity(view: NodeStorageView, listing: PoolListing): Room {
   const { metadata, supportsReflink: reflink, unzeroed } = listing.state
   return {
     ...shareOf(sharing(view, listing), listing),

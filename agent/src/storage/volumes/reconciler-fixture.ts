@@ -18,7 +18,7 @@ const silent = { debug() {}, info() {}, warn() {}, error() {} }
 export const HOUR_MS = 3_600_000
 
 /** Creates a test node. `before` runs before each driver call, and may wait or throw. */
-export function setup(
+export function createTestReconciler(
   initial: DesiredState | undefined,
   options: {
     disk?: FakeDisk

@@ -1,11 +1,11 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { expect, it } from 'vitest'
 import { desiredPool, desiredReplica, desiredSnapshot, desiredState } from './fixture.ts'
-import { HOUR_MS, setup } from './reconciler-fixture.ts'
+import { createTestReconciler, HOUR_MS } from './reconciler-fixture.ts'
 
 it('reports nothing in a locked pool as failed, and keeps trying to unlock it', async () => {
   const encrypted = { path: '/srv/p1', disks: ['/dev/sdb'], encryption: { tpm: true, tang: [] } }
-  const first = setup(
+  const first = createTestReconciler(
     desiredState({
       pools: [desiredPool('p1', { path: '', encrypted })],
       replicas: [desiredReplica('v1')],
@@ -18,7 +18,7 @@ it('reports nothing in a locked pool as failed, and keeps trying to unlock it', 
 
   let isTangUp = false
   let isLocked = true
-  const rebooted = setup(undefined, {
+  const rebooted = createTestReconciler(undefined, {
     disk: first.disk,
     ledger: first.ledger,
     before({ method }) {

@@ -5,14 +5,14 @@ import { describe, expect, it } from 'vitest'
 import { createMemoryLedger, type Ledger } from '../../ledger/index.ts'
 import { writeFakeVolume } from '../pools/index.ts'
 import { desiredReplica, desiredSnapshot, desiredState } from './fixture.ts'
-import { HOUR_MS, setup } from './reconciler-fixture.ts'
+import { createTestReconciler, HOUR_MS } from './reconciler-fixture.ts'
 
 const LOST_SNAPSHOT = 'its data is gone from pool p1; it is not taken again'
 
 describe('data that is gone', () => {
   it('reports a pool that vanishes, makes nothing in its place, and takes it back', async () => {
     const wanted = [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')]
-    const node = setup(desiredState({ replicas: [desiredReplica('v1')] }))
+    const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }))
     await node.clock.advance(1)
     const hidden = node.disk.pools.get('/srv/p1')!
     node.disk.pools.delete('/srv/p1')
@@ -32,7 +32,7 @@ describe('data that is gone', () => {
   })
 
   it('never replaces lost data by an empty volume', async () => {
-    const node = setup(desiredState({ replicas: [desiredReplica('v1')] }))
+    const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }))
     await node.clock.advance(1)
     const volume = node.disk.pools.get('/srv/p1')?.volumes.get('v1')
     writeFakeVolume(volume!, 0, 'precious')
@@ -47,7 +47,9 @@ describe('data that is gone', () => {
 
   it('never takes a lost snapshot again, also after it was started anew', async () => {
     const replicas = [desiredReplica('v1')]
-    const first = setup(desiredState({ replicas, snapshots: [desiredSnapshot('s1')] }))
+    const first = createTestReconciler(
+      desiredState({ replicas, snapshots: [desiredSnapshot('s1')] }),
+    )
     await first.clock.advance(1)
     expect(first.snapshot('s1')?.phase).toBe('Ready')
     const { disk } = first
@@ -56,7 +58,9 @@ describe('data that is gone', () => {
     expect(first.snapshot('s1')).toMatchObject({ phase: 'Failed', message: LOST_SNAPSHOT })
     await first.reconciler.stop()
     const snapshots = [desiredSnapshot('s1', { provisioned: true })]
-    const second = setup(desiredState({ generation: 2, replicas, snapshots }), { disk })
+    const second = createTestReconciler(desiredState({ generation: 2, replicas, snapshots }), {
+      disk,
+    })
     await second.clock.advance(HOUR_MS)
     expect(second.snapshot('s1')).toMatchObject({ phase: 'Failed', message: LOST_SNAPSHOT })
     expect(disk.pools.get('/srv/p1')?.snapshots.size).toBe(0)
@@ -78,7 +82,7 @@ describe('what was made', () => {
     replicas: [desiredReplica('v1')],
     snapshots: [desiredSnapshot('s1')],
   })
-  const marks = ({ ledger }: ReturnType<typeof setup>) => {
+  const marks = ({ ledger }: ReturnType<typeof createTestReconciler>) => {
     const { replicas = [], snapshots = [] } = ledger.current() ?? {}
     return [...replicas, ...snapshots].map(({ provisioned }) => provisioned)
   }
@@ -91,7 +95,7 @@ describe('what was made', () => {
 
   it('is recorded before it is reported, in one write for all that came meanwhile', async () => {
     let writes = 0
-    const node = setup(wanted, {
+    const node = createTestReconciler(wanted, {
       ledger: ledgerWith(async (record) => {
         writes++
         await sleep(node.clock, 1_000)
@@ -126,13 +130,13 @@ describe('what was made', () => {
   })
 
   it('is missed by the next agent, though no coordinator has ever said that it was made', async () => {
-    const first = setup(wanted)
+    const first = createTestReconciler(wanted)
     await first.clock.advance(1)
     expect(first.snapshot('s1')?.phase).toBe('Ready')
     const { disk, ledger } = first
     void first.reconciler.stop()
     disk.pools.get('/srv/p1')?.snapshots.delete('s1')
-    const second = setup(undefined, { disk, ledger })
+    const second = createTestReconciler(undefined, { disk, ledger })
     await second.clock.advance(1)
     expect(second.snapshot('s1')).toMatchObject({ phase: 'Failed', message: LOST_SNAPSHOT })
     // The coordinator has not heard of it yet.
@@ -145,7 +149,7 @@ describe('what was made', () => {
 
   it('is made again when the agent was killed before anybody was told', async () => {
     const ledger = ledgerWith(() => new Promise(() => undefined))
-    const first = setup(wanted, { ledger })
+    const first = createTestReconciler(wanted, { ledger })
     await first.clock.advance(HOUR_MS)
     expect(first.replica('v1')?.phase).toBe('Pending')
     expect(first.snapshot('s1')?.phase).toBe('Pending')
@@ -155,7 +159,7 @@ describe('what was made', () => {
     await stopped
     const { disk } = first
     disk.pools.get('/srv/p1')?.snapshots.delete('s1')
-    const second = setup(wanted, { disk })
+    const second = createTestReconciler(wanted, { disk })
     await second.clock.advance(1)
     expect(second.snapshot('s1')?.phase).toBe('Ready')
     expect(marks(second)).toEqual([true, true])
@@ -165,7 +169,7 @@ describe('what was made', () => {
   it('waits for a disk that cannot take the record, and holds nothing else up', async () => {
     let full = true
     const tries: number[] = []
-    const node = setup(wanted, {
+    const node = createTestReconciler(wanted, {
       ledger: ledgerWith(async (record) => {
         tries.push(node.clock.now())
         if (full) throw new KeelsonError('UNAVAILABLE', 'cannot write the ledger: no space')

@@ -3,14 +3,14 @@ import { sleep } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
 import { createFakeDisk, rebootFakeDisk } from '../pools/index.ts'
 import { desiredPool, desiredReplica, desiredSnapshot, desiredState, MIB } from './fixture.ts'
-import { HOUR_MS, setup } from './reconciler-fixture.ts'
+import { createTestReconciler, HOUR_MS } from './reconciler-fixture.ts'
 
 const names = (prefix: string, count: number) =>
   Array.from({ length: count }, (_, index) => `${prefix}${index}`)
 
 describe('the reconciler', () => {
   it('makes the host what its document says, and then is still', async () => {
-    const node = setup(
+    const node = createTestReconciler(
       desiredState({
         generation: 3,
         replicas: [desiredReplica('v1')],
@@ -33,7 +33,7 @@ describe('the reconciler', () => {
 
   it('reports what became of disk tasks beside everything else', async () => {
     const diskTasks = [{ id: 't1', diskUid: 'd1', type: 'Wipe', until: HOUR_MS }] as const
-    const node = setup(desiredState({ diskTasks }))
+    const node = createTestReconciler(desiredState({ diskTasks }))
     await node.clock.advance(10)
     const task = { id: 't1', phase: 'Failed', message: 'this agent does not support disk tasks' }
     expect([...(node.reconciler.observed()?.diskTasks.values() ?? [])]).toEqual([task])
@@ -44,7 +44,7 @@ describe('the reconciler', () => {
   })
 
   it('keeps a pool in use that cannot get the disk it lacks, and says why', async () => {
-    const node = setup(desiredState(), {
+    const node = createTestReconciler(desiredState(), {
       wrap: (driver) => ({
         ...driver,
         async listPool(pool) {
@@ -65,7 +65,7 @@ describe('the reconciler', () => {
   it('looks at a pool with little room every few seconds', async () => {
     const looks = async (freeBytes: number) => {
       let count = 0
-      const node = setup(desiredState(), {
+      const node = createTestReconciler(desiredState(), {
         wrap: (driver) => ({
           ...driver,
           async listPool(pool) {
@@ -85,7 +85,7 @@ describe('the reconciler', () => {
 
   it('touches nothing without a document, and says that it has looked', async () => {
     const disk = createFakeDisk({ totalBytes: MIB })
-    const node = setup(undefined, { disk })
+    const node = createTestReconciler(undefined, { disk })
     await node.clock.advance(HOUR_MS)
     expect(node.calls).toEqual([])
     expect(node.reconciler.observed()).toMatchObject({ appliedGeneration: 0 })
@@ -97,14 +97,17 @@ describe('the reconciler', () => {
 
   it('brings devices back after a reboot with nothing but its document', async () => {
     const disk = createFakeDisk({ totalBytes: 1024 * MIB })
-    const before = setup(desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }), {
-      disk,
-    })
+    const before = createTestReconciler(
+      desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }),
+      {
+        disk,
+      },
+    )
     await before.clock.advance(10)
     await before.reconciler.stop()
     rebootFakeDisk(disk)
     const provisioned = { provisioned: true }
-    const node = setup(
+    const node = createTestReconciler(
       desiredState({
         replicas: [desiredReplica('v1', provisioned), desiredReplica('v2', provisioned)],
       }),
@@ -123,7 +126,7 @@ describe('the reconciler', () => {
 
   it('is not held up by copies, however many and long', async () => {
     const volumes = names('v', 20)
-    const node = setup(
+    const node = createTestReconciler(
       desiredState({
         replicas: volumes.map((uid) => desiredReplica(uid)),
         snapshots: volumes.map((volumeUid) => desiredSnapshot(`s-${volumeUid}`, { volumeUid })),
@@ -155,16 +158,19 @@ describe('the reconciler', () => {
     const volumes = names('v', 30)
     const running = new Map<string, number>()
     let most = 0
-    const node = setup(desiredState({ replicas: volumes.map((uid) => desiredReplica(uid)) }), {
-      async before({ method, uid }) {
-        if (method !== 'ensureVolume') return
-        expect(running.has(uid)).toBe(false)
-        running.set(uid, 1)
-        most = Math.max(most, running.size)
-        await sleep(node.clock, 5_000)
-        running.delete(uid)
+    const node = createTestReconciler(
+      desiredState({ replicas: volumes.map((uid) => desiredReplica(uid)) }),
+      {
+        async before({ method, uid }) {
+          if (method !== 'ensureVolume') return
+          expect(running.has(uid)).toBe(false)
+          running.set(uid, 1)
+          most = Math.max(most, running.size)
+          await sleep(node.clock, 5_000)
+          running.delete(uid)
+        },
       },
-    })
+    )
     for (let i = 0; i < 20; i++) {
       node.reconciler.trigger()
       await node.clock.advance(1_000)
@@ -177,12 +183,15 @@ describe('the reconciler', () => {
 
   it('reports a failure, tries again with growing waits, and at once when something else is wanted', async () => {
     let broken = true
-    const node = setup(desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }), {
-      before({ method, uid }) {
-        if (broken && method === 'ensureVolume' && uid === 'v1')
-          throw new KeelsonError('RESOURCE_EXHAUSTED', 'no space', { details: ['1 MiB missing'] })
+    const node = createTestReconciler(
+      desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }),
+      {
+        before({ method, uid }) {
+          if (broken && method === 'ensureVolume' && uid === 'v1')
+            throw new KeelsonError('RESOURCE_EXHAUSTED', 'no space', { details: ['1 MiB missing'] })
+        },
       },
-    })
+    )
     await node.clock.advance(300_000)
     expect(node.replica('v1')).toMatchObject({
       phase: 'Failed',
@@ -216,7 +225,7 @@ describe('the reconciler', () => {
 
   it('tries again, and looks again, in time although the clock is set back meanwhile', async () => {
     let broken = true
-    const node = setup(desiredState({ replicas: [desiredReplica('v1')] }), {
+    const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }), {
       before({ method }) {
         if (broken && method === 'ensureVolume') throw new KeelsonError('UNAVAILABLE', 'booting')
       },
@@ -235,13 +244,13 @@ describe('the reconciler', () => {
   })
 
   it('keeps a volume that cannot grow in service, and says why it cannot', async () => {
-    const node = setup(desiredState({ replicas: [desiredReplica('v1')] }), {
+    const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }), {
       disk: createFakeDisk({ totalBytes: 4 * MIB }),
     })
     await node.clock.advance(1)
     const pools = [desiredPool('p1', { kind: 'FILE' })]
     await node.reconciler.stop()
-    const thick = setup(desiredState({ pools, replicas: [desiredReplica('v1')] }), {
+    const thick = createTestReconciler(desiredState({ pools, replicas: [desiredReplica('v1')] }), {
       disk: createFakeDisk({ totalBytes: 4 * MIB }),
     })
     await thick.clock.advance(1)
@@ -270,7 +279,7 @@ describe('the reconciler', () => {
     })
 
     it('stops making it, and confirms that it is gone only after it has stopped', async () => {
-      const node = setup(making, {
+      const node = createTestReconciler(making, {
         wrap: (driver) => ({
           ...driver,
           async createSnapshot(pool, wanted, call) {
@@ -299,7 +308,7 @@ describe('the reconciler', () => {
       ['succeeds all the same', false],
       ['has its effect but fails', true],
     ])('removes it when the step %s', async (_, fails) => {
-      const node = setup(making, {
+      const node = createTestReconciler(making, {
         async before({ method }) {
           if (method === 'createSnapshot') await sleep(node.clock, 5_000)
         },
@@ -329,7 +338,7 @@ describe('the reconciler', () => {
 
   it('is not held up by a pool that does not answer', async () => {
     let hangs = true
-    const node = setup(
+    const node = createTestReconciler(
       desiredState({
         pools: [desiredPool('p1'), desiredPool('p2')],
         replicas: [desiredReplica('v1'), desiredReplica('v2', { poolUid: 'p2' })],
@@ -359,7 +368,7 @@ describe('the reconciler', () => {
   })
 
   it('tells of the progress of a copy at most every two seconds', async () => {
-    const node = setup(
+    const node = createTestReconciler(
       desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
       {
         wrap: (driver) => ({
@@ -384,7 +393,7 @@ describe('the reconciler', () => {
   })
 
   it('empties the trash in time, and removes a pool with everything in it when asked to', async () => {
-    const node = setup(
+    const node = createTestReconciler(
       desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
     )
     await node.clock.advance(1)
@@ -410,7 +419,7 @@ describe('the reconciler', () => {
   })
 
   it('does not repeat for ever what never comes true', async () => {
-    const node = setup(desiredState({ replicas: [desiredReplica('v1')] }), {
+    const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }), {
       wrap: (driver) => ({
         ...driver,
         ensureVolume: async (pool, volume, call) => ({
@@ -427,7 +436,7 @@ describe('the reconciler', () => {
   })
 
   it('stops what is under way, and leaves volumes as they are', async () => {
-    const node = setup(
+    const node = createTestReconciler(
       desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
       {
         wrap: (driver) => ({

@@ -10,7 +10,7 @@ import {
   type DomainPowerState,
   type ObservedDomain,
   parseDomain,
-  powerStateOf,
+  parsePowerState,
   readAddresses,
   readMachineTypes,
   readStats,
@@ -121,7 +121,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     const text = await run(commands, TIMEOUT_MS, signal)
     const [state = '', live = '', defined = ''] = text.split(/^(?=<domain )/m)
     const statsOf = (numbers: string) => readStats(numbers).get(name) ?? new Map()
-    const power = powerStateOf(statsOf(state))
+    const power = parsePowerState(statsOf(state))
     const pausedBy = power.is === 'Paused' ? power.by : undefined
     // For an incoming VM whose source node is unreachable, libvirt would wait 30 s for disk sizes.
     const disks =
@@ -151,7 +151,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     machineTypes: async (signal) => readMachineTypes(await virsh(signal, ['capabilities'])),
     async states(signal) {
       const all = readStats(await virsh(signal, ['domstats', '--raw', '--state']))
-      return new Map([...all].map(([name, stats]) => [name, powerStateOf(stats)]))
+      return new Map([...all].map(([name, stats]) => [name, parsePowerState(stats)]))
     },
     look: (name, signal) =>
       look(name, signal).catch((error: KeelsonError) => {

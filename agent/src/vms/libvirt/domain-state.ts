@@ -96,7 +96,7 @@ export function readStats(text: string): ReadonlyMap<string, ReadonlyMap<string,
 }
 
 /** A domain's state, from its statistics. */
-export function powerStateOf(stats: ReadonlyMap<string, string>): DomainPowerState {
+export function parsePowerState(stats: ReadonlyMap<string, string>): DomainPowerState {
   const [state, reason] = [Number(stats.get('state.state')), Number(stats.get('state.reason'))]
   if (state === STATE.off) return { is: 'Off', why: ENDS[reason] ?? 'Unknown' }
   if (state === STATE.asleep) return { is: 'Asleep' }
@@ -134,7 +134,7 @@ export function parseDomain(
   const cards = cardsOf(live)
   const plugged = [...cards, ...cardsOf(defined)].filter(({ type }) => type === 'ethernet')
   return {
-    power: powerStateOf(stats),
+    power: parsePowerState(stats),
     mark: markOf(defined),
     compute: markOf(live)?.compute,
     disks,
@@ -142,7 +142,7 @@ export function parseDomain(
     cards,
     size: sizeOf(live),
     layout: readLayout(live),
-    binding: powerStateOf(stats).is === 'Off' ? undefined : readBinding(live),
+    binding: parsePowerState(stats).is === 'Off' ? undefined : readBinding(live),
     displaySocket: attributeAt(live, 'devices/graphics/listen', 'socket') || undefined,
     links: [...new Set(plugged.map(({ link }) => link))],
     isEmulated: live.attributes.type === 'qemu',

@@ -186,12 +186,18 @@ function renderBody(
 }
 
 /** The name of an interface's tap device. */
-export function tapNameOf({ macAddress }: InterfaceSpec): string {
+export function tapDeviceName({ macAddress }: InterfaceSpec): string {
   return `vm${macAddress.replaceAll(':', '').toLowerCase()}`
 }
 
 /** What libvirt calls a network card: another one whenever anything about it differs. */
-export function aliasOf({ bridge, macAddress, model, mtuBytes, port }: InterfaceSpec): string {
+export function interfaceAlias({
+  bridge,
+  macAddress,
+  model,
+  mtuBytes,
+  port,
+}: InterfaceSpec): string {
   return `ua-${digest(macAddress.toLowerCase(), bridge, port, `${mtuBytes}${model ?? ''}`)}`
 }
 
@@ -208,8 +214,8 @@ export function renderInterface(
     ? `type='bridge'><source bridge='${escapeXml(bridge)}'/>`
     : "type='ethernet'>"
   return [
-    `<interface ${place}<mac address='${escapeXml(macAddress)}'/><target dev='${tapNameOf(one)}'/>`,
-    `<alias name='${aliasOf(one)}'/>${renderAddress(layout, interfaceKey(macAddress))}`,
+    `<interface ${place}<mac address='${escapeXml(macAddress)}'/><target dev='${tapDeviceName(one)}'/>`,
+    `<alias name='${interfaceAlias(one)}'/>${renderAddress(layout, interfaceKey(macAddress))}`,
     queues > 1 ? `<driver queues='${queues}'/>` : '',
     `<model type='${model.toLowerCase()}'/>${mtuBytes > 0 ? `<mtu size='${mtuBytes}'/>` : ''}</interface>`,
   ].join('')

@@ -11,12 +11,12 @@ export {
   type ShutoffReason,
 } from './domain-state.ts'
 export {
-  aliasOf,
   type DomainNodeSettings,
+  interfaceAlias,
   renderDisk,
   renderDomain,
   renderInterface,
-  tapNameOf,
+  tapDeviceName,
 } from './domain-xml.ts'
 export { assignLayout } from './layout.ts'
 export { openVirsh } from './virsh.ts'

@@ -10,7 +10,7 @@ import {
   type ListenEndpoint,
   listenInNamespace,
 } from '@keelson/shared/exec'
-import { METADATA_ADDRESS, metadataMacOf, metadataPortOf } from '../../networks/ovn/index.ts'
+import { METADATA_ADDRESS, metadataMacAddress, metadataPortUid } from '../../networks/ovn/index.ts'
 import type { MetadataNetwork } from './guests.ts'
 
 /** Dependencies of the endpoints. */
@@ -98,11 +98,11 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
       if (!(await list(signal)).includes(name)) await run(signal, 'ip', 'netns', 'add', name)
       const links = await run(signal, 'ip', '-n', name, '-o', 'link', 'show')
       if (!links.includes('eth0@')) await connect(name, signal)
-      const mac = metadataMacOf(key)
+      const mac = metadataMacAddress(key)
       await run(signal, 'ip', '-n', name, 'link', 'set', 'eth0', 'address', mac, 'up')
       for (const subnet of subnets)
         await run(signal, 'ip', '-n', name, 'route', 'replace', subnet, 'dev', 'eth0')
-      const id = `external_ids:iface-id=${JSON.stringify(metadataPortOf(network))}`
+      const id = `external_ids:iface-id=${JSON.stringify(metadataPortUid(network))}`
       const plug = ['--may-exist', 'add-port', 'br-keelson', link]
       await change(signal, ...plug, '--', 'set', 'Interface', link, id)
       const made = await run(signal, 'stat', '--format=%i %w', `${NAMESPACES}/${name}`)

@@ -16,7 +16,7 @@ export interface DirectOffer {
 }
 
 /** A port and the certificate directory, held until QEMU listens. */
-export interface Reservation {
+export interface MigrationReservation {
   readonly offer: DirectOffer
   /** Frees the port for QEMU. Returns false if the reservation was claimed before or has ended. */
   claim(): boolean
@@ -33,11 +33,11 @@ const CLAIM_TIMEOUT_MS = 30_000
  * Until it is claimed, the port accepts and closes connections, so that the source can test it.
  * Throws ABORTED if the caller should retry, and otherwise FAILED_PRECONDITION.
  */
-export async function reserveDirect(
+export async function reserveDirectMigration(
   address: string,
   tlsDirectory: TlsDirectory,
   clock: Clock,
-): Promise<Reservation> {
+): Promise<MigrationReservation> {
   const lease = tlsDirectory.lease()
   try {
     const { client, server } = createMigrationCredentials()

@@ -18,13 +18,17 @@ import {
   type PeerUpstream,
 } from '../../connection/peers/index.ts'
 import { seedPath, writeSeed } from '../cloud-init/index.ts'
-import { type Libvirt, tapNameOf } from '../libvirt/index.ts'
+import { type Libvirt, tapDeviceName } from '../libvirt/index.ts'
 import type { TargetReadiness } from '../migration-state.ts'
 import { findKernelBridges, type VmSwitchPorts } from '../ports.ts'
 import { readBootId, type VmRecordStore } from '../records.ts'
 import { type VmSpec, volumesOf } from '../spec.ts'
 import { readSizes } from '../volumes.ts'
-import { type DirectOffer, type Reservation, reserveDirect } from './direct-target.ts'
+import {
+  type DirectOffer,
+  type MigrationReservation,
+  reserveDirectMigration,
+} from './direct-target.ts'
 import { createRpcFilter, watchPrepare } from './rpc-filter.ts'
 import type { TlsDirectory } from './tls-directory.ts'
 
@@ -72,7 +76,7 @@ interface Guest extends ExpectedVm {
   ways: number
   /** When the last of them ended, in epoch milliseconds. */
   quietSince: number
-  reservation?: Reservation
+  reservation?: MigrationReservation
   relayReason?: string | undefined
 }
 
@@ -126,7 +130,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     const bridges = await findKernelBridges(spec.interfaces, sysroot)
     const own = spec.interfaces.filter(({ bridge }) => !bridges.has(bridge))
     await plugs.plug(own, signal.signal)
-    await notebook.write(uid, { arrival: { from: order.peer.node }, links: own.map(tapNameOf) })
+    await notebook.write(uid, { arrival: { from: order.peer.node }, links: own.map(tapDeviceName) })
     return { sizesBytes: Object.fromEntries(await readSizes(volumesOf(spec), options)) }
   }
 
@@ -164,7 +168,11 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
   async function offerDirect(guest: Guest): Promise<DirectOffer> {
     await checkExpected(guest)
     await guest.reservation?.release()
-    guest.reservation = await reserveDirect(guest.order.address, options.tlsDirectory, clock)
+    guest.reservation = await reserveDirectMigration(
+      guest.order.address,
+      options.tlsDirectory,
+      clock,
+    )
     return guest.reservation.offer
   }
 

@@ -10,7 +10,7 @@ import {
   type PeerEndpoint,
 } from '../../connection/peers/index.ts'
 import type { Libvirt } from '../libvirt/index.ts'
-import { isProcessOf } from '../process.ts'
+import { isVmProcess } from '../process.ts'
 import type { VmRecordStore } from '../records.ts'
 import { type DirectOptions, type DirectRoute, openDirectRoute } from './direct-source.ts'
 import { openMigrationProxy } from './proxy.ts'
@@ -69,7 +69,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   async function migrate(route?: DirectRoute): Promise<void> {
     const path = join(options.directory, `${uid}.way`)
     const { pid } = await notebook.read(uid)
-    const isKnown = pid !== undefined && (await isProcessOf(uid, pid, sysroot))
+    const isKnown = pid !== undefined && (await isVmProcess(uid, pid, sysroot))
     let handover: Promise<void> | undefined
     const proxy = await openMigrationProxy(
       path,
@@ -121,7 +121,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   /** Has the target resume the guest as soon as QEMU exits here; libvirt notices 200 ms later. */
   async function handOver(pid: number): Promise<void> {
     await callPeer(peer, `/machines/${uid}/take`, await call(), async () => {
-      for (let waitedMs = 0; await isProcessOf(uid, pid, sysroot); waitedMs += EXIT.intervalMs) {
+      for (let waitedMs = 0; await isVmProcess(uid, pid, sysroot); waitedMs += EXIT.intervalMs) {
         if (waitedMs >= EXIT.timeoutMs)
           throw new KeelsonError('ABORTED', "the VM's QEMU process is still running")
         await sleep(clock, EXIT.intervalMs, signal)

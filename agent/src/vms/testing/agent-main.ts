@@ -8,7 +8,7 @@ import { sameData } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import { type ClusterView, type PauseLease, startRunner } from '../../reconcile/index.ts'
 import { createVmDriver } from '../driver.ts'
-import { isProcessOf } from '../process.ts'
+import { isVmProcess } from '../process.ts'
 import { openVmRecordStore } from '../records.ts'
 import type { VmDriverDeps } from '../services.ts'
 import type { TestAgentInput, TestAgentReport } from './agent.ts'
@@ -29,7 +29,7 @@ const cluster: ClusterView = {
     const { apart = [], apartOnceGone = [], items = [] } = document ?? {}
     const uid = items[0]?.uid ?? ''
     const { pid } = await openVmRecordStore(node.notesDirectory).read(uid)
-    const isGone = pid !== undefined && !(await isProcessOf(uid, pid, node.sysroot))
+    const isGone = pid !== undefined && !(await isVmProcess(uid, pid, node.sysroot))
     return volumes.find((name) => apart.includes(name) || (isGone && apartOnceGone.includes(name)))
   },
   standings() {

@@ -51,7 +51,7 @@ export async function readFiles(session: Session, names: readonly string[]): Pro
 }
 
 /** The app that a manifest orders; INVALID_ARGUMENT if it is not among the files. */
-export function appFor({ apps }: AppFiles, { kind }: AppInstanceManifest): App {
+export function requireAppDefinition({ apps }: AppFiles, { kind }: AppInstanceManifest): App {
   const found = apps.find((app) => app.kind === kind)
   if (found) return found
   throw new KeelsonError('INVALID_ARGUMENT', `none of the files defines app ${kind}`, {

@@ -2,7 +2,7 @@
 import { findIgnoredFields, unknownFields } from '@keelson/shared/apps'
 import { KeelsonError } from '@keelson/shared/errors'
 import { defineVerb, restArguments } from '../../verb/index.ts'
-import { appFor, readFiles } from './files.ts'
+import { readFiles, requireAppDefinition } from './files.ts'
 
 /** `app lint`. */
 export const lint = defineVerb({
@@ -16,7 +16,7 @@ export const lint = defineVerb({
   async run({ args: { file: names }, session }) {
     const files = await readFiles(session, names)
     const details = files.orders.flatMap((order) => {
-      const { kind, schema } = appFor(files, order)
+      const { kind, schema } = requireAppDefinition(files, order)
       const found = [...unknownFields(order.spec, schema), ...findIgnoredFields(order.spec, schema)]
       return found.map((problem) => `${kind} ${order.metadata.name}: ${problem}`)
     })

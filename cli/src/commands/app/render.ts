@@ -2,7 +2,7 @@
 import type { App } from '@keelson/shared/apps'
 import { toYaml } from '../../output/index.ts'
 import { argument, defineVerb, optionalArgument } from '../../verb/index.ts'
-import { type AppInstanceManifest, appFor, readFiles } from './files.ts'
+import { type AppInstanceManifest, readFiles, requireAppDefinition } from './files.ts'
 
 /** `app render`. */
 export const render = defineVerb({
@@ -25,7 +25,7 @@ export const render = defineVerb({
     const made = wanted.map((one) => {
       const { name, namespace = 'default' } = one.metadata
       const instance = { name, namespace, spec: one.spec ?? {}, live: {}, passwords: {} }
-      return appFor(files, one).render(instance)
+      return requireAppDefinition(files, one).render(instance)
     })
     const objects = made.flatMap((one) => [...one.objects.values()])
     const waiting = made.flatMap((one) => [...one.waiting])

@@ -2,7 +2,11 @@
  * Installs or updates a bundle's Helm charts on Kubernetes as planned, and waits until they are
  * ready.
  */
-import { KEELSON_COMPONENT, type SelectedComponent, statusOf } from '@keelson/shared/bundles'
+import {
+  deriveComponentStatuses,
+  KEELSON_COMPONENT,
+  type SelectedComponent,
+} from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import type { Kubectl } from '../../kubectl/index.ts'
@@ -74,7 +78,7 @@ export async function awaitReady(session: Session, kubectl: Kubectl): Promise<vo
   const { givenTimeoutMs, progress, terminal } = session
   const until = terminal.clock.now() + (givenTimeoutMs ?? PATIENCE_MS)
   for (;;) {
-    const all = statusOf(await kubectl.list(FLUX_KINDS))
+    const all = deriveComponentStatuses(await kubectl.list(FLUX_KINDS))
     const open = all.filter(({ state }) => state !== 'ready' && state !== 'suspended')
     if (open.length === 0) {
       const keelson = all.find(({ component }) => component === KEELSON_COMPONENT)

@@ -87,7 +87,7 @@ export async function readBundle({ terminal }: Session, name: string): Promise<B
 }
 
 /** The options that the flags give. */
-export async function bundleOptionsOf(
+export async function bundleOptionsFromFlags(
   { terminal }: Session,
   bundle: Bundle,
   flags: BundleOptionValues,

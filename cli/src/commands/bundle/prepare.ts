@@ -12,7 +12,7 @@ import { readCluster } from './cluster.ts'
 import {
   type BundleOptionValues,
   bundleOptionFlags,
-  bundleOptionsOf,
+  bundleOptionsFromFlags,
   readBundle,
   storedBundleSettings,
 } from './options.ts'
@@ -64,7 +64,7 @@ export async function prepareBundlePlan(
     })
   const bundle = await readBundle(session, wanted)
   const before = readSettings(kept?.data ?? {}, bundle, kept?.isCozystack ?? false)
-  const now = await bundleOptionsOf(session, bundle, flags)
+  const now = await bundleOptionsFromFlags(session, bundle, flags)
   const ignored = [...before.ignored, ...now.ignored]
   if (ignored.length > 0)
     session.progress.warn(`ignoring unsupported settings: ${ignored.join(', ')}`)

@@ -1,8 +1,8 @@
 /** `keelson bundle render`: print a bundle's Flux manifests. */
-import { prerequisiteObjects, releasesOf, selectComponents } from '@keelson/shared/bundles'
+import { prerequisiteObjects, renderFluxObjects, selectComponents } from '@keelson/shared/bundles'
 import { toYaml } from '../../output/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'
-import { bundleOptionFlags, bundleOptionsOf, readBundle } from './options.ts'
+import { bundleOptionFlags, bundleOptionsFromFlags, readBundle } from './options.ts'
 
 /** `bundle render`. */
 export const render = defineVerb({
@@ -15,9 +15,9 @@ export const render = defineVerb({
   examples: ['bundle render paas-full --set root-host=example.org > platform.yaml'],
   async run({ args, flags, session }) {
     const bundle = await readBundle(session, args.bundle)
-    const wishes = await bundleOptionsOf(session, bundle, flags)
+    const wishes = await bundleOptionsFromFlags(session, bundle, flags)
     const chosen = selectComponents(bundle, wishes)
-    const objects = [...prerequisiteObjects(bundle, chosen), ...releasesOf(bundle, chosen)]
+    const objects = [...prerequisiteObjects(bundle, chosen), ...renderFluxObjects(bundle, chosen)]
     const texts = await Promise.all(objects.map(toYaml))
     await session.print({
       json: { items: objects },

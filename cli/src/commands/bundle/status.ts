@@ -1,5 +1,5 @@
 /** `keelson bundle status`: show the status of the installed bundle's components. */
-import { statusOf } from '@keelson/shared/bundles'
+import { deriveComponentStatuses } from '@keelson/shared/bundles'
 import { KeelsonError } from '@keelson/shared/errors'
 import { createKubectl } from '../../kubectl/index.ts'
 import { defineVerb } from '../../verb/index.ts'
@@ -15,7 +15,7 @@ export const status = defineVerb({
   examples: ['bundle status --kubeconfig admin.conf'],
   async run({ flags, session }) {
     const kubectl = createKubectl(flags.kubeconfig, session.terminal)
-    const components = statusOf(await readFlux(kubectl))
+    const components = deriveComponentStatuses(await readFlux(kubectl))
     if (components.length === 0)
       throw new KeelsonError('NOT_FOUND', 'no bundle components are installed on the cluster')
     await session.print(statusView(components))

@@ -1,5 +1,5 @@
 /** Formats bundle plans and component status. */
-import type { BundlePlan, ComponentStatus, Step } from '@keelson/shared/bundles'
+import type { BundlePlan, ComponentStatus, ComponentStep } from '@keelson/shared/bundles'
 import { type Column, renderTable, type View } from '../../output/index.ts'
 
 const WORDS = {
@@ -9,14 +9,14 @@ const WORDS = {
   keep: 'as it is',
   leave: 'left out',
   spare: 'left over',
-} as const satisfies Record<Step['action'], string>
+} as const satisfies Record<ComponentStep['action'], string>
 
 const common = [
   { title: 'COMPONENT', cell: (row: { readonly component: string }) => row.component },
   { title: 'VERSION', cell: (row: { readonly version: string }) => row.version || '-' },
 ] as const
 
-const STEPS: readonly Column<Step>[] = [
+const STEPS: readonly Column<ComponentStep>[] = [
   ...common,
   { title: 'OUTCOME', cell: ({ action }) => WORDS[action] },
   { title: 'MESSAGE', cell: ({ message }) => message },

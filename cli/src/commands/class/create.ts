@@ -20,8 +20,8 @@ import {
 import { coordinatorTooOld } from '../pool/encryption.ts'
 import { POOL_KINDS, poolKindValue } from '../pool/kind.ts'
 import { classKind, MODES, modeValue } from './kind.ts'
-import { limitFlags, limitsOf } from './limit.ts'
-import { policyOf, replicationFlags } from './replication.ts'
+import { diskLimitsFromFlags, limitFlags } from './limit.ts'
+import { replicationFlags, replicationPolicyFromFlags } from './replication.ts'
 
 /** `class create`. */
 export const create = defineVerb({
@@ -69,9 +69,9 @@ export const create = defineVerb({
         encrypted: flags.encrypted || undefined,
         failureDomain: flags.failureDomain ?? '',
         failureDomainMode: modeValue(flags.failureDomainMode),
-        replication: policyOf(flags),
+        replication: replicationPolicyFromFlags(flags),
         filesystem: flags.filesystem ?? '',
-        vmDiskLimits: limitsOf(flags),
+        vmDiskLimits: diskLimitsFromFlags(flags),
       },
       labels: { ...flags.label },
       dryRun: flags.dryRun,

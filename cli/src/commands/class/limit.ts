@@ -28,7 +28,7 @@ export const limitFlags = {
 } as const
 
 /** The limits of the flags, over `base`; undefined if no flag is given. */
-export function limitsOf(
+export function diskLimitsFromFlags(
   {
     bandwidth,
     iops,
@@ -50,11 +50,11 @@ export const limit = defineVerb({
   flags: { ...limitFlags, ...mutationFlags },
   examples: ['class limit bronze --iops 500 --bandwidth 50MiB/s', 'class limit bronze --iops none'],
   async run({ args: { name }, flags, session }) {
-    if (!limitsOf(flags)) throw usageError('specify --iops or --bandwidth')
+    if (!diskLimitsFromFlags(flags)) throw usageError('specify --iops or --bandwidth')
     const client = await session.client()
     const before = await client.call(StorageClassServiceService.getStorageClass, { name })
     const { meta, spec } = requireResponseField(before.storageClass, `class "${name}"`)
-    const vmDiskLimits = limitsOf(flags, spec?.vmDiskLimits)
+    const vmDiskLimits = diskLimitsFromFlags(flags, spec?.vmDiskLimits)
     const response = await client.call(StorageClassServiceService.updateStorageClass, {
       name,
       spec: { ...requireResponseField(spec, 'spec'), vmDiskLimits },

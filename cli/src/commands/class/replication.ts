@@ -75,7 +75,9 @@ export interface ReplicationFlagValues {
 }
 
 /** The policy as the API has it; undefined if all of it is left open. */
-export function policyOf(wishes: ReplicationFlagValues): ReplicationPolicy | undefined {
+export function replicationPolicyFromFlags(
+  wishes: ReplicationFlagValues,
+): ReplicationPolicy | undefined {
   const { alwaysReplicated, drbdOption, onNoQuorum, protocol, quorum, tieBreaker } = wishes
   const given = protocol ?? quorum ?? onNoQuorum ?? tieBreaker
   if (given === undefined && drbdOption.length === 0 && !alwaysReplicated) return undefined

@@ -1,6 +1,6 @@
 /** Reads public keys in OpenSSH, RFC 4716 (PuTTYgen) and PEM format. */
 import { createPublicKey } from 'node:crypto'
-import { findKeyProblem, keyTypeOf } from '@keelson/shared/cloud-init'
+import { findKeyProblem, parseKeyType } from '@keelson/shared/cloud-init'
 import { usageError } from '../../errors/index.ts'
 import { readText } from '../../files/index.ts'
 
@@ -44,7 +44,7 @@ function fromRfc4716(body: readonly string[]): string {
 }
 
 function lineOf(blob: Buffer): string {
-  return `${keyTypeOf(blob)} ${blob.toString('base64')}`
+  return `${parseKeyType(blob)} ${blob.toString('base64')}`
 }
 
 function blobOfPem(pem: string): Buffer {

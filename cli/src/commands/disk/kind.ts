@@ -6,8 +6,8 @@ import type { Disk, DiskReading } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
 import { count, size, timeAndAge } from '../../output/index.ts'
 import type { Kind } from '../../resource/index.ts'
-import { mediumOf, usageOf } from '../node/hardware/disks.ts'
-import { verdictOf, verdictTone } from '../node/hardware/health.ts'
+import { formatDiskMedium, formatDiskUsage } from '../node/hardware/disks.ts'
+import { formatHealthVerdict, verdictTone } from '../node/hardware/health.ts'
 
 /**
  * Splits "n1/sdb" into node and disk; the part after the first slash may be a path or serial
@@ -20,7 +20,7 @@ export function parseDisk(text: string): { readonly node: string; readonly disk:
   throw usageError(`invalid disk "${text}"`, 'use node/disk, such as n1/sdb or n1/S64HNE0R500123')
 }
 
-const healthOf = ({ health }: Disk) => (health ? verdictOf(health.verdict) : '')
+const healthOf = ({ health }: Disk) => (health ? formatHealthVerdict(health.verdict) : '')
 const bayOf = ({ disk }: Disk) => (disk?.bay ? disk.bay.slot : '')
 const modelOf = ({ disk }: Disk) => [disk?.vendor, disk?.model].filter(Boolean).join(' ')
 
@@ -32,7 +32,7 @@ export const diskKind: Kind<Disk> = {
   columns: () => [
     { title: 'DISK', cell: (one) => diskKind.id(one) },
     { title: 'SIZE', cell: ({ disk }) => size(disk?.sizeBytes), right: true },
-    { title: 'USAGE', cell: ({ disk }) => (disk ? usageOf(disk) : '') },
+    { title: 'USAGE', cell: ({ disk }) => (disk ? formatDiskUsage(disk) : '') },
     {
       title: 'POOL',
       cell: ({ pool, poolClosed }) => (poolClosed === '' ? pool : `${pool},closed`),
@@ -42,7 +42,7 @@ export const diskKind: Kind<Disk> = {
     { title: 'BAY', cell: bayOf },
     { title: 'MODEL', cell: modelOf },
     { title: 'SERIAL', cell: ({ disk }) => disk?.serial ?? '' },
-    { title: 'MEDIUM', cell: ({ disk }) => (disk ? mediumOf(disk) : ''), wide: true },
+    { title: 'MEDIUM', cell: ({ disk }) => (disk ? formatDiskMedium(disk) : ''), wide: true },
     {
       title: 'HOURS',
       cell: ({ reading }) => count(reading?.powerOnHours),
@@ -59,10 +59,10 @@ export const diskKind: Kind<Disk> = {
       ['Model', modelOf(one)],
       ['Serial', disk?.serial ?? ''],
       ['Size', size(disk?.sizeBytes)],
-      ['Medium', disk ? mediumOf(disk) : ''],
+      ['Medium', disk ? formatDiskMedium(disk) : ''],
       ['Bay', bayOf(one)],
       ['Locate LED lit until', timeAndAge(locateUntil, nowMs)],
-      ['Usage', disk ? usageOf(disk) : ''],
+      ['Usage', disk ? formatDiskUsage(disk) : ''],
       ['Contents', disk?.signature ?? ''],
       ['Pool', pool],
       ['Pool is', poolClosed, 'warning'],

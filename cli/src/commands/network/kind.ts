@@ -23,7 +23,7 @@ export function networkPhase({ status }: Network): string {
 }
 
 /** Messages from the nodes on which the network is not ready. */
-export function networkTrouble({ status }: Network): string {
+export function networkErrorMessages({ status }: Network): string {
   return status?.conditions.find(({ type }) => type === 'Ready')?.message ?? ''
 }
 
@@ -43,7 +43,7 @@ export const networkKind: Kind<Network> = {
     { title: 'PORTS', cell: ({ status }) => count(status?.portCount), right: true },
     { title: 'MTU', cell: ({ status }) => count(status?.mtuBytes), right: true, wide: true },
     { title: 'TENANT', cell: ({ meta }) => meta?.tenant ?? '', wide: true },
-    { title: 'MESSAGE', cell: networkTrouble, wide: true },
+    { title: 'MESSAGE', cell: networkErrorMessages, wide: true },
     ...metaColumns<Network>(nowMs),
   ],
   describe(network, to, nowMs) {

@@ -11,7 +11,7 @@ import {
   toggle,
   wholeNumber,
 } from '../../verb/index.ts'
-import { type SubnetValues, subnetFlags, subnetsOf } from './subnets.ts'
+import { applySubnetFlags, type SubnetValues, subnetFlags } from './subnets.ts'
 
 const { NETWORK_KIND_FLAT, NETWORK_KIND_GENEVE, NETWORK_KIND_VLAN } = NetworkKind
 
@@ -108,7 +108,7 @@ export function changedSpec(spec: NetworkSpec, flags: SpecValues): NetworkSpec {
   return {
     ...spec,
     bridgeMappings: changedList(flags.bridge, spec.bridgeMappings),
-    subnets: subnetsOf(flags, spec.subnets),
+    subnets: applySubnetFlags(flags, spec.subnets),
     mtuBytes: flags.mtu ?? spec.mtuBytes,
     domain: flags.names === undefined ? spec.domain : domainOf(flags.names),
     metadata: flags.metadata ?? spec.metadata,

@@ -62,7 +62,7 @@ export interface SubnetValues {
  * Subnets with what the flags say of them changed; lists are replaced. Raises INVALID_ARGUMENT for
  * what no subnet is there for.
  */
-export function subnetsOf(flags: SubnetValues, before: readonly Subnet[]): Subnet[] {
+export function applySubnetFlags(flags: SubnetValues, before: readonly Subnet[]): Subnet[] {
   const cidrs = changedList(flags.subnet)
   const subnets = before.flatMap((subnet) => {
     const cidr = cidrs.find((one) => familyOf(one) === familyOf(subnet.cidr))

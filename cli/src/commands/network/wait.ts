@@ -11,7 +11,7 @@ import { sleep } from '@keelson/shared/runtime'
 import { type Wait, type WatchStep, waitFor } from '../../client/index.ts'
 import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
 import { argument, defineVerb, type Session, toggle } from '../../verb/index.ts'
-import { networkKind, networkPhase, networkTrouble } from './kind.ts'
+import { networkErrorMessages, networkKind, networkPhase } from './kind.ts'
 
 /** How often a network is asked for again. */
 const PERIOD_MS = 500
@@ -59,7 +59,7 @@ async function* statesOf(
   }
 }
 
-const summaryOf = (network: Network) => `${networkPhase(network)}: ${networkTrouble(network)}`
+const summaryOf = (network: Network) => `${networkPhase(network)}: ${networkErrorMessages(network)}`
 
 function standing(network: Network) {
   const summary = networkPhase(network)

@@ -3,6 +3,7 @@ import { usageError } from '../../errors/index.ts'
 import { type CsvRow, csv } from '../../output/index.ts'
 import { argument, defineVerb, listingFlags, text } from '../../verb/index.ts'
 import {
+  fetchHardwareReports,
   inventoryRows,
   type NetboxPlace,
   netboxDevices,
@@ -10,7 +11,6 @@ import {
   netboxInventoryItems,
   netboxMacAddresses,
   type ReportedNode,
-  readFleet,
 } from './hardware/index.ts'
 
 type Exporter = (node: ReportedNode, place: NetboxPlace) => readonly CsvRow[]
@@ -66,7 +66,7 @@ export const exportHardware = defineVerb({
       throw usageError(`unknown format "${format}"; use one of ${Object.keys(FORMATS).join(', ')}`)
     if (format === 'netbox-devices' && site === undefined)
       throw usageError('NetBox requires a site for each device; pass --site NAME')
-    const nodes = await readFleet(await session.client(), selector)
+    const nodes = await fetchHardwareReports(await session.client(), selector)
     const rows = nodes.flatMap((node) => exporter(node, { role, site: site ?? '' }))
     await session.print({
       json: rows,

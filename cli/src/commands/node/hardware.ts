@@ -1,7 +1,7 @@
 /** `keelson node hardware`: show a node's hardware report. */
 import { GetNodeHardwareResponse, NodeServiceService } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { printMetrics, secondsOf } from '../../noun/index.ts'
+import { printMetrics, toPeriodSeconds } from '../../noun/index.ts'
 import { describe } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
 import { argument, choices, defineVerb, durationMs, text, toggle } from '../../verb/index.ts'
@@ -53,7 +53,7 @@ export const hardware = defineVerb({
     if (history) return printTimeline(session, section, name, since)
     const client = await session.client()
     if (readings) {
-      const wish = { node: name, nameFilter: '', periodSeconds: secondsOf(since ?? HOUR_MS) }
+      const wish = { node: name, nameFilter: '', periodSeconds: toPeriodSeconds(since ?? HOUR_MS) }
       const answer = await client.call(NodeServiceService.getReadings, wish)
       return printMetrics(session, answer, since ?? HOUR_MS)
     }

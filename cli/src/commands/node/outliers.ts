@@ -2,10 +2,14 @@
  * `keelson node outliers`: find nodes whose hardware or settings differ from others of the same
  * model.
  */
-import { comparableSections, partsOf } from '@keelson/shared/model'
+import { comparableSections, listHardwareParts } from '@keelson/shared/model'
 import { type Column, renderTable } from '../../output/index.ts'
 import { defineVerb, listingFlags } from '../../verb/index.ts'
-import { outliers as findOutliers, type Outlier, readFleet } from './hardware/index.ts'
+import {
+  fetchHardwareReports,
+  findHardwareOutliers as findOutliers,
+  type Outlier,
+} from './hardware/index.ts'
 
 /** `node outliers`. */
 export const outliers = defineVerb({
@@ -22,11 +26,11 @@ export const outliers = defineVerb({
   ],
   async run({ flags, session }) {
     const client = await session.client()
-    const reported = await readFleet(client, flags.selector ?? '')
+    const reported = await fetchHardwareReports(client, flags.selector ?? '')
     const nodes = new Map(
       reported.map(({ node, sections }) => [
         node.meta?.name ?? '',
-        partsOf(comparableSections(sections)),
+        listHardwareParts(comparableSections(sections)),
       ]),
     )
     const found = findOutliers(nodes)

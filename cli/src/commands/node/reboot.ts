@@ -28,6 +28,7 @@ import {
   checkNodes,
   checksView,
   createFleet,
+  currentRebootStage,
   describeRest,
   type Fleet,
   NO_ISSUED_ACTIONS,
@@ -35,7 +36,6 @@ import {
   type RebootPreflightFacts,
   rebootAll,
   requireChecksPassed,
-  stageOf,
 } from './reboot/index.ts'
 import { addressOfNode, chosenNodes } from './targets.ts'
 
@@ -159,7 +159,7 @@ async function lookAtAll(
     session.progress.show(`checking node/${name}, ${found.length + 1} of ${names.length}`)
     const sight = await fleet.look(name)
     // The other nodes are already in progress, or unreachable.
-    const isNext = sight.isOnline && stageOf(sight, NO_ISSUED_ACTIONS) === 'waiting'
+    const isNext = sight.isOnline && currentRebootStage(sight, NO_ISSUED_ACTIONS) === 'waiting'
     const unreachable = isNext ? await whyUnreachable(session, name, sight.bootId, flags) : ''
     let reasons: readonly string[] = []
     if (isNext && flags.drain) {

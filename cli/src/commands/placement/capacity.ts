@@ -16,8 +16,8 @@ import { readDocument } from '../../files/index.ts'
 import { type Column, describe, type View } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
 import { defineVerb, type Flag, text } from '../../verb/index.ts'
-import { FLAVOR_HELP, flavorOf, vmDemandOf, volumeDemandOf } from './flavor.ts'
-import { labelOf } from './label.ts'
+import { FLAVOR_HELP, parseFlavor, parseVmDemand, parseVolumeDemand } from './flavor.ts'
+import { expandLabelAlias } from './label.ts'
 
 /** What is counted when nothing is asked for. */
 const DEFAULTS = [
@@ -70,14 +70,14 @@ export const capacity = defineVerb({
       ...flags.volume.map(volumeFlavor),
       ...(flags.flavors === undefined ? [] : await readFlavors(flags.flavors)),
     ]
-    const domain = labelOf(flags.domain ?? 'rack')
+    const domain = expandLabelAlias(flags.domain ?? 'rack')
     if (domain === '')
       throw usageError(
         'node failures are always counted; --domain needs a wider failure domain, such as rack',
       )
     const client = await session.client()
     const response = await client.call(PlacementServiceService.getCapacity, {
-      flavors: asked.length > 0 ? asked : DEFAULTS.map(flavorOf),
+      flavors: asked.length > 0 ? asked : DEFAULTS.map(parseFlavor),
       failureDomain: domain,
       labelSelector: flags.selector ?? '',
     })
@@ -86,11 +86,11 @@ export const capacity = defineVerb({
 })
 
 function vmFlavor(text: string): Flavor {
-  return { name: text, demand: { $case: 'virtualMachine', value: vmDemandOf(text) } }
+  return { name: text, demand: { $case: 'virtualMachine', value: parseVmDemand(text) } }
 }
 
 function volumeFlavor(text: string): Flavor {
-  return { name: text, demand: { $case: 'volume', value: volumeDemandOf(text) } }
+  return { name: text, demand: { $case: 'volume', value: parseVolumeDemand(text) } }
 }
 
 /** A list of flavors, or a map of names and flavors. */
@@ -102,7 +102,7 @@ async function readFlavors(path: string): Promise<Flavor[]> {
     const at = Array.isArray(value) ? `${path}: flavor ${Number(key) + 1}` : `${path}: ${key}`
     if (typeof flavor !== 'string') throw usageError(`${at} must be a string`, FLAVOR_HELP)
     try {
-      return { ...flavorOf(flavor), name: Array.isArray(value) ? flavor : key }
+      return { ...parseFlavor(flavor), name: Array.isArray(value) ? flavor : key }
     } catch (error) {
       const { details, message } = KeelsonError.from(error)
       throw usageError(`${at}: ${message}`, ...details)

@@ -12,7 +12,7 @@ import {
   type VerbGroup,
   wholeNumber,
 } from '../../verb/index.ts'
-import { FLAVOR_HELP, isFlavor, vmDemandOf, volumeDemandOf } from './flavor.ts'
+import { FLAVOR_HELP, isFlavor, parseVmDemand, parseVolumeDemand } from './flavor.ts'
 import { explanationView } from './report-view.ts'
 
 const flags = {
@@ -41,7 +41,7 @@ const volume = defineVerb({
     const client = await session.client()
     const response = await client.call(PlacementServiceService.explainVolume, {
       subject: isFlavor(subject)
-        ? { $case: 'demand', value: volumeDemandOf(subject) }
+        ? { $case: 'demand', value: parseVolumeDemand(subject) }
         : { $case: 'name', value: subject },
       whyNotNode: whyNot ?? '',
       resourceVersion: BigInt(at ?? 0),
@@ -70,7 +70,7 @@ const vm = defineVerb({
     const client = await session.client()
     const response = await client.call(PlacementServiceService.explainVirtualMachine, {
       subject: isFlavor(subject)
-        ? { $case: 'demand', value: vmDemandOf(subject) }
+        ? { $case: 'demand', value: parseVmDemand(subject) }
         : { $case: 'name', value: subject },
       whyNotNode: whyNot ?? '',
       resourceVersion: BigInt(at ?? 0),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { flavorOf, isFlavor, vmDemandOf, volumeDemandOf } from './flavor.ts'
+import { isFlavor, parseFlavor, parseVmDemand, parseVolumeDemand } from './flavor.ts'
 
 const GIB = 2n ** 30n
 
@@ -21,18 +21,18 @@ describe('a word', () => {
 
 describe('a flavor', () => {
   it('of a volume has a size, replicas, a class, a pool, a tenant', () => {
-    expect(volumeDemandOf('100GiB,r3,class=fast,pool=nvme,tenant=blue')).toMatchObject({
+    expect(parseVolumeDemand('100GiB,r3,class=fast,pool=nvme,tenant=blue')).toMatchObject({
       sizeBytes: 100n * GIB,
       replicas: 3,
       storageClass: 'fast',
       pool: 'nvme',
       tenant: 'blue',
     })
-    expect(volumeDemandOf('1.5TiB')).toMatchObject({ sizeBytes: 1536n * GIB, replicas: 0 })
+    expect(parseVolumeDemand('1.5TiB')).toMatchObject({ sizeBytes: 1536n * GIB, replicas: 0 })
   })
 
   it('of a machine has memory first, then volumes that share what is said of volumes', () => {
-    const demand = vmDemandOf('4cpu,16GiB,100GiB,20GiB,r2,class=fast')
+    const demand = parseVmDemand('4cpu,16GiB,100GiB,20GiB,r2,class=fast')
     expect(demand.compute).toMatchObject({ vcpus: 4, memoryBytes: 16n * GIB, cpuPolicy: 1 })
     expect(demand.volumeLocality).toBe(1)
     expect(demand.newVolumes).toMatchObject([
@@ -45,7 +45,7 @@ describe('a flavor', () => {
     const text =
       '8vcpu,32GiB,dedicated,local,hugepages=1GiB,device=10DE:1EB8,device=nvidia.com/T4,' +
       'volume=data,network=lan,network=wan:2Gbit/s'
-    expect(vmDemandOf(text)).toMatchObject({
+    expect(parseVmDemand(text)).toMatchObject({
       compute: {
         vcpus: 8,
         cpuPolicy: 2,
@@ -64,11 +64,11 @@ describe('a flavor', () => {
   })
 
   it('is a machine if it has CPUs, and keeps its text as its name', () => {
-    expect(flavorOf('4cpu,16GiB')).toMatchObject({
+    expect(parseFlavor('4cpu,16GiB')).toMatchObject({
       name: '4cpu,16GiB',
       demand: { $case: 'virtualMachine' },
     })
-    expect(flavorOf('16GiB')).toMatchObject({ name: '16GiB', demand: { $case: 'volume' } })
+    expect(parseFlavor('16GiB')).toMatchObject({ name: '16GiB', demand: { $case: 'volume' } })
   })
 
   it.each<[text: string, message: string]>([
@@ -79,16 +79,16 @@ describe('a flavor', () => {
     ['4cpu', '"4cpu" needs CPUs and memory'],
     ['', 'unknown option "" in flavor ""'],
   ])('"%s" is refused: %s', (text, message) => {
-    expect(() => flavorOf(text)).toThrow(message)
+    expect(() => parseFlavor(text)).toThrow(message)
   })
 })
 
 describe('numbers of CPUs at the edges', () => {
   it.each(['0cpu,1GiB', '1025cpu,1GiB', '4294967296cpu,1GiB'])('%s is refused', (text) => {
-    expect(() => flavorOf(text)).toThrow(': expected 1 to 1024')
+    expect(() => parseFlavor(text)).toThrow(': expected 1 to 1024')
   })
   it('1 and 1024 are machines', () => {
     for (const text of ['1cpu,1GiB', '1024cpu,1GiB'])
-      expect(flavorOf(text).demand?.$case).toBe('virtualMachine')
+      expect(parseFlavor(text).demand?.$case).toBe('virtualMachine')
   })
 })

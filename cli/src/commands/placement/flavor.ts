@@ -75,7 +75,7 @@ function cpusOf(word: string): number {
 }
 
 /** The demand of a volume such as "100GiB,r3,class=fast"; a usage error if it is none. */
-export function volumeDemandOf(text: string): VolumeDemand {
+export function parseVolumeDemand(text: string): VolumeDemand {
   const words = wordsOf(text)
   if (words.cpus > 0)
     throw usageError(`"${text}" has CPUs, so it is a VM flavor, not a volume flavor`)
@@ -84,7 +84,7 @@ export function volumeDemandOf(text: string): VolumeDemand {
 }
 
 /** Parses VM requirements such as "4cpu,16GiB,100GiB,r2"; throws a usage error if invalid. */
-export function vmDemandOf(text: string): VirtualMachineDemand {
+export function parseVmDemand(text: string): VirtualMachineDemand {
   const words = wordsOf(text)
   const { cpus, sizes, switches, values } = words
   const [memoryBytes, ...volumes] = sizes
@@ -120,10 +120,10 @@ function networkOf(text: string): NetworkReservation {
 }
 
 /** Either of them, with its text as its name. */
-export function flavorOf(text: string): Flavor {
+export function parseFlavor(text: string): Flavor {
   return wordsOf(text).cpus > 0
-    ? { name: text, demand: { $case: 'virtualMachine', value: vmDemandOf(text) } }
-    : { name: text, demand: { $case: 'volume', value: volumeDemandOf(text) } }
+    ? { name: text, demand: { $case: 'virtualMachine', value: parseVmDemand(text) } }
+    : { name: text, demand: { $case: 'volume', value: parseVolumeDemand(text) } }
 }
 
 function newVolume({ replicas, values }: Words, sizeBytes: number): VolumeDemand {

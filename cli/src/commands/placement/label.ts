@@ -9,7 +9,7 @@ const SHORT: Readonly<Record<string, string>> = {
 }
 
 /** The label of "rack", "zone" or "region", empty for "node"; every other label is itself. */
-export function labelOf(name: string): string {
+export function expandLabelAlias(name: string): string {
   return Object.hasOwn(SHORT, name) ? SHORT[name]! : name
 }
 

@@ -12,7 +12,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { type Column, describe, enumLabel, type Tone, type View } from '../../output/index.ts'
 import { listJson } from '../../resource/index.ts'
 import { defineVerb, text, texts, toggle, wholeNumber } from '../../verb/index.ts'
-import { labelOf, shortLabel } from './label.ts'
+import { expandLabelAlias, shortLabel } from './label.ts'
 import { shortageColumns } from './shortage.ts'
 
 /** Domains that hold and are shown unless all are asked for. */
@@ -47,7 +47,7 @@ export const verify = defineVerb({
     const client = await session.client()
     const response = await client.call(PlacementServiceService.verifyGuarantees, {
       guarantees: flags.domain.map((name) => ({
-        failureDomain: labelOf(name),
+        failureDomain: expandLabelAlias(name),
         losses: flags.losses ?? 1,
         mode: GuaranteeMode.GUARANTEE_MODE_WARN,
       })),
@@ -69,7 +69,7 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
   const { checks, resourceVersion } = response
   return {
     json: listJson('checks', VerifyGuaranteesResponse.toJSON(response)),
-    names: checks.map(nameOf),
+    names: checks.map(formatLostDomains),
     human({ paint, wide }) {
       const to = describe(paint, wide)
       if (checks.length === 0) {
@@ -87,7 +87,7 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
         )
       const detailed = full ? broken : broken.slice(0, DETAILED)
       for (const check of detailed)
-        to.section(`${nameOf(check)} would break ${check.breakCount}:`, (inner) => {
+        to.section(`${formatLostDomains(check)} would break ${check.breakCount}:`, (inner) => {
           inner.table(impactColumns, check.breaks)
           const left = check.breakCount - check.breaks.length
           if (left > 0) inner.line(`… and ${left} more (--full lists them)`, 'faint')
@@ -111,7 +111,7 @@ function proofView(response: VerifyGuaranteesResponse, full: boolean): View {
 }
 
 /** "rack=a", "rack=a+rack=b", or a node name. */
-export function nameOf({ domains, guarantee }: GuaranteeCheck): string {
+export function formatLostDomains({ domains, guarantee }: GuaranteeCheck): string {
   const label = shortLabel(guarantee?.failureDomain ?? '')
   const name = (value: string) => {
     if (label === 'node') return value
@@ -121,7 +121,7 @@ export function nameOf({ domains, guarantee }: GuaranteeCheck): string {
 }
 
 const checkColumns: readonly Column<GuaranteeCheck>[] = [
-  { title: 'LOSS OF', cell: nameOf },
+  { title: 'LOSS OF', cell: formatLostDomains },
   { title: 'HOLDS', cell: ({ holds }) => (holds ? 'yes' : 'NO'), tone: toneOfHolds },
   { title: 'BREAKS', cell: ({ breakCount }) => String(breakCount), right: true },
   { title: 'PROOF', cell: ({ summary }) => summary.slice(summary.indexOf(': ') + 2) },

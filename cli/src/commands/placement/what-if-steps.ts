@@ -4,8 +4,8 @@
  */
 import type { WhatIfStep } from '@keelson/shared/api'
 import { usageError } from '../../errors/index.ts'
-import { flavorOf } from './flavor.ts'
-import { labelOf } from './label.ts'
+import { parseFlavor } from './flavor.ts'
+import { expandLabelAlias } from './label.ts'
 import { readPolicy } from './policy/set.ts'
 
 /** How steps are written, for help texts. */
@@ -117,7 +117,7 @@ function nodeOf(word: string): string {
 function failure(word: string): WhatIfStep['action'] {
   const [key = '', value] = splitPair(word)
   if (value === undefined || key === 'node') return { $case: 'failNode', value: nodeOf(word) }
-  return { $case: 'failDomain', value: { label: labelOf(key), value } }
+  return { $case: 'failDomain', value: { label: expandLabelAlias(key), value } }
 }
 
 /** Key and value of "key=value"; the value is missing where there is no "=". */
@@ -138,7 +138,7 @@ function addition([noun, ...words]: readonly string[]): WhatIfStep['action'] {
     if (key === 'profile') profile = value
     else if (key === 'like') profile = `like:${value}`
     else if (key === 'count') count = countOf(value)
-    else labels[labelOf(key)] = value
+    else labels[expandLabelAlias(key)] = value
   }
   if (profile === '') throw refused('add nodes needs profile=NAME or like=NODE')
   return { $case: 'addNodes', value: { profile, count, labels } }
@@ -151,7 +151,7 @@ function placing(words: readonly string[]): WhatIfStep['action'] {
     words.filter((word) => !counts.includes(word)),
   )
   const count = countOf(counts.at(-1)?.slice('count='.length) ?? '1')
-  return { $case: 'place', value: { flavor: flavorOf(flavor), count } }
+  return { $case: 'place', value: { flavor: parseFlavor(flavor), count } }
 }
 
 function countOf(text: string): number {

@@ -20,7 +20,7 @@ import { listJson } from '../../resource/index.ts'
 import { defineVerb, labels, restArguments, texts, toggle } from '../../verb/index.ts'
 import { describeReport } from './report-view.ts'
 import { shortageColumns } from './shortage.ts'
-import { impactColumns, nameOf } from './verify.ts'
+import { formatLostDomains, impactColumns } from './verify.ts'
 import { parseSteps, STEPS_HELP } from './what-if-steps.ts'
 
 /** Impacts and moves of a step that are shown unless all are asked for. */
@@ -92,7 +92,7 @@ function describeResult(to: Description, result: WhatIfResult, most: number): vo
   to.section('Guarantees that no longer hold:', (inner) =>
     inner.table<(typeof brokenGuarantees)[number]>(
       [
-        { title: 'LOSS OF', cell: nameOf },
+        { title: 'LOSS OF', cell: formatLostDomains },
         { title: 'WHY', cell: ({ summary }) => summary.slice(summary.indexOf(': ') + 2) },
       ],
       brokenGuarantees,

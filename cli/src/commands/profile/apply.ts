@@ -11,7 +11,11 @@ import {
   StoragePoolServiceService,
 } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
-import { matchingProfiles, mismatches, type ResolvedProfile } from '@keelson/shared/profiles'
+import {
+  matchingProfiles,
+  profileMismatchReasons,
+  type ResolvedProfile,
+} from '@keelson/shared/profiles'
 import { type Client, listPages } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { type Column, renderTable } from '../../output/index.ts'
@@ -24,11 +28,11 @@ import {
   text,
   toggle,
 } from '../../verb/index.ts'
-import { sectionsOf } from '../node/hardware/index.ts'
+import { decodeComparableSections } from '../node/hardware/index.ts'
 import { checkDisks } from '../pool/disks.ts'
 import type { ProfileChange } from './change.ts'
 import { type Plan, type ProfileTarget, planProfile } from './plan.ts'
-import { readSpecs, resolveIn } from './read.ts'
+import { readSpecs, resolveProfileInheritance } from './read.ts'
 
 /** `profile apply`. */
 export const apply = defineVerb({
@@ -115,16 +119,18 @@ async function look(
     ),
   ])
   const node = requireResponseField(answer.node, `node "${name}"`)
-  const sections = sectionsOf(requireResponseField(hardware, `hardware of node "${name}"`))
+  const sections = decodeComparableSections(
+    requireResponseField(hardware, `hardware of node "${name}"`),
+  )
   const before = node.spec?.profile ?? ''
   const chosen = wanted ?? (before || onlyMatch(name, specs, sections))
-  const profile = resolveIn(specs, chosen)
-  const others = mismatches(profile, sections)
+  const profile = resolveProfileInheritance(specs, chosen)
+  const others = profileMismatchReasons(profile, sections)
   if (others.length > 0)
     throw new KeelsonError('FAILED_PRECONDITION', `profile "${chosen}" does not match this node`, {
       details: others.map((one) => `${one.fact} is ${one.actual}, not ${one.expected}`),
     })
-  const reserve = before === '' ? undefined : resolveIn(specs, before).spec.reserve
+  const reserve = before === '' ? undefined : resolveProfileInheritance(specs, before).spec.reserve
   const namesOf = (all: readonly { readonly meta?: ObjectMeta | undefined }[]) =>
     new Set(all.map(({ meta }) => meta?.name ?? ''))
   const known = { pools: namesOf(items), bridges: namesOf(bridges.items) }
@@ -136,7 +142,7 @@ function onlyMatch(
   specs: Awaited<ReturnType<typeof readSpecs>>,
   sections: ProfileTarget['sections'],
 ): string {
-  const all = [...specs.keys()].map((name) => resolveIn(specs, name))
+  const all = [...specs.keys()].map((name) => resolveProfileInheritance(specs, name))
   const found = matchingProfiles(all, sections).map(({ name }) => name)
   if (found.length === 1) return found[0]!
   throw new KeelsonError(

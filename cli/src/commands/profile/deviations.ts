@@ -5,9 +5,9 @@ import { findProfileDeviations } from '@keelson/shared/profiles'
 import { renderTable } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { sectionsOf } from '../node/hardware/index.ts'
+import { decodeComparableSections } from '../node/hardware/index.ts'
 import { deviationColumns } from './kind.ts'
-import { readSpecs, resolveIn } from './read.ts'
+import { readSpecs, resolveProfileInheritance } from './read.ts'
 
 /** Prints a node's deviations from its profile. Throws FAILED_PRECONDITION if it has no profile. */
 export async function printDeviations(session: Session, name: string): Promise<void> {
@@ -23,8 +23,10 @@ export async function printDeviations(session: Session, name: string): Promise<v
     throw new KeelsonError('FAILED_PRECONDITION', `node "${name}" has no profile`, {
       details: [`keelson profile explain ${name} tells which it matches`],
     })
-  const sections = sectionsOf(requireResponseField(hardware, `hardware of node "${name}"`))
-  const found = findProfileDeviations(resolveIn(specs, profile), sections)
+  const sections = decodeComparableSections(
+    requireResponseField(hardware, `hardware of node "${name}"`),
+  )
+  const found = findProfileDeviations(resolveProfileInheritance(specs, profile), sections)
   await session.print({
     json: { profile, differences: found },
     names: found.map(({ fact }) => fact),

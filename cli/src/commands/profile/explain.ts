@@ -6,15 +6,15 @@ import { NodeServiceService } from '@keelson/shared/api'
 import {
   findProfileDeviations,
   matchingProfiles,
-  mismatches,
+  profileMismatchReasons,
   type ResolvedProfile,
 } from '@keelson/shared/profiles'
 import { type Column, describe } from '../../output/index.ts'
 import { requireResponseField } from '../../resource/index.ts'
 import { argument, defineVerb } from '../../verb/index.ts'
-import { sectionsOf } from '../node/hardware/index.ts'
+import { decodeComparableSections } from '../node/hardware/index.ts'
 import { deviationColumns } from './kind.ts'
-import { readSpecs, resolveIn } from './read.ts'
+import { readSpecs, resolveProfileInheritance } from './read.ts'
 
 interface Answer {
   readonly profile: string
@@ -37,15 +37,19 @@ export const explain = defineVerb({
       client.call(getNodeHardware, { node: name, sections: [] }),
       readSpecs(client),
     ])
-    const sections = sectionsOf(requireResponseField(hardware, `hardware of node "${name}"`))
-    const profiles = [...specs.keys()].sort().map((one) => resolveIn(specs, one))
+    const sections = decodeComparableSections(
+      requireResponseField(hardware, `hardware of node "${name}"`),
+    )
+    const profiles = [...specs.keys()].sort().map((one) => resolveProfileInheritance(specs, one))
     const fitting = matchingProfiles(profiles, sections).map((profile) => profile.name)
     const named = node?.spec?.profile ?? ''
     const compared = named || (fitting.length === 1 ? fitting[0]! : '')
     const deviations =
-      compared === '' ? [] : findProfileDeviations(resolveIn(specs, compared), sections)
+      compared === ''
+        ? []
+        : findProfileDeviations(resolveProfileInheritance(specs, compared), sections)
     const answers = profiles.filter(isForNodes).map((profile): Answer => {
-      const [first] = mismatches(profile, sections)
+      const [first] = profileMismatchReasons(profile, sections)
       const why = first ? `${first.fact} is ${first.actual}, not ${first.expected}` : ''
       return { profile: profile.name, matches: !first, why }
     })

@@ -7,7 +7,7 @@ import { age, type Column } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields } from '../../resource/index.ts'
 
 /** The spec of a profile in the words of the model. */
-export function specOf({ spec }: HardwareProfile): HardwareProfileSpec {
+export function decodeProfileSpec({ spec }: HardwareProfile): HardwareProfileSpec {
   return profileSpecCodec.read(spec, 'spec')
 }
 
@@ -28,9 +28,9 @@ function profileColumns(nowMs: number): readonly Column<HardwareProfile>[] {
       title: 'VERSION',
       cell: (one) => (isCreated(one) ? String(one.meta?.generation) : 'library'),
     },
-    { title: 'EXTENDS', cell: (one) => specOf(one).extends ?? '' },
+    { title: 'EXTENDS', cell: (one) => decodeProfileSpec(one).extends ?? '' },
     { title: 'AGE', cell: (one) => (isCreated(one) ? age(one.meta?.createdAt, nowMs) : '') },
-    { title: 'DESCRIPTION', cell: (one) => specOf(one).description ?? '' },
+    { title: 'DESCRIPTION', cell: (one) => decodeProfileSpec(one).description ?? '' },
   ]
 }
 

@@ -15,7 +15,7 @@ import {
 import { type Client, listPages } from '../../client/index.ts'
 import { readDocument } from '../../files/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { specOf } from './kind.ts'
+import { decodeProfileSpec } from './kind.ts'
 
 /** Reads a profile; INVALID_ARGUMENT with every mistake in it. */
 export async function readProfileFile({ terminal }: Session, file: string): Promise<ProfileFile> {
@@ -46,13 +46,13 @@ export async function readSpecs(
   own?: ProfileFile,
 ): Promise<ReadonlyMap<string, HardwareProfileSpec>> {
   const known = (await listProfiles(client)).map(
-    (profile) => [profile.meta?.name ?? '', specOf(profile)] as const,
+    (profile) => [profile.meta?.name ?? '', decodeProfileSpec(profile)] as const,
   )
   return new Map([...known, ...(own ? [[own.name, own.spec] as const] : [])])
 }
 
 /** One of them with what it inherits. Raises what `resolveProfile` raises. */
-export function resolveIn(
+export function resolveProfileInheritance(
   specs: ReadonlyMap<string, HardwareProfileSpec>,
   name: string,
 ): ResolvedProfile {

@@ -8,7 +8,7 @@ import { chosenNames, selectionFlags } from '../../noun/index.ts'
 import { toYaml, type View } from '../../output/index.ts'
 import { joinViews, requireResponseField } from '../../resource/index.ts'
 import { defineVerb, optionalArguments, type Session, toggle } from '../../verb/index.ts'
-import { profileKind, specOf } from './kind.ts'
+import { decodeProfileSpec, profileKind } from './kind.ts'
 import { readSpecs } from './read.ts'
 
 /** `profile show`. */
@@ -41,7 +41,9 @@ async function viewOf(
   const response = await client.call(HardwareProfileServiceService.getHardwareProfile, { name })
   const profile = requireResponseField(response.hardwareProfile, `hardware profile "${name}"`)
   const specs = resolved ? await readSpecs(client) : undefined
-  const spec = specs ? resolveProfile(name, (one) => specs.get(one)).spec : specOf(profile)
+  const spec = specs
+    ? resolveProfile(name, (one) => specs.get(one)).spec
+    : decodeProfileSpec(profile)
   const document = profileDocument({ name, labels: profile.meta?.labels ?? {}, spec })
   const text = before + (await toYaml(document))
   return { json: document, names: [`profile/${name}`], human: () => text }

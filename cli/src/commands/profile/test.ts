@@ -1,11 +1,15 @@
 /** `keelson profile test`: compare nodes with a hardware profile file. */
 import { KeelsonError } from '@keelson/shared/errors'
-import { type Deviation, findProfileDeviations, mismatches } from '@keelson/shared/profiles'
+import {
+  type Deviation,
+  findProfileDeviations,
+  profileMismatchReasons,
+} from '@keelson/shared/profiles'
 import { type Column, renderTable } from '../../output/index.ts'
 import { argument, defineVerb, required, text } from '../../verb/index.ts'
-import { readFleet } from '../node/hardware/index.ts'
+import { fetchHardwareReports } from '../node/hardware/index.ts'
 import { deviationColumns } from './kind.ts'
-import { readProfileFile, readSpecs, resolveIn } from './read.ts'
+import { readProfileFile, readSpecs, resolveProfileInheritance } from './read.ts'
 
 interface Found extends Deviation {
   readonly node: string
@@ -23,8 +27,8 @@ export const test = defineVerb({
   async run({ args: { file }, flags: { against }, session }) {
     const own = await readProfileFile(session, file)
     const client = await session.client()
-    const profile = resolveIn(await readSpecs(client, own), own.name)
-    const fleet = await readFleet(client, '')
+    const profile = resolveProfileInheritance(await readSpecs(client, own), own.name)
+    const fleet = await fetchHardwareReports(client, '')
     const reports = fleet
       .map(({ node, sections }) => [node.meta?.name ?? '', sections] as const)
       .filter(([node]) => against === 'all' || node === against)
@@ -37,7 +41,7 @@ export const test = defineVerb({
       )
     // An explicitly named node is compared even if it does not match.
     const matching = reports.filter(
-      ([, sections]) => against !== 'all' || mismatches(profile, sections).length === 0,
+      ([, sections]) => against !== 'all' || profileMismatchReasons(profile, sections).length === 0,
     )
     const found = matching.flatMap(([node, sections]) =>
       findProfileDeviations(profile, sections).map((deviation): Found => ({ node, ...deviation })),

@@ -107,7 +107,7 @@ const GROUPS = [
 ] as const
 
 /** Every resource for which one of these has an amount. */
-export function quotaResourcesOf(all: readonly (TenantResources | undefined)[]): readonly Sort[] {
+export function listQuotaResources(all: readonly (TenantResources | undefined)[]): readonly Sort[] {
   const known = all.flatMap((one) => one ?? [])
   const named = GROUPS.flatMap(([group, prefix, say]) =>
     [...new Set(known.flatMap((one) => Object.keys(one[group])))].sort().map((name) => ({

@@ -6,7 +6,7 @@ import type { Tenant, TenantResources } from '@keelson/shared/api'
 import { formatBitRate } from '@keelson/shared/bit-rate'
 import { type Column, count, size } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
-import { cpus, quotaResourcesOf } from './amounts.ts'
+import { cpus, listQuotaResources } from './amounts.ts'
 
 /** Used, of what may be used. */
 function share(
@@ -71,7 +71,7 @@ export const tenantKind: Kind<Tenant> = {
       status?.reservedForChildren,
       status?.available,
     ]
-    const rows = quotaResourcesOf(amounts).map(({ name, read, say }) => ({
+    const rows = listQuotaResources(amounts).map(({ name, read, say }) => ({
       what: name,
       cells: amounts.map((one) => say(one && read(one))),
     }))

@@ -6,7 +6,7 @@ import { text } from '../../verb/index.ts'
 import { describeVolume } from './describe.ts'
 import { volumeKind } from './kind.ts'
 import { volumeManifest } from './manifest.ts'
-import { resyncsOf } from './resyncs.ts'
+import { fetchResyncs } from './resyncs.ts'
 import { waitForVolume } from './wait.ts'
 
 /** Volumes. */
@@ -24,7 +24,7 @@ export const volumeDefinition: Resource<'Volume'> = {
   show: {
     summary: "show a volume's replicas, DRBD connections and device paths",
     async describe(session, volume: Volume) {
-      const resyncs = await resyncsOf(session, volume)
+      const resyncs = await fetchResyncs(session, volume)
       return (to, nowMs) => describeVolume(volume, to, nowMs, resyncs)
     },
   },

@@ -23,8 +23,10 @@ import {
   until,
 } from '../../output/index.ts'
 import { describeConditions, identityFields, lifeFields } from '../../resource/index.ts'
-import { type Link, linksOf } from './links.ts'
+import { listReplicaLinks, type ReplicaLink } from './links.ts'
 import {
+  formatTiebreaker,
+  formatVolumeSource,
   hasCurrentStatus,
   isReplicated,
   isTiebreaker,
@@ -32,8 +34,6 @@ import {
   replicaPhase,
   replicaRole,
   replicasOf,
-  sourceOf,
-  tiebreakerOf,
   volumePhase,
 } from './replicas.ts'
 
@@ -46,7 +46,7 @@ export function describeVolume(
 ): void {
   const { meta, spec, status } = volume
   const phase = volumePhase(volume)
-  const source = sourceOf(volume)
+  const source = formatVolumeSource(volume)
   const growing = status && spec && status.actualSizeBytes < spec.sizeBytes
   to.fields([
     ...identityFields(meta),
@@ -55,7 +55,7 @@ export function describeVolume(
     ['Size reached', growing ? exactSize(status.actualSizeBytes) : '', 'warning'],
     ['File system', status?.filesystem ?? ''],
     ['Replicas', `${readyReplicaRatio(volume)} ready`],
-    ['Tie-breaker', tiebreakerOf(volume)],
+    ['Tie-breaker', formatTiebreaker(volume)],
     ['Class', spec?.storageClass ?? ''],
     ['Pool', spec?.pool ?? ''],
     ['Only on nodes', spec?.nodes.join(', ') ?? ''],
@@ -82,7 +82,7 @@ export function describeReplicas(
       for (const replica of replicas)
         if (replica.message !== '') inner.line(`${replica.node}: ${replica.message}`, 'warning')
   })
-  const links = linksOf(volume, resyncs)
+  const links = listReplicaLinks(volume, resyncs)
   to.section('Connections:', (inner) => drawLinks(links, inner))
   const isKnown = volume.status?.conditions.some(
     ({ type, status }) => type === 'SplitBrain' && status === ConditionStatus.CONDITION_STATUS_TRUE,
@@ -99,7 +99,7 @@ export function describeReplicas(
     )
 }
 
-function drawLinks(links: readonly Link[], to: Description): void {
+function drawLinks(links: readonly ReplicaLink[], to: Description): void {
   const width = Math.max(0, ...links.flatMap(({ from, to }) => [from.length, to.length]))
   for (const { from, to: peer, line, text, tone } of links)
     to.line(`${from.padEnd(width)} ${line} ${peer.padEnd(width)}  ${text}`, tone)

@@ -5,10 +5,10 @@ import { type Kind, metaColumns } from '../../resource/index.ts'
 import { describeVolume } from './describe.ts'
 import {
   dataReplicas,
+  formatTiebreaker,
+  formatVolumeSource,
   readyReplicaRatio,
   replicasOf,
-  sourceOf,
-  tiebreakerOf,
   volumePhase,
 } from './replicas.ts'
 
@@ -25,7 +25,7 @@ export const volumeKind: Kind<Volume> = {
     { title: 'POOL', cell: (volume) => distinct(dataReplicas(volume).map(({ pool }) => pool)) },
     { title: 'CLASS', cell: ({ spec }) => spec?.storageClass ?? '' },
     { title: 'NODES', cell: (volume) => distinct(dataReplicas(volume).map(({ node }) => node)) },
-    { title: 'TIE-BREAKER', cell: tiebreakerOf, wide: true },
+    { title: 'TIE-BREAKER', cell: formatTiebreaker, wide: true },
     {
       title: 'ATTACHED',
       cell: ({ status }) => distinct((status?.attachments ?? []).map(({ node }) => node)),
@@ -36,7 +36,7 @@ export const volumeKind: Kind<Volume> = {
       cell: (volume) => distinct(replicasOf(volume).map(({ devicePath }) => devicePath)),
       wide: true,
     },
-    { title: 'SOURCE', cell: sourceOf, wide: true },
+    { title: 'SOURCE', cell: formatVolumeSource, wide: true },
     ...metaColumns<Volume>(nowMs),
   ],
   describe: (volume, to, nowMs) => describeVolume(volume, to, nowMs),

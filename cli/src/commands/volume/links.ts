@@ -7,7 +7,7 @@ import { duration, size, type Tone } from '../../output/index.ts'
 import { hasCurrentStatus, replicasOf } from './replicas.ts'
 
 /** A connection between two nodes; any data flows from the first to the second. */
-export interface Link {
+export interface ReplicaLink {
   readonly from: string
   readonly to: string
   /** Between the two names, four characters wide. */
@@ -25,7 +25,10 @@ interface End {
 }
 
 /** Links in replica order; `resyncs` provides the resync rates. */
-export function linksOf(volume: Volume, resyncs: readonly Resync[] = []): readonly Link[] {
+export function listReplicaLinks(
+  volume: Volume,
+  resyncs: readonly Resync[] = [],
+): readonly ReplicaLink[] {
   const replicas = replicasOf(volume)
   const sizeBytes = Number(volume.spec?.sizeBytes ?? 0n)
   return replicas.flatMap((one, index) =>
@@ -60,7 +63,7 @@ function linkOf(
   [one, other]: readonly [string, string],
   ends: readonly End[],
   copying: Copying,
-): Link {
+): ReplicaLink {
   const link = { from: one, to: other, apart: false } as const
   const connections = [...new Set(ends.map(({ sees }) => sees.connection))]
   if (connections.some((connection) => connection !== 'Connected')) {
@@ -97,7 +100,7 @@ function sourceOf({ node, sees }: End): string | undefined {
 function describeCopy(
   ends: readonly End[],
   copy: Copying & { readonly from: string; readonly to: string },
-): Pick<Link, 'line' | 'text' | 'tone'> {
+): Pick<ReplicaLink, 'line' | 'text' | 'tone'> {
   const resync = copy.resyncs.find(
     ({ fromNode, toNode }) => fromNode === copy.from && toNode === copy.to,
   )

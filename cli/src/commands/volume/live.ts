@@ -5,7 +5,7 @@ import { describe, size, timestamp, toneOf } from '../../output/index.ts'
 import { type Session, streamEnd } from '../../verb/index.ts'
 import { describeReplicas } from './describe.ts'
 import { readyReplicaRatio, volumePhase } from './replicas.ts'
-import { resyncsOf } from './resyncs.ts'
+import { fetchResyncs } from './resyncs.ts'
 
 /** Redraws the volume on every change, until it is deleted or the user interrupts. */
 export async function drawVolume(session: Session, name: string): Promise<void> {
@@ -40,7 +40,7 @@ async function drawingOf(session: Session, volume: Volume): Promise<string> {
   const parts = [size(volume.spec?.sizeBytes), phase, `${readyReplicaRatio(volume)} ready`]
   const time = timestamp(new Date(session.terminal.clock.now()))
   description.line(`volume/${volume.meta?.name}: ${parts.join(', ')} (${time})`, toneOf(phase))
-  describeReplicas(volume, description, await resyncsOf(session, volume))
+  describeReplicas(volume, description, await fetchResyncs(session, volume))
   return description.text()
 }
 

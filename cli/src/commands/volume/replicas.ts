@@ -42,7 +42,7 @@ export function readyReplicaRatio(volume: Volume): string {
 }
 
 /** "n3" if it votes, "n3 (Unknown)" while it does not. */
-export function tiebreakerOf(volume: Volume): string {
+export function formatTiebreaker(volume: Volume): string {
   const told = replicasOf(volume)
     .filter(isTiebreaker)
     .map((replica) =>
@@ -52,7 +52,7 @@ export function tiebreakerOf(volume: Volume): string {
 }
 
 /** What its data began as a copy of: the name of a snapshot, "image/debian-13", or nothing. */
-export function sourceOf({ spec }: Volume): string {
+export function formatVolumeSource({ spec }: Volume): string {
   return spec?.image === undefined ? (spec?.sourceSnapshot ?? '') : `image/${spec.image}`
 }
 

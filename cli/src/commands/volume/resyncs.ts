@@ -5,7 +5,7 @@ import type { Session } from '../../verb/index.ts'
 import { isCopying } from './links.ts'
 
 /** The copies of a volume that are under way; only asked for if there are any. */
-export async function resyncsOf(session: Session, volume: Volume): Promise<readonly Resync[]> {
+export async function fetchResyncs(session: Session, volume: Volume): Promise<readonly Resync[]> {
   if (!isCopying(volume)) return []
   const client = await session.client()
   try {

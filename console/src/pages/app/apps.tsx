@@ -6,7 +6,7 @@ import { State } from '../../components/index.ts'
 import { ago, formatDateTime } from '../../format.ts'
 import type { ListDefinition } from '../resource-list/index.ts'
 import { AppDetail } from './detail.tsx'
-import { appStatusLabel, readyOf } from './state.ts'
+import { appStatusLabel, findReadyCondition } from './state.ts'
 
 /** Names are unique in a namespace, and among those of one kind: "tenant-shop/Postgres/db". */
 function withPlace(app: App): App {
@@ -68,7 +68,7 @@ export const APPS: ListDefinition<App, ListAppsResponse, undefined> = {
       width: 'minmax(160px, 1.6fr)',
       kind: 'dim',
       cell: (app) => {
-        const { message = '' } = readyOf(app) ?? {}
+        const { message = '' } = findReadyCondition(app) ?? {}
         return <span title={message}>{message}</span>
       },
     },

@@ -14,13 +14,13 @@ const PHASES: Readonly<Record<AppPhase, StatusLabel>> = {
 const PATIENCE_MS = 600_000
 
 /** The condition that says whether an app works. */
-export function readyOf({ status }: App): Condition | undefined {
+export function findReadyCondition({ status }: App): Condition | undefined {
   return status.conditions.find(({ type }) => type === 'Ready')
 }
 
 /** An app's status label. */
 export function appStatusLabel(app: App): StatusLabel {
-  const since = readyOf(app)?.lastTransitionAt ?? app.meta.createdAt
+  const since = findReadyCondition(app)?.lastTransitionAt ?? app.meta.createdAt
   const isLong = app.status.phase === 'Progressing' && serverNow() - since > PATIENCE_MS
   return isLong ? ['warn', 'Not ready'] : PHASES[app.status.phase]
 }

@@ -4,7 +4,7 @@
 import type { NodeVerdict, PlacementReport } from '@keelson/shared/model'
 import { Bar, Section } from '../../components/index.ts'
 import { count, countWithNoun } from '../../format.ts'
-import { needOf, ruleName } from './rules.ts'
+import { parseSizeShortage, ruleName } from './rules.ts'
 
 /** Further nodes are counted but not shown. */
 const MOST_NODES = 120
@@ -107,7 +107,7 @@ function Cell({
   readonly look: string
   readonly onPick: (node: string) => void
 }) {
-  const part = needOf({ reason })?.part ?? 0
+  const part = parseSizeShortage({ reason })?.part ?? 0
   return (
     <button
       type="button"

@@ -29,7 +29,7 @@ const RULES: Readonly<Record<string, string>> = {
 export const ruleName = (filter: string) => RULES[filter] ?? filter
 
 /** Two sizes of a reason, "needs 441.4 GiB of memory, 414.6 GiB are left". */
-export interface Need {
+export interface SizeShortage {
   readonly needs: string
   readonly has: string
   /** Part of the need that is there. */
@@ -40,7 +40,9 @@ const SIZE = /([\d.]+) ([KMGTP]iB)/g
 const UNITS = ['KiB', 'MiB', 'GiB', 'TiB', 'PiB']
 
 /** Undefined for a reason without two sizes. */
-export function needOf({ reason }: Pick<NodeVerdict, 'reason'>): Need | undefined {
+export function parseSizeShortage({
+  reason,
+}: Pick<NodeVerdict, 'reason'>): SizeShortage | undefined {
   const [needs, has] = [...reason.matchAll(SIZE)]
   if (!needs || !has) return undefined
   const [need, there] = [needs, has].map(

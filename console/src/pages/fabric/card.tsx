@@ -3,7 +3,7 @@
 import { Glyph, Table } from '../../components/index.ts'
 import { countWithNoun } from '../../format.ts'
 import { routeHref } from '../../route.ts'
-import { type Attachment, type FabricLink, type SwitchGroup, speed } from './fabric.ts'
+import { type Attachment, type FabricLink, formatLinkSpeed, type SwitchGroup } from './fabric.ts'
 
 /** A row for each bond, a column for each switch. */
 export function GroupCard({ of: { attachments, switches } }: { readonly of: SwitchGroup }) {
@@ -71,7 +71,13 @@ function Cell({ legs, of }: { readonly of: Attachment; readonly legs: readonly F
 
 function LegText({ isBad, of }: { readonly of: FabricLink; readonly isBad: boolean }) {
   const { at, because, link, port, speedMbps, trouble } = of
-  const known = [link, speedMbps && speed(speedMbps), at && `to ${at} ${port}`, trouble, because]
+  const known = [
+    link,
+    speedMbps && formatLinkSpeed(speedMbps),
+    at && `to ${at} ${port}`,
+    trouble,
+    because,
+  ]
   return (
     <span class={`leg state ${isBad ? 'bad' : 'ok'}`} title={known.filter(Boolean).join(', ')}>
       {isBad && <Glyph tone="bad" />}

@@ -1,6 +1,6 @@
 import type { NetworkLink } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { fabricOf, type WiredNode } from './fabric.ts'
+import { buildFabric, type WiredNode } from './fabric.ts'
 
 const link = (name: string, at?: string, over: Partial<NetworkLink> = {}): NetworkLink => ({
   name,
@@ -23,7 +23,7 @@ const pair = (name: string, ...switches: readonly [string, string]) =>
   node(name, link('a', switches[0]), link('b', switches[1]))
 
 it('has switches together that bonds share, in spite of a cable in a wrong one', () => {
-  const { groups, troubled, unknown } = fabricOf([
+  const { groups, troubled, unknown } = buildFabric([
     pair('n10', 's1', 's2'),
     pair('n2', 's2', 's1'),
     pair('n3', 's3', 's4'),
@@ -52,12 +52,12 @@ it.each([
   ['1 Gbit/s', { speedMbps: 1_000 }],
 ] as const)('says of a leg: %s', (trouble, over) => {
   const second = { ...link('b', 's2'), ...over } as NetworkLink
-  const { troubled } = fabricOf([node('n1', link('a', 's1'), second)])
+  const { troubled } = buildFabric([node('n1', link('a', 's1'), second)])
   expect(troubled.map(({ legs }) => legs.map((leg) => leg.trouble))).toEqual([[undefined, trouble]])
 })
 
 it('says that a bond hangs on one switch, and what nobody knows', () => {
-  const { groups, troubled, unknown } = fabricOf([
+  const { groups, troubled, unknown } = buildFabric([
     pair('n1', 's1', 's1'),
     node('n2', link('a'), link('b')),
     // A port that is free, and one that is in no bond.
@@ -84,7 +84,7 @@ it('knows bonds of Open vSwitch, and tells no trouble of a host that is off', ()
     link('b', 's1', { master: 'ovs-system', ovs }),
   ]
   const off = { ...node('n1', ...links), isOnline: false }
-  const { groups, troubled } = fabricOf([off])
+  const { groups, troubled } = buildFabric([off])
   expect(groups[0]?.attachments).toMatchObject([
     { name: 'uplink', trouble: 'both links connect to s1', isOnline: false },
   ])

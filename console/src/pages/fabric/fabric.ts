@@ -53,10 +53,11 @@ export interface Fabric {
 }
 
 /** "25 Gbit/s", "100 Mbit/s". */
-export const speed = (mbps: number) => (mbps < 1_000 ? `${mbps} Mbit/s` : `${mbps / 1_000} Gbit/s`)
+export const formatLinkSpeed = (mbps: number) =>
+  mbps < 1_000 ? `${mbps} Mbit/s` : `${mbps / 1_000} Gbit/s`
 
 /** Combines the nodes' reports. */
-export function fabricOf(nodes: readonly WiredNode[]): Fabric {
+export function buildFabric(nodes: readonly WiredNode[]): Fabric {
   const all = nodes
     .toSorted((a, b) => byName(a.name, b.name))
     .flatMap((node) => attachmentsOf(node))
@@ -119,7 +120,10 @@ function troubleOf(
   if (carrier === undefined) return { trouble: gaps.get(`links[${name}].carrier`) }
   const most = Math.max(...bond.map((other) => other.speedMbps ?? 0))
   if (speedMbps === undefined || speedMbps >= most) return {}
-  return { trouble: speed(speedMbps), because: `another bond member runs at ${speed(most)}` }
+  return {
+    trouble: formatLinkSpeed(speedMbps),
+    because: `another bond member runs at ${formatLinkSpeed(most)}`,
+  }
 }
 
 function onOneSwitch(legs: readonly FabricLink[]): string | undefined {

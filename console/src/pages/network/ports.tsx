@@ -5,7 +5,7 @@ import { useQuery } from '../../data/index.ts'
 import { count } from '../../format.ts'
 import { routeHref } from '../../route.ts'
 import { NodeLink } from '../resource-list/index.ts'
-import { DroppedPackets, Rate } from './traffic.tsx'
+import { DroppedPackets, TrafficRate } from './traffic.tsx'
 
 /** The rest are on the VM page. */
 const MOST = 50
@@ -42,8 +42,8 @@ export function Ports({ of: network, total }: { readonly of: string; readonly to
                   'name',
                 ],
                 ['Node', ({ node }) => <NodeLink name={node} />],
-                ['Receives', (port) => <Rate of={port} way="received" />, 'num'],
-                ['Sends', (port) => <Rate of={port} way="sent" />, 'num'],
+                ['Receives', (port) => <TrafficRate of={port} way="received" />, 'num'],
+                ['Sends', (port) => <TrafficRate of={port} way="sent" />, 'num'],
                 ['Lost', (port) => <DroppedPackets of={port} />, 'num'],
               ]}
               rows={ports}

@@ -18,7 +18,13 @@ function useCounters({ id, node }: NetworkPort): PortReading | undefined {
 }
 
 /** A VM's receive or transmit rate per second, with the total in the tooltip. */
-export function Rate({ of, way }: { readonly of: NetworkPort; readonly way: 'received' | 'sent' }) {
+export function TrafficRate({
+  of,
+  way,
+}: {
+  readonly of: NetworkPort
+  readonly way: 'received' | 'sent'
+}) {
   const port = useCounters(of)
   if (!port) return <span class="faint">–</span>
   const [total, packets, perSecond] =

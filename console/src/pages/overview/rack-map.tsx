@@ -6,7 +6,7 @@ import { useRacks } from '../../data/index.ts'
 import { countWithNoun, percent } from '../../format.ts'
 import { routeHref } from '../../route.ts'
 import { nodeState, type Tone } from '../../status-labels.ts'
-import { heat } from '../racks/index.ts'
+import { heatIntensity } from '../racks/index.ts'
 
 /** More racks are a map. */
 const MOST_RACKS = 6
@@ -118,6 +118,6 @@ const cell = (href: string, tone: Tone, title: string, memory: number) => (
     title={title}
     class={tone}
     aria-label={title}
-    style={{ '--heat-part': heat(memory) }}
+    style={{ '--heat-part': heatIntensity(memory) }}
   />
 )

@@ -61,7 +61,7 @@ function Gap({
   )
 }
 
-export function Losses(): JSX.Element {
+export function FailureToleranceSummary(): JSX.Element {
   const tolerance = useTolerance()
   const parts = tolerance ? [tolerance.data, tolerance.vms, tolerance.controlPlane] : []
   return (

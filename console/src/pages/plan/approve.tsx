@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact'
 import { Action, State } from '../../components/index.ts'
 import { duration } from '../../format.ts'
 
-export function Approve({
+export function ApprovePlanButton({
   again,
   children,
   expiresAt,

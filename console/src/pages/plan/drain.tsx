@@ -4,8 +4,8 @@ import { QueryView, Section, State, Subject, Table } from '../../components/inde
 import { useIdentity, useQuery, whyForbidden } from '../../data/index.ts'
 import { countWithNoun } from '../../format.ts'
 import { routeHref } from '../../route.ts'
-import { Approve } from './approve.tsx'
-import { Costs, Moves } from './moves.tsx'
+import { ApprovePlanButton } from './approve.tsx'
+import { PlanCosts, PlanMoves } from './moves.tsx'
 
 interface Props {
   readonly node: string
@@ -38,17 +38,17 @@ function Planned({ bytesPerSecond, node }: Props) {
         const stays = blockers.length > 0 ? countWithNoun(blockers.length, 'resource') : 'Nothing'
         return (
           <>
-            <Costs
+            <PlanCosts
               moves={moves}
               bytesPerSecond={bytesPerSecond}
               extra={[stays, 'stays on the node']}
             >
-              <Approve run={drain} expiresAt={expiresAt} again={answer.again}>
+              <ApprovePlanButton run={drain} expiresAt={expiresAt} again={answer.again}>
                 {moves.length > 0
                   ? `Approve ${countWithNoun(moves.length, 'move')}`
                   : 'Cordon the node'}
-              </Approve>
-            </Costs>
+              </ApprovePlanButton>
+            </PlanCosts>
             <ul class="checks">
               <li>
                 <State tone="ok">The node is cordoned</State>
@@ -80,7 +80,7 @@ function Planned({ bytesPerSecond, node }: Props) {
                 </Section>
               </div>
             )}
-            <Moves moves={moves} />
+            <PlanMoves moves={moves} />
           </>
         )
       }}

@@ -25,7 +25,7 @@ const HOW: Readonly<Record<MoveKind, string>> = {
 const SHOWN = 200
 
 /** What it costs in a few numbers, and the button beside them. */
-export function Costs({
+export function PlanCosts({
   bytesPerSecond,
   children,
   extra,
@@ -59,7 +59,7 @@ export function Costs({
   )
 }
 
-export function Moves({ moves }: { readonly moves: readonly PlannedMoveRow[] }) {
+export function PlanMoves({ moves }: { readonly moves: readonly PlannedMoveRow[] }) {
   return (
     <div class="grid plan grow">
       <Section

@@ -13,8 +13,8 @@ import {
 import { Action, Bar, QueryView, Section, State } from '../../components/index.ts'
 import { useIdentity, useQuery, whyForbidden } from '../../data/index.ts'
 import { bytes, countWithNoun } from '../../format.ts'
-import { Approve } from './approve.tsx'
-import { Costs, Moves } from './moves.tsx'
+import { ApprovePlanButton } from './approve.tsx'
+import { PlanCosts, PlanMoves } from './moves.tsx'
 
 export function Rebalance({ bytesPerSecond }: { readonly bytesPerSecond: number }) {
   const question = { where: ['kind=Rebalance', 'phase=Running'] }
@@ -55,16 +55,16 @@ function Planned({
   }
   return (
     <>
-      <Costs moves={plan.moves} bytesPerSecond={bytesPerSecond} extra={[spread, 'imbalance']}>
-        <Approve
+      <PlanCosts moves={plan.moves} bytesPerSecond={bytesPerSecond} extra={[spread, 'imbalance']}>
+        <ApprovePlanButton
           run={approve}
           expiresAt={plan.expiresAt}
           again={again}
           why={whyForbidden(who, 'ApplyRebalance')}
         >
           {`Approve ${countWithNoun(plan.moves.length, 'move')}`}
-        </Approve>
-      </Costs>
+        </ApprovePlanButton>
+      </PlanCosts>
       <ul class="checks">
         <li>
           <State tone="ok">Each replica is removed only after its replacement is in sync</State>
@@ -75,7 +75,7 @@ function Planned({
           </State>
         </li>
       </ul>
-      <Moves moves={plan.moves} />
+      <PlanMoves moves={plan.moves} />
     </>
   )
 }

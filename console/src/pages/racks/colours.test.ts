@@ -1,6 +1,6 @@
 import type { NodeSummary } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { COLOURINGS, nodeAppearanceOf } from './colours.ts'
+import { COLOURINGS, computeNodeAppearance } from './colours.ts'
 
 const node: NodeSummary = {
   name: 'n1',
@@ -22,7 +22,7 @@ const node: NodeSummary = {
   },
 }
 const look = (by: string, changes: Partial<NodeSummary> = {}, lossCount?: number) => {
-  const { heat, text, tone } = nodeAppearanceOf(COLOURINGS[by]!, {
+  const { heat, text, tone } = computeNodeAppearance(COLOURINGS[by]!, {
     host: { ...node, ...changes },
     lossCount,
   })

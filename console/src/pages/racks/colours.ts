@@ -90,18 +90,23 @@ export interface NodeAppearance {
 }
 
 /** Colours by state if that is selected or the node is unreachable, and otherwise by the metric. */
-export function nodeAppearanceOf(by: Colouring, shown: RackNodeData): NodeAppearance {
+export function computeNodeAppearance(by: Colouring, shown: RackNodeData): NodeAppearance {
   const [state, word] = nodeState(shown.host)
   const isSilent = shown.host.phase !== 'Online'
   if (isSilent || by === COLOURINGS.state) {
     const own = state === 'ok' || state === 'work' || state === 'off' ? '' : state
-    return { tone: own, text: word, isWord: true, heat: heat(0) }
+    return { tone: own, text: word, isWord: true, heat: heatIntensity(0) }
   }
   const value = by.valueOf(shown)
-  if (value === undefined) return { tone: '', text: '–', isWord: false, heat: heat(0) }
+  if (value === undefined) return { tone: '', text: '–', isWord: false, heat: heatIntensity(0) }
   const isWorry = by.worry !== undefined && value >= by.worry[0]
   const tone = isWorry ? 'warn' : ''
-  return { tone, text: by.write(value), isWord: false, heat: heat(scalePosition(by, value)) }
+  return {
+    tone,
+    text: by.write(value),
+    isWord: false,
+    heat: heatIntensity(scalePosition(by, value)),
+  }
 }
 
 /** Where a value stands on the scale, from 0 to 1. */
@@ -110,4 +115,4 @@ export function scalePosition({ scale: [from, to] }: Colouring, value: number): 
 }
 
 /** How much of the colour there is: text on it stays readable. */
-export const heat = (share: number): string => `${Math.round(share * 62)}%`
+export const heatIntensity = (share: number): string => `${Math.round(share * 62)}%`

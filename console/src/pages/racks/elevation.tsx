@@ -8,7 +8,7 @@ import { useQuery } from '../../data/index.ts'
 import { bytes, countWithNoun, watts } from '../../format.ts'
 import { routeHref, setQuery } from '../../route.ts'
 import { nodeState } from '../../status-labels.ts'
-import { COLOURINGS, type Colouring, heat, nodeAppearanceOf } from './colours.ts'
+import { COLOURINGS, type Colouring, computeNodeAppearance, heatIntensity } from './colours.ts'
 
 /** More racks are drawn smaller. */
 const MOST = { whole: 6, lines: 60 } as const
@@ -181,7 +181,7 @@ function Rack({
           <div
             class="closed"
             title={`${name}: ${countWithNoun(nodeCount, 'node')}`}
-            style={{ '--units': nodeCount, '--heat-part': heat(by.ofRack?.(use) ?? 0) }}
+            style={{ '--units': nodeCount, '--heat-part': heatIntensity(by.ofRack?.(use) ?? 0) }}
           />
         ) : (
           <ol class={isDense ? 'dense' : ''} style={{ '--units': nodes.length }}>
@@ -235,7 +235,7 @@ interface UnitProps {
 function Unit({ by, host, isChosen, isDense, lossCount, rack, size }: UnitProps) {
   const { machineCount, name } = host
   const [state, word] = nodeState(host)
-  const look = nodeAppearanceOf(by, { host, lossCount })
+  const look = computeNodeAppearance(by, { host, lossCount })
   const label = [name, word, look.text !== word && `${by.title} ${look.text}`]
   const isCell = size === 'cells'
   return (

@@ -2,7 +2,7 @@
 import type { ComponentType } from 'preact'
 import type { Action, Managed } from '../../actions/index.ts'
 import type { ListColumn } from '../../components/index.ts'
-import type { Grammar, PagedListResponse, Source } from '../../data/index.ts'
+import type { FilterGrammar, PagedListResponse, RowSource } from '../../data/index.ts'
 
 /** A kind of things with a page that lists them. */
 export interface ListDefinition<Row extends Managed, Listed extends PagedListResponse, Notes> {
@@ -12,8 +12,8 @@ export interface ListDefinition<Row extends Managed, Listed extends PagedListRes
   /** As people and as the command line say it. */
   readonly noun: string
   readonly command: string
-  readonly source: Source<Row, Listed>
-  readonly grammar: Grammar
+  readonly source: RowSource<Row, Listed>
+  readonly grammar: FilterGrammar
   readonly placeholder: string
   /** Explains the resource while there is none. */
   readonly about?: string

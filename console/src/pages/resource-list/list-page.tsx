@@ -4,16 +4,16 @@ import { useMemo } from 'preact/hooks'
 import { ActionButtons, type Managed, NEW_RESOURCE } from '../../actions/index.ts'
 import { CopyCommand, List, QueryView, usePageKeys } from '../../components/index.ts'
 import {
-  commandOf,
-  filterOf,
-  hasWord,
+  filterToCliCommand,
+  hasFilterTerm,
   type PagedListRequest,
   type PagedListResponse,
-  type Source,
-  type Trait,
+  parseFilter,
+  type RowSource,
+  type StateFilter,
+  toggleFilterTerm,
   useFirstRows,
   useTotal,
-  withWord,
 } from '../../data/index.ts'
 import { count, countWithNoun, pluralOf } from '../../format.ts'
 import { cli } from '../../forms/index.ts'
@@ -39,7 +39,7 @@ export function ResourceListPage<Row extends Managed, Listed extends PagedListRe
   const { columns, command, detail: DetailOf, grammar, noun, picked, source } = kind
   const redraw = useRedraw()
   const text = query.get('q') ?? ''
-  const filter = filterOf(text, grammar)
+  const filter = parseFilter(text, grammar)
   const always = kind.where ?? []
   const orderBy = query.get('order') ?? kind.orderBy
   const question: PagedListRequest = {
@@ -79,7 +79,7 @@ export function ResourceListPage<Row extends Managed, Listed extends PagedListRe
           <CopyCommand
             command={
               chosen === ''
-                ? commandOf(command, filter, query.get('order') ?? '')
+                ? filterToCliCommand(command, filter, query.get('order') ?? '')
                 : cli(`${command} show`, [chosen])
             }
           />
@@ -169,8 +169,8 @@ function FilterBar<Row extends Managed, Listed extends PagedListResponse, Notes>
           key={word}
           trait={trait}
           source={source}
-          isOn={hasWord(text, `is:${word}`)}
-          onToggle={() => setQuery({ q: withWord(text, `is:${word}`) })}
+          isOn={hasFilterTerm(text, `is:${word}`)}
+          onToggle={() => setQuery({ q: toggleFilterTerm(text, `is:${word}`) })}
         />
       ))}
       {Beside && <Beside />}
@@ -185,8 +185,8 @@ function Chip<Row, Listed extends PagedListResponse>({
   source,
   trait: { title, where },
 }: {
-  readonly trait: Trait
-  readonly source: Source<Row, Listed>
+  readonly trait: StateFilter
+  readonly source: RowSource<Row, Listed>
   readonly isOn: boolean
   readonly onToggle: () => void
 }) {

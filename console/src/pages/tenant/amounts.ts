@@ -5,7 +5,7 @@ import type { Tenant, TenantResources } from '@keelson/shared/model'
 import { bytes, count } from '../../format.ts'
 
 /** One resource of a tenant. An amount that is not there has no bound, or is not known. */
-export interface Amount {
+export interface ResourceUsage {
   readonly title: string
   readonly shown: (value: number) => string
   readonly quota: number | undefined
@@ -43,7 +43,10 @@ const GROUPS = [
 ] as const
 
 /** One resource of a tenant. */
-export function amountOf({ spec, status }: Tenant, [title, shown, of]: Resource): Amount {
+export function resourceUsage(
+  { spec, status }: Tenant,
+  [title, shown, of]: Resource,
+): ResourceUsage {
   return {
     title,
     shown,
@@ -55,13 +58,13 @@ export function amountOf({ spec, status }: Tenant, [title, shown, of]: Resource)
 }
 
 /** All resources that a tenant has a quota for, or uses. */
-export function amountsOf(tenant: Tenant): readonly Amount[] {
+export function listResourceUsage(tenant: Tenant): readonly ResourceUsage[] {
   const { spec, status } = tenant
   const named = GROUPS.flatMap(([group, shown]) => {
     const names = new Set([spec.quota, status.usedInTree].flatMap((one) => Object.keys(one[group])))
     return [...names].map((name): Resource => [name, shown, (amounts) => amounts[group][name]])
   })
   return [...PLAIN, ...named]
-    .map((resource) => amountOf(tenant, resource))
+    .map((resource) => resourceUsage(tenant, resource))
     .filter(({ quota, used }) => quota !== undefined || (used ?? 0) > 0)
 }

@@ -7,7 +7,7 @@ import { useEvents, useQuery } from '../../data/index.ts'
 import { humanizeName } from '../../format.ts'
 import { routeHref } from '../../route.ts'
 import { Conditions, Detail, History } from '../resource-list/index.ts'
-import { type Amount, amountsOf } from './amounts.ts'
+import { listResourceUsage, type ResourceUsage } from './amounts.ts'
 import { tenantStatusLabel } from './state.ts'
 import { Usage } from './usage.tsx'
 
@@ -24,7 +24,7 @@ export function TenantDetail({ name }: { readonly name: string }) {
   )
 }
 
-const shownOr = ({ shown }: Amount, value: number | undefined, otherwise: string) =>
+const shownOr = ({ shown }: ResourceUsage, value: number | undefined, otherwise: string) =>
   value === undefined ? <span class="faint">{otherwise}</span> : shown(value)
 
 function Parts({ of: tenant }: { readonly of: Tenant }) {
@@ -46,7 +46,7 @@ function Parts({ of: tenant }: { readonly of: Tenant }) {
             ['For children', (one) => shownOr(one, one.reserved, '–'), 'num'],
             ['Left', (one) => shownOr(one, one.left, 'no limit'), 'num'],
           ]}
-          rows={amountsOf(tenant)}
+          rows={listResourceUsage(tenant)}
         />
       </Section>
       <Facts

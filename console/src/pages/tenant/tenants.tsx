@@ -5,7 +5,7 @@ import { CREATE_TENANT, TENANT_ACTIONS } from '../../actions/index.ts'
 import { Bar, State } from '../../components/index.ts'
 import { useQuery } from '../../data/index.ts'
 import { type ListDefinition, selectionHref } from '../resource-list/index.ts'
-import { type Amount, amountOf, CPU, MEMORY, STORAGE } from './amounts.ts'
+import { CPU, MEMORY, type ResourceUsage, resourceUsage, STORAGE } from './amounts.ts'
 import { TenantDetail } from './detail.tsx'
 import { tenantStatusLabel } from './state.ts'
 
@@ -49,19 +49,19 @@ export const TENANTS: ListDefinition<Tenant, ListTenantsResponse, undefined> = {
       title: 'CPUs',
       width: 'minmax(150px, 1fr)',
       by: '-status.usedInTree.cpuMillis',
-      cell: (tenant) => <Use of={amountOf(tenant, CPU)} />,
+      cell: (tenant) => <Use of={resourceUsage(tenant, CPU)} />,
     },
     {
       title: 'Memory',
       width: 'minmax(150px, 1fr)',
       by: '-status.usedInTree.memoryBytes',
-      cell: (tenant) => <Use of={amountOf(tenant, MEMORY)} />,
+      cell: (tenant) => <Use of={resourceUsage(tenant, MEMORY)} />,
     },
     {
       title: 'Volumes',
       width: 'minmax(150px, 1fr)',
       by: '-status.usedInTree.storageBytes',
-      cell: (tenant) => <Use of={amountOf(tenant, STORAGE)} />,
+      cell: (tenant) => <Use of={resourceUsage(tenant, STORAGE)} />,
     },
   ],
   narrowCount: 3,
@@ -78,7 +78,7 @@ function Root() {
   const answer = useQuery(getTenant, { name: 'root' }, { on: ['tenant', 'volume', 'vm'] })
   const root = answer.value?.tenant
   if (!root) return null
-  const amounts = [CPU, MEMORY, STORAGE].map((resource) => amountOf(root, resource))
+  const amounts = [CPU, MEMORY, STORAGE].map((resource) => resourceUsage(root, resource))
   return (
     <a class="chip" href={selectionHref('tenants', 'root')}>
       Total, including resources without a tenant:{' '}
@@ -92,7 +92,11 @@ function Root() {
 }
 
 /** What is used of a quota, and what is set aside for children besides. */
-function Use({ of: { left, quota, reserved = 0, shown, used = 0 } }: { readonly of: Amount }) {
+function Use({
+  of: { left, quota, reserved = 0, shown, used = 0 },
+}: {
+  readonly of: ResourceUsage
+}) {
   if (quota === undefined || quota === 0)
     return (
       <span

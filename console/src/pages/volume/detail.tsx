@@ -12,7 +12,7 @@ import { VolumeBackups } from '../backup/index.ts'
 import { Conditions, Detail, History, NodeLink, PlacementLink } from '../resource-list/index.ts'
 import { DegradedNotice, ResyncNotice } from './notes.tsx'
 import { volumeStatusLabel, writtenBytes } from './state.tsx'
-import { roleOf, Topology } from './topology.tsx'
+import { describeReplicaRole, ReplicaTopology } from './topology.tsx'
 
 /** What the chosen volume consists of. */
 export function VolumeDetail({ name }: { readonly name: string }) {
@@ -32,7 +32,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
   const written = writtenBytes(volume)
   return (
     <>
-      <Topology of={volume} />
+      <ReplicaTopology of={volume} />
       <ResyncNotice of={volume} />
       <DegradedNotice of={volume} />
       <Conditions of={status.conditions} />
@@ -59,7 +59,7 @@ function Parts({ of: volume }: { readonly of: Volume }) {
           caption="Replicas"
           columns={[
             ['Node', ({ node }) => <NodeLink name={node} />, 'name'],
-            ['Role', roleOf],
+            ['Role', describeReplicaRole],
             ['State', (replica) => <ReplicaState of={replica} />],
             [
               'Written',

@@ -26,7 +26,7 @@ export function useResync({ meta }: Volume): Resync | undefined {
 }
 
 /** How much of a replica is in sync. */
-export const resyncProgressOf = ({ spec }: Volume, { remainingBytes }: Resync) =>
+export const resyncProgress = ({ spec }: Volume, { remainingBytes }: Resync) =>
   Math.max(0, 1 - remainingBytes / spec.sizeBytes)
 
 /** A volume's status label. */
@@ -52,7 +52,7 @@ export function VolumeState({
   return (
     <State tone={tone}>
       {word}
-      {isCopied && ` ${percent(resyncProgressOf(volume, resync))}`}
+      {isCopied && ` ${percent(resyncProgress(volume, resync))}`}
     </State>
   )
 }

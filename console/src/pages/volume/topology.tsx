@@ -9,7 +9,7 @@ import {
 import { listNodes } from '@keelson/shared/web'
 import { useQuery } from '../../data/index.ts'
 import { percent, truncateLabel } from '../../format.ts'
-import { resyncProgressOf, useResync } from './state.tsx'
+import { resyncProgress, useResync } from './state.tsx'
 
 const BOX_PX = { width: 116, height: 42 }
 const [LEFT, MIDDLE, RIGHT] = [76, 190, 304]
@@ -39,7 +39,7 @@ function placesOf({ status }: Volume): readonly Place[] {
   })
 }
 
-export function Topology({ of: volume }: { readonly of: Volume }) {
+export function ReplicaTopology({ of: volume }: { readonly of: Volume }) {
   const places = placesOf(volume)
   const resync = useResync(volume)
   const names = places.map(({ replica }) => replica.node)
@@ -50,7 +50,9 @@ export function Topology({ of: volume }: { readonly of: Volume }) {
     places.slice(index + 1).map((other) => [one, other] as const),
   )
   const heightPx = 72 + (Math.ceil(places.length / 2) - 1) * LINE_PX
-  const said = places.map(({ replica }) => `${replica.node}: ${roleOf(replica).toLowerCase()}`)
+  const said = places.map(
+    ({ replica }) => `${replica.node}: ${describeReplicaRole(replica).toLowerCase()}`,
+  )
   return (
     <svg
       class="topology"
@@ -93,7 +95,7 @@ function Wire({
       <path class={`wire ${kind}`} d={`M${from.x} ${from.y}L${to.x} ${to.y}`} />
       {isCopied && resync && (
         <text class="label" x={(from.x + to.x) / 2} y={(from.y + to.y) / 2 - 7}>
-          {percent(resyncProgressOf(volume, resync))}
+          {percent(resyncProgress(volume, resync))}
         </text>
       )}
     </>
@@ -118,7 +120,7 @@ function Box({
       ? 'in use here'
       : isData
         ? rack
-        : roleOf(replica).toLowerCase()
+        : describeReplicaRole(replica).toLowerCase()
   return (
     <g class={`${isAway ? 'away' : ''} ${isUsed ? 'primary' : ''}`}>
       <title>{replica.node}</title>
@@ -140,7 +142,7 @@ function Box({
 }
 
 /** What a replica is for. */
-export function roleOf({ role }: Replica): string {
+export function describeReplicaRole({ role }: Replica): string {
   if (role === 'Diskful') return 'Data'
   return role === 'TieBreaker' ? 'Tie-breaker' : 'Diskless'
 }

@@ -10,7 +10,7 @@ import type { App } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import type { CommandOf } from '../../kinds/index.ts'
 import { requireReadAccess, requireWriteAccess } from '../authorization.ts'
-import { pageOf, parseListQuery } from '../listing/index.ts'
+import { paginateTable, parseListQuery } from '../listing/index.ts'
 import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
 import { createAppList } from './app-list.ts'
@@ -40,7 +40,7 @@ export function appHandlers(current: CurrentTerm, clock: Clock): Service {
       requireReadAccess(context)
       const apps = await list.read(current(), context)
       const listed = { message: 'App', codec: appCodec, seen: same, isDerived: () => false }
-      const { items, ...page } = pageOf(apps, request, parseListQuery<App>(listed, request))
+      const { items, ...page } = paginateTable(apps, request, parseListQuery<App>(listed, request))
       return { ...page, apps: items.map(appCodec.write) }
     },
     ...toldHandlers(current, list.forget),

@@ -14,10 +14,10 @@ import type { Clock, Rng } from '@keelson/shared/runtime'
 import {
   type ClientTrust,
   deriveAdminToken,
+  deriveReplicationKey,
   findDerivedToken,
   type Keyring,
   type NodeSessions,
-  replicationKeyOf,
   trustedCaBundle,
 } from '../../auth/authority/index.ts'
 import { needsCaBackup, pendingNodes, revokedNodes } from '../../kinds/index.ts'
@@ -80,7 +80,7 @@ export function certificateHandlers(
         dryRun,
         ignoreNodes,
         pendingClients: ignoreClients ? [] : clientTrust.pending(state, clock.now()),
-        replicationKey: replicationKeyOf(ca),
+        replicationKey: deriveReplicationKey(ca),
         adminToken: token && { id: token.id, secretSha256: token.secretHash },
       })
       return { status: await statusOf(term, options), joinTokenIds }

@@ -16,7 +16,7 @@ import { locateControlPlane } from '../control-plane.ts'
 import { backupHandlers } from './backup.ts'
 import { type CertificateApiOptions, certificateHandlers } from './certificates.ts'
 import { changeHandlers } from './changes.ts'
-import { forgetHandlers } from './coordinators.ts'
+import { forgetCoordinatorHandlers } from './coordinators.ts'
 import { createReportedFindings } from './reported-findings.ts'
 import { type SignInOptions, signInHandlers } from './sign-in.ts'
 import { type TokenApiOptions, tokenHandlers } from './tokens.ts'
@@ -112,7 +112,7 @@ export function clusterHandlers(
       return {}
     },
 
-    ...forgetHandlers(current),
+    ...forgetCoordinatorHandlers(current),
     ...backupHandlers(current, clock),
     ...certificateHandlers(options),
     ...tokenHandlers(options),

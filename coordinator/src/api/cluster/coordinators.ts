@@ -7,7 +7,7 @@ import { readControlPlane } from '../control-plane.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** A coordinator that starts again after it was forgotten registers itself again. */
-export function forgetHandlers(
+export function forgetCoordinatorHandlers(
   current: CurrentTerm,
 ): Pick<ServiceHandlers<typeof ClusterServiceService>, 'forgetCoordinator'> {
   return {

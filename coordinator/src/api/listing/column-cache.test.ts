@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { createTable } from '../../state/table.ts'
-import { cachedRowsOf } from './column-cache.ts'
+import { getCachedRows } from './column-cache.ts'
 
 const field = { path: 'text', isStored: true, read: (record: { text: string }) => record.text }
 
@@ -14,7 +14,7 @@ it('columns are what the table has, whatever came, went and changed between two 
       for (const writes of looks) {
         for (const one of writes)
           table.set(one.id, one.text === undefined ? undefined : { text: one.text })
-        const { column, ids } = cachedRowsOf(table)
+        const { column, ids } = getCachedRows(table)
         expect(ids).toEqual(table.sortedIds())
         expect(column(field)).toEqual(ids.map((each) => table.get(each)!.text))
       }
@@ -24,7 +24,7 @@ it('columns are what the table has, whatever came, went and changed between two 
 
 it('what was made of a table is kept until the table changes', () => {
   const table = createTable<{ text: string }>()
-  const count = () => cachedRowsOf(table).keep('count', () => ({ count: table.size }))
+  const count = () => getCachedRows(table).keep('count', () => ({ count: table.size }))
   const first = count()
   expect(count()).toBe(first)
   table.set('a', { text: 'a' })
@@ -41,7 +41,7 @@ it('only what has changed is read again, and what is derived each time', () => {
   }
   const look = (isStored: boolean) => {
     reads.length = 0
-    cachedRowsOf(table).column({ path: 'text', isStored, read })
+    getCachedRows(table).column({ path: 'text', isStored, read })
     return reads.join('')
   }
   expect([look(true), look(true)]).toEqual(['abc', ''])

@@ -7,7 +7,7 @@ import type { Value } from '@keelson/shared/codec'
 import { lowerBound, type ReadonlyTable } from '../../state/index.ts'
 
 /** A field of records. */
-export interface Field<T> {
+export interface RecordField<T> {
   /** Its path; all fields of that path have the same values. */
   readonly path: string
   readonly read: (record: T) => Value
@@ -19,7 +19,7 @@ export interface Field<T> {
 export interface CachedRows<T> {
   readonly ids: readonly string[]
   /** Values of a field, row by row. */
-  column(field: Field<T>): readonly Value[]
+  column(field: RecordField<T>): readonly Value[]
   /** What was made under this key, or is made now; kept until the table changes. */
   keep<Made>(key: string, make: () => Made): Made
 }
@@ -30,7 +30,7 @@ const MOST_COLUMNS = 12
 const MOST_MADE = 64
 
 interface Column<T> {
-  readonly field: Field<T>
+  readonly field: RecordField<T>
   values: Value[]
 }
 
@@ -46,12 +46,12 @@ interface Kept<T> {
 const KEPT = new WeakMap<object, Kept<never>>()
 
 /** The rows of a table as they are now; good until the table changes. */
-export function cachedRowsOf<T>(table: ReadonlyTable<T>): CachedRows<T> {
-  const valueAt = ({ read }: Field<T>, id: string) => read(table.get(id)!)
+export function getCachedRows<T>(table: ReadonlyTable<T>): CachedRows<T> {
+  const valueAt = ({ read }: RecordField<T>, id: string) => read(table.get(id)!)
   const kept = keptOf(table)
   if (!kept) {
     const ids = table.sortedIds()
-    const column = (field: Field<T>) => ids.map((id) => valueAt(field, id))
+    const column = (field: RecordField<T>) => ids.map((id) => valueAt(field, id))
     return { column, ids, keep: (_, make) => make() }
   }
   refresh(table, kept, valueAt)
@@ -80,7 +80,7 @@ export function cachedRowsOf<T>(table: ReadonlyTable<T>): CachedRows<T> {
 function refresh<T>(
   table: ReadonlyTable<T>,
   kept: Kept<T>,
-  valueAt: (field: Field<T>, id: string) => Value,
+  valueAt: (field: RecordField<T>, id: string) => Value,
 ): void {
   const { changed, columns, made } = kept
   if (changed.size === 0) return

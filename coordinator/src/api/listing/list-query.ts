@@ -1,9 +1,9 @@
 /** Parses the field filters and sort order of a list request. */
-import { readerOf, type Value, type Writer } from '@keelson/shared/codec'
+import { createFieldReader, type Value, type Writer } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import { fieldAt } from '@keelson/shared/fields'
-import type { Field } from './column-cache.ts'
-import { conditionOf } from './where.ts'
+import type { RecordField } from './column-cache.ts'
+import { buildFieldCondition } from './where.ts'
 
 /** Most conditions in one request. */
 const MOST_CONDITIONS = 32
@@ -21,13 +21,13 @@ export interface ListQuery<T> {
 
 /** A filter on one field. */
 export interface FieldCondition<T> {
-  readonly field: Field<T>
+  readonly field: RecordField<T>
   readonly holds: (value: Value) => boolean
 }
 
 /** An order by a field. */
 export interface SortOrder<T> {
-  readonly field: Field<T>
+  readonly field: RecordField<T>
   readonly isDescending: boolean
 }
 
@@ -53,8 +53,8 @@ export function parseListQuery<T>(
       `where: ${where.length} conditions, at most ${MOST_CONDITIONS} are possible`,
     )
   const conditions = where.map((text) => {
-    const { field, holds, path } = conditionOf(listed.message, text)
-    return { holds, field: fieldOf(listed, path, readerOf(listed.codec, field)) }
+    const { field, holds, path } = buildFieldCondition(listed.message, text)
+    return { holds, field: fieldOf(listed, path, createFieldReader(listed.codec, field)) }
   })
   const order = orderBy === '' ? undefined : orderOf(listed, orderBy)
   const fields = [...conditions, ...(order ? [order] : [])].map(({ field }) => field)
@@ -66,7 +66,7 @@ function fieldOf<T>(
   { isDerived, seen }: ListTarget<T>,
   path: string,
   read: (record: unknown) => Value,
-): Field<T> {
+): RecordField<T> {
   const isStored = !isDerived(path)
   return { path, isStored, read: isStored ? read : (item) => read(seen(item)) }
 }
@@ -81,7 +81,7 @@ function orderOf<T>(listed: ListTarget<T>, by: string): SortOrder<T> {
         'INVALID_ARGUMENT',
         'the field is an object: specify one of its fields',
       )
-    return { isDescending, field: fieldOf(listed, path, readerOf(listed.codec, field)) }
+    return { isDescending, field: fieldOf(listed, path, createFieldReader(listed.codec, field)) }
   } catch (error) {
     const { message: problem } = KeelsonError.from(error)
     throw new KeelsonError('INVALID_ARGUMENT', `order_by "${by}": ${problem}`)

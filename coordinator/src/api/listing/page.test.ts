@@ -3,7 +3,7 @@ import type { ObjectMeta } from '@keelson/shared/model'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createTable, type Table } from '../../state/table.ts'
-import { pageOf, pageSize } from './page.ts'
+import { pageSize, paginateTable } from './page.ts'
 
 interface Item {
   readonly meta: ObjectMeta
@@ -58,22 +58,26 @@ describe('a page', () => {
   ]
   it.each(pages)('has %s', (_name, changes, expected, more) => {
     // Whether or not pages are kept.
-    const kept = pageOf(table, request(changes), { key: 'all' })
-    const page = pageOf(table, request(changes))
+    const kept = paginateTable(table, request(changes), { key: 'all' })
+    const page = paginateTable(table, request(changes))
     expect(kept).toEqual(page)
     expect(names(page.items)).toEqual(expected)
     expect(page.nextPageToken !== '').toBe(more)
   })
 
   it('can go from the newest to the oldest', () => {
-    const first = pageOf(table, request({ pageSize: 2 }), undefined, 'descending')
+    const first = paginateTable(table, request({ pageSize: 2 }), undefined, 'descending')
     expect(names(first.items)).toEqual(['data-1', 'd'])
     const rest = request({ pageSize: 9, pageToken: first.nextPageToken })
-    expect(names(pageOf(table, rest, undefined, 'descending').items)).toEqual(['c', 'b', 'a'])
+    expect(names(paginateTable(table, rest, undefined, 'descending').items)).toEqual([
+      'c',
+      'b',
+      'a',
+    ])
   })
 
   it.each(['!', 'YQ==', 'a b'])('refuses the token "%s", which is not one of ours', (pageToken) => {
-    expect(() => pageOf(table, request({ pageToken }))).toThrow(
+    expect(() => paginateTable(table, request({ pageToken }))).toThrow(
       'is invalid; list again from the first page',
     )
   })
@@ -94,20 +98,20 @@ describe('a part of a list', () => {
   const fits = ({ meta }: Item) => meta.name !== 'c'
 
   it('can begin anywhere, and tells how many there are', () => {
-    const page = pageOf(table, request({ skip: 1, pageSize: 2, countTotal: true }), { fits })
+    const page = paginateTable(table, request({ skip: 1, pageSize: 2, countTotal: true }), { fits })
     expect(names(page.items)).toEqual(['b', 'd'])
     expect(page.totalSize).toBe(4)
-    expect(pageOf(table, request({ skip: 9, countTotal: true }), { fits })).toEqual({
+    expect(paginateTable(table, request({ skip: 9, countTotal: true }), { fits })).toEqual({
       items: [],
       nextPageToken: '',
       totalSize: 4,
     })
-    expect(pageOf(table, request(), { fits })).not.toHaveProperty('totalSize')
+    expect(paginateTable(table, request(), { fits })).not.toHaveProperty('totalSize')
   })
 
   it('begins behind a token or after some items, not both', () => {
-    const { nextPageToken: pageToken } = pageOf(table, request({ pageSize: 1 }))
-    expect(() => pageOf(table, request({ skip: 1, pageToken }))).toThrow(
+    const { nextPageToken: pageToken } = paginateTable(table, request({ pageSize: 1 }))
+    expect(() => paginateTable(table, request({ skip: 1, pageToken }))).toThrow(
       'skip: cannot be combined with page_token',
     )
   })
@@ -115,21 +119,24 @@ describe('a part of a list', () => {
   it('refuses the token of a list in another order', () => {
     const field = { path: 'spec.size', isStored: true, read: () => 1 }
     const order = { field, isDescending: true }
-    const { nextPageToken: pageToken } = pageOf(table, request({ pageSize: 1 }), { fits, order })
-    expect(names(pageOf(table, request({ pageToken }), { fits, order }).items)).toEqual([
+    const { nextPageToken: pageToken } = paginateTable(table, request({ pageSize: 1 }), {
+      fits,
+      order,
+    })
+    expect(names(paginateTable(table, request({ pageToken }), { fits, order }).items)).toEqual([
       'b',
       'd',
       'e',
     ])
     const other = { field, isDescending: false }
-    const plain = pageOf(table, request({ pageSize: 1 })).nextPageToken
+    const plain = paginateTable(table, request({ pageSize: 1 })).nextPageToken
     for (const [token, wanted] of [
       [pageToken, other],
       [plain, order],
     ] as const)
-      expect(() => pageOf(table, request({ pageToken: token }), { fits, order: wanted })).toThrow(
-        `does not belong to a list ordered by "${wanted === order ? '-' : ''}spec.size"`,
-      )
+      expect(() =>
+        paginateTable(table, request({ pageToken: token }), { fits, order: wanted }),
+      ).toThrow(`does not belong to a list ordered by "${wanted === order ? '-' : ''}spec.size"`)
   })
 })
 
@@ -157,7 +164,7 @@ describe('paging through a table that changes', () => {
         const listed: string[] = []
         let pageToken = ''
         for (let turn = 0; ; turn++) {
-          const page = pageOf(
+          const page = paginateTable(
             table,
             request({ pageSize: size, pageToken }),
             isByKey ? { order: byKey } : {},

@@ -4,7 +4,7 @@ import type { ListRequest } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
 import { localName, type ObjectMeta, parseSelector, qualifiedName } from '@keelson/shared/model'
 import type { ReadonlyTable } from '../../state/index.ts'
-import { type CachedRows, cachedRowsOf, type Field } from './column-cache.ts'
+import { type CachedRows, getCachedRows, type RecordField } from './column-cache.ts'
 import type { ListQuery, SortOrder } from './list-query.ts'
 import { isBefore, partialSort, type SortKey } from './partial-sort.ts'
 
@@ -25,7 +25,7 @@ interface Source<T> {
   readonly idAt: (row: number) => string
   readonly itemAt: (row: number) => T
   readonly fits: (row: number) => boolean
-  readonly column: (field: Field<T>) => (row: number) => Value
+  readonly column: (field: RecordField<T>) => (row: number) => Value
   /** Whether an id comes after another one. */
   readonly isAfter: (id: string, other: string) => boolean
 }
@@ -35,7 +35,7 @@ interface Source<T> {
  * token says what the page before ended with, so that pages neither skip nor repeat what stays
  * while others come and go.
  */
-export function pageOf<T extends { readonly meta: ObjectMeta }>(
+export function paginateTable<T extends { readonly meta: ObjectMeta }>(
   table: ReadonlyTable<T>,
   request: ListRequest,
   choice: ListQuery<T> = {},
@@ -44,7 +44,7 @@ export function pageOf<T extends { readonly meta: ObjectMeta }>(
   const { countTotal, pageToken, skip } = request
   if (skip > 0 && pageToken !== '')
     throw new KeelsonError('INVALID_ARGUMENT', 'skip: cannot be combined with page_token')
-  const rows = cachedRowsOf(table)
+  const rows = getCachedRows(table)
   const limit = pageSize(request.pageSize)
   const part = { countTotal, limit, pageToken, skip }
   const find = () => {
@@ -68,7 +68,7 @@ function sourceOf<T extends { readonly meta: ObjectMeta }>(
   const isAscending = direction === 'ascending'
   const place = (row: number) => (isAscending ? row : ids.length - 1 - row)
   const itemAt = (row: number) => table.get(ids[place(row)]!)!
-  const valuesAt = (field: Field<T>) => {
+  const valuesAt = (field: RecordField<T>) => {
     const values = column(field)
     return (row: number) => values[place(row)]
   }

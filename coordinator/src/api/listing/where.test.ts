@@ -1,6 +1,6 @@
-import { nodeCodec, readerOf, volumeCodec, type Writer } from '@keelson/shared/codec'
+import { createFieldReader, nodeCodec, volumeCodec, type Writer } from '@keelson/shared/codec'
 import { expect, it } from 'vitest'
-import { conditionOf } from './where.ts'
+import { buildFieldCondition } from './where.ts'
 
 /** Whether a condition holds for a record. */
 function isTrue(
@@ -9,8 +9,8 @@ function isTrue(
   message = 'Volume',
   codec = volumeCodec,
 ): boolean {
-  const { field, holds } = conditionOf(message, condition)
-  return holds(readerOf(codec as Writer, field)(record))
+  const { field, holds } = buildFieldCondition(message, condition)
+  return holds(createFieldReader(codec as Writer, field)(record))
 }
 
 const GIB = 2 ** 30
@@ -86,7 +86,7 @@ it.each([
   ['meta.createdAt>monday', '"monday" is not a time such as 2026-05-01T13:37:00Z'],
   ['status.move=n1', 'the field is an object'],
 ])('%s is refused', (condition, problem) => {
-  const make = () => conditionOf('Volume', condition)
+  const make = () => buildFieldCondition('Volume', condition)
   expect(make).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }))
   expect(make).toThrow(`where "${condition}": ${problem}`)
 })

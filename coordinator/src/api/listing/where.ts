@@ -36,7 +36,7 @@ export function parseCondition(text: string): Condition {
 }
 
 /** A field of a message such as "Volume", and what it has to have; INVALID_ARGUMENT for neither. */
-export function conditionOf(
+export function buildFieldCondition(
   message: string,
   text: string,
 ): { readonly path: string; readonly field: FieldPath; readonly holds: Test } {

@@ -59,7 +59,7 @@ export const RESOURCE_NAMES: ReadonlyMap<string, Reference> = new Map(
 )
 
 /** What a field of this message names, if anything. */
-export function nameUseOf(field: DescField, message: Message): NameUse | undefined {
+export function findNameUse(field: DescField, message: Message): NameUse | undefined {
   const declared = NAME_FIELDS[field.parent.name]?.[field.localName]
   if (typeof declared === 'function') return declared(message)
   return declared === 'plain' ? undefined : declared
@@ -104,7 +104,7 @@ export function mapNames(type: DescMessage, message: Message, mapper: NameMapper
     const { localName, oneof } = field
     const choice = oneof && (message[oneof.localName] as Message | undefined)
     const value = choice?.$case === localName ? choice.value : message[localName]
-    const mapped = value && mapField(field, value, nameUseOf(field, message), mapper)
+    const mapped = value && mapField(field, value, findNameUse(field, message), mapper)
     if (mapped === value) continue
     result = oneof
       ? { ...result, [oneof.localName]: { ...choice, value: mapped } }

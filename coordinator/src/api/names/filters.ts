@@ -5,15 +5,15 @@
 import type { ListRequest } from '@keelson/shared/contract'
 import type { DescField, DescMessage } from '@keelson/shared/fields'
 import { type NamedKind, ownedKindOf, splitSubject } from '../../kinds/index.ts'
-import { type NameUse, nameUseOf, RESOURCE_NAMES } from './fields.ts'
-import { type Caller, candidates, exactId, namesakes } from './lookup.ts'
-import { nameIndexOf } from './name-index.ts'
+import { findNameUse, type NameUse, RESOURCE_NAMES } from './fields.ts'
+import { type Caller, candidateIds, exactId, visibleIdsWithName } from './lookup.ts'
+import { getNameIndex } from './name-index.ts'
 
 /** A filter for `matchesName` or `matchesSubject` that selects what the name means now. */
 export function resolveFilter(caller: Caller, use: NameUse, text: string): string {
   const [prefix, kind, name] = parse(use, text)
   if (!kind || name.includes('/')) return text
-  const [id, other] = candidates(caller, kind, caller.tenant, name)
+  const [id, other] = candidateIds(caller, kind, caller.tenant, name)
   if (id === undefined || other !== undefined) return text
   return prefix + (id.includes('/') ? id : `/${id}`)
 }
@@ -35,7 +35,7 @@ export function resolveList(caller: Caller, item: DescMessage, request: ListRequ
   // Without qualified IDs, the table is in that order already. Later pages follow the first.
   const needsSorting =
     request.pageToken === ''
-      ? caller.tenant !== '' || nameIndexOf(caller.state).hasQualifiedIds(kind)
+      ? caller.tenant !== '' || getNameIndex(caller.state).hasQualifiedIds(kind)
       : Buffer.from(request.pageToken, 'base64url').toString().startsWith('["meta.name"')
   return { ...request, where, orderBy: needsSorting ? 'meta.name' : '' }
 }
@@ -50,9 +50,9 @@ function resolveCondition(caller: Caller, item: DescMessage, condition: string):
     if (!kind || name === '') return text
     if (name.includes('/')) return prefix + exactId(caller, kind, name)
     const found = isOwnName
-      ? [...namesakes(caller, kind, name)]
-      : candidates(caller, kind, caller.tenant, name, Infinity)
-    const deleted = nameIndexOf(caller.state).lastEvents(kind, name).keys()
+      ? [...visibleIdsWithName(caller, kind, name)]
+      : candidateIds(caller, kind, caller.tenant, name, Infinity)
+    const deleted = getNameIndex(caller.state).lastEvents(kind, name).keys()
     return (found.length > 0 ? found : [name, ...deleted]).map((id) => prefix + id)
   })
   return `${path}${sign}${ids.join('|')}`
@@ -65,5 +65,5 @@ function nameUseAt(item: DescMessage, path: string): NameUse | undefined {
     field = type?.fields.find(({ jsonName, name }) => step === jsonName || step === name)
     type = field?.message
   }
-  return field && nameUseOf(field, {})
+  return field && findNameUse(field, {})
 }

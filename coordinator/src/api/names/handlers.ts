@@ -35,7 +35,7 @@ export function withScopedNames<S extends ServiceMethods>(
 }
 
 /** The user of a call, on the whole state. */
-export function callerOf(state: StateView, { identity }: CallContext): Caller {
+export function resolveCaller(state: StateView, { identity }: CallContext): Caller {
   const user = identity.kind === 'user' ? identity : undefined
   return { state, tenant: user?.tenant ?? '', isKubernetes: user?.role === 'kubernetes' }
 }
@@ -47,7 +47,7 @@ function wrap(method: ServiceMethods[string], handle: Handler, current: CurrentT
     types ??= typesWithNames(rpcMethodName(method.path))
     const state = types && stateOf(current, context)
     if (!types || !state) return handle(request, context)
-    const call = { ...types, caller: callerOf(state, context), context, handle }
+    const call = { ...types, caller: resolveCaller(state, context), context, handle }
     return (method.responseStream ? stream : unary)(call, request as Message)
   }
 }

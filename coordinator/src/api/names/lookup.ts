@@ -5,7 +5,7 @@
 import { isWithin, localName, qualifiedName, scopeOf } from '@keelson/shared/model'
 import { idOfFlatName, isVisibleTo, type NamedKind, ownerOf } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
-import { nameIndexOf } from './name-index.ts'
+import { getNameIndex } from './name-index.ts'
 
 /** The user of one call. */
 export interface Caller {
@@ -46,9 +46,13 @@ export function exactId(caller: Caller, kind: NamedKind, name: string): string {
 }
 
 /** IDs of all objects with this local name that the caller can see. */
-export function* namesakes(caller: Caller, kind: NamedKind, name: string): Generator<string> {
+export function* visibleIdsWithName(
+  caller: Caller,
+  kind: NamedKind,
+  name: string,
+): Generator<string> {
   if (canSee(caller, kind, name)) yield name
-  for (const id of nameIndexOf(caller.state).qualifiedIds(kind, name))
+  for (const id of getNameIndex(caller.state).qualifiedIds(kind, name))
     if (canSee(caller, kind, id)) yield id
 }
 
@@ -56,7 +60,7 @@ export function* namesakes(caller: Caller, kind: NamedKind, name: string): Gener
  * Up to `limit` IDs that a local name can mean in the tenant `home`: its own object, else the one
  * with that cluster-wide ID, else those of other tenants that `home` can see.
  */
-export function candidates(
+export function candidateIds(
   caller: Caller,
   kind: NamedKind,
   home: string,
@@ -68,7 +72,7 @@ export function candidates(
   if (caller.isKubernetes && home === '') return []
   const inHome = { ...caller, tenant: home }
   const others: string[] = []
-  for (const other of namesakes(caller, kind, name)) {
+  for (const other of visibleIdsWithName(caller, kind, name)) {
     if (canSee(inHome, kind, other)) others.push(other)
     if (others.length === limit) break
   }
@@ -83,7 +87,7 @@ function wasShadowed({ state }: Caller, kind: NamedKind, home: string, id: strin
   const { createdAt, tenant = '' } = state.table(kind).get(id)!.meta
   if (!isWithin(tenant, home)) return false
   const name = localName(id)
-  const events = nameIndexOf(state).lastEvents(kind, name)
+  const events = getNameIndex(state).lastEvents(kind, name)
   return [events.get(name), events.get(qualifiedName(home, name))].some(
     (event) => event && isWithin(event.tenant ?? '', home) && event.time > createdAt,
   )

@@ -20,7 +20,7 @@ const INDEXES = new WeakMap<StateView, NameIndex>()
 const EMPTY: ReadonlyMap<string, never> = new Map<string, never>()
 
 /** The index of a whole state, built on first use. */
-export function nameIndexOf(state: StateView): NameIndex {
+export function getNameIndex(state: StateView): NameIndex {
   const index = INDEXES.get(state) ?? createIndex(state)
   INDEXES.set(state, index)
   return index

@@ -6,13 +6,13 @@ import { type DescMessage, typeOf } from '@keelson/shared/fields'
 import { isWithin, localName, scopeOf } from '@keelson/shared/model'
 import { type NamedKind, OWNED_KINDS, type Reference } from '../../kinds/index.ts'
 import type { Message } from '../tenancy/index.ts'
-import { mapNames, type NameMapper, nameUseOf } from './fields.ts'
+import { findNameUse, mapNames, type NameMapper } from './fields.ts'
 import { resolveFilter } from './filters.ts'
-import { type Caller, candidates, canSee, ownerOfId, ownId } from './lookup.ts'
-import { resolveName, type Scope } from './resolve.ts'
+import { type Caller, candidateIds, canSee, ownerOfId, ownId } from './lookup.ts'
+import { type NameScope, resolveName } from './resolve.ts'
 
 /** The object that a request is about. */
-export interface Target {
+export interface RequestTarget {
   readonly kind: NamedKind
   readonly id: string
 }
@@ -23,8 +23,8 @@ export function resolveRequest(caller: Caller, type: DescMessage, request: Messa
   const newName = created ? (request[created.field] as string) : ''
   const askedOwner = (request.tenant as string | undefined) || tenantIn(caller, newName)
   const isClusterWide = caller.isKubernetes || (caller.tenant === '' && Boolean(request.kubernetes))
-  const scope: Scope = { caller, home: caller.tenant, isClusterWide, known: new Map() }
-  let target: Target | undefined
+  const scope: NameScope = { caller, home: caller.tenant, isClusterWide, known: new Map() }
+  let target: RequestTarget | undefined
   const resolved = mapNames(type, request, {
     nested: (_, message) => message,
     name(name, use) {
@@ -53,7 +53,7 @@ export function resolveRequest(caller: Caller, type: DescMessage, request: Messa
 
 function newNameField(type: DescMessage): { field: string; use: Reference } | undefined {
   for (const field of type.fields) {
-    const use = nameUseOf(field, {})
+    const use = findNameUse(field, {})
     if (typeof use === 'object' && use.access === 'new') return { field: field.localName, use }
   }
   return undefined
@@ -66,16 +66,16 @@ function tenantIn({ state, tenant }: Caller, name: string): string {
 }
 
 /** The source of a copy is the new owner's object, unless its name already means another. */
-function resolveSource(scope: Scope, use: Reference, name: string, newOwner: string): string {
+function resolveSource(scope: NameScope, use: Reference, name: string, newOwner: string): string {
   const { caller, home } = scope
-  const isOpen = newOwner !== '' && candidates(caller, use.kind, home, name).length !== 1
+  const isOpen = newOwner !== '' && candidateIds(caller, use.kind, home, name).length !== 1
   return (isOpen && ownId(caller, use.kind, newOwner, name)) || resolveName(scope, use, name)
 }
 
 /** Resolves the messages nested in `message`, which describe `target`. */
 export function resolveSpec(
-  scope: Scope,
-  target: Target | undefined,
+  scope: NameScope,
+  target: RequestTarget | undefined,
   type: DescMessage,
   message: Message,
 ): Message {
@@ -86,7 +86,7 @@ export function resolveSpec(
   })
 }
 
-function resolveNested(outer: Scope, type: DescMessage, message: Message): Message {
+function resolveNested(outer: NameScope, type: DescMessage, message: Message): Message {
   // A placement query names the tenant of its hypothetical object.
   const scope = message.tenant ? { ...outer, home: message.tenant as string } : outer
   return mapNames(type, message, {
@@ -96,7 +96,7 @@ function resolveNested(outer: Scope, type: DescMessage, message: Message): Messa
 }
 
 /** Sending a spec again must not rebind its references to objects that others created since. */
-function knownIds(caller: Caller, target: Target | undefined): Scope['known'] {
+function knownIds(caller: Caller, target: RequestTarget | undefined): NameScope['known'] {
   const known = new Map<string, Set<string>>()
   if (!target) return known
   function add(kind: NamedKind, id: string): string {
@@ -116,7 +116,7 @@ function knownIds(caller: Caller, target: Target | undefined): Scope['known'] {
 }
 
 /** Undefined for a record that cannot be encoded, so that an update can still repair it. */
-function storedSpec({ state }: Caller, { id, kind }: Target): unknown {
+function storedSpec({ state }: Caller, { id, kind }: RequestTarget): unknown {
   const { codec } = OWNED_KINDS.get(kind)!.resource
   try {
     return (codec.write(state.table(kind).get(id)) as Message).spec

@@ -9,10 +9,10 @@ import {
   type Reference,
 } from '../../kinds/index.ts'
 import { reachingNodes } from '../../placement/index.ts'
-import { type Caller, candidates, exactId, ownId } from './lookup.ts'
+import { type Caller, candidateIds, exactId, ownId } from './lookup.ts'
 
 /** Where the names of a request are resolved. */
-export interface Scope {
+export interface NameScope {
   readonly caller: Caller
   /** The tenant whose names come first. */
   readonly home: string
@@ -27,7 +27,7 @@ const MAX_LISTED = 20
 const NAME = /^[a-z0-9-]{1,63}$/
 
 /** The ID that a name refers to. Raises INVALID_ARGUMENT if it is ambiguous. */
-export function resolveName(scope: Scope, { access, kind }: Reference, name: string): string {
+export function resolveName(scope: NameScope, { access, kind }: Reference, name: string): string {
   const { caller, home, isClusterWide, known } = scope
   if (access === 'new') return newId(scope, kind, name)
   if (name.includes('/')) return exactId(caller, kind, name)
@@ -36,7 +36,7 @@ export function resolveName(scope: Scope, { access, kind }: Reference, name: str
   if (own) return own
   const kept = known.get(`${kind}/${name}`)
   if (kept?.has(name)) return name
-  const ids = kept?.size === 1 ? [...kept] : candidates(caller, kind, home, name, MAX_LISTED + 1)
+  const ids = kept?.size === 1 ? [...kept] : candidateIds(caller, kind, home, name, MAX_LISTED + 1)
   // An interface can also name a node's link, which another tenant's network must not capture.
   const mayBeLink = kind === 'network' && access === 'use'
   if (mayBeLink && !kept && (ids.length === 0 || isNodeLink(caller, name))) return name
@@ -50,7 +50,7 @@ function isNodeLink({ state }: Caller, name: string): boolean {
   return !state.table('network').has(name) && reachingNodes(state, name).length > 0
 }
 
-function newId({ caller, home, isClusterWide }: Scope, kind: NamedKind, name: string): string {
+function newId({ caller, home, isClusterWide }: NameScope, kind: NamedKind, name: string): string {
   const { noun } = OWNED_KINDS.get(kind)!
   const local = localName(name)
   if (local !== name && scopeOf(name) !== home) {

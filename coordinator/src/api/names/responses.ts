@@ -7,8 +7,8 @@ import { flatName, isWithin, localName, type ObjectMeta, scopeOf } from '@keelso
 import { type NamedKind, ownedKindOf, splitSubject } from '../../kinds/index.ts'
 import type { Message } from '../tenancy/index.ts'
 import { mapNames, RESOURCE_NAMES } from './fields.ts'
-import { type Caller, candidates, canSee, ownerOfId } from './lookup.ts'
-import { nameIndexOf } from './name-index.ts'
+import { type Caller, candidateIds, canSee, ownerOfId } from './lookup.ts'
+import { getNameIndex } from './name-index.ts'
 
 /** The message with names. `outerOwner` owns the object that the message is part of. */
 export function presentMessage(
@@ -48,7 +48,7 @@ function presentSubject(caller: Caller, subject: string): string {
 /** A reference must mean the same in a request of the caller and in a spec of `owner`. */
 function presentId(caller: Caller, kind: NamedKind, id: string, owner: string): string {
   const isQualified = id.includes('/')
-  if (!isQualified && !nameIndexOf(caller.state).hasQualifiedIds(kind)) return id
+  if (!isQualified && !getNameIndex(caller.state).hasQualifiedIds(kind)) return id
   if (caller.isKubernetes) return flatName(id)
   if (
     means(caller, kind, caller.tenant, id) &&
@@ -64,11 +64,11 @@ function means(caller: Caller, kind: NamedKind, home: string, id: string): boole
   const isVisible = canSee(caller, kind, id)
   // An object of `home` would take precedence, so this holds for dry runs and deletions too.
   if (!isVisible && scopeOf(id) === home) return true
-  const found = candidates(caller, kind, home, name)
+  const found = candidateIds(caller, kind, home, name)
   if (isVisible || found.length > 0) return found.length === 1 && found[0] === id
   if (id === name) return true
   // Deleted objects of different tenants stay distinguishable in the history.
-  const history = nameIndexOf(caller.state).lastEvents(kind, name)
+  const history = getNameIndex(caller.state).lastEvents(kind, name)
   return (
     isWithin(scopeOf(id), home) &&
     [...history].every(([other, { tenant = '' }]) => other === id || !isWithin(tenant, home))

@@ -11,9 +11,9 @@ import { createClusterState } from '../../state/index.ts'
 import { createPipeline } from '../../store/commit/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
 import {
+  collectSamples,
   createMetricsHistory,
   createRecentMetrics,
-  samplesOf,
 } from '../../telemetry/metrics-history/index.ts'
 import { createStamps, initializeCluster, populate, stampedCommand } from '../../testing/index.ts'
 import type { Term } from '../term.ts'
@@ -65,7 +65,7 @@ async function start() {
         const now = load(passed / MINUTE_MS)
         memory.recent.add('n0', clock.now(), now)
         await readings.record(clock.now(), () =>
-          samplesOf(state, (node) => (node === 'n0' ? now : undefined)),
+          collectSamples(state, (node) => (node === 'n0' ? now : undefined)),
         )
         await clock.advance(stepMs)
       }
@@ -150,7 +150,7 @@ describe('readings of others', () => {
     const name = state.nodes.sortedIds().at(-1)!
     const before = state.nodes.get(name)!
     const metrics = { ...load(1), node: name }
-    await cluster.readings.record(cluster.clock.now(), () => samplesOf(state, () => metrics))
+    await cluster.readings.record(cluster.clock.now(), () => collectSamples(state, () => metrics))
     expect(await cluster.count({ name, nameFilter: 'one' })).toEqual([60, { 'load.oneMinute': 1 }])
     const remade = { ...before, meta: { ...before.meta, uid: 'another' } }
     state.apply([{ kind: 'node', id: name, value: remade }], state.revision + 1)

@@ -15,10 +15,10 @@ import {
   METRICS_PERIODS,
   type MetricSeries,
   type MetricsHistory,
+  metricsSubjectKey,
   RETENTION_LEVELS,
   type RetentionLevel,
-  seriesOf,
-  subjectOf,
+  toMetricSeries,
 } from '../../telemetry/metrics-history/index.ts'
 import { requireCoordinatorCaller, requireReadAccess } from '../authorization.ts'
 import type { CurrentTerm, Term } from '../term.ts'
@@ -67,7 +67,7 @@ export function metricsHandlers({ clock, current, readings }: MetricsApiOptions)
         'INVALID_ARGUMENT',
         `kind: "${kind}" has no metrics; use one of ${Object.keys(FOUND).join(', ')}`,
       )
-    const subject = subjectOf(kind, find(pipeline.state, name))
+    const subject = metricsSubjectKey(kind, find(pipeline.state, name))
     const seconds = wish.periodSeconds || HOUR_SECONDS
     const level = levelFor(seconds)
     const now = clock.now()
@@ -144,5 +144,5 @@ function together(
     for (const { at, value } of points) known.set(at, value)
     all.set(name, known)
   }
-  return seriesOf(all)
+  return toMetricSeries(all)
 }

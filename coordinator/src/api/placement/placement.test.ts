@@ -10,7 +10,11 @@ import {
 } from '@keelson/shared/api'
 import type { CallContext } from '@keelson/shared/grpc'
 import { describe, expect, it } from 'vitest'
-import { type NodeLine, stateOf, type TestWorkloads } from '../../placement/whatif/fixture.ts'
+import {
+  createTestState,
+  type NodeLine,
+  type TestWorkloads,
+} from '../../placement/whatif/fixture.ts'
 import type { ClusterState } from '../../state/index.ts'
 import type { Term } from '../term.ts'
 import { placementHandlers } from './index.ts'
@@ -36,7 +40,7 @@ const VIEWER = as({ kind: 'user', name: 'ben', role: 'viewer' })
 const NODE = as({ kind: 'node', node: 'n1' })
 
 /** The handlers over a state that is durable at once. */
-function serve(state: ClusterState = stateOf(FOUR, STANDING)) {
+function serve(state: ClusterState = createTestState(FOUR, STANDING)) {
   const pipeline = { state, settled: async () => undefined }
   const store = { status: async () => ({}) }
   const handlers = placementHandlers(() => ({ pipeline, store }) as unknown as Term)
@@ -89,7 +93,7 @@ describe('VerifyGuarantees', () => {
       { failureDomain: '', losses: 1, mode: 'Enforce' as const },
       { failureDomain: 'zone', losses: 1, mode: 'Off' as const },
     ]
-    const { handlers } = serve(stateOf(FOUR, { ...STANDING, guarantees }))
+    const { handlers } = serve(createTestState(FOUR, { ...STANDING, guarantees }))
     const { checks } = await handlers.verifyGuarantees!(VerifyGuaranteesRequest.create(), VIEWER)
     expect(checks!.map(({ domains }) => domains[0])).toEqual(['n1', 'n2', 'n3', 'n4'])
     expect(checks!.every(({ holds }) => holds)).toBe(true)
@@ -129,7 +133,7 @@ describe('VerifyGuarantees', () => {
   it('lists few breaks unless all are asked for', async () => {
     const names = Array.from({ length: 30 }, (_, index) => `v${index}`)
     const volumes = Object.fromEntries(names.map((name) => [name, ['n1', 'n2']]))
-    const { handlers } = serve(stateOf(FOUR, { volumes }))
+    const { handlers } = serve(createTestState(FOUR, { volumes }))
     const first = async (full: boolean) =>
       (await handlers.verifyGuarantees!({ ...verifyRequest(RACK), full }, VIEWER)).checks![0]!
     expect(await first(false)).toMatchObject({ breakCount: 30, breaks: { length: 20 } })
@@ -238,7 +242,7 @@ describe('GetCapacity', () => {
   })
 
   it('counts each flavor by itself', async () => {
-    const { handlers } = serve(stateOf(FOUR))
+    const { handlers } = serve(createTestState(FOUR))
     const request = GetCapacityRequest.fromPartial({
       flavors: [volume('one', 1), volume('two', 2)],
     })
@@ -274,7 +278,7 @@ describe('GetCapacity', () => {
 
 describe('SetPolicy', () => {
   it('tells which of its guarantees do not hold for what is placed', async () => {
-    const state = stateOf(FOUR, STANDING)
+    const state = createTestState(FOUR, STANDING)
     const policy = {
       scope: 'Cluster',
       name: '',

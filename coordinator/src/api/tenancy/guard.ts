@@ -17,7 +17,7 @@ import {
 import type { Message } from './references.ts'
 import { RULES, type TenantMethodRule } from './rules.ts'
 import type { TenantScope } from './scope.ts'
-import { tenantOf, tenantViewOf } from './view.ts'
+import { createTenantView, tenantOf } from './view.ts'
 
 type Handler = (request: unknown, context: CallContext) => unknown
 type Answers = Promise<unknown> & AsyncIterable<unknown>
@@ -78,7 +78,7 @@ function termOf({ reach }: Passing, context: CallContext, current: CurrentTerm):
 
 function reachOf({ pipeline }: Term, context: CallContext): TenantScope {
   const [tenant, whole] = [tenantOf(context)!, pipeline.state]
-  return { tenant, whole, part: tenantViewOf(whole, tenant) }
+  return { tenant, whole, part: createTenantView(whole, tenant) }
 }
 
 /** Carries out what is left of a request; nothing comes between the look and the decision. */

@@ -94,7 +94,7 @@ function partOfTable<T>(table: ReadonlyTable<T>, isSeen: IsSeen<T>): ReadonlyTab
 const PARTS = new WeakMap<StateView, Map<string, StateView>>()
 
 /** The state with what a tenant sees in it. Tables that it does not see are empty. */
-export function tenantViewOf(state: StateView, tenant: string): StateView {
+export function createTenantView(state: StateView, tenant: string): StateView {
   const parts = PARTS.get(state) ?? new Map<string, StateView>()
   PARTS.set(state, parts)
   const part = parts.get(tenant) ?? makePart(state, tenant)
@@ -154,7 +154,7 @@ function partOfTerm(term: Term, tenant: string): Term {
     whole: state,
     pipeline: {
       ...pipeline,
-      state: tenantViewOf(state, tenant),
+      state: createTenantView(state, tenant),
       feed: partOfFeed(feed, state, tenant),
     },
   }

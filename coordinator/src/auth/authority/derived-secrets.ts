@@ -7,7 +7,7 @@ import type { CaRecord, StateView } from '../../state/index.ts'
  * The key that keeps DRBD's shared secrets unchanged after the CA is retired. HMAC replaces a key
  * of more than 64 bytes with its hash, so the hash can stand in for the first CA's private key.
  */
-export function replicationKeyOf({ privateKeyPem, rotated }: CaRecord): string {
+export function deriveReplicationKey({ privateKeyPem, rotated }: CaRecord): string {
   return rotated?.replicationKey ?? createHash('sha256').update(privateKeyPem).digest('hex')
 }
 

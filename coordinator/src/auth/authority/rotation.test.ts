@@ -6,7 +6,7 @@ import { canReissue, pendingNodes } from '../../kinds/index.ts'
 import { deriveDesiredState } from '../../nodes/dispatch/index.ts'
 import { RECORD_SCHEMAS } from '../../state/index.ts'
 import { createPopulatedWorld, helloOf } from '../../testing/index.ts'
-import { replicationKeyOf } from './derived-secrets.ts'
+import { deriveReplicationKey } from './derived-secrets.ts'
 
 const newKeys = () => createAuthority({ clock: systemClock, rng: systemRng, name: 'test' })
 
@@ -36,7 +36,7 @@ it('keeps every desired state, with its DRBD secrets, through two rotations', as
       adminToken: undefined,
       ignoreNodes: false,
       pendingClients: [],
-      replicationKey: replicationKeyOf(old),
+      replicationKey: deriveReplicationKey(old),
     })
     expect(JSON.stringify(state.authority.get('ca'))).not.toContain(
       JSON.stringify(old.privateKeyPem),

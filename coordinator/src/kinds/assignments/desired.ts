@@ -5,7 +5,7 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import type { ItemKind } from '@keelson/shared/node-items'
 import type { StateView } from '../../state/index.ts'
-import { type Assignment, subjectOf } from '../common/assignment.ts'
+import { type Assignment, assignmentSubject } from '../common/assignment.ts'
 import type { DesiredResource, OnFault, OnNodes } from '../common/on-nodes.ts'
 import { assignmentsOn, ON_NODES } from './declarations.ts'
 
@@ -20,7 +20,7 @@ export function desiredItems(
       try {
         return itemsOf(state, onNodes, assignment)
       } catch (error) {
-        onFault?.(subjectOf(assignment), error)
+        onFault?.(assignmentSubject(assignment), error)
         if (!onFault || onNodes.isEssential) throw error
         return []
       }

@@ -6,7 +6,7 @@ import { errorChain } from '@keelson/shared/errors'
 import type { ObservedItem } from '@keelson/shared/model'
 import { decodeItem } from '@keelson/shared/node-items'
 import type { Draft } from '../../state/index.ts'
-import { type Assignment, assignmentRecordId, subjectOf } from '../common/assignment.ts'
+import { type Assignment, assignmentRecordId, assignmentSubject } from '../common/assignment.ts'
 import type { OnNodes, Report } from '../common/on-nodes.ts'
 import { assignmentsOn, isTracked, ON_NODES, trackedKind } from './declarations.ts'
 
@@ -55,7 +55,7 @@ function decodeStatus(
   try {
     return decodeItem(assignment.kind, 'status', status)
   } catch (error) {
-    const text = `ignored the report on ${subjectOf(assignment)}: ${errorChain(error)}; if the agent is newer, upgrade the coordinator`
+    const text = `ignored the report on ${assignmentSubject(assignment)}: ${errorChain(error)}; if the agent is newer, upgrade the coordinator`
     draft.event('Warning', 'InvalidReport', `node/${assignment.node}`, text)
     return undefined
   }

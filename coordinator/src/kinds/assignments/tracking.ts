@@ -8,7 +8,7 @@ import {
   type AssignedResource,
   type AssignmentRecord,
   assignmentRecordId,
-  subjectOf,
+  assignmentSubject,
 } from '../common/assignment.ts'
 import type { CommandOf, Decision } from '../common/command.ts'
 import { checksumOf, type OnFault } from '../common/on-nodes.ts'
@@ -63,7 +63,7 @@ export function staleAssignments(
 export function unwantedAssignments(state: StateView, onFault?: OnFault): readonly AssignmentKey[] {
   const nodesBySubject = new Map<string, ReadonlySet<string>>()
   return [...state.table('hostItem').values()].flatMap(({ isLeaving, kind, name, node }) => {
-    const subject = subjectOf({ kind, name })
+    const subject = assignmentSubject({ kind, name })
     try {
       const nodes = nodesBySubject.get(subject) ?? new Set(trackedKind(kind).nodesOf(state, name))
       nodesBySubject.set(subject, nodes)

@@ -40,6 +40,6 @@ export function assignmentRecordId(node: string, { kind, name }: AssignedResourc
 }
 
 /** As events and findings name it: "vm/web". */
-export function subjectOf({ kind, name }: AssignedResource): string {
+export function assignmentSubject({ kind, name }: AssignedResource): string {
   return `${kind === 'machine' ? 'vm' : kind}/${name}`
 }

@@ -3,7 +3,7 @@ import type { Draft, StateView, VmRecord } from '../../state/index.ts'
 import { derivedUid } from './compose.ts'
 
 /** Undefined for a VM of hardware version 1, which has no such device. */
-export function generationIdOf(state: StateView, vm: VmRecord): string | undefined {
+export function vmGenerationId(state: StateView, vm: VmRecord): string | undefined {
   const { hardwareVersion, meta, rollbacks = 0, spec, status } = vm
   if (hardwareVersion === undefined) return undefined
   // A restored volume can replace the system disk of an existing VM.

@@ -1,6 +1,6 @@
 /** Command types, lookups and error helpers that all resource types share. */
 export * from './admission.ts'
-export { subjectOf } from './assignment.ts'
+export { assignmentSubject } from './assignment.ts'
 export * from './command.ts'
 export * from './ids.ts'
 export * from './item-size.ts'

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest'
 import { convergedReport } from '../../testing/index.ts'
 import { deriveDesiredState } from './desired-state.ts'
 import { createDesiredStateCache, type SentDesiredState } from './desired-state-cache.ts'
-import { type FakeAgent, start } from './fixture.ts'
+import { type FakeAgent, startTestDispatcher } from './fixture.ts'
 
 describe('an agent that takes deltas', () => {
   const types = ({ messages }: FakeAgent) => messages.map(({ type }) => type)
 
   it('gets the first document whole, then only what differs from the one before', async () => {
-    using cluster = await start()
+    using cluster = await startTestDispatcher()
     const { connect, clock, create, pipeline } = cluster
     const agent = connect('n0')
     await agent.hello({ takesDeltas: true })
@@ -25,7 +25,7 @@ describe('an agent that takes deltas', () => {
   })
 
   it('is told of a new volume without a look at those that are made', async () => {
-    using cluster = await start()
+    using cluster = await startTestDispatcher()
     const { clock, create, pipeline } = cluster
     const { state } = pipeline
     const agent = cluster.connect('n0')
@@ -44,7 +44,7 @@ describe('an agent that takes deltas', () => {
   })
 
   it('gets it whole again on a new session, and after a long rest', async () => {
-    using cluster = await start()
+    using cluster = await startTestDispatcher()
     const { connect, clock, create } = cluster
     await connect('n0').hello({ takesDeltas: true })
     const agent = connect('n0')

@@ -11,7 +11,7 @@ import { createDesiredStateCache, type DesiredStateCache } from './desired-state
 import { type SyncFault, syncFault } from './faults.ts'
 import { createPacer } from './pacer.ts'
 import { isWithheld } from './recovery.ts'
-import { endSession, type Session, send } from './session.ts'
+import { endSession, type Session, sendToAgent } from './session.ts'
 
 /** Sends desired states to connected nodes. */
 export interface DesiredStateSender {
@@ -95,7 +95,7 @@ export function createDesiredStateSender(
     // Memory may be ahead of the store. A node must never act on changes that a store failure then
     // loses, so the desired state is sent only when all of its inputs are durable.
     settled().then(
-      () => send(session, message),
+      () => sendToAgent(session, message),
       (error) => endSession(session, KeelsonError.from(error)),
     )
   }

@@ -4,9 +4,9 @@ import { NO_METRICS } from '@keelson/shared/model'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Pipeline } from '../../store/commit/index.ts'
 import { convergedReport, helloOf, reportOf } from '../../testing/index.ts'
-import { FLUSH_MS, start } from './fixture.ts'
+import { FLUSH_MS, startTestDispatcher } from './fixture.ts'
 
-type Bench = Awaited<ReturnType<typeof start>>
+type Bench = Awaited<ReturnType<typeof startTestDispatcher>>
 let bench: Bench | undefined
 afterEach(async () => {
   bench?.[Symbol.dispose]()
@@ -14,7 +14,7 @@ afterEach(async () => {
 })
 
 async function begin(): Promise<Bench> {
-  bench = await start()
+  bench = await startTestDispatcher()
   return bench
 }
 

@@ -19,7 +19,7 @@ import { mergeMetricsWithRates } from './rates.ts'
 import { awaitsReport, recoverNode } from './recovery.ts'
 import { recordInventory, recordObserved } from './reports.ts'
 import { createScreenshotRequests } from './screenshots.ts'
-import { type AgentLink, endSession, type Session, send } from './session.ts'
+import { type AgentLink, endSession, type Session, sendToAgent } from './session.ts'
 import { createSessionAdmission, type SessionAdmissionOptions } from './session-admission.ts'
 
 /** One session as its transport drives it. */
@@ -92,7 +92,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
   async function begin(link: AgentLink, hello: Hello, isOver: () => boolean): Promise<Session> {
     if (link.turn) await link.turn()
     const session = await door.letIn(link, hello, isOver)
-    send(session, welcomeTo(pipeline.state, link.node, heartbeatIntervalMs))
+    sendToAgent(session, welcomeTo(pipeline.state, link.node, heartbeatIntervalMs))
     // Always sent on a new session: what the agent has may be of this generation and still differ,
     // when the number was given once before the state was restored from a backup.
     documents.sendNow(session)
@@ -140,12 +140,12 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
     async holdersOf(node, volumeUids) {
       const session = sessions.get(node)
       if (!session?.tellsHolders || session.over) return undefined
-      return holders.ask((id) => send(session, { type: 'holders', id, volumeUids }))
+      return holders.ask((id) => sendToAgent(session, { type: 'holders', id, volumeUids }))
     },
     openConsole(node, vmUid, kind) {
       const session = sessions.get(node)
       if (!session || !canOpen(session, kind)) return undefined
-      return consoles.open(session.link, vmUid, (message) => send(session, message), kind)
+      return consoles.open(session.link, vmUid, (message) => sendToAgent(session, message), kind)
     },
     hasDisplays: (node) => canOpen(sessions.get(node), 'display'),
     captureScreen: (node, vmUid) => screens.capture(sessions.get(node), vmUid),

@@ -36,7 +36,7 @@ export const FLUSH_MS = 10
  * A dispatcher over a populated cluster (nodes n0 to n3 with a pool p0 each) whose store takes
  * `FLUSH_MS` of a clock that stands still.
  */
-export async function start() {
+export async function startTestDispatcher() {
   const clock = createFakeClock()
   let broken = false
   const fault = () => (broken ? new KeelsonError('UNAVAILABLE', 'disk gone') : undefined)

@@ -1,10 +1,10 @@
 import { sleep } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
 import { convergedReport, helloOf } from '../../testing/index.ts'
-import { FLUSH_MS, start } from './fixture.ts'
+import { FLUSH_MS, startTestDispatcher } from './fixture.ts'
 
 it('a host whose report waits is not silent before it is listened to again', async () => {
-  using bench = await start()
+  using bench = await startTestDispatcher()
   const { clock, dispatcher, pipeline } = bench
   let turn = Promise.resolve()
   const link = { node: 'n0', address: '10.0.0.1', offer: () => true, close: () => undefined }

@@ -3,7 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { PoolKeyAnswer, PoolKeyQuestion } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import { type AgentRequests, createAgentRequests } from './agent-requests.ts'
-import { type Session, send } from './session.ts'
+import { type Session, sendToAgent } from './session.ts'
 
 /** Without a key it asks for the key, and with one it unlocks the pool. */
 export type PoolKeyRequest = Omit<PoolKeyQuestion, 'id'>
@@ -27,7 +27,9 @@ export function createPoolKeyRequests(clock: Clock): PoolKeyRequests {
         throw new KeelsonError('FAILED_PRECONDITION', "the pool's node is not connected")
       const questions = open.get(session) ?? createAgentRequests<PoolKeyAnswer>(clock, TIMEOUT_MS)
       open.set(session, questions)
-      const answer = await questions.ask((id) => send(session, { type: 'poolKey', id, ...request }))
+      const answer = await questions.ask((id) =>
+        sendToAgent(session, { type: 'poolKey', id, ...request }),
+      )
       if (!answer) throw new KeelsonError('UNAVAILABLE', "the pool's node did not answer")
       if (answer.refusal !== '') throw new KeelsonError('FAILED_PRECONDITION', answer.refusal)
       return answer.recoveryKey

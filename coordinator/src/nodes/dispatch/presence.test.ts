@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import { helloOf } from '../../testing/index.ts'
-import { FLUSH_MS, start } from './fixture.ts'
+import { FLUSH_MS, startTestDispatcher } from './fixture.ts'
 
 it('no host is silent while the port is behind, but one whose session is over', async () => {
-  using cluster = await start()
+  using cluster = await startTestDispatcher()
   const { clock, dispatcher } = cluster
   let isBehind = false
   const link = { address: '', offer: () => true, close() {}, isBehind: () => isBehind }

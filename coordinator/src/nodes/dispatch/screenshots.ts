@@ -3,7 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { ScreenPicture } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import { createAgentRequests } from './agent-requests.ts'
-import { type Session, send } from './session.ts'
+import { type Session, sendToAgent } from './session.ts'
 
 /** The requested screenshots. */
 export interface ScreenshotRequests {
@@ -28,7 +28,9 @@ export function createScreenshotRequests(clock: Clock): ScreenshotRequests {
           'FAILED_PRECONDITION',
           "the VM's node cannot take screenshots at present",
         )
-      const answer = await questions.ask((id) => send(session, { type: 'screen', id, machineUid }))
+      const answer = await questions.ask((id) =>
+        sendToAgent(session, { type: 'screen', id, machineUid }),
+      )
       if (!answer) {
         const waited = `${PATIENCE_MS / 1_000} s`
         throw new KeelsonError('UNAVAILABLE', `the VM's node sent no screenshot within ${waited}`)

@@ -6,7 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { Hello } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import { type Admission, hasReplicationChanged } from '../../kinds/index.ts'
-import { peersOf } from '../../state/index.ts'
+import { replicationPeerNodes } from '../../state/index.ts'
 import type { Pipeline } from '../../store/commit/index.ts'
 import { detectRollback } from './recovery.ts'
 import { chunks } from './reports.ts'
@@ -145,7 +145,7 @@ async function tellPeers(
   node: string,
 ): Promise<void> {
   await Promise.all(
-    chunks(peersOf(pipeline.state, node), PEERS_AT_ONCE).map((nodes) =>
+    chunks(replicationPeerNodes(pipeline.state, node), PEERS_AT_ONCE).map((nodes) =>
       pipeline.submit(admission.plain('RefreshDocuments', `node/${node}`, { nodes })),
     ),
   )

@@ -90,7 +90,7 @@ export function newSession(
 }
 
 /** Sends a message; an agent that does not read loses its session. */
-export function send(session: Session, message: CoordinatorMessage): void {
+export function sendToAgent(session: Session, message: CoordinatorMessage): void {
   if (session.over || session.link.offer(message)) return
   endSession(
     session,

@@ -3,7 +3,7 @@
  * leader.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import { failureOf } from '@keelson/shared/grpc'
+import { toPortFailure } from '@keelson/shared/grpc'
 import {
   type CallHead,
   createAdmissionQueue,
@@ -83,7 +83,7 @@ export function startSessionRelay(
     },
     sessionCount: () => nodes.size,
     ended: receiveForwardedFrames(line, turns.next, hear).finally(() => {
-      const failure = failureOf(BROKEN)
+      const failure = toPortFailure(BROKEN)
       for (const id of nodes.keys()) end(['end', id, failure])
     }),
   }

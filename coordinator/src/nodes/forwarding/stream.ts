@@ -5,10 +5,10 @@ import {
   type ClientFrame,
   createFrameSender,
   type Failure,
-  pack,
+  packBytes,
   type SendFrame,
   type ServerFrame,
-  unpack,
+  unpackBytes,
 } from '@keelson/shared/port'
 
 /** A frame in either direction. */
@@ -60,9 +60,9 @@ export function receiveForwardedFrames(
   return line.each(async ({ notes }) => {
     await turn()
     for (const { note, session } of notes) {
-      if (note?.$case === 'part') parts += pack(note.value)
+      if (note?.$case === 'part') parts += packBytes(note.value)
       else if (note?.$case === 'message') {
-        hear(['data', Number(session), parts + pack(note.value)])
+        hear(['data', Number(session), parts + packBytes(note.value)])
         parts = ''
       } else if (note) hear(read(Number(session), note))
     }
@@ -75,7 +75,7 @@ function write(note: ForwardedFrame): SessionNote[] {
   const session = BigInt(note[1])
   if (note[0] !== 'data') return [{ session, note: stepOf(note) }]
   const notes: SessionNote[] = []
-  let rest = unpack(note[2])
+  let rest = unpackBytes(note[2])
   for (; rest.length > PART_BYTES; rest = rest.subarray(PART_BYTES))
     notes.push({ session, note: { $case: 'part', value: rest.subarray(0, PART_BYTES) } })
   notes.push({ session, note: { $case: 'message', value: rest } })

@@ -17,7 +17,7 @@ export type VmCpuLoads = ReadonlyMap<string, number>
  * Resolves an objective for this cluster, excluding unschedulable nodes. Raises FAILED_PRECONDITION
  * if its metrics are not collected.
  */
-export function objectiveOf(
+export function resolveObjective(
   view: FleetView,
   objective: RebalanceObjective,
   loads: VmCpuLoads,

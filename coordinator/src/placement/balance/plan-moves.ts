@@ -14,7 +14,7 @@ import { CPU, type Fleet } from '../fleet/index.ts'
 import { applyMove, type PlannedMove, planRebalance } from '../rebalance/index.ts'
 import { type FleetView, fleetView } from '../view/index.ts'
 import { moveRules, withImmovablePinned } from './move-rules.ts'
-import { objectiveOf, type VmCpuLoads } from './objectives.ts'
+import { resolveObjective, type VmCpuLoads } from './objectives.ts'
 import { planRepairs, type Repair } from './repairs.ts'
 
 /** What to plan. */
@@ -55,7 +55,7 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
   const repairs = planRepairs(view, fleet, { budgetBytes, maximumMoves, nodes })
   const spentBytes = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
   const { after, before, moves } = planRebalance(fleet, moveRules(view), {
-    objective: objectiveOf(view, objective, loads),
+    objective: resolveObjective(view, objective, loads),
     nodes,
     seed,
     maximumMoves: maximumMoves - repairs.length,

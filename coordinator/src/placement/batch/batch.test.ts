@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { applyChoice, createChooser } from '../choose/index.ts'
 import { createFleet, type Fleet, type VmRequest } from '../fleet/index.ts'
 import {
+  allowedPlacements,
   brokenRules,
-  copyOf,
+  copyRequest,
   createTestRandom,
-  placesOf,
   randomFleet,
   randomRequest,
 } from './fixture.ts'
@@ -23,7 +23,7 @@ function randomCase(seed: number): Case {
   const chance = createTestRandom(seed)
   const fleet = randomFleet(chance, 7, 10)
   const requests = Array.from({ length: 1 + chance.below(14) }, (_, index) =>
-    copyOf(randomRequest(chance, fleet, 'new'), index),
+    copyRequest(randomRequest(chance, fleet, 'new'), index),
   )
   return { seed, fleet, requests }
 }
@@ -74,7 +74,7 @@ test('a request that fits nowhere takes nothing from the others', () => {
   for (const seed of SEEDS) {
     const one = randomCase(seed)
     const before = placeBatch(one.fleet, one.requests, { seed })
-    const giant = copyOf(
+    const giant = copyRequest(
       { ...one.requests[0]!, amounts: [{ column: 0, amount: 1000 }] },
       one.requests.length,
     )
@@ -89,7 +89,7 @@ test('what would fit alone is not left out while nothing else is placed', () => 
     const { fleet, requests } = randomCase(seed)
     const { choices, order } = placeBatch(fleet, requests, { seed })
     const some = requests.some((request) =>
-      placesOf(fleet, request).some(
+      allowedPlacements(fleet, request).some(
         (choice) => brokenRules(fleet, [{ request, choice }]).length === 0,
       ),
     )

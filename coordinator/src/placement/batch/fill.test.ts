@@ -4,13 +4,13 @@ import type { Fleet, VmRequest } from '../fleet/index.ts'
 import {
   brokenRules,
   bruteForceMaximum,
-  copyOf,
+  copyRequest,
   createTestRandom,
   randomFleet,
   randomPair,
   randomRequest,
 } from './fixture.ts'
-import { countInBlocks, fillIdentical, fillWithBound, pairProblemOf } from './index.ts'
+import { countInBlocks, fillIdentical, fillWithBound, toPairProblem } from './index.ts'
 
 const SEEDS = Array.from({ length: 60 }, (_, seed) => seed)
 
@@ -28,7 +28,7 @@ function oneByOne(original: Fleet, request: VmRequest): number {
   const fleet = original.clone()
   const chooser = createChooser(fleet)
   for (let count = 0; ; count++) {
-    const copy = copyOf(request, count)
+    const copy = copyRequest(request, count)
     const choice = chooser.choose(copy)
     if (!choice) return count
     applyChoice(fleet, copy, choice)
@@ -133,7 +133,7 @@ test('what is a pair problem, and what is not', () => {
     ['existing volumes', { ...plain, attached: [[0, 1]] }, false],
   ]
   for (const [name, request, expected] of cases)
-    expect(pairProblemOf(fleet, request) !== undefined, name).toBe(expected)
+    expect(toPairProblem(fleet, request) !== undefined, name).toBe(expected)
 })
 
 test('in blocks as many fit as one by one, or nearly, whether they are few or millions', () => {

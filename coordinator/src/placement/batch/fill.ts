@@ -3,8 +3,8 @@ import { assert } from '@keelson/shared/errors'
 import type { ChooseWeights } from '../choose/index.ts'
 import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
 import { createSeededRandom } from '../seeded-random.ts'
-import { type PairsFound, searchPairs } from './pair-search.ts'
-import { choicesOf, pairProblemOf } from './pair-shape.ts'
+import { type PairSearchResult, searchPairs } from './pair-search.ts'
+import { pairPlanToChoices, toPairProblem } from './pair-shape.ts'
 import type { PairProblem } from './pairs.ts'
 import { repairBatch } from './repair.ts'
 import { type BatchWorkspace, createBatchWorkspace } from './workspace.ts'
@@ -58,7 +58,7 @@ export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOpt
   const { effort = 1, limit = Infinity, seed, within } = options
   assert(limit < Infinity || takesSomething(request), 'copies that take nothing need a limit')
   const random = createSeededRandom(seed).next
-  const problem = pairProblemOf(fleet, request, within, effort * MOST_CELLS)
+  const problem = toPairProblem(fleet, request, within, effort * MOST_CELLS)
   let found =
     problem && options.limit === undefined ? searchPairs(problem, random, { effort }) : undefined
   if (problem && found && found.plan.total >= found.bound) return fillingOf(problem, found)
@@ -72,8 +72,8 @@ export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOpt
     found = searchPairs(problem, random, { effort, start: runningOf(placed) })
   return fillingOf(problem, found)
 
-  function fillingOf(pairs: PairProblem, { bound, plan }: PairsFound): FillResult {
-    return { choices: choicesOf(fleet, request, pairs, plan).slice(0, limit), bound }
+  function fillingOf(pairs: PairProblem, { bound, plan }: PairSearchResult): FillResult {
+    return { choices: pairPlanToChoices(fleet, request, pairs, plan).slice(0, limit), bound }
   }
   function runningOf(choices: readonly PlacementChoice[]): Int32Array {
     const running = new Int32Array(fleet.nodeCount)

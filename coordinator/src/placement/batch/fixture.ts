@@ -119,20 +119,20 @@ function mask(chance: TestRandom, length: number): Uint8Array {
 }
 
 /** A request under a name of its own. */
-export function copyOf(request: VmRequest, index: number): VmRequest {
+export function copyRequest(request: VmRequest, index: number): VmRequest {
   const name = `copy-${index}`
   const volumes = request.volumes.map((volume, row) => ({ ...volume, name: `${name}-${row}` }))
   return { ...request, name, volumes }
 }
 
 /** One request with its place. */
-export interface Placed {
+export interface PlacedRequest {
   readonly request: VmRequest
   readonly choice: PlacementChoice
 }
 
 /** Rules that are broken when these stand on the fleet besides what stands there, in words. */
-export function brokenRules(fleet: Fleet, placed: readonly Placed[]): string[] {
+export function brokenRules(fleet: Fleet, placed: readonly PlacedRequest[]): string[] {
   return [
     ...placed.flatMap(({ choice, request }) => brokenByOne(fleet, request, choice)),
     ...overfullNodes(fleet, placed),
@@ -184,7 +184,7 @@ function brokenByOne(fleet: Fleet, request: VmRequest, choice: PlacementChoice):
 }
 
 /** Recounts everything from the VMs. */
-function overfullNodes(fleet: Fleet, placed: readonly Placed[]): string[] {
+function overfullNodes(fleet: Fleet, placed: readonly PlacedRequest[]): string[] {
   const vms = [
     ...fleet.vms.values(),
     ...placed.map(({ choice, request }) => ({ ...choice, amounts: request.amounts })),
@@ -206,7 +206,7 @@ function overfullNodes(fleet: Fleet, placed: readonly Placed[]): string[] {
   )
 }
 
-function overfullPools(fleet: Fleet, placed: readonly Placed[]): string[] {
+function overfullPools(fleet: Fleet, placed: readonly PlacedRequest[]): string[] {
   const promised = new Float64Array(fleet.poolCount)
   for (const { pools, sizeBytes } of fleet.volumes.values())
     for (const pool of pools) promised[pool]! += sizeBytes
@@ -219,7 +219,7 @@ function overfullPools(fleet: Fleet, placed: readonly Placed[]): string[] {
 }
 
 /** Every place a request could have, by its own rules. */
-export function placesOf(fleet: Fleet, request: VmRequest): PlacementChoice[] {
+export function allowedPlacements(fleet: Fleet, request: VmRequest): PlacementChoice[] {
   const rows = [...fleet.nodes.keys()]
   const standbys = request.standby === 'None' ? [-1] : rows
   let sets: number[][][] = [[]]
@@ -247,8 +247,8 @@ export function bruteForceMaximum(
   request: VmRequest,
   budget: number,
 ): number | undefined {
-  const places = placesOf(fleet, request)
-  const placed: Placed[] = []
+  const places = allowedPlacements(fleet, request)
+  const placed: PlacedRequest[] = []
   let most = 0
   let left = budget
   // Copies are alike, so places are tried in one order only.

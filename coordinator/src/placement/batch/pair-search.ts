@@ -5,10 +5,10 @@
  */
 import { createFailoverFlow, type FailoverFlow } from './failover-flow.ts'
 import { createPairPlan, type PairPlan, type PairProblem } from './pairs.ts'
-import { createPrices } from './prices.ts'
+import { createLagrangianPrices } from './prices.ts'
 
 /** What was found. */
-export interface PairsFound {
+export interface PairSearchResult {
   readonly plan: PairPlan
   /** Upper bound on the VMs in any plan. */
   readonly bound: number
@@ -37,8 +37,8 @@ export function searchPairs(
   problem: PairProblem,
   random: () => number,
   { effort, start }: PairSearch,
-): PairsFound {
-  const prices = createPrices(problem, random)
+): PairSearchResult {
+  const prices = createLagrangianPrices(problem, random)
   prices.level()
   const cover = createFailoverFlow(problem)
   const plan = createPairPlan(problem)

@@ -17,13 +17,13 @@ const MOST_CELLS = 4e6
  * `within` has 1 for the nodes that VMs may run on, while capacity may be kept on others too.
  * `mostCells` is the largest product of nodes and groups.
  */
-export function pairProblemOf(
+export function toPairProblem(
   fleet: Fleet,
   request: VmRequest,
   within?: Uint8Array,
   mostCells = MOST_CELLS,
 ): PairProblem | undefined {
-  if (!isPair(request) || request.amounts.some(({ amount }) => amount <= 0)) return undefined
+  if (!isPairRequest(request) || request.amounts.some(({ amount }) => amount <= 0)) return undefined
   const [volume] = request.volumes
   const groupOf = groupsOf(fleet, request, volume)
   if (!groupOf) return undefined
@@ -55,7 +55,7 @@ export function pairProblemOf(
 }
 
 /** Whether copies of a request are pairs, wherever they stand. */
-export function isPair({
+export function isPairRequest({
   amounts,
   attached,
   locality,
@@ -189,7 +189,7 @@ function roomFor(
 }
 
 /** A plan as choices for the same fleet, in an order in which each keeps the rules. */
-export function choicesOf(
+export function pairPlanToChoices(
   fleet: Fleet,
   request: VmRequest,
   { groupCount, groupOf }: PairProblem,

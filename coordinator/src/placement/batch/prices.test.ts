@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { createTestRandom } from './fixture.ts'
-import { createPrices } from './prices.ts'
+import { createLagrangianPrices } from './prices.ts'
 
 test('the bound is what fits, and not one less', () => {
   for (let seed = 0; seed < 300; seed++) {
@@ -15,7 +15,7 @@ test('the bound is what fits, and not one less', () => {
       return groupOf[node] === cell % groupCount ? 0 : primaries[node]!
     })
     const problem = { nodeCount, groupCount, groupOf, primaries, replicas, room }
-    const prices = createPrices(problem, () => chance.below(1e6) / 1e6)
+    const prices = createLagrangianPrices(problem, () => chance.below(1e6) / 1e6)
     prices.level()
     prices.refine(100, 0)
     // Whichever group is lost, the others run all machines.

@@ -11,7 +11,7 @@ import { createNodeSubproblems } from './node-subproblems.ts'
 import type { PairProblem } from './pairs.ts'
 
 /** Prices of a problem. */
-export interface Prices {
+export interface LagrangianPrices {
   /**
    * Upper bound on the number of VMs: the lowest bound seen, rounded down, with a margin for
    * rounding errors.
@@ -39,7 +39,10 @@ const LONGER = 1.2
 const MOST_STEPS = 8
 
 /** Prices of a problem, none set yet. */
-export function createPrices(problem: PairProblem, random: () => number): Prices {
+export function createLagrangianPrices(
+  problem: PairProblem,
+  random: () => number,
+): LagrangianPrices {
   const { groupCount, nodeCount } = problem
   const market = createNodeSubproblems(problem)
   const { excess, prices, running } = market

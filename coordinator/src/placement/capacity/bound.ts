@@ -11,7 +11,7 @@
  *   `batch/prices.ts` explains the price bound for the resulting pairs.
  */
 
-import { createPrices, isPair, pairProblemOf } from '../batch/index.ts'
+import { createLagrangianPrices, isPairRequest, toPairProblem } from '../batch/index.ts'
 import type { DomainRule, Fleet, VmRequest, VolumeRequest } from '../fleet/index.ts'
 import { createSeededRandom } from '../seeded-random.ts'
 
@@ -132,7 +132,7 @@ function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
 /** Requests that are pairs and fit at least as often. */
 function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> {
   const { locality, standby, volumes } = request
-  if (isPair(request)) return yield request
+  if (isPairRequest(request)) return yield request
   const rest: VmRequest = { ...request, attached: [], numa: undefined }
   if (standby !== 'None') yield { ...rest, volumes: [], standby: 'Any', locality: 'Ignored' }
   if (locality !== 'Required' || standby === 'Any') return
@@ -161,9 +161,9 @@ function pairBound(
   within: Uint8Array | undefined,
   effort: number,
 ): number {
-  const problem = pairProblemOf(fleet, request, within, effort * LARGEST_PROBLEM)
+  const problem = toPairProblem(fleet, request, within, effort * LARGEST_PROBLEM)
   if (!problem) return Infinity
-  const prices = createPrices(problem, createSeededRandom(1).next)
+  const prices = createLagrangianPrices(problem, createSeededRandom(1).next)
   prices.level()
   const cells = problem.nodeCount * problem.groupCount
   prices.refine(Math.min(MOST_REFINEMENTS, Math.floor((effort * MOST_CELLS) / cells)), 0)

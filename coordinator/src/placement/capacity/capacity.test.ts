@@ -7,7 +7,12 @@ import {
   randomRequest,
 } from '../batch/fixture.ts'
 import { createFleet, type Fleet, type VmRequest } from '../fleet/index.ts'
-import { type ClusterKind, createCluster, pairOf, STANDARD } from './clusters-fixture.ts'
+import {
+  type ClusterKind,
+  createCluster,
+  replicatedVmRequest,
+  STANDARD_VM_SIZES,
+} from './clusters-fixture.ts'
 import { countByDomain, countCapacity, upperBound } from './index.ts'
 
 const SEEDS = Array.from({ length: 80 }, (_, seed) => seed)
@@ -43,7 +48,7 @@ for (const [kind, count, seed, most, bindingResource] of KNOWN)
   test(`${kind}, ${count} hosts, seed ${seed}: exactly ${most} fit, proven`, () => {
     const filled = kind === 'hetero' || kind === 'skewed' ? 0.3 : 0
     const fleet = createCluster({ kind, count, seed, filled })
-    const capacity = countCapacity(fleet, pairOf(STANDARD[kind]), { seed: 1 })
+    const capacity = countCapacity(fleet, replicatedVmRequest(STANDARD_VM_SIZES[kind]), { seed: 1 })
     expect(capacity).toMatchObject({ count: most, upperBound: most, bindingResource })
   })
 
@@ -88,7 +93,7 @@ test('racks: less fits if whole racks may be lost, and more into one that is fil
   const kind = 'hetero'
   const nodes = createCluster({ kind, count: 20, filled: 0 })
   const racks = createCluster({ kind, count: 20, filled: 0, racks: 4 })
-  const request = pairOf(STANDARD[kind])
+  const request = replicatedVmRequest(STANDARD_VM_SIZES[kind])
   const { count: one } = countCapacity(nodes, request, { seed: 1 })
   const { count: rack } = countCapacity(racks, request, { seed: 1 })
   expect(rack).toBeLessThan(one)
@@ -117,7 +122,7 @@ function vm(fleet: Fleet, change: Partial<VmRequest> = {}): VmRequest {
     mode: 'Different',
     maximumPerDomain: 1,
   } as const
-  const request = pairOf([1, 1, 1])
+  const request = replicatedVmRequest([1, 1, 1])
   const amounts = [
     { column: 0, amount: 1 },
     { column: 1, amount: 1 },

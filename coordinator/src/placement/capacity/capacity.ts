@@ -1,5 +1,5 @@
 /** Counts how many more VMs of one size fit, and which resource runs out first. */
-import { countInBlocks, type FillOptions, fillWithBound, isPair } from '../batch/index.ts'
+import { countInBlocks, type FillOptions, fillWithBound, isPairRequest } from '../batch/index.ts'
 import type { ChooseWeights } from '../choose/index.ts'
 import type { Fleet, VmRequest } from '../fleet/index.ts'
 import { type BindingResource, bindingResources } from './binding.ts'
@@ -64,10 +64,10 @@ function countWithin(
     return { count: fits ? Infinity : 0, upperBound: fits ? Infinity : 0 }
   }
   const { effort = 1 } = options
-  if (bound > Math.max(FEW, effort * (isPair(request) ? MOST_PAIRS : MOST_SINGLES)))
+  if (bound > Math.max(FEW, effort * (isPairRequest(request) ? MOST_PAIRS : MOST_SINGLES)))
     return { count: countInBlocks(fleet, request, bound, options), upperBound: bound }
   // The pair search computes its own bound; a one-by-one fill is given a limit.
-  const limited = isPair(request) ? options : { ...options, limit: bound }
+  const limited = isPairRequest(request) ? options : { ...options, limit: bound }
   const filling = fillWithBound(fleet, request, limited)
   return {
     count: filling.choices.length,

@@ -11,7 +11,7 @@ const CPU_RATIO = 4
 /** Memory, the host system's part of it, disk, and cores. */
 type Shape = readonly [memory: number, system: number, disk: number, cores: number]
 /** Memory, disk and cores of a VM. */
-export type Size = readonly [memory: number, disk: number, cores: number]
+export type VmSize = readonly [memory: number, disk: number, cores: number]
 
 /** Of every five nodes, two have the first shape, two the second and one the third. */
 const SHAPES = {
@@ -34,7 +34,7 @@ const SHAPES = {
 export type ClusterKind = keyof typeof SHAPES
 
 /** The VM that is counted in each kind of cluster. */
-export const STANDARD: Record<ClusterKind, Size> = {
+export const STANDARD_VM_SIZES: Record<ClusterKind, VmSize> = {
   memory: [4096, 51200, 2],
   disk: [8192, 102400, 2],
   cpu: [4096, 51200, 4],
@@ -42,7 +42,7 @@ export const STANDARD: Record<ClusterKind, Size> = {
   skewed: [8192, 122880, 4],
 }
 
-const FLAVOURS: readonly (readonly [...Size, weight: number])[] = [
+const FLAVOURS: readonly (readonly [...VmSize, weight: number])[] = [
   [2048, 20480, 1, 30],
   [4096, 40960, 2, 30],
   [8192, 81920, 4, 20],
@@ -106,7 +106,7 @@ function scatter(fleet: Fleet, random: () => number, bytes: number): void {
   const { reserve } = memory!.standby!
   let taken = 0
   while (taken < bytes) {
-    const request = pairOf(draw(random), `old-${fleet.vms.size}`)
+    const request = replicatedVmRequest(draw(random), `old-${fleet.vms.size}`)
     const node = Math.floor(random() * fleet.nodeCount)
     const standby = Math.floor(random() * fleet.nodeCount)
     const needs = request.amounts[0]!.amount
@@ -127,7 +127,7 @@ function scatter(fleet: Fleet, random: () => number, bytes: number): void {
   }
 }
 
-function draw(random: () => number): Size {
+function draw(random: () => number): VmSize {
   let left = random() * FLAVOURS.reduce((sum, flavour) => sum + flavour[3], 0)
   for (const [memory, disk, cores, weight] of FLAVOURS) {
     left -= weight
@@ -137,7 +137,7 @@ function draw(random: () => number): Size {
 }
 
 /** A VM of this size with its disk on two nodes, the other of which reserves capacity for it. */
-export function pairOf([memory, disk, cores]: Size, name = 'new'): VmRequest {
+export function replicatedVmRequest([memory, disk, cores]: VmSize, name = 'new'): VmRequest {
   const sizeBytes = disk * MIB
   return {
     name,

@@ -3,13 +3,13 @@ import { createFleet, type Fleet, type PlacementChoice, type VmRequest } from '.
 import { applyChoice, createChooser } from './chooser.ts'
 import { createCosts } from './cost.ts'
 import {
-  costOf,
   createTestRandom,
   leastCost,
   randomFleet,
   randomVm,
   randomVolume,
   type TestRandom,
+  totalChoiceCost,
   whyChoiceInvalid,
 } from './fixture.ts'
 import { standaloneVolumeWeights } from './weights.ts'
@@ -68,7 +68,7 @@ describe('a choice', () => {
         }
         placed++
         expect(whyChoiceInvalid(fleet, request, choice), where).toBe(undefined)
-        expect(costOf(fleet, costs, request, choice), where).toBeCloseTo(choice.cost, 9)
+        expect(totalChoiceCost(fleet, costs, request, choice), where).toBeCloseTo(choice.cost, 9)
       }
     expect(placed).toBeGreaterThan(1000)
     expect(refused).toBeGreaterThan(500)
@@ -112,7 +112,7 @@ describe('pools of a volume alone', () => {
       const costs = createCosts(fleet, standaloneVolumeWeights({ rare: 0 }))
       const pools = createChooser(fleet).chooseVolume(volume, seed)
       const cost = pools
-        ? costOf(fleet, costs, request, { node: 0, standby: -1, pools: [pools], cost: 0 })
+        ? totalChoiceCost(fleet, costs, request, { node: 0, standby: -1, pools: [pools], cost: 0 })
         : Infinity
       expect(cost, `seed ${seed}`).toBeCloseTo(leastCost(fleet, costs, request), 9)
     }

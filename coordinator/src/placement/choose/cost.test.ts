@@ -3,7 +3,7 @@ import { createFleet, type Fleet, type VmRequest } from '../fleet/index.ts'
 import { applyChoice, createChooser } from './chooser.ts'
 import { costFromSteps, createCosts, vmScoreParts, volumeScoreParts } from './cost.ts'
 import { createTestRandom, randomFleet, randomVm } from './fixture.ts'
-import { fragmentationCost, resourceScalesOf } from './resource-scale.ts'
+import { fragmentationCost, getResourceScales } from './resource-scale.ts'
 import { standaloneVolumeWeights } from './weights.ts'
 
 const sumOf = (parts: readonly { readonly value: number; readonly weight: number }[]) =>
@@ -90,7 +90,7 @@ describe('holes', () => {
     const [capacity, used, amount, halves, between] = row
     const fleet = fleetOf([capacity])
     fleet.putVm({ ...OLD, node: 0, amounts: [{ column: 0, amount: used }] })
-    const broken = fragmentationCost(resourceScalesOf(fleet)[0]!, 0, amount) * capacity
+    const broken = fragmentationCost(getResourceScales(fleet)[0]!, 0, amount) * capacity
     expect(broken).toBeCloseTo(halves + between * Math.SQRT1_2, 9)
   })
 

@@ -15,11 +15,11 @@ import { canStandBy, firstShortage } from './obstacle.ts'
 import {
   fragmentationCost,
   freeCapacity,
+  getPoolScale,
+  getResourceScales,
   type PoolScale,
-  poolScaleOf,
   type ResourceScale,
-  resourceScalesOf,
-  utilizationWith,
+  utilizationAfterAdding,
 } from './resource-scale.ts'
 import { type ChooseWeights, type CostTerm, completeWeights } from './weights.ts'
 
@@ -53,8 +53,8 @@ export interface Costs {
 /** The costs of a fleet under these weights. */
 export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
   const weights = completeWeights(chosen)
-  const stock = resourceScalesOf(fleet)
-  const pools = poolScaleOf(fleet)
+  const stock = getResourceScales(fleet)
+  const pools = getPoolScale(fleet)
   const { poolCapacity, poolNode, poolPromised } = fleet
   const disfavour = createDisfavour(weights.preference)
   return {
@@ -84,7 +84,7 @@ export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
         const added = addedReserve(fleet, column, standby, domain, amount)
         if (added === 0) continue
         const kept = stock[column]!
-        const full = utilizationWith(kept, standby, added)
+        const full = utilizationAfterAdding(kept, standby, added)
         const share = added / kept.usual
         cost +=
           weights.reserve * share +
@@ -124,7 +124,7 @@ function headroom(
 ): number {
   let sum = 0
   for (let i = 0; i < amounts.length; i++)
-    sum += utilizationWith(stock[amounts[i]!.column]!, node, amounts[i]!.amount)
+    sum += utilizationAfterAdding(stock[amounts[i]!.column]!, node, amounts[i]!.amount)
   return sum
 }
 
@@ -136,7 +136,7 @@ function scarcity(
   let sum = 0
   for (let i = 0; i < amounts.length; i++) {
     const { amount, column } = amounts[i]!
-    sum += (amount / stock[column]!.usual) * utilizationWith(stock[column]!, node, amount)
+    sum += (amount / stock[column]!.usual) * utilizationAfterAdding(stock[column]!, node, amount)
   }
   return sum
 }
@@ -155,7 +155,7 @@ function rare(stock: readonly ResourceScale[], amounts: readonly Amount[], node:
     const { capacity, rarity } = stock[column]!
     if (rarity === 0 || !(capacity[node]! > 0)) continue
     if (amounts.some((one) => one.column === column)) continue
-    sum += rarity * Math.max(0, 1 - utilizationWith(stock[column]!, node, 0))
+    sum += rarity * Math.max(0, 1 - utilizationAfterAdding(stock[column]!, node, 0))
   }
   return sum
 }
@@ -246,13 +246,13 @@ export function vmScoreParts(
   node: number,
   weights?: ChooseWeights,
 ): ScorePart[] {
-  const stock = resourceScalesOf(fleet)
+  const stock = getResourceScales(fleet)
   return scoreParts(weights, {
     headroom: -headroom(stock, amounts, node),
     scarcity: -scarcity(stock, amounts, node),
     holes: -holes(stock, amounts, node),
     rare: -rare(stock, amounts, node),
-    pools: -blockedPools(fleet, poolScaleOf(fleet), stock, amounts, node),
+    pools: -blockedPools(fleet, getPoolScale(fleet), stock, amounts, node),
     preference: preference?.[node] ?? 0,
   })
 }
@@ -264,10 +264,10 @@ export function volumeScoreParts(
   pool: number,
   weights?: ChooseWeights,
 ): ScorePart[] {
-  const pools = poolScaleOf(fleet)
+  const pools = getPoolScale(fleet)
   return scoreParts(weights, {
     space: -space(fleet, pools, sizeBytes, pool),
-    bind: -bind(fleet, pools, resourceScalesOf(fleet)[MEMORY]!, sizeBytes, pool),
+    bind: -bind(fleet, pools, getResourceScales(fleet)[MEMORY]!, sizeBytes, pool),
     preference: preference?.[fleet.poolNode[pool]!] ?? 0,
   })
 }

@@ -190,7 +190,12 @@ function brokenStandby(
 }
 
 /** What a choice costs, added up from the prices of its parts. */
-export function costOf(fleet: Fleet, costs: Costs, request: VmRequest, choice: PlacementChoice) {
+export function totalChoiceCost(
+  fleet: Fleet,
+  costs: Costs,
+  request: VmRequest,
+  choice: PlacementChoice,
+) {
   const { node, pools, standby } = choice
   let sum = costs.vm(request, node)
   if (standby >= 0) sum += costs.standby(request.amounts, standby, fleet.lossDomains[node]!)
@@ -226,7 +231,7 @@ export function leastCost(fleet: Fleet, costs: Costs, request: VmRequest): numbe
       for (const standby of standbys) {
         const choice = { node, standby, pools, cost: 0 }
         if (whyChoiceInvalid(fleet, request, choice) !== undefined) continue
-        least = Math.min(least, costOf(fleet, costs, request, choice))
+        least = Math.min(least, totalChoiceCost(fleet, costs, request, choice))
       }
   return least
 }

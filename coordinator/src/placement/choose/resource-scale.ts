@@ -21,7 +21,7 @@ export interface ResourceScale {
 const stocks = new WeakMap<Fleet, readonly ResourceScale[]>()
 
 /** The columns of a fleet, the same ones each time: what is in use is read where it is counted. */
-export function resourceScalesOf(fleet: Fleet): readonly ResourceScale[] {
+export function getResourceScales(fleet: Fleet): readonly ResourceScale[] {
   let stock = stocks.get(fleet)
   if (stock === undefined) {
     stock = createStock(fleet)
@@ -81,7 +81,7 @@ export interface PoolScale {
 const poolStocks = new WeakMap<Fleet['pools'], PoolScale>()
 
 /** The pools as they were described; counted once for a fleet and its clones. */
-export function poolScaleOf({ nodeCount, pools }: Fleet): PoolScale {
+export function getPoolScale({ nodeCount, pools }: Fleet): PoolScale {
   let stock = poolStocks.get(pools)
   if (stock === undefined) {
     const bytes = pools.map(({ capacityBytes }) => capacityBytes).filter((one) => one > 0)
@@ -118,7 +118,7 @@ function meanOf(values: readonly number[]): number {
 }
 
 /** The share of a node that is used or reserved after adding `amount`. */
-export function utilizationWith(
+export function utilizationAfterAdding(
   { capacity, reserve, used }: ResourceScale,
   node: number,
   amount: number,

@@ -18,7 +18,7 @@ export interface NodeChanges {
 const KEPT_CHANGES = 4096
 
 /** Changes of a fleet that nothing has happened to; its owner adds to them. */
-export function createChanges(nodeCount: number): NodeChanges & { add(node: number): void } {
+export function createNodeChanges(nodeCount: number): NodeChanges & { add(node: number): void } {
   const kept = new Int32Array(KEPT_CHANGES)
   /** Where the last change of each row is kept. */
   const places = new Uint16Array(nodeCount)

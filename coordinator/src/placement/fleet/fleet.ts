@@ -1,8 +1,8 @@
 /** The fleet: the scheduler's model of node and pool capacity and usage, in typed arrays. */
 import { assert } from '@keelson/shared/errors'
-import { createChanges, type NodeChanges } from './changes.ts'
+import { createNodeChanges, type NodeChanges } from './changes.ts'
 import { createFailoverReserve, type FailoverReserve } from './failover-reserve.ts'
-import { layoutOf } from './layout.ts'
+import { buildFleetLayout } from './layout.ts'
 import { createNameMap, type NameMap, type ReadonlyNameMap } from './name-map.ts'
 import type { Amount } from './request.ts'
 
@@ -189,12 +189,12 @@ interface Contents {
   readonly nodeVersion: Uint32Array
 }
 
-function fleetOf(contents: Contents, layout = layoutOf(contents.options)): Fleet {
+function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)): Fleet {
   const { options, columns, nodeVersion, poolCapacity, poolPromised } = contents
   let { vms, volumes } = contents
   const { nodes, pools } = options
   const { domains, nodeRows, lossDomains, poolNode, poolRows, poolsByNode, poolStarts } = layout
-  const changes = createChanges(nodes.length)
+  const changes = createNodeChanges(nodes.length)
 
   function touch(node: number): void {
     nodeVersion[node]!++

@@ -17,7 +17,7 @@ interface Described {
 }
 
 /** Rows by name, pools by node, and domains; `Fleet` says what each is. */
-export function layoutOf({ nodes, lossLabel, pools }: Described) {
+export function buildFleetLayout({ nodes, lossLabel, pools }: Described) {
   const nodeRows = new Map(nodes.map(({ name }, row) => [name, row]))
   const poolNode = new Int32Array(pools.map(({ node }) => node))
   const poolsByNode: number[][] = nodes.map(() => [])

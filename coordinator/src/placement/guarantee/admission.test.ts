@@ -5,7 +5,15 @@ import { applyChoice, createChooser } from '../choose/index.ts'
 import type { Fleet, VmRequest } from '../fleet/index.ts'
 import { breachesOfChoice } from './admit.ts'
 import { assignStandbys } from './assign.ts'
-import { fleetOf, GIB, memory, type NodeLine, putVm, putVolume, rulesOf } from './fixture.ts'
+import {
+  createTestFleet,
+  createTestRules,
+  GIB,
+  memory,
+  type NodeLine,
+  putVm,
+  putVolume,
+} from './fixture.ts'
 import { verifyLoss } from './verify.ts'
 
 const SIX: readonly NodeLine[] = [
@@ -37,7 +45,7 @@ function at(fleet: Fleet, node: string, standby: string) {
 }
 
 describe('a choice', () => {
-  const fleet = fleetOf(SIX)
+  const fleet = createTestFleet(SIX)
   putVm(fleet, 'web', 8, 'n1', { standby: 'n3' })
   putVm(fleet, 'db', 6, 'n2', { standby: 'n3' })
   putVm(fleet, 'mail', 10, 'n5', { standby: 'n4' })
@@ -78,7 +86,7 @@ describe('a choice', () => {
       { name: 'n1', labels: { rack: 'a', feed: '1' } },
       { name: 'n2', labels: { rack: 'b', feed: '1' } },
     ]
-    const crossed = fleetOf(nodes.map(({ name, labels }) => [name, 16, labels.rack]))
+    const crossed = createTestFleet(nodes.map(({ name, labels }) => [name, 16, labels.rack]))
     for (const [row, { labels }] of nodes.entries())
       Object.assign(crossed.nodes[row]!.labels, labels)
     const found = breachesOfChoice(crossed, vm('new', 1), at(crossed, 'n1', 'n2'), ['rack', 'feed'])
@@ -114,7 +122,7 @@ describe('a choice', () => {
 
 describe('assigning standbys', () => {
   it('protects machines that have none, and tells those nobody can stand by for', () => {
-    const fleet = fleetOf(SIX)
+    const fleet = createTestFleet(SIX)
     putVm(fleet, 'big', 14, 'n1')
     putVm(fleet, 'small', 2, 'n1')
     putVm(fleet, 'near', 2, 'n2', { standby: 'n1' })
@@ -122,7 +130,7 @@ describe('assigning standbys', () => {
     putVm(fleet, 'full2', 16, 'n4')
     putVm(fleet, 'free', 2, 'n5')
     putVm(fleet, 'other', 2, 'n6')
-    const rules = rulesOf({ vms: { full2: { standby: 'None' } } })
+    const rules = createTestRules({ vms: { full2: { standby: 'None' } } })
     const { assigned, impossible } = assignStandbys(fleet, rules)
     expect(impossible).toEqual(['full1'])
     expect(assigned.map(({ vm: name }) => name).sort()).toEqual([
@@ -136,22 +144,22 @@ describe('assigning standbys', () => {
   })
 
   it('keeps to the hosts with the data where a guarantee asks for that', () => {
-    const fleet = fleetOf(SIX)
+    const fleet = createTestFleet(SIX)
     putVolume(fleet, 'data', 10, ['n1', 'n5', 'n2'])
     putVm(fleet, 'db', 4, 'n1', { volumes: ['data'] })
-    const rules = rulesOf({ vms: { db: { standby: 'Replica' } } })
+    const rules = createTestRules({ vms: { db: { standby: 'Replica' } } })
     const standby = fleet.nodeRow('n5')
     expect(assignStandbys(fleet, rules).assigned).toEqual([{ vm: 'db', standby }])
   })
 
   it('exchanges standbys that are of no use', () => {
-    const fleet = fleetOf(SIX)
+    const fleet = createTestFleet(SIX)
     putVm(fleet, 'fine', 4, 'n1', { standby: 'n3' })
     putVm(fleet, 'away', 4, 'n1', { standby: 'n4' })
     putVm(fleet, 'short', 14, 'n2', { standby: 'n5' })
     putVm(fleet, 'there', 4, 'n5', { standby: 'n2' })
     const gone = Uint8Array.from(SIX, ([name]) => Number(name === 'n4'))
-    const { assigned, impossible } = assignStandbys(fleet, { ...rulesOf(), gone })
+    const { assigned, impossible } = assignStandbys(fleet, { ...createTestRules(), gone })
     expect([assigned.map(({ vm: name }) => name).sort(), impossible]).toEqual([
       ['away', 'short', 'there'],
       [],
@@ -159,7 +167,7 @@ describe('assigning standbys', () => {
   })
 
   it('moves standbys of a domain together where one by one some find no room', () => {
-    const fleet = fleetOf([
+    const fleet = createTestFleet([
       ['n1', 16, 'a'],
       ['n2', 16, 'b'],
       ['n3', 8, 'b'],
@@ -167,7 +175,7 @@ describe('assigning standbys', () => {
     putVm(fleet, 'small', 6, 'n1', { standby: 'n2' })
     putVm(fleet, 'large', 10, 'n1')
     putVm(fleet, 'there', 2, 'n2', { standby: 'n1' })
-    const { assigned, impossible } = assignStandbys(fleet, rulesOf())
+    const { assigned, impossible } = assignStandbys(fleet, createTestRules())
     const [n2, n3] = [fleet.nodeRow('n2'), fleet.nodeRow('n3')]
     expect(impossible).toEqual(['there'])
     expect(assigned).toEqual([
@@ -186,16 +194,16 @@ describe('properties', () => {
   it('whom standbys were assigned to survives the loss of any rack and any host', () => {
     fc.assert(
       fc.property(anyVms, (vms) => {
-        const fleet = fleetOf(SIX)
+        const fleet = createTestFleet(SIX)
         for (const [i, { gib, node }] of vms.entries()) putVm(fleet, `m${i}`, gib, `n${node + 1}`)
         for (const name of overfull(fleet)) fleet.removeVm(name)
-        const { assigned, impossible } = assignStandbys(fleet, rulesOf())
+        const { assigned, impossible } = assignStandbys(fleet, createTestRules())
         for (const { vm: name, standby } of assigned)
           fleet.putVm({ ...fleet.vms.get(name)!, standby })
         const unlucky = Object.fromEntries(
           impossible.map((name) => [name, { standby: 'None' as const }]),
         )
-        const rules = rulesOf({ vms: unlucky })
+        const rules = createTestRules({ vms: unlucky })
         for (const label of ['rack', ''])
           for (const { holds, summary } of verifyLoss(fleet, rules, label).checks)
             expect(holds, summary).toBe(true)
@@ -207,7 +215,7 @@ describe('properties', () => {
   it('what the chooser admits with a standby breaks no guarantee about racks and hosts', () => {
     fc.assert(
       fc.property(anyVms, (vms) => {
-        const fleet = fleetOf(SIX)
+        const fleet = createTestFleet(SIX)
         const chooser = createChooser(fleet)
         let admitted = 0
         for (const [i, { gib }] of vms.entries()) {
@@ -220,7 +228,7 @@ describe('properties', () => {
         }
         expect(admitted).toBeGreaterThan(0)
         for (const label of ['rack', ''])
-          for (const { holds, summary } of verifyLoss(fleet, rulesOf(), label).checks)
+          for (const { holds, summary } of verifyLoss(fleet, createTestRules(), label).checks)
             expect(holds, summary).toBe(true)
       }),
       walkRunOptions(300),

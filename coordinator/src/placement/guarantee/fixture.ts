@@ -14,7 +14,7 @@ export const GIB = 2 ** 30
 export type NodeLine = readonly [name: string, memoryGib: number, rack: string]
 
 /** Nodes with a pool "p" of 1 TiB each; capacity is kept in memory for the loss of `lossLabel`. */
-export function fleetOf(
+export function createTestFleet(
   nodes: readonly NodeLine[],
   lossLabel = 'rack',
   poolBytes = 1024 * GIB,
@@ -61,7 +61,7 @@ export function putVolume(fleet: Fleet, name: string, gib: number, nodes: readon
 }
 
 /** Rules by name; those that are left out bind to nothing. */
-export function rulesOf({
+export function createTestRules({
   vms = {},
   volumes = {},
 }: {

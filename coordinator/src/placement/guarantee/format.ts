@@ -4,7 +4,7 @@ import { formatSize, plural } from '@keelson/shared/model'
 import { LINK_COLUMN } from '../fleet/index.ts'
 
 /** Name of a column as shortages call it; see `Shortage.resource`. */
-export function resourceOf(column: string): string {
+export function columnResourceName(column: string): string {
   if (column === 'memory') return 'memory_bytes'
   if (column === 'cpu') return 'cpu_millis'
   if (column.startsWith('hugepages')) return 'hugepage_bytes'
@@ -14,7 +14,7 @@ export function resourceOf(column: string): string {
 
 /** An amount of a column with its unit: "12 GiB of memory", "3.5 CPUs", "2 of nvidia.com/T4". */
 export function formatColumnAmount(column: string, amount: number): string {
-  const resource = resourceOf(column)
+  const resource = columnResourceName(column)
   if (resource === 'cpu_millis') return plural(Math.round(amount / 100) / 10, 'CPU')
   if (resource === 'memory_bytes') return `${formatSize(amount)} of memory`
   if (resource === 'hugepage_bytes') return `${formatSize(amount)} of ${column}`

@@ -3,11 +3,11 @@ import { type Impact, plural, type Shortage } from '@keelson/shared/model'
 import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
 import { type FailoverPlacement, findFailoverCapacity } from './failover-capacity.ts'
 import { formatColumnAmount } from './format.ts'
-import { countedColumns, type DisplacedVm, needsOf } from './repack.ts'
+import { countedColumns, type DisplacedVm, vmResourceNeeds } from './repack.ts'
 import { whyCannotRestart } from './restart-blockers.ts'
 import type { PlacedRules } from './rules.ts'
-import { shortagesOf } from './shortages.ts'
-import { nodesWithData, type Survival, survivalOf } from './survival.ts'
+import { computeShortages } from './shortages.ts'
+import { evaluateVolumeSurvival, nodesWithData, type VolumeSurvival } from './survival.ts'
 
 /** Nodes that are lost together, with what stands on them. */
 export interface NodeSetLoss {
@@ -54,7 +54,7 @@ export function evaluateLoss(
     }),
   )
   const breaks = [...volumes.breaks, ...vms.cutOff, ...stopped]
-  const shortages = found.room ? shortagesOf(fleet, found.room, found.refit.left, '') : []
+  const shortages = found.room ? computeShortages(fleet, found.room, found.refit.left, '') : []
   const told = { fleet, loss, volumes, vms, found, breaks, shortages }
   return {
     holds: breaks.length === 0,
@@ -95,8 +95,8 @@ function judgeVolumes(
   for (const volume of volumes) {
     if (volume.pools.length < 2) continue
     const rule = rules.votes(volume.name)
-    if (rules.gone && !survivalOf(fleet, volume, rule, rules.gone).usable) continue
-    const survival = survivalOf(fleet, volume, rule, lost)
+    if (rules.gone && !evaluateVolumeSurvival(fleet, volume, rule, rules.gone).usable) continue
+    const survival = evaluateVolumeSurvival(fleet, volume, rule, lost)
     if (survival.usable) reduced += Number(survival.replicas < volume.pools.length)
     else
       breaks.push({
@@ -109,7 +109,7 @@ function judgeVolumes(
 }
 
 /** What is left of a volume that cannot be used. */
-export function describeVolumeLoss({ pools }: PlacedVolume, survival: Survival): string {
+export function describeVolumeLoss({ pools }: PlacedVolume, survival: VolumeSurvival): string {
   const { allVotes, replicas, upToDate, votes } = survival
   if (replicas === 0)
     return pools.length === 1 ? 'its only replica is lost' : `all ${pools.length} replicas are lost`
@@ -136,7 +136,7 @@ function sortVms(fleet: Fleet, rules: PlacedRules, { vms }: NodeSetLoss, lost: U
     const rule = rules.vm(vm.name)
     const volumes = vm.volumes.flatMap((name) => fleet.volumes.get(name) ?? [])
     const gone = volumes.filter(
-      (volume) => !survivalOf(fleet, volume, rules.votes(volume.name), lost).usable,
+      (volume) => !evaluateVolumeSurvival(fleet, volume, rules.votes(volume.name), lost).usable,
     )
     const free = rule.standby === 'None' || vm.pinned
     if (free || gone.some(({ pools }) => pools.length < 2)) uncovered++
@@ -149,7 +149,7 @@ function sortVms(fleet: Fleet, rules: PlacedRules, { vms }: NodeSetLoss, lost: U
     else
       homeless.push({
         vm,
-        needs: needsOf(vm, columns),
+        needs: vmResourceNeeds(vm, columns),
         near: survivingDataNodes(fleet, rules, vm, lost),
         mask: rule.nodes,
         priority: rule.priority,

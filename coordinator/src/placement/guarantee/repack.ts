@@ -58,7 +58,7 @@ export function capacityAfterLoss(
 }
 
 /** What a VM needs of the columns that count. */
-export function needsOf({ amounts }: PlacedVm, columns: readonly number[]): number[] {
+export function vmResourceNeeds({ amounts }: PlacedVm, columns: readonly number[]): number[] {
   return columns.map((column) => {
     let sum = 0
     for (const amount of amounts) if (amount.column === column) sum += amount.amount

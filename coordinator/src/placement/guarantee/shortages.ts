@@ -3,7 +3,7 @@
  */
 import type { Shortage } from '@keelson/shared/model'
 import type { Fleet } from '../fleet/index.ts'
-import { resourceOf } from './format.ts'
+import { columnResourceName } from './format.ts'
 import type { DisplacedVm, FreeCapacity } from './repack.ts'
 import { allowedRows, maskAllows } from './rules.ts'
 
@@ -73,7 +73,7 @@ function fits({ free }: FreeCapacity, { needs }: DisplacedVm, node: number): boo
  * How much more there would have to be for those left over: each on the node that lacks least.
  * `capacity` is what is left after all others are placed; it is used up.
  */
-export function shortagesOf(
+export function computeShortages(
   fleet: Fleet,
   room: FreeCapacity,
   left: readonly DisplacedVm[],
@@ -87,7 +87,7 @@ export function shortagesOf(
       const free = Math.max(0, room.free[index]![node]!)
       room.free[index]![node] = Math.max(0, free - need)
       if (need <= free) continue
-      const resource = resourceOf(fleet.columns[room.columns[index]!]!.name)
+      const resource = columnResourceName(fleet.columns[room.columns[index]!]!.name)
       missing.set(resource, (missing.get(resource) ?? 0) + need - free)
     }
   }

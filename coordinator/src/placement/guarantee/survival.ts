@@ -3,7 +3,7 @@ import type { Fleet, PlacedVolume } from '../fleet/index.ts'
 import type { VolumeVotes } from './rules.ts'
 
 /** What is left of a volume. */
-export interface Survival {
+export interface VolumeSurvival {
   /** Diskful replicas on the surviving nodes. */
   readonly replicas: number
   /** Those of them with the newest data. */
@@ -15,12 +15,12 @@ export interface Survival {
 }
 
 /** Looks at a volume; `lost` has 1 for every node row that is lost. */
-export function survivalOf(
+export function evaluateVolumeSurvival(
   { poolNode }: Fleet,
   volume: PlacedVolume,
   { stale, witnesses }: VolumeVotes,
   lost: Uint8Array,
-): Survival {
+): VolumeSurvival {
   let replicas = 0
   let upToDate = 0
   for (const pool of volume.pools) {

@@ -2,9 +2,17 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { walkRunOptions } from '../../testing/index.ts'
 import type { Fleet } from '../fleet/index.ts'
-import { fleetOf, GIB, memory, type NodeLine, putVm, putVolume, rulesOf } from './fixture.ts'
+import {
+  createTestFleet,
+  createTestRules,
+  GIB,
+  memory,
+  type NodeLine,
+  putVm,
+  putVolume,
+} from './fixture.ts'
 import type { PlacedRules } from './rules.ts'
-import { survivalOf } from './survival.ts'
+import { evaluateVolumeSurvival } from './survival.ts'
 import { verifyLoss } from './verify.ts'
 
 const FOUR: readonly NodeLine[] = [
@@ -15,7 +23,7 @@ const FOUR: readonly NodeLine[] = [
 ]
 
 /** What a proof says, line by line. */
-function told(fleet: Fleet, label = 'rack', losses = 1, rules = rulesOf()): string[] {
+function told(fleet: Fleet, label = 'rack', losses = 1, rules = createTestRules()): string[] {
   return verifyLoss(fleet, rules, label, losses).checks.map(
     ({ holds, impossible, summary }) =>
       `${holds ? 'holds' : impossible ? 'impossible' : 'not found'}: ${summary}`,
@@ -24,7 +32,7 @@ function told(fleet: Fleet, label = 'rack', losses = 1, rules = rulesOf()): stri
 
 describe('the loss of each rack', () => {
   it('is survived by recorded standbys', () => {
-    const fleet = fleetOf(FOUR)
+    const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n1', { standby: 'n3' })
     putVm(fleet, 'db', 6, 'n2', { standby: 'n3' })
     putVm(fleet, 'mail', 4, 'n4', { standby: 'n1' })
@@ -36,10 +44,10 @@ describe('the loss of each rack', () => {
   })
 
   it('is survived without standbys where there is room', () => {
-    const fleet = fleetOf(FOUR)
+    const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 10, 'n1')
     putVm(fleet, 'db', 12, 'n2')
-    const [check] = verifyLoss(fleet, rulesOf(), 'rack').checks
+    const [check] = verifyLoss(fleet, createTestRules(), 'rack').checks
     expect(check!.holds).toBe(true)
     expect([...check!.restarts].sort()).toEqual([
       ['db', 2],
@@ -48,12 +56,12 @@ describe('the loss of each rack', () => {
   })
 
   it('tells what is missing, and that it is proven', () => {
-    const fleet = fleetOf(FOUR)
+    const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 10, 'n1')
     putVm(fleet, 'db', 12, 'n2')
     putVm(fleet, 'mail', 6, 'n3')
     putVm(fleet, 'full', 16, 'n4')
-    const [check] = verifyLoss(fleet, rulesOf(), 'rack').checks
+    const [check] = verifyLoss(fleet, createTestRules(), 'rack').checks
     expect(check).toMatchObject({
       domains: ['a'],
       holds: false,
@@ -67,24 +75,24 @@ describe('the loss of each rack', () => {
   })
 
   it('tries every way for a few machines, where the biggest first does not do', () => {
-    const fleet = fleetOf([
+    const fleet = createTestFleet([
       ['n1', 64, 'a'],
       ['n2', 10, 'b'],
       ['n3', 10, 'b'],
     ])
     // The biggest first makes 4+4 and 3+3+3 of them; all fit as 4+3+3 twice.
     for (const [index, gib] of [4, 4, 3, 3, 3, 3].entries()) putVm(fleet, `m${index}`, gib, 'n1')
-    expect(verifyLoss(fleet, rulesOf(), 'rack').checks[0]!.holds).toBe(true)
+    expect(verifyLoss(fleet, createTestRules(), 'rack').checks[0]!.holds).toBe(true)
     putVm(fleet, 'more', 1, 'n1')
     expect(told(fleet)[0]).toContain('proven, the remaining nodes have too little memory')
   })
 
   it('counts votes: data alone is no quorum', () => {
-    const fleet = fleetOf(FOUR)
+    const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'two', 10, ['n1', 'n3'])
     putVolume(fleet, 'near', 10, ['n1', 'n2', 'n3'])
     putVolume(fleet, 'single', 10, ['n1'])
-    const witness = rulesOf({ volumes: { two: { witnesses: [fleet.nodeRow('n2')] } } })
+    const witness = createTestRules({ volumes: { two: { witnesses: [fleet.nodeRow('n2')] } } })
     const [a, b] = verifyLoss(fleet, witness, 'rack').checks
     expect(a!.breaks).toEqual([
       {
@@ -102,35 +110,35 @@ describe('the loss of each rack', () => {
   })
 
   it('does not take a stale replica for the data', () => {
-    const fleet = fleetOf(FOUR)
+    const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'data', 10, ['n1', 'n3'])
-    const rules = rulesOf({ volumes: { data: { stale: [2] } } })
+    const rules = createTestRules({ volumes: { data: { stale: [2] } } })
     expect(verifyLoss(fleet, rules, 'rack').checks[0]!.breaks).toMatchObject([
       { reason: 'none of its 2 replicas would be both available and up to date' },
     ])
   })
 
   it('promises nothing to machines no guarantee covers, and says so', () => {
-    const fleet = fleetOf(FOUR)
+    const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'local', 10, ['n1'])
     putVm(fleet, 'ci', 8, 'n1', { volumes: ['local'] })
     putVm(fleet, 'test', 8, 'n2')
-    const rules = rulesOf({ vms: { test: { standby: 'None' } } })
+    const rules = createTestRules({ vms: { test: { standby: 'None' } } })
     expect(told(fleet, 'rack', 1, rules)[0]).toBe('holds: rack=a: 2 VMs without a guarantee stop')
   })
 
   it('starts machines only beside their data, if they have to be there', () => {
-    const fleet = fleetOf(FOUR)
+    const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'data', 10, ['n1', 'n3'])
     putVm(fleet, 'db', 8, 'n1', { volumes: ['data'] })
     putVm(fleet, 'mail', 12, 'n3')
-    const rules = rulesOf({ vms: { db: { locality: 'Required' } } })
+    const rules = createTestRules({ vms: { db: { locality: 'Required' } } })
     expect(told(fleet, 'rack', 1, rules)[0]).toContain('4 GiB of memory short')
     expect(told(fleet)[0]).toContain('1 VM starts again')
   })
 
   it('loses hosts without the label together', () => {
-    const fleet = fleetOf([
+    const fleet = createTestFleet([
       ['n1', 16, ''],
       ['n2', 16, ''],
       ['n3', 16, 'a'],
@@ -143,20 +151,22 @@ describe('the loss of each rack', () => {
 
 describe('several losses', () => {
   it('of single hosts follow from those of racks: a standby in another rack covers both', () => {
-    const fleet = fleetOf(FOUR)
+    const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n1', { standby: 'n3' })
     putVm(fleet, 'db', 8, 'n2', { standby: 'n3' })
     putVm(fleet, 'mail', 8, 'n3', { standby: 'n4' })
     fleet.removeVm('db')
     for (const label of ['rack', ''])
-      expect(verifyLoss(fleet, rulesOf(), label).checks.every(({ holds }) => holds)).toBe(true)
+      expect(verifyLoss(fleet, createTestRules(), label).checks.every(({ holds }) => holds)).toBe(
+        true,
+      )
   })
 
   it('at once are every set of domains', () => {
-    const fleet = fleetOf(FOUR)
+    const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n1', { standby: 'n2' })
     putVm(fleet, 'mail', 8, 'n3')
-    const { checks, sets } = verifyLoss(fleet, rulesOf(), '', 2)
+    const { checks, sets } = verifyLoss(fleet, createTestRules(), '', 2)
     expect([checks.length, sets]).toEqual([6, 6])
     expect(checks.every(({ holds }) => holds)).toBe(true)
     expect(checks.map(({ domains }) => domains.join(' '))).toEqual([
@@ -170,10 +180,10 @@ describe('several losses', () => {
   })
 
   it('too many to judge all: those with the most on them', () => {
-    const fleet = fleetOf(FOUR)
+    const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n2')
     putVm(fleet, 'mail', 8, 'n4')
-    const { checks, sets } = verifyLoss(fleet, rulesOf(), '', 2, { mostSets: 2 })
+    const { checks, sets } = verifyLoss(fleet, createTestRules(), '', 2, { mostSets: 2 })
     expect(sets).toBe(6)
     expect(checks.map(({ domains }) => domains)).toEqual([['n2', 'n4']])
   })
@@ -194,11 +204,11 @@ describe('what is left of a volume', () => {
     ]
   it.each(cases)('%s', (_name, replicas, witness, lost, usable) => {
     const rows = ['n1', 'n2', 'n3', 'n4', 'n5']
-    const fleet = fleetOf(rows.map((name): NodeLine => [name, 16, name]))
+    const fleet = createTestFleet(rows.map((name): NodeLine => [name, 16, name]))
     putVolume(fleet, 'v', 1, replicas.split(' '))
     const votes = { stale: [], witnesses: rows.flatMap((row, i) => (row === witness ? [i] : [])) }
     const mask = Uint8Array.from(rows, (row) => Number(lost.split(' ').includes(row)))
-    expect(survivalOf(fleet, fleet.volumes.get('v')!, votes, mask).usable).toBe(usable)
+    expect(evaluateVolumeSurvival(fleet, fleet.volumes.get('v')!, votes, mask).usable).toBe(usable)
   })
 })
 
@@ -216,7 +226,7 @@ const anyFleet = fc
     barred: fc.array(fc.tuple(fc.nat(6), fc.nat(4)), { maxLength: 4 }),
   })
   .map(({ barred, nodes, vms }) => {
-    const fleet = fleetOf(nodes.map(({ gib, rack }, i) => [`n${i}`, gib, `r${rack}`]))
+    const fleet = createTestFleet(nodes.map(({ gib, rack }, i) => [`n${i}`, gib, `r${rack}`]))
     for (const [i, { gib, node, standby }] of vms.entries())
       fleet.putVm({
         name: `m${i}`,
@@ -231,7 +241,7 @@ const anyFleet = fc
         ? Uint8Array.from(nodes, (_, h) => (barred.some(([a, b]) => a === m && b === h) ? 0 : 1))
         : undefined,
     )
-    const rules = rulesOf({
+    const rules = createTestRules({
       vms: Object.fromEntries(masks.map((mask, m) => [`m${m}`, { nodes: mask }])),
     })
     return { fleet, rules }
@@ -262,7 +272,7 @@ function bruteForce(fleet: Fleet, rules: PlacedRules, rack: string): boolean {
 
 describe('the loss of many domains at once', () => {
   const racks = Array.from({ length: 40 }, (_, n): NodeLine => [`n${n}`, 16, `r${n}`])
-  const fleet = fleetOf(racks)
+  const fleet = createTestFleet(racks)
   putVm(fleet, 'web', 8, 'n0')
 
   const cases: [losses: number, judged: number, sets: number][] = [
@@ -273,20 +283,20 @@ describe('the loss of many domains at once', () => {
     [2 ** 32 - 1, 1, 1],
   ]
   it.each(cases)('%d: judges %d of %d sets', (losses, judged, sets) => {
-    const proof = verifyLoss(fleet, rulesOf(), 'rack', losses)
+    const proof = verifyLoss(fleet, createTestRules(), 'rack', losses)
     expect([proof.checks.length, proof.sets]).toEqual([judged, sets])
   })
 
   it('judges the fullest of too many, and all of them by themselves', () => {
-    const few = verifyLoss(fleet, rulesOf(), 'rack', 20)
+    const few = verifyLoss(fleet, createTestRules(), 'rack', 20)
     expect(few.sets).toBe(137846528820)
     expect(few.checks.length).toBeLessThan(20_000)
     expect(few.checks.some(({ domains }) => domains.includes('r0'))).toBe(true)
-    expect(verifyLoss(fleet, rulesOf(), 'rack', 1, { share: 1e-9 }).checks).toHaveLength(40)
+    expect(verifyLoss(fleet, createTestRules(), 'rack', 1, { share: 1e-9 }).checks).toHaveLength(40)
   })
 
   it('says nothing of a fleet without hosts', () => {
-    expect(verifyLoss(fleetOf([]), rulesOf(), 'rack').checks).toEqual([])
+    expect(verifyLoss(createTestFleet([]), createTestRules(), 'rack').checks).toEqual([])
   })
 })
 

@@ -48,7 +48,7 @@ export function verifyLoss(
   const mask = lostNodeMask(fleet, rules, [])
   const checks = (size > 0 ? setsOf(heaviest, size) : []).map((set) => {
     const lost = set.map((index) => list[index]!)
-    const loss = lossOf(domains, lost)
+    const loss = combinedDomainLoss(domains, lost)
     for (const node of loss.nodes) mask[node] = 1
     const verdict = evaluateLoss(fleet, rules, loss, mask)
     for (const node of loss.nodes) mask[node] = rules.gone?.[node] ?? 0
@@ -71,7 +71,7 @@ function setsWorth({ list, of }: Domains, size: number, share: number): number {
 }
 
 /** Domains lost together as one loss. */
-export function lossOf({ label }: Domains, lost: readonly Domain[]): NodeSetLoss {
+export function combinedDomainLoss({ label }: Domains, lost: readonly Domain[]): NodeSetLoss {
   return {
     name: lost.map(({ value }) => domainName(label, value)).join(' and '),
     nodes: lost.flatMap(({ nodes }) => nodes),

@@ -4,10 +4,10 @@
  */
 import type { SeededRandom } from '../seeded-random.ts'
 import {
-  bytesTo,
-  costTo,
+  bytesToCopy,
+  findMoveDirection,
   findSwapPartner,
-  moveDirectionOf,
+  moveCostBytes,
   type RebalanceSearch,
   randomTargets,
 } from './targets.ts'
@@ -49,17 +49,23 @@ export function anneal(
   const { board, budgetBytes, price } = game
   const first = board.probes()
   let score = board.score()
-  let bytes = movable.reduce((sum, unit) => sum + bytesTo(game, unit, board.places[unit.row]!), 0)
+  let bytes = movable.reduce(
+    (sum, unit) => sum + bytesToCopy(game, unit, board.places[unit.row]!),
+    0,
+  )
   const scale = Math.abs(score)
-  let cost = movable.reduce((sum, unit) => sum + costTo(game, unit, board.places[unit.row]!), 0)
+  let cost = movable.reduce(
+    (sum, unit) => sum + moveCostBytes(game, unit, board.places[unit.row]!),
+    0,
+  )
   let leader = { total: score + price * cost, places: [...board.places] }
   let heat = 0
 
   function changeOf(unit: MoveUnit, place: UnitPlacement): Change {
     const here = board.places[unit.row]!
     return {
-      bytes: bytesTo(game, unit, place) - bytesTo(game, unit, here),
-      cost: costTo(game, unit, place) - costTo(game, unit, here),
+      bytes: bytesToCopy(game, unit, place) - bytesToCopy(game, unit, here),
+      cost: moveCostBytes(game, unit, place) - moveCostBytes(game, unit, here),
     }
   }
   /** The best of some places for a unit, which is lifted for it, when `so far` comes with it. */
@@ -92,7 +98,7 @@ export function anneal(
     const alone = best(unit, targets, NOTHING)
     if (!alone) return board.put(from)
     if (accepts(alone)) return take(alone)
-    const way = moveDirectionOf(game, alone.place, from)
+    const way = findMoveDirection(game, alone.place, from)
     if (!way) return board.put(from)
     game.put(unit, alone.place)
     let chosen: Try | undefined

@@ -88,7 +88,7 @@ function rowOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): Row 
   switch (measure.of) {
     case 'column': {
       const column = fleet.columnRow(measure.column)
-      return { ...row, column, byVm: perVm((unit) => amountOf(unit, column)) }
+      return { ...row, column, byVm: perVm((unit) => unitResourceAmount(unit, column)) }
     }
     case 'reserve':
       return { ...row, column: fleet.columnRow(measure.column) }
@@ -108,7 +108,7 @@ function rowOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): Row 
 }
 
 /** What a unit's VM takes of a column. */
-export function amountOf({ vm }: MoveUnit, column: number): number {
+export function unitResourceAmount({ vm }: MoveUnit, column: number): number {
   for (const taken of vm?.amounts ?? []) if (taken.column === column) return taken.amount
   return 0
 }

@@ -9,7 +9,7 @@ import type { Objective } from './objective.ts'
 import type { MoveRules } from './units.ts'
 
 /** Rules that a test checks and a plan has to keep. */
-export const STRICT: MoveRules = {
+export const STRICT_RULES: MoveRules = {
   vmNodes: () => undefined,
   volumePools: () => undefined,
   volumeSpread: () => [],
@@ -19,7 +19,7 @@ export const STRICT: MoveRules = {
 }
 
 /** How a random fleet is made. */
-export interface Shape {
+export interface RandomFleetOptions {
   readonly seed: number
   readonly nodes: number
   readonly vms: number
@@ -33,8 +33,8 @@ export interface Shape {
   readonly pinEvery?: number
 }
 
-/** A fleet whose last fifth of nodes is empty, and that keeps `STRICT`. */
-export function randomFleet(shape: Shape): Fleet {
+/** A fleet whose last fifth of nodes is empty, and that keeps `STRICT_RULES`. */
+export function randomFleet(shape: RandomFleetOptions): Fleet {
   const { nodes, vms, pinEvery = 0, rack = 0, replicas = 2, seed, volumes = 1 } = shape
   const chance = createSeededRandom(seed)
   const fleet = createFleet({
@@ -77,7 +77,7 @@ export function randomFleet(shape: Shape): Fleet {
   return fleet
 }
 
-/** Everything in a fleet that is against `STRICT` or does not fit, counted from nothing. */
+/** Everything in a fleet that is against `STRICT_RULES` or does not fit, counted from nothing. */
 export function brokenRules(fleet: Fleet): string[] {
   const broken: string[] = []
   const { lossDomains, poolNode } = fleet

@@ -1,7 +1,7 @@
 /** Converts the steps of the search to the moves of a rebalance plan. */
 import { assert } from '@keelson/shared/errors'
 import { type Fleet, MEMORY } from '../fleet/index.ts'
-import { amountOf } from './counters.ts'
+import { unitResourceAmount } from './counters.ts'
 import type { MoveUnit, UnitPlacement } from './units.ts'
 
 /** One move. */
@@ -36,7 +36,7 @@ export interface PlannedMove {
 }
 
 /** One step of a unit. */
-export interface Step {
+export interface RebalanceStep {
   readonly unit: MoveUnit
   readonly from: UnitPlacement
   readonly to: UnitPlacement
@@ -52,7 +52,7 @@ export interface Step {
 type Move = Omit<PlannedMove, 'number' | 'step' | 'gain' | 'after'>
 
 /** The moves of one step of a unit. */
-export function movesOf(
+export function stepToMoves(
   fleet: Fleet,
   unit: MoveUnit,
   from: UnitPlacement,
@@ -70,7 +70,7 @@ export function movesOf(
         toNode: to.node,
         ...standby,
         copiedBytes: 0,
-        memoryBytes: amountOf(unit, MEMORY),
+        memoryBytes: unitResourceAmount(unit, MEMORY),
       },
     ]
   }
@@ -118,11 +118,15 @@ function replicaMoves(
 }
 
 /** Numbers the moves of steps, which began at `score`. */
-export function numberMoves(fleet: Fleet, steps: readonly Step[], score: number): PlannedMove[] {
+export function numberMoves(
+  fleet: Fleet,
+  steps: readonly RebalanceStep[],
+  score: number,
+): PlannedMove[] {
   const moves: PlannedMove[] = []
   let before = score
   for (const [index, step] of steps.entries()) {
-    const parts = movesOf(fleet, step.unit, step.from, step.to)
+    const parts = stepToMoves(fleet, step.unit, step.from, step.to)
     for (const [part, move] of parts.entries()) {
       const gain = part === parts.length - 1 ? before - step.score : 0
       moves.push({ number: moves.length + 1, step: index + 1, ...move, gain, after: step.parts })

@@ -3,16 +3,16 @@
  * or volume goes directly to its target, highest gain per byte first, and no step breaks a rule.
  */
 import type { Fleet } from '../fleet/index.ts'
-import { rankOf } from './descend.ts'
+import { rankByGainPerByte } from './descend.ts'
 import { createLazyQueue, type MoveCandidate } from './lazy-queue.ts'
-import { movesOf, type Step } from './moves.ts'
-import { groupsOf, routeOf, withGroups } from './route.ts'
-import { bytesTo, type RebalanceSearch } from './targets.ts'
+import { type RebalanceStep, stepToMoves } from './moves.ts'
+import { findShortestRoute, groupReplicaChanges, withReplicaChanges } from './route.ts'
+import { bytesToCopy, type RebalanceSearch } from './targets.ts'
 import {
   alignReplicaOrder,
   copiedBytes,
+  isSamePlacement,
   type MoveUnit,
-  samePlace,
   type UnitPlacement,
 } from './units.ts'
 
@@ -25,7 +25,7 @@ export function takeSteps(
   targets: readonly UnitPlacement[],
   fleet: Fleet,
   maximumMoves: number,
-): Step[] {
+): RebalanceStep[] {
   const { board, budgetBytes } = game
   const { poolNode } = fleet
   const pending = pendingOf(game, targets)
@@ -36,7 +36,7 @@ export function takeSteps(
   }
   const queue = createLazyQueue((unit) => bestStop(game, poolNode, unit, pending.get(unit)!))
   for (const unit of pending.keys()) queue.ask(unit)
-  const steps: Step[] = []
+  const steps: RebalanceStep[] = []
   const blocked = new Set<MoveUnit>()
   let bytes = 0
   let moves = 0
@@ -51,7 +51,7 @@ export function takeSteps(
     for (const step of taken) steps.push(walk(game, step))
     bytes += copiedBytes(unit, here, place)
     moves += more
-    if (samePlace(place, pending.get(unit)!)) pending.delete(unit)
+    if (isSamePlacement(place, pending.get(unit)!)) pending.delete(unit)
     queue.moved()
     neighbours.add(unit, nodesOf(poolNode, place))
     const touched = [...nodesOf(poolNode, here), ...nodesOf(poolNode, place)]
@@ -86,12 +86,12 @@ function pendingOf(
   for (const unit of units) {
     const here = board.places[unit.row]!
     const target = alignReplicaOrder(here, targets[unit.row]!)
-    if (!samePlace(here, target)) pending.set(unit, target)
+    if (!isSamePlacement(here, target)) pending.set(unit, target)
   }
   return pending
 }
 
-type Leg = Pick<Step, 'unit' | 'from' | 'to' | 'copiedBytes' | 'moves'>
+type Leg = Pick<RebalanceStep, 'unit' | 'from' | 'to' | 'copiedBytes' | 'moves'>
 
 /** The steps of a unit to a place; undefined if every way would break a rule. */
 function stepsTo(
@@ -103,17 +103,17 @@ function stepsTo(
   const { board, reach } = game
   const here = board.places[unit.row]!
   board.lift(unit)
-  const groups = groupsOf(fleet.poolNode, here, to)
-  const path = routeOf(board, reach, groups, { unit, from: here, to })
+  const groups = groupReplicaChanges(fleet.poolNode, here, to)
+  const path = findShortestRoute(board, reach, groups, { unit, from: here, to })
   board.put(here)
   return path?.map((place, index) => {
     const from = index === 0 ? here : path[index - 1]!
-    const moves = movesOf(fleet, unit, from, place).length
+    const moves = stepToMoves(fleet, unit, from, place).length
     return { unit, from, to: place, copiedBytes: copiedBytes(unit, from, place), moves }
   })
 }
 
-function walk({ board, put }: RebalanceSearch, leg: Leg): Step {
+function walk({ board, put }: RebalanceSearch, leg: Leg): RebalanceStep {
   board.lift(leg.unit)
   put(leg.unit, leg.to)
   const parts = board.parts()
@@ -133,21 +133,21 @@ function bestStop(
   const { board, reach } = game
   const here = board.places[unit.row]!
   const before = board.score()
-  const spent = bytesTo(game, unit, here)
-  const groups = groupsOf(poolNode, here, end)
+  const spent = bytesToCopy(game, unit, here)
+  const groups = groupReplicaChanges(poolNode, here, end)
   let best: MoveCandidate | undefined
   const look = (place: UnitPlacement) => {
     const gain = before - board.probe(place)
     if (gain === Number.NEGATIVE_INFINITY) return
-    const bytes = bytesTo(game, unit, place) - spent
-    const rank = rankOf(gain, bytes)
+    const bytes = bytesToCopy(game, unit, place) - spent
+    const rank = rankByGainPerByte(gain, bytes)
     if (!best || rank > best.rank) best = { unit, place, rank }
   }
   board.lift(unit)
   if (groups.length <= MOST_GROUPS) look(end)
   if (groups.length > 1) {
     for (const group of groups) {
-      const pools = withGroups(here.pools, [group])
+      const pools = withReplicaChanges(here.pools, [group])
       for (const seat of reach.seats(unit, here, pools)) look({ ...seat, pools })
     }
   }

@@ -1,6 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import type { Fleet, PlacedVm } from '../fleet/index.ts'
-import { brokenRules, ganetiObjective, randomFleet, type Shape, STRICT } from './fixture.ts'
+import {
+  brokenRules,
+  ganetiObjective,
+  type RandomFleetOptions,
+  randomFleet,
+  STRICT_RULES,
+} from './fixture.ts'
 import { applyMove, type Objective, planRebalance, type RebalancePlan } from './index.ts'
 
 /** Ganeti's score of a random fleet, with sums written out anew. */
@@ -58,7 +64,7 @@ function ganetiOf(fleet: Fleet): Objective {
   })
 }
 
-const SHAPES: readonly Shape[] = [
+const SHAPES: readonly RandomFleetOptions[] = [
   { seed: 1, nodes: 6, vms: 20 },
   { seed: 2, nodes: 10, vms: 60 },
   { seed: 3, nodes: 10, vms: 60, pinEvery: 3 },
@@ -82,7 +88,7 @@ function walk(fleet: Fleet, { moves }: RebalancePlan, look: (fleet: Fleet, at: n
 describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
   const fleet = randomFleet(shape)
   const objective = ganetiOf(fleet)
-  const plan = planRebalance(fleet, STRICT, { objective, seed: 1, evaluations: 40_000 })
+  const plan = planRebalance(fleet, STRICT_RULES, { objective, seed: 1, evaluations: 40_000 })
 
   test('begins with a fleet that keeps the rules and leaves it alone', () => {
     expect(brokenRules(fleet)).toEqual([])
@@ -137,18 +143,18 @@ describe.each(SHAPES)('a plan for $hosts hosts, seed $seed', (shape) => {
     }
   })
   test('is the same each time', () => {
-    const again = planRebalance(fleet, STRICT, { objective, seed: 1, evaluations: 40_000 })
+    const again = planRebalance(fleet, STRICT_RULES, { objective, seed: 1, evaluations: 40_000 })
     expect(again).toEqual(plan)
   })
   test.each([0, 20, 100])('copies at most a budget of %i bytes', (budgetBytes) => {
     const options = { objective, seed: 1, evaluations: 10_000, budgetBytes }
-    const cheap = planRebalance(fleet, STRICT, options)
+    const cheap = planRebalance(fleet, STRICT_RULES, options)
     expect(cheap.copiedBytes).toBeLessThanOrEqual(budgetBytes)
     expect(cheap.after.score).toBeLessThanOrEqual(cheap.before.score)
   })
   test.each([0, 1, 7])('makes at most %i moves', (maximumMoves) => {
     const options = { objective, seed: 1, evaluations: 10_000, maximumMoves }
-    const short = planRebalance(fleet, STRICT, options)
+    const short = planRebalance(fleet, STRICT_RULES, options)
     expect(short.moves.length).toBeLessThanOrEqual(maximumMoves)
     expect(short.after.score).toBeLessThanOrEqual(short.before.score)
   })

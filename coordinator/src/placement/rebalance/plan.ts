@@ -8,13 +8,13 @@ import type { Fleet } from '../fleet/index.ts'
 import { createSeededRandom } from '../seeded-random.ts'
 import { createAllowedPlacements } from './allowed-placements.ts'
 import { anneal, applyUnitPlacements } from './anneal.ts'
-import { descend, SMALLEST_GAIN } from './descend.ts'
-import { numberMoves, type PlannedMove, type Step } from './moves.ts'
+import { runGreedyDescent, SMALLEST_GAIN } from './descend.ts'
+import { numberMoves, type PlannedMove, type RebalanceStep } from './moves.ts'
 import type { Objective } from './objective.ts'
 import { takeSteps } from './order.ts'
 import { createRebalanceState } from './search-state.ts'
-import { costTo, type RebalanceSearch } from './targets.ts'
-import { type MoveRules, unitsOf, writePlace } from './units.ts'
+import { moveCostBytes, type RebalanceSearch } from './targets.ts'
+import { buildMoveUnits, type MoveRules, writePlacement } from './units.ts'
 
 /** What a plan is to reach, and what it may cost. */
 export interface RebalanceOptions {
@@ -84,7 +84,7 @@ export function planRebalance(
   const before = appraise(desk.board.parts())
   const thrift = options.thrift ?? USUAL_THRIFT
   const thrifts = [...EARLY_THRIFTS.filter((early) => early > thrift), thrift]
-  const steps: Step[] = []
+  const steps: RebalanceStep[] = []
   for (const [stage, each] of thrifts.entries()) {
     runStage(desk, steps, { thrift: each, stagesLeft: thrifts.length - stage })
   }
@@ -98,7 +98,7 @@ export function planRebalance(
   }
 }
 
-function stopsOf(steps: readonly Step[], before: number): readonly PlanCheckpoint[] {
+function stopsOf(steps: readonly RebalanceStep[], before: number): readonly PlanCheckpoint[] {
   const stops: PlanCheckpoint[] = []
   let best = before
   let copiedBytes = 0
@@ -121,7 +121,7 @@ type Desk = ReturnType<typeof createDesk>
 
 /** What all stages share. */
 function createDesk(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
-  const { places, units } = unitsOf(fleet, rules)
+  const { places, units } = buildMoveUnits(fleet, rules)
   const board = createRebalanceState(fleet, units, places, options.objective)
   const reach = createAllowedPlacements({
     fleet,
@@ -147,7 +147,7 @@ function createDesk(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
     /** Keeps the fleet as the board is, if a rule looks at it. */
     put(unit: RebalanceSearch['units'][number], place: RebalanceSearch['start'][number]): void {
       board.put(place)
-      if (shadowed) writePlace(fleet, unit, place)
+      if (shadowed) writePlacement(fleet, unit, place)
     },
     /** What a byte costs at a thrift of 1; known when the first descent has ended. */
     unitPrice: undefined as number | undefined,
@@ -157,7 +157,7 @@ function createDesk(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
 /** Searches from where the board stands, takes the steps there and adds them. */
 function runStage(
   desk: Desk,
-  steps: Step[],
+  steps: RebalanceStep[],
   { stagesLeft, thrift }: { readonly thrift: number; readonly stagesLeft: number },
 ): void {
   const { board, chance, evaluations, fleet, movable, options } = desk
@@ -171,7 +171,7 @@ function runStage(
   }
   const left = evaluations - board.probes()
   if (movable.length === 0 || left <= 0) return
-  descend(free, movable, left / 2)
+  runGreedyDescent(free, movable, left / 2)
   const promised = fleet.poolPromised.reduce((sum, bytes) => sum + bytes, 0)
   desk.unitPrice ??= promised > 0 ? Math.abs(board.score()) / promised : 0
   const game = { ...free, price: desk.unitPrice * thrift }
@@ -191,12 +191,16 @@ function runStage(
 }
 
 /** How many of the steps are worth what they cost: the rest only makes it worse. */
-function usefulSteps(game: RebalanceSearch, steps: readonly Step[], before: number): number {
-  const costs = new Map<Step['unit'], number>()
+function usefulSteps(
+  game: RebalanceSearch,
+  steps: readonly RebalanceStep[],
+  before: number,
+): number {
+  const costs = new Map<RebalanceStep['unit'], number>()
   let cost = 0
   let best = { total: before, steps: 0 }
   for (const [index, { score, to, unit }] of steps.entries()) {
-    const now = costTo(game, unit, to)
+    const now = moveCostBytes(game, unit, to)
     cost += now - (costs.get(unit) ?? 0)
     costs.set(unit, now)
     const total = score + game.price * cost

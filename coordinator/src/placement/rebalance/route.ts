@@ -5,7 +5,7 @@
 
 import type { AllowedPlacements } from './allowed-placements.ts'
 import type { RebalanceState } from './search-state.ts'
-import { alignReplicaOrder, type MoveUnit, samePlace, type UnitPlacement } from './units.ts'
+import { alignReplicaOrder, isSamePlacement, type MoveUnit, type UnitPlacement } from './units.ts'
 
 /** Replicas that move from one node to another, with their targets. */
 interface Group {
@@ -13,7 +13,7 @@ interface Group {
 }
 
 /** Differences between the replicas of two places, grouped by the nodes they leave and reach. */
-export function groupsOf(
+export function groupReplicaChanges(
   poolNode: Int32Array,
   from: UnitPlacement,
   to: UnitPlacement,
@@ -34,7 +34,7 @@ export function groupsOf(
 }
 
 /** The replicas after some groups have gone. */
-export function withGroups(
+export function withReplicaChanges(
   pools: UnitPlacement['pools'],
   groups: readonly Group[],
 ): UnitPlacement['pools'] {
@@ -57,7 +57,7 @@ interface Stop {
  * The shortest way, without its beginning, for the unit that is lifted off the board; undefined if
  * every way would break a rule.
  */
-export function routeOf(
+export function findShortestRoute(
   board: RebalanceState,
   reach: AllowedPlacements,
   groups: readonly Group[],
@@ -69,7 +69,7 @@ export function routeOf(
   const seen = new Set<string>()
   const stops: Stop[] = [{ place: from, gone: 0, before: undefined }]
   for (const stop of stops) {
-    if (samePlace(stop.place, to)) return pathTo(stop)
+    if (isSamePlacement(stop.place, to)) return pathTo(stop)
     for (const next of onward(reach, groups, unit, stop)) {
       const key = `${next.place.node} ${next.place.standby} ${next.gone}`
       if (seen.has(key)) continue
@@ -93,7 +93,7 @@ function* onward(
   }
   for (const [index, group] of groups.entries()) {
     if (gone & (1 << index)) continue
-    const pools = withGroups(place.pools, [group])
+    const pools = withReplicaChanges(place.pools, [group])
     const allowed = group.changes.every(({ volume }) =>
       reach.allows(unit, volume, place.pools[volume]!, pools[volume]!),
     )

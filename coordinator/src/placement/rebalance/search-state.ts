@@ -4,7 +4,7 @@
  * probed for fit and score.
  */
 import type { Fleet } from '../fleet/index.ts'
-import { amountOf, createCounters, type LoadsAfterChange } from './counters.ts'
+import { createCounters, type LoadsAfterChange, unitResourceAmount } from './counters.ts'
 import {
   createIncrementalScore,
   MAX_TOUCHED_NODES,
@@ -70,13 +70,13 @@ export function createRebalanceState(
   const after: LoadsAfterChange = {
     used: (column, slot) =>
       loads.used[column]![touched.nodes[slot]!]! +
-      (roles[slot]! & VM ? amountOf(lifted, column) : 0),
+      (roles[slot]! & VM ? unitResourceAmount(lifted, column) : 0),
     kept(column, slot) {
       const book = loads.books[column]
       const node = touched.nodes[slot]!
       if (!book) return 0
       if (!(roles[slot]! & STANDBY)) return book.reserve[node]!
-      return book.reserveWith(node, domain, amountOf(lifted, column))
+      return book.reserveWith(node, domain, unitResourceAmount(lifted, column))
     },
     bytes: (slot) => loads.bytes[touched.nodes[slot]!]! + bytes[slot]!,
   }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { createFleet, type Fleet } from '../fleet/index.ts'
-import { brokenRules, randomFleet, STRICT } from './fixture.ts'
+import { brokenRules, randomFleet, STRICT_RULES } from './fixture.ts'
 import {
   applyMove,
   capacityObjective,
@@ -156,7 +156,7 @@ test.each(CASES)('$title', ({ fleet, nodes, objective, plan, rules }) => {
       ? { nodes: Uint8Array.from(fleet.nodes, (_, row) => Number(nodes.includes(row))) }
       : {}),
   }
-  expect(told(planRebalance(fleet, { ...STRICT, ...rules }, options))).toEqual(plan)
+  expect(told(planRebalance(fleet, { ...STRICT_RULES, ...rules }, options))).toEqual(plan)
 })
 
 /** Twins, a and b or c and d, want different hosts. */
@@ -169,7 +169,7 @@ function withoutTwin(vm: string, fleet: Fleet): Uint8Array {
 function after(fleet: Fleet, objective: Objective, rules: Partial<MoveRules> = {}): Fleet {
   const plan = planRebalance(
     fleet,
-    { ...STRICT, ...rules },
+    { ...STRICT_RULES, ...rules },
     { objective, seed: 1, evaluations: 5000 },
   )
   expect(plan.after.score).toBeLessThan(plan.before.score)
@@ -238,7 +238,11 @@ test('a volume that machines share stays with all of them', () => {
     const vm = fleet.vms.get(name)!
     fleet.putVm({ ...vm, volumes: [...vm.volumes, 'shared'] })
   }
-  const plan = planRebalance(fleet, STRICT, { objective: EVEN_STORAGE, seed: 1, evaluations: 5000 })
+  const plan = planRebalance(fleet, STRICT_RULES, {
+    objective: EVEN_STORAGE,
+    seed: 1,
+    evaluations: 5000,
+  })
   for (const move of plan.moves) {
     applyMove(fleet, move)
     expect(brokenRules(fleet)).toEqual([])
@@ -271,7 +275,10 @@ test('what is too full already gets emptier, not fuller', () => {
 })
 
 test('an empty fleet has an empty plan', () => {
-  const plan = planRebalance(smallFleet(0, []), STRICT, { objective: SPREAD_OBJECTIVE, seed: 1 })
+  const plan = planRebalance(smallFleet(0, []), STRICT_RULES, {
+    objective: SPREAD_OBJECTIVE,
+    seed: 1,
+  })
   expect(plan.moves).toEqual([])
 })
 
@@ -281,7 +288,7 @@ test('a move that does not begin where its subject is, is a mistake', () => {
     [0, 1],
   ])
   const options = { objective: EVEN_VMS, seed: 1, evaluations: 2000 }
-  const [move] = planRebalance(fleet, STRICT, options).moves
+  const [move] = planRebalance(fleet, STRICT_RULES, options).moves
   applyMove(fleet, move!)
   expect(() => applyMove(fleet, move!)).toThrow('is not on host 0')
 })
@@ -294,7 +301,7 @@ test.each([1, 2, 3])('replicas never share a rack on the way, seed %i', (seed) =
     return pools.length - new Set(pools.map((pool) => racks[at.poolNode[pool]!])).size
   }
   const rules: MoveRules = {
-    ...STRICT,
+    ...STRICT_RULES,
     volumeSpread: () => [{ domains: racks, mode: 'Different', maximumPerDomain: 1 }],
   }
   const plan = planRebalance(fleet, rules, {

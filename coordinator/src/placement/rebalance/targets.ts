@@ -6,7 +6,7 @@
 import { MEMORY } from '../fleet/index.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 import type { AllowedPlacements } from './allowed-placements.ts'
-import { amountOf } from './counters.ts'
+import { unitResourceAmount } from './counters.ts'
 import type { RebalanceState } from './search-state.ts'
 import { copiedBytes, type MoveUnit, type UnitPlacement } from './units.ts'
 
@@ -27,14 +27,18 @@ export interface RebalanceSearch {
 }
 
 /** Bytes that have to be copied to bring a unit from where it began to a place. */
-export function bytesTo({ start }: RebalanceSearch, unit: MoveUnit, place: UnitPlacement): number {
+export function bytesToCopy(
+  { start }: RebalanceSearch,
+  unit: MoveUnit,
+  place: UnitPlacement,
+): number {
   return copiedBytes(unit, start[unit.row]!, place)
 }
 
 /** Bytes that count for the price: those of volumes, and the memory of a VM that moves. */
-export function costTo(game: RebalanceSearch, unit: MoveUnit, place: UnitPlacement): number {
+export function moveCostBytes(game: RebalanceSearch, unit: MoveUnit, place: UnitPlacement): number {
   const moved = place.node !== game.start[unit.row]!.node
-  return bytesTo(game, unit, place) + (moved ? amountOf(unit, MEMORY) : 0)
+  return bytesToCopy(game, unit, place) + (moved ? unitResourceAmount(unit, MEMORY) : 0)
 }
 
 /** Volumes whose replicas on one node move together or not at all; -1 means all. */
@@ -44,7 +48,7 @@ function movingVolumes({ locality, standbyMode, volumes }: MoveUnit): readonly n
 }
 
 /** Every place that one switch of replicas, a change of seat, or both lead to. */
-export function targetsOf(
+export function oneStepTargets(
   { nodeCount, reach }: RebalanceSearch,
   unit: MoveUnit,
   place: UnitPlacement,
@@ -102,7 +106,7 @@ export interface MoveDirection {
 }
 
 /** The nodes between which replicas go from one place to another; undefined if none do. */
-export function moveDirectionOf(
+export function findMoveDirection(
   { reach }: RebalanceSearch,
   before: UnitPlacement,
   after: UnitPlacement,

@@ -59,7 +59,7 @@ export interface UnitPlacement {
 }
 
 /** The units of a fleet, and where each is; the same order for the same names. */
-export function unitsOf(
+export function buildMoveUnits(
   fleet: Fleet,
   rules: MoveRules,
 ): { units: MoveUnit[]; places: UnitPlacement[] } {
@@ -129,7 +129,11 @@ function placeOf(fleet: Fleet, { vm, volumes }: MoveUnit): UnitPlacement {
 }
 
 /** Writes a place into a fleet. */
-export function writePlace(fleet: Fleet, { vm, volumes }: MoveUnit, place: UnitPlacement): void {
+export function writePlacement(
+  fleet: Fleet,
+  { vm, volumes }: MoveUnit,
+  place: UnitPlacement,
+): void {
   for (const [index, { name }] of volumes.entries()) {
     const volume = volumeOf(fleet, name)
     const pools = place.pools[index]!
@@ -156,7 +160,7 @@ export function copiedBytes({ volumes }: MoveUnit, from: UnitPlacement, to: Unit
 }
 
 /** Whether two places are the same. */
-export function samePlace(a: UnitPlacement, b: UnitPlacement): boolean {
+export function isSamePlacement(a: UnitPlacement, b: UnitPlacement): boolean {
   if (a.node !== b.node || a.standby !== b.standby) return false
   return a.pools.every((rows, volume) => {
     const others = b.pools[volume]!

@@ -55,7 +55,7 @@ function keptBy({ check, surplus }: NeighbourRule, node: number): number {
 const NONE: AffinityRules = { rules: [], preferences: [] }
 
 /** "volume/data" or "vm/web". */
-export function idOf({ kind, name }: Pick<AffinitySubject, 'kind' | 'name'>): string {
+export function affinitySubjectId({ kind, name }: Pick<AffinitySubject, 'kind' | 'name'>): string {
   return `${kind === 'Volume' ? 'volume' : 'vm'}/${name}`
 }
 
@@ -78,7 +78,8 @@ export function compileAffinityRules(
     if (strength === 'Required') rules.push(rule)
     else preferences.push({ weight, keeps: (node) => keptBy(rule, node) })
   }
-  const notItself = (thing: AffinitySubject) => idOf(thing) !== idOf(newcomer)
+  const notItself = (thing: AffinitySubject) =>
+    affinitySubjectId(thing) !== affinitySubjectId(newcomer)
   const bound = [...placedBound(view), ...boundOthers].filter(notItself)
   for (const affinity of affinities) {
     const targets = targetsOf(view, affinity, others).filter(notItself)
@@ -215,7 +216,7 @@ function affinityRule(
         const there = placed.filter((thing) =>
           thing.nodes.some((one) => domains[one] === domains[node]),
         )
-        const who = abbreviateNames(there.map(idOf), 3)
+        const who = abbreviateNames(there.map(affinitySubjectId), 3)
         return `anti-affinity with ${who}, which is on ${domainName(view, label, node)}`
       },
     }
@@ -236,7 +237,7 @@ function affinityRule(
         ],
         3,
       )
-      return `affinity with ${abbreviateNames(missing.things.map(idOf), 3)}, which is on ${where}`
+      return `affinity with ${abbreviateNames(missing.things.map(affinitySubjectId), 3)}, which is on ${where}`
     },
   }
 }
@@ -254,7 +255,7 @@ function repelledBy(
     name: 'affinity',
     check: (node) =>
       taken.has(domains[node]!)
-        ? `${idOf(thing)} on ${domainName(view, label, node)} has anti-affinity with it`
+        ? `${affinitySubjectId(thing)} on ${domainName(view, label, node)} has anti-affinity with it`
         : null,
   }
 }
@@ -274,7 +275,7 @@ function membersOf(
     if (difference)
       throw new KeelsonError(
         'FAILED_PRECONDITION',
-        `${idOf(newcomer)} and ${idOf(thing)} state different rules for group "${group.name}": ${difference}`,
+        `${affinitySubjectId(newcomer)} and ${affinitySubjectId(thing)} state different rules for group "${group.name}": ${difference}`,
       )
     members.push(thing)
   }

@@ -8,22 +8,22 @@ import type { NumaRequest, VmRequest } from '../fleet/index.ts'
 import { guaranteedLabels } from '../policy/index.ts'
 import type { PlacementSubject } from '../types.ts'
 import {
-  amountsOf,
   cpuMillis,
   type FleetView,
   linkAmounts,
   overheadBytes,
   type Rule,
+  reservationByColumn,
   reservationFor,
 } from '../view/index.ts'
 import { compileAffinityRules, type PlacedAffinitySubject } from './affinity.ts'
 import { compileVolume } from './compile-volume.ts'
 import {
+  buildRuleMask,
   type CompiledVm,
   type CompiledVolume,
   type CompileOptions,
-  maskOf,
-  seedOf,
+  seedFromUid,
   weighPreferences,
 } from './compiled.ts'
 import { ruleContradictions } from './contradictions.ts'
@@ -87,7 +87,7 @@ export function compileVm(
   const { compute, networkReservations: parts = [], rules: own } = demand
   const rules = vmRules(view, subject, demand, others)
   const { cpuOvercommitPercent } = policy
-  const { amounts, missing } = amountsOf(
+  const { amounts, missing } = reservationByColumn(
     fleet,
     compute,
     reservationFor(compute, cpuOvercommitPercent),
@@ -109,10 +109,10 @@ export function compileVm(
     usesLibvirt(view.state, subject),
     ...parts.flatMap(({ bitsPerSecond, network }) => (bitsPerSecond > 0 ? network : [])),
   ])
-  const mask = maskOf(view.nodeMasks, key, standing, rules.moving, fleet.nodeCount)
+  const mask = buildRuleMask(view.nodeMasks, key, standing, rules.moving, fleet.nodeCount)
   const data = dataRules(view, demand, volumes, policy.weights.locality ?? 1)
   const preferences = weighPreferences([...rules.preferences, ...data.preferences], fleet.nodeCount)
-  const seed = seedOf(uid) % Math.max(1, fleet.nodeCount)
+  const seed = seedFromUid(uid) % Math.max(1, fleet.nodeCount)
   const request: VmRequest = {
     name,
     amounts:

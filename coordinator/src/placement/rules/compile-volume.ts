@@ -21,10 +21,10 @@ import type { PlacementSubject } from '../types.ts'
 import type { FleetView, Rule } from '../view/index.ts'
 import { compileAffinityRules, shortLabel } from './affinity.ts'
 import {
+  buildRuleMask,
   type CompiledVolume,
   type CompileOptions,
-  maskOf,
-  seedOf,
+  seedFromUid,
   weighPreferences,
 } from './compiled.ts'
 import { ruleContradictions } from './contradictions.ts'
@@ -63,7 +63,7 @@ export function compileVolume(
     ? `${storageClass.meta.uid}@${storageClass.meta.resourceVersion}`
     : ''
   const key = JSON.stringify([classKey, replicated, { ...demand, sizeBytes: 0 }])
-  const mask = maskOf(view.poolMasks, key, standing, moving, poolCount)
+  const mask = buildRuleMask(view.poolMasks, key, standing, moving, poolCount)
   const preferences = weighPreferences(
     [...taintPreferences(view, own.tolerations), ...neighbours.preferences],
     nodeCount,
@@ -87,7 +87,7 @@ export function compileVolume(
     guaranteed: guaranteeRules(policy, wanted.replicas),
     preferences,
     replicas: wanted.replicas,
-    seed: seedOf(uid) % Math.max(1, nodeCount),
+    seed: seedFromUid(uid) % Math.max(1, nodeCount),
     request: {
       name,
       sizeBytes: demand.sizeBytes,

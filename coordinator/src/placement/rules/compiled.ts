@@ -89,7 +89,7 @@ export function preferencePart(
 }
 
 /** The mask of standing rules from the cache, with the rules that depend on neighbours on top. */
-export function maskOf(
+export function buildRuleMask(
   cache: MaskCache,
   key: string,
   standing: readonly Rule[],
@@ -108,7 +108,7 @@ export function maskOf(
 }
 
 /** 32 bits of a UUID, or of any other text that differs from subject to subject. */
-export function seedOf(uid: string): number {
+export function seedFromUid(uid: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < uid.length; i++) hash = Math.imul(hash ^ uid.charCodeAt(i), 0x01000193)
   hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b)

@@ -41,7 +41,7 @@ export interface NodeCpuInfo {
 }
 
 /** The CPU of a node, for a VM on libvirt or on KubeVirt. */
-export function cpuOf(view: FleetView, node: number, isLibvirt: boolean): NodeCpuInfo {
+export function nodeCpuInfo(view: FleetView, node: number, isLibvirt: boolean): NodeCpuInfo {
   const { cpuFlags: flags, cpuVendor: vendor } = view.facts(node)
   const cpu = { labels: view.fleet.nodes[node]!.labels, vendor, flags }
   const usableModels = view.nodes[node]?.status.hypervisor?.cpuModels ?? []

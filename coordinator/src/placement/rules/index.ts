@@ -4,8 +4,8 @@
 
 export {
   type AffinitySubject,
+  affinitySubjectId,
   compileAffinityRules,
-  idOf,
   type PlacedAffinitySubject,
   shortLabel,
 } from './affinity.ts'
@@ -14,7 +14,7 @@ export * from './compile-vm.ts'
 export { compileVolume, domainRule, volumeRules, withClass } from './compile-volume.ts'
 export * from './compiled.ts'
 export * from './contradictions.ts'
-export { commonModel, cpuOf, modelObstacle, type NodeCpuInfo } from './cpu-models.ts'
+export { commonModel, modelObstacle, type NodeCpuInfo, nodeCpuInfo } from './cpu-models.ts'
 export { EMULATION_LABEL } from './hypervisor.ts'
 export { whyMtuTooLarge } from './mtu.ts'
 export { linkRule, reachingNodes, SHARED_SWITCH, SWITCH_LABEL, whyUnreachable } from './networks.ts'

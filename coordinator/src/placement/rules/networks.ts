@@ -4,10 +4,10 @@ import type { NetworkReservation } from '@keelson/shared/model'
 import type { RecordTypes, StateView } from '../../state/index.ts'
 import {
   bridgeTo,
-  egressPathOf,
   type FleetView,
   fleetView,
   NETWORK_LABEL_PREFIX,
+  networkEgressPath,
   type Rule,
   TUNNEL_LABEL,
   TUNNEL_PATH,
@@ -86,7 +86,7 @@ export function linkRule(
   { fleet, links, state }: FleetView,
   { network }: NetworkReservation,
 ): Rule {
-  const way = egressPathOf(state, network)
+  const way = networkEgressPath(state, network)
   const label = way === TUNNEL_PATH ? ` (label ${TUNNEL_LABEL} names it)` : ''
   return {
     name: 'link-speed',

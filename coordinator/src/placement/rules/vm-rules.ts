@@ -5,7 +5,7 @@ import { replicationProfileOf } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
 import type { PlacedAffinitySubject } from './affinity.ts'
 import { assignmentsOn, iommuObstacle } from './assignments.ts'
-import { cpuOf, missingFeatures, modelObstacle, type NodeCpuInfo } from './cpu-models.ts'
+import { missingFeatures, modelObstacle, type NodeCpuInfo, nodeCpuInfo } from './cpu-models.ts'
 import { whyNoHypervisor } from './hypervisor.ts'
 import { linkRule, networkRule } from './networks.ts'
 import { nodeRules, selectionRules } from './node-rules.ts'
@@ -36,7 +36,7 @@ export function staticVmRules(
 
 function processorRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): Rule[] {
   const { architecture: wanted, cpuFeatures, cpuModel } = compute
-  const known = (node: number): NodeCpuInfo => cpuOf(view, node, isLibvirt)
+  const known = (node: number): NodeCpuInfo => nodeCpuInfo(view, node, isLibvirt)
   const found: Rule[] = [
     {
       name: 'architecture',

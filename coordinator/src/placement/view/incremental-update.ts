@@ -10,10 +10,10 @@ import { constrainsOthers } from './constrains-others.ts'
 import { networkReservations } from './demands.ts'
 import { linkAmounts } from './link-columns.ts'
 import { createRowChanges, type RowChanges } from './masks.ts'
-import { egressPathOf } from './networks.ts'
+import { networkEgressPath } from './networks.ts'
 import { readNodeFacts } from './node-facts.ts'
 import { provisionableBytes } from './pool-space.ts'
-import { amountsOf, reservationFor } from './reservation.ts'
+import { reservationByColumn, reservationFor } from './reservation.ts'
 import { nodeOfSection, type ViewStructure } from './structure.ts'
 
 /** The derived data of a view. */
@@ -109,7 +109,7 @@ export function applyRecordChange(kept: ViewData, { kind, id }: Change): void {
 }
 
 function takeNetwork({ links, state }: ViewData, name: string): void {
-  if (state.table('network').has(name)) links.ofNetwork.set(name, egressPathOf(state, name))
+  if (state.table('network').has(name)) links.ofNetwork.set(name, networkEgressPath(state, name))
   else links.ofNetwork.delete(name)
 }
 
@@ -228,7 +228,7 @@ function amountsTaken(
   reserved: VirtualMachine['status']['reserved'],
 ): PlacedVm['amounts'] {
   const sets = reserved ?? wouldReserve(state, meta, spec)
-  const { amounts } = amountsOf(fleet, spec.compute, sets)
+  const { amounts } = reservationByColumn(fleet, spec.compute, sets)
   const parts = networkReservations(spec.interfaces)
   return parts.length === 0 ? amounts : [...amounts, ...linkAmounts(state, fleet, links, parts)]
 }

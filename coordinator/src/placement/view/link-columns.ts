@@ -16,13 +16,13 @@ import { LINK_COLUMN, UNLIMITED } from '../fleet/index.ts'
 import {
   bridgeTo,
   type EgressPath,
-  egressPathOf,
   type Labels,
   type mappedEgressPaths,
+  networkEgressPath,
   TUNNEL_PATH,
 } from './networks.ts'
 import { memoizeBySection, NETWORK_LABEL_PREFIX } from './node-facts.ts'
-import { onlyUplink, type Uplink, uplinksOf, type Wiring } from './uplinks.ts'
+import { findUplinks, type NodeWiring, onlyUplink, type Uplink } from './uplinks.ts'
 
 /** Node label that says which device tunnels use, for nodes with several links. */
 export const TUNNEL_LABEL = 'link.keelson.io/tunnels'
@@ -83,7 +83,7 @@ function waysOf(
   bridges: ReadonlyMap<string, BridgeSpec>,
   mapped: LinkColumns['mapped'],
 ): NodeEgressPaths {
-  const wiring: Wiring = { links: new Map(links.map((link) => [link.name, link])), bridges }
+  const wiring: NodeWiring = { links: new Map(links.map((link) => [link.name, link])), bridges }
   const devices = new Map<EgressPath, string | undefined>()
   for (const { bridge, name, ovs } of links) {
     if (bridge) devices.set(name, name)
@@ -99,7 +99,7 @@ function waysOf(
   devices.set(TUNNEL_PATH, labels[TUNNEL_LABEL] || (tunnels?.name ?? onlyUplink(wiring)))
   const ways = new Map<EgressPath, readonly Uplink[]>()
   for (const [way, device] of devices) {
-    const uplinks = device === undefined ? [] : uplinksOf(wiring, device)
+    const uplinks = device === undefined ? [] : findUplinks(wiring, device)
     if (uplinks.length > 0) ways.set(way, uplinks)
   }
   return ways
@@ -119,7 +119,7 @@ export function buildLinkColumns(
   mapped: LinkColumns['mapped'],
 ): CountedLinks {
   const names = state.table('network').sortedIds()
-  const ofNetwork = new Map(names.map((name) => [name, egressPathOf(state, name)]))
+  const ofNetwork = new Map(names.map((name) => [name, networkEgressPath(state, name)]))
   const counted = countedWays(ways)
   const columns = new Map<string, readonly EgressPath[]>()
   for (const one of counted)
@@ -193,7 +193,7 @@ export function linkAmounts(
 ): Amount[] {
   const sums = new Map<string, number>()
   for (const { bitsPerSecond, network } of reservations)
-    for (const column of ofWay.get(egressPathOf(state, network)) ?? [])
+    for (const column of ofWay.get(networkEgressPath(state, network)) ?? [])
       sums.set(column, (sums.get(column) ?? 0) + bitsPerSecond)
   return [...sums].map(([name, amount]) => ({ column: fleet.columnRow(name), amount }))
 }

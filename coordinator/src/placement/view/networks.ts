@@ -32,7 +32,7 @@ export type EgressPath = string
 export const TUNNEL_PATH: EgressPath = '(tunnels)'
 
 /** The egress path of a network, with or without a record. */
-export function egressPathOf(state: StateView, network: string): EgressPath {
+export function networkEgressPath(state: StateView, network: string): EgressPath {
   const spec = state.table('network').get(network)?.spec
   if (!spec) return network
   if (spec.kind === 'Geneve') return TUNNEL_PATH

@@ -56,7 +56,7 @@ export function reservationFor(compute: ComputeDemand, overcommitPercent: number
 }
 
 /** The reservation by column. In `missing` are columns the fleet lacks: no node has any. */
-export function amountsOf(
+export function reservationByColumn(
   fleet: Pick<Fleet, 'columnRow'>,
   compute: ComputeDemand,
   reserved: HostReservation,

@@ -8,7 +8,7 @@ import type { Change, PoolCandidate, StateView } from '../../state/index.ts'
 import { createFleet, type Fleet, type NodeInput, type PoolInput } from '../fleet/index.ts'
 import { enforcedForVms } from '../policy/index.ts'
 import { buildLinkColumns, type LinkColumns, readNodeEgressPaths } from './link-columns.ts'
-import { egressPathOf, isMappedPath, mappedEgressPaths } from './networks.ts'
+import { isMappedPath, mappedEgressPaths, networkEgressPath } from './networks.ts'
 import { type NodeFacts, readNodeFacts, vmCapacity } from './node-facts.ts'
 
 /** What stays for the life of a view. */
@@ -214,7 +214,7 @@ function keepsLinks({ nodeNames, links, state }: ViewStructure, row: number): bo
 /** A network has no VMs when it is created or deleted, but its mappings determine the columns. */
 function keepsWay({ links, state }: ViewStructure, network: string): boolean {
   const before = links.ofNetwork.get(network)
-  const now = state.table('network').has(network) ? egressPathOf(state, network) : undefined
+  const now = state.table('network').has(network) ? networkEgressPath(state, network) : undefined
   if (before === now) return true
   return (before === undefined || now === undefined) && !isMappedPath(before ?? now)
 }

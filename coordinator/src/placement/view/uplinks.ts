@@ -9,7 +9,7 @@ export interface Uplink {
 }
 
 /** What is known of the links of a node. */
-export interface Wiring {
+export interface NodeWiring {
   readonly links: ReadonlyMap<string, NetworkLink>
   /** What is wanted of the bridges of Open vSwitch that are kept by us. */
   readonly bridges: ReadonlyMap<string, BridgeSpec>
@@ -19,10 +19,10 @@ export interface Wiring {
 const MOST_LEVELS = 8
 
 /** What a device sends by: itself, or what is below it. Empty if no link is known. */
-export function uplinksOf(wiring: Wiring, device: string, level = 0): readonly Uplink[] {
+export function findUplinks(wiring: NodeWiring, device: string, level = 0): readonly Uplink[] {
   if (level > MOST_LEVELS) return []
   const below = (names: readonly string[]) =>
-    names.flatMap((name) => uplinksOf(wiring, name, level + 1))
+    names.flatMap((name) => findUplinks(wiring, name, level + 1))
   const ports = switchPorts(wiring, device)
   if (ports.length > 0)
     return ports.flatMap(({ balances, links, name }) =>
@@ -40,7 +40,7 @@ export function uplinksOf(wiring: Wiring, device: string, level = 0): readonly U
 }
 
 /** The only link by which a node reaches anybody; undefined if there are several. */
-export function onlyUplink({ links }: Wiring): string | undefined {
+export function onlyUplink({ links }: NodeWiring): string | undefined {
   const inBond = new Set([...links.values()].flatMap(({ bond }) => bond?.slaves ?? []))
   const all = [...links.values()].filter(
     (link) => link.bond || (isPort(link) && !inBond.has(link.name)),
@@ -62,7 +62,7 @@ interface SwitchPort {
 }
 
 /** Ports that are links of the node: as desired or, for unmanaged bridges, as reported. */
-function switchPorts({ bridges, links }: Wiring, name: string): readonly SwitchPort[] {
+function switchPorts({ bridges, links }: NodeWiring, name: string): readonly SwitchPort[] {
   const wanted = bridges.get(name)
   if (wanted)
     return [
@@ -93,7 +93,7 @@ const BALANCING: ReadonlySet<string> = new Set([
 ])
 
 function bondOf(
-  { links }: Wiring,
+  { links }: NodeWiring,
   name: string,
   members: readonly string[],
   balances: boolean,

@@ -2,7 +2,12 @@ import { KeelsonError } from '@keelson/shared/errors'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createTrialState, type StateView } from '../../state/index.ts'
-import { commandsOf, createPopulatedWorld, walkRunOptions, walks } from '../../testing/index.ts'
+import {
+  actionToCommands,
+  arbitraryWalks,
+  createPopulatedWorld,
+  walkRunOptions,
+} from '../../testing/index.ts'
 import { createPlacementFixture, GIB, volumeDemand } from '../fixture.ts'
 import { compileVolume } from '../rules/index.ts'
 import { createFleetView, type FleetView, fleetView } from './view.ts'
@@ -42,10 +47,10 @@ function expectSame(state: StateView): void {
 describe('a view', () => {
   it('kept through the journal equals one built anew, at every step of every walk', () => {
     fc.assert(
-      fc.property(walks(60), (actions) => {
+      fc.property(arbitraryWalks(60), (actions) => {
         const world = createPopulatedWorld()
         for (const action of actions)
-          for (const command of commandsOf(world, action)) {
+          for (const command of actionToCommands(world, action)) {
             try {
               world.decide(command)
             } catch (error) {
@@ -60,11 +65,11 @@ describe('a view', () => {
 
   it('of a trial equals one built anew, and leaves that of its origin alone', () => {
     fc.assert(
-      fc.property(walks(30), walks(30), (first, then) => {
+      fc.property(arbitraryWalks(30), arbitraryWalks(30), (first, then) => {
         const [origin, ahead] = [createPopulatedWorld(), createPopulatedWorld()]
         const walk = function* (world: typeof origin, actions: typeof first) {
           for (const action of actions)
-            for (const command of commandsOf(world, action))
+            for (const command of actionToCommands(world, action))
               try {
                 yield world.decide(command).writes
               } catch (error) {
@@ -90,10 +95,10 @@ describe('a view', () => {
       volumeDemand({ pool: 'p0', rules: { nodes: ['n0', 'n1'] } }),
     ]
     fc.assert(
-      fc.property(walks(40), (actions) => {
+      fc.property(arbitraryWalks(40), (actions) => {
         const world = createPopulatedWorld()
         for (const action of actions)
-          for (const command of commandsOf(world, action)) {
+          for (const command of actionToCommands(world, action)) {
             try {
               world.decide(command)
             } catch (error) {

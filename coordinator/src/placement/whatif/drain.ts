@@ -2,8 +2,8 @@
 import { type Chooser, createChooser } from '../choose/index.ts'
 import type { PlacedVm, PlacedVolume, VmRequest, VolumeRequest } from '../fleet/index.ts'
 import { describeVmNeeds, nodesWithData } from '../guarantee/index.ts'
-import { reassignStandbys, requestFor } from './heal.ts'
-import { memoryOf } from './node-return.ts'
+import { reassignStandbys, vmPlacementRequest } from './heal.ts'
+import { vmMemoryBytes } from './node-return.ts'
 import { createPoolFinder } from './pool-finder.ts'
 import {
   addMove,
@@ -52,9 +52,9 @@ function migrate(
   const rule = rules.vm(vm.name)
   const alone = loneVolumes(play, vm)
   const request: VmRequest = {
-    ...requestFor(play, bare, rule.nodes),
+    ...vmPlacementRequest(play, bare, rule.nodes),
     volumes: alone.map((volume) => requestOf(play, volume)),
-    attached: requestFor(play, withoutVolumes(bare, alone), rule.nodes).attached,
+    attached: vmPlacementRequest(play, withoutVolumes(bare, alone), rule.nodes).attached,
   }
   const choice =
     chooser.choose({ ...request, standby: rule.standby === 'Replica' ? 'Any' : rule.standby }) ??
@@ -82,7 +82,7 @@ function migrate(
     subject: `vm/${vm.name}`,
     fromNode: fleet.nodes[vm.node]!.name,
     toNode,
-    copiedBytes: memoryOf(vm),
+    copiedBytes: vmMemoryBytes(vm),
     reason: `${toNode} takes ${describeVmNeeds(fleet, vm)}`,
     after,
   })

@@ -18,7 +18,7 @@ import {
 } from '@keelson/shared/model'
 import { type ClusterState, createClusterState, type Write } from '../../state/index.ts'
 import { createFleet, type Fleet, MEMORY } from '../fleet/index.ts'
-import { rulesOf, type VmRules, type VolumeRules } from '../guarantee/fixture.ts'
+import { createTestRules, type VmRules, type VolumeRules } from '../guarantee/fixture.ts'
 import type { ClusterModel, CompiledFlavor } from './cluster-model.ts'
 
 /** The settings of a model besides its fleet. */
@@ -43,7 +43,7 @@ export function createTestClusterModel(
   const gone = Uint8Array.from(fleet.nodes, ({ name }) => Number(options.gone?.includes(name)))
   return {
     fleet,
-    rules: { ...rulesOf(options), gone },
+    rules: { ...createTestRules(options), gone },
     guarantees: options.guarantees ?? [],
     compile: (flavor, name) => wantedOf(fleet, flavor, name),
     change(change) {
@@ -90,7 +90,7 @@ function withNodes(
 }
 
 /** A VM's memory or a volume's size, as flavors of a test. */
-export function flavorOf(name: string, memoryGib: number): Flavor {
+export function createTestFlavor(name: string, memoryGib: number): Flavor {
   const demand: VirtualMachineDemand = {
     compute: {
       vcpus: 1,
@@ -148,10 +148,10 @@ function wantedOf(fleet: Fleet, { demand }: Flavor, name: string): CompiledFlavo
   }
 }
 
-/** A node of `stateOf`: its rack, its memory in GiB, and whether it is there. */
+/** A node of `createTestState`: its rack, its memory in GiB, and whether it is there. */
 export type NodeLine = readonly [name: string, rack: string, memoryGib: number, phase?: NodePhase]
 
-/** The workloads in `stateOf`. */
+/** The workloads in `createTestState`. */
 export interface TestWorkloads {
   /** Replica nodes by volume name; a node in brackets is a tiebreaker. */
   readonly volumes?: Readonly<Record<string, readonly string[]>>
@@ -166,7 +166,10 @@ export interface TestWorkloads {
 }
 
 /** Records of a small cluster: each node has a pool "p" of 1 TiB, each volume 10 GiB. */
-export function stateOf(nodes: readonly NodeLine[], standing: TestWorkloads = {}): ClusterState {
+export function createTestState(
+  nodes: readonly NodeLine[],
+  standing: TestWorkloads = {},
+): ClusterState {
   const state = createClusterState()
   const { guarantees, vms = {}, volumes = {} } = standing
   state.apply(
@@ -276,7 +279,7 @@ function vmOf(
   volumes: readonly string[],
   standbyNode: string,
 ): VirtualMachine {
-  const flavor = flavorOf(name, gib)
+  const flavor = createTestFlavor(name, gib)
   if (flavor.demand.type === 'Volume') throw new Error('a machine is no volume')
   const { compute } = flavor.demand.virtualMachine
   return {

@@ -5,19 +5,19 @@ import type { PlacedVm, PlacedVolume, VmRequest } from '../fleet/index.ts'
 import {
   bestStandby,
   capacityAfterLoss,
+  computeShortages,
   countedColumns,
   type DisplacedVm,
   describeVmNeeds,
   describeVolumeLoss,
+  evaluateVolumeSurvival,
   findFailoverCapacity,
   maskAllows,
-  needsOf,
   nodesWithData,
   repackVms,
-  shortagesOf,
-  survivalOf,
   survivingDataNodes,
   tiebreakerVolumesOn,
+  vmResourceNeeds,
   whyCannotRestart,
 } from '../guarantee/index.ts'
 import { rebuildReplicas } from './rebuild-replicas.ts'
@@ -38,7 +38,7 @@ export interface AffectedWorkloads {
 }
 
 /** Everything that stands on nodes of the mask. */
-export function affectedBy(
+export function findAffectedWorkloads(
   { fleet, rules }: WhatIfSimulation,
   nodes: Uint8Array,
 ): AffectedWorkloads {
@@ -79,12 +79,12 @@ function unusableOf(
   const lost = new Map<string, { readonly volume: PlacedVolume; readonly impact: Impact }>()
   for (const volume of volumes) {
     const rule = rules.votes(volume.name)
-    const survival = survivalOf(fleet, volume, rule, down)
+    const survival = evaluateVolumeSurvival(fleet, volume, rule, down)
     if (survival.usable) {
       if (rule.witnesses.some((node) => down[node] === 1)) revoted.add(volume.name)
       continue
     }
-    const forGood = survivalOf(fleet, volume, rule, removed).upToDate === 0
+    const forGood = evaluateVolumeSurvival(fleet, volume, rule, removed).upToDate === 0
     const impact: Impact = {
       subject: `volume/${volume.name}`,
       kind: forGood ? 'DataLost' : 'Unavailable',
@@ -164,12 +164,12 @@ function planRestarts(play: WhatIfSimulation, able: readonly DisplacedVm[]): Res
   if (left.length === 0) return { places, left, shortages: [] }
   const tight = findFailoverCapacity(fleet, able, down)
   if (tight.refit.left.length >= left.length)
-    return { places, left, shortages: shortagesOf(fleet, room, left, '') }
+    return { places, left, shortages: computeShortages(fleet, room, left, '') }
   const anew = able.flatMap(({ vm }): Restart[] => {
     const node = tight.refit.nodes.get(vm.name)
     return node === undefined ? [] : [{ vm, node, why: KEPT_FOR_OTHERS }]
   })
-  const shortages = tight.room ? shortagesOf(fleet, tight.room, tight.refit.left, '') : []
+  const shortages = tight.room ? computeShortages(fleet, tight.room, tight.refit.left, '') : []
   return { places: anew, left: tight.refit.left, shortages }
 }
 
@@ -184,7 +184,7 @@ function inOrder(
     .map((vm) => {
       const { nodes: mask, priority } = rules.vm(vm.name)
       const near = survivingDataNodes(fleet, rules, vm, down)
-      return { vm, needs: needsOf(vm, columns), near, mask, priority }
+      return { vm, needs: vmResourceNeeds(vm, columns), near, mask, priority }
     })
     .sort((a, b) => b.priority - a.priority || b.needs[0]! - a.needs[0]!)
 }
@@ -208,12 +208,14 @@ function chooseNode(
   chooser: Chooser,
   { vm, mask, near }: DisplacedVm,
 ): number {
-  const choice = chooser.choose(requestFor(play, vm, near ? maskOf(play, near, mask) : mask))
+  const choice = chooser.choose(
+    vmPlacementRequest(play, vm, near ? maskOf(play, near, mask) : mask),
+  )
   return choice ? choice.node : -1
 }
 
 /** A VM that has its volumes already, as a request for a node. */
-export function requestFor(
+export function vmPlacementRequest(
   { down, fleet, rules }: WhatIfSimulation,
   { amounts, name, volumes }: PlacedVm,
   nodes: Uint8Array | undefined,

@@ -9,9 +9,9 @@ import {
 } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { createFleetView, fleetView } from '../view/index.ts'
-import { flavorOf, lossOfOne, type NodeLine, stateOf } from './fixture.ts'
+import { createTestFlavor, createTestState, lossOfOne, type NodeLine } from './fixture.ts'
 import { createFlavorCounter } from './flavor-capacity.ts'
-import { clusterModelOf, placedRules } from './model-from-state.ts'
+import { buildClusterModel, placedRules } from './model-from-state.ts'
 import { newNodes, PROFILES } from './profiles.ts'
 import { simulateSteps } from './simulate.ts'
 
@@ -30,15 +30,15 @@ const STANDING = {
   },
 } as const
 
-function play(state: ReturnType<typeof stateOf>, ...steps: WhatIfStep[]) {
-  return simulateSteps(clusterModelOf(fleetView(state)), steps)
+function play(state: ReturnType<typeof createTestState>, ...steps: WhatIfStep[]) {
+  return simulateSteps(buildClusterModel(fleetView(state)), steps)
 }
 
 const failRack: WhatIfStep = { type: 'FailDomain', domain: { label: RACK_LABEL, value: 'a' } }
 
 describe('a play on the records of a cluster', () => {
   it('fails a rack', () => {
-    const [result] = play(stateOf(FOUR, STANDING), failRack)
+    const [result] = play(createTestState(FOUR, STANDING), failRack)
     expect(result!.impacts.map(({ kind, subject }) => `${kind} ${subject}`)).toEqual([
       'Unavailable volume/logs',
       'Stops vm/ci',
@@ -53,21 +53,25 @@ describe('a play on the records of a cluster', () => {
 
   it('returns a host that is offline', () => {
     const nodes = FOUR.with(0, ['n1', 'a', 16, 'Offline'])
-    const [result] = play(stateOf(nodes, STANDING), { type: 'ReturnNode', node: 'n1' })
+    const [result] = play(createTestState(nodes, STANDING), { type: 'ReturnNode', node: 'n1' })
     expect(result!.summary).toBe('n1 comes back: 1 VM restarts')
-    const back = play(stateOf(nodes, STANDING), { type: 'ReturnNode', node: 'n1' }, failRack)[1]!
-    expect(back).toEqual(play(stateOf(FOUR, STANDING), failRack)[0]!)
+    const back = play(
+      createTestState(nodes, STANDING),
+      { type: 'ReturnNode', node: 'n1' },
+      failRack,
+    )[1]!
+    expect(back).toEqual(play(createTestState(FOUR, STANDING), failRack)[0]!)
   })
 
   it('empties a host with a volume that is only there: it goes along', () => {
-    const [result] = play(stateOf(FOUR, STANDING), { type: 'DrainNode', node: 'n2' })
+    const [result] = play(createTestState(FOUR, STANDING), { type: 'DrainNode', node: 'n2' })
     const [copy, migration] = result!.moves
     expect([copy!.subject, migration!.subject]).toEqual(['volume/logs', 'vm/ci'])
     expect([copy!.toNode, migration!.after]).toEqual([migration!.toNode, [1]])
   })
 
   it('adds hosts of a profile and like one that exists, and uses them', () => {
-    const flavor = flavorOf('big', 200)
+    const flavor = createTestFlavor('big', 200)
     const add = (profile: string): WhatIfStep => ({
       type: 'AddNodes',
       profile,
@@ -75,7 +79,14 @@ describe('a play on the records of a cluster', () => {
       labels: { [RACK_LABEL]: 'd' },
     })
     const place: WhatIfStep = { type: 'Place', flavor, count: 3 }
-    const results = play(stateOf(FOUR), place, add('ax162'), place, add('like:n1'), failRack)
+    const results = play(
+      createTestState(FOUR),
+      place,
+      add('ax162'),
+      place,
+      add('like:n1'),
+      failRack,
+    )
     expect(results.map(({ summary }) => summary)).toEqual([
       expect.stringMatching(/^0 of 3 × big placed: /),
       '2 nodes ax162 added: ax162-new-1, ax162-new-2',
@@ -90,7 +101,7 @@ describe('a play on the records of a cluster', () => {
     const nodes = { names: ['x'], profile: 'ax999', labels: {} }
     const refused = (() => {
       try {
-        newNodes(stateOf(FOUR), nodes)
+        newNodes(createTestState(FOUR), nodes)
       } catch (error) {
         return KeelsonError.from(error)
       }
@@ -99,7 +110,7 @@ describe('a play on the records of a cluster', () => {
     expect(refused).toMatchObject({ code: 'INVALID_ARGUMENT' })
     expect(refused!.details.join('\n')).toContain('ax162: AMD EPYC 9454P, 48 cores, 256 GiB')
     expect(refused!.details).toHaveLength(Object.keys(PROFILES).length)
-    expect(() => newNodes(stateOf(FOUR), { ...nodes, profile: 'like:nx' })).toThrow(
+    expect(() => newNodes(createTestState(FOUR), { ...nodes, profile: 'like:nx' })).toThrow(
       '"nx" not found',
     )
   })
@@ -113,7 +124,7 @@ describe('a play on the records of a cluster', () => {
       weights: {},
       guarantees,
     }
-    const state = stateOf(FOUR, { vms: { web: ['n1', 8] } })
+    const state = createTestState(FOUR, { vms: { web: ['n1', 8] } })
     const before = JSON.stringify([...state.nodes.values(), ...state.policies.values()])
     const [result] = play(state, { type: 'SetPolicy', policy })
     expect(result!.summary).toBe('policy of the cluster replaced, 1 VM gets a standby')
@@ -121,7 +132,7 @@ describe('a play on the records of a cluster', () => {
   })
 
   it('leaves the view as a new one would be', () => {
-    const state = stateOf(FOUR, STANDING)
+    const state = createTestState(FOUR, STANDING)
     play(state, failRack, { type: 'DrainNode', node: 'n3' })
     const { fleet } = fleetView(state)
     const fresh = createFleetView(state).fleet
@@ -139,7 +150,7 @@ describe('a play on the records of a cluster', () => {
 describe('the rules of what stands', () => {
   it('know witnesses, stale replicas, hosts that are away, and who is covered', () => {
     const nodes = FOUR.with(1, ['n2', 'a', 16, 'Offline'])
-    const view = fleetView(stateOf(nodes, { ...STANDING, guarantees: [lossOfOne('')] }))
+    const view = fleetView(createTestState(nodes, { ...STANDING, guarantees: [lossOfOne('')] }))
     const rules = placedRules(view)
     expect(rules.votes('data')).toEqual({ witnesses: [3], stale: [] })
     expect([...rules.gone!]).toEqual([0, 1, 0, 0])
@@ -154,7 +165,9 @@ describe('the capacity for a flavor', () => {
   const question = { failureDomain: RACK_LABEL, labelSelector: '' }
 
   it('is less while a host, and less still while a rack may be lost', () => {
-    const [count] = [flavorOf('m', 4)].map(createFlavorCounter(fleetView(stateOf(FOUR)), question))
+    const [count] = [createTestFlavor('m', 4)].map(
+      createFlavorCounter(fleetView(createTestState(FOUR)), question),
+    )
     expect(count).toMatchObject({
       flavor: 'm',
       now: { bindingResource: 'memory' },
@@ -172,8 +185,8 @@ describe('the capacity for a flavor', () => {
 
   it('counts hosts that are selected, and those without a rack', () => {
     const nodes: readonly NodeLine[] = [...FOUR, ['n5', '', 16]]
-    const [count] = [flavorOf('m', 4)].map(
-      createFlavorCounter(fleetView(stateOf(nodes)), {
+    const [count] = [createTestFlavor('m', 4)].map(
+      createFlavorCounter(fleetView(createTestState(nodes)), {
         ...question,
         labelSelector: '!topology.kubernetes.io/rack',
       }),
@@ -198,7 +211,7 @@ describe('the capacity for a flavor', () => {
       }
       return { name: `r${replicas}`, demand: { type: 'Volume', volume } }
     })
-    const [one, two] = flavors.map(createFlavorCounter(fleetView(stateOf(FOUR)), question))
+    const [one, two] = flavors.map(createFlavorCounter(fleetView(createTestState(FOUR)), question))
     expect([one!.now.count, one!.withNodeLoss.count]).toEqual([40, 0])
     expect(one!.withNodeLoss.summary).toBe(
       'none fit: a volume with one replica is lost with its node',

@@ -11,13 +11,13 @@ import { type Overlay, overlayState } from './overlay.ts'
 import { newNodes } from './profiles.ts'
 
 /** The model of a view. Workload rules are read lazily and cached. */
-export function clusterModelOf(view: FleetView): ClusterModel {
+export function buildClusterModel(view: FleetView): ClusterModel {
   return {
     fleet: view.fleet,
     rules: placedRules(view),
     guarantees: view.policy({}).guarantees,
     compile: (flavor, name) => compileFlavor(view, flavor, name),
-    change: (change) => clusterModelOf(createFleetView(changed(view.state, change))),
+    change: (change) => buildClusterModel(createFleetView(changed(view.state, change))),
   }
 }
 

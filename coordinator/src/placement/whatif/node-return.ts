@@ -1,8 +1,8 @@
 /** Simulates the return of a failed node: the workloads that its failure displaced move back. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { MEMORY, type PlacedVm } from '../fleet/index.ts'
-import { survivalOf } from '../guarantee/index.ts'
-import { affectedBy, simulateHealing } from './heal.ts'
+import { evaluateVolumeSurvival } from '../guarantee/index.ts'
+import { findAffectedWorkloads, simulateHealing } from './heal.ts'
 import {
   addMove,
   createStepEffects,
@@ -71,13 +71,13 @@ function migrateBack(
     subject: `vm/${now.name}`,
     fromNode: fleet.nodes[now.node]!.name,
     toNode,
-    copiedBytes: memoryOf(now),
+    copiedBytes: vmMemoryBytes(now),
     reason: `${toNode} is back`,
   })
 }
 
 /** Bytes that are copied when a VM migrates. */
-export function memoryOf({ amounts }: PlacedVm): number {
+export function vmMemoryBytes({ amounts }: PlacedVm): number {
   return amounts.reduce((sum, { amount, column }) => (column === MEMORY ? sum + amount : sum), 0)
 }
 
@@ -89,7 +89,7 @@ function resume(play: WhatIfSimulation, notes: StepEffects): void {
     if (!vm || down[vm.node] === 1) continue
     const usable = vm.volumes.every((volume) => {
       const placed = fleet.volumes.get(volume)
-      return !placed || survivalOf(fleet, placed, rules.votes(volume), down).usable
+      return !placed || evaluateVolumeSurvival(fleet, placed, rules.votes(volume), down).usable
     })
     if (!usable) continue
     stopped.delete(name)
@@ -106,7 +106,7 @@ function resume(play: WhatIfSimulation, notes: StepEffects): void {
 export function retryUnplaced(play: WhatIfSimulation, notes: StepEffects): void {
   const again = createStepEffects()
   const offset = notes.moves.length
-  simulateHealing(play, affectedBy(play, play.down), again)
+  simulateHealing(play, findAffectedWorkloads(play, play.down), again)
   for (const impact of again.impacts)
     if (impact.kind === 'Restarts' || impact.kind === 'RedundancyReduced')
       notes.impacts.push(impact)

@@ -12,13 +12,13 @@ import type { PlacedVm, PlacedVolume, PlacementChoice } from '../fleet/index.ts'
 import {
   assignStandbys,
   domainName,
-  survivalOf,
+  evaluateVolumeSurvival,
   survivingDataNodes,
   whyCannotRestart,
 } from '../guarantee/index.ts'
 import type { CompiledFlavor } from './cluster-model.ts'
 import { type DrainLeftovers, simulateNodeDrain } from './drain.ts'
-import { affectedBy, simulateHealing } from './heal.ts'
+import { findAffectedWorkloads, simulateHealing } from './heal.ts'
 import { retryUnplaced, simulateNodeReturn } from './node-return.ts'
 import {
   markNodeCordoned,
@@ -100,7 +100,7 @@ function failNodes(
     mask[row] = 1
     markNodeFailed(play, row)
   }
-  simulateHealing(play, affectedBy(play, mask), notes)
+  simulateHealing(play, findAffectedWorkloads(play, mask), notes)
   return { headline: `${name} fails` }
 }
 
@@ -156,7 +156,7 @@ function remove(play: WhatIfSimulation, node: string, notes: StepEffects): StepO
 function standingOn(play: WhatIfSimulation, node: number): DrainLeftovers {
   const mask = new Uint8Array(play.fleet.nodeCount)
   mask[node] = 1
-  const { vms, volumes } = affectedBy(play, mask)
+  const { vms, volumes } = findAffectedWorkloads(play, mask)
   const { fleet } = play
   return {
     vms,
@@ -170,13 +170,13 @@ function leaveBehind(play: WhatIfSimulation, volume: PlacedVolume, notes: StepEf
   const rule = rules.votes(volume.name)
   const subject = `volume/${volume.name}`
   const all = volume.pools.length
-  if (survivalOf(fleet, volume, rule, removed).upToDate === 0) {
+  if (evaluateVolumeSurvival(fleet, volume, rule, removed).upToDate === 0) {
     const reason =
       all === 1 ? 'its only replica is removed' : `the last of its ${all} replicas is removed`
     notes.impacts.push({ subject, kind: 'DataLost', reason })
     return
   }
-  const { replicas, usable } = survivalOf(fleet, volume, rule, down)
+  const { replicas, usable } = evaluateVolumeSurvival(fleet, volume, rule, down)
   const reason = `${replicas} of ${all} replicas are left, and there is no capacity for another`
   notes.impacts.push({ subject, kind: usable ? 'RedundancyLost' : 'Unavailable', reason })
 }

@@ -2,7 +2,7 @@ import { type PlacementRules, RACK_LABEL } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { createPlacementFixture, GIB, type PlacementFixture } from '../fixture.ts'
 import { createFleetView } from '../view/index.ts'
-import { clusterModelOf, placedRules } from './model-from-state.ts'
+import { buildClusterModel, placedRules } from './model-from-state.ts'
 import { checkGuarantee, simulateSteps } from './simulate.ts'
 
 const SPREAD: Partial<PlacementRules> = {
@@ -31,7 +31,7 @@ function reasonsIn({ state }: PlacementFixture) {
   const guarantee = { failureDomain: RACK_LABEL, losses: 1, mode: 'Warn' } as const
   const checks = checkGuarantee(view.fleet, placedRules(view), guarantee, 1)
   const proof = checks.find(({ domains }) => domains.includes('a'))!
-  const [played] = simulateSteps(clusterModelOf(view), [
+  const [played] = simulateSteps(buildClusterModel(view), [
     { type: 'FailDomain', domain: { label: RACK_LABEL, value: 'a' } },
   ])
   const why = (impacts: typeof proof.breaks) =>
@@ -79,7 +79,7 @@ describe('a machine that finds no other host', () => {
 
   it('stays on a host that is emptied, for the same reasons', () => {
     const { state } = sceneOf(({ vm }) => vm('db', 'a1', {}, { nodes: ['a1'] }))
-    const [result] = simulateSteps(clusterModelOf(createFleetView(state)), [
+    const [result] = simulateSteps(buildClusterModel(createFleetView(state)), [
       { type: 'DrainNode', node: 'a1' },
     ])
     expect(result!.summary).toBe(

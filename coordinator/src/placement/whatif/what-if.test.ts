@@ -4,9 +4,14 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { walkRunOptions } from '../../testing/index.ts'
 import { createFleet, type Fleet } from '../fleet/index.ts'
-import { fleetOf, GIB, type NodeLine, putVm, putVolume } from '../guarantee/fixture.ts'
+import { createTestFleet, GIB, type NodeLine, putVm, putVolume } from '../guarantee/fixture.ts'
 import { verifyLoss } from '../guarantee/index.ts'
-import { type ClusterModelOptions, createTestClusterModel, flavorOf, lossOfOne } from './fixture.ts'
+import {
+  type ClusterModelOptions,
+  createTestClusterModel,
+  createTestFlavor,
+  lossOfOne,
+} from './fixture.ts'
 import { simulateSteps } from './simulate.ts'
 import { createStepEffects, createWhatIfSimulation } from './simulation.ts'
 import { simulateStep } from './steps.ts'
@@ -22,7 +27,7 @@ const SIX: readonly NodeLine[] = [
 
 /** Three racks, four machines, three volumes. */
 function smallCluster(): Fleet {
-  const fleet = fleetOf(SIX)
+  const fleet = createTestFleet(SIX)
   putVolume(fleet, 'data', 100, ['n1', 'n3'])
   putVolume(fleet, 'logs', 50, ['n2', 'n5', 'n4'])
   putVolume(fleet, 'scratch', 10, ['n1'])
@@ -184,7 +189,7 @@ describe('a step', () => {
   })
 
   it('takes a host away, and what has no other place is lost', () => {
-    const fleet = fleetOf(SIX.slice(0, 2), 'rack', 64 * GIB)
+    const fleet = createTestFleet(SIX.slice(0, 2), 'rack', 64 * GIB)
     putVolume(fleet, 'big', 60, ['n1'])
     putVolume(fleet, 'full', 60, ['n2'])
     putVm(fleet, 'fits', 8, 'n1')
@@ -199,7 +204,7 @@ describe('a step', () => {
   })
 
   it('adds hosts, and what had stopped starts there', () => {
-    const fleet = fleetOf(SIX.slice(0, 2))
+    const fleet = createTestFleet(SIX.slice(0, 2))
     putVm(fleet, 'a', 12, 'n1')
     putVm(fleet, 'b', 12, 'n2')
     const steps: WhatIfStep[] = [
@@ -217,8 +222,8 @@ describe('a step', () => {
   })
 
   it('places as many as fit, and says why no more', () => {
-    const fleet = fleetOf(SIX)
-    const flavor = flavorOf('small', 8)
+    const fleet = createTestFleet(SIX)
+    const flavor = createTestFlavor('small', 8)
     const steps: WhatIfStep[] = [
       { type: 'Place', flavor, count: 3 },
       { type: 'Place', flavor, count: 9 },
@@ -316,7 +321,7 @@ const anyCluster = fc
   })
   .map(({ nodes, vms, poolGib, volumes }) => {
     const lines = nodes.map(({ gib, rack }, i): NodeLine => [`n${i}`, gib, `r${rack}`])
-    const fleet = fleetOf(lines, 'rack', poolGib * GIB)
+    const fleet = createTestFleet(lines, 'rack', poolGib * GIB)
     const at = (row: number) => `n${row % nodes.length}`
     for (const [i, volume] of volumes.entries())
       putVolume(fleet, `v${i}`, volume.gib, [...new Set(volume.nodes.map(at))])
@@ -344,7 +349,7 @@ const anyStep: fc.Arbitrary<WhatIfStep> = fc.oneof(
     count: 1,
     labels: { rack: 'r9' },
   }),
-  fc.constant<WhatIfStep>({ type: 'Place', flavor: flavorOf('f', 4), count: 2 }),
+  fc.constant<WhatIfStep>({ type: 'Place', flavor: createTestFlavor('f', 4), count: 2 }),
 )
 
 /** Everything there is to know of a fleet, whatever the order it was put in. */

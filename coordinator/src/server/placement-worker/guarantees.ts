@@ -1,8 +1,8 @@
 /** Checks failure-domain guarantees: the requested ones, or those of all policies. */
 import type { Guarantee, GuaranteeCheck, PlacementPolicy } from '@keelson/shared/model'
 import {
+  buildClusterModel,
   checkGuarantee,
-  clusterModelOf,
   type FleetView,
   fleetView,
   placedRules,
@@ -31,7 +31,7 @@ export function checkGuarantees(
 /** The guarantees that would not hold under a policy for what is placed already. */
 export function guaranteesBrokenBy(state: StateView, policy: PlacementPolicy): GuaranteeCheck[] {
   if (inForce(policy.guarantees).length === 0) return []
-  const { fleet, guarantees, rules } = clusterModelOf(fleetView(state)).change({
+  const { fleet, guarantees, rules } = buildClusterModel(fleetView(state)).change({
     type: 'SetPolicy',
     policy,
   })

@@ -10,8 +10,8 @@ import type {
   WhatIfStep,
 } from '@keelson/shared/model'
 import {
+  buildClusterModel,
   type CapacityQuery,
-  clusterModelOf,
   createFlavorCounter,
   fleetView,
   type PlanRequest,
@@ -31,7 +31,7 @@ export const PLACEMENT_QUERIES = {
   },
   /** What each step of a play does. */
   whatIf: (state: StateView, steps: readonly WhatIfStep[]): readonly WhatIfResult[] =>
-    simulateSteps(clusterModelOf(fleetView(state)), steps),
+    simulateSteps(buildClusterModel(fleetView(state)), steps),
   /** Whether losses are survived. */
   guarantees: checkGuarantees,
   /** What would not be survived under a policy. */

@@ -11,17 +11,17 @@ import {
   recordKey,
 } from '../../state/index.ts'
 import {
-  type Action,
+  actionToCommands,
+  arbitraryWalks,
   type CommandContext,
-  commandsOf,
   createPopulatedWorld,
   createStamps,
   fingerprint,
   initializeCluster,
   populate,
   type Stamps,
+  type WalkAction,
   walkRunOptions,
-  walks,
 } from '../../testing/index.ts'
 import {
   type Change,
@@ -376,7 +376,7 @@ interface Ending {
 
 /** Takes a walk through a pipeline whose store crashes at the `crashAt`th transaction. */
 async function walkUntilCrash(
-  actions: readonly Action[],
+  actions: readonly WalkAction[],
   crashAt: number,
   when: 'beforeCommit' | 'afterCommit',
 ): Promise<Ending> {
@@ -406,7 +406,7 @@ async function walkUntilCrash(
   }
   await submitAll([initializeCluster(scene)])
   await submitAll(populate(scene))
-  for (const action of actions) await submitAll(commandsOf(scene, action))
+  for (const action of actions) await submitAll(actionToCommands(scene, action))
   const acknowledged = (await Promise.all(replies)).flatMap((reply) => reply?.revision ?? [])
   disk.crash()
   return { disk, state, stamps: scene, history, acknowledged, published }
@@ -418,7 +418,7 @@ describe('after a crash at any moment of any walk', () => {
     async (when) => {
       const crashAt = fc.integer({ min: 1, max: 80 })
       await fc.assert(
-        fc.asyncProperty(walks(40), crashAt, async (actions, nth) => {
+        fc.asyncProperty(arbitraryWalks(40), crashAt, async (actions, nth) => {
           const { disk, history, acknowledged } = await walkUntilCrash(actions, nth, when)
           const state = await loadState(openMemoryStore(disk, { pageRecords: 7 }))
           expect(fingerprint(state)).toBe(history.get(state.revision))
@@ -431,7 +431,7 @@ describe('after a crash at any moment of any walk', () => {
 
   it('a coordinator that comes back decides as one that never went away', async () => {
     await fc.assert(
-      fc.asyncProperty(walks(40), walks(20), async (actions, next) => {
+      fc.asyncProperty(arbitraryWalks(40), arbitraryWalks(20), async (actions, next) => {
         const { disk, state, stamps } = await walkUntilCrash(actions, 0, 'afterCommit')
         const loaded = await loadState(openMemoryStore(disk))
         const since = stamps.now()
@@ -447,7 +447,7 @@ describe('a state that follows the store', () => {
   it('is that of the leader, although it hears only the last word on each record', async () => {
     const together = fc.integer({ min: 1, max: 30 })
     await fc.assert(
-      fc.asyncProperty(walks(60), together, async (actions, most) => {
+      fc.asyncProperty(arbitraryWalks(60), together, async (actions, most) => {
         const { history, published, state } = await walkUntilCrash(actions, 0, 'afterCommit')
         const copy = createClusterState()
         const heard = new Map<string, Change>()
@@ -482,11 +482,11 @@ describe('a state that follows the store', () => {
 })
 
 /** Decides and applies what an action means: writes, or the words of the refusal. */
-function outcomes(state: ClusterState, since: number, action: Action): unknown[] {
+function outcomes(state: ClusterState, since: number, action: WalkAction): unknown[] {
   const stamps = createStamps()
   stamps.advance(since - stamps.now() + state.revision * 1_000)
   const results: unknown[] = []
-  for (const command of commandsOf({ state, ...stamps }, action))
+  for (const command of actionToCommands({ state, ...stamps }, action))
     try {
       const { writes } = decide(state, command)
       state.apply(writes, state.revision + 1)

@@ -5,25 +5,31 @@
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { KVService, type RangeResponse, type TxnRequest } from '@keelson/shared/etcd-api'
 import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
-import { createGroupCommit, type Outcome } from '../group-commit.ts'
+import { createGroupCommit, type TransactionOutcome } from '../group-commit.ts'
 import { checkKey, checkPrefix, type Page, type Store, type Transaction } from '../store.ts'
 import { type EtcdClient, isTransientEtcdError } from './client.ts'
 import { readMembership } from './members.ts'
-import { firstSpan, INITIAL_PAGE_RECORDS, MAX_PAGE_RECORDS, type Span, spanAfter } from './pages.ts'
+import {
+  firstPageRange,
+  INITIAL_PAGE_RECORDS,
+  MAX_PAGE_RECORDS,
+  nextPageRange,
+  type PageRange,
+} from './pages.ts'
 import { etcdCompactedError, findEtcdRevision, readWriter } from './revisions.ts'
 import {
   countBatchable,
+  decodeRecord,
+  decodeWriterRecord,
+  encodeBatchRequest,
+  etcdKeyLayout,
   fencedRequest,
-  layoutOf,
   needsReadFirst,
   prefixRangeEnd,
   rangeRequest,
   readStep,
-  recordOf,
   recordRead,
-  requestOf,
   type WriterRecord,
-  writerOf,
 } from './transactions.ts'
 import { watchEtcd } from './watch.ts'
 
@@ -45,7 +51,7 @@ const RETRY = { initialMs: 20, maximumMs: 500 }
 /** Opens the store that is there, or an empty one. Raises what etcd says if it cannot be read. */
 export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOptions): Promise<Store> {
   const { clock, rng, patienceMs = 15_000, pageRecords = MAX_PAGE_RECORDS } = options
-  const layout = layoutOf(client.prefix)
+  const layout = etcdKeyLayout(client.prefix)
   const ended = new AbortController()
   const own = rng.hex(16)
   let requests = 0
@@ -67,11 +73,11 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     write,
   })
 
-  async function write(group: readonly Transaction[]): Promise<readonly Outcome[]> {
+  async function write(group: readonly Transaction[]): Promise<readonly TransactionOutcome[]> {
     const known = needsReadFirst(group[0]!) ? await look(group[0]!) : undefined
     if (known) return [known]
     const first = writer.revision + 1
-    const { next, request } = requestOf(layout, group, writer, `${own}/${++requests}`)
+    const { next, request } = encodeBatchRequest(layout, group, writer, `${own}/${++requests}`)
     const found = await send(request)
     // An earlier try whose answer was lost had its effect.
     if (found && found.mark !== next.mark) throw takenOver(client)
@@ -80,7 +86,10 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
   }
 
   /** The outcome of a transaction that does not get as far as writing. */
-  async function look({ guards, operations }: Transaction): Promise<Outcome | undefined> {
+  async function look({
+    guards,
+    operations,
+  }: Transaction): Promise<TransactionOutcome | undefined> {
     const keys = [...guards, ...operations].map(({ key }) => Buffer.from(layout.records + key))
     const { responses } = await insist(() =>
       client.call(KVService.txn, { compare: [], success: keys.map(readStep), failure: [] }),
@@ -88,7 +97,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
     const records = responses.map(recordRead)
     for (const [guard, { modRevision }] of guards.entries()) {
       const record = records[guard]
-      const actual = record ? recordOf(record, layout).modRevision : 0
+      const actual = record ? decodeRecord(record, layout).modRevision : 0
       if (actual !== modRevision) return { type: 'conflict', guard, modRevision: actual }
     }
     const changes = operations.some(
@@ -100,7 +109,7 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
   /** Sends until etcd has answered; resolves to the writer it found if that is another one. */
   async function send(request: TxnRequest): Promise<WriterRecord | undefined> {
     const { responses, succeeded } = await insist(() => client.call(KVService.txn, request))
-    return succeeded ? undefined : writerOf(recordRead(responses[0]))
+    return succeeded ? undefined : decodeWriterRecord(recordRead(responses[0]))
   }
 
   async function insist<T>(call: () => Promise<T>): Promise<T> {
@@ -131,14 +140,14 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
       checkKey(key)
       assertOpen()
       const { kvs } = await rangeOf(layout.records + key)
-      return kvs[0] && recordOf(kvs[0], layout)
+      return kvs[0] && decodeRecord(kvs[0], layout)
     },
     async *range(prefix): AsyncGenerator<Page> {
       checkPrefix(prefix)
       assertOpen()
       const { at, writer: then } = await insist(() => readWriter(client, layout))
       const { revision } = then
-      const read = (span: Span): Promise<RangeResponse> =>
+      const read = (span: PageRange): Promise<RangeResponse> =>
         rangeOf(
           span.key,
           { rangeEnd: Buffer.from(span.end), limit: BigInt(span.limit), revision: BigInt(at) },
@@ -149,21 +158,21 @@ export async function openEtcdStore(client: EtcdClient, options: EtcdStoreOption
           if (span.limit === 1 || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
           return read({ ...span, limit: Math.ceil(span.limit / 8) })
         })
-      const whole = firstSpan(layout, prefix, pageRecords)
-      let span: Span | undefined = whole
+      const whole = firstPageRange(layout, prefix, pageRecords)
+      let span: PageRange | undefined = whole
       for (let next = read(whole); span; ) {
         const page: RangeResponse = await next
         const { kvs } = page
         assertOpen()
         if (span === whole && kvs.length === 0) yield { revision, records: [] }
-        span = spanAfter(layout, whole, span, page, pageRecords)
+        span = nextPageRange(layout, whole, span, page, pageRecords)
         // It comes while this page is taken in.
         if (span) next = read(span)
         next.catch(() => undefined)
         // In parts: texts that wait long for their turn are moved about by the garbage collector.
         for (let from = 0; from < kvs.length; from += INITIAL_PAGE_RECORDS) {
           const part = kvs.slice(from, from + INITIAL_PAGE_RECORDS)
-          yield { revision, records: part.map((record) => recordOf(record, layout)) }
+          yield { revision, records: part.map((record) => decodeRecord(record, layout)) }
         }
       }
     },

@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { MaintenanceService } from '@keelson/shared/etcd-api'
 import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { freePort } from '@keelson/shared/testing'
-import type { Fixture } from '../conformance.ts'
+import type { StoreFixture } from '../conformance.ts'
 import { createEtcdClient, type EtcdClient, type EtcdOptions } from './client.ts'
 import type { TlsFiles } from './credentials.ts'
 import { openEtcdStore } from './etcd.ts'
@@ -109,7 +109,7 @@ async function startMember(
 }
 
 /** The store of a client for the suite of all engines; the client stays open. */
-export async function openEtcdFixture(client: EtcdClient): Promise<Fixture> {
+export async function openEtcdFixture(client: EtcdClient): Promise<StoreFixture> {
   const parts = { clock: systemClock, rng: systemRng }
   let store = await openEtcdStore(client, parts)
   return {

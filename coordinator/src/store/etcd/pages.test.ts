@@ -1,22 +1,22 @@
 import { describe, expect, it } from 'vitest'
-import { firstSpan, type Span, spanAfter } from './pages.ts'
-import { layoutOf } from './transactions.ts'
+import { firstPageRange, nextPageRange, type PageRange } from './pages.ts'
+import { etcdKeyLayout } from './transactions.ts'
 
-const LAYOUT = layoutOf('/k')
+const LAYOUT = etcdKeyLayout('/k')
 
 /** Pages through sorted keys; `counted` is how many keys etcd would have gone through. */
 function readAll(keys: readonly string[], prefix: string, most: number) {
-  const first = firstSpan(LAYOUT, prefix, most)
+  const first = firstPageRange(LAYOUT, prefix, most)
   const read: string[] = []
   let counted = 0
-  for (let span: Span | undefined = first; span; ) {
-    const { end, key, limit }: Span = span
+  for (let span: PageRange | undefined = first; span; ) {
+    const { end, key, limit }: PageRange = span
     const within = keys.filter((one) => LAYOUT.records + one >= key && LAYOUT.records + one < end)
     const page = within.slice(0, limit)
     read.push(...page)
     counted += within.length
     const kvs = page.map((one) => ({ key: Buffer.from(LAYOUT.records + one), value: Buffer.of(1) }))
-    span = spanAfter(LAYOUT, first, span, { kvs, more: within.length > limit }, most)
+    span = nextPageRange(LAYOUT, first, span, { kvs, more: within.length > limit }, most)
   }
   return { read, counted }
 }

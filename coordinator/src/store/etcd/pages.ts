@@ -5,7 +5,7 @@
 import { type EtcdKeyLayout, prefixRangeEnd } from './transactions.ts'
 
 /** At most `limit` records from `key` on and before `end`. */
-export interface Span {
+export interface PageRange {
   readonly key: string
   readonly end: string
   readonly limit: number
@@ -24,7 +24,11 @@ export const MAX_PAGE_RECORDS = 16_000
 const PAGE_BYTES = 4 * 2 ** 20
 
 /** The first page of all records with a prefix; no page has more than `most`. */
-export function firstSpan({ records }: EtcdKeyLayout, prefix: string, most: number): Span {
+export function firstPageRange(
+  { records }: EtcdKeyLayout,
+  prefix: string,
+  most: number,
+): PageRange {
   const key = records + prefix
   return {
     key,
@@ -34,13 +38,13 @@ export function firstSpan({ records }: EtcdKeyLayout, prefix: string, most: numb
 }
 
 /** What follows the page that `span` brought; undefined at the end of the first span. */
-export function spanAfter(
+export function nextPageRange(
   { records }: EtcdKeyLayout,
-  first: Span,
-  span: Span,
+  first: PageRange,
+  span: PageRange,
   { kvs, more }: Answer,
   most: number,
-): Span | undefined {
+): PageRange | undefined {
   if (!more) return span.end === first.end ? undefined : { ...first, key: span.end }
   const last = kvs.at(-1)!.key.toString('latin1')
   const kind = last.slice(0, last.indexOf('/', records.length) + 1)

@@ -2,7 +2,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { describe, expect, it } from 'vitest'
 import type { EtcdClient } from './client.ts'
 import { findEtcdRevision } from './revisions.ts'
-import { layoutOf } from './transactions.ts'
+import { etcdKeyLayout } from './transactions.ts'
 
 /** An etcd at revision 100 that wrote a transaction of the store with each even one. */
 function etcd(knows: (at: number) => boolean): EtcdClient {
@@ -17,7 +17,7 @@ function etcd(knows: (at: number) => boolean): EtcdClient {
 
 describe('the revision of etcd that made one of the store', () => {
   const find = (client: EtcdClient, revision: number) =>
-    findEtcdRevision(client, layoutOf('/keelson'), revision)
+    findEtcdRevision(client, etcdKeyLayout('/keelson'), revision)
 
   it('is found among those that are kept', async () => {
     expect(

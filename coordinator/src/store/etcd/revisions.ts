@@ -5,7 +5,12 @@
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { KVService } from '@keelson/shared/etcd-api'
 import type { EtcdClient } from './client.ts'
-import { type EtcdKeyLayout, rangeRequest, type WriterRecord, writerOf } from './transactions.ts'
+import {
+  decodeWriterRecord,
+  type EtcdKeyLayout,
+  rangeRequest,
+  type WriterRecord,
+} from './transactions.ts'
 
 /** The writer's record as of one revision of etcd. */
 export interface WriterAtRevision {
@@ -22,7 +27,7 @@ export async function readWriter(
 ): Promise<WriterAtRevision> {
   const request = rangeRequest(layout.writer, { revision: BigInt(at) })
   const { header, kvs } = await client.call(KVService.range, request)
-  return { at: at || Number(header?.revision ?? 0n), writer: writerOf(kvs[0]) }
+  return { at: at || Number(header?.revision ?? 0n), writer: decodeWriterRecord(kvs[0]) }
 }
 
 /**

@@ -6,7 +6,7 @@ import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import type { Change, Page } from '../store.ts'
 import { type EtcdClient, withLocalReads } from './client.ts'
 import { openEtcdStore } from './etcd.ts'
-import { layoutOf } from './transactions.ts'
+import { etcdKeyLayout } from './transactions.ts'
 import { followEtcd } from './watch.ts'
 
 /** Builds a copy of the records in the representation that its owner uses. */
@@ -73,7 +73,13 @@ export function startStandbyCopy<T>(
     const { at, loaded } = await load()
     known = loaded
     reach(at)
-    const options = { fromRevision: at + 1, signal, layout: layoutOf(client.prefix), clock, rng }
+    const options = {
+      fromRevision: at + 1,
+      signal,
+      layout: etcdKeyLayout(client.prefix),
+      clock,
+      rng,
+    }
     for await (const commit of followEtcd(client, options)) {
       // Who has taken the copy writes to it alone.
       signal.throwIfAborted()

@@ -45,7 +45,7 @@ export interface EtcdKeyLayout {
 }
 
 /** The keys of a store below a prefix. */
-export function layoutOf(prefix: string): EtcdKeyLayout {
+export function etcdKeyLayout(prefix: string): EtcdKeyLayout {
   return { records: `${prefix}/records/`, writer: `${prefix}/writer` }
 }
 
@@ -91,7 +91,7 @@ function bytesOf(operation: Operation): number {
  * One request for all, and the writer's record as it leaves it. What several of them write is
  * written once, as the last one leaves it: etcd refuses a request that writes a record twice.
  */
-export function requestOf(
+export function encodeBatchRequest(
   layout: EtcdKeyLayout,
   transactions: readonly Transaction[],
   writer: WriterRecord,
@@ -172,14 +172,14 @@ export function compareVersion(key: string, version: number): Compare {
 }
 
 /** The writer's record as etcd has it; one that was never written if there is none. */
-export function writerOf(record: EtcdRecord | undefined): WriterRecord {
+export function decodeWriterRecord(record: EtcdRecord | undefined): WriterRecord {
   if (record === undefined) return { version: 0, revision: 0, mark: '', removed: {} }
   const { mark, removed, revision } = JSON.parse(record.value.toString('utf8'))
   return { version: Number(record.version), revision, mark, removed }
 }
 
 /** A record as etcd has it. */
-export function recordOf({ key, value }: EtcdRecord, { records }: EtcdKeyLayout): KeyValue {
+export function decodeRecord({ key, value }: EtcdRecord, { records }: EtcdKeyLayout): KeyValue {
   const text = value.toString('utf8')
   const end = text.indexOf(' ')
   return {

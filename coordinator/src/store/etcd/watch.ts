@@ -5,7 +5,12 @@ import { backoffMs, type Clock, type Rng, sleep } from '@keelson/shared/runtime'
 import type { Change } from '../store.ts'
 import type { EtcdClient } from './client.ts'
 import { etcdCompactedError, findEtcdRevision } from './revisions.ts'
-import { type EtcdKeyLayout, prefixRangeEnd, recordOf, writerOf } from './transactions.ts'
+import {
+  decodeRecord,
+  decodeWriterRecord,
+  type EtcdKeyLayout,
+  prefixRangeEnd,
+} from './transactions.ts'
 
 /** What to follow. */
 export interface FollowOptions {
@@ -78,10 +83,10 @@ export async function* followEtcd(
 
 function commitOf(events: readonly Event[], layout: EtcdKeyLayout): Commit {
   const isWriter = ({ kv }: Event) => kv!.key.toString('latin1') === layout.writer
-  const { removed, revision } = writerOf(events.find(isWriter)?.kv)
+  const { removed, revision } = decodeWriterRecord(events.find(isWriter)?.kv)
   const changes = events.flatMap((event): Change[] => {
     if (isWriter(event)) return []
-    const { key, modRevision, value } = recordOf(event.kv!, layout)
+    const { key, modRevision, value } = decodeRecord(event.kv!, layout)
     if (event.type === 0) return [{ revision: modRevision, key, value }]
     return [{ revision: removed[key] ?? 0, key, value: undefined }]
   })

@@ -10,7 +10,7 @@
  * gain is within noise, because one flush is shared by the group either way.
  */
 import { assert, KeelsonError } from '@keelson/shared/errors'
-import type { Outcome } from '../group-commit.ts'
+import type { TransactionOutcome } from '../group-commit.ts'
 import type { KeyValue, Page, Transaction } from '../store.ts'
 import {
   countRecord,
@@ -21,8 +21,8 @@ import {
 } from './checksum.ts'
 import {
   dataFile,
-  freeBytesOf,
-  type Header,
+  dataFileBytes,
+  filesystemFreeBytes,
   type LmdbDatabase,
   type LmdbFileOptions,
   lmdbError,
@@ -31,7 +31,7 @@ import {
   RESTORE_HINT,
   readRevision,
   STORE_VERSION,
-  sizeBytesOf,
+  type StoreHeader,
 } from './file.ts'
 
 // The first of all possible keys.
@@ -60,7 +60,7 @@ export interface LmdbFacts {
 /** An open file. Raises KeelsonError only. */
 export interface LmdbEngine {
   /** All of the group durable together, or none of it. See `GroupCommitOptions.write`. */
-  commit(group: readonly Transaction[]): readonly Outcome[]
+  commit(group: readonly Transaction[]): readonly TransactionOutcome[]
   get(key: string): KeyValue | undefined
   firstPage(prefix: string): LmdbPage
   nextPage(cursor: number): LmdbPage
@@ -97,8 +97,8 @@ export async function openLmdbEngine(options: LmdbEngineOptions): Promise<LmdbEn
     facts: () => ({
       revision: header.revision,
       keys: header.count,
-      sizeBytes: sizeBytesOf(directory),
-      freeBytes: freeBytesOf(directory),
+      sizeBytes: dataFileBytes(directory),
+      freeBytes: filesystemFreeBytes(directory),
     }),
     async close() {
       cursors.closeAll()
@@ -111,12 +111,12 @@ export async function openLmdbEngine(options: LmdbEngineOptions): Promise<LmdbEn
 
 function commitGroup(
   database: LmdbDatabase,
-  header: Header,
+  header: StoreHeader,
   group: readonly Transaction[],
   directory: string,
-): { outcomes: readonly Outcome[]; next: Header } {
+): { outcomes: readonly TransactionOutcome[]; next: StoreHeader } {
   let next = header
-  const outcomes: Outcome[] = []
+  const outcomes: TransactionOutcome[] = []
   try {
     database.transactionSync(() => {
       checkUnchanged(database, header, directory)
@@ -139,7 +139,7 @@ function commitGroup(
 }
 
 /** The last line of defence against a second writer, should the directory's lock have failed. */
-function checkUnchanged(database: LmdbDatabase, header: Header, directory: string): void {
+function checkUnchanged(database: LmdbDatabase, header: StoreHeader, directory: string): void {
   const revision = readRevision(database)
   if (revision === header.revision) return
   throw new KeelsonError(
@@ -149,7 +149,10 @@ function checkUnchanged(database: LmdbDatabase, header: Header, directory: strin
   )
 }
 
-function findConflict(database: LmdbDatabase, { guards }: Transaction): Outcome | undefined {
+function findConflict(
+  database: LmdbDatabase,
+  { guards }: Transaction,
+): TransactionOutcome | undefined {
   for (const [guard, { key, modRevision: wanted }] of guards.entries()) {
     const bytes = database.getBinaryFast(Buffer.from(key))
     const modRevision = bytes ? storedRevision(bytes) : 0
@@ -160,9 +163,9 @@ function findConflict(database: LmdbDatabase, { guards }: Transaction): Outcome 
 
 function applyTransaction(
   database: LmdbDatabase,
-  header: Header,
+  header: StoreHeader,
   { operations }: Transaction,
-): { header: Header; idle: number[] } {
+): { header: StoreHeader; idle: number[] } {
   const revision = header.revision + 1
   const idle: number[] = []
   let digest = { count: header.count, sum: header.sum }

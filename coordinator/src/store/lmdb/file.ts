@@ -36,7 +36,7 @@ export interface LmdbFileOptions {
 }
 
 /** What the file says about all its records; kept under a key no record can have. */
-export interface Header extends Digest {
+export interface StoreHeader extends Digest {
   /** Version of the store's own format. */
   readonly version: number
   /** Newest revision. */
@@ -70,7 +70,7 @@ export function dataFile(directory: string): string {
  */
 export async function openLmdbFile(
   options: LmdbFileOptions,
-): Promise<{ database: LmdbDatabase; header: Header }> {
+): Promise<{ database: LmdbDatabase; header: StoreHeader }> {
   const { directory, mapSizeBytes } = options
   try {
     if (!existsSync(dataFile(directory))) await createStore(options)
@@ -83,7 +83,7 @@ export async function openLmdbFile(
 }
 
 /** Writes the header; part of every transaction that changes a record. */
-export function putHeader(database: LmdbDatabase, header: Header): void {
+export function putHeader(database: LmdbDatabase, header: StoreHeader): void {
   const bytes = encodeRecord(HEADER_KEY, header.revision, JSON.stringify(header))
   database.putSync(HEADER_KEY_BYTES, bytes)
 }
@@ -95,12 +95,12 @@ export function readRevision(database: LmdbDatabase): number {
 }
 
 /** Bytes the data file takes. */
-export function sizeBytesOf(directory: string): number {
+export function dataFileBytes(directory: string): number {
   return statSync(dataFile(directory)).size
 }
 
 /** Bytes the file system still has for it, also for a directory that is not made yet. */
-export function freeBytesOf(directory: string): number {
+export function filesystemFreeBytes(directory: string): number {
   let existing = directory
   while (!existsSync(existing)) existing = dirname(existing)
   const space = statfsSync(existing)
@@ -162,8 +162,8 @@ function reserveLockFile(directory: string): void {
   writeFileSync(path, Buffer.alloc(LOCK_FILE_BYTES), { mode: 0o600, flush: true })
 }
 
-function inspectStore(path: string): Header {
-  const found: { header?: Header; digest: Digest } = { digest: EMPTY_DIGEST }
+function inspectStore(path: string): StoreHeader {
+  const found: { header?: StoreHeader; digest: Digest } = { digest: EMPTY_DIGEST }
   const inspection = inspectLmdbFile(path, (keyBytes, bytes) => {
     const key = keyBytes.toString('latin1')
     const record = decodeRecord(key, bytes)
@@ -209,10 +209,10 @@ export function lmdbError(error: unknown, problem: string, directory: string): K
   if (error instanceof KeelsonError) return error
   const message = `${problem} in ${directory}`
   const code = (error as { code?: unknown }).code
-  if (FULL.has(code) || (code === EIO && freeBytesOf(directory) < ALMOST_FULL_BYTES))
+  if (FULL.has(code) || (code === EIO && filesystemFreeBytes(directory) < ALMOST_FULL_BYTES))
     return new KeelsonError(
       'RESOURCE_EXHAUSTED',
-      `${message}: the disk is full, ${freeBytesOf(directory)} bytes are free`,
+      `${message}: the disk is full, ${filesystemFreeBytes(directory)} bytes are free`,
       { cause: error },
     )
   if (DAMAGED.has(code))

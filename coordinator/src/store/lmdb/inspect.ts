@@ -9,18 +9,18 @@
  */
 import { closeSync, fstatSync, openSync } from 'node:fs'
 import {
-  BRANCH,
-  createPages,
+  BRANCH_PAGE,
+  createPageReader,
   Damage,
   INTEGER_KEY,
-  LEAF,
+  LEAF_PAGE,
   META_PAGES,
-  type Meta,
+  type MetaPage,
   NO_PAGE,
   NODE_HEADER_BYTES,
-  OVERFLOW,
+  OVERFLOW_PAGE,
   PAGE_HEADER_BYTES,
-  type Pages,
+  type PageReader,
   readNewestMeta,
   readNumber,
   type Tree,
@@ -73,7 +73,7 @@ function inspect(file: number, sizeBytes: number, visit: RecordVisitor): Inspect
   }
   attempt(() => {
     const meta = readNewestMeta(file, sizeBytes)
-    const pages = createPages(file, sizeBytes, meta)
+    const pages = createPageReader(file, sizeBytes, meta)
     const free: number[] = []
     walk(pages, meta.free, attempt, (key, value) => collectFree(key, value, meta, free))
     freeListPages = pages.used()
@@ -93,7 +93,7 @@ function inspect(file: number, sizeBytes: number, visit: RecordVisitor): Inspect
 type Attempt = (part: () => void) => void
 
 function walk(
-  pages: Pages,
+  pages: PageReader,
   tree: Tree,
   attempt: Attempt,
   visit: (key: Buffer, value: Buffer) => void,
@@ -119,10 +119,10 @@ function walk(
 
   function walkPage(page: number, depth: number): void {
     if (depth === tree.depth) {
-      walkLeaf(page, pages.read(page, 1, LEAF))
+      walkLeaf(page, pages.read(page, 1, LEAF_PAGE))
       return
     }
-    const bytes = pages.read(page, 1, BRANCH)
+    const bytes = pages.read(page, 1, BRANCH_PAGE)
     for (const [index, node] of nodesOf(page, bytes).entries()) {
       attempt(() => {
         const key = nodeKey(page, bytes, node)
@@ -176,7 +176,7 @@ function nodeKey(page: number, bytes: Buffer, node: number): Buffer {
 }
 
 function nodeValue(
-  pages: Pages,
+  pages: PageReader,
   page: number,
   bytes: Buffer,
   node: number,
@@ -194,7 +194,7 @@ function nodeValue(
   const count = readNumber(bytes, start + 16)
   if (PAGE_HEADER_BYTES + size > count * pages.pageBytes)
     throwDamage(`page ${page} has a value of ${size} bytes on ${count} pages`)
-  const large = pages.read(readNumber(bytes, start), count, OVERFLOW)
+  const large = pages.read(readNumber(bytes, start), count, OVERFLOW_PAGE)
   if (large.readUInt32LE(20) !== count)
     throwDamage(`page ${page} has an inconsistent overflow value`)
   return large.subarray(PAGE_HEADER_BYTES, PAGE_HEADER_BYTES + size)
@@ -209,7 +209,7 @@ function compareIntegers(a: Buffer, b: Buffer): number {
  * A free list entry is a length followed by that many numbers: a page, or minus the length of a
  * run followed by its first page, or 0 for nothing. (Runs are an addition of the `lmdb` package.)
  */
-function collectFree(key: Buffer, value: Buffer, meta: Meta, free: number[]): void {
+function collectFree(key: Buffer, value: Buffer, meta: MetaPage, free: number[]): void {
   const name = `free list entry ${key.toString('hex')}`
   const length = value.length >= 8 ? readNumber(value, 0) : NO_PAGE
   if (key.length !== 8 || length * 8 + 8 > value.length) throwDamage(`${name} has a wrong length`)

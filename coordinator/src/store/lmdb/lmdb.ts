@@ -9,7 +9,7 @@ import { resolve } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { assert, errorChain, KeelsonError } from '@keelson/shared/errors'
 import { checkRestored } from '../backup.ts'
-import { createGroupCommit, type Outcome } from '../group-commit.ts'
+import { createGroupCommit, type TransactionOutcome } from '../group-commit.ts'
 import { createHistory, type HistoryLimits } from '../history.ts'
 import { checkKey, checkPrefix, type Page, type Store } from '../store.ts'
 import type { LmdbEngine, LmdbEngineOptions, LmdbFacts } from './engine.ts'
@@ -62,7 +62,7 @@ function createLmdbStore(thread: Thread, directory: string, limits?: HistoryLimi
   const queue = createGroupCommit({
     history,
     revision,
-    write: (group) => thread.call('commit', group) as Promise<readonly Outcome[]>,
+    write: (group) => thread.call('commit', group) as Promise<readonly TransactionOutcome[]>,
     // One turn of the event loop lets every request that is ready join the first flush.
     gather: () => new Promise((resolve) => setImmediate(resolve)),
   })

@@ -19,11 +19,11 @@ export const META_PAGES = 2
 /** Root of an empty tree. */
 export const NO_PAGE = 2 ** 64
 /** Flag of a page that leads to others. */
-export const BRANCH = 0x01
+export const BRANCH_PAGE = 0x01
 /** Flag of a page with records. */
-export const LEAF = 0x02
+export const LEAF_PAGE = 0x02
 /** Flag of the first page of a value too large for a leaf. */
-export const OVERFLOW = 0x04
+export const OVERFLOW_PAGE = 0x04
 const META = 0x08
 const KIND_MASK = 0x6f
 /** Flag of a tree whose keys are numbers; the free list is one. */
@@ -48,7 +48,7 @@ export interface Tree {
 }
 
 /** The newest snapshot. */
-export interface Meta {
+export interface MetaPage {
   readonly pageBytes: number
   readonly free: Tree
   readonly records: Tree
@@ -58,7 +58,7 @@ export interface Meta {
 }
 
 /** The pages of one snapshot. */
-export interface Pages {
+export interface PageReader {
   readonly pageBytes: number
   /** Reads `count` pages as one; each page may be asked for once. */
   read(page: number, count: number, kinds: number): Buffer
@@ -68,7 +68,7 @@ export interface Pages {
 }
 
 /** Raises Damage for any page that cannot be part of the snapshot. */
-export function createPages(file: number, sizeBytes: number, meta: Meta): Pages {
+export function createPageReader(file: number, sizeBytes: number, meta: MetaPage): PageReader {
   const { pageBytes, lastPage, transaction } = meta
   const pagesInFile = Math.floor(sizeBytes / pageBytes)
   if (lastPage > pagesInFile + MAX_UNWRITTEN_PAGES)
@@ -131,7 +131,7 @@ export function readNumber(bytes: Buffer, at: number): number {
 // --- meta pages
 
 /** The snapshot LMDB would open. Raises Damage. */
-export function readNewestMeta(file: number, sizeBytes: number): Meta {
+export function readNewestMeta(file: number, sizeBytes: number): MetaPage {
   const first = readMeta(file, sizeBytes, 0, 0)
   const second = readMeta(file, sizeBytes, 1, first.pageBytes)
   // Transaction n writes meta page n mod 2 and leaves the one of n - 1 as it is; anything else
@@ -145,7 +145,7 @@ export function readNewestMeta(file: number, sizeBytes: number): Meta {
 }
 
 /** Every transaction writes a new root for the records, so the two have the same number. */
-function checkRoot(file: number, sizeBytes: number, { records, ...meta }: Meta): void {
+function checkRoot(file: number, sizeBytes: number, { records, ...meta }: MetaPage): void {
   if (meta.transaction === 0) return
   const at = records.root * meta.pageBytes
   if (at + meta.pageBytes > sizeBytes)
@@ -157,7 +157,7 @@ function checkRoot(file: number, sizeBytes: number, { records, ...meta }: Meta):
     throwDamage(`the root of transaction ${meta.transaction} is of transaction ${transaction}`)
 }
 
-function readMeta(file: number, sizeBytes: number, page: number, pageBytes: number): Meta {
+function readMeta(file: number, sizeBytes: number, page: number, pageBytes: number): MetaPage {
   const at = page * pageBytes
   if (sizeBytes < at + 4096) throwDamage(`file has ${sizeBytes} bytes, too few for its meta pages`)
   const bytes = readAt(file, at, PAGE_HEADER_BYTES + META_BYTES)

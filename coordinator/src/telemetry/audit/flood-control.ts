@@ -3,7 +3,7 @@
  * summarized.
  */
 import type { Clock, Timer } from '@keelson/shared/runtime'
-import { type AuditDraft, partitionOf } from './partitions.ts'
+import { type AuditDraft, auditPartitionKey } from './partitions.ts'
 
 /** Passes entries on, or counts them. */
 export interface FloodControl {
@@ -49,7 +49,7 @@ export function createFloodControl(
 
   function offer(draft: AuditDraft): void {
     timer ??= clock.after(WINDOW_MS, flush)
-    const key = partitionOf(draft)
+    const key = auditPartitionKey(draft)
     const usage: Usage = usages.get(key) ?? { total: 0, byAddress: new Map() }
     usages.set(key, usage)
     const fromAddress = usage.byAddress.get(draft.address) ?? 0

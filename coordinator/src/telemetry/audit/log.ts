@@ -8,7 +8,12 @@ import type { Command, Decision } from '../../kinds/index.ts'
 import { eventId, storedSchemaVersions, type Write } from '../../state/index.ts'
 import type { WritablePipeline } from '../../store/commit/index.ts'
 import { currentCall } from './current-call.ts'
-import { type AuditDraft, type AuditRetention, capacityOf, partitionOf } from './partitions.ts'
+import {
+  type AuditDraft,
+  type AuditRetention,
+  auditPartitionKey,
+  partitionCapacity,
+} from './partitions.ts'
 
 /** Appends entries and enforces retention. */
 export interface AuditLog {
@@ -43,7 +48,7 @@ export function startAuditLog(
   let timer: Timer | undefined
 
   function index(entry: AuditEntry): AuditEntry[] {
-    const key = partitionOf(entry)
+    const key = auditPartitionKey(entry)
     const entries = partitions.get(key) ?? []
     if (entries.push(entry) === 1) partitions.set(key, entries)
     sequence = Math.max(sequence, entry.sequence)
@@ -53,7 +58,7 @@ export function startAuditLog(
   function prune(entries: AuditEntry[]): void {
     const cutoff = clock.now() - retention.days * DAY_MS
     const isKept = (entry: AuditEntry, at: number): boolean =>
-      entry.time > cutoff && entries.length - at <= capacityOf(entry, retention)
+      entry.time > cutoff && entries.length - at <= partitionCapacity(entry, retention)
     const firstKept = entries.findIndex(isKept)
     const expired = entries.splice(0, firstKept < 0 ? entries.length : firstKept)
     // A failed write ends the term, and the next one prunes again.
@@ -74,7 +79,7 @@ export function startAuditLog(
     const value: AuditEntry = { sequence: Math.max(sequence + 1, time * 1_000), time, ...draft }
     const entries = index(value)
     counts[draft.outcome] += draft.count ?? 1
-    if (entries.length === capacityOf(value, retention) + PRUNE_BATCH)
+    if (entries.length === partitionCapacity(value, retention) + PRUNE_BATCH)
       queueMicrotask(() => prune(entries))
     return { kind: 'securityAudit', id: eventId(value.sequence), value }
   }
@@ -105,7 +110,11 @@ function deletionOf(entries: readonly AuditEntry[]): Write[] {
   const newest = entries.at(-1)!
   const { sequence, tenant, time } = newest
   return [
-    { kind: 'securityAuditExpiry', id: partitionOf(newest), value: { sequence, tenant, time } },
+    {
+      kind: 'securityAuditExpiry',
+      id: auditPartitionKey(newest),
+      value: { sequence, tenant, time },
+    },
     ...entries.map(
       (entry): Write => ({ kind: 'securityAudit', id: eventId(entry.sequence), value: undefined }),
     ),

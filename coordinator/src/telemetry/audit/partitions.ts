@@ -26,7 +26,7 @@ export const DEFAULT_RETENTION: AuditRetention = {
 }
 
 /** Such as "shop/admin/ok". Callers cannot add partitions, because tenants cannot issue tokens. */
-export function partitionOf({ actor, outcome, role, tenant }: AuditDraft): string {
+export function auditPartitionKey({ actor, outcome, role, tenant }: AuditDraft): string {
   const caller = role || actor.split('/')[0] || 'several'
   return `${tenant || '-'}/${caller}/${outcome === 'Succeeded' ? 'ok' : 'error'}`
 }
@@ -37,7 +37,7 @@ export function isUntrusted({ actor, outcome }: AuditDraft): boolean {
 }
 
 /** The capacity of an entry's partition. */
-export function capacityOf(entry: AuditDraft, retention: AuditRetention): number {
+export function partitionCapacity(entry: AuditDraft, retention: AuditRetention): number {
   if (isUntrusted(entry)) return retention.untrustedEntries
   return entry.tenant === '' ? retention.clusterEntries : retention.tenantEntries
 }

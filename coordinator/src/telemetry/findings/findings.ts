@@ -12,7 +12,7 @@ import { invalidRecords } from './invalid-records.ts'
 import { overdueMaintenance } from './maintenance.ts'
 import { networkFindings } from './networks.ts'
 import { nodeFindings } from './nodes.ts'
-import { operationTroubles } from './operations.ts'
+import { stalledOperationFindings } from './operations.ts'
 import { recoveryFindings } from './recovery.ts'
 import { poolFindings, storageFindings } from './storage.ts'
 import { syncFinding } from './sync.ts'
@@ -45,7 +45,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     ...nodeFindings(state),
     ...storageFindings(state),
     ...vmFindings(state),
-    ...operationTroubles(state),
+    ...stalledOperationFindings(state),
     ...networkFindings(state),
     ...clusterFindings(state, around),
     ...backupFindings(state, around.now),

@@ -12,7 +12,7 @@ const findStalled = createCaseFinder<Operation>(({ kind, meta, phase, subject, w
 })
 
 /** Operations that have waited longer than expected. */
-export function operationTroubles(state: StateView): readonly FindingGroup[] {
+export function stalledOperationFindings(state: StateView): readonly FindingGroup[] {
   return withCases(findStalled(state.operations), [
     {
       reason: 'OperationStalled',

@@ -1,6 +1,6 @@
 /** Reports tenants that have nearly used up a quota. */
 
-import { type StateView, usedBy } from '../../state/index.ts'
+import { type StateView, totalOwnUsage } from '../../state/index.ts'
 import type { FindingGroup } from './finding-group.ts'
 
 /** Part of a quota from which on its tenant should ask for more. */
@@ -13,7 +13,8 @@ export function tenantFindings({ table, tenancy }: StateView): readonly FindingG
     .flatMap((tenant) => {
       const standing = tenancy.standing(tenant)
       const full = [...standing.quota].flatMap(([resource, quota]) => {
-        const used = (usedBy(standing).get(resource) ?? 0) + (standing.children.get(resource) ?? 0)
+        const used =
+          (totalOwnUsage(standing).get(resource) ?? 0) + (standing.children.get(resource) ?? 0)
         return quota > 0 && used >= quota * NEARLY
           ? [`${Math.floor((100 * used) / quota)} % of ${resource}`]
           : []

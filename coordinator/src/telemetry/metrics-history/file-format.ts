@@ -13,7 +13,7 @@ import { promisify } from 'node:util'
 import { crc32, gunzipSync, gzip } from 'node:zlib'
 
 /** The metrics of one subject at one time. */
-export interface Sample {
+export interface MetricsSample {
   /** Kind and UID, so that a reused name starts a new history. */
   readonly of: string
   /** Such as "load.oneMinute", each with its number: two lists are compared at once. */
@@ -22,10 +22,10 @@ export interface Sample {
 }
 
 /** What is different about a thing; null for what is gone. */
-export type Changes = Readonly<Record<string, number | null>> | null
+export type MetricChanges = Readonly<Record<string, number | null>> | null
 
 /** Numbers by name. */
-export type Values = Readonly<Record<string, number>>
+export type MetricValues = Readonly<Record<string, number>>
 
 /** Text in one part: little is unpacked for one thing, and much alike is packed together. */
 const PART_CHARACTERS = 16 * 1024
@@ -44,7 +44,10 @@ export const roundMetricValue = (value: number): number =>
   Number.isInteger(value) && Math.abs(value) < 1e7 ? value : Number(value.toPrecision(7))
 
 /** What became of a thing since the sample before; undefined if nothing did. */
-export function changesOf(before: Sample | undefined, now: Sample): Changes | undefined {
+export function diffSamples(
+  before: MetricsSample | undefined,
+  now: MetricsSample,
+): MetricChanges | undefined {
   const isAlike =
     before?.names.length === now.names.length &&
     now.names.every((name, index) => name === before.names[index])
@@ -68,26 +71,26 @@ export function changesOf(before: Sample | undefined, now: Sample): Changes | un
 }
 
 /** The values after a change. */
-export function changedValues(before: Values, changes: Changes): Values {
+export function changedValues(before: MetricValues, changes: MetricChanges): MetricValues {
   if (changes === null) return {}
   const all = Object.entries({ ...before, ...changes })
   return Object.fromEntries(all.filter((entry): entry is [string, number] => entry[1] !== null))
 }
 
 /** A line with what finds its part. */
-export interface Line {
+export interface PageLine {
   readonly hash: number
   readonly text: string
 }
 
 /** The line of a thing. */
-export const lineOf = (of: string, changes: Changes): Line => ({
+export const encodePageLine = (of: string, changes: MetricChanges): PageLine => ({
   hash: crc32(of),
   text: `${JSON.stringify([of, changes])}\n`,
 })
 
 /** A page as it is written. */
-export async function packPage(at: number, lines: readonly Line[]): Promise<Buffer> {
+export async function packPage(at: number, lines: readonly PageLine[]): Promise<Buffer> {
   const characters = sum(lines.map(({ text }) => text.length))
   const count = Math.min(MOST_PARTS, Math.ceil(characters / PART_CHARACTERS))
   const byPart = Array.from({ length: count }, (): string[] => [])
@@ -104,10 +107,10 @@ export async function packPage(at: number, lines: readonly Line[]): Promise<Buff
  * What each page says of a thing, the oldest page first; undefined for nothing new. Ends at the
  * first page that is not whole, as the last one is after a power cut.
  */
-export async function* changesIn(
+export async function* readSubjectChanges(
   file: FileHandle,
   of: string,
-): AsyncGenerator<{ readonly at: number; readonly changes: Changes | undefined }> {
+): AsyncGenerator<{ readonly at: number; readonly changes: MetricChanges | undefined }> {
   const read = windowOf(file)
   for (let start = 0; ; ) {
     const found = readHead(await read(start, HEAD_BYTES))
@@ -155,7 +158,7 @@ function readHead(head: Buffer) {
 }
 
 /** What a part says of a thing. Of a damaged one nothing is known, nor of what was before. */
-function findLine(part: Buffer, of: string): Changes | undefined {
+function findLine(part: Buffer, of: string): MetricChanges | undefined {
   try {
     // Another thread would take longer to be asked than this does.
     const text = gunzipSync(part, { maxOutputLength: MOST_PART_BYTES })

@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { seededRng } from '@keelson/shared/runtime'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { Sample, Values } from './file-format.ts'
+import type { MetricsSample, MetricValues } from './file-format.ts'
 import { createMetricsHistory, type MetricsHistory } from './history.ts'
 import { RETENTION_LEVELS } from './retention.ts'
 
@@ -38,7 +38,7 @@ beforeEach(async () => {
 })
 afterEach(() => rm(directory, { recursive: true }))
 
-const one = (of: string, values: Values): Sample => ({
+const one = (of: string, values: MetricValues): MetricsSample => ({
   of,
   names: Object.keys(values),
   numbers: Object.values(values),

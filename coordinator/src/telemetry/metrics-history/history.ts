@@ -7,23 +7,23 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { Rng } from '@keelson/shared/runtime'
 import {
   changedValues,
-  changesIn,
-  changesOf,
-  type Line,
-  lineOf,
+  diffSamples,
+  encodePageLine,
+  type MetricsSample,
+  type MetricValues,
+  type PageLine,
   packPage,
-  type Sample,
-  type Values,
+  readSubjectChanges,
 } from './file-format.ts'
 import { createMetricsFileStore } from './file-store.ts'
 import { type MetricsFileSource, missingMetricsFiles } from './missing-files.ts'
-import { type MetricSeries, seriesOf } from './recent-metrics.ts'
+import { type MetricSeries, toMetricSeries } from './recent-metrics.ts'
 import {
-  fileNameOf,
+  formatMetricsFileName,
   parseMetricsFileName,
   RETENTION_LEVELS,
   type RetentionLevel,
-  spanOf,
+  spanStartTime,
 } from './retention.ts'
 
 /** The long-term metrics history. */
@@ -32,7 +32,7 @@ export interface MetricsHistory extends MetricsFileSource {
    * Records the samples at `now` where they are due. Raises RESOURCE_EXHAUSTED when out of space,
    * and file system errors.
    */
-  record(now: number, samples: () => Iterable<Sample>): Promise<void>
+  record(now: number, samples: () => Iterable<MetricsSample>): Promise<void>
   /** A resource's metrics after `since`, sorted by name; unknown values have no points. */
   read(
     of: string,
@@ -59,7 +59,7 @@ interface Book {
   readonly look: number
   sizeBytes: number
   /** What the file says at its end. */
-  readonly known: Map<string, Sample>
+  readonly known: Map<string, MetricsSample>
 }
 
 /** A page in the making. */
@@ -68,7 +68,7 @@ interface Draft {
   readonly book: Book
   /** Whether it is only for what was not there when the interval began. */
   readonly isLate: boolean
-  readonly lines: Line[]
+  readonly lines: PageLine[]
 }
 
 /** The history in a directory, which is made when it is first needed. */
@@ -92,14 +92,14 @@ export function createMetricsHistory(
   function begin(level: RetentionLevel, now: number): readonly Draft[] {
     const interval = Math.floor(now / level.intervalMs)
     const look = Math.floor(now / level.lookMs)
-    const from = spanOf(level, now)
+    const from = spanStartTime(level, now)
     const present = books.get(level)
     const isLate = present?.from === from && present.interval === interval
     if (isLate && present.look === look) return []
     // What cannot be written is not known: the next file begins with all there is.
     books.delete(level)
     const known = present?.from === from ? present : undefined
-    const name = known?.name ?? fileNameOf({ from, level: level.name, mark: rng.hex(4) })
+    const name = known?.name ?? formatMetricsFileName({ from, level: level.name, mark: rng.hex(4) })
     const [sizeBytes, samples] = [known?.sizeBytes ?? 0, known?.known ?? new Map()]
     const book = { name, from, interval, look, sizeBytes, known: samples }
     return [{ level, book, isLate, lines: [] }]
@@ -151,7 +151,7 @@ export function createMetricsHistory(
           for (const [reading, value] of Object.entries(values))
             series.set(reading, (series.get(reading) ?? new Map()).set(begin, value))
         }
-      return seriesOf(series)
+      return toMetricSeries(series)
     },
 
     async copy(source, now) {
@@ -173,14 +173,16 @@ export function createMetricsHistory(
 }
 
 /** Writes down what is different about a thing. Levels that know the same of it share the line. */
-function note(drafts: readonly Draft[], sample: Sample): void {
-  let last: { readonly before: Sample | undefined; readonly line: Line | undefined } | undefined
+function note(drafts: readonly Draft[], sample: MetricsSample): void {
+  let last:
+    | { readonly before: MetricsSample | undefined; readonly line: PageLine | undefined }
+    | undefined
   for (const { book, isLate, lines } of drafts) {
     const before = book.known.get(sample.of)
     if (isLate && before) continue
     if (!last || last.before !== before) {
-      const changes = changesOf(before, sample)
-      last = { before, line: changes ? lineOf(sample.of, changes) : undefined }
+      const changes = diffSamples(before, sample)
+      last = { before, line: changes ? encodePageLine(sample.of, changes) : undefined }
     }
     if (!last.line) continue
     lines.push(last.line)
@@ -195,7 +197,7 @@ async function noteGone({ book: { known }, lines }: Draft, present: ReadonlySet<
     if (known.size === present.size) return
     if (++looked % NAMES_AT_ONCE === 0) await turn()
     if (present.has(of)) continue
-    lines.push(lineOf(of, null))
+    lines.push(encodePageLine(of, null))
     known.delete(of)
   }
 }
@@ -205,8 +207,8 @@ async function* valuesIn(path: string, of: string) {
   const file = await open(path).catch(() => undefined)
   if (file === undefined) return
   try {
-    let values: Values = {}
-    for await (const { at, changes } of changesIn(file, of)) {
+    let values: MetricValues = {}
+    for await (const { at, changes } of readSubjectChanges(file, of)) {
       if (changes !== undefined) values = changedValues(values, changes)
       yield { at, values }
     }

@@ -69,7 +69,7 @@ interface NodeLog {
 }
 
 /** Values of each reading by their time, as series in order of name. */
-export function seriesOf(
+export function toMetricSeries(
   metrics: ReadonlyMap<string, ReadonlyMap<number, number>>,
 ): readonly MetricSeries[] {
   return [...metrics]

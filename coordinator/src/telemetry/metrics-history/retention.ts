@@ -71,7 +71,7 @@ export interface FileName {
 const FILE_NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d+[mh])-([0-9a-f]{8})\.readings-1$/
 
 /** The name of a file. */
-export function fileNameOf({ from, level, mark }: FileName): string {
+export function formatMetricsFileName({ from, level, mark }: FileName): string {
   return `${new Date(from).toISOString().slice(0, 13)}-${level}-${mark}.readings-1`
 }
 
@@ -84,7 +84,7 @@ export function parseMetricsFileName(name: string): FileName | undefined {
 }
 
 /** The beginning of the span that a time is in. */
-export const spanOf = ({ spanMs }: RetentionLevel, at: number): number =>
+export const spanStartTime = ({ spanMs }: RetentionLevel, at: number): number =>
   Math.floor(at / spanMs) * spanMs
 
 /**
@@ -97,7 +97,7 @@ export function filesToEvict(
   now: number,
   moreBytes = 0,
 ): readonly MetricsFile[] {
-  const present = spanOf(level, now)
+  const present = spanStartTime(level, now)
   const spans = new Set([present])
   let sizeBytes = moreBytes
   return files

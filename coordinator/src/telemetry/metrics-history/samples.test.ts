@@ -2,7 +2,7 @@ import { type HardwareReadings, NO_METRICS } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { createClusterState } from '../../state/index.ts'
 import { createPopulatedWorld, helloOf, vmSpec } from '../../testing/index.ts'
-import { samplesOf } from './samples.ts'
+import { collectSamples } from './samples.ts'
 
 const metrics: HardwareReadings = {
   node: 'n0',
@@ -33,7 +33,7 @@ it('of a host there is what somebody asks for, in seven digits; nothing while it
     [n0, n1].map((value) => ({ kind: 'node', id: value.meta.name, value }) as never),
     1,
   )
-  const samples = [...samplesOf(state, (node) => (node === 'n0' ? metrics : undefined))]
+  const samples = [...collectSamples(state, (node) => (node === 'n0' ? metrics : undefined))]
   expect(samples.map(({ of }) => of)).toEqual(['node/u0'])
   const [{ names = [], numbers = [] } = {}] = samples
   expect(Object.fromEntries(names.map((name, index) => [name, numbers[index]]))).toEqual({
@@ -73,7 +73,7 @@ it('of a machine there is what its host says that it uses', () => {
   }
   const used = { ...counters, cpuSeconds: 9, memoryBytes: 9, receivedBytes: 0, sentBytes: 0, rates }
   const machines = { collectedAt: 1, machines: [{ uid, ...used }] }
-  const samples = [...samplesOf(state, () => ({ ...metrics, machines }))]
+  const samples = [...collectSamples(state, () => ({ ...metrics, machines }))]
   const { names = [], numbers = [] } = samples.find(({ of }) => of === `vm/${uid}`) ?? {}
   expect(Object.fromEntries(names.map((name, index) => [name, numbers[index]]))).toMatchObject({
     'used.cpuMillis': 1_200,

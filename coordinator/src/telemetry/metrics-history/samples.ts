@@ -4,7 +4,7 @@
  */
 import type { HardwareReadings, MachineReading, ObjectMeta } from '@keelson/shared/model'
 import { poolId, type StateView } from '../../state/index.ts'
-import { roundMetricValue, type Sample } from './file-format.ts'
+import { type MetricsSample, roundMetricValue } from './file-format.ts'
 
 /** Scalar node metrics, by their location in the report. */
 const KEPT = {
@@ -37,13 +37,13 @@ const MOST_PARTS = 64
 const NAME_LISTS = new Map<string, readonly string[]>()
 
 /** What a thing is called among metrics. */
-export const subjectOf = (noun: string, { uid }: ObjectMeta): string => `${noun}/${uid}`
+export const metricsSubjectKey = (noun: string, { uid }: ObjectMeta): string => `${noun}/${uid}`
 
 /** All current samples of the cluster; an offline node has no metrics and no sample. */
-export function* samplesOf(
+export function* collectSamples(
   { nodeIndex, nodes, pools, virtualMachines, volumes }: StateView,
   metricsOf: (node: string) => HardwareReadings | undefined,
-): Generator<Sample> {
+): Generator<MetricsSample> {
   const used = new Map<string, MachineReading>()
   for (const name of nodes.sortedIds()) {
     const metrics = metricsOf(name)
@@ -97,7 +97,7 @@ function sample(
   noun: string,
   meta: ObjectMeta,
   values: Readonly<Record<string, number | undefined>>,
-): Sample {
+): MetricsSample {
   const [names, numbers]: [string[], number[]] = [[], []]
   for (const name in values) {
     if (values[name] === undefined) continue
@@ -108,10 +108,14 @@ function sample(
   // elements.
   const key = names.join()
   if (!NAME_LISTS.has(key)) NAME_LISTS.set(key, names)
-  return { of: subjectOf(noun, meta), names: NAME_LISTS.get(key)!, numbers: numbers.slice() }
+  return {
+    of: metricsSubjectKey(noun, meta),
+    names: NAME_LISTS.get(key)!,
+    numbers: numbers.slice(),
+  }
 }
 
-function sampleOfNode(meta: ObjectMeta, metrics: HardwareReadings): Sample {
+function sampleOfNode(meta: ObjectMeta, metrics: HardwareReadings): MetricsSample {
   const names: string[] = []
   const numbers: number[] = []
   const keep = (where: string, from: object, fields: readonly string[]) => {
@@ -129,5 +133,5 @@ function sampleOfNode(meta: ObjectMeta, metrics: HardwareReadings): Sample {
       keep(`${list}[${(part as unknown as Readonly<Record<string, string>>)[key]}]`, part, fields)
   for (const sensor of metrics.bmc?.sensors ?? [])
     if (SENSOR_UNITS.has(sensor.unit)) keep(`bmc.sensors[${sensor.name}]`, sensor, ['value'])
-  return { of: subjectOf('node', meta), names, numbers }
+  return { of: metricsSubjectKey('node', meta), names, numbers }
 }

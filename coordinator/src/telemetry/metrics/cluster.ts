@@ -13,11 +13,11 @@ import { locateControlPlane, type Term } from '../../api/index.ts'
 import { runningTransfers } from '../../kinds/index.ts'
 import {
   type Amounts,
-  addTo,
+  addAmounts,
   countByPhase,
   poolId,
   type StateView,
-  usedBy,
+  totalOwnUsage,
 } from '../../state/index.ts'
 import { findingsOf } from '../findings/index.ts'
 import { auditMetrics } from './audit.ts'
@@ -101,11 +101,12 @@ function tenantMetrics(state: StateView): readonly Metric[] {
     state
       .table('tenant')
       .sortedIds()
-      .map((tenant) => [tenant, usedBy(state.tenancy.standing(tenant))]),
+      .map((tenant) => [tenant, totalOwnUsage(state.tenancy.standing(tenant))]),
   )
   const inTree = new Map([...used.keys()].map((tenant) => [tenant, new Map<string, number>()]))
   for (const [tenant, amounts] of used)
-    for (const above of tenantAncestry(tenant)) addTo(inTree.get(above) ?? new Map(), amounts, 1)
+    for (const above of tenantAncestry(tenant))
+      addAmounts(inTree.get(above) ?? new Map(), amounts, 1)
   const each = (read: (tenant: string) => Amounts) =>
     [...used.keys()].flatMap((tenant) =>
       [...read(tenant)].map(([resource, value]) => ({ labels: { tenant, resource }, value })),

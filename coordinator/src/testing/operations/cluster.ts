@@ -1,6 +1,6 @@
 /** A cluster whose agents and controllers take turns, so a test can stop it between any two. */
 import { assert, KeelsonError } from '@keelson/shared/errors'
-import { replay } from '@keelson/shared/testing'
+import { replayScript } from '@keelson/shared/testing'
 import {
   activeBackups,
   type Command,
@@ -116,7 +116,7 @@ export function loadCluster(stored: StoredCluster, check?: CommandCheck): ModelC
   const cluster: ModelCluster = {
     ...world,
     async script(...lines) {
-      const output = await replay(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+      const output = await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
       assert(!/^error/m.test(output), output)
     },
     attempt: (type, fields) => refusalOf(stampedCommand(world, type, '', fields)),

@@ -1,7 +1,14 @@
 import { expect, it } from 'vitest'
-import { type Evidence, findCause, type Pod } from './causes.ts'
+import { type AppEvidence, findNotReadyCause, type Pod } from './causes.ts'
 
-const NONE: Evidence = { claims: [], desired: [], objects: [], pods: [], quotas: [], warnings: [] }
+const NONE: AppEvidence = {
+  claims: [],
+  desired: [],
+  objects: [],
+  pods: [],
+  quotas: [],
+  warnings: [],
+}
 const metadata = { name: 'db-1', uid: '1' }
 const pod = (status: NonNullable<Pod['status']>): Pod => ({ metadata, status })
 
@@ -9,21 +16,21 @@ it('blames a claim without a class rather than the pod that waits for it', () =>
   const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }]
   const pods = [pod({ phase: 'Pending', conditions })]
   const claims = [{ metadata, status: { phase: 'Pending' } }]
-  expect(findCause({ ...NONE, pods })?.reason).toBe('Unschedulable')
-  expect(findCause({ ...NONE, claims, pods })?.message).toContain('no default StorageClass')
+  expect(findNotReadyCause({ ...NONE, pods })?.reason).toBe('Unschedulable')
+  expect(findNotReadyCause({ ...NONE, claims, pods })?.message).toContain('no default StorageClass')
 })
 
 it('names a lack of memory, but not an old failure next to running pods', () => {
   const state = { terminated: { exitCode: 137, reason: 'OOMKilled' } }
   const failed = pod({ phase: 'Failed', containerStatuses: [{ name: 'server', state }] })
-  expect(findCause({ ...NONE, pods: [failed] })?.message).toContain('runs out of memory')
-  expect(findCause({ ...NONE, pods: [failed, pod({ phase: 'Running' })] })).toBeUndefined()
+  expect(findNotReadyCause({ ...NONE, pods: [failed] })?.message).toContain('runs out of memory')
+  expect(findNotReadyCause({ ...NONE, pods: [failed, pod({ phase: 'Running' })] })).toBeUndefined()
 })
 
 it('blames a full quota only while a replica is missing', () => {
   const status = { hard: { 'limits.memory': '1Gi' }, used: { 'limits.memory': '768Mi' } }
   const causeWith = (instances: number) =>
-    findCause({
+    findNotReadyCause({
       ...NONE,
       desired: [{ metadata, spec: { instances, resources: { limits: { memory: '512Mi' } } } }],
       pods: [pod({ phase: 'Running' })],

@@ -2,10 +2,10 @@
  * Diagnoses why a managed app is not ready, from its PersistentVolumeClaims, pods, events and
  * quota.
  */
-import { amountOf } from '@keelson/shared/apps'
+import { parseQuantity } from '@keelson/shared/apps'
 import type { KubeObject } from '../../api-server/index.ts'
-import type { Cause } from './objects.ts'
-import type { ObjectCondition, Observed } from './rollout.ts'
+import type { NotReadyCause } from './objects.ts'
+import type { ObjectCondition, ObjectWithStatus } from './rollout.ts'
 
 type Amounts = Readonly<Record<string, string>>
 
@@ -45,7 +45,7 @@ export interface Claim extends KubeObject {
 }
 
 /** An event of type Warning. */
-export interface Warning extends KubeObject {
+export interface WarningEvent extends KubeObject {
   readonly involvedObject: { readonly uid?: string; readonly kind: string; readonly name: string }
   readonly reason?: string
   readonly message?: string
@@ -58,7 +58,7 @@ export interface Quota extends KubeObject {
 }
 
 /** An operator's object that states the resources of each replica. */
-export interface Sized extends KubeObject {
+export interface ObjectWithResources extends KubeObject {
   readonly spec?: {
     readonly instances?: number
     readonly replicas?: number
@@ -68,12 +68,12 @@ export interface Sized extends KubeObject {
 }
 
 /** The state of one app. Warnings and quotas are those of its namespace. */
-export interface Evidence {
-  readonly desired: readonly Sized[]
+export interface AppEvidence {
+  readonly desired: readonly ObjectWithResources[]
   readonly objects: readonly KubeObject[]
   readonly pods: readonly Pod[]
   readonly claims: readonly Claim[]
-  readonly warnings: readonly Warning[]
+  readonly warnings: readonly WarningEvent[]
   readonly quotas: readonly Quota[]
 }
 
@@ -88,7 +88,7 @@ const WAITING_REASONS: Readonly<Record<string, string>> = {
 const LOG_CHARACTERS = 1_200
 
 /** The most basic cause: a pending claim, for example, explains an unschedulable pod. */
-export function findCause(evidence: Evidence): Cause | undefined {
+export function findNotReadyCause(evidence: AppEvidence): NotReadyCause | undefined {
   const pods = evidence.pods.filter(
     ({ metadata, status }) => !metadata.deletionTimestamp && status?.phase !== 'Succeeded',
   )
@@ -97,7 +97,7 @@ export function findCause(evidence: Evidence): Cause | undefined {
   const replicas = active.filter((pod) => hasClaims(pod, evidence))
   return [
     ...evidence.claims.map((claim) => claimCause(claim, evidence)),
-    ...evidence.objects.map((object) => creationCause(object as Observed, evidence)),
+    ...evidence.objects.map((object) => creationCause(object as ObjectWithStatus, evidence)),
     ...replicas.map((pod) => pendingCause(pod, evidence)),
     ...active.flatMap(containerCauses),
     // A failed pod next to running ones is history, such as last week's backup.
@@ -108,12 +108,15 @@ export function findCause(evidence: Evidence): Cause | undefined {
 }
 
 /** Whether all claims of a pod exist. */
-export function hasClaims({ spec }: Pod, { claims }: Evidence): boolean {
+export function hasClaims({ spec }: Pod, { claims }: AppEvidence): boolean {
   const names = (spec?.volumes ?? []).flatMap((one) => one.persistentVolumeClaim?.claimName ?? [])
   return names.every((name) => claims.some(({ metadata }) => metadata.name === name))
 }
 
-function lastWarning({ metadata }: KubeObject, { warnings }: Evidence): Warning | undefined {
+function lastWarning(
+  { metadata }: KubeObject,
+  { warnings }: AppEvidence,
+): WarningEvent | undefined {
   return warnings
     .filter(({ involvedObject }) => involvedObject.uid === metadata.uid)
     .sort(
@@ -122,7 +125,7 @@ function lastWarning({ metadata }: KubeObject, { warnings }: Evidence): Warning 
     .at(-1)
 }
 
-function claimCause(claim: Claim, evidence: Evidence): Cause | undefined {
+function claimCause(claim: Claim, evidence: AppEvidence): NotReadyCause | undefined {
   if (claim.status?.phase !== 'Pending') return undefined
   const cause = claim.spec?.storageClassName
     ? lastWarning(claim, evidence)?.message
@@ -132,7 +135,7 @@ function claimCause(claim: Claim, evidence: Evidence): Cause | undefined {
 }
 
 /** A Deployment reports a refused pod in a condition, StatefulSets and Jobs in an event. */
-function creationCause(object: Observed, evidence: Evidence): Cause | undefined {
+function creationCause(object: ObjectWithStatus, evidence: AppEvidence): NotReadyCause | undefined {
   const condition = object.status?.conditions?.find(({ type }) => type === 'ReplicaFailure')
   const event = lastWarning(object, evidence)
   const hasPodSince = evidence.pods.some(
@@ -146,7 +149,7 @@ function creationCause(object: Observed, evidence: Evidence): Cause | undefined 
   return { reason: message.includes('exceeded quota') ? 'QuotaExceeded' : 'PodRefused', message }
 }
 
-function pendingCause(pod: Pod, evidence: Evidence): Cause | undefined {
+function pendingCause(pod: Pod, evidence: AppEvidence): NotReadyCause | undefined {
   if (pod.status?.phase !== 'Pending') return undefined
   const { name } = pod.metadata
   const { conditions = [] } = pod.status
@@ -161,7 +164,7 @@ function pendingCause(pod: Pod, evidence: Evidence): Cause | undefined {
   return { reason: 'PodPending', message: `pod ${name} cannot start: ${event.message}` }
 }
 
-function containerCauses({ metadata, status }: Pod): Cause[] {
+function containerCauses({ metadata, status }: Pod): NotReadyCause[] {
   const containers = [
     ...(status?.initContainerStatuses ?? []),
     ...(status?.containerStatuses ?? []),
@@ -184,7 +187,11 @@ function containerCauses({ metadata, status }: Pod): Cause[] {
 }
 
 /** Operators that create pods and claims themselves only log that the quota refused one. */
-function quotaCause({ spec }: Sized, pods: number, evidence: Evidence): Cause | undefined {
+function quotaCause(
+  { spec }: ObjectWithResources,
+  pods: number,
+  evidence: AppEvidence,
+): NotReadyCause | undefined {
   if (!spec?.resources || pods >= (spec.instances ?? spec.replicas ?? 0)) return undefined
   const needs = (['limits', 'requests'] as const).flatMap((side) =>
     Object.entries(spec.resources?.[side] ?? {}).map(([resource, amount]): [string, string] => [
@@ -198,7 +205,11 @@ function quotaCause({ spec }: Sized, pods: number, evidence: Evidence): Cause | 
     for (const [resource, amount] of needs) {
       const limit = status?.hard?.[resource]
       const used = status?.used?.[resource] ?? '0'
-      if (limit === undefined || amountOf(used) + amountOf(amount) <= amountOf(limit)) continue
+      if (
+        limit === undefined ||
+        parseQuantity(used) + parseQuantity(amount) <= parseQuantity(limit)
+      )
+        continue
       const message = `the next replica needs ${amount} of ${resource}, but ${used} of ${limit} in quota ${metadata.name} is used`
       return { reason: 'QuotaExceeded', message }
     }

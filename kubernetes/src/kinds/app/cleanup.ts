@@ -3,7 +3,7 @@ import type { Selection } from '@keelson/shared/apps'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { appObjectKey, type LiveObjects } from './live.ts'
-import { isOwnedBy, type Owner, prune } from './objects.ts'
+import { isOwnedBy, type OwnerApp, pruneAppObjects } from './objects.ts'
 
 const NOTHING = { objects: new Map(), waiting: new Map() } as const
 
@@ -11,7 +11,7 @@ const NOTHING = { objects: new Map(), waiting: new Map() } as const
 export async function isOrphaning(
   { api }: ControllerContext,
   live: LiveObjects,
-  owner: Owner,
+  owner: OwnerApp,
   { metadata }: KubeObject,
 ): Promise<boolean> {
   if (metadata.finalizers?.includes('orphan')) return true
@@ -31,10 +31,10 @@ export async function isOrphaning(
 export async function cleanUp(
   world: ControllerContext,
   live: LiveObjects,
-  owner: Owner,
+  owner: OwnerApp,
   selections: readonly Selection[],
 ): Promise<string[]> {
-  await prune(world, live, owner, NOTHING)
+  await pruneAppObjects(world, live, owner, NOTHING)
   const remaining: string[] = []
   for (const selection of selections) {
     const kind = await live.kindOf(selection)

@@ -18,26 +18,26 @@ import {
   updateObjectStatus,
 } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
-import { findCause } from './causes.ts'
+import { findNotReadyCause } from './causes.ts'
 import { cleanUp, isOrphaning } from './cleanup.ts'
 import { collectEvidence } from './evidence.ts'
-import { liveObjectsOf } from './live.ts'
+import { getLiveObjects } from './live.ts'
 import {
-  applyAll,
-  type Cause,
+  applyAppObjects,
   type FoundObjects,
   hasClusterScopedObjects,
   isOptional,
   type NamedObject,
-  type Owner,
-  observe,
-  prune,
+  type NotReadyCause,
+  type OwnerApp,
+  pruneAppObjects,
+  readAppObjects,
 } from './objects.ts'
-import { passwordsOf } from './passwords.ts'
-import { platformOf } from './platform.ts'
+import { loadAppPasswords } from './passwords.ts'
+import { platformTemplateValues } from './platform.ts'
 import { isWorkload, pendingChange } from './rollout.ts'
 import { retryStalledJobs } from './stalled-jobs.ts'
-import { tenantsOf } from './tenants.ts'
+import { ownerAndAncestorNamespaces } from './tenants.ts'
 
 /** An order of an app. */
 type Order = AppObject & {
@@ -59,9 +59,9 @@ export function createAppController(app: App, world: ControllerContext): Control
   const kind = appKind(app.kind, app.plural)
   const { objects } = world
   const orders = objects<Order>(kind)
-  const live = liveObjectsOf(world)
+  const live = getLiveObjects(world)
 
-  const ownerOf = (order: Order): Owner => ({
+  const ownerOf = (order: Order): OwnerApp => ({
     namespace: order.metadata.namespace ?? '',
     reference: ownerReference(kind, order),
     recorded: order.status?.objects ?? [],
@@ -71,9 +71,9 @@ export function createAppController(app: App, world: ControllerContext): Control
     const { name, namespace = '' } = order.metadata
     const owner = ownerOf(order)
     const [kept, platform, tenants] = await Promise.all([
-      passwordsOf(world, namespace, `${app.prefix}${name}`),
-      platformOf(world, namespace),
-      tenantsOf(world, namespace),
+      loadAppPasswords(world, namespace, `${app.prefix}${name}`),
+      platformTemplateValues(world, namespace),
+      ownerAndAncestorNamespaces(world, namespace),
     ])
     const instance: Instance = {
       name,
@@ -84,14 +84,20 @@ export function createAppController(app: App, world: ControllerContext): Control
       previousUsers: kept.users,
       live: {},
     }
-    const { own, read } = await observe(live, app, instance)
+    const { own, read } = await readAppObjects(live, app, instance)
     const desired = app.render({ ...instance, live: { ...own, ...read } })
     await kept.keep(desired, owner.reference)
     const needsHold =
       app.cleanup(instance).length > 0 || (await hasClusterScopedObjects(live, desired))
     if (needsHold !== isHeld(order)) await (needsHold ? hold : letGo)(world.api, kind, order)
-    const { deleting, spare, waiting } = await prune(world, live, owner, desired)
-    const { current, failures, named, warnings } = await applyAll(world, live, owner, desired, own)
+    const { deleting, spare, waiting } = await pruneAppObjects(world, live, owner, desired)
+    const { current, failures, named, warnings } = await applyAppObjects(
+      world,
+      live,
+      owner,
+      desired,
+      own,
+    )
 
     // The status describes the objects as they are after this pass.
     const hasChanged = Object.entries(current).some(([id, object]) => object !== own[id])
@@ -104,7 +110,7 @@ export function createAppController(app: App, world: ControllerContext): Control
         desired: [...desired.objects.values()],
         objects: [...Object.values(current), ...Object.values(read).filter(isWorkload)],
       })
-      cause = findCause(evidence) ?? cause
+      cause = findNotReadyCause(evidence) ?? cause
       if (cause.reason !== 'QuotaExceeded') await retryStalledJobs(world, evidence)
     }
     const ready: ConditionInput = cause
@@ -143,7 +149,7 @@ export function createAppController(app: App, world: ControllerContext): Control
     return undefined
   }
 
-  function reportOnly(order: Order, cause: Cause): Promise<void> {
+  function reportOnly(order: Order, cause: NotReadyCause): Promise<void> {
     const ready = notReady(cause)
     return updateObjectStatus(world, kind, order, [ready], { progress: ready.message })
   }
@@ -192,7 +198,7 @@ function unfinished(
   current: FoundObjects,
   read: FoundObjects,
   deleting: readonly NamedObject[],
-): Cause | undefined {
+): NotReadyCause | undefined {
   if (!isReady && progress !== '') return { reason: 'Progressing', message: progress }
   if (!isReady) {
     const [first] = waiting
@@ -207,7 +213,7 @@ function unfinished(
   return message ? { reason: 'Progressing', message } : undefined
 }
 
-function notReady({ message, reason }: Cause): ConditionInput {
+function notReady({ message, reason }: NotReadyCause): ConditionInput {
   const line = message.replaceAll(/\s+/g, ' ').slice(0, MESSAGE_CHARACTERS)
   return { type: 'Ready', status: 'False', reason, message: line }
 }

@@ -16,9 +16,9 @@ import {
 } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { install } from '../installed/index.ts'
-import { kindOf, MANAGED_BY_LABEL } from '../published/index.ts'
+import { clusterScopedKind, MANAGED_BY_LABEL } from '../published/index.ts'
 
-const KIND = kindOf('ManagedApp', 'managedapps')
+const KIND = clusterScopedKind('ManagedApp', 'managedapps')
 
 type ManagedApp = AppObject & { readonly spec: { readonly file: string } }
 

@@ -3,9 +3,9 @@ import { APP_KIND, APP_NAME } from '@keelson/shared/apps'
 import { isCode } from '@keelson/shared/errors'
 import { EVENTS, type KubeObject, type ObjectKind, PODS } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
-import type { Claim, Evidence, Pod, Quota, Warning } from './causes.ts'
+import type { AppEvidence, Claim, Pod, Quota, WarningEvent } from './causes.ts'
 import type { LiveObjects } from './live.ts'
-import type { Owner } from './objects.ts'
+import type { OwnerApp } from './objects.ts'
 import { cachedRequest } from './request-cache.ts'
 
 const CLAIMS = { ...PODS, kind: 'PersistentVolumeClaim', plural: 'persistentvolumeclaims' }
@@ -17,9 +17,9 @@ const CREATORS: Readonly<Record<string, string>> = { StatefulSet: 'apps/v1', Job
 export async function collectEvidence(
   world: ControllerContext,
   live: LiveObjects,
-  { namespace, reference }: Owner,
-  { desired, objects }: Pick<Evidence, 'desired' | 'objects'>,
-): Promise<Evidence> {
+  { namespace, reference }: OwnerApp,
+  { desired, objects }: Pick<AppEvidence, 'desired' | 'objects'>,
+): Promise<AppEvidence> {
   const list = <T extends KubeObject>(kind: ObjectKind, query = {}): Promise<readonly T[]> =>
     cachedRequest(world, `${kind.plural} in ${namespace}`, () =>
       world.api.list<T>(kind, { namespace, query }).catch((error) => {
@@ -31,7 +31,7 @@ export async function collectEvidence(
   const [allPods, allClaims, warnings, quotas] = await Promise.all([
     list<Pod>(PODS),
     list<Claim>(CLAIMS),
-    list<Warning>(EVENTS, { fieldSelector: 'type=Warning' }),
+    list<WarningEvent>(EVENTS, { fieldSelector: 'type=Warning' }),
     list<Quota>(QUOTAS),
   ])
   const uids = new Set(objects.map(({ metadata }) => metadata.uid))

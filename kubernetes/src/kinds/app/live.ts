@@ -46,7 +46,7 @@ export function appObjectKey({ namespaced }: ObjectKind, namespace: string, name
 const lives = new WeakMap<ControllerContext, LiveObjects>()
 
 /** One instance for all apps of a controller context. */
-export function liveObjectsOf(world: ControllerContext): LiveObjects {
+export function getLiveObjects(world: ControllerContext): LiveObjects {
   const known = lives.get(world)
   if (known) return known
   const fresh = createLive(world)

@@ -35,13 +35,13 @@ export type NamedObject = Pick<Part, 'apiVersion' | 'kind'> & {
 }
 
 /** Why an app is not ready: the reason and message of its Ready condition. */
-export interface Cause {
+export interface NotReadyCause {
   readonly reason: string
   readonly message: string
 }
 
 /** An app, with the objects that its status lists. */
-export interface Owner {
+export interface OwnerApp {
   readonly namespace: string
   readonly reference: OwnerReference
   readonly recorded: readonly NamedObject[]
@@ -60,7 +60,7 @@ export async function hasClusterScopedObjects(
 }
 
 /** The objects that an app reads, and its own. Their names depend only on the former. */
-export async function observe(
+export async function readAppObjects(
   live: LiveObjects,
   app: App,
   instance: Instance,
@@ -89,26 +89,26 @@ export function isOptional({ metadata }: Part): boolean {
 }
 
 /** The result of applying an app's objects. */
-export interface Applied {
+export interface ApplyResult {
   /** For the status. An object that failed has no hash, so it is tried again. */
   readonly named: NamedObject[]
   /** The objects as they are now. */
   readonly current: Record<string, KubeObject>
-  readonly failures: Cause[]
+  readonly failures: NotReadyCause[]
   /** Failures of optional objects. */
   readonly warnings: string[]
 }
 
 /** Creates or updates the objects that differ from the record. A failure stops no other object. */
-export async function applyAll(
+export async function applyAppObjects(
   world: ControllerContext,
   live: LiveObjects,
-  owner: Owner,
+  owner: OwnerApp,
   { objects }: Rendered,
   own: FoundObjects,
-): Promise<Applied> {
+): Promise<ApplyResult> {
   const hashes = new Map(owner.recorded.map(({ hash, id, name }) => [`${id} ${name}`, hash]))
-  const result: Applied = { named: [], current: {}, failures: [], warnings: [] }
+  const result: ApplyResult = { named: [], current: {}, failures: [], warnings: [] }
   const written: [ObjectKind, KubeObject][] = []
   let lacksClaim = false
   for (const [id, part] of objects) {
@@ -154,7 +154,7 @@ async function untilCached({ objects }: ControllerContext, kind: ObjectKind, obj
   await objects(kind).until(keyOf(object), version, () => true, timeout)
 }
 
-function owned(part: Part, kind: ObjectKind, owner: Owner, before?: KubeObject): KubeObject {
+function owned(part: Part, kind: ObjectKind, owner: OwnerApp, before?: KubeObject): KubeObject {
   const { namespace, reference } = owner
   const old = before?.metadata.annotations?.[OLD_HASH]
   const { annotations, ...named } = part.metadata
@@ -187,7 +187,7 @@ async function applyOne(
   }
 }
 
-function failureOf({ kind, name }: NamedObject, error: unknown): Cause {
+function failureOf({ kind, name }: NamedObject, error: unknown): NotReadyCause {
   const { code, message: cause } = KeelsonError.from(error)
   const message = `cannot apply ${kind} ${name}: ${cause}`
   if (cause.includes('exceeded quota')) return { reason: 'QuotaExceeded', message }
@@ -196,7 +196,7 @@ function failureOf({ kind, name }: NamedObject, error: unknown): Cause {
 }
 
 /** Recorded objects that are no longer rendered but still exist. */
-export interface Pruned {
+export interface PruneResult {
   /** Claims stay as long as their app does, whatever its spec says. */
   readonly spare: NamedObject[]
   /** Held by a finalizer, such as a user that the operator has not dropped yet. */
@@ -206,13 +206,13 @@ export interface Pruned {
 }
 
 /** Deletes the recorded objects that are no longer rendered. */
-export async function prune(
+export async function pruneAppObjects(
   { api }: ControllerContext,
   live: LiveObjects,
-  owner: Owner,
+  owner: OwnerApp,
   { objects, waiting }: Pick<Rendered, 'objects' | 'waiting'>,
-): Promise<Pruned> {
-  const result: Pruned = { spare: [], deleting: [], waiting: [] }
+): Promise<PruneResult> {
+  const result: PruneResult = { spare: [], deleting: [], waiting: [] }
   for (const named of owner.recorded) {
     const { id, name } = named
     if (waiting.has(id)) result.waiting.push(named)
@@ -237,7 +237,7 @@ export async function prune(
 }
 
 /** Whether an object is deleted with the app. */
-export function isOwnedBy({ namespace, reference }: Owner, { metadata }: KubeObject): boolean {
+export function isOwnedBy({ namespace, reference }: OwnerApp, { metadata }: KubeObject): boolean {
   const { annotations, ownerReferences = [] } = metadata
   return (
     ownerReferences.some(({ uid }) => uid === reference.uid) ||

@@ -21,7 +21,7 @@ export interface AppPasswords {
 }
 
 /** Reads what was made for an app; raises whatever keeps the API server from answering. */
-export async function passwordsOf(
+export async function loadAppPasswords(
   { api }: Pick<ControllerContext, 'api'>,
   namespace: string,
   app: string,

@@ -12,7 +12,10 @@ const METRICS = 'operator.victoriametrics.com/v1beta1'
 type Platform = Readonly<Record<string, unknown>>
 
 /** The variable `platform` of templates, for an app in a namespace. */
-export async function platformOf(world: ControllerContext, namespace: string): Promise<Platform> {
+export async function platformTemplateValues(
+  world: ControllerContext,
+  namespace: string,
+): Promise<Platform> {
   const { api } = world
   const [space, settings, metrics] = await Promise.all([
     cachedRequest(world, `namespace ${namespace}`, () => api.get(NAMESPACES, namespace)),

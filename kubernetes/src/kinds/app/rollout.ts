@@ -13,7 +13,7 @@ export interface ObjectCondition {
 }
 
 /** An object with the status fields that show its progress. */
-export interface Observed extends KubeObject {
+export interface ObjectWithStatus extends KubeObject {
   readonly status?: {
     readonly observedGeneration?: number
     readonly conditions?: readonly ObjectCondition[]
@@ -36,7 +36,7 @@ export function pendingChange(
 ): string | undefined {
   const title = `${desired.kind} ${desired.metadata.name}`
   if (!actual) return `${title} is being created`
-  const { metadata, status = {} } = actual as Observed
+  const { metadata, status = {} } = actual as ObjectWithStatus
   if (metadata.deletionTimestamp) return `${title} is being replaced`
   const { generation = 0 } = metadata
   // Some operators advance observedGeneration only on success, so their message comes first.

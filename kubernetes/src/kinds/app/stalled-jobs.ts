@@ -4,7 +4,7 @@
  * even after the quota is raised.
  */
 import type { ControllerContext } from '../context.ts'
-import { type Evidence, hasClaims } from './causes.ts'
+import { type AppEvidence, hasClaims } from './causes.ts'
 
 const JOBS = { apiVersion: 'batch/v1', kind: 'Job', plural: 'jobs', namespaced: true }
 /** The operator creates the claim well within this time. */
@@ -13,7 +13,7 @@ const GRACE_MS = 60_000
 /** Deletes such Jobs, which have never run, so that the operator tries again. */
 export async function retryStalledJobs(
   { api, now }: ControllerContext,
-  evidence: Evidence,
+  evidence: AppEvidence,
 ): Promise<void> {
   for (const pod of evidence.pods) {
     const { creationTimestamp = '', labels, namespace = '', ownerReferences } = pod.metadata

@@ -6,7 +6,10 @@ import { cachedRequest } from './request-cache.ts'
 const LABEL_PREFIX = 'tenant.cozystack.io/'
 
 /** The namespaces of the tenant that owns `namespace` and of its ancestors. */
-export async function tenantsOf(world: ControllerContext, namespace: string): Promise<string[]> {
+export async function ownerAndAncestorNamespaces(
+  world: ControllerContext,
+  namespace: string,
+): Promise<string[]> {
   const object = await cachedRequest(world, `namespace ${namespace}`, () =>
     world.api.get(NAMESPACES, namespace),
   )

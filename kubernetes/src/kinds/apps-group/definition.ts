@@ -33,7 +33,7 @@ export interface Schema {
 }
 
 /** A column of `kubectl get`. */
-export interface Column {
+export interface PrinterColumn {
   readonly name: string
   readonly type: 'date' | 'integer' | 'string'
   readonly jsonPath: string
@@ -52,7 +52,7 @@ export interface AppDefinition {
   readonly description: string
   readonly shortNames?: readonly string[]
   /** The age follows them. */
-  readonly columns: readonly Column[]
+  readonly columns: readonly PrinterColumn[]
   /** Fields of the spec; others are kept at every level, because Cozystack keeps them. */
   readonly spec: Readonly<Record<string, Schema>>
   /** What holds for the spec as a whole, such as its default. */

@@ -6,7 +6,7 @@ import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { type InstallManifest, install } from '../installed/index.ts'
-import { DEFINITIONS } from '../published/index.ts'
+import { CRD_KIND } from '../published/index.ts'
 import { type GroupOwnerWatch, watchGroupOwner } from './group-owner.ts'
 import { fieldWarnings } from './warnings.ts'
 
@@ -25,7 +25,7 @@ export function manifestsForKind({
   definition,
   objects = [],
 }: GroupKindModule): readonly InstallManifest[] {
-  return [{ kind: DEFINITIONS, object: definition }, ...objects, ...fieldWarnings(definition)]
+  return [{ kind: CRD_KIND, object: definition }, ...objects, ...fieldWarnings(definition)]
 }
 
 /** How often it is looked whether something was taken away. */
@@ -57,7 +57,7 @@ function installApps(
 ): Controller {
   const parts = apps.flatMap(manifestsForKind)
   // Without the CRDs, no app can be created.
-  const kinds = parts.filter(({ kind }) => kind === DEFINITIONS)
+  const kinds = parts.filter(({ kind }) => kind === CRD_KIND)
   const all = new Map(
     [...kinds, ...parts].map((one) => [`${one.kind.plural} ${one.object.metadata.name}`, one]),
   )

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type ConditionInput, statusOf } from './status.ts'
+import { buildObjectStatus, type ConditionInput } from './status.ts'
 
 const NOW = Date.UTC(2026, 0, 2)
 const EARLIER = '2026-01-01T00:00:00Z'
@@ -14,10 +14,10 @@ it('keeps the time of a fact until it changes', () => {
   const conditions = [{ ...fact('True'), lastTransitionTime: EARLIER }]
   const object = { metadata: { name: 'x', generation: 3 }, status: { conditions } }
   const timeOf = (status: ConditionInput['status']) =>
-    statusOf(object, [fact(status)], {}, NOW).conditions?.[0]?.lastTransitionTime
+    buildObjectStatus(object, [fact(status)], {}, NOW).conditions?.[0]?.lastTransitionTime
   expect(timeOf('True')).toBe(EARLIER)
   expect(timeOf('False')).toBe('2026-01-02T00:00:00Z')
-  expect(statusOf(object, [], { size: 1 }, NOW)).toEqual({
+  expect(buildObjectStatus(object, [], { size: 1 }, NOW)).toEqual({
     conditions: [],
     observedGeneration: 3,
     size: 1,

@@ -30,7 +30,7 @@ export interface AppObject extends KubeObject {
 }
 
 /** The status that an object should have. Unchanged conditions keep their transition time. */
-export function statusOf(
+export function buildObjectStatus(
   { metadata, status = {} }: AppObject,
   facts: readonly ConditionInput[],
   fields: Readonly<Record<string, unknown>>,
@@ -55,7 +55,7 @@ export async function updateObjectStatus(
   facts: readonly ConditionInput[],
   fields: Readonly<Record<string, unknown>> = {},
 ): Promise<void> {
-  const status = statusOf(object, facts, fields, now())
+  const status = buildObjectStatus(object, facts, fields, now())
   const isTold = Object.entries(status).every(([field, value]) =>
     sameData(object.status?.[field] ?? null, value),
   )

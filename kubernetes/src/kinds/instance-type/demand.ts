@@ -6,7 +6,7 @@ import { type ComputeDemand, CpuPolicy, type DeepPartial, NumaPolicy } from '@ke
 import { quantityOrZero } from '../../api-server/index.ts'
 
 /** A type as KubeVirt's objects describe it, as far as it decides where a VM can live. */
-export interface TypeSpec {
+export interface InstanceTypeSpec {
   readonly cpu: {
     readonly guest: number
     readonly model?: string
@@ -23,7 +23,12 @@ export interface TypeSpec {
 const MIB = 2 ** 20
 
 /** What the coordinator has to find a place for. Every field is set, so that it can be compared. */
-export function demandOf({ cpu, gpus = [], hostDevices = [], memory }: TypeSpec) {
+export function instanceTypeToDemand({
+  cpu,
+  gpus = [],
+  hostDevices = [],
+  memory,
+}: InstanceTypeSpec) {
   const pageBytes = quantityOrZero(memory.hugepages?.pageSize)
   const unitBytes = Math.max(MIB, pageBytes)
   return {

@@ -1,6 +1,6 @@
 /** Resolves the names of instance types to CPUs and memory. */
 import type { ApiServer, KubeObject, ObjectKind } from '../../api-server/index.ts'
-import type { TypeSpec } from './demand.ts'
+import type { InstanceTypeSpec } from './demand.ts'
 import { KNOWN_TYPES } from './table.ts'
 
 export * from './demand.ts'
@@ -18,13 +18,13 @@ const PREFERENCES: ObjectKind = {
 
 /** A type, and whether KubeVirt has an object of it that VMs can refer to. */
 export interface InstanceType {
-  readonly spec: TypeSpec
+  readonly spec: InstanceTypeSpec
   readonly isObject: boolean
 }
 
 /** Finds the type of a name; the cluster's own object counts more than what is known here. */
 export async function findType(api: ApiServer, name: string): Promise<InstanceType | undefined> {
-  const object = await api.get<KubeObject & { readonly spec: TypeSpec }>(TYPES, name)
+  const object = await api.get<KubeObject & { readonly spec: InstanceTypeSpec }>(TYPES, name)
   if (object) return { spec: object.spec, isObject: true }
   const spec = KNOWN_TYPES.get(name)
   return spec && { spec, isObject: false }

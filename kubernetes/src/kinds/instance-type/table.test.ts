@@ -1,6 +1,6 @@
 import { CpuPolicy, NumaPolicy } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { demandOf } from './demand.ts'
+import { instanceTypeToDemand } from './demand.ts'
 import { KNOWN_TYPES } from './table.ts'
 
 const GIB = 2n ** 30n
@@ -18,7 +18,7 @@ it.each([
   ['n1.medium', 4, 4n * GIB, GIB, OWN, NUMA_POLICY_ANY],
   ['rt1.micro', 1, GIB, GIB, OWN, NUMA_POLICY_SINGLE],
 ])('knows what %s demands', (name, vcpus, memoryBytes, hugepageSizeBytes, cpus, numaPolicy) => {
-  const demand = demandOf(KNOWN_TYPES.get(name)!)
+  const demand = instanceTypeToDemand(KNOWN_TYPES.get(name)!)
   expect(demand).toMatchObject({ vcpus, memoryBytes, hugepageSizeBytes, numaPolicy, ...cpus })
 })
 
@@ -30,14 +30,16 @@ it('has no size that a series lacks', () => {
 
 it('sets memory aside in whole units', () => {
   const bytesOf = (guest: string, pageSize?: string) =>
-    demandOf({ cpu: { guest: 1 }, memory: { guest, ...(pageSize && { hugepages: { pageSize } }) } })
-      .memoryBytes
+    instanceTypeToDemand({
+      cpu: { guest: 1 },
+      memory: { guest, ...(pageSize && { hugepages: { pageSize } }) },
+    }).memoryBytes
   expect([bytesOf('1500M'), bytesOf('1500M', '1Gi')]).toEqual([1_431n * 2n ** 20n, 2n * GIB])
 })
 
 it('counts devices by their sorts', () => {
   const gpus = ['a', 'b', 'a'].map((deviceName) => ({ deviceName }))
-  const { devices } = demandOf({ cpu: { guest: 1 }, memory: { guest: '1Gi' }, gpus })
+  const { devices } = instanceTypeToDemand({ cpu: { guest: 1 }, memory: { guest: '1Gi' }, gpus })
   expect(devices).toEqual([
     { resource: 'a', pciId: '', count: 2 },
     { resource: 'b', pciId: '', count: 1 },

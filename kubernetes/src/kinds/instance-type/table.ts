@@ -2,7 +2,7 @@
  * Instance types that are known without objects of KubeVirt: the series and sizes that KubeVirt
  * publishes as common-instancetypes, and Cozystack with it.
  */
-import type { TypeSpec } from './demand.ts'
+import type { InstanceTypeSpec } from './demand.ts'
 
 /** "size:CPUs/memory", for series with the same sizes. */
 const USUAL = [
@@ -64,11 +64,11 @@ const SERIES: Readonly<Record<string, Series>> = {
 }
 
 /** All types by name, such as "u1.medium". */
-export const KNOWN_TYPES: ReadonlyMap<string, TypeSpec> = new Map(
+export const KNOWN_TYPES: ReadonlyMap<string, InstanceTypeSpec> = new Map(
   Object.entries(SERIES).flatMap(([name, series]) =>
     series.sizes.flatMap((text) => {
       const [, size, cpus, memory] = /^(\w+):(\d+)\/(\w+)$/.exec(text)!
-      const specWith = (pages: Series['pages']): TypeSpec => ({
+      const specWith = (pages: Series['pages']): InstanceTypeSpec => ({
         cpu: {
           guest: Number(cpus),
           ...(series.dedicated && { dedicatedCPUPlacement: true, isolateEmulatorThread: true }),

@@ -9,13 +9,13 @@ import { sameData } from '@keelson/shared/model'
 import { recordName, tenantOf, VM_NAME_LABEL } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
-import { demandOf, findType } from '../instance-type/index.ts'
+import { findType, instanceTypeToDemand } from '../instance-type/index.ts'
 import { type ClaimLookup, createClaimLookup, handleOf } from '../persistent-volume/index.ts'
 import { watchKubeVirt } from './engine.ts'
 import { isAdoptedVm } from './names.ts'
 import { type KubeVirtVm, VIRTUAL_MACHINES } from './objects.ts'
-import { runPolicyOf } from './strategy.ts'
-import { claimsOf, explicitSize, typeName } from './template.ts'
+import { toRunPolicy } from './strategy.ts'
+import { diskClaims, explicitSize, instanceTypeName } from './template.ts'
 
 /** The key for which it is looked whether there is an engine. */
 const FIND = 'engine'
@@ -31,12 +31,12 @@ export function createVmAdoptionController(world: ControllerContext): Controller
   const claimed = createClaimLookup(world)
 
   async function specOf(theirs: KubeVirtVm, isPlaced: boolean) {
-    const type = typeName(theirs)
+    const type = instanceTypeName(theirs)
     const size = type ? (await findType(api, type))?.spec : explicitSize(theirs)
     if (!size) return undefined
     return {
-      compute: demandOf(size),
-      runPolicy: runPolicyOf(theirs.spec),
+      compute: instanceTypeToDemand(size),
+      runPolicy: toRunPolicy(theirs.spec),
       // Its disks may be in use where it runs: they count when the coordinator knows where that is.
       disks: isPlaced ? disksOf(theirs, claimed()) : [],
     } satisfies DeepPartial<VirtualMachineSpec>
@@ -101,7 +101,7 @@ export function createVmAdoptionController(world: ControllerContext): Controller
 }
 
 function disksOf(theirs: KubeVirtVm, { claims, persistentVolumes, volumes }: ClaimLookup) {
-  return claimsOf(theirs).flatMap(([name, claim]) => {
+  return diskClaims(theirs).flatMap(([name, claim]) => {
     const { volumeName = '' } = claims.get(`${theirs.metadata.namespace}/${claim}`)?.spec ?? {}
     const volume = handleOf(persistentVolumes.get(volumeName))
     if (volume === undefined || !volumes.has(volume)) return []

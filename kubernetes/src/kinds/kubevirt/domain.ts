@@ -12,7 +12,7 @@ const MIB = 2n ** 20n
 const GIB = 2n ** 30n
 
 /** Hyper-V enlightenments and timers, as with libvirt. KubeVirt has no clock in the node's zone. */
-export const WINDOWS = {
+export const WINDOWS_DOMAIN_SETTINGS = {
   features: {
     acpi: {},
     apic: {},
@@ -94,7 +94,7 @@ export function whyUnsupportedByKubeVirt({
 }
 
 /** Disks, interfaces and what else the guest has. */
-export function devicesOf({ headless, tpm }: ComputeDemand, guest: Guest) {
+export function domainDevices({ headless, tpm }: ComputeDemand, guest: Guest) {
   const cloudInit = guest.cloudInit ? [{ name: 'cloudinitdisk', disk: { bus: 'virtio' } }] : []
   return {
     disks: [...guest.disks.map((disk, index) => deviceOf(disk, index, guest)), ...cloudInit],

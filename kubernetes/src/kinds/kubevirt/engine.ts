@@ -2,7 +2,7 @@
 import { recordName, VM_NAME_LABEL } from '../../cluster/index.ts'
 import type { Mirror } from '../../mirror/index.ts'
 import type { ControllerContext } from '../context.ts'
-import { DEFINITIONS } from '../published/index.ts'
+import { CRD_KIND } from '../published/index.ts'
 import {
   hasEnded,
   INSTANCES,
@@ -33,7 +33,7 @@ export function isInstalled(
   let askedAt = Number.NEGATIVE_INFINITY
   return async (): Promise<boolean> => {
     if (now() - askedAt < FRESH_MS) return isThere
-    isThere = (await api.get(DEFINITIONS, definition)) !== undefined
+    isThere = (await api.get(CRD_KIND, definition)) !== undefined
     askedAt = now()
     return isThere
   }

@@ -7,7 +7,7 @@ import { isManagedByKeelson } from '../published/index.ts'
 import type { Migration } from './objects.ts'
 
 /** The node label by which a migration names its target. */
-export const HOSTNAME = 'kubernetes.io/hostname'
+export const HOSTNAME_LABEL = 'kubernetes.io/hostname'
 /** KubeVirt recreates such a migration as soon as it is deleted. */
 const EVACUATION = 'kubevirt.io/evacuationMigration'
 const WITHOUT_TARGET = ['', 'Pending', 'Scheduling']
@@ -17,7 +17,7 @@ const WITHOUT_TARGET = ['', 'Pending', 'Scheduling']
  * has the VM's former affinity, which may admit no other node. One that has found a node, or asks
  * for more than a replacement would do, is left to KubeVirt.
  */
-export function isReplaceable(migration: Migration): boolean {
+export function isMigrationReplaceable(migration: Migration): boolean {
   const { metadata, spec, status } = migration
   return (
     !isManagedByKeelson(migration) &&
@@ -26,6 +26,6 @@ export function isReplaceable(migration: Migration): boolean {
     metadata.annotations?.[EVACUATION] === undefined &&
     !spec.sendTo &&
     !spec.receive &&
-    Object.keys(spec.addedNodeSelector ?? {}).every((label) => label === HOSTNAME)
+    Object.keys(spec.addedNodeSelector ?? {}).every((label) => label === HOSTNAME_LABEL)
   )
 }

@@ -3,7 +3,7 @@ import type { VirtualMachine } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
-import { HOSTNAME, isReplaceable } from './foreign-migration.ts'
+import { HOSTNAME_LABEL, isMigrationReplaceable } from './foreign-migration.ts'
 import { hasEnded, type KubeVirtVmi, MIGRATIONS, type Migration } from './objects.ts'
 import { affinityAdmits, type MigrationTarget, type VmNodeMapping } from './vm-nodes.ts'
 
@@ -33,7 +33,7 @@ export function planMigration(
   const leadsThere = (one: Migration) =>
     isManagedByKeelson(one) &&
     target !== undefined &&
-    one.spec.addedNodeSelector?.[HOSTNAME] === target.hostname
+    one.spec.addedNodeSelector?.[HOSTNAME_LABEL] === target.hostname
   const wrong = open.filter((one) => isManagedByKeelson(one) && !leadsThere(one))
   if (!target || status?.nodeName === target.node) return { end: wrong, trouble: '' }
   const failed = there.filter((one) => leadsThere(one) && failureOf(one, now))
@@ -41,14 +41,15 @@ export function planMigration(
     const trouble = `migration to ${target.node} failed: ${failureOf(failed[0]!, now)}`
     return { end: failed, trouble }
   }
-  if (open.length > 0) return { end: [...wrong, ...open.filter(isReplaceable)], trouble: '' }
+  if (open.length > 0)
+    return { end: [...wrong, ...open.filter(isMigrationReplaceable)], trouble: '' }
   const begin: Migration = {
     metadata: {
       name: `${name}-${now.toString(36)}`,
       ...(namespace && { namespace }),
       labels: { ...MANAGED_BY_LABEL, [OF_INSTANCE]: name },
     },
-    spec: { vmiName: name, addedNodeSelector: { [HOSTNAME]: target.hostname } },
+    spec: { vmiName: name, addedNodeSelector: { [HOSTNAME_LABEL]: target.hostname } },
   }
   return { begin, end: [], trouble: '' }
 }
@@ -88,9 +89,9 @@ export function createMigrationReconciler(
 
   /** Asks the coordinator for the move that Kubernetes wants, if any; returns its refusal. */
   async function requestMove(name: string, instance: KubeVirtVmi, there: readonly Migration[]) {
-    const foreign = there.find(isReplaceable)
+    const foreign = there.find(isMigrationReplaceable)
     if (!foreign && !isEvicted(instance)) return ''
-    const hostname = foreign?.spec.addedNodeSelector?.[HOSTNAME]
+    const hostname = foreign?.spec.addedNodeSelector?.[HOSTNAME_LABEL]
     try {
       const toNode = hostname ? places.hostNamed(hostname) : ''
       await cluster.api.virtualMachines.moveVirtualMachine({ name, toNode })

@@ -1,6 +1,6 @@
 import { VirtualMachine } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { attachmentFor, portsOf } from './network-attachments.ts'
+import { buildNetworkAttachment, keelsonNetworkPorts } from './network-attachments.ts'
 
 const port = { name: 'eth0', network: 'lan', portKey: 3 }
 const vm = VirtualMachine.fromPartial({
@@ -8,12 +8,12 @@ const vm = VirtualMachine.fromPartial({
 })
 
 it('knows which interfaces are in networks of Keelson', () => {
-  expect(portsOf(vm)).toMatchObject([{ name: 'eth0' }])
+  expect(keelsonNetworkPorts(vm)).toMatchObject([{ name: 'eth0' }])
 })
 
 it('tells Multus which port a device is', () => {
   const guest = { name: 'web', namespace: 'tenant-shop' }
-  const { metadata, spec } = attachmentFor('web', guest, port, 'uid-eth0')
+  const { metadata, spec } = buildNetworkAttachment('web', guest, port, 'uid-eth0')
   expect(metadata).toMatchObject({ name: 'web-eth0', namespace: 'tenant-shop' })
   expect(JSON.parse(spec.config)).toMatchObject({
     type: 'ovs',

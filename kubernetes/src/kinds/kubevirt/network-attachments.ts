@@ -23,12 +23,14 @@ export const NETWORK_ATTACHMENTS: ObjectKind = {
 const BRIDGE = 'br-keelson'
 
 /** Interfaces that are in networks of Keelson, and not in those that only nodes know. */
-export function portsOf({ status }: VirtualMachine): readonly VirtualMachineInterfaceStatus[] {
+export function keelsonNetworkPorts({
+  status,
+}: VirtualMachine): readonly VirtualMachineInterfaceStatus[] {
   return status!.interfaces.filter(({ portKey }) => portKey !== undefined)
 }
 
 /** What Multus is to do for one interface. */
-export function attachmentFor(
+export function buildNetworkAttachment(
   vm: string,
   { name, namespace, owner }: Pick<Guest, 'name' | 'namespace' | 'owner'>,
   { name: nic, network }: Pick<VirtualMachineInterfaceStatus, 'name' | 'network'>,
@@ -69,10 +71,10 @@ export function createNetworkAttacher(world: ControllerContext) {
   return {
     /** The guest with its networks as KubeVirt knows them, or what is in the way. */
     async plug(vm: VirtualMachine, guest: Guest): Promise<Guest | string> {
-      const ports = new Map(portsOf(vm).map((port) => [port.name, port]))
+      const ports = new Map(keelsonNetworkPorts(vm).map((port) => [port.name, port]))
       if (ports.size === 0) return guest
       if (!(await hasMultus()))
-        return `network "${portsOf(vm)[0]!.network}" needs Multus and its plugin ovs-cni here`
+        return `network "${keelsonNetworkPorts(vm)[0]!.network}" needs Multus and its plugin ovs-cni here`
       const networks: GuestNetwork[] = []
       for (const network of guest.networks) {
         const port = ports.get(network.name)
@@ -85,7 +87,7 @@ export function createNetworkAttacher(world: ControllerContext) {
         }
         const id = await portId(vm, port.name, port.network)
         if (!id) return `interface "${port.name}" has no port in network "${port.network}" yet`
-        const wanted: KubeObject = attachmentFor(vm.meta!.name, guest, port, id)
+        const wanted: KubeObject = buildNetworkAttachment(vm.meta!.name, guest, port, id)
         const seen = await api.get<KubeObject>(NETWORK_ATTACHMENTS, keyOf(wanted))
         if (seen && !isManagedByKeelson(seen))
           return `${NETWORK_ATTACHMENTS.kind} ${keyOf(wanted)} is not managed by Keelson: delete or rename it`
@@ -99,7 +101,7 @@ export function createNetworkAttacher(world: ControllerContext) {
     },
     /** Removes the objects created for a VM in a namespace. */
     async unplug(vm: VirtualMachine, namespace: string): Promise<void> {
-      if (portsOf(vm).length === 0 || !(await hasMultus())) return
+      if (keelsonNetworkPorts(vm).length === 0 || !(await hasMultus())) return
       const query = { labelSelector: `${VM_NAME_LABEL}=${vm.meta!.name}` }
       for (const one of await api.list<KubeObject>(NETWORK_ATTACHMENTS, { namespace, query }))
         if (isManagedByKeelson(one)) await api.remove(NETWORK_ATTACHMENTS, one)

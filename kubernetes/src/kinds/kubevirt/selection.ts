@@ -6,7 +6,7 @@ import type { VirtualMachine } from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
-import { DEFINITIONS } from '../published/index.ts'
+import { CRD_KIND } from '../published/index.ts'
 import { VIRTUAL_MACHINES } from './objects.ts'
 import { ENGINE } from './report.ts'
 
@@ -18,7 +18,7 @@ export function reportKubeVirt({ api, cluster }: ControllerContext): Controller 
     name: 'kubevirt',
     follow: (look) => look(`${VIRTUAL_MACHINES.plural}.kubevirt.io`),
     async reconcile(definition) {
-      const installed = (await api.get(DEFINITIONS, definition)) !== undefined
+      const installed = (await api.get(CRD_KIND, definition)) !== undefined
       await cluster.api.virtualMachines.reportKubeVirt({ installed }).catch(ignoreOlderCoordinator)
       return REPORT_INTERVAL_MS
     },

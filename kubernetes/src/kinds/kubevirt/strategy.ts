@@ -10,7 +10,7 @@ const POLICIES: Readonly<Record<string, RunPolicy>> = {
 }
 
 /** The run policy of an object. Older objects only have a boolean. */
-export function runPolicyOf(spec: {
+export function toRunPolicy(spec: {
   readonly runStrategy?: string
   readonly running?: boolean
 }): RunPolicy {
@@ -19,6 +19,6 @@ export function runPolicyOf(spec: {
 }
 
 /** The same in the words of KubeVirt. */
-export function runStrategyOf(policy: RunPolicy): string {
+export function toRunStrategy(policy: RunPolicy): string {
   return Object.keys(POLICIES).find((name) => POLICIES[name] === policy) ?? 'Always'
 }

@@ -1,8 +1,8 @@
 import { RunPolicy } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import type { KubeVirtVm } from './objects.ts'
-import { runPolicyOf } from './strategy.ts'
-import { claimsOf, explicitSize, typeName } from './template.ts'
+import { toRunPolicy } from './strategy.ts'
+import { diskClaims, explicitSize, instanceTypeName } from './template.ts'
 
 const vm = (spec: object, more: object = {}): KubeVirtVm => ({
   metadata: { name: 'node-1' },
@@ -26,8 +26,8 @@ it.each([
 
 it('knows machines whose size is a type', () => {
   const typed = vm({ domain: { devices: {} } }, { instancetype: { name: 'u1.small' } })
-  expect([typeName(typed), explicitSize(typed)]).toEqual(['u1.small', undefined])
-  expect(typeName(vm({}))).toBeUndefined()
+  expect([instanceTypeName(typed), explicitSize(typed)]).toEqual(['u1.small', undefined])
+  expect(instanceTypeName(vm({}))).toBeUndefined()
 })
 
 it('finds its claims, and when it runs', () => {
@@ -36,12 +36,12 @@ it('finds its claims, and when it runs', () => {
     { name: 'data', persistentVolumeClaim: { claimName: 'data' } },
     { name: 'seed', cloudInitNoCloud: {} },
   ]
-  expect(claimsOf(vm({ volumes }))).toEqual([
+  expect(diskClaims(vm({ volumes }))).toEqual([
     ['root', 'node-1-root'],
     ['data', 'data'],
   ])
   const { RUN_POLICY_ALWAYS, RUN_POLICY_HALTED, RUN_POLICY_ONCE } = RunPolicy
   expect(
-    [{}, { running: false }, { runStrategy: 'Once' }].map((more) => runPolicyOf(vm({}, more).spec)),
+    [{}, { running: false }, { runStrategy: 'Once' }].map((more) => toRunPolicy(vm({}, more).spec)),
   ).toEqual([RUN_POLICY_ALWAYS, RUN_POLICY_HALTED, RUN_POLICY_ONCE])
 })

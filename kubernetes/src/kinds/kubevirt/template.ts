@@ -1,5 +1,5 @@
 /** Reads the size and claims of a KubeVirt VirtualMachine created outside Keelson. */
-import type { TypeSpec } from '../instance-type/index.ts'
+import type { InstanceTypeSpec } from '../instance-type/index.ts'
 import type { KubeVirtVm } from './objects.ts'
 
 interface Template {
@@ -32,13 +32,13 @@ interface Template {
 }
 
 /** Name of its instance type; undefined if its size is written out. */
-export function typeName({ spec }: KubeVirtVm): string | undefined {
+export function instanceTypeName({ spec }: KubeVirtVm): string | undefined {
   const { instancetype } = spec as { readonly instancetype?: { readonly name?: string } }
   return instancetype?.name
 }
 
 /** Its size as it is written out; undefined if it has none. */
-export function explicitSize({ spec }: KubeVirtVm): TypeSpec | undefined {
+export function explicitSize({ spec }: KubeVirtVm): InstanceTypeSpec | undefined {
   const { cpu, devices, memory, resources } = (spec.template.spec as Template).domain ?? {}
   const guest = memory?.guest ?? resources?.requests?.memory ?? resources?.limits?.memory
   if (!guest) return undefined
@@ -55,7 +55,7 @@ export function explicitSize({ spec }: KubeVirtVm): TypeSpec | undefined {
 }
 
 /** Its disks that are in claims, by their names. */
-export function claimsOf({ spec }: KubeVirtVm): readonly (readonly [string, string])[] {
+export function diskClaims({ spec }: KubeVirtVm): readonly (readonly [string, string])[] {
   return ((spec.template.spec as Template).volumes ?? []).flatMap((volume) => {
     const claim = volume.persistentVolumeClaim?.claimName ?? volume.dataVolume?.name
     return claim ? [[volume.name, claim] as const] : []

@@ -5,10 +5,10 @@
 import { GuestOs, type VirtualMachine } from '@keelson/shared/api'
 import { VM_NAME_LABEL } from '../../cluster/index.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
-import { devicesOf, domainResources, podNetwork, WINDOWS } from './domain.ts'
+import { domainDevices, domainResources, podNetwork, WINDOWS_DOMAIN_SETTINGS } from './domain.ts'
 import type { Guest } from './guest.ts'
 import type { KubeVirtVm, KubeVirtVmi } from './objects.ts'
-import { runStrategyOf } from './strategy.ts'
+import { toRunStrategy } from './strategy.ts'
 
 /** Annotation that an instance inherits from its VM: the start that it belongs to. */
 const STARTS = 'keelson.io/starts'
@@ -38,7 +38,7 @@ export function buildKubeVirtVm(
   return {
     metadata: { name, namespace, labels, ...(owner && { ownerReferences: [owner] }) },
     spec: {
-      runStrategy: nodes.length > 0 ? runStrategyOf(spec!.runPolicy) : 'Halted',
+      runStrategy: nodes.length > 0 ? toRunStrategy(spec!.runPolicy) : 'Halted',
       ...(instanceType && {
         instancetype: { kind: 'VirtualMachineClusterInstancetype', name: instanceType },
       }),
@@ -65,9 +65,9 @@ export function buildKubeVirtVm(
             ...(instanceType
               ? cpuModel && { cpu: { model: cpuModel } }
               : domainResources(compute, guest.sockets)),
-            ...(compute.guestOs === GuestOs.GUEST_OS_WINDOWS && WINDOWS),
+            ...(compute.guestOs === GuestOs.GUEST_OS_WINDOWS && WINDOWS_DOMAIN_SETTINGS),
             ...firmwareOf(guest),
-            devices: devicesOf(compute, guest),
+            devices: domainDevices(compute, guest),
           },
           ...connectionsOf(guest),
         },

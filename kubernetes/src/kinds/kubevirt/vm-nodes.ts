@@ -2,7 +2,7 @@
 import { ConditionStatus, type VirtualMachine } from '@keelson/shared/api'
 import type { ControllerContext } from '../context.ts'
 import { watchNodeMapping } from '../node/index.ts'
-import { HOSTNAME } from './foreign-migration.ts'
+import { HOSTNAME_LABEL } from './foreign-migration.ts'
 import type { KubeVirtVmi } from './objects.ts'
 
 /** A node that a VM is to go to. */
@@ -39,7 +39,7 @@ export function watchVmNodeMapping(world: ControllerContext): VmNodeMapping {
     hostOf,
     hostNamed(hostname) {
       const node = [...all().values()].find(
-        ({ metadata }) => metadata.labels?.[HOSTNAME] === hostname,
+        ({ metadata }) => metadata.labels?.[HOSTNAME_LABEL] === hostname,
       )
       return hostOf(node?.metadata.name ?? hostname)
     },
@@ -57,7 +57,7 @@ export function watchVmNodeMapping(world: ControllerContext): VmNodeMapping {
       const [node] = targetNode && !mustStop(vm) ? nodesOf(targetNode) : []
       if (node === undefined) return undefined
       const { labels } = all().get(node)!.metadata
-      return { node, hostname: labels?.[HOSTNAME] ?? node }
+      return { node, hostname: labels?.[HOSTNAME_LABEL] ?? node }
     },
     problem({ status }) {
       const { node } = status!

@@ -1,10 +1,10 @@
 /** Decides whether an unreachable node is safely fenced, and explains the wait in pod events. */
 import { type Node, NodePhase, ReplicaRole, type Volume } from '@keelson/shared/api'
-import { type Cluster, writerNodesOf } from '../../cluster/index.ts'
+import { type Cluster, volumeWriterNodes } from '../../cluster/index.ts'
 
 /** Volumes that a node may still write to. */
 export function volumesWritableOn(volumes: Iterable<Volume>, host: string): readonly Volume[] {
-  return [...volumes].filter((volume) => writerNodesOf(volume).includes(host))
+  return [...volumes].filter((volume) => volumeWriterNodes(volume).includes(host))
 }
 
 /** Whether the Keelson node is unreachable. */

@@ -26,7 +26,7 @@ export interface CsiNode extends KubeObject {
  * The Keelson node name of a Kubernetes node: the name that its agent registered with the kubelet,
  * which may differ; otherwise the same name.
  */
-export function hostOf(node: string, csiNodes: ReadonlyMap<string, CsiNode>): string {
+export function keelsonNodeName(node: string, csiNodes: ReadonlyMap<string, CsiNode>): string {
   const drivers = csiNodes.get(node)?.spec.drivers ?? []
   return drivers.find(({ name }) => name === DRIVER)?.nodeID ?? node
 }
@@ -52,7 +52,7 @@ export function watchNodeMapping({ cluster, objects }: ControllerContext): NodeM
     },
   }))
   const drivers = objects<CsiNode>(CSI_NODES)
-  const hostNow = (node: string) => hostOf(node, drivers.all())
+  const hostNow = (node: string) => keelsonNodeName(node, drivers.all())
   return {
     all: nodes.all,
     hostOf: hostNow,

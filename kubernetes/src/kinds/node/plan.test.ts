@@ -1,6 +1,6 @@
 import { ConditionStatus, Node } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { hostOf } from './node-mapping.ts'
+import { keelsonNodeName } from './node-mapping.ts'
 import { type KubeNode, planNodePatch } from './plan.ts'
 
 const RACK = 'topology.kubernetes.io/rack'
@@ -64,6 +64,6 @@ it('gives up the pods of a dead host, until it is heard again', () => {
 it('finds the host of a node by what its agent said, or by its name', () => {
   const drivers = [{ name: 'csi.keelson.io', nodeID: 'n1' }]
   const there = new Map([['web-1', { metadata: { name: 'web-1' }, spec: { drivers } }]])
-  expect(hostOf('web-1', there)).toBe('n1')
-  expect(hostOf('n2', there)).toBe('n2')
+  expect(keelsonNodeName('web-1', there)).toBe('n1')
+  expect(keelsonNodeName('n2', there)).toBe('n2')
 })

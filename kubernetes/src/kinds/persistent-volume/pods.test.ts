@@ -1,6 +1,6 @@
 import { Volume } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { volumesOf } from './pods.ts'
+import { findPodVolumes } from './pods.ts'
 
 const db = Volume.fromPartial({ meta: { name: 'db' } })
 const log = Volume.fromPartial({ meta: { name: 'log' } })
@@ -37,5 +37,5 @@ it('finds the volumes of a pod through its claims', () => {
     { name: 'c' },
   ]
   const pod = { metadata: { name: 'web', namespace: 'acme' }, spec: { volumes } }
-  expect(volumesOf(pod, known)).toEqual([db, log])
+  expect(findPodVolumes(pod, known)).toEqual([db, log])
 })

@@ -41,7 +41,7 @@ export function createClaimLookup({ cluster, objects }: ControllerContext): () =
 }
 
 /** The volumes of a pod that are made and ours. */
-export function volumesOf({ metadata, spec }: Pod, known: ClaimLookup): readonly Volume[] {
+export function findPodVolumes({ metadata, spec }: Pod, known: ClaimLookup): readonly Volume[] {
   return (spec.volumes ?? []).flatMap(({ ephemeral, name, persistentVolumeClaim }) => {
     // The claim of an ephemeral volume is called after pod and volume.
     const claimName = ephemeral ? `${metadata.name}-${name}` : persistentVolumeClaim?.claimName

@@ -7,7 +7,7 @@ import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { Resource } from '../../mirror/index.ts'
 import type { ControllerContext } from '../context.ts'
-import { definitionOf, MANAGED_BY_LABEL, objectOf, type View } from './view.ts'
+import { buildCrd, buildPublishedObject, MANAGED_BY_LABEL, type View } from './view.ts'
 
 interface Shown extends KubeObject {
   readonly status?: unknown
@@ -24,7 +24,7 @@ export interface PublishedKind {
 export function publishKind<T extends Resource, Name extends string>(
   view: View<T, Name>,
 ): PublishedKind {
-  return { definition: definitionOf(view), controller: (world) => publish(view, world) }
+  return { definition: buildCrd(view), controller: (world) => publish(view, world) }
 }
 
 /** Its keys are names of objects. */
@@ -50,7 +50,7 @@ function publish<T extends Resource>(
       const key = keys.get(name) ?? ''
       const record = records.all().get(key)
       const seen = shown.all().get(name)
-      const wanted = record && objectOf(view, key, record)
+      const wanted = record && buildPublishedObject(view, key, record)
       if (wanted && !isShown(wanted, seen)) await api.apply(view.kind, wanted)
       if (!wanted && seen && isManagedByKeelson(seen)) await api.remove(view.kind, seen)
       if (!wanted) keys.delete(name)

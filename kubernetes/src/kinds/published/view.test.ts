@@ -1,7 +1,7 @@
 import { Volume, VolumePhase } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import { volumes } from '../volume/index.ts'
-import { objectOf, quantity } from './view.ts'
+import { buildPublishedObject, formatQuantity } from './view.ts'
 
 it.each([
   [0n, '0'],
@@ -9,7 +9,7 @@ it.each([
   [10n * 2n ** 30n, '10Gi'],
   [3n * 2n ** 39n, '1.5Ti'],
 ])('writes %i bytes as Kubernetes does', (bytes, text) => {
-  expect(quantity(bytes)).toBe(text)
+  expect(formatQuantity(bytes)).toBe(text)
 })
 
 it('shows a record with what there is to say', () => {
@@ -19,7 +19,7 @@ it('shows a record with what there is to say', () => {
     spec: { sizeBytes: 2n ** 30n },
     status: { phase: VolumePhase.VOLUME_PHASE_PENDING },
   })
-  const { metadata, status } = objectOf(volumes, 'pvc-1', volume)
+  const { metadata, status } = buildPublishedObject(volumes, 'pvc-1', volume)
   expect(metadata.labels).toMatchObject(labels)
   expect(status).toEqual({ claim: 'acme/data', phase: 'Pending', size: '1Gi' })
 })

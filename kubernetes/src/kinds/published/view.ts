@@ -8,7 +8,7 @@ import type { Cluster } from '../../cluster/index.ts'
 import type { Mirror, Resource } from '../../mirror/index.ts'
 
 /** One published field of each record. */
-export interface Field {
+export interface PublishedField {
   readonly type: 'integer' | 'string'
   /** For `kubectl explain`. */
   readonly description: string
@@ -23,7 +23,7 @@ export interface View<T extends Resource, Name extends string = string> {
   readonly kind: ObjectKind
   readonly description: string
   readonly shortNames?: readonly string[]
-  readonly fields: Readonly<Record<Name, Field>>
+  readonly fields: Readonly<Record<Name, PublishedField>>
   recordsOf(cluster: Cluster): Mirror<T>
   /** Name of the object for the record of this key. */
   nameFor(key: string): string
@@ -35,12 +35,12 @@ const GROUP = 'keelson.io'
 const VERSION = 'v1alpha1'
 
 /** A kind of ours for the whole cluster. */
-export function kindOf(kind: string, plural: string): ObjectKind {
+export function clusterScopedKind(kind: string, plural: string): ObjectKind {
   return { apiVersion: `${GROUP}/${VERSION}`, kind, plural }
 }
 
 /** Where definitions of kinds are. */
-export const DEFINITIONS: ObjectKind = {
+export const CRD_KIND: ObjectKind = {
   apiVersion: 'apiextensions.k8s.io/v1',
   kind: 'CustomResourceDefinition',
   plural: 'customresourcedefinitions',
@@ -50,11 +50,9 @@ export const DEFINITIONS: ObjectKind = {
 export const MANAGED_BY_LABEL = { 'app.kubernetes.io/managed-by': 'keelson' }
 
 /** The kind's CustomResourceDefinition. */
-export function definitionOf<T extends Resource, Name extends string>(
-  view: View<T, Name>,
-): KubeObject {
+export function buildCrd<T extends Resource, Name extends string>(view: View<T, Name>): KubeObject {
   const { description, fields, kind, shortNames = [] } = view
-  const entries = Object.entries<Field>(fields)
+  const entries = Object.entries<PublishedField>(fields)
   const properties = Object.fromEntries(
     entries.map(([name, { description, type }]) => [
       name,
@@ -91,7 +89,7 @@ export function definitionOf<T extends Resource, Name extends string>(
 }
 
 /** The object that shows a record. */
-export function objectOf<T extends Resource>(view: View<T>, key: string, record: T) {
+export function buildPublishedObject<T extends Resource>(view: View<T>, key: string, record: T) {
   const told = Object.entries(view.show(record)).filter(([, value]) => value !== '')
   return {
     metadata: { name: view.nameFor(key), labels: { ...record.meta?.labels, ...MANAGED_BY_LABEL } },
@@ -100,6 +98,6 @@ export function objectOf<T extends Resource>(view: View<T>, key: string, record:
 }
 
 /** A size as Kubernetes writes it: "10Gi", "1.5Ti". */
-export function quantity(bytes: bigint | number): string {
+export function formatQuantity(bytes: bigint | number): string {
   return formatSize(Number(bytes)).replace(/ (B|(.i)B)$/, '$2')
 }

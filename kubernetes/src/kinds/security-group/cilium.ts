@@ -2,7 +2,7 @@
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 import { type Direction, TO_API_SERVER } from '../tenant/index.ts'
 import type { SecurityGroup } from './definition.ts'
-import { metaFor } from './meta.ts'
+import { policyMetadata } from './meta.ts'
 import {
   type AllowedTraffic,
   allowedEgress,
@@ -56,7 +56,7 @@ export function ciliumPolicies(group: SecurityGroup): readonly KubeObject[] {
     }),
   }
   const policy = {
-    metadata: metaFor(group, group.metadata.name),
+    metadata: policyMetadata(group, group.metadata.name),
     spec,
     specs: [...ownApp, ...(isOut ? [toApiServer] : [])],
   }

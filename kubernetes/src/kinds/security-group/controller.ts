@@ -6,7 +6,12 @@ import {
   type ObjectKind,
   PODS,
 } from '../../api-server/index.ts'
-import { ancestorsOf, isTenantNamespace, namespaceOf, tenantNameOf } from '../../cluster/index.ts'
+import {
+  ancestorNamespaces,
+  isTenantNamespace,
+  namespaceOf,
+  tenantNameOf,
+} from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import { cachedRequest, discoverKinds } from '../app/index.ts'
 import {
@@ -32,7 +37,7 @@ import { KIND, type SecurityGroup } from './definition.ts'
 import { namespaceOfKey } from './members.ts'
 import { GROUP_NAME_LABEL, isForeign } from './meta.ts'
 import { ciliumOnlyFields, standardNetworkPolicies } from './network-policy.ts'
-import { asNetwork, memberLabel, namedBy, restrictedDirections } from './rules.ts'
+import { asNetwork, memberLabel, referencedGroupsAndApps, restrictedDirections } from './rules.ts'
 
 /** Keeps a group until its members have lost its labels: without policies they would be closed. */
 const { hold, isHeld, letGo } = finalizerNamed('keelson.io/security-group')
@@ -71,7 +76,10 @@ export function createSecurityGroupController(world: ControllerContext): Control
     const isCilium = (await discoverKinds(world, CILIUM_POLICIES.apiVersion)).some(
       ({ kind }) => kind === CILIUM_POLICIES.kind,
     )
-    const around = { ancestors: ancestorsOf(namespace), apiServers: await apiServersOf(world) }
+    const around = {
+      ancestors: ancestorNamespaces(namespace),
+      apiServers: await apiServersOf(world),
+    }
     const policies = isCilium ? ciliumPolicies(group) : standardNetworkPolicies(group, around)
     const kind = isCilium ? CILIUM_POLICIES : NETWORK_POLICIES
     const found = await Promise.all(
@@ -99,7 +107,7 @@ export function createSecurityGroupController(world: ControllerContext): Control
   /** What it names and is not there. */
   async function missingFor(group: SecurityGroup): Promise<ConditionInput | undefined> {
     const { namespace = '' } = group.metadata
-    const named = namedBy(group)
+    const named = referencedGroupsAndApps(group)
     const kinds = await discoverKinds(world, appKind('', '').apiVersion)
     const isThere = await Promise.all(
       named.apps.map(async ({ apiGroup, kind, name }) => {

@@ -5,7 +5,7 @@ import { DEFINITION } from './definition.ts'
 import { createGroupMemberController } from './members.ts'
 
 /** The kind, with all that belongs to it. */
-export const SECURITY_GROUPS: GroupKindModule = {
+export const SECURITY_GROUP_MODULE: GroupKindModule = {
   definition: DEFINITION,
   controllers: (world) => [
     createSecurityGroupController(world),

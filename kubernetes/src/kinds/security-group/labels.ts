@@ -9,7 +9,7 @@ import { APP_PREFIX, appLabels, type Labels, MEMBER_PREFIX, memberLabel } from '
 const LIMITS = (['egress', 'ingress'] as const).map(limitLabel)
 
 /** The app that the labels of a pod name. */
-export function appIn(labels: Labels = {}): AppReference | undefined {
+export function appFromPodLabels(labels: Labels = {}): AppReference | undefined {
   const [apiGroup, kind, name] = ['group', 'kind', 'name'].map((one) => labels[APP_PREFIX + one])
   return kind && name ? { ...(apiGroup && { apiGroup }), kind, name } : undefined
 }

@@ -9,7 +9,7 @@ export const GROUP_NAME_LABEL = 'keelson.io/security-group'
 const MARK = { 'sdn.cozystack.io/securitygroup': 'true' }
 
 /** The metadata of a policy, which goes with its group. */
-export function metaFor(group: SecurityGroup, name: string): KubeMeta {
+export function policyMetadata(group: SecurityGroup, name: string): KubeMeta {
   const { metadata } = group
   return {
     name,

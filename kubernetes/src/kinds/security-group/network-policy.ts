@@ -5,7 +5,7 @@
 import { digestOf, type KubeObject } from '../../api-server/index.ts'
 import { type Direction, servedPeers, TO_API_SERVER } from '../tenant/index.ts'
 import type { SecurityGroup } from './definition.ts'
-import { metaFor } from './meta.ts'
+import { policyMetadata } from './meta.ts'
 import {
   type AllowedTraffic,
   allowedEgress,
@@ -41,7 +41,7 @@ export function standardNetworkPolicies(
   if (limits.length === 0) return []
   const member = memberLabel(group.metadata.name)
   const policy = (suffix: string, labels: Labels, rules: Readonly<Record<string, object[]>>) => ({
-    metadata: metaFor(group, `securitygroup-${group.metadata.name}${suffix}`),
+    metadata: policyMetadata(group, `securitygroup-${group.metadata.name}${suffix}`),
     spec: {
       ...podsWith({ ...member, ...labels }),
       policyTypes: Object.keys(rules).map((one) => (one === 'ingress' ? 'Ingress' : 'Egress')),

@@ -5,7 +5,7 @@ import { discoverKinds } from '../app/index.ts'
 import { APPS_GROUP } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import type { AppReference } from './definition.ts'
-import { appIn } from './labels.ts'
+import { appFromPodLabels } from './labels.ts'
 
 /** From a pod to its app there are fewer objects. */
 const LONGEST = 10
@@ -43,7 +43,7 @@ export function appFinder(world: ControllerContext) {
   }
 
   return async (pod: KubeObject): Promise<AppReference | undefined> =>
-    appIn(pod.metadata.labels) ?? next(pod, pod.metadata.namespace!, 0)
+    appFromPodLabels(pod.metadata.labels) ?? next(pod, pod.metadata.namespace!, 0)
 }
 
 async function readable<T>(asked: Promise<T>): Promise<T | undefined> {

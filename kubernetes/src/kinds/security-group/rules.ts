@@ -109,7 +109,7 @@ function portsOf(rules: readonly PortRule[]): AllowedTraffic['ports'] {
 }
 
 /** Groups and apps that a group names, each once. */
-export function namedBy({ spec }: SecurityGroup) {
+export function referencedGroupsAndApps({ spec }: SecurityGroup) {
   const { attachments = [], egress = [], ingress = [] } = spec
   const apps = [
     ...attachments,

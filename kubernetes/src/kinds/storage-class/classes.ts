@@ -9,7 +9,7 @@ import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
 
 /** StorageClasses. */
-export const KIND: ObjectKind = {
+export const STORAGE_CLASS_KIND: ObjectKind = {
   apiVersion: 'storage.k8s.io/v1',
   kind: 'StorageClass',
   plural: 'storageclasses',
@@ -35,7 +35,7 @@ const FROM_THE_START: Readonly<Record<string, Readonly<Record<string, string>>>>
 }
 
 /** The class of this name as it should be; undefined if there should be none. */
-export function classFor(
+export function desiredStorageClass(
   name: string,
   classes: ReadonlyMap<string, StorageClass>,
 ): KubeClass | undefined {
@@ -66,9 +66,9 @@ export function createStorageClassController({
   objects,
   tell,
 }: ControllerContext): Controller {
-  const there = objects<KubeClass>(KIND)
+  const there = objects<KubeClass>(STORAGE_CLASS_KIND)
   return {
-    name: KIND.plural,
+    name: STORAGE_CLASS_KIND.plural,
     follow(look) {
       for (const name of Object.keys(FROM_THE_START)) look(name)
       cluster.storageClasses.onChange(look)
@@ -76,12 +76,12 @@ export function createStorageClassController({
     },
     async reconcile(name) {
       await there.listed
-      const wanted = classFor(name, cluster.storageClasses.all())
+      const wanted = desiredStorageClass(name, cluster.storageClasses.all())
       const seen = there.all().get(name)
       if (seen && !isManagedByKeelson(seen)) {
         if (wanted && seen.provisioner !== DRIVER)
           tell({
-            object: { ...KIND, ...seen },
+            object: { ...STORAGE_CLASS_KIND, ...seen },
             type: 'Warning',
             reason: 'NameTaken',
             message: `this StorageClass is not managed by Keelson, so Keelson's class "${name}" cannot be published`,
@@ -89,12 +89,15 @@ export function createStorageClassController({
         return undefined
       }
       if (seen && !(wanted && sameData(rulesOf(seen), rulesOf(wanted))))
-        await api.remove(KIND, seen)
+        await api.remove(STORAGE_CLASS_KIND, seen)
       else if (seen) return undefined
       if (!wanted) return undefined
       // A class that is recreated stays the default.
       const annotations = seen?.metadata.annotations ?? {}
-      await api.create(KIND, { ...wanted, metadata: { ...wanted.metadata, annotations } })
+      await api.create(STORAGE_CLASS_KIND, {
+        ...wanted,
+        metadata: { ...wanted.metadata, annotations },
+      })
       return undefined
     },
   }

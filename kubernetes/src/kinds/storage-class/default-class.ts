@@ -3,7 +3,7 @@ import type { KubeObject } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { readSettings, SETTINGS_POLL_MS } from '../settings/index.ts'
-import { KIND } from './classes.ts'
+import { STORAGE_CLASS_KIND } from './classes.ts'
 
 const DEFAULT = 'storageclass.kubernetes.io/is-default-class'
 /** Distinguishes the layer's default from an administrator's. */
@@ -31,7 +31,7 @@ export function planDefaultClass(
 
 /** Creates the controller, which has a single key. */
 export function createDefaultClassController({ api, objects }: ControllerContext): Controller {
-  const classes = objects<KubeObject>(KIND)
+  const classes = objects<KubeObject>(STORAGE_CLASS_KIND)
   return {
     name: 'default StorageClass',
     follow(look) {
@@ -45,7 +45,7 @@ export function createDefaultClassController({ api, objects }: ControllerContext
       for (const [name, isDefault] of changes) {
         const value = isDefault ? 'true' : null
         const annotations = { [DEFAULT]: value, [FROM_SETTINGS]: value }
-        await api.patch(KIND, name, { metadata: { annotations } })
+        await api.patch(STORAGE_CLASS_KIND, name, { metadata: { annotations } })
       }
       return SETTINGS_POLL_MS
     },

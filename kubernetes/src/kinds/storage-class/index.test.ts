@@ -1,6 +1,6 @@
 import { StorageClass } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { classFor } from './index.ts'
+import { desiredStorageClass } from './index.ts'
 
 const known = new Map(
   ['gold', 'local'].map((name) => [
@@ -19,7 +19,7 @@ it.each([
   ['replicated', { replicas: '2' }, 'Immediate'],
   ['silver', undefined, undefined],
 ])('knows what "%s" means', (name, parameters, mode) => {
-  const found = classFor(name, known)
+  const found = desiredStorageClass(name, known)
   expect(found?.parameters).toEqual(parameters)
   expect(found?.volumeBindingMode).toBe(mode)
 })

@@ -6,7 +6,7 @@ import { DRIVER } from '@keelson/shared/csi'
 import { digestOf, type KubeObject, type ObjectKind } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
-import { KIND, type KubeClass } from './classes.ts'
+import { type KubeClass, STORAGE_CLASS_KIND } from './classes.ts'
 
 const PROFILES: ObjectKind = {
   apiVersion: 'cdi.kubevirt.io/v1beta1',
@@ -36,7 +36,7 @@ export function createStorageProfileController({
   cluster,
   objects,
 }: ControllerContext): Controller {
-  const classes = objects<KubeClass>(KIND)
+  const classes = objects<KubeClass>(STORAGE_CLASS_KIND)
   return {
     name: PROFILES.plural,
     follow: (look) => classes.onChange(look),

@@ -6,7 +6,7 @@
 
 import { ConditionStatus, CpuPolicy, type VirtualMachine } from '@keelson/shared/api'
 import { sameData } from '@keelson/shared/model'
-import { ancestorsOf, type Cluster, tenantNameOf } from '../../cluster/index.ts'
+import { ancestorNamespaces, type Cluster, tenantNameOf } from '../../cluster/index.ts'
 import { ENGINE, kubeVirtVmKey } from '../kubevirt/index.ts'
 import type { Amounts } from './amounts.ts'
 import { formatByteQuantity, quantityToInteger } from './quantity.ts'
@@ -58,8 +58,8 @@ export function watchAllowances({
   return {
     async of(namespace) {
       const members = [...(byNamespace.get(namespace)?.values() ?? [])]
-      const overhead = sumOf(members.map((member) => member.overhead))
-      const loan = sumOf(members.map((member) => member.loan))
+      const overhead = sumAmounts(members.map((member) => member.overhead))
+      const loan = sumAmounts(members.map((member) => member.loan))
       // Any pod can use a loan. Without this, each migration could raise the usage further.
       const isRefused = Object.keys(loan).length > 0 && (await isOverQuota(api, namespace))
       return { overhead, loan: isRefused ? {} : loan }
@@ -72,7 +72,7 @@ export function watchAllowances({
 
 /** Asks the coordinator, because watches do not report changes of this derived condition. */
 async function isOverQuota(api: Cluster['api'], namespace: string): Promise<boolean> {
-  for (const owner of [namespace, ...ancestorsOf(namespace)]) {
+  for (const owner of [namespace, ...ancestorNamespaces(namespace)]) {
     const { tenant } = await api.tenants.getTenant({ name: tenantNameOf(owner) })
     const within = tenant?.status?.conditions.find(({ type }) => type === 'WithinQuota')
     if (within?.status === ConditionStatus.CONDITION_STATUS_FALSE) return true
@@ -97,7 +97,7 @@ function allowanceOf({ spec, status }: VirtualMachine): Allowance | undefined {
     'requests.ephemeral-storage': '100Mi',
   }
   const guest = computeOf(vcpus * 1_000, vcpus * 100, memoryBytes)
-  return { overhead, loan: sumOf([guest, overhead, pod]) }
+  return { overhead, loan: sumAmounts([guest, overhead, pod]) }
 }
 
 function computeOf(limitMillis: number, requestMillis: number, memoryBytes: bigint): Amounts {
@@ -110,12 +110,12 @@ function computeOf(limitMillis: number, requestMillis: number, memoryBytes: bigi
 }
 
 /** The total of each amount. */
-export function sumOf(all: readonly Amounts[]): Amounts {
-  return all.reduce((total, amounts) => ({ ...amounts, ...shifted(total, amounts, 1n) }), {})
+export function sumAmounts(all: readonly Amounts[]): Amounts {
+  return all.reduce((total, amounts) => ({ ...amounts, ...adjustAmounts(total, amounts, 1n) }), {})
 }
 
 /** `base` with `change` added or subtracted, down to zero. It gains no keys. */
-export function shifted(base: Amounts, change: Amounts, sign: 1n | -1n): Amounts {
+export function adjustAmounts(base: Amounts, change: Amounts, sign: 1n | -1n): Amounts {
   const entries = Object.entries(base).map(([name, amount]) => {
     if (change[name] === undefined) return [name, amount]
     const parts = name.endsWith('.cpu') ? 1_000n : 1n

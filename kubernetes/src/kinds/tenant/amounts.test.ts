@@ -1,5 +1,11 @@
 import { expect, it } from 'vitest'
-import { amountsOf, hardOf, isSameHard, quotasOf, resourcesOf } from './amounts.ts'
+import {
+  areHardLimitsEqual,
+  parseResourceQuota,
+  parseTenantQuotas,
+  toHardLimits,
+  toTenantQuotas,
+} from './amounts.ts'
 
 const GIB = 2n ** 30n
 
@@ -15,7 +21,7 @@ it('knows what a Tenant asks for, and how Kubernetes is told', () => {
     persistentvolumeclaims: '7',
     'fast.storageclass.storage.k8s.io/requests.storage': '50GB',
   }
-  const wanted = resourcesOf(quotas)
+  const wanted = parseTenantQuotas(quotas)
   expect(wanted).toMatchObject({
     cpuMillis: 60_000n,
     memoryBytes: 128n * GIB,
@@ -25,7 +31,7 @@ it('knows what a Tenant asks for, and how Kubernetes is told', () => {
     devices: { 'nvidia.com/gpu': 1n },
     extended: { pods: 5n, 'services.loadbalancers': 2n, 'ephemeral-storage': 80n * GIB },
   })
-  const hard = hardOf(wanted)
+  const hard = toHardLimits(wanted)
   expect(hard).toEqual({
     'limits.cpu': '60',
     'requests.cpu': '6',
@@ -40,17 +46,17 @@ it('knows what a Tenant asks for, and how Kubernetes is told', () => {
     pods: '5',
     'services.loadbalancers': '2',
   })
-  expect(amountsOf(hard)).toEqual(wanted)
-  expect(resourcesOf(quotasOf(wanted))).toEqual(wanted)
+  expect(parseResourceQuota(hard)).toEqual(wanted)
+  expect(parseTenantQuotas(toTenantQuotas(wanted))).toEqual(wanted)
 })
 
 it('bounds nothing where nothing is bounded', () => {
-  expect(hardOf(resourcesOf({}))).toEqual({})
-  expect(hardOf(resourcesOf({ storage: 0 }))).toEqual({ 'requests.storage': '0' })
+  expect(toHardLimits(parseTenantQuotas({}))).toEqual({})
+  expect(toHardLimits(parseTenantQuotas({ storage: 0 }))).toEqual({ 'requests.storage': '0' })
 })
 
 it('says what to set instead of what follows from it', () => {
-  expect(() => resourcesOf({ 'requests.cpu': '4' })).toThrow(
+  expect(() => parseTenantQuotas({ 'requests.cpu': '4' })).toThrow(
     /is derived from cpu: set that instead/,
   )
 })
@@ -62,5 +68,5 @@ it.each([
   [{}, { pods: '1' }, false],
   [{ pods: '1' }, { services: '1' }, false],
 ])('compares %o with %o', (one, other, isSame) => {
-  expect(isSameHard(one, other)).toBe(isSame)
+  expect(areHardLimitsEqual(one, other)).toBe(isSame)
 })

@@ -24,7 +24,7 @@ const COUNTED = {
 const PART: Readonly<Record<string, bigint>> = { cpu: 10n, memory: 1n, 'ephemeral-storage': 40n }
 
 /** What a Tenant asks for, as the coordinator counts it. Raises INVALID_ARGUMENT. */
-export function resourcesOf(quotas: Amounts): TenantResources {
+export function parseTenantQuotas(quotas: Amounts): TenantResources {
   const follows = Object.keys(quotas).find((name) => /^(limits|requests)\./.test(name))
   if (follows !== undefined) {
     const plain = follows.slice(follows.indexOf('.') + 1)
@@ -37,12 +37,12 @@ export function resourcesOf(quotas: Amounts): TenantResources {
     if (name in PART) return [`limits.${name}`, amount]
     return [name === 'storage' || isDevice(name) ? `requests.${name}` : name, amount]
   })
-  return amountsOf(Object.fromEntries(hard))
+  return parseResourceQuota(Object.fromEntries(hard))
 }
 
 /** The `resourceQuotas` that ask for these amounts. */
-export function quotasOf(resources: TenantResources): Amounts {
-  const plain = Object.entries(hardOf(resources)).flatMap(([name, amount]) => {
+export function toTenantQuotas(resources: TenantResources): Amounts {
+  const plain = Object.entries(toHardLimits(resources)).flatMap(([name, amount]) => {
     const [, kind, what = name] = /^(limits|requests)\.(.*)/.exec(name) ?? []
     return kind === 'requests' && what in PART ? [] : [[what, amount]]
   })
@@ -55,7 +55,7 @@ function isDevice(name: string): boolean {
 }
 
 /** Amounts of a ResourceQuota as the coordinator counts them. Raises INVALID_ARGUMENT. */
-export function amountsOf(hard: Amounts): TenantResources {
+export function parseResourceQuota(hard: Amounts): TenantResources {
   const amounts: DeepPartial<TenantResources> = {}
   const classStorageBytes: Record<string, bigint> = {}
   const devices: Record<string, bigint> = {}
@@ -79,7 +79,7 @@ export function amountsOf(hard: Amounts): TenantResources {
 }
 
 /** The `hard` of a ResourceQuota that allows these amounts, and bounds nothing else. */
-export function hardOf(limits: TenantResources): Readonly<Record<string, string>> {
+export function toHardLimits(limits: TenantResources): Readonly<Record<string, string>> {
   const { classStorageBytes, cpuMillis, devices, extended, memoryBytes, storageBytes } = limits
   const { 'ephemeral-storage': ephemeral, ...others } = extended
   return {
@@ -124,7 +124,7 @@ function texts(
 }
 
 /** Whether two of them say the same; "1" and "1000m" do. */
-export function isSameHard(one: Amounts, other: Amounts): boolean {
+export function areHardLimitsEqual(one: Amounts, other: Amounts): boolean {
   const names = Object.keys(one)
   return (
     names.length === Object.keys(other).length &&
@@ -137,7 +137,7 @@ export function isSameHard(one: Amounts, other: Amounts): boolean {
 }
 
 /** Of each amount the higher one. */
-export function highestOf(one: Amounts, other: Amounts): Amounts {
+export function maxAmounts(one: Amounts, other: Amounts): Amounts {
   const higher = Object.entries(other).filter(
     ([name, amount]) =>
       one[name] === undefined ||

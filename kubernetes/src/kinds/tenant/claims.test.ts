@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { storageOf } from './claims.ts'
+import { sumClaimedStorage } from './claims.ts'
 
 it('sums up what claims ask for, as far as it is bounded', () => {
   const claim = (storage: string, storageClassName?: string) => ({
@@ -8,9 +8,9 @@ it('sums up what claims ask for, as far as it is bounded', () => {
   })
   const claims = [claim('1Gi', 'gold'), claim('512Mi'), claim('1Ki', 'silver')]
   const gold = 'gold.storageclass.storage.k8s.io/requests.storage'
-  expect(storageOf(claims, { 'requests.storage': '0', [gold]: '5Gi' })).toEqual({
+  expect(sumClaimedStorage(claims, { 'requests.storage': '0', [gold]: '5Gi' })).toEqual({
     'requests.storage': '1610613760',
     [gold]: '1073741824',
   })
-  expect(storageOf(claims, {})).toEqual({})
+  expect(sumClaimedStorage(claims, {})).toEqual({})
 })

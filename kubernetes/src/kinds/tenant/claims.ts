@@ -15,7 +15,7 @@ export interface StorageClaim extends KubeObject {
 }
 
 /** What claims use of a quota that bounds these amounts. */
-export function storageOf(claims: readonly StorageClaim[], hard: Amounts): Amounts {
+export function sumClaimedStorage(claims: readonly StorageClaim[], hard: Amounts): Amounts {
   const used: Record<string, bigint> = {}
   for (const { spec } of claims) {
     const bytes = quantityToInteger(spec.resources?.requests?.storage ?? 0)

@@ -9,7 +9,7 @@ import type { DomainConflict, Tenant } from './hierarchy.ts'
 import { tenantLabel } from './namespace.ts'
 
 /** The tenant has all that it should have. */
-export const READY: ConditionInput = {
+export const READY_CONDITION: ConditionInput = {
   type: 'Ready',
   status: 'True',
   reason: 'Kept',
@@ -26,7 +26,7 @@ export function deletionBlockedCondition(what: string): ConditionInput {
 }
 
 /** It was made where no tenant is. */
-export function lacksParent({ metadata }: Tenant): ConditionInput {
+export function missingParentCondition({ metadata }: Tenant): ConditionInput {
   const [namespace, name] = tenantObjectKey(metadata.namespace!).split('/')
   return notReady(
     'ParentMissing',
@@ -35,7 +35,7 @@ export function lacksParent({ metadata }: Tenant): ConditionInput {
 }
 
 /** A namespace with this name already exists. */
-export function namespaceTaken(namespace: string): ConditionInput {
+export function namespaceTakenCondition(namespace: string): ConditionInput {
   return notReady(
     'NamespaceTaken',
     `namespace ${namespace} is not managed by Keelson: to adopt it, kubectl label namespace ` +
@@ -44,7 +44,7 @@ export function namespaceTaken(namespace: string): ConditionInput {
 }
 
 /** Another tenant already has this domain. */
-export function hostTaken(
+export function domainTakenCondition(
   host: string,
   { host: other, namespace }: DomainConflict,
 ): ConditionInput {

@@ -9,10 +9,10 @@ import { updateObjectStatus } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import {
   deletionBlockedCondition,
-  hostTaken,
+  domainTakenCondition,
   ignoredFieldNotes,
-  lacksParent,
-  READY,
+  missingParentCondition,
+  READY_CONDITION,
   refusalCondition,
 } from './conditions.ts'
 import { KIND } from './definition.ts'
@@ -20,7 +20,7 @@ import { findDomainConflict, namespaceOfTenant, resolveTenant, type Tenant } fro
 import { tenantLabel } from './namespace.ts'
 import { createTenantProvisioner } from './provision.ts'
 import { isReadOnly } from './publish.ts'
-import type { Grant } from './quota.ts'
+import type { GrantQuota } from './quota.ts'
 import { isRecordManagedBy, syncTenantRecord } from './record.ts'
 import { advanceTenantDeletion } from './remove.ts'
 import { toObjectSpec } from './spec.ts'
@@ -33,7 +33,7 @@ const SOON_MS = 5_000
 const STEP_MS = 1_000
 
 /** Creates the controller; its keys are those of Tenants. */
-export function createTenantController(world: ControllerContext, grant: Grant): Controller {
+export function createTenantController(world: ControllerContext, grant: GrantQuota): Controller {
   const { api, cluster, objects } = world
   const tenants = objects<Tenant>(KIND)
   const settler = createTenantProvisioner(world, grant)
@@ -42,7 +42,7 @@ export function createTenantController(world: ControllerContext, grant: Grant): 
   async function keep(tenant: Tenant): Promise<number> {
     const seat = resolveTenant(tenant, tenants.all())
     if (!seat) {
-      await updateObjectStatus(world, KIND, tenant, [lacksParent(tenant)])
+      await updateObjectStatus(world, KIND, tenant, [missingParentCondition(tenant)])
       return SOON_MS
     }
     const { namespace } = seat
@@ -58,8 +58,8 @@ export function createTenantController(world: ControllerContext, grant: Grant): 
     // A change that is refused to a tenant takes nothing away from it.
     const isThere = !refusal || (record !== undefined && isRecordManagedBy(record, tenant))
     const trouble = isThere ? await settler.settle({ ...seat, host }, lookBelow) : undefined
-    const taken = clash && hostTaken(seat.host, clash)
-    const facts = [refusal ?? trouble ?? taken ?? READY, ...ignoredFieldNotes(tenant)]
+    const taken = clash && domainTakenCondition(seat.host, clash)
+    const facts = [refusal ?? trouble ?? taken ?? READY_CONDITION, ...ignoredFieldNotes(tenant)]
     await updateObjectStatus(world, KIND, tenant, facts, { namespace, host })
     return refusal || trouble || taken ? SOON_MS : settler.dueMs(namespace)
   }

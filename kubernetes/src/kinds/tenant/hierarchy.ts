@@ -4,18 +4,18 @@
  */
 
 import {
-  ancestorsOf,
+  ancestorNamespaces,
+  childNamespace,
   isTenantNamespace,
-  namespaceFor,
-  parentOf,
+  parentNamespace,
   tenantObjectKey,
 } from '../../cluster/index.ts'
 import type { AppObject } from '../apps-group/index.ts'
 import type { EnforcedTenantSpec } from './spec.ts'
 
 /** Services that one tenant runs for those below it. */
-export const SERVICES = ['etcd', 'gateway', 'ingress', 'monitoring', 'seaweedfs'] as const
-type Service = (typeof SERVICES)[number]
+export const INHERITED_SERVICES = ['etcd', 'gateway', 'ingress', 'monitoring', 'seaweedfs'] as const
+type Service = (typeof INHERITED_SERVICES)[number]
 
 /** A Tenant; whatever else its spec has is for others. */
 export interface Tenant extends AppObject {
@@ -45,23 +45,23 @@ export type Tenants = ReadonlyMap<string, Tenant>
 
 /** Namespace for what a tenant owns. */
 export function namespaceOfTenant({ metadata }: Tenant): string {
-  return namespaceFor(metadata.namespace!, metadata.name)
+  return childNamespace(metadata.namespace!, metadata.name)
 }
 
 /** Undefined while an ancestor is missing. */
 export function resolveTenant(tenant: Tenant, tenants: Tenants): ResolvedTenant | undefined {
   const namespace = namespaceOfTenant(tenant)
   if (!isTenantNamespace(namespace)) return undefined
-  const parent = parentOf(namespace)
+  const parent = parentNamespace(namespace)
   const above = parent === undefined ? undefined : tenants.get(tenantObjectKey(parent))
   const parentSeat = above && resolveTenant(above, tenants)
   if (parent !== undefined && !parentSeat) return undefined
   const { spec } = tenant
-  const own = SERVICES.filter((name) => spec[name]).map((name) => [name, namespace])
+  const own = INHERITED_SERVICES.filter((name) => spec[name]).map((name) => [name, namespace])
   const derived = parentSeat?.host ? `${tenant.metadata.name}.${parentSeat.host}` : ''
   return {
     namespace,
-    ancestors: ancestorsOf(namespace),
+    ancestors: ancestorNamespaces(namespace),
     host: spec.host || derived,
     services: { ...parentSeat?.services, ...Object.fromEntries(own) },
     // What the operator gave to a tenant holds for all below it.
@@ -108,7 +108,11 @@ function hostIn(namespace: string, tenants: Tenants): string {
 }
 
 function isInLine(one: string, other: string): boolean {
-  return one === other || ancestorsOf(one).includes(other) || ancestorsOf(other).includes(one)
+  return (
+    one === other ||
+    ancestorNamespaces(one).includes(other) ||
+    ancestorNamespaces(other).includes(one)
+  )
 }
 
 function isWithin(host: string, other: string): boolean {

@@ -8,7 +8,7 @@ import { DEFINITION } from './definition.ts'
 import { createLogOutputController } from './log-outputs.ts'
 import { GUARD_POLICIES } from './policies.ts'
 import { createTenantPublisher } from './publish.ts'
-import { createGrant, createQuotaController } from './quota.ts'
+import { createQuotaController, createQuotaGranter } from './quota.ts'
 import { TENANT_ROLES } from './roles.ts'
 import { createRootDomainController } from './root-domain.ts'
 
@@ -21,11 +21,11 @@ export {
 } from './network.ts'
 
 /** The kind, with all that belongs to it. */
-export const TENANTS: GroupKindModule = {
+export const TENANT_MODULE: GroupKindModule = {
   definition: DEFINITION,
   objects: [...TENANT_ROLES, ...GUARD_POLICIES],
   controllers(world) {
-    const grant = createGrant(world)
+    const grant = createQuotaGranter(world)
     return [
       createTenantController(world, grant),
       createQuotaController(world, grant),

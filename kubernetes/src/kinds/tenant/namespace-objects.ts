@@ -5,7 +5,7 @@ import type { InstallManifest } from '../installed/index.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
 import type { ResolvedTenant } from './hierarchy.ts'
 import { CILIUM_POLICIES, ciliumRules, networkPolicies } from './network.ts'
-import { LEVELS, type Level, roleFor } from './roles.ts'
+import { ACCESS_LEVELS, type AccessLevel, tenantRoleName } from './roles.ts'
 
 const ACCOUNTS: ObjectKind = {
   apiVersion: 'v1',
@@ -40,7 +40,7 @@ export function tenantNamespaceObjects(
     { kind: CILIUM_POLICIES, object: { ...cilium, ...ciliumRules(seat) }, isOptional: true },
     { kind: ACCOUNTS, object: { metadata: { name: namespace, namespace } } },
     binding(seat),
-    ...LEVELS.map((level) => binding(seat, level)),
+    ...ACCESS_LEVELS.map((level) => binding(seat, level)),
     ...modulesOf(seat),
   ]
   return all.map(({ object, ...one }) => ({
@@ -67,14 +67,14 @@ function modulesOf({ namespace, services }: ResolvedTenant): readonly TenantOwne
 }
 
 /** Who has a right over a tenant has it over all tenants below. */
-function binding({ ancestors, namespace }: ResolvedTenant, level?: Level): InstallManifest {
+function binding({ ancestors, namespace }: ResolvedTenant, level?: AccessLevel): InstallManifest {
   const line = [...ancestors, namespace]
   const subjects = line.map((one) =>
     level === undefined
       ? { kind: 'ServiceAccount', name: one, namespace: one }
       : { apiGroup: RBAC, kind: 'Group', name: `${one}-${level}` },
   )
-  const name = roleFor(level)
+  const name = tenantRoleName(level)
   const roleRef = { apiGroup: RBAC, kind: 'ClusterRole', name }
   const object = { metadata: { name, namespace }, roleRef, subjects }
   return { kind: BINDINGS, object }

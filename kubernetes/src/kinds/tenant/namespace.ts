@@ -1,8 +1,8 @@
 /** Builds a tenant's Namespace, whose labels identify its owner. */
 import { tenantNameOf } from '../../cluster/index.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
-import { type ResolvedTenant, SERVICES } from './hierarchy.ts'
-import { GUARDED } from './policies.ts'
+import { INHERITED_SERVICES, type ResolvedTenant } from './hierarchy.ts'
+import { GUARDED_MARKER } from './policies.ts'
 
 /** Every namespace within a tenant has it: its own, and those of all tenants below it. */
 export function tenantLabel(namespace: string): string {
@@ -17,7 +17,7 @@ export function namespaceLabels(seat: ResolvedTenant): Readonly<Record<string, s
   return {
     ...MANAGED_BY_LABEL,
     ...Object.fromEntries([...ancestors, namespace].map((one) => [tenantLabel(one), ''])),
-    ...Object.assign({}, ...SERVICES.map((name) => of(name, services[name]))),
+    ...Object.assign({}, ...INHERITED_SERVICES.map((name) => of(name, services[name]))),
     // A label holds no more.
     ...(host.length <= 63 && of('host', host)),
     ...(schedulingClass && { 'scheduler.cozystack.io/scheduling-class': schedulingClass }),
@@ -29,6 +29,6 @@ export function namespaceLabels(seat: ResolvedTenant): Readonly<Record<string, s
 /** The namespace of a tenant. */
 export function namespaceObject(seat: ResolvedTenant) {
   const { namespace } = seat
-  const labels = { ...namespaceLabels(seat), [GUARDED]: tenantNameOf(namespace) }
+  const labels = { ...namespaceLabels(seat), [GUARDED_MARKER]: tenantNameOf(namespace) }
   return { metadata: { name: namespace, labels } }
 }

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import { ancestorsOf } from '../../cluster/index.ts'
+import { ancestorNamespaces } from '../../cluster/index.ts'
 import type { ResolvedTenant } from './hierarchy.ts'
 import { namespaceLabels } from './namespace.ts'
 import { ciliumRules, limitLabel, networkPolicies } from './network.ts'
 
 const seat = (namespace: string): ResolvedTenant => ({
   namespace,
-  ancestors: ancestorsOf(namespace),
+  ancestors: ancestorNamespaces(namespace),
   host: '',
   services: {},
   schedulingClass: '',

@@ -7,11 +7,11 @@ import { APPS_GROUP, admissionPolicy } from '../apps-group/index.ts'
 import type { InstallManifest } from '../installed/index.ts'
 
 /** On the namespace of a tenant that is not being deleted. */
-export const GUARDED = 'keelson.io/tenant'
+export const GUARDED_MARKER = 'keelson.io/tenant'
 /** On a Tenant that shows what was made in Keelson. */
-export const READ_ONLY = 'keelson.io/read-only'
+export const READ_ONLY_MARKER = 'keelson.io/read-only'
 /** Value of both when the layer is about to delete what has them; no tenant is called so. */
-export const GONE = 'Gone'
+export const DELETION_ALLOWED = 'Gone'
 
 /** A condition that must hold, and what is said if it does not; both in CEL. */
 interface Guard {
@@ -31,7 +31,7 @@ function labelled(label: string, object = 'oldObject'): string {
 
 /** Whether an object that exists is to be kept from people. */
 function guarded(label: string): string {
-  return `${labelled(label)} && oldObject.metadata.labels['${label}'] != '${GONE}'`
+  return `${labelled(label)} && oldObject.metadata.labels['${label}'] != '${DELETION_ALLOWED}'`
 }
 
 const NAMESPACE =
@@ -85,21 +85,21 @@ const GUARDS: readonly Guard[] = [
     name: 'read-only',
     resource: 'tenants',
     operations: ['UPDATE', 'DELETE'],
-    only: guarded(READ_ONLY),
+    only: guarded(READ_ONLY_MARKER),
     // The layer says who it is; that keeps people from mistakes, not from what they may do.
     holds:
       "(has(request.options.fieldManager) && request.options.fieldManager == 'keelson')" +
-      ` || (object != null && !(${labelled(READ_ONLY, 'object')}))`,
+      ` || (object != null && !(${labelled(READ_ONLY_MARKER, 'object')}))`,
     message:
       "'this tenant was made in Keelson, and is changed and deleted there. To do that here from now " +
       "on: kubectl label tenant ' + oldObject.metadata.name + ' --namespace ' + " +
-      `oldObject.metadata.namespace + ' ${READ_ONLY}-'`,
+      `oldObject.metadata.namespace + ' ${READ_ONLY_MARKER}-'`,
   },
   {
     name: 'namespace',
     resource: 'namespaces',
     operations: ['DELETE'],
-    only: guarded(GUARDED),
+    only: guarded(GUARDED_MARKER),
     holds: 'false',
     message:
       "'namespace ' + oldObject.metadata.name + ' belongs to a tenant: delete the Tenant, " +

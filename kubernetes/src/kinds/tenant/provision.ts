@@ -4,11 +4,11 @@ import { digestOf, type KubeObject, NAMESPACES } from '../../api-server/index.ts
 import type { ConditionInput } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { isManagedByKeelson } from '../published/index.ts'
-import { namespaceTaken } from './conditions.ts'
+import { namespaceTakenCondition } from './conditions.ts'
 import type { ResolvedTenant } from './hierarchy.ts'
 import { namespaceObject, tenantLabel } from './namespace.ts'
 import { tenantNamespaceObjects } from './namespace-objects.ts'
-import type { Grant } from './quota.ts'
+import type { GrantQuota } from './quota.ts'
 
 /** How often it is looked whether something was taken away. */
 const PERIOD_MS = 600_000
@@ -32,7 +32,7 @@ export interface TenantProvisioner {
 /** One that has made nothing yet. */
 export function createTenantProvisioner(
   { api, now }: Pick<ControllerContext, 'api' | 'now'>,
-  grant: Grant,
+  grant: GrantQuota,
 ): TenantProvisioner {
   const made = new Map<string, { readonly seat: string; readonly at: number }>()
   return {
@@ -46,7 +46,7 @@ export function createTenantProvisioner(
         !there ||
         isManagedByKeelson(there) ||
         tenantLabel(namespace) in (there.metadata.labels ?? {})
-      if (!isMine) return namespaceTaken(namespace)
+      if (!isMine) return namespaceTakenCondition(namespace)
       const digest = digestOfAll(seat, there?.metadata.uid)
       if (!before && there?.metadata.annotations?.[SETTLED] === digest) {
         // Not all of them come back at the same time.

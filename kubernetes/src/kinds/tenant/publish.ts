@@ -11,7 +11,7 @@ import type { ControllerContext } from '../context.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
 import { KIND } from './definition.ts'
 import type { Tenant } from './hierarchy.ts'
-import { GONE, GUARDED, READ_ONLY } from './policies.ts'
+import { DELETION_ALLOWED, GUARDED_MARKER, READ_ONLY_MARKER } from './policies.ts'
 import { toObjectSpec } from './spec.ts'
 
 /** For what others have to do first. */
@@ -19,7 +19,7 @@ const SOON_MS = 2_000
 
 /** Whether an object only shows what was made in Keelson. */
 export function isReadOnly({ metadata }: Tenant): boolean {
-  return metadata.labels?.[READ_ONLY] !== undefined
+  return metadata.labels?.[READ_ONLY_MARKER] !== undefined
 }
 
 /** Creates the controller; its keys are namespaces of tenants. */
@@ -42,7 +42,7 @@ export function createTenantPublisher({
         const [parent = '', name = ''] = tenantObjectKey(namespace).split('/')
         const spec = toObjectSpec(record.spec!)
         if (seen && sameData({ ...seen.spec, ...spec }, seen.spec)) return undefined
-        const labels = { ...MANAGED_BY_LABEL, [READ_ONLY]: 'true' }
+        const labels = { ...MANAGED_BY_LABEL, [READ_ONLY_MARKER]: 'true' }
         // Its parent's namespace comes first.
         const made = api.apply(KIND, {
           metadata: { name, namespace: parent, labels },
@@ -55,10 +55,10 @@ export function createTenantPublisher({
           metadata: { labels: { [name]: value } },
         })
         // Without the label it would be taken for one to keep here.
-        await api.patch(KIND, tenantObjectKey(namespace), label(READ_ONLY, GONE))
+        await api.patch(KIND, tenantObjectKey(namespace), label(READ_ONLY_MARKER, DELETION_ALLOWED))
         await api.remove(KIND, seen)
         // Only who made it knows whether something in it is needed.
-        await ifFound(api.patch(NAMESPACES, namespace, label(GUARDED, null)))
+        await ifFound(api.patch(NAMESPACES, namespace, label(GUARDED_MARKER, null)))
         tell({
           object: { ...NAMESPACES, metadata: { name: namespace } },
           type: 'Normal',

@@ -2,7 +2,7 @@ import { type GrantQuotaRequest, TenantResources } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import type { KubeObject } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
-import { createGrant } from './quota.ts'
+import { createQuotaGranter } from './quota.ts'
 
 /** An API server with one namespace, and a coordinator that answers with what there is to give. */
 function cluster(answers: readonly bigint[]) {
@@ -29,7 +29,7 @@ function cluster(answers: readonly bigint[]) {
   return {
     asked,
     objects,
-    grant: createGrant(world as unknown as ControllerContext, async () => ({
+    grant: createQuotaGranter(world as unknown as ControllerContext, async () => ({
       loan: {},
       overhead: {},
     })),

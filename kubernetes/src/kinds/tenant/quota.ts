@@ -13,9 +13,21 @@ import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { CLAIMS } from '../persistent-volume/index.ts'
 import { isManagedByKeelson, MANAGED_BY_LABEL } from '../published/index.ts'
-import { type Allowance, type Allowances, shifted, sumOf, watchAllowances } from './allowance.ts'
-import { type Amounts, amountsOf, hardOf, highestOf, isSameHard } from './amounts.ts'
-import { type StorageClaim, storageOf } from './claims.ts'
+import {
+  type Allowance,
+  type Allowances,
+  adjustAmounts,
+  sumAmounts,
+  watchAllowances,
+} from './allowance.ts'
+import {
+  type Amounts,
+  areHardLimitsEqual,
+  maxAmounts,
+  parseResourceQuota,
+  toHardLimits,
+} from './amounts.ts'
+import { type StorageClaim, sumClaimedStorage } from './claims.ts'
 
 const QUOTAS: ObjectKind = {
   apiVersion: 'v1',
@@ -43,16 +55,16 @@ interface Quota extends KubeObject {
 }
 
 /** Grants a namespace its share of the tenant's quota, and reports its usage to the coordinator. */
-export type Grant = (namespace: string) => Promise<void>
+export type GrantQuota = (namespace: string) => Promise<void>
 
 /**
  * Grants for one namespace are serialized: a response applied late would allow quota that has since
  * been granted elsewhere.
  */
-export function createGrant(
+export function createQuotaGranter(
   world: Pick<ControllerContext, 'api' | 'cluster'>,
   allowanceOf: Allowances['of'] = watchAllowances(world.cluster).of,
-): Grant {
+): GrantQuota {
   const latest = new Map<string, Promise<void>>()
   return async (namespace) => {
     const before = latest.get(namespace) ?? Promise.resolve()
@@ -90,14 +102,16 @@ async function grant(
   const { limits: most } = await cluster.api.tenants.grantQuota({
     tenant,
     // A limit sent to the API server may take effect at any moment.
-    enforced: amountsOf(shifted(highestOf(asked, hard), JSON.parse(written), -1n)),
-    used: amountsOf(highestOf(chargedOf(used, allowance, lastUsed), storageOf(claims, hard))),
+    enforced: parseResourceQuota(adjustAmounts(maxAmounts(asked, hard), JSON.parse(written), -1n)),
+    used: parseResourceQuota(
+      maxAmounts(chargedOf(used, allowance, lastUsed), sumClaimedStorage(claims, hard)),
+    ),
   })
-  const granted = hardOf(most!)
-  const added = sumOf([allowance.overhead, allowance.loan])
-  const wanted = shifted(granted, added, 1n)
+  const granted = toHardLimits(most!)
+  const added = sumAmounts([allowance.overhead, allowance.loan])
+  const wanted = adjustAmounts(granted, added, 1n)
   const annotation = JSON.stringify(added, Object.keys(granted).sort())
-  if (isSameHard(wanted, asked) && annotation === written) return
+  if (areHardLimitsEqual(wanted, asked) && annotation === written) return
   const metadata = { name: NAME, namespace, labels: MANAGED_BY_LABEL }
   const limits = defaultsFor(wanted)
   // A request may be waiting for the returned quota, so nothing else is done first.
@@ -112,10 +126,10 @@ function chargedOf(
   { loan, overhead }: Allowance,
   lastCharged: () => TenantResources | undefined,
 ): Amounts {
-  const own = shifted(used, overhead, -1n)
+  const own = adjustAmounts(used, overhead, -1n)
   const before = Object.keys(loan).length > 0 && lastCharged()
   // Until the target pod exists, subtracting its loan would hide other pods.
-  return before ? highestOf(shifted(own, loan, -1n), hardOf(before)) : own
+  return before ? maxAmounts(adjustAmounts(own, loan, -1n), toHardLimits(before)) : own
 }
 
 /** What a container gets that does not say: where there is a quota, it would be refused. */
@@ -136,7 +150,7 @@ function defaultsFor(hard: Amounts): readonly object[] {
 /** Creates the controller; its keys are namespaces. */
 export function createQuotaController(
   { cluster, objects }: ControllerContext,
-  grant: Grant,
+  grant: GrantQuota,
 ): Controller {
   // That one has changed is all that is asked here.
   const quotas = objects(QUOTAS, ({ metadata: { name, namespace = '' } }) => ({

@@ -5,7 +5,7 @@
 import type { KubernetesObject, Tenant as Record } from '@keelson/shared/api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
-import { type Cluster, parentOf, ROOT_NAMESPACE, tenantNameOf } from '../../cluster/index.ts'
+import { type Cluster, parentNamespace, ROOT_NAMESPACE, tenantNameOf } from '../../cluster/index.ts'
 import { isManagedByKeelson } from '../published/index.ts'
 import { KIND } from './definition.ts'
 import { namespaceOfTenant, type Tenant } from './hierarchy.ts'
@@ -28,7 +28,7 @@ export async function syncTenantRecord({ api }: Cluster, tenant: Tenant): Promis
   const wanted = toCoordinatorSpec(tenant.spec)
   const { tenant: record } = (await ifFound(api.tenants.getTenant({ name }))) ?? {}
   if (!record) {
-    const parent = tenantNameOf(parentOf(namespace) ?? '')
+    const parent = tenantNameOf(parentNamespace(namespace) ?? '')
     await api.tenants.createTenant({ kubernetes, name, spec: { parent, ...wanted } })
     return
   }

@@ -8,7 +8,7 @@ import { tenantNameOf } from '../../cluster/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { KIND } from './definition.ts'
 import { namespaceOfTenant, type Tenant, type Tenants } from './hierarchy.ts'
-import { GONE, GUARDED } from './policies.ts'
+import { DELETION_ALLOWED, GUARDED_MARKER } from './policies.ts'
 import { isReadOnly } from './publish.ts'
 import { isRecordManagedBy } from './record.ts'
 
@@ -84,9 +84,11 @@ async function removeNamespace(
 ): Promise<string | undefined> {
   const seen = await api.get<KubeObject & { readonly status?: Terminating }>(NAMESPACES, name)
   // One that is not guarded was never the tenant's, or was left to its owner.
-  if (seen?.metadata.labels?.[GUARDED] === undefined) return undefined
+  if (seen?.metadata.labels?.[GUARDED_MARKER] === undefined) return undefined
   if (!seen.metadata.deletionTimestamp) {
-    await api.patch(NAMESPACES, name, { metadata: { labels: { [GUARDED]: GONE } } })
+    await api.patch(NAMESPACES, name, {
+      metadata: { labels: { [GUARDED_MARKER]: DELETION_ALLOWED } },
+    })
     await api.remove(NAMESPACES, seen)
   }
   const left = (seen.status?.conditions ?? []).filter(({ status }) => status === 'True')

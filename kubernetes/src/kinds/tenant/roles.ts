@@ -8,9 +8,9 @@ import type { InstallManifest } from '../installed/index.ts'
 import { MANAGED_BY_LABEL } from '../published/index.ts'
 
 /** Levels of access, the least first. */
-export const LEVELS = ['view', 'use', 'admin', 'super-admin'] as const
+export const ACCESS_LEVELS = ['view', 'use', 'admin', 'super-admin'] as const
 /** One of them. */
-export type Level = (typeof LEVELS)[number]
+export type AccessLevel = (typeof ACCESS_LEVELS)[number]
 
 const ROLES: ObjectKind = {
   apiVersion: 'rbac.authorization.k8s.io/v1',
@@ -19,7 +19,7 @@ const ROLES: ObjectKind = {
 }
 
 /** Name of the role with all that a level may do; without one, that of a tenant's account. */
-export function roleFor(level?: Level): string {
+export function tenantRoleName(level?: AccessLevel): string {
   return level === undefined ? 'keelson:tenant' : `keelson:tenant:${level}`
 }
 
@@ -68,7 +68,7 @@ export function isForTenants(plural: string): boolean {
   return MANAGED.includes(plural)
 }
 
-const RULES: Readonly<Record<Level, readonly Rule[]>> = {
+const RULES: Readonly<Record<AccessLevel, readonly Rule[]>> = {
   view: [
     { apiGroups: [APPS_GROUP], resources: ['*'], verbs: READ },
     { apiGroups: [SDN_GROUP], resources: ['securitygroups'], verbs: READ },
@@ -127,7 +127,7 @@ const RULES: Readonly<Record<Level, readonly Rule[]>> = {
 }
 
 /** Label that adds the rules of a role to a level. */
-function label(level?: Level): string {
+function label(level?: AccessLevel): string {
   const suffix = level === undefined ? '' : `-${level}`
   return `rbac.cozystack.io/aggregate-to-tenant${suffix}`
 }
@@ -146,15 +146,15 @@ function role(
 /** All roles, for installing. */
 export const TENANT_ROLES: readonly InstallManifest[] = [
   // A tenant's account makes what programs make for it.
-  role(roleFor(), {}, sumOf([undefined, ...LEVELS])),
-  ...LEVELS.flatMap((level, index) => [
-    role(roleFor(level), {}, sumOf(LEVELS.slice(0, index + 1))),
-    role(`${roleFor(level)}:base`, { [label(level)]: 'true' }, { rules: RULES[level] }),
+  role(tenantRoleName(), {}, sumOf([undefined, ...ACCESS_LEVELS])),
+  ...ACCESS_LEVELS.flatMap((level, index) => [
+    role(tenantRoleName(level), {}, sumOf(ACCESS_LEVELS.slice(0, index + 1))),
+    role(`${tenantRoleName(level)}:base`, { [label(level)]: 'true' }, { rules: RULES[level] }),
   ]),
 ]
 
 /** The API server fills such a role with the rules of all roles that have one of the labels. */
-function sumOf(levels: readonly (Level | undefined)[]): object {
+function sumOf(levels: readonly (AccessLevel | undefined)[]): object {
   const selectors = levels.map((level) => ({ matchLabels: { [label(level)]: 'true' } }))
   return { aggregationRule: { clusterRoleSelectors: selectors } }
 }

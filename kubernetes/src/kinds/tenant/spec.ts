@@ -7,7 +7,7 @@ import {
   isolationLevelToJSON,
   type TenantSpec,
 } from '@keelson/shared/api'
-import { type Amounts, quotasOf, resourcesOf } from './amounts.ts'
+import { type Amounts, parseTenantQuotas, toTenantQuotas } from './amounts.ts'
 
 const PREFIX = 'ISOLATION_LEVEL_'
 const INHERITED = 'Inherited'
@@ -28,7 +28,7 @@ export interface EnforcedTenantSpec {
 export function toCoordinatorSpec(spec: EnforcedTenantSpec): DeepPartial<TenantSpec> {
   const { allowedStorageClasses, isolationLevel, nodeSelector, resourceQuotas = {} } = spec
   return {
-    quota: resourcesOf(resourceQuotas),
+    quota: parseTenantQuotas(resourceQuotas),
     ...(allowedStorageClasses && { allowedStorageClasses: [...allowedStorageClasses] }),
     ...(isolationLevel !== undefined && { isolationLevel: levelOf(isolationLevel) }),
     ...(spec.maxPriority !== undefined && { maxPriority: spec.maxPriority }),
@@ -47,7 +47,7 @@ export function toObjectSpec(spec: TenantSpec): EnforcedTenantSpec {
   return {
     allowedStorageClasses,
     nodeSelector,
-    resourceQuotas: quotasOf(quota!),
+    resourceQuotas: toTenantQuotas(quota!),
     isolationLevel: enumLabel(isolationLevelToJSON(isolationLevel), PREFIX) || INHERITED,
     ...(spec.maxPriority !== undefined && { maxPriority: spec.maxPriority }),
   }

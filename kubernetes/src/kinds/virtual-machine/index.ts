@@ -6,10 +6,10 @@ import { createClaimLookup } from '../persistent-volume/index.ts'
 import { resolveDiskSource, VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
 import type { VmInstance } from '../vm-instance/index.ts'
 import { SIMPLE_VM_DEFINITION, SIMPLE_VMS, type SimpleVm } from './definition.ts'
-import { diskOf, instanceOf, isForeign } from './plan.ts'
+import { isForeign, toVmDisk, toVmInstance } from './plan.ts'
 
 /** The kind with all that belongs to it. */
-export const VIRTUAL_MACHINES: GroupKindModule = {
+export const VIRTUAL_MACHINE_MODULE: GroupKindModule = {
   definition: SIMPLE_VM_DEFINITION,
   controllers: (world) => [keepSimpleVms(world)],
 }
@@ -39,13 +39,13 @@ function keepSimpleVms(world: ControllerContext): Controller {
           await updateObjectStatus(world, SIMPLE_VMS, vm, [{ type: 'Ready', ...fact }])
           return AGAIN_MS
         }
-      const wanted = diskOf(vm, true)
+      const wanted = toVmDisk(vm, true)
       const hasImage = resolveDiskSource(wanted, claimed()).as !== 'Missing'
       // What a disk begins with is decided once.
       const { storage } = wanted.spec
-      if (!disk) await api.create(VM_DISKS, diskOf(vm, hasImage))
+      if (!disk) await api.create(VM_DISKS, toVmDisk(vm, hasImage))
       else if (disk.spec.storage !== storage) await api.patch(VM_DISKS, key, { spec: { storage } })
-      await api.apply(VM_INSTANCES, instanceOf(vm))
+      await api.apply(VM_INSTANCES, toVmInstance(vm))
       const { conditions = [], phase, host, address } = instance?.status ?? {}
       const fields = { phase: phase ?? null, host: host ?? null, address: address ?? null }
       await updateObjectStatus(world, SIMPLE_VMS, vm, conditions, fields)

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { SimpleVm } from './definition.ts'
-import { diskOf, instanceOf, isForeign } from './plan.ts'
+import { isForeign, toVmDisk, toVmInstance } from './plan.ts'
 
 const vm = (image: string): SimpleVm => ({
   metadata: { name: 'test', namespace: 'tenant-test', uid: 'u' },
@@ -11,7 +11,7 @@ const vm = (image: string): SimpleVm => ({
 })
 
 it('becomes a disk and a machine of its name, which go with it', () => {
-  const instance = instanceOf(vm('ubuntu'))
+  const instance = toVmInstance(vm('ubuntu'))
   expect(instance.spec).toEqual({ instanceType: 'u1.medium', disks: [{ name: 'test' }] })
   expect(instance.metadata.ownerReferences).toMatchObject([{ kind: 'VirtualMachine', uid: 'u' }])
   expect(isForeign(vm('ubuntu'), instance)).toBe(false)
@@ -24,5 +24,5 @@ it.each([
   // Nobody else has it: the disk says that it is missing.
   ['own', false, { image: { name: 'own' } }],
 ])('begins with image %s, or fetches it', (image, hasImage, source) => {
-  expect(diskOf(vm(image), hasImage).spec.source).toEqual(source)
+  expect(toVmDisk(vm(image), hasImage).spec.source).toEqual(source)
 })

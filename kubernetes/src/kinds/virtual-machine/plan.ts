@@ -22,7 +22,7 @@ function metaOf(vm: SimpleVm) {
 }
 
 /** Its disk; `hasImage` tells whether the cluster has the image. */
-export function diskOf(vm: SimpleVm, hasImage: boolean): VmDisk {
+export function toVmDisk(vm: SimpleVm, hasImage: boolean): VmDisk {
   const { image, storage, storageClass } = vm.spec.systemDisk
   const url = SOURCES[image]
   const source = hasImage || !url ? { image: { name: image } } : { http: { url } }
@@ -30,7 +30,7 @@ export function diskOf(vm: SimpleVm, hasImage: boolean): VmDisk {
 }
 
 /** The VM without its disk, which it names. */
-export function instanceOf(vm: SimpleVm): VmInstance {
+export function toVmInstance(vm: SimpleVm): VmInstance {
   const { systemDisk: _, ...spec } = vm.spec
   const { name } = vm.metadata
   return { ...VM_INSTANCES, metadata: metaOf(vm), spec: { ...spec, disks: [{ name }] } }

@@ -20,10 +20,15 @@ import { DISK_PREFIX, VM_DISKS, type VmDisk } from './definition.ts'
 import { createDiskDeleter } from './delete.ts'
 import { createDiskResizer } from './resize.ts'
 import { type ResolvedDiskSource, resolveDiskSource } from './source.ts'
-import { diskReadyCondition, diskStatusFields, type NotReadyReason, progressOf } from './status.ts'
-import { CLASSES, type DiskClass, findClass } from './storage-class.ts'
+import {
+  cdiImportProgress,
+  diskReadyCondition,
+  diskStatusFields,
+  type NotReadyReason,
+} from './status.ts'
+import { type DiskClass, findClass, STORAGE_CLASSES } from './storage-class.ts'
 import { type DiskUser, findCreatingVm, isPendingCloneSource, VM_INSTANCES } from './users.ts'
-import { newVolumeOf, volumeName } from './volume.ts'
+import { buildVolumeRequest, volumeName } from './volume.ts'
 
 /** A VM that uses a new disk is often applied just before or after it. */
 const TOGETHER_MS = 5_000
@@ -37,7 +42,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
   const { api, cluster, now, objects } = world
   const disks = objects<VmDisk>(VM_DISKS)
   const users = objects<DiskUser>(VM_INSTANCES)
-  const classes = objects<DiskClass>(CLASSES)
+  const classes = objects<DiskClass>(STORAGE_CLASSES)
   const claimed = createClaimLookup(world)
   const claim = createClaimer(world)
   const grow = createDiskResizer(world)
@@ -46,7 +51,8 @@ export function createVmDiskController(world: ControllerContext): Controller {
   /** Keys of disks by the names of their volumes. */
   const keys = new Map<string, string>()
 
-  const fillingOf = async (key: string) => progressOf(await api.get<DataVolume>(DATA_VOLUMES, key))
+  const fillingOf = async (key: string) =>
+    cdiImportProgress(await api.get<DataVolume>(DATA_VOLUMES, key))
 
   const wait = async (
     disk: VmDisk,
@@ -68,7 +74,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
     const { creationTimestamp = '', name, namespace = '', uid = '' } = disk.metadata
     const kubernetes = { kind: VM_DISKS.kind, namespace, name, uid }
     const owner = { tenant: tenantOf(namespace), kubernetes }
-    const wanted = newVolumeOf(disk, found)
+    const wanted = buildVolumeRequest(disk, found)
     if (beginning.as === 'Copy') {
       const importing = await fillingOf(beginning.claim)
       if (importing) return wait(disk, { reason: 'SourceNotReady', message: importing })

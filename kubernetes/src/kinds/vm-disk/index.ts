@@ -8,12 +8,12 @@ import { VM_DISK_DEFINITION } from './definition.ts'
 
 export { DISK_PREFIX, nameRule, QUANTITY, VM_DISKS, type VmDisk } from './definition.ts'
 export { resolveDiskSource } from './source.ts'
-export { CLASSES, type DiskClass, findClass } from './storage-class.ts'
+export { type DiskClass, findClass, STORAGE_CLASSES } from './storage-class.ts'
 export { isCreatedWithVm, VM_INSTANCES } from './users.ts'
-export { newVolumeOf, volumeName } from './volume.ts'
+export { buildVolumeRequest, volumeName } from './volume.ts'
 
 /** The kind with all that belongs to it. */
-export const DISKS: GroupKindModule = {
+export const VM_DISK_MODULE: GroupKindModule = {
   definition: VM_DISK_DEFINITION,
   controllers: (world) => [createVmDiskController(world)],
 }

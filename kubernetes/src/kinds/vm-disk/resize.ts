@@ -5,7 +5,7 @@ import { quantityOrZero } from '../../api-server/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { CLAIMS, type Claim } from '../persistent-volume/index.ts'
 import { DISK_PREFIX, type VmDisk } from './definition.ts'
-import { sizeBytesOf } from './volume.ts'
+import { diskSizeBytes } from './volume.ts'
 
 interface SizedClaim extends Claim {
   readonly spec: Claim['spec'] & {
@@ -18,7 +18,7 @@ interface SizedClaim extends Claim {
 export function createDiskResizer({ api, cluster, objects }: ControllerContext) {
   const claims = objects<SizedClaim>(CLAIMS)
   return async (disk: VmDisk, volume: Volume): Promise<string | undefined> => {
-    const sizeBytes = sizeBytesOf(disk)
+    const sizeBytes = diskSizeBytes(disk)
     const { name, namespace } = disk.metadata
     const key = `${namespace}/${DISK_PREFIX}${name}`
     const claim = claims.all().get(key)

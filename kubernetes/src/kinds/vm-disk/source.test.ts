@@ -3,8 +3,8 @@ import { expect, it } from 'vitest'
 import type { ClaimLookup } from '../persistent-volume/index.ts'
 import type { VmDisk } from './definition.ts'
 import { resolveDiskSource } from './source.ts'
-import { findClass, volumeSettingsOf } from './storage-class.ts'
-import { newVolumeOf } from './volume.ts'
+import { classToVolumeSettings, findClass } from './storage-class.ts'
+import { buildVolumeRequest } from './volume.ts'
 
 const claim = (volumeName: string) => ({ metadata: { name: 'x' }, spec: { volumeName } })
 const object = (driver: string, volumeHandle: string) => ({
@@ -69,7 +69,7 @@ it('asks for what the class says', () => {
   ])
   const found = findClass('replicated', classes)
   expect(found).toBe(classes.get('replicated'))
-  expect(newVolumeOf(disk(), classes.get('replicated')!)).toMatchObject({
+  expect(buildVolumeRequest(disk(), classes.get('replicated')!)).toMatchObject({
     spec: { replicas: 2, storageClass: '', pool: '', sizeBytes: 5n * 2n ** 30n },
   })
   expect(findClass('gold', classes)).toBe(
@@ -78,7 +78,7 @@ it('asks for what the class says', () => {
   expect(findClass('', classes)).toMatch(
     /StorageClass "other" is provisioned by other, not by Keelson/,
   )
-  expect(volumeSettingsOf({ metadata: { name: 'x' }, provisioner: 'x' })).toMatchObject({
+  expect(classToVolumeSettings({ metadata: { name: 'x' }, provisioner: 'x' })).toMatchObject({
     replicas: 0,
   })
 })

@@ -4,7 +4,7 @@ import { type ClaimLookup, handleOf } from '../persistent-volume/index.ts'
 import { DISK_PREFIX, type VmDisk } from './definition.ts'
 
 /** Namespace with the images of the cluster, and how their claims may begin, as in Cozystack. */
-export const IMAGES = 'cozy-public'
+export const IMAGE_NAMESPACE = 'cozy-public'
 const IMAGE_PREFIXES = ['vm-default-images-', 'vm-image-', DISK_PREFIX]
 
 /** How a disk gets its data. */
@@ -30,7 +30,7 @@ export function resolveDiskSource(
     return copyOf([`${metadata.namespace}/${DISK_PREFIX}${disk.name}`], known, message)
   }
   if (!image) return { as: 'Blank' }
-  const keys = IMAGE_PREFIXES.map((prefix) => `${IMAGES}/${prefix}${image.name}`)
+  const keys = IMAGE_PREFIXES.map((prefix) => `${IMAGE_NAMESPACE}/${prefix}${image.name}`)
   return copyOf(keys, known, `there is no image "${image.name}": ${imagesIn(known)}`)
 }
 
@@ -46,10 +46,10 @@ function copyOf(keys: readonly string[], known: ClaimLookup, message: string): R
 
 function imagesIn({ claims }: ClaimLookup): string {
   const names = [...claims.keys()].flatMap((key) => {
-    const prefix = IMAGE_PREFIXES.find((one) => key.startsWith(`${IMAGES}/${one}`))
-    return prefix ? key.slice(IMAGES.length + 1 + prefix.length) : []
+    const prefix = IMAGE_PREFIXES.find((one) => key.startsWith(`${IMAGE_NAMESPACE}/${one}`))
+    return prefix ? key.slice(IMAGE_NAMESPACE.length + 1 + prefix.length) : []
   })
   return names.length > 0
     ? `there are ${[...new Set(names)].sort().join(', ')}`
-    : `namespace ${IMAGES} has none; create a VMDisk with that name there`
+    : `namespace ${IMAGE_NAMESPACE} has none; create a VMDisk with that name there`
 }

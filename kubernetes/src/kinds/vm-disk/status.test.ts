@@ -1,6 +1,6 @@
 import { Volume, VolumePhase } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { diskReadyCondition, progressOf } from './status.ts'
+import { cdiImportProgress, diskReadyCondition } from './status.ts'
 
 const volume = (phase: VolumePhase) => Volume.fromPartial({ status: { phase } })
 const { VOLUME_PHASE_PENDING, VOLUME_PHASE_READY } = VolumePhase
@@ -19,8 +19,11 @@ it.each([
 
 it('tells how far an import is, and what hinders it', () => {
   const filling = (status: object) =>
-    progressOf({ metadata: { name: 'root', namespace: 'shop' }, status })
-  expect([progressOf(undefined), filling({ phase: 'Succeeded' })]).toEqual([undefined, undefined])
+    cdiImportProgress({ metadata: { name: 'root', namespace: 'shop' }, status })
+  expect([cdiImportProgress(undefined), filling({ phase: 'Succeeded' })]).toEqual([
+    undefined,
+    undefined,
+  ])
   expect(filling({})).toBe('DataVolume shop/root is being filled: Pending')
   const conditions = [{ type: 'Running', status: 'False', message: '404 Not Found' }]
   expect(filling({ phase: 'ImportInProgress', progress: '12%', conditions })).toBe(

@@ -2,7 +2,7 @@
 import { ReplicaRole, type Volume, VolumePhase } from '@keelson/shared/api'
 import type { ConditionInput } from '../apps-group/index.ts'
 import type { DataVolume } from '../kubevirt/index.ts'
-import { failingConditionsText, quantity } from '../published/index.ts'
+import { failingConditionsText, formatQuantity } from '../published/index.ts'
 
 /** Why a disk is not ready. */
 export type NotReadyReason = Pick<ConditionInput, 'message' | 'reason'>
@@ -25,12 +25,12 @@ export function diskStatusFields({ meta, spec, status }: Volume) {
   return {
     volume: meta!.name,
     hosts: copies.map(({ node }) => node).join(','),
-    size: quantity(spec!.sizeBytes),
+    size: formatQuantity(spec!.sizeBytes),
   }
 }
 
 /** How far CDI is with filling a claim; undefined if it is done, or has nothing to do with it. */
-export function progressOf(filling: DataVolume | undefined): string | undefined {
+export function cdiImportProgress(filling: DataVolume | undefined): string | undefined {
   const { conditions = [], phase = 'Pending', progress = 'N/A' } = filling?.status ?? {}
   if (!filling || phase === 'Succeeded') return undefined
   const { name, namespace } = filling.metadata

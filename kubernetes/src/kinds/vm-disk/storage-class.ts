@@ -3,7 +3,7 @@ import { DRIVER } from '@keelson/shared/csi'
 import type { KubeObject, ObjectKind } from '../../api-server/index.ts'
 
 /** Classes of Kubernetes. */
-export const CLASSES: ObjectKind = {
+export const STORAGE_CLASSES: ObjectKind = {
   apiVersion: 'storage.k8s.io/v1',
   kind: 'StorageClass',
   plural: 'storageclasses',
@@ -37,7 +37,7 @@ export function findClass(
 }
 
 /** What a class asks for, in the words of a volume's spec. */
-export function volumeSettingsOf({ parameters = {} }: DiskClass) {
+export function classToVolumeSettings({ parameters = {} }: DiskClass) {
   const { class: storageClass = '', pool = '', replicas = '0' } = parameters
   return { storageClass, pool, replicas: Number(replicas) }
 }

@@ -8,7 +8,7 @@ import { createApplier } from '../kubevirt/index.ts'
 import { isManagedByKeelson } from '../published/index.ts'
 import { VM_INSTANCES } from '../vm-disk/index.ts'
 import type { VmInstance } from './definition.ts'
-import { type Service, secretsOf, serviceOf } from './objects.ts'
+import { buildSecrets, buildService, type Service } from './objects.ts'
 
 const DAEMON_SETS: ObjectKind = {
   apiVersion: 'apps/v1',
@@ -36,7 +36,7 @@ export function createCompanionReconciler(world: Pick<ControllerContext, 'api' |
   const { api } = world
   const apply = createApplier(world)
   return async (instance: VmInstance): Promise<void> => {
-    for (const secret of secretsOf(instance)) await apply(SECRETS, secret)
+    for (const secret of buildSecrets(instance)) await apply(SECRETS, secret)
     const { external, externalMethod } = instance.spec
     const isProxied = external === true && (await hasProxy(world))
     if (external && externalMethod === 'WholeIP' && !isProxied)
@@ -46,7 +46,7 @@ export function createCompanionReconciler(world: Pick<ControllerContext, 'api' |
         reason: 'NoProxy',
         message: 'only externalPorts are reachable: install cozy-proxy to use WholeIP',
       })
-    const service = serviceOf(instance, isProxied)
+    const service = buildService(instance, isProxied)
     try {
       await apply(SERVICES, service)
     } catch (error) {

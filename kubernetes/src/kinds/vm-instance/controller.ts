@@ -8,13 +8,19 @@ import { type ConditionInput, updateObjectStatus } from '../apps-group/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { hold, isHeld, isInstalled, letGo } from '../kubevirt/index.ts'
 import { createClaimLookup } from '../persistent-volume/index.ts'
-import { CLASSES, type DiskClass, VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
+import {
+  type DiskClass,
+  STORAGE_CLASSES,
+  VM_DISKS,
+  VM_INSTANCES,
+  type VmDisk,
+} from '../vm-disk/index.ts'
 import { createCompanionReconciler } from './companion.ts'
 import type { VmInstance } from './definition.ts'
-import { disksOf } from './disks.ts'
+import { resolveInstanceDisks } from './disks.ts'
 import { createKeelsonNetworkFinder } from './networks.ts'
 import { changedSpec, type Disk, newVm } from './plan.ts'
-import { type Size, sizeOf } from './size.ts'
+import { type InstanceSize, resolveInstanceSize } from './size.ts'
 import { instanceConditions, instanceStatusFields } from './status.ts'
 
 /** How often it is looked whether what was missing is there. */
@@ -27,7 +33,7 @@ export function createVmInstanceController(world: ControllerContext): Controller
   const { api, cluster, objects } = world
   const instances = objects<VmInstance>(VM_INSTANCES)
   const disks = objects<VmDisk>(VM_DISKS)
-  const classes = objects<DiskClass>(CLASSES)
+  const classes = objects<DiskClass>(STORAGE_CLASSES)
   const claimed = createClaimLookup(world)
   const companion = createCompanionReconciler(world)
   const ownNetworks = createKeelsonNetworkFinder(world)
@@ -79,7 +85,7 @@ export function createVmInstanceController(world: ControllerContext): Controller
   async function follow(
     instance: VmInstance,
     vm: VirtualMachine | undefined,
-    size: Size,
+    size: InstanceSize,
     found: readonly Disk[],
   ): Promise<void> {
     const { name, namespace = '', uid = '' } = instance.metadata
@@ -148,10 +154,10 @@ export function createVmInstanceController(world: ControllerContext): Controller
           'NameInUse',
           'the previous VM of this name is still being deleted',
         )
-      const size = await sizeOf(api, instance)
+      const size = await resolveInstanceSize(api, instance)
       if (typeof size === 'string') return refuse(instance, vm, 'NoSuchType', size)
       const known = { ...claimed(), disks: disks.all(), classes: classes.all() }
-      const found = disksOf(instance, known, !vm)
+      const found = resolveInstanceDisks(instance, known, !vm)
       if (typeof found === 'string') return refuse(instance, vm, 'WaitsForDisks', found)
       try {
         await companion(instance)

@@ -1,10 +1,10 @@
 /** Resolves the disks of a VMInstance: existing volumes, and those to create with the VM. */
 import type { ClaimLookup } from '../persistent-volume/index.ts'
 import {
+  buildVolumeRequest,
   type DiskClass,
   findClass,
   isCreatedWithVm,
-  newVolumeOf,
   resolveDiskSource,
   type VmDisk,
   volumeName,
@@ -22,7 +22,7 @@ export interface DiskLookups extends ClaimLookup {
  * Finds a VM's disks, or returns the reason to wait. `isNew` means that the VM does not exist, so
  * volumes can be created with it.
  */
-export function disksOf(
+export function resolveInstanceDisks(
   { metadata, spec }: VmInstance,
   known: DiskLookups,
   isNew: boolean,
@@ -57,5 +57,5 @@ function diskOf(disk: VmDisk, known: DiskLookups, mayMake: boolean): Disk | stri
   }
   const found = findClass(disk.spec.storageClass, known.classes)
   if (typeof found === 'string') return `VMDisk "${name}": ${found}`
-  return { ...there, make: newVolumeOf(disk, found) }
+  return { ...there, make: buildVolumeRequest(disk, found) }
 }

@@ -5,9 +5,9 @@ import { hasPreference } from '../instance-type/index.ts'
 import type { GuestResolver } from '../kubevirt/index.ts'
 import { DISK_PREFIX, VM_DISKS, VM_INSTANCES, type VmDisk } from '../vm-disk/index.ts'
 import type { VmInstance } from './definition.ts'
-import { networksOf } from './networks.ts'
-import { fullName, secretNames, selectorOf, uuidOf } from './objects.ts'
-import { sizeOf } from './size.ts'
+import { instanceNetworkNames } from './networks.ts'
+import { firmwareUuid, fullName, secretNames, serviceSelector } from './objects.ts'
+import { resolveInstanceSize } from './size.ts'
 
 /** Makes the function that finds it. */
 export function createInstanceGuestResolver({ api, objects }: ControllerContext): GuestResolver {
@@ -18,15 +18,15 @@ export function createInstanceGuestResolver({ api, objects }: ControllerContext)
     const instance = instances.all().get(`${namespace}/${name}`)
     if (instance?.metadata.uid !== uid) return `VMInstance ${namespace}/${name} is gone`
     const { spec } = instance
-    const size = await sizeOf(api, instance)
+    const size = await resolveInstanceSize(api, instance)
     if (typeof size === 'string') return size
     const preference = spec.instanceProfile ?? ''
     return {
       namespace,
       name: fullName(instance),
       owner: ownerReference(VM_INSTANCES, instance),
-      labels: selectorOf(instance),
-      uuid: uuidOf(instance),
+      labels: serviceSelector(instance),
+      uuid: firmwareUuid(instance),
       ...(size.instanceType && { instanceType: size.instanceType }),
       ...((await hasPreference(api, preference)) && { preference }),
       ...(spec.cpuModel && { cpuModel: spec.cpuModel }),
@@ -38,7 +38,7 @@ export function createInstanceGuestResolver({ api, objects }: ControllerContext)
         claim: `${DISK_PREFIX}${disk.name}`,
         isOptical: disks.all().get(`${namespace}/${disk.name}`)?.spec.optical === true,
       })),
-      networks: networksOf(spec).map((name) => ({ name, network: name })),
+      networks: instanceNetworkNames(spec).map((name) => ({ name, network: name })),
       ...secretNames(instance),
     }
   }

@@ -7,7 +7,7 @@ export { COMMON_VM_FIELDS, SIZE_RULES, VM_SIZE_FIELDS, type VmInstance } from '.
 export { createInstanceGuestResolver } from './guest.ts'
 
 /** The kind with all that belongs to it. */
-export const INSTANCES: GroupKindModule = {
+export const VM_INSTANCE_MODULE: GroupKindModule = {
   definition: VM_INSTANCE_DEFINITION,
   controllers: (world) => [createVmInstanceController(world)],
 }

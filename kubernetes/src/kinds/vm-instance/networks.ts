@@ -4,11 +4,14 @@ import { ifFound } from '@keelson/shared/errors'
 import { isWithin, qualifiedName, tenantAncestry } from '@keelson/shared/model'
 import { tenantOf } from '../../cluster/index.ts'
 import type { ControllerContext } from '../context.ts'
-import { NETWORK_ATTACHMENTS, portsOf } from '../kubevirt/index.ts'
+import { keelsonNetworkPorts, NETWORK_ATTACHMENTS } from '../kubevirt/index.ts'
 import type { VmInstance } from './definition.ts'
 
 /** Names of all networks of an object, by their present field or the old one. */
-export function networksOf({ networks = [], subnets = [] }: VmInstance['spec']): readonly string[] {
+export function instanceNetworkNames({
+  networks = [],
+  subnets = [],
+}: VmInstance['spec']): readonly string[] {
   return (networks.length > 0 ? networks : subnets).map(({ name }) => name)
 }
 
@@ -21,12 +24,12 @@ export function createKeelsonNetworkFinder({
     { metadata: { namespace }, spec }: VmInstance,
     vm: VirtualMachine | undefined,
   ): Promise<readonly string[]> => {
-    const ports = new Set(vm ? portsOf(vm).map(({ name }) => name) : [])
+    const ports = new Set(vm ? keelsonNetworkPorts(vm).map(({ name }) => name) : [])
     const there = new Set(
       vm?.spec?.interfaces.flatMap(({ name, network }) => (ports.has(name) ? network : [])),
     )
     const own: string[] = []
-    for (const name of networksOf(spec)) {
+    for (const name of instanceNetworkNames(spec)) {
       // What the namespace defines itself comes first.
       const isOwn =
         there.has(name) ||

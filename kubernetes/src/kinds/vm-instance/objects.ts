@@ -12,7 +12,7 @@ export function fullName({ metadata }: VmInstance): string {
 }
 
 /** By these labels its Service finds it. */
-export function selectorOf(instance: VmInstance) {
+export function serviceSelector(instance: VmInstance) {
   return {
     'app.kubernetes.io/name': 'vm-instance',
     'app.kubernetes.io/instance': fullName(instance),
@@ -23,7 +23,7 @@ function metaOf(instance: VmInstance, suffix = '', labels = {}): KubeMeta {
   return {
     name: `${fullName(instance)}${suffix}`,
     ...(instance.metadata.namespace && { namespace: instance.metadata.namespace }),
-    labels: { ...labels, ...selectorOf(instance), ...MANAGED_BY_LABEL },
+    labels: { ...labels, ...serviceSelector(instance), ...MANAGED_BY_LABEL },
     ownerReferences: [ownerReference(VM_INSTANCES, instance)],
   }
 }
@@ -47,7 +47,7 @@ export function secretNames(instance: VmInstance) {
 }
 
 /** Its secrets: what people wrote stays as they wrote it. */
-export function secretsOf(instance: VmInstance): readonly Secret[] {
+export function buildSecrets(instance: VmInstance): readonly Secret[] {
   const { cloudInit, sshKeys = [] } = instance.spec
   const encode = (text: string) => Buffer.from(text).toString('base64')
   // Without user data a guest would not look for the keys that are beside it.
@@ -73,9 +73,9 @@ export interface Service extends KubeObject {
 }
 
 /** Its Service: a name within the cluster, or an address outside. */
-export function serviceOf(instance: VmInstance, hasProxy = true): Service {
+export function buildService(instance: VmInstance, hasProxy = true): Service {
   const { external, externalAllowICMP = true, externalMethod, externalPorts = [] } = instance.spec
-  const selector = selectorOf(instance)
+  const selector = serviceSelector(instance)
   const user = { 'apps.cozystack.io/user-service': 'true' }
   if (!external)
     return {
@@ -114,7 +114,7 @@ export function serviceOf(instance: VmInstance, hasProxy = true): Service {
  * What its firmware calls it: the same for the same name and seed, and the same as in Cozystack, so
  * that cloud-init does not begin again in a VM that comes from there.
  */
-export function uuidOf(instance: VmInstance): string {
+export function firmwareUuid(instance: VmInstance): string {
   const { cloudInitSeed = '' } = instance.spec
   const text = `${instance.metadata.namespace}-${fullName(instance)}-${cloudInitSeed}`
   const hash = createHash('sha256').update(text).digest('hex')

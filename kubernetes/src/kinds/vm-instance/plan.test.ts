@@ -1,9 +1,9 @@
 import { RunPolicy, VirtualMachine } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
-import { demandOf } from '../instance-type/index.ts'
-import { runPolicyOf } from '../kubevirt/index.ts'
+import { instanceTypeToDemand } from '../instance-type/index.ts'
+import { toRunPolicy } from '../kubevirt/index.ts'
 import type { VmInstance } from './definition.ts'
-import { secretsOf, serviceOf, uuidOf } from './objects.ts'
+import { buildSecrets, buildService, firmwareUuid } from './objects.ts'
 import { changedSpec, newVm } from './plan.ts'
 
 const instance = (spec: VmInstance['spec'] = {}): VmInstance => ({
@@ -11,7 +11,7 @@ const instance = (spec: VmInstance['spec'] = {}): VmInstance => ({
   spec,
 })
 const size = (guest: number) => ({
-  compute: demandOf({ cpu: { guest }, memory: { guest: '1Gi' } }),
+  compute: instanceTypeToDemand({ cpu: { guest }, memory: { guest: '1Gi' } }),
   sockets: 1,
 })
 const make = { name: 'v1', spec: { sizeBytes: 2n ** 30n } }
@@ -23,7 +23,7 @@ it.each([
   [{ running: false }, RunPolicy.RUN_POLICY_HALTED],
   [{ running: true, runStrategy: 'Once' }, RunPolicy.RUN_POLICY_ONCE],
 ] as const)('knows when %o runs', (spec, policy) => {
-  expect(runPolicyOf(spec)).toBe(policy)
+  expect(toRunPolicy(spec)).toBe(policy)
 })
 
 it('makes disks together with the machine, and keeps them', () => {
@@ -55,17 +55,17 @@ it('changes only what is to be different', () => {
 })
 
 it('keeps the identity that the machine has in Cozystack', () => {
-  expect(uuidOf(instance())).toBe('6143cd81-c500-4d73-975a-5e986a00d984')
-  expect(uuidOf(instance({ cloudInitSeed: 'again' }))).not.toBe(uuidOf(instance()))
+  expect(firmwareUuid(instance())).toBe('6143cd81-c500-4d73-975a-5e986a00d984')
+  expect(firmwareUuid(instance({ cloudInitSeed: 'again' }))).not.toBe(firmwareUuid(instance()))
 })
 
 it('leaves what people wrote as it is', () => {
   const cloudInit = '#cloud-config\n# {{ not }} $a `template`: "\n'
-  const [userData, keys] = secretsOf(instance({ cloudInit, sshKeys: ['ssh-ed25519 A a@b '] }))
+  const [userData, keys] = buildSecrets(instance({ cloudInit, sshKeys: ['ssh-ed25519 A a@b '] }))
   const read = (text = '') => Buffer.from(text, 'base64').toString()
   expect(read(userData?.data.userdata)).toBe(cloudInit)
   expect(read(keys?.data.key0)).toBe('ssh-ed25519 A a@b')
-  expect(secretsOf(instance())).toEqual([])
+  expect(buildSecrets(instance())).toEqual([])
 })
 
 it.each([
@@ -86,12 +86,12 @@ it.each([
     { ports: [{ port: 65_535 }] },
   ],
 ] as const)('has a Service with %s', (_, spec, expected) => {
-  expect(serviceOf(instance(spec)).spec).toMatchObject(expected)
+  expect(buildService(instance(spec)).spec).toMatchObject(expected)
 })
 
 it('hands an external Service to cozy-proxy only if the cluster runs it', () => {
   const proxyOf = (hasProxy: boolean): string | undefined =>
-    serviceOf(instance({ external: true }), hasProxy).metadata.labels?.[
+    buildService(instance({ external: true }), hasProxy).metadata.labels?.[
       'service.kubernetes.io/service-proxy-name'
     ]
   expect([proxyOf(true), proxyOf(false)]).toEqual(['cozy-proxy', undefined])

@@ -6,9 +6,9 @@ import {
   VirtualMachineSpec,
 } from '@keelson/shared/api'
 import { sameData } from '@keelson/shared/model'
-import { runPolicyOf } from '../kubevirt/index.ts'
+import { toRunPolicy } from '../kubevirt/index.ts'
 import type { VmInstance } from './definition.ts'
-import type { Size } from './size.ts'
+import type { InstanceSize } from './size.ts'
 
 /** A disk that the VM is to have. */
 export interface Disk {
@@ -25,13 +25,13 @@ export interface Disk {
  */
 export function newVm(
   { spec }: VmInstance,
-  { compute }: Size,
+  { compute }: InstanceSize,
   disks: readonly Disk[],
   networks: readonly string[] = [],
 ) {
   return {
     compute,
-    runPolicy: runPolicyOf(spec),
+    runPolicy: toRunPolicy(spec),
     disks: disks.map(({ isReadOnly, make, name, volume }) => ({
       name,
       readOnly: isReadOnly,
@@ -49,7 +49,7 @@ export function newVm(
 export function changedSpec(
   vm: VirtualMachine,
   instance: VmInstance,
-  { compute }: Size,
+  { compute }: InstanceSize,
   disks: readonly Disk[],
   networks: readonly string[] = [],
 ): VirtualMachineSpec | undefined {
@@ -57,7 +57,7 @@ export function changedSpec(
   const places = new Map(vm.status!.disks.map(({ volume }, index) => [volume, index]))
   const after: DeepPartial<VirtualMachineSpec> = {
     ...before,
-    runPolicy: runPolicyOf(instance.spec),
+    runPolicy: toRunPolicy(instance.spec),
     compute: { ...before.compute, ...compute },
     disks: disks.map(({ isReadOnly, name, volume }) => {
       const there = before.disks[places.get(volume) ?? -1]

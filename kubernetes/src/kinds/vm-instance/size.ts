@@ -1,12 +1,12 @@
 /** Resolves the CPUs and memory of a VMInstance. */
 import { suggestion } from '@keelson/shared/errors'
 import type { ApiServer } from '../../api-server/index.ts'
-import { countDevices, demandOf, findType, TYPE_NAMES } from '../instance-type/index.ts'
+import { countDevices, findType, instanceTypeToDemand, TYPE_NAMES } from '../instance-type/index.ts'
 import type { VmInstance } from './definition.ts'
 
 /** A size. */
-export interface Size {
-  readonly compute: ReturnType<typeof demandOf>
+export interface InstanceSize {
+  readonly compute: ReturnType<typeof instanceTypeToDemand>
   /** Sockets that the CPUs are spread over. */
   readonly sockets: number
   /** Type that KubeVirt has; absent for one it does not know, and for numbers. */
@@ -14,7 +14,10 @@ export interface Size {
 }
 
 /** Finds a VM's size, or explains why there is none. */
-export async function sizeOf(api: ApiServer, { spec }: VmInstance): Promise<Size | string> {
+export async function resolveInstanceSize(
+  api: ApiServer,
+  { spec }: VmInstance,
+): Promise<InstanceSize | string> {
   const { cpuModel, gpus = [], instanceType = '', resources = {} } = spec
   const { cpu, memory, sockets } = resources
   const type = cpu && memory && sockets ? undefined : await findType(api, instanceType)
@@ -23,7 +26,7 @@ export async function sizeOf(api: ApiServer, { spec }: VmInstance): Promise<Size
   const size = type
     ? type.spec
     : { cpu: { guest: Number(cpu) * Number(sockets) }, memory: { guest: String(memory) } }
-  const compute = demandOf(size)
+  const compute = instanceTypeToDemand(size)
   const asked = countDevices(gpus.map(({ name }) => name))
   return {
     compute: {

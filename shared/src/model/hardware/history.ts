@@ -3,7 +3,7 @@
  * ones, they give the hardware at any time in the history.
  */
 import type { PartChange, SectionTimeline } from '../../gen/model/index.ts'
-import { NO_PART, type Parts, partDifferences, partsOf } from './parts.ts'
+import { listHardwareParts, NO_PART, type Parts, partDifferences } from './parts.ts'
 import type { HardwareSection } from './report.ts'
 
 /** What is stored of a section's past. */
@@ -27,7 +27,7 @@ export function knownParts(
   history: SectionHistory | undefined,
 ): Parts {
   const unread = Object.entries(history?.unread ?? {})
-  return new Map([...unread, ...(section ? partsOf([section]) : [])])
+  return new Map([...unread, ...(section ? listHardwareParts([section]) : [])])
 }
 
 /**
@@ -39,7 +39,7 @@ export function nextHistory(
   [before, after]: readonly [before: HardwareSection | undefined, after: HardwareSection],
   seen: Pick<PartChange, 'lastSeenAt' | 'firstSeenAt'>,
 ): { readonly history: SectionHistory; readonly changes: readonly PartChange[] } {
-  const differences = partDifferences(knownParts(before, history), partsOf([after]))
+  const differences = partDifferences(knownParts(before, history), listHardwareParts([after]))
   const isRead = after.meta.status === 'OK'
   const isWhole = history?.isWhole || before?.meta.status === 'OK'
   const unread = differences.filter(({ there }) => there === NO_PART && !isRead)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { partDifferences, partsOf } from './parts.ts'
+import { listHardwareParts, partDifferences } from './parts.ts'
 import type { HardwareSection } from './report.ts'
 
 interface Build {
@@ -34,7 +34,7 @@ function build({ dimms = [64, 64], firmware = ['0105', '0105'], ...rest }: Build
     },
   }
   const list = Object.entries(sections).map(([name, facts]) => ({ name, facts }))
-  return partsOf(list as unknown as readonly HardwareSection[])
+  return listHardwareParts(list as unknown as readonly HardwareSection[])
 }
 
 describe('what a host is built of', () => {
@@ -54,7 +54,7 @@ describe('what a host is built of', () => {
 describe('memory slots', () => {
   const partsOfMemory = (dimms: readonly object[], emptySlots: readonly string[]) => {
     const section = { name: 'memory', facts: { dimms, emptySlots } } as unknown as HardwareSection
-    return [...partsOf([section]).keys()]
+    return [...listHardwareParts([section]).keys()]
   }
   const module = (bank: string) => ({ locator: 'DIMM 0', bank, sizeBytes: 2 ** 34 })
 

@@ -51,7 +51,7 @@ export function comparableSections(
 }
 
 /** Everything that is known; a part that could not be read is absent. */
-export function partsOf(sections: readonly HardwareSection[]): Parts {
+export function listHardwareParts(sections: readonly HardwareSection[]): Parts {
   return new Map(sections.flatMap(partsOfSection).filter(([, value]) => value !== ''))
 }
 
@@ -180,7 +180,7 @@ function portParts({ links }: NicFacts): Part[] {
 function pciParts({ devices }: PciFacts): Part[] {
   return grouped(devices, (device) => [
     words('PCI', device.class, [device.vendorId, device.deviceId].filter(Boolean).join(':')),
-    pciLinkOf(device),
+    formatPciLink(device),
   ])
 }
 
@@ -203,7 +203,7 @@ type PciLink = {
 }
 
 /** "16GT/sx4", and what it could be when that is more: "8GT/sx4 of 16GT/sx4". */
-export function pciLinkOf(device: PciLink): string {
+export function formatPciLink(device: PciLink): string {
   const now = pciLink(device.linkGts, device.linkWidth)
   const most = pciLink(device.maxLinkGts, device.maxLinkWidth)
   return now === '' || most === '' || now === most ? now : `${now} of ${most}`

@@ -29,7 +29,7 @@ export function dhcpRows({ spec, uid }: Network): readonly Row[] {
 }
 
 /** The mark of the row that answers one of these addresses, as a list; empty if none does. */
-export function dhcpFor(
+export function dhcpRowTags(
   { spec, uid }: Network,
   addresses: readonly string[],
   family: 4 | 6,

@@ -7,7 +7,7 @@ import type { NatGatewaySpec } from '@keelson/shared/node-items'
 import { chassisOf } from '../chassis.ts'
 import type { Router } from '../desired-state.ts'
 import type { Row } from '../row-diff.ts'
-import { balancerMarks } from './load-balancers.ts'
+import { balancerRowTags } from './load-balancers.ts'
 import {
   derivedMac,
   localnetPortRow,
@@ -110,7 +110,7 @@ export function gatewayRows(
     ports: marksOf(ports),
     static_routes: marksOf(routes),
     nat: marksOf(nat),
-    load_balancer: balancerMarks({ spec }, ({ network }) => network === ''),
+    load_balancer: balancerRowTags({ spec }, ({ network }) => network === ''),
   }
   return [
     { table: 'Logical_Router', uid, columns: { name: uid, options }, links },

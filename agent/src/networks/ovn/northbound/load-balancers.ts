@@ -38,7 +38,7 @@ export function balancerRows(router: Owner): readonly Row[] {
 }
 
 /** Marks of a router's load balancers, or of those that `isMeant` chooses. */
-export function balancerMarks(
+export function balancerRowTags(
   { spec }: Pick<Router, 'spec'>,
   isMeant: (balancer: BalancerSpec) => boolean = () => true,
 ): readonly string[] {

@@ -7,18 +7,18 @@ import { derivedMac } from './ports.ts'
 export const METADATA_ADDRESS = '169.254.169.254'
 
 /** Uid of the port that answers in a network. */
-export function metadataPortOf(network: string): string {
+export function metadataPortUid(network: string): string {
   return `${network}/metadata`
 }
 
 /** MAC address of that port in the network with this number. */
-export const metadataMacOf = (key: number): string => derivedMac('metadata', key)
+export const metadataMacAddress = (key: number): string => derivedMac('metadata', key)
 
 /** The same on every node; metadata traffic never leaves the node. */
 export function metadataRows({ spec, uid }: Network): readonly Row[] {
   if (!spec.hasMetadata) return []
-  const name = metadataPortOf(uid)
-  const addresses = [`${metadataMacOf(spec.key)} ${METADATA_ADDRESS}`]
+  const name = metadataPortUid(uid)
+  const addresses = [`${metadataMacAddress(spec.key)} ${METADATA_ADDRESS}`]
   const columns = { name, type: 'localport', addresses, port_security: [], options: {} }
   return [{ table: 'Logical_Switch_Port', uid: name, network: uid, columns }]
 }

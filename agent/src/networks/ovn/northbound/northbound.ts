@@ -8,14 +8,14 @@ import { chassisOf } from '../chassis.ts'
 import type { DesiredNetworking, Network, Port, Router } from '../desired-state.ts'
 import type { Row } from '../row-diff.ts'
 import { bandwidthRows } from './bandwidth.ts'
-import { dhcpFor, dhcpRows } from './dhcp.ts'
+import { dhcpRows, dhcpRowTags } from './dhcp.ts'
 import { dnsPortTag, dnsRows, dnsRowTag } from './dns.ts'
 import { isolationRows } from './isolation.ts'
-import { balancerMarks } from './load-balancers.ts'
+import { balancerRowTags } from './load-balancers.ts'
 import { metadataRows } from './metadata.ts'
 import { localnetPortRow, marksOf } from './ports.ts'
 import { routerRows, switchRouterPortRows } from './routers.ts'
-import { groupRows } from './security-groups.ts'
+import { securityGroupRows } from './security-groups.ts'
 
 /** Name of the database. */
 export const NORTHBOUND = 'OVN_Northbound'
@@ -86,7 +86,7 @@ export function northboundRows(wanted: DesiredNetworking, node: string): readonl
   return [
     ...networks.flatMap((network) => networkRows(network, routers)),
     ...routers.flatMap((router) => routerRows(router, node)),
-    ...groupRows(groups),
+    ...securityGroupRows(groups),
   ]
 }
 
@@ -132,7 +132,7 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
   const near = nearRouters(uid, routers)
   const links = {
     ports: [...marksOf(inside), ...(names.length > 0 ? [dnsPortTag(uid)] : [])],
-    load_balancer: near.flatMap((router) => balancerMarks(router)),
+    load_balancer: near.flatMap((router) => balancerRowTags(router)),
     qos_rules: marksOf(limits),
     dns_records: nearNames(network, near),
   }
@@ -190,8 +190,8 @@ function portRow(network: Network, { isOurs, spec, uid }: Port): Row {
       },
     },
     links: {
-      dhcpv4_options: isOurs ? dhcpFor(network, addresses, 4) : [],
-      dhcpv6_options: isOurs ? dhcpFor(network, addresses, 6) : [],
+      dhcpv4_options: isOurs ? dhcpRowTags(network, addresses, 4) : [],
+      dhcpv6_options: isOurs ? dhcpRowTags(network, addresses, 6) : [],
     },
   }
 }

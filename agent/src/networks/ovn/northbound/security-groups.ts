@@ -23,7 +23,7 @@ const DHCP: Readonly<Record<Side, string>> = {
 }
 
 /** All security groups on a node, and the default-deny rules that they imply. */
-export function groupRows(groups: readonly DesiredSecurityGroup[]): readonly Row[] {
+export function securityGroupRows(groups: readonly DesiredSecurityGroup[]): readonly Row[] {
   // Without egress rules, all outbound traffic is allowed.
   const limiting = groups.filter(({ rules }) =>
     rules.some(({ direction }) => direction === 'Egress'),

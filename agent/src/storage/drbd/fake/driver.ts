@@ -4,18 +4,18 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { sameData } from '@keelson/shared/model'
-import { allowsTwoPrimaries, newRecord, retryKeyOf } from '../context.ts'
+import { allowsTwoPrimaries, newRecord, stepRetryKey } from '../context.ts'
 import type { ReplicationDriver, ResourceConfig, ResourceState } from '../driver.ts'
 import { backingBytes } from '../metadata-size.ts'
 import { planResourceStep, type ResourcePlanInput } from '../plan.ts'
 import type { ResourceRecord } from '../records.ts'
-import { hashOf, renderResource } from '../render.ts'
+import { hashResourceConfig, renderResource } from '../render.ts'
 import { listResources } from '../resource-state.ts'
 import { createRetryTracker, type RetryTracker } from '../retries.ts'
 import { requireSynced } from '../suspend.ts'
 import { requireDrbdSupport, whyUnsupported } from '../versions.ts'
-import { type Fabric, groupOf, type Kernel, type Lease } from './replica-group.ts'
-import { settle } from './settle.ts'
+import { type Fabric, type FakeKernel, getReplicaGroup, type Lease } from './replica-group.ts'
+import { settleReplicaGroup } from './settle.ts'
 import { FAKE_STEPS, type FakeResourceContext, takeDown } from './steps.ts'
 import { toKernelResource } from './view.ts'
 
@@ -42,7 +42,7 @@ const DEVICES = '/dev/fake'
 /** A driver over `kernel`. */
 export function createFakeDriver(
   fabric: Fabric,
-  kernel: Kernel,
+  kernel: FakeKernel,
   options: FakeReplicationOptions,
 ): ReplicationDriver {
   const { onChange } = options
@@ -72,7 +72,7 @@ export function createFakeDriver(
     },
     removeResource: (uid) =>
       call({ method: 'removeResource', uid }, () => {
-        const group = groupOf(fabric, uid)
+        const group = getReplicaGroup(fabric, uid)
         const member = group.members.get(kernel.node)
         if (member) takeDown({ fabric, group }, member)
         kernel.records.delete(uid)
@@ -102,7 +102,7 @@ export function createFakeDriver(
 /** The node's resources as a driver reports them. */
 export function listFakeResources(
   fabric: Fabric,
-  kernel: Kernel,
+  kernel: FakeKernel,
 ): ReadonlyMap<string, ResourceState> {
   const records = [...kernel.records.values()]
   const uids = new Map(records.map(({ name, uid }) => [name, uid]))
@@ -113,8 +113,8 @@ export function listFakeResources(
   })
 }
 
-function findView(fabric: Fabric, kernel: Kernel, uid: string) {
-  const group = groupOf(fabric, uid)
+function findView(fabric: Fabric, kernel: FakeKernel, uid: string) {
+  const group = getReplicaGroup(fabric, uid)
   const member = group.members.get(kernel.node)
   return member && toKernelResource(fabric, group, member)
 }
@@ -125,21 +125,21 @@ const fingerprints = new WeakMap<object, { readonly inputs: object; readonly has
 /** Simulations ask for it all the time, and seldom about anything new. */
 function fingerprintOf(
   { profile }: Fabric,
-  { node: hostName }: Kernel,
+  { node: hostName }: FakeKernel,
   config: ResourceConfig,
   twoPrimaries: boolean,
 ): string {
   const inputs = [hostName, twoPrimaries, config]
   const known = fingerprints.get(config.replication)
   if (known && sameData(known.inputs, inputs)) return known.hash
-  const hash = hashOf(renderResource(config, { profile, hostName, twoPrimaries }))
+  const hash = hashResourceConfig(renderResource(config, { profile, hostName, twoPrimaries }))
   fingerprints.set(config.replication, { inputs, hash })
   return hash
 }
 
 function situationOf(
   fabric: Fabric,
-  kernel: Kernel,
+  kernel: FakeKernel,
   attempts: RetryTracker,
   config: ResourceConfig,
 ): ResourcePlanInput {
@@ -154,14 +154,14 @@ function situationOf(
     record,
     configHash: fingerprintOf(fabric, kernel, { ...config, sizeBytes }, twoPrimaries),
     kernel: findView(fabric, kernel, config.uid),
-    isDue: (step) => attempts.isDue(retryKeyOf(config.uid, step)),
+    isDue: (step) => attempts.isDue(stepRetryKey(config.uid, step)),
   }
 }
 
 /** Each step at most once: what has to be done again waits for the next call. */
 function ensure(
   fabric: Fabric,
-  kernel: Kernel,
+  kernel: FakeKernel,
   attempts: RetryTracker,
   config: ResourceConfig,
 ): void {
@@ -177,13 +177,13 @@ function ensure(
       kernel,
       config,
       situation,
-      group: groupOf(fabric, uid),
+      group: getReplicaGroup(fabric, uid),
       remember(change: Partial<ResourceRecord>) {
         const record = kernel.records.get(uid) ?? newRecord(config)
         kernel.records.set(uid, { ...record, ...change })
       },
     }
-    const key = retryKeyOf(uid, step)
+    const key = stepRetryKey(uid, step)
     if (FAKE_STEPS[step](place)) attempts.forget(key)
     else attempts.note(key, config.replication.primary ? 15_000 : undefined)
   }
@@ -192,11 +192,11 @@ function ensure(
 /** Suspends writes on this node; resolves when in-flight writes have completed. */
 function hold(
   fabric: Fabric,
-  kernel: Kernel,
+  kernel: FakeKernel,
   uid: string,
   leaseMs: number,
 ): Promise<() => boolean> {
-  const group = groupOf(fabric, uid)
+  const group = getReplicaGroup(fabric, uid)
   const member = group.members.get(kernel.node)
   if (!member) throw new KeelsonError('NOT_FOUND', `volume ${uid} has no replicated device here`)
   member.lease?.timer.cancel()
@@ -212,10 +212,10 @@ function hold(
       if (member.lease !== lease) return false
       lease.timer.cancel()
       member.lease = undefined
-      settle(fabric, group)
+      settleReplicaGroup(fabric, group)
       return true
     }
     member.lease = lease
-    settle(fabric, group)
+    settleReplicaGroup(fabric, group)
   })
 }

@@ -11,12 +11,12 @@ import { createFakeDriver, type FakeReplicationOptions, listFakeResources } from
 import {
   connectedTo,
   type Fabric,
-  groupOf,
+  type FakeKernel,
+  getReplicaGroup,
   isUpToDate,
-  type Kernel,
   type Member,
 } from './replica-group.ts'
-import { pairOf, removeMember, settle } from './settle.ts'
+import { nodePairKey, removeMember, settleReplicaGroup } from './settle.ts'
 import { write } from './writes.ts'
 
 /** Settings of a network. */
@@ -84,31 +84,31 @@ export function createFakeReplicationNetwork(
   return {
     host(node, disk) {
       disk.replication ??= new Map()
-      const records = disk.replication as Kernel['records']
+      const records = disk.replication as FakeKernel['records']
       const known = fabric.kernels.get(node)
       if (known) return createNode(fabric, Object.assign(known, { disk, records }))
       const watchers = new Set<() => void>()
-      const kernel: Kernel = { node, disk, powered: true, records, watchers, news: undefined }
+      const kernel: FakeKernel = { node, disk, powered: true, records, watchers, news: undefined }
       fabric.kernels.set(node, kernel)
       return createNode(fabric, kernel)
     },
     isolate(node) {
-      for (const other of fabric.kernels.keys()) fabric.cuts.add(pairOf(node, other))
+      for (const other of fabric.kernels.keys()) fabric.cuts.add(nodePairKey(node, other))
       for (const group of [...fabric.groups.values()])
-        if (group.members.has(node)) settle(fabric, group)
+        if (group.members.has(node)) settleReplicaGroup(fabric, group)
     },
     setLink(a, b, connected) {
-      if (connected) fabric.cuts.delete(pairOf(a, b))
-      else fabric.cuts.add(pairOf(a, b))
+      if (connected) fabric.cuts.delete(nodePairKey(a, b))
+      else fabric.cuts.add(nodePairKey(a, b))
       for (const group of [...fabric.groups.values()])
-        if (group.members.has(a) && group.members.has(b)) settle(fabric, group)
+        if (group.members.has(a) && group.members.has(b)) settleReplicaGroup(fabric, group)
     },
   }
 }
 
-function createNode(fabric: Fabric, kernel: Kernel): FakeReplicationNode {
+function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
   function memberOf(uid: string): Member {
-    const member = groupOf(fabric, uid).members.get(kernel.node)
+    const member = getReplicaGroup(fabric, uid).members.get(kernel.node)
     if (member) return member
     throw new KeelsonError('NOT_FOUND', `volume ${uid} is not up on ${kernel.node}`)
   }
@@ -134,14 +134,14 @@ function createNode(fabric: Fabric, kernel: Kernel): FakeReplicationNode {
     },
     async write(uid, offset, text) {
       const primary = primaryOf(uid)
-      const group = groupOf(fabric, uid)
-      await write(fabric, group, { primary, offset, text }, () => settle(fabric, group))
+      const group = getReplicaGroup(fabric, uid)
+      await write(fabric, group, { primary, offset, text }, () => settleReplicaGroup(fabric, group))
     },
     read(uid, offset) {
       const member = primaryOf(uid)
       const source = isUpToDate(member)
         ? member
-        : connectedTo(groupOf(fabric, uid), member).find(isUpToDate)
+        : connectedTo(getReplicaGroup(fabric, uid), member).find(isUpToDate)
       assert(source?.volume, `no data of ${uid} can be read`)
       return source.volume.content.get(offset)
     },

@@ -16,7 +16,7 @@ export interface Fabric {
   readonly rng: Rng
   readonly syncBytesPerSecond: number
   readonly profile: DrbdProfile
-  readonly kernels: Map<string, Kernel>
+  readonly kernels: Map<string, FakeKernel>
   readonly groups: Map<string, ReplicaGroup>
   /** Pairs of nodes that are partitioned from each other. */
   readonly cuts: Set<string>
@@ -24,7 +24,7 @@ export interface Fabric {
 }
 
 /** The kernel of one node. */
-export interface Kernel {
+export interface FakeKernel {
   readonly node: string
   disk: FakeDisk
   powered: boolean
@@ -43,12 +43,12 @@ export interface ReplicaGroup {
   readonly members: Map<string, Member>
   readonly links: Set<Link>
   /** Not yet acknowledged, oldest first. */
-  readonly writes: Set<Write>
+  readonly writes: Set<PendingWrite>
 }
 
 /** One replicated device in its node's kernel. */
 export interface Member {
-  readonly kernel: Kernel
+  readonly kernel: FakeKernel
   config: ResourceConfig
   /** The attached backing device; undefined without data. */
   volume: FakeVolume | undefined
@@ -102,7 +102,7 @@ export interface FakeResync {
 }
 
 /** A write that is not acknowledged yet. */
-export interface Write {
+export interface PendingWrite {
   readonly id: number
   /** Where, in bytes; what differs between replicas is noted by this. */
   readonly offset: number
@@ -120,7 +120,7 @@ export interface Write {
 }
 
 /** A volume's replicas; empty if it is not up on any node. */
-export function groupOf({ groups }: Fabric, uid: string): ReplicaGroup {
+export function getReplicaGroup({ groups }: Fabric, uid: string): ReplicaGroup {
   return groups.get(uid) ?? { uid, members: new Map(), links: new Set(), writes: new Set() }
 }
 
@@ -139,7 +139,7 @@ export function peerOf({ ends }: Link, member: Member): Member {
 }
 
 /** Links of a member that are up. */
-export function linksOf(group: ReplicaGroup, member: Member): Link[] {
+export function activeLinks(group: ReplicaGroup, member: Member): Link[] {
   return [...group.links].filter(({ up, ends }) => up && ends.includes(member))
 }
 
@@ -152,7 +152,7 @@ export function linkBetween(group: ReplicaGroup, member: Member, node: string): 
 
 /** Members that are connected to this one. */
 export function connectedTo(group: ReplicaGroup, member: Member): Member[] {
-  return linksOf(group, member).map((link) => peerOf(link, member))
+  return activeLinks(group, member).map((link) => peerOf(link, member))
 }
 
 /** Everybody this member reaches, also by way of others, without itself. */
@@ -178,7 +178,7 @@ export function allowsDualPrimary(now: number, ...members: readonly Member[]): b
 }
 
 /** Why writes are held back, in DRBD's words. */
-export function suspendedBy(group: ReplicaGroup, member: Member): string[] {
+export function ioSuspendReasons(group: ReplicaGroup, member: Member): string[] {
   const { quorum, onNoQuorum } = member.config.replication
   const reasons: string[] = []
   if (member.lease) reasons.push('user')

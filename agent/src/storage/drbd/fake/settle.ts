@@ -6,21 +6,21 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { compareGenerations } from './metadata.ts'
 import { updateQuorum } from './quorum.ts'
 import {
+  activeLinks,
   allowsDualPrimary,
   attachedMetadataOf,
   connectedTo,
   type Fabric,
+  type FakeKernel,
+  ioSuspendReasons,
   isUpToDate,
-  type Kernel,
   type Link,
   linkBetween,
-  linksOf,
   type Member,
   nodeOf,
   peerOf,
   type ReplicaGroup,
   reachesData,
-  suspendedBy,
 } from './replica-group.ts'
 import { advanceResyncs, runSyncHandshake, stopSync } from './sync.ts'
 import { advanceWrites, failWrites, outdateOthers } from './writes.ts'
@@ -32,11 +32,11 @@ const EVENT_MS = 5
 const TRAVEL_MS = 2
 
 /** The key for a pair of nodes. */
-export const pairOf = (a: string, b: string): string => [a, b].sort().join('|')
+export const nodePairKey = (a: string, b: string): string => [a, b].sort().join('|')
 
 /** Derives everything that follows from the present state of a volume. */
-export function settle(fabric: Fabric, group: ReplicaGroup): void {
-  const again = () => settle(fabric, group)
+export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
+  const again = () => settleReplicaGroup(fabric, group)
   const lost = [...group.links].filter(({ ends }) => !mayConnect(fabric, group, ...ends))
   for (const link of lost) dropLink(fabric, group, link)
   // A replica that loses the primary asks the others, and outdates itself if they still reach it.
@@ -57,7 +57,7 @@ export function settle(fabric: Fabric, group: ReplicaGroup): void {
 }
 
 /** Events reach the agent a moment later, several at once. */
-function tell({ clock }: Fabric, kernel: Kernel): void {
+function tell({ clock }: Fabric, kernel: FakeKernel): void {
   if (kernel.watchers.size === 0) return
   kernel.news ??= clock.after(EVENT_MS, () => {
     kernel.news = undefined
@@ -70,7 +70,7 @@ function mayConnect(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): 
   if (!toA || !toB || a.config.replication.secret !== b.config.replication.secret) return false
   // Two diskless nodes need no connection.
   if (toA.role !== 'Diskful' && toB.role !== 'Diskful') return false
-  if (fabric.cuts.has(pairOf(nodeOf(a), nodeOf(b)))) return false
+  if (fabric.cuts.has(nodePairKey(nodeOf(a), nodeOf(b)))) return false
   if (a.standAlone.has(nodeOf(b)) || b.standAlone.has(nodeOf(a))) return false
   if (!a.primary || !b.primary || allowsDualPrimary(fabric.clock.now(), a, b)) return true
   if (isStalePrimary(group, a, b) || isStalePrimary(group, b, a)) return true
@@ -80,7 +80,7 @@ function mayConnect(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): 
 
 /** Whether a suspended primary meets a peer that went on without it. */
 function isStalePrimary(group: ReplicaGroup, member: Member, peer: Member): boolean {
-  if (!member.primary || !suspendedBy(group, member).includes('quorum')) return false
+  if (!member.primary || !ioSuspendReasons(group, member).includes('quorum')) return false
   if (!peer.quorum) return false
   const [own, other] = [attachedMetadataOf(member), attachedMetadataOf(peer)]
   if (own && other && ['older', 'apart'].includes(compareGenerations(own, other))) return true
@@ -131,7 +131,7 @@ function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): v
     if (runSyncHandshake(group, link, true) === 'refused') {
       for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
     } else compareNeighbours(group, link)
-    settle(fabric, group)
+    settleReplicaGroup(fabric, group)
   })
 }
 
@@ -149,7 +149,7 @@ function agreeOnSize({ ends }: Link): void {
 /** Who is connected to a primary now may have missed what its other peers have. */
 function compareNeighbours(group: ReplicaGroup, link: Link): void {
   for (const end of link.ends)
-    for (const other of linksOf(group, end))
+    for (const other of activeLinks(group, end))
       if (other !== link) runSyncHandshake(group, other, false)
 }
 
@@ -164,7 +164,7 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
   for (const end of link.ends) {
     if (!end.primary) continue
     // The others may have got different parts of what it wrote last.
-    for (const other of linksOf(group, peerOf(link, end))) runSyncHandshake(group, other, false)
+    for (const other of activeLinks(group, peerOf(link, end))) runSyncHandshake(group, other, false)
   }
 }
 
@@ -198,5 +198,5 @@ export function removeMember(
   member.lease = undefined
   if (member.volume) member.volume.inUse = false
   group.members.delete(nodeOf(member))
-  settle(fabric, group)
+  settleReplicaGroup(fabric, group)
 }

@@ -19,25 +19,25 @@ import {
   readMetadata,
 } from './metadata.ts'
 import {
+  activeLinks,
   allowsDualPrimary,
   attachedMetadataOf,
   connectedTo,
   type Fabric,
-  type Kernel,
-  linksOf,
+  type FakeKernel,
   type Member,
   nodeOf,
   peerOf,
   type ReplicaGroup,
   reachableFrom,
 } from './replica-group.ts'
-import { dropLink, forceSecondary, removeMember, settle } from './settle.ts'
+import { dropLink, forceSecondary, removeMember, settleReplicaGroup } from './settle.ts'
 import { beginVerify, runSyncHandshake } from './sync.ts'
 
 /** One resource during a driver call. */
 export interface FakeResourceContext {
   readonly fabric: Fabric
-  readonly kernel: Kernel
+  readonly kernel: FakeKernel
   readonly group: ReplicaGroup
   readonly config: ResourceConfig
   readonly situation: ResourcePlanInput
@@ -113,7 +113,7 @@ function checkMetadata({ name }: ResourceConfig, volume: FakeVolume): void {
   throw new KeelsonError('DATA_LOSS', `the replica of volume ${name} has lost its metadata`)
 }
 
-function findDevice({ disk }: Kernel, config: ResourceConfig): FakeVolume {
+function findDevice({ disk }: FakeKernel, config: ResourceConfig): FakeVolume {
   for (const { volumes } of disk.pools.values())
     for (const volume of volumes.values())
       if (volume.attached && `/dev/fake-${volume.uid}` === config.disk) return volume
@@ -154,14 +154,14 @@ function configure(place: FakeResourceContext): boolean {
     throw new KeelsonError('FAILED_PRECONDITION', 'two primaries are not forbidden while there are')
   if (member.volume !== volume) {
     // Attaching or detaching a disk changes the data state, so all connections restart.
-    for (const link of linksOf(group, member)) dropLink(fabric, group, link)
+    for (const link of activeLinks(group, member)) dropLink(fabric, group, link)
     if (member.volume) member.volume.inUse = false
     if (volume) volume.inUse = true
     member.volume = volume
   }
   member.config = config
   forgetPeers(member)
-  settle(fabric, group)
+  settleReplicaGroup(fabric, group)
   const { peers, twoPrimariesUntil = 0 } = config.replication
   remember({
     configHash: situation.configHash,
@@ -208,7 +208,7 @@ function setPrimary(place: FakeResourceContext, primary: boolean): boolean {
   member.missed.clear()
   // A peer that was partitioned only from this primary can now resync from the others.
   if (!primary) for (const link of group.links) if (link.up) runSyncHandshake(group, link, false)
-  settle(fabric, group)
+  settleReplicaGroup(fabric, group)
   return true
 }
 
@@ -230,7 +230,7 @@ function reconnect(place: FakeResourceContext, discards: boolean): boolean {
     if (discards) member.discard.add(node)
     else member.discard.delete(node)
   }
-  settle(fabric, group)
+  settleReplicaGroup(fabric, group)
   return false
 }
 
@@ -247,17 +247,17 @@ function firstSync(place: FakeResourceContext): boolean {
     data.state = 'UpToDate'
     data.dirt.clear()
   }
-  for (const link of linksOf(group, member)) runSyncHandshake(group, link, false)
-  settle(fabric, group)
+  for (const link of activeLinks(group, member)) runSyncHandshake(group, link, false)
+  settleReplicaGroup(fabric, group)
   return true
 }
 
 /** Simulated peers share one state, so comparing their data is all that a handshake adds. */
 function repeatHandshake(place: FakeResourceContext): boolean {
   const { fabric, group } = place
-  for (const link of linksOf(group, memberOf(place)))
+  for (const link of activeLinks(group, memberOf(place)))
     if (link.up) runSyncHandshake(group, link, false)
-  settle(fabric, group)
+  settleReplicaGroup(fabric, group)
   return false
 }
 
@@ -277,23 +277,23 @@ function resize(place: FakeResourceContext): boolean {
     const data = attachedMetadataOf(one)
     if (data) data.sizeBytes = config.sizeBytes
   }
-  settle(fabric, group)
+  settleReplicaGroup(fabric, group)
   return true
 }
 
 function setPaused(place: FakeResourceContext, paused: boolean): boolean {
   memberOf(place).syncPaused = paused
-  settle(place.fabric, place.group)
+  settleReplicaGroup(place.fabric, place.group)
   return true
 }
 
 function verify(place: FakeResourceContext): boolean {
   const { fabric, group, config, remember } = place
   const member = memberOf(place)
-  for (const link of linksOf(group, member))
+  for (const link of activeLinks(group, member))
     if (peerOf(link, member).volume && !link.sync && !link.verify)
-      beginVerify(fabric, link, () => settle(fabric, group))
+      beginVerify(fabric, link, () => settleReplicaGroup(fabric, group))
   remember({ verifyToken: config.replication.verifyToken })
-  settle(fabric, group)
+  settleReplicaGroup(fabric, group)
   return true
 }

@@ -11,18 +11,18 @@ import {
   type FakeMetadata,
 } from './metadata.ts'
 import {
+  activeLinks,
   attachedMetadataOf,
   type Fabric,
   type FakeResync,
   isUpToDate,
   type Link,
   linkBetween,
-  linksOf,
   type Member,
   nodeOf,
+  type PendingWrite,
   peerOf,
   type ReplicaGroup,
-  type Write,
 } from './replica-group.ts'
 
 /** What a handshake decides. */
@@ -141,7 +141,7 @@ function mayRun(group: ReplicaGroup, link: Link): boolean {
   if (attachedMetadataOf(source)!.state === 'Inconsistent') return false
   if (link.ends.some(({ syncPaused }) => syncPaused)) return false
   if (missesWrites(group, target)) return false
-  return !linksOf(group, target).some(
+  return !activeLinks(group, target).some(
     (other) => other !== link && other.sync?.target === target && other.sync.running,
   )
 }
@@ -217,17 +217,17 @@ function finishSync(group: ReplicaGroup, link: Link): void {
   link.sync = undefined
   for (const write of group.writes)
     if (reaches(write, source) && reaches(write, target)) noteWrite(write, source, target)
-  for (const other of linksOf(group, target))
+  for (const other of activeLinks(group, target))
     if (other !== link) runSyncHandshake(group, other, false)
 }
 
 /** What one end has and the other may still lack stays noted until it is acknowledged. */
-function noteWrite({ offset }: Write, source: Member, target: Member): void {
+function noteWrite({ offset }: PendingWrite, source: Member, target: Member): void {
   dirtyBlocksFor(attachedMetadataOf(source)!, nodeOf(target)).blocks.add(offset)
   dirtyBlocksFor(attachedMetadataOf(target)!, nodeOf(source)).blocks.add(offset)
 }
 
-const reaches = ({ sent }: Write, member: Member): boolean => sent?.has(member) ?? false
+const reaches = ({ sent }: PendingWrite, member: Member): boolean => sent?.has(member) ?? false
 
 /** Reads both ends of a link and notes what differs; a later connection copies it. */
 export function beginVerify(fabric: Fabric, link: Link, changed: () => void): void {

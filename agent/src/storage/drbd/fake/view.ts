@@ -6,12 +6,12 @@ import { dirtyBlockBytes } from './metadata.ts'
 import {
   attachedMetadataOf,
   type Fabric,
+  ioSuspendReasons,
   type Link,
   linkBetween,
   type Member,
   peerOf,
   type ReplicaGroup,
-  suspendedBy,
 } from './replica-group.ts'
 import { outOfSyncBytes } from './sync.ts'
 
@@ -26,7 +26,7 @@ export function toKernelResource(
   return {
     name: config.name,
     role: member.primary ? 'Primary' : 'Secondary',
-    suspended: suspendedBy(group, member),
+    suspended: ioSuspendReasons(group, member),
     forcesIoFailures: member.failsIo,
     device: {
       minor: config.minor,

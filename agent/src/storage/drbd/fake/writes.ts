@@ -5,30 +5,30 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { beginGeneration, dirtyBlocksFor } from './metadata.ts'
 import {
+  activeLinks,
   attachedMetadataOf,
   connectedTo,
   type Fabric,
+  ioSuspendReasons,
   isUpToDate,
-  linksOf,
   type Member,
   nodeOf,
+  type PendingWrite,
   peerOf,
   type ReplicaGroup,
   reachableFrom,
-  suspendedBy,
-  type Write,
 } from './replica-group.ts'
 
 /** Writes on `primary`; resolves when it is acknowledged. */
 export function write(
   fabric: Fabric,
   group: ReplicaGroup,
-  { primary, offset, text }: Pick<Write, 'primary' | 'offset' | 'text'>,
+  { primary, offset, text }: Pick<PendingWrite, 'primary' | 'offset' | 'text'>,
   again: () => void,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const id = ++fabric.writes
-    const item: Write = {
+    const item: PendingWrite = {
       id,
       primary,
       offset,
@@ -61,7 +61,7 @@ export function failWrites(group: ReplicaGroup, primary: Member, error: Error): 
  * A write whose writer is gone may be there or not, but not on one of two connected replicas alone:
  * DRBD copies what was under way between those that stay.
  */
-function evenOut(group: ReplicaGroup, item: Write): void {
+function evenOut(group: ReplicaGroup, item: PendingWrite): void {
   const holder = [...item.applied].find((member) => member !== item.primary && isUpToDate(member))
   if (holder === undefined) return
   const others = connectedTo(group, holder).filter((one) => one !== item.primary && isUpToDate(one))
@@ -75,7 +75,7 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, again: () => 
   for (const item of [...group.writes]) {
     const { primary } = item
     const { onNoQuorum } = primary.config.replication
-    const suspended = suspendedBy(group, primary)
+    const suspended = ioSuspendReasons(group, primary)
     if (onNoQuorum === 'IOError' && !primary.quorum) {
       evenOut(group, item)
       item.settle(new KeelsonError('UNAVAILABLE', 'input/output error: no quorum'))
@@ -92,10 +92,10 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, again: () => 
   return group.writes.size < before
 }
 
-function send(fabric: Fabric, group: ReplicaGroup, item: Write, again: () => void): void {
+function send(fabric: Fabric, group: ReplicaGroup, item: PendingWrite, again: () => void): void {
   const { primary } = item
   noteAbsent(fabric, group, primary)
-  const targets = linksOf(group, primary).filter((link) => takesWrites(peerOf(link, primary)))
+  const targets = activeLinks(group, primary).filter((link) => takesWrites(peerOf(link, primary)))
   const sent = new Set([primary, ...targets.map((link) => peerOf(link, primary))])
   item.sent = sent
   outdateOthers(group, primary, sent)
@@ -155,7 +155,7 @@ function noteAbsent(fabric: Fabric, group: ReplicaGroup, primary: Member): void 
     if (isUpToDate(member)) beginGeneration(attachedMetadataOf(member)!, generation)
 }
 
-function apply(item: Write, member: Member): void {
+function apply(item: PendingWrite, member: Member): void {
   const data = attachedMetadataOf(member)
   if (!data || !member.volume) return
   member.volume.content = new Map(member.volume.content).set(item.offset, item.text)
@@ -165,7 +165,7 @@ function apply(item: Write, member: Member): void {
     if (role === 'Diskful') dirtyBlocksFor(data, node).blocks.add(item.offset)
 }
 
-function finish(item: Write): void {
+function finish(item: PendingWrite): void {
   const { done, offset } = item
   if (![...done].some(isUpToDate)) {
     // All replicas that had the write are gone, so it is resent to those that now have the data.

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { hasStaleMarks } from './agreement.ts'
+import { canClearOutOfSyncBlocks } from './agreement.ts'
 import { parseEvent } from './events.ts'
 import { createKernelState, type KernelState } from './state.ts'
 
@@ -35,7 +35,7 @@ it.each<[string, boolean, string, string[]]>([
   ['a verify before a reconnect', false, 'peer', [VERIFYING, DISCONNECTED, MARKED, PROMOTED]],
 ])('a reconnect may clear the marks of %s: %s', (_, expected, peerName, changes) => {
   const kernel = stateAfter(peerName, changes).find('data')!
-  expect(hasStaleMarks(kernel, kernel.peers[0]!)).toBe(expected)
+  expect(canClearOutOfSyncBlocks(kernel, kernel.peers[0]!)).toBe(expected)
 })
 
 it('ignores the counters of a resync that has ended since they were read', () => {

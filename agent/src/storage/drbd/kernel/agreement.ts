@@ -22,7 +22,11 @@ export function findDisputedPeer(kernel: KernelResource | undefined): KernelPeer
 }
 
 /** Whether a connection to an UpToDate peer has blocks marked out of sync, and no resync. */
-export function hasIdleMarks({ disk, outOfSyncBytes, replication }: KernelPeer): boolean {
+export function isOutOfSyncWithoutResync({
+  disk,
+  outOfSyncBytes,
+  replication,
+}: KernelPeer): boolean {
   return replication === 'Established' && disk === 'UpToDate' && outOfSyncBytes > 0
 }
 
@@ -30,9 +34,9 @@ export function hasIdleMarks({ disk, outOfSyncBytes, replication }: KernelPeer):
  * Whether a reconnect can safely clear the marks of an idle connection. DRBD resyncs from whichever
  * node is Primary, regardless of which one marked the blocks.
  */
-export function hasStaleMarks(kernel: KernelResource, peer: KernelPeer): boolean {
+export function canClearOutOfSyncBlocks(kernel: KernelResource, peer: KernelPeer): boolean {
   // A block that a verify marked can be damaged on either side.
-  if (!hasIdleMarks(peer) || !peer.isUnverified) return false
+  if (!isOutOfSyncWithoutResync(peer) || !peer.isUnverified) return false
   if (kernel.role === 'Primary') return peer.role !== 'Primary'
   // DRBD 9 leaves marks for writes that both sides got from a third node.
   return !peer.mayLackLocalWrites || (peer.role !== 'Primary' && kernel.peers.length > 1)

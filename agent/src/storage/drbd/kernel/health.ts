@@ -2,7 +2,7 @@
  * Detects stuck DRBD states, which differ from slow ones by how long they last. Pure: the caller
  * passes the history from one check to the next.
  */
-import { hasIdleMarks, hasStaleMarks } from './agreement.ts'
+import { canClearOutOfSyncBlocks, isOutOfSyncWithoutResync } from './agreement.ts'
 import type { KernelPeer, KernelResource } from './state.ts'
 
 /** What helps: a new connection, or a resource that is taken down and brought up. */
@@ -94,9 +94,9 @@ function suspicionOf(
     const text = `has a stalled connection to ${name}: ${connection}`
     return { resource, text, ...toHelp, patienceMs: MINUTE_MS }
   }
-  if (device?.disk === 'UpToDate' && hasIdleMarks(peer)) {
+  if (device?.disk === 'UpToDate' && isOutOfSyncWithoutResync(peer)) {
     const text = `has blocks marked out of sync with ${name}, but no resync is running`
-    if (hasStaleMarks(kernel, peer))
+    if (canClearOutOfSyncBlocks(kernel, peer))
       return { resource, text, ...toHelp, patienceMs: MINUTE_MS, progress: outOfSyncBytes }
     const advice = 'it needs a manual repair, because a resync could overwrite the only good copy'
     return { resource, text: `${text}: ${advice}`, patienceMs: MINUTE_MS }

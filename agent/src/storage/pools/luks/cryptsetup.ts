@@ -75,7 +75,7 @@ export async function readToken(runner: CommandRunner, disk: string): Promise<st
 }
 
 /** The decrypted device. clevis and systemd use the same name. */
-export function mappingOf(uuid: string): string {
+export function decryptedDevicePath(uuid: string): string {
   return `/dev/mapper/luks-${uuid}`
 }
 
@@ -86,7 +86,7 @@ export async function openDisk(
   uuid: string,
   key: string,
 ): Promise<void> {
-  if (await exists(mappingOf(uuid))) return
+  if (await exists(decryptedDevicePath(uuid))) return
   const command = cryptsetup(['open', '--allow-discards', '--key-file=-', disk, `luks-${uuid}`])
   const { exitCode } = await runner.run({ ...command, input: key, acceptExitCodes: [0, WRONG_KEY] })
   if (exitCode === WRONG_KEY)
@@ -95,7 +95,8 @@ export async function openDisk(
 
 /** Removes the mapping, if there is one. */
 export async function closeDisk(runner: CommandRunner, uuid: string): Promise<void> {
-  if (await exists(mappingOf(uuid))) await runner.run(cryptsetup(['close', `luks-${uuid}`]))
+  if (await exists(decryptedDevicePath(uuid)))
+    await runner.run(cryptsetup(['close', `luks-${uuid}`]))
 }
 
 /** Destroys the key slots, after which no key decrypts the disk. */

@@ -6,20 +6,20 @@ import type { PoolConfig } from '../driver.ts'
 import type { DriverContext } from '../driver-base.ts'
 import {
   closeDisk,
+  decryptedDevicePath,
   eraseKeys,
   formatDisk,
-  mappingOf,
   openDisk,
   readHeader,
   writeToken,
 } from './cryptsetup.ts'
-import { type LuksRecord, type Member, saveRecord } from './record.ts'
+import { type LuksMember, type LuksRecord, saveRecord } from './record.ts'
 
 /** The members that are present but not open, under their current paths. */
-export async function findLocked(runner: CommandRunner, record: LuksRecord): Promise<Member[]> {
-  const locked: Member[] = []
+export async function findLocked(runner: CommandRunner, record: LuksRecord): Promise<LuksMember[]> {
+  const locked: LuksMember[] = []
   for (const member of record.members) {
-    if (await exists(mappingOf(member.uuid))) continue
+    if (await exists(decryptedDevicePath(member.uuid))) continue
     const disk = await locate(runner, member)
     if (disk) locked.push({ ...member, disk })
   }
@@ -27,7 +27,10 @@ export async function findLocked(runner: CommandRunner, record: LuksRecord): Pro
 }
 
 /** A disk without a stable name may have another path after a reboot. */
-async function locate(runner: CommandRunner, { disk, uuid }: Member): Promise<string | undefined> {
+async function locate(
+  runner: CommandRunner,
+  { disk, uuid }: LuksMember,
+): Promise<string | undefined> {
   for (const path of [disk, `/dev/disk/by-uuid/${uuid}`])
     if ((await readHeader(runner, path))?.uuid === uuid) return path
   return undefined
@@ -49,7 +52,7 @@ export async function addMember(
   const header = await readHeader(runner, disk)
   const ownUuid = header?.label === pool.uid ? header.uuid : undefined
   const isUnfinished = ownUuid !== undefined && ownUuid === record.formatting?.uuid
-  const member: Member = { disk, uuid: ownUuid ?? randomUUID() }
+  const member: LuksMember = { disk, uuid: ownUuid ?? randomUUID() }
   // Any other header of this pool belongs to a disk that was absent when the record was rebuilt.
   if (ownUuid === undefined || isUnfinished) {
     await closeDisk(runner, member.uuid)
@@ -69,17 +72,22 @@ export async function addMember(
 }
 
 /** The disks that are known to hold nothing. A locked or unreadable member may hold data. */
-export async function findEmpty(runner: CommandRunner, record: LuksRecord): Promise<Member[]> {
-  const empty: Member[] = record.formatting ? [record.formatting] : []
+export async function findEmpty(runner: CommandRunner, record: LuksRecord): Promise<LuksMember[]> {
+  const empty: LuksMember[] = record.formatting ? [record.formatting] : []
   for (const member of record.members) {
-    const signatures = await readSignatures(runner, mappingOf(member.uuid)).catch(() => undefined)
+    const signatures = await readSignatures(runner, decryptedDevicePath(member.uuid)).catch(
+      () => undefined,
+    )
     if (signatures?.length === 0 && (await locate(runner, member))) empty.push(member)
   }
   return empty
 }
 
 /** Destroys a member's keys and leaves its disk free. */
-export async function eraseMember({ runner, step }: DriverContext, member: Member): Promise<void> {
+export async function eraseMember(
+  { runner, step }: DriverContext,
+  member: LuksMember,
+): Promise<void> {
   await closeDisk(runner, member.uuid)
   const disk = await locate(runner, member)
   if (!disk) return

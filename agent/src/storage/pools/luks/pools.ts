@@ -19,7 +19,7 @@ import { type DriverContext, type DriverOptions, driverContext } from '../driver
 import { describeAddedDisks } from '../pool-disks.ts'
 import { readPoolRecord } from '../pool-record.ts'
 import { createSealedKey, unsealKey } from './clevis.ts'
-import { mappingOf, openDisk } from './cryptsetup.ts'
+import { decryptedDevicePath, openDisk } from './cryptsetup.ts'
 import { addMember, disksToAdd, eraseMember, findEmpty, findLocked } from './members.ts'
 import { deleteRecord, type LuksRecord, loadRecord, saveRecord } from './record.ts'
 
@@ -140,7 +140,7 @@ async function removePool(
 
 /** New mappings are wiped: they decrypt to noise, which can look like a signature. */
 function decrypted(pool: PoolConfig, { initialDisks, members }: LuksRecord): PoolConfig {
-  const disks = members.map(({ uuid }) => mappingOf(uuid))
+  const disks = members.map(({ uuid }) => decryptedDevicePath(uuid))
   return { ...pool, disks, wipe: initialDisks !== undefined }
 }
 

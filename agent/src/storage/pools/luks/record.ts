@@ -12,7 +12,7 @@ import { readJsonFile } from '../pool-record.ts'
 import { readHeader, readToken } from './cryptsetup.ts'
 
 /** An encrypted disk. */
-export interface Member {
+export interface LuksMember {
   /** Its path in the pool's spec. */
   readonly disk: string
   readonly uuid: string
@@ -23,9 +23,9 @@ export interface LuksRecord {
   /** The key of all members, as a clevis JWE. */
   readonly sealedKey: string
   /** Disks that may hold data. They are never formatted again, even if they look empty. */
-  readonly members: readonly Member[]
+  readonly members: readonly LuksMember[]
   /** A disk that is being formatted and holds no data yet. */
-  readonly formatting?: Member | undefined
+  readonly formatting?: LuksMember | undefined
   /** The disks that the pool was requested with, until its creation is complete. */
   readonly initialDisks?: readonly string[] | undefined
   /** The pool is gone, and its members are being erased. */
@@ -39,7 +39,7 @@ export async function loadRecord(
 ): Promise<LuksRecord | undefined> {
   const stored = await readJsonFile<LuksRecord>(pathOf(context, pool))
   if (stored) return stored
-  const members: Member[] = []
+  const members: LuksMember[] = []
   for (const disk of pool.disks ?? []) {
     const header = await readHeader(context.runner, disk)
     if (header?.label === pool.uid) members.push({ disk, uuid: header.uuid })

@@ -1,6 +1,6 @@
 import { createKeyedQueue, systemClock } from '@keelson/shared/runtime'
 import { describe, expect, it } from 'vitest'
-import { activate } from './activation.ts'
+import { activateVolume } from './activation.ts'
 import type { LvmContext } from './context.ts'
 
 /** Runs nothing; a run that names `broken` fails, as LVM does when one of many volumes does. */
@@ -24,14 +24,14 @@ function recordingContext() {
 describe('volumes that want their devices', () => {
   it('share one run while they wait for it', async () => {
     const { context, runs } = recordingContext()
-    await Promise.all(['a', 'b', 'c'].map((name) => activate(context, 'group', name)))
-    await activate(context, 'group', 'd')
+    await Promise.all(['a', 'b', 'c'].map((name) => activateVolume(context, 'group', name)))
+    await activateVolume(context, 'group', 'd')
     expect(runs).toEqual([['a', 'b', 'c'], ['d']])
   })
 
   it('do not suffer from one that is broken', async () => {
     const { context } = recordingContext()
-    const ends = ['a', 'broken', 'c'].map((name) => activate(context, 'group', name))
+    const ends = ['a', 'broken', 'c'].map((name) => activateVolume(context, 'group', name))
     const results = await Promise.allSettled(ends)
     expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled'])
   })

@@ -7,7 +7,11 @@ import { devicePath } from './device.ts'
  * Makes sure that a volume has a device. After a boot all volumes of a group want theirs at once:
  * those that wait for the group share one run of the tool.
  */
-export async function activate(context: LvmContext, group: string, name: string): Promise<void> {
+export async function activateVolume(
+  context: LvmContext,
+  group: string,
+  name: string,
+): Promise<void> {
   const { activating } = context
   const activateOne = activating.get(group) ?? activator(context, group)
   activating.set(group, activateOne)
@@ -38,7 +42,7 @@ export async function withActiveSnapshot<T>(
   }
   count(+1)
   try {
-    await activate(context, group, name)
+    await activateVolume(context, group, name)
     return await read(devicePath(group, name))
   } finally {
     count(-1)

@@ -9,7 +9,7 @@ import { devicePath } from './device.ts'
 import { temporaryVolumeName } from './names.ts'
 import type { LogicalVolume } from './report.ts'
 import { addTags, type LvmTags, tagsOf } from './tags.ts'
-import { destroy } from './trash.ts'
+import { destroyLogicalVolumes } from './trash.ts'
 
 /** What a new logical volume is called and marked. */
 export interface NewVolume {
@@ -110,7 +110,7 @@ export async function withTemporaryVolume<T>(
   const group = contents.group.name
   const key = `${group}/${name}`
   const leftover = contents.unfinished.filter((one) => one.name === name)
-  if (leftover.length > 0) await destroy(context, pool, group, leftover)
+  if (leftover.length > 0) await destroyLogicalVolumes(context, pool, group, leftover)
   context.busy.add(key)
   let isDone = false
   try {
@@ -121,6 +121,6 @@ export async function withTemporaryVolume<T>(
     context.busy.delete(key)
     // What stays after this is left to `reclaim`.
     const remains = [{ name, isActive: true }]
-    if (!isDone) await destroy(context, pool, group, remains).catch(() => undefined)
+    if (!isDone) await destroyLogicalVolumes(context, pool, group, remains).catch(() => undefined)
   }
 }

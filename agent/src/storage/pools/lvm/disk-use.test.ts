@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { usesOf } from './disk-use.ts'
+import { volumeGroupUses } from './disk-use.ts'
 import type { LogicalVolume, VolumeGroup } from './report.ts'
 
 const OURS = ['keelson', 'keelson.pool=p1']
@@ -24,6 +24,6 @@ describe('the disks of a volume group', () => {
       ['volume vg/root is active'],
     ],
   ])('%s', (_, tags, volumes, uses) => {
-    expect(usesOf({ name: 'vg', tags, volumes } as unknown as VolumeGroup)).toEqual(uses)
+    expect(volumeGroupUses({ name: 'vg', tags, volumes } as unknown as VolumeGroup)).toEqual(uses)
   })
 })

@@ -17,11 +17,11 @@ export async function describeGroupUse(runner: CommandRunner, device: string): P
   const line = ['pvs', '--noheadings', '--options', 'vg_name', device]
   const name = (await ifFound(runLvmTool(runner, configuration, line, READ_COMMAND_LIMITS)))?.trim()
   const group = name ? await readGroup(runner, hostFilter, name) : undefined
-  return group === undefined ? [] : usesOf(group)
+  return group === undefined ? [] : volumeGroupUses(group)
 }
 
 /** What a volume group is needed for: ours, or active. Pure. */
-export function usesOf({ name, tags, volumes }: VolumeGroup): string[] {
+export function volumeGroupUses({ name, tags, volumes }: VolumeGroup): string[] {
   return [
     ...(isTagged(tags) ? [`volume group ${name} is a pool of Keelson`] : []),
     ...volumes.flatMap((volume) => {

@@ -7,7 +7,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp, formatSize } from '@keelson/shared/model'
 import { checkSnapshot, checkUid, missingSnapshotError, sameSnapshot } from '../checks.ts'
 import type { CallOptions, PoolConfig, SnapshotConfig, SnapshotState } from '../driver.ts'
-import { activate, withActiveSnapshot } from './activation.ts'
+import { activateVolume, withActiveSnapshot } from './activation.ts'
 import { createFilledVolume, createThinSnapshot, withTemporaryVolume } from './allocate.ts'
 import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
@@ -16,7 +16,7 @@ import { frozenName, snapshotName } from './names.ts'
 import { openPool } from './open-pool.ts'
 import { freeBytes, sizeOf, takenBytes, trashBytes } from './sizes.ts'
 import { addTags, type LvmTags } from './tags.ts'
-import { destroy, moveToTrash, withSpace } from './trash.ts'
+import { destroyLogicalVolumes, moveToTrash, withSpace } from './trash.ts'
 
 /** Part of a volume that the notes of what was kept take: 16 bytes for each 4 KiB. */
 const FROZEN_NOTES = 1 / 256
@@ -102,7 +102,7 @@ async function copyVolume(
   }
   await withSpace(context, pool, contents, request, () =>
     withTemporaryVolume(context, pool, contents, frozen, async () => {
-      if (!volume.isActive) await activate(context, group, volume.name)
+      if (!volume.isActive) await activateVolume(context, group, volume.name)
       const tags = addTags({ pool: pool.uid, cluster: pool.clusterId })
       const view = ['--snapshot', '--size', `${frozenBytes}b`, '--name', frozen, ...tags]
       await context.change(
@@ -122,7 +122,7 @@ async function copyVolume(
       await createFilledVolume(context, pool, contents, copy, fill, options)
     }),
   )
-  await destroy(context, pool, group, [{ name: frozen, isActive: true }])
+  await destroyLogicalVolumes(context, pool, group, [{ name: frozen, isActive: true }])
 }
 
 /** A view that overflowed reads as errors, or worse; then the copy is worth nothing. */

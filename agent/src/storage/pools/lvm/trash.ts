@@ -54,7 +54,7 @@ export async function emptyTrash(
   ]
   if (due.length === 0) return { removedCount: 0, freedBytes: 0 }
   const volumes = due.map((item) => item.volume)
-  await destroy(context, pool, before.group.name, volumes, signal)
+  await destroyLogicalVolumes(context, pool, before.group.name, volumes, signal)
   const left = new Set((await openPool(context, pool)).group.volumes.map((volume) => volume.name))
   const gone = due.filter((item) => !left.has(item.volume.name))
   return {
@@ -67,7 +67,7 @@ export async function emptyTrash(
  * Destroys the pool's logical volumes by name. LVM rechecks the pool's tag, and keeps volumes that
  * are open or have foreign snapshots, because its prompts are never confirmed.
  */
-export async function destroy(
+export async function destroyLogicalVolumes(
   context: LvmContext,
   pool: PoolConfig,
   group: string,

@@ -10,7 +10,7 @@ import {
 } from '../device-link.ts'
 import type { CallOptions, PoolConfig, VolumeConfig, VolumeState } from '../driver.ts'
 import { forgetVolume, recordVolume } from '../volume-records.ts'
-import { activate } from './activation.ts'
+import { activateVolume } from './activation.ts'
 import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { createVolume } from './create.ts'
@@ -19,7 +19,7 @@ import { changeVolumeTag, growVolume } from './grow.ts'
 import { openPool } from './open-pool.ts'
 import type { VolumeGroup } from './report.ts'
 import { sizeOf, takenBytes } from './sizes.ts'
-import { destroy, moveToTrash } from './trash.ts'
+import { destroyLogicalVolumes, moveToTrash } from './trash.ts'
 
 /** See StorageDriver.ensureVolume. */
 export async function ensureVolume(
@@ -57,7 +57,7 @@ async function attachVolume(
   const { uid, marks, volume } = item
   const named = { uid, name: nameOf(item) }
   if (!volume.isActive) {
-    await activate(context, group, volume.name)
+    await activateVolume(context, group, volume.name)
     context.step('volume activated')
   }
   const backing = isBacking ? 'yes' : undefined
@@ -145,5 +145,5 @@ async function thaw(
   { volume }: StoredItem,
 ): Promise<void> {
   const views = unfinished.filter((one) => one.origin === volume.name && one.poolName === undefined)
-  if (views.length > 0) await destroy(context, pool, group.name, views)
+  if (views.length > 0) await destroyLogicalVolumes(context, pool, group.name, views)
 }

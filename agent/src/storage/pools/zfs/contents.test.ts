@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { PoolConfig } from '../driver.ts'
-import { classifyDatasets, clonesOf, snapshotsOn } from './contents.ts'
+import { classifyDatasets, findSnapshotClones, snapshotsOn } from './contents.ts'
 import { DATASET_COLUMNS, parseDatasets } from './dataset.ts'
 
 const pool: PoolConfig = {
@@ -81,7 +81,7 @@ describe('the contents of a pool', () => {
       'tank/keelson/volume.a@old',
       'tank/keelson/volume.a@young',
     ])
-    const clones = clonesOf(contents, 'tank/keelson/volume.a@old')
+    const clones = findSnapshotClones(contents, 'tank/keelson/volume.a@old')
     expect(clones.map((clone) => clone.name)).toEqual(['tank/keelson/volume.b'])
   })
   it.each([

@@ -93,7 +93,7 @@ export function snapshotsOn(contents: ZfsPoolContents, name: string): Dataset[] 
 }
 
 /** Volumes of ours that are clones of a snapshot, wanted ones first. */
-export function clonesOf(contents: ZfsPoolContents, snapshotName: string): Dataset[] {
+export function findSnapshotClones(contents: ZfsPoolContents, snapshotName: string): Dataset[] {
   const removed = contents.trash.map((item) => item.dataset)
   return [
     ...contents.volumes.map((volume) => volume.dataset),

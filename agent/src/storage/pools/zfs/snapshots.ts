@@ -21,7 +21,7 @@ import { readKernelDevice, waitForDevice } from './device.ts'
 import { PROPERTIES, trashSnapshotName } from './names.ts'
 import { openPool } from './open-pool.ts'
 import { withSpace } from './trash.ts'
-import { describeSnapshot, sizeOf } from './volume-state.ts'
+import { describeSnapshot, requestedSizeBytes } from './volume-state.ts'
 import { removeVolume } from './volumes.ts'
 
 const RENAME_TRIES = 3
@@ -48,7 +48,7 @@ export async function createSnapshot(
     `${PROPERTIES.snapshot}=${snapshot.uid}`,
     `${PROPERTIES.name}=${snapshot.name}`,
     `${PROPERTIES.volume}=${snapshot.volumeUid}`,
-    `${PROPERTIES.size}=${sizeOf(dataset)}`,
+    `${PROPERTIES.size}=${requestedSizeBytes(dataset)}`,
     `${PROPERTIES.created}=${context.clock.now()}`,
   ].flatMap((property) => ['-o', property])
   // A volume that owns its space must be able to rewrite every block the snapshot keeps.

@@ -11,7 +11,7 @@ import { sleep } from '@keelson/shared/runtime'
 import type { PoolConfig, ReclaimResult } from '../driver.ts'
 import { ALL_TRASH_CUTOFF, type SpaceRequest, takeSpace } from '../space.ts'
 import { runZfsTool } from './command.ts'
-import { clonesOf, snapshotsOn, type ZfsPoolContents } from './contents.ts'
+import { findSnapshotClones, snapshotsOn, type ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
 import type { Dataset } from './dataset.ts'
 import { huskName, zpoolOf } from './names.ts'
@@ -62,7 +62,7 @@ async function emptyOnce(
   }
   for (const { dataset } of due.filter((item) => item.dataset.type === 'snapshot')) {
     signal?.throwIfAborted()
-    if (clonesOf(contents, dataset.name).length > 0) continue
+    if (findSnapshotClones(contents, dataset.name).length > 0) continue
     if (!(await destroy(context, dataset.name))) continue
     destroyed.add(dataset)
     count(dataset)
@@ -89,7 +89,7 @@ async function discard(
 ): Promise<'destroyed' | 'promoted' | 'emptied' | 'kept'> {
   const latest = snapshots.at(-1)
   if (latest === undefined) return (await destroy(context, dataset.name)) ? 'destroyed' : 'kept'
-  const [heir] = clonesOf(contents, latest.name)
+  const [heir] = findSnapshotClones(contents, latest.name)
   if (heir !== undefined && (await succeeds(context, ['promote', heir.name]))) {
     context.step('clone promoted')
     // What hung on the volume hangs on its clone now.

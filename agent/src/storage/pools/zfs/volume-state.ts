@@ -21,7 +21,7 @@ export function reservationBytes(sizeBytes: number): number {
 }
 
 /** The requested size, which the device may exceed by less than a block. */
-export function sizeOf(dataset: Dataset): number {
+export function requestedSizeBytes(dataset: Dataset): number {
   const asked = Number(dataset.marks.size)
   return deviceBytes(asked) === dataset.volumeBytes ? asked : dataset.volumeBytes
 }
@@ -32,7 +32,7 @@ export function lacksSpace(pool: PoolConfig, dataset: Dataset): boolean {
 }
 
 /** Name of a volume, which its dataset carries. */
-export function volumeNameOf({ dataset, uid }: StoredVolume): string {
+export function datasetVolumeName({ dataset, uid }: StoredVolume): string {
   return dataset.marks.name ?? uid
 }
 
@@ -43,7 +43,7 @@ export async function describeVolume(
   volume: StoredVolume,
 ): Promise<VolumeState> {
   const { dataset, uid } = volume
-  const name = volumeNameOf(volume)
+  const name = datasetVolumeName(volume)
   const device = zvolPath(dataset.name)
   const isBacking = dataset.marks.backing === 'yes'
   const devicePath = isBacking ? device : devicePathOf(context.deviceDirectory, name)
@@ -53,7 +53,7 @@ export async function describeVolume(
   return {
     uid,
     name,
-    sizeBytes: sizeOf(dataset),
+    sizeBytes: requestedSizeBytes(dataset),
     allocatedBytes: Math.max(dataset.referencedBytes, dataset.reservedBytes),
     devicePath,
     kernelDevice,
@@ -71,7 +71,7 @@ export function describeSnapshot({ dataset, uid }: StoredSnapshot): SnapshotStat
     uid,
     name: dataset.marks.name ?? uid,
     volumeUid: dataset.marks.volume ?? '',
-    sizeBytes: sizeOf(dataset),
+    sizeBytes: requestedSizeBytes(dataset),
     allocatedBytes: dataset.referencedBytes,
     method: 'Reflink',
     createdAt: Number(dataset.marks.created ?? 0),

@@ -14,11 +14,11 @@ import { baseOf, PROPERTIES, trashName } from './names.ts'
 import { openPool } from './open-pool.ts'
 import { withSpace } from './trash.ts'
 import {
+  datasetVolumeName,
   describeVolume,
   deviceBytes,
   lacksSpace,
   reservationBytes,
-  volumeNameOf,
 } from './volume-state.ts'
 
 /** See StorageDriver.ensureVolume. */
@@ -37,10 +37,10 @@ export async function ensureVolume(
     await createVolume(context, pool, contents, wanted, options)
     stored = await readVolume(context, pool, wanted)
   }
-  if (volumeNameOf(stored) !== wanted.name)
+  if (datasetVolumeName(stored) !== wanted.name)
     throw new KeelsonError(
       'ALREADY_EXISTS',
-      `volume ${wanted.uid} is called ${volumeNameOf(stored)}`,
+      `volume ${wanted.uid} is called ${datasetVolumeName(stored)}`,
     )
   if (await adjustVolume(context, pool, contents, stored, wanted, options))
     stored = await readVolume(context, pool, wanted)
@@ -113,7 +113,7 @@ export async function removeVolume(
   const stored = findVolume(await openPool(context, pool), uid)
   if (stored !== undefined) {
     const { dataset } = stored
-    const name = volumeNameOf(stored)
+    const name = datasetVolumeName(stored)
     await whileUnused(context, { name, datasetName: dataset.name }, async () => {
       // No new user comes by the stable path once the volume is about to go.
       await removeDeviceLink(context.deviceDirectory, { name, uid })

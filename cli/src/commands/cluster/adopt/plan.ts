@@ -52,7 +52,7 @@ interface App {
 }
 
 /** Kind and name that a release stands for; undefined for the platform's own. */
-export function appOf({ metadata }: KubeObject): App | undefined {
+export function identifyReleaseApp({ metadata }: KubeObject): App | undefined {
   const { [`${GROUP}/application.kind`]: kind, [`${GROUP}/application.name`]: name } =
     metadata.labels ?? {}
   if (kind && name) return { kind, name }
@@ -77,7 +77,7 @@ export function planAdoption({
     claims.map((claim) => [`${claim.metadata.namespace}/${claim.metadata.name}`, claim]),
   )
   const verdicts = releases.flatMap((release): AdoptionVerdict[] => {
-    const app = appOf(release)
+    const app = identifyReleaseApp(release)
     const namespace = release.metadata.namespace ?? ''
     if (!app) return []
     const thing = { ...app, namespace }

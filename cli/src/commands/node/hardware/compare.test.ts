@@ -1,10 +1,10 @@
 import { SERVER_MODEL_PART } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
-import { outliers } from './compare.ts'
+import { findHardwareOutliers } from './compare.ts'
 
 describe('outliers', () => {
   const find = (...kernels: string[]) =>
-    outliers(
+    findHardwareOutliers(
       new Map(
         kernels.map((kernel, index) => [
           `n${index + 1}`,

@@ -10,7 +10,7 @@ import {
 } from '@keelson/shared/model'
 
 /** The inventory sections that can be compared between nodes, as model types. */
-export function sectionsOf(report: HardwareInventory): readonly HardwareSection[] {
+export function decodeComparableSections(report: HardwareInventory): readonly HardwareSection[] {
   return comparableSections(hardwareInventoryCodec.read(report, 'hardware').sections)
 }
 
@@ -30,7 +30,7 @@ export interface Outlier {
  * Nodes that differ from more than half of the nodes of the same server model. With only two,
  * neither can be identified as the outlier.
  */
-export function outliers(nodes: ReadonlyMap<string, Parts>): readonly Outlier[] {
+export function findHardwareOutliers(nodes: ReadonlyMap<string, Parts>): readonly Outlier[] {
   const kinds = Map.groupBy(
     [...nodes],
     ([, parts]) => parts.get(SERVER_MODEL_PART) ?? 'an unknown model',

@@ -112,13 +112,13 @@ export function describeNuma(
     { title: 'FREE', cell: ({ id }) => size(free.get(id)), right: true },
     { title: 'CPUS', cell: ({ cpus }) => cpus || 'none' },
     { title: 'DISTANCES', cell: ({ distances }) => distances.join(',') },
-    { title: 'HUGEPAGES', cell: ({ hugePages }) => hugePagesOf(hugePages) },
+    { title: 'HUGEPAGES', cell: ({ hugePages }) => formatHugePages(hugePages) },
   ]
   to.table(columns, numa.nodes)
 }
 
 /** "512x2MiB,4x1GiB"; sizes without a reserved page are left out. */
-export function hugePagesOf(pages: NumaNode['hugePages']): string {
+export function formatHugePages(pages: NumaNode['hugePages']): string {
   return pages
     .filter(({ total }) => total > 0n)
     .map(({ pageBytes, total }) => `${total}x${size(pageBytes)}`)

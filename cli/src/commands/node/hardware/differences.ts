@@ -3,16 +3,16 @@ import { NodeServiceService } from '@keelson/shared/api'
 import { sectionTimelineCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import {
+  listHardwareParts,
   type PartDifference,
   type Parts,
   partDifferences,
   partsAt,
-  partsOf,
 } from '@keelson/shared/model'
 import { type Column, renderTable, timestamp } from '../../../output/index.ts'
 import { requireResponseField } from '../../../resource/index.ts'
 import { parsePastTime, type Session } from '../../../verb/index.ts'
-import { sectionsOf } from './compare.ts'
+import { decodeComparableSections } from './compare.ts'
 
 /** Two lists of parts with their names, and what to say if they are equal. */
 interface Comparison {
@@ -65,7 +65,9 @@ async function twoNodes(
   const read = async (node: string) => {
     const request = { node, sections: [...sections] }
     const { hardware } = await client.call(NodeServiceService.getNodeHardware, request)
-    return partsOf(sectionsOf(requireResponseField(hardware, `hardware of node "${node}"`)))
+    return listHardwareParts(
+      decodeComparableSections(requireResponseField(hardware, `hardware of node "${node}"`)),
+    )
   }
   const [own, other] = await Promise.all([read(here), read(there)])
   return {

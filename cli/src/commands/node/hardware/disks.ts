@@ -52,7 +52,7 @@ export function describeDisks(
 const diskColumns: readonly Column<PhysicalDisk>[] = [
   { title: 'DISK', cell: ({ kernelName }) => kernelName },
   { title: 'SIZE', cell: ({ sizeBytes }) => size(sizeBytes), right: true },
-  { title: 'USAGE', cell: usageOf, tone: (text) => (text === 'FREE' ? 'good' : 'plain') },
+  { title: 'USAGE', cell: formatDiskUsage, tone: (text) => (text === 'FREE' ? 'good' : 'plain') },
   { title: 'SIGNATURE', cell: ({ signature }) => signature },
   { title: 'HELD-BY', cell: ({ holders }) => holdersOf(holders) },
   { title: 'MOUNT', cell: ({ mountPoint }) => mountPoint ?? '' },
@@ -60,7 +60,7 @@ const diskColumns: readonly Column<PhysicalDisk>[] = [
     title: 'TRANSPORT',
     cell: ({ transport }) => upperCaseEnumLabel(diskTransportToJSON(transport), 'DISK_TRANSPORT_'),
   },
-  { title: 'MEDIUM', cell: mediumOf },
+  { title: 'MEDIUM', cell: formatDiskMedium },
   { title: 'SECTORS', cell: sectorsOf },
   { title: 'MODEL', cell: ({ vendor, model }) => [vendor, model].filter(Boolean).join(' ') },
   { title: 'SERIAL', cell: ({ serial }) => serial ?? '' },
@@ -112,13 +112,13 @@ function celsius(value: number | undefined): string {
 
 /** A disk that could not be examined is never taken for a free one. */
 /** What a disk is used for, as a word in capitals. */
-export function usageOf({ usage }: PhysicalDisk): string {
+export function formatDiskUsage({ usage }: PhysicalDisk): string {
   if (usage === DiskUsage.DISK_USAGE_UNSPECIFIED) return 'not-known'
   return upperCaseEnumLabel(diskUsageToJSON(usage), 'DISK_USAGE_')
 }
 
 /** What the data is on: "flash", "7200rpm", … */
-export function mediumOf({ rotational, rpm, zoning, raid }: PhysicalDisk): string {
+export function formatDiskMedium({ rotational, rpm, zoning, raid }: PhysicalDisk): string {
   const { DISK_ZONING_UNSPECIFIED, DISK_ZONING_NONE } = DiskZoning
   const zoned = zoning !== DISK_ZONING_UNSPECIFIED && zoning !== DISK_ZONING_NONE
   const spin = rpm === undefined ? 'spinning' : `${rpm}rpm`

@@ -15,7 +15,7 @@ export interface ReportedNode {
 }
 
 /** All nodes with matching labels that have reported their hardware, sorted by name. */
-export async function readFleet(
+export async function fetchHardwareReports(
   client: Client,
   labelSelector: string,
 ): Promise<readonly ReportedNode[]> {

@@ -47,12 +47,12 @@ export function describeVerdicts(
 const columns: readonly Column<JudgedPart>[] = [
   { title: 'PART', cell: ({ kind }) => kind },
   { title: 'ID', cell: ({ id }) => id },
-  { title: 'VERDICT', cell: ({ verdict }) => verdictOf(verdict), tone: verdictTone },
+  { title: 'VERDICT', cell: ({ verdict }) => formatHealthVerdict(verdict), tone: verdictTone },
   { title: 'WHY', cell: ({ reasons }) => reasons.map(({ message }) => message).join('; ') },
 ]
 
 /** The verdict as a word in capitals. */
-export function verdictOf(verdict: HealthVerdict): string {
+export function formatHealthVerdict(verdict: HealthVerdict): string {
   return upperCaseEnumLabel(healthVerdictToJSON(verdict), 'HEALTH_VERDICT_')
 }
 

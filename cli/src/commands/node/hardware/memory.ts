@@ -1,7 +1,7 @@
 /** Formats the memory section of a hardware report. */
 import type { Dimm, HardwareReadings, MemoryFacts, MemoryModuleReading } from '@keelson/shared/api'
 import { type Column, count, type Description, size, yesNo } from '../../../output/index.ts'
-import { hugePagesOf } from './cpu.ts'
+import { formatHugePages } from './cpu.ts'
 
 /** Totals, what is free at present, modules. */
 export function describeMemory(
@@ -18,7 +18,7 @@ export function describeMemory(
     ['Free now', size(now?.freeBytes)],
     ['Swap', swap(now?.swapTotalBytes, now?.swapFreeBytes)],
     ['Error correction', memory.errorCorrection ?? ''],
-    ['Huge pages', hugePagesOf(memory.hugePages)],
+    ['Huge pages', formatHugePages(memory.hugePages)],
     ['Slots', slots(memory)],
   ])
   to.table(columns, memory.dimms)

@@ -1,6 +1,6 @@
 /** Formats the PCI devices and accelerators in a hardware report. */
 import type { Gpu, PciDevice, PciFacts } from '@keelson/shared/api'
-import { pciLinkOf } from '@keelson/shared/model'
+import { formatPciLink } from '@keelson/shared/model'
 import { type Column, count, type Description, size, yesNo } from '../../../output/index.ts'
 
 /** Whether there is an IOMMU, then all devices. */
@@ -17,7 +17,11 @@ const deviceColumns: readonly Column<PciDevice>[] = [
   { title: 'DRIVER', cell: ({ driver }) => driver ?? '' },
   { title: 'IOMMU-GROUP', cell: ({ iommuGroup }) => count(iommuGroup), right: true },
   { title: 'NUMA', cell: ({ numaNode }) => count(numaNode), right: true },
-  { title: 'LINK', cell: pciLinkOf, tone: (text) => (text.includes('of') ? 'warning' : 'plain') },
+  {
+    title: 'LINK',
+    cell: formatPciLink,
+    tone: (text) => (text.includes('of') ? 'warning' : 'plain'),
+  },
   { title: 'SLOT', cell: ({ slot }) => slot ?? '' },
   { title: 'SR-IOV', cell: sriovOf },
   { title: 'FUNCTION-OF', cell: ({ physicalFunction }) => physicalFunction ?? '', wide: true },

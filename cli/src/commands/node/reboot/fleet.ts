@@ -26,7 +26,7 @@ import {
   formatRebootMarker,
   REBOOT_LABEL,
   type RebootMarker,
-  rebootMarkerOf,
+  readRebootMarker,
 } from './progress-label.ts'
 import type { Fleet } from './run.ts'
 
@@ -72,7 +72,7 @@ export function createFleet({
     const answer = await client.call(NodeServiceService.getNode, { name })
     const node = requireResponseField(answer.node, `node "${name}"`)
     const bootId = node.status?.bootId ?? ''
-    const mark = rebootMarkerOf(node.meta?.labels ?? {}, bootId, clock.now())
+    const mark = readRebootMarker(node.meta?.labels ?? {}, bootId, clock.now())
     return { node, bootId, ...(mark && { mark }) }
   }
 

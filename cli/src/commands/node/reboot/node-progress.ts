@@ -1,11 +1,11 @@
 /** The type that holds one node's progress in a rolling reboot. */
 import type { KeelsonError } from '@keelson/shared/errors'
-import type { Stage } from './plan.ts'
+import type { RebootStage } from './plan.ts'
 
 /** A node and its progress. */
 export interface NodeRebootProgress {
   readonly name: string
-  stage: Stage
+  stage: RebootStage
   /** What it waits for; may be empty. */
   text: string
   /** When stage or text changed, in epoch milliseconds. */

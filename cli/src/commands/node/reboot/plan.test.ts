@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { type NodeObservation, nextStep, type Stage, stageOf } from './plan.ts'
+import { currentRebootStage, type NodeObservation, nextStep, type RebootStage } from './plan.ts'
 import {
   formatRebootMarker,
   REBOOT_LABEL,
   type RebootMarker,
-  rebootMarkerOf,
+  readRebootMarker,
 } from './progress-label.ts'
 
 const HOUR_MS = 3_600_000
@@ -12,12 +12,12 @@ const HOUR_MS = 3_600_000
 describe('the mark on a node', () => {
   const mark: RebootMarker = { bootId: 'b0-01', beganAt: 1_000_000, duty: 'uncordon' }
   const read = (one: RebootMarker, now: number) =>
-    rebootMarkerOf({ [REBOOT_LABEL]: formatRebootMarker(one) }, 'b0-02', now)
+    readRebootMarker({ [REBOOT_LABEL]: formatRebootMarker(one) }, 'b0-02', now)
 
   it('is read as it was written', () => {
     expect(read(mark, 1_000_000 + HOUR_MS)).toEqual(mark)
-    expect(rebootMarkerOf({}, 'b0-01', 0)).toBeUndefined()
-    expect(rebootMarkerOf({ [REBOOT_LABEL]: 'mine' }, 'b0-01', 0)).toBeUndefined()
+    expect(readRebootMarker({}, 'b0-01', 0)).toBeUndefined()
+    expect(readRebootMarker({ [REBOOT_LABEL]: 'mine' }, 'b0-01', 0)).toBeUndefined()
   })
 
   it('means a new reboot after a day, and still that the host is to be used again', () => {
@@ -30,7 +30,7 @@ describe('the mark on a node', () => {
 describe('the stage of a host', () => {
   const mark: RebootMarker = { bootId: 'old', beganAt: 0, duty: 'uncordon' }
   const seen: NodeObservation = { bootId: 'old', isOnline: true, mark, pending: '' }
-  const cases: [stage: Stage, orders: string, change: Partial<NodeObservation>][] = [
+  const cases: [stage: RebootStage, orders: string, change: Partial<NodeObservation>][] = [
     ['waiting', '', { mark: undefined }],
     ['waiting', '', {}],
     ['emptying', 'begun', { pending: '2 moves left' }],
@@ -47,7 +47,7 @@ describe('the stage of a host', () => {
   ]
   it.each(cases)('is %s after the orders "%s" with %j', (stage, orders, changed) => {
     const given = { isBegun: orders.includes('begun'), isTold: orders.includes('told') }
-    expect(stageOf({ ...seen, ...changed }, given)).toBe(stage)
+    expect(currentRebootStage({ ...seen, ...changed }, given)).toBe(stage)
   })
 })
 
@@ -74,7 +74,7 @@ describe('the next step', () => {
   it.each(cases)('of %s with %d at once is %s', (stages, maxUnavailable, text, isStopping) => {
     const nodes = stages
       .split(' ')
-      .map((stage, index) => ({ name: `n${index + 1}`, stage: stage as Stage }))
+      .map((stage, index) => ({ name: `n${index + 1}`, stage: stage as RebootStage }))
     const step = nextStep(nodes, { isStopping: isStopping ?? false, maxUnavailable })
     const about = 'hosts' in step ? step.hosts : 'host' in step ? [step.host] : []
     expect([step.type, ...about].join(' ')).toBe(text)

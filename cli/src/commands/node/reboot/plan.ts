@@ -2,7 +2,7 @@
 import type { RebootMarker } from './progress-label.ts'
 
 /** The stages of a node's reboot, in order. */
-export type Stage =
+export type RebootStage =
   /** Its turn has not come. */
   | 'waiting'
   /** Nothing new comes, and what is there moves away. */
@@ -38,10 +38,10 @@ export interface IssuedActions {
 export const NO_ISSUED_ACTIONS: IssuedActions = { isBegun: false, isTold: false }
 
 /** A node's current stage. */
-export function stageOf(
+export function currentRebootStage(
   { bootId, isOnline, mark, pending }: NodeObservation,
   { isBegun, isTold }: IssuedActions,
-): Stage {
+): RebootStage {
   if (mark === undefined) return 'waiting'
   if (mark.duty === 'done') return 'done'
   if (!isOnline) return 'away'
@@ -54,11 +54,11 @@ export function stageOf(
 /** A node as input to the planner. */
 export interface NodeRebootState {
   readonly name: string
-  readonly stage: Stage
+  readonly stage: RebootStage
 }
 
 /** One thing to do. */
-export type Step =
+export type RebootStep =
   /** Let nothing new come, and begin to empty it where that is wanted. */
   | { readonly type: 'begin'; readonly host: string }
   /** Reboot the first of these where that does no harm. */
@@ -69,17 +69,17 @@ export type Step =
   | { readonly type: 'end' }
 
 /** Whether a node is cordoned but has not rebooted yet. */
-export function canSkipReboot(stage: Stage): boolean {
+export function canSkipReboot(stage: RebootStage): boolean {
   return stage === 'emptying' || stage === 'cordoned'
 }
 
 /** Whether a node's turn has started and not yet finished. */
-export function isUnderWay(stage: Stage): boolean {
+export function isUnderWay(stage: RebootStage): boolean {
   return stage !== 'waiting' && stage !== 'done'
 }
 
 /** Stages in which the coordinator's view of the node, used to check others, is about to change. */
-const CHANGING: ReadonlySet<Stage> = new Set(['leaving', 'returning'])
+const CHANGING: ReadonlySet<RebootStage> = new Set(['leaving', 'returning'])
 
 /**
  * The next step. Once `isStopping` is set, no node begins or reboots: nodes are skipped if still
@@ -88,7 +88,7 @@ const CHANGING: ReadonlySet<Stage> = new Set(['leaving', 'returning'])
 export function nextStep(
   nodes: readonly NodeRebootState[],
   { isStopping, maxUnavailable }: { readonly isStopping: boolean; readonly maxUnavailable: number },
-): Step {
+): RebootStep {
   const underWay = nodes.filter(({ stage }) => isUnderWay(stage))
   const finished = underWay.find(
     ({ stage }) => stage === 'back' || (isStopping && canSkipReboot(stage)),

@@ -3,7 +3,7 @@ import { PlanMaintenanceResponse } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type Column, describe, renderTable, type Tone, type View } from '../../../output/index.ts'
 import { describeSteps } from '../maintenance-view.ts'
-import { NO_ISSUED_ACTIONS, type NodeObservation, stageOf } from './plan.ts'
+import { currentRebootStage, NO_ISSUED_ACTIONS, type NodeObservation } from './plan.ts'
 
 /** The facts gathered about a node. */
 export interface RebootPreflightFacts {
@@ -26,7 +26,7 @@ export interface RebootCheck {
 
 /** All checks, node by node. */
 export function checkNodes(nodes: readonly RebootPreflightFacts[]): RebootCheck[] {
-  const stages = nodes.map(({ sight }) => stageOf(sight, NO_ISSUED_ACTIONS))
+  const stages = nodes.map(({ sight }) => currentRebootStage(sight, NO_ISSUED_ACTIONS))
   // Moves and reboots that an earlier command began speak against others, until they are over.
   const isGoingOn = nodes.some(({ sight }, index) => sight.mark && stages[index] !== 'done')
   return nodes.flatMap(({ name: node, reasons, sight, unreachable }, index): RebootCheck[] => {

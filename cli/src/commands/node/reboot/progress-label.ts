@@ -31,7 +31,7 @@ export function formatRebootMarker({ beganAt, bootId, duty }: RebootMarker): str
  * The mark of a node that runs the boot `bootId`; undefined without one. Of a mark that is a day
  * old only what is left to do with scheduling counts.
  */
-export function rebootMarkerOf(
+export function readRebootMarker(
   labels: Readonly<Record<string, string>>,
   bootId: string,
   now: number,

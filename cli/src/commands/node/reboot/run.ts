@@ -5,12 +5,12 @@ import { duration, type Progress } from '../../../output/index.ts'
 import type { NodeRebootProgress } from './node-progress.ts'
 import {
   canSkipReboot,
+  currentRebootStage,
   isUnderWay,
   type NodeObservation,
   nextStep,
-  type Stage,
-  type Step,
-  stageOf,
+  type RebootStage,
+  type RebootStep,
 } from './plan.ts'
 import { doneText, progressText, STAGE_TEXTS } from './texts.ts'
 
@@ -84,18 +84,18 @@ export async function rebootAll(
 function look(run: NodeRebootProgress, { fleet, options }: Work): Promise<boolean> {
   return attempt(run, options, async () => {
     const sight = await fleet.look(run.name)
-    const stage = stageOf(sight, run)
+    const stage = currentRebootStage(sight, run)
     // Why a reboot would do harm is not seen by looking.
     change(run, stage, sight.pending || (stage === run.stage ? run.text : ''), options.clock)
   })
 }
 
-function change(run: NodeRebootProgress, stage: Stage, text: string, clock: Clock): void {
+function change(run: NodeRebootProgress, stage: RebootStage, text: string, clock: Clock): void {
   if (run.stage === stage && run.text === text) return
   Object.assign(run, { stage, text, changedAt: clock.now() })
 }
 
-async function carryOut(step: Step, work: Work): Promise<void> {
+async function carryOut(step: RebootStep, work: Work): Promise<void> {
   const find = (node: string) => work.runs.find(({ name }) => name === node)!
   switch (step.type) {
     case 'begin':

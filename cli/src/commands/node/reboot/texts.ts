@@ -1,10 +1,10 @@
 /** The progress and summary messages of a rolling reboot. */
 import { duration } from '../../../output/index.ts'
 import type { NodeRebootProgress } from './node-progress.ts'
-import { isUnderWay, type Stage } from './plan.ts'
+import { isUnderWay, type RebootStage } from './plan.ts'
 
 /** Each stage as the end of a sentence about the node. */
-export const STAGE_TEXTS: Readonly<Record<Stage, string>> = {
+export const STAGE_TEXTS: Readonly<Record<RebootStage, string>> = {
   waiting: 'has not started',
   emptying: 'is being drained',
   cordoned: 'is waiting until a reboot is safe',
@@ -16,7 +16,7 @@ export const STAGE_TEXTS: Readonly<Record<Stage, string>> = {
 }
 
 /** Recovery advice for a node that was left in a stage. */
-const REMEDIES: Readonly<Partial<Record<Stage, (name: string) => string>>> = {
+const REMEDIES: Readonly<Partial<Record<RebootStage, (name: string) => string>>> = {
   emptying: (name) => `not rebooted, but cordoned; to undo: keelson node restore ${name}`,
   cordoned: (name) => `not rebooted, but cordoned; to undo: keelson node restore ${name}`,
   leaving: () => 'the node is cordoned; check what blocks its shutdown',
@@ -59,7 +59,8 @@ function standing({ stage, text }: NodeRebootProgress): string {
 
 /** How far everything is after a run that did not end well, and how to go on: a line each. */
 export function describeRest(runs: readonly NodeRebootProgress[]): string[] {
-  const named = (stage: Stage) => runs.filter((run) => run.stage === stage).map(({ name }) => name)
+  const named = (stage: RebootStage) =>
+    runs.filter((run) => run.stage === stage).map(({ name }) => name)
   const [done, waiting] = [named('done'), named('waiting')]
   return [
     ...(done.length > 0 ? [`done: ${done.join(', ')}`] : []),

@@ -6,7 +6,12 @@ import { ifFound } from '@keelson/shared/errors'
 import { renderTable, timestamp } from '../../../output/index.ts'
 import { requireResponseField } from '../../../resource/index.ts'
 import { defineVerb } from '../../../verb/index.ts'
-import { explainAbsence, scopeFlags, scopeOf, subjectOf } from './scope.ts'
+import {
+  describePolicyScope,
+  explainMissingPolicy,
+  policyScopeFromFlags,
+  scopeFlags,
+} from './scope.ts'
 
 /** `placement policy history`. */
 export const history = defineVerb({
@@ -16,13 +21,13 @@ export const history = defineVerb({
   examples: ['placement policy history', 'placement policy history --class fast'],
   async run({ flags, session }) {
     const client = await session.client()
-    const whose = scopeOf(flags)
+    const whose = policyScopeFromFlags(flags)
     const get = async (version: bigint) => {
       const request = { ...whose, version, effective: false }
       const response = await client.call(PlacementServiceService.getPolicy, request)
-      return requireResponseField(response.policy, `policy of ${subjectOf(whose)}`)
+      return requireResponseField(response.policy, `policy of ${describePolicyScope(whose)}`)
     }
-    const versions = [await get(0n).catch(explainAbsence)]
+    const versions = [await get(0n).catch(explainMissingPolicy)]
     for (let version = versions[0]!.version - 1n; version > 0n; version--) {
       // Versions past the oldest that is kept are gone, which ends the list.
       const older = await ifFound(get(version))
@@ -32,7 +37,7 @@ export const history = defineVerb({
     await session.print({
       json: { versions: versions.map((policy) => PlacementPolicy.toJSON(policy)) },
       names: versions.map(
-        ({ version }) => `policy/${subjectOf(whose).replace(' ', '/')}/${version}`,
+        ({ version }) => `policy/${describePolicyScope(whose).replace(' ', '/')}/${version}`,
       ),
       human: ({ headers, paint, wide }) =>
         renderTable(

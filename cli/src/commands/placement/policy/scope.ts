@@ -15,7 +15,7 @@ export const scopeFlags = {
 } as const
 
 /** Scope and name of these flags. */
-export function scopeOf(flags: {
+export function policyScopeFromFlags(flags: {
   readonly class: string | undefined
   readonly tenant: string | undefined
 }): { readonly scope: PolicyScope; readonly name: string } {
@@ -29,13 +29,16 @@ export function scopeOf(flags: {
 }
 
 /** "the cluster", "class fast". */
-export function subjectOf({ name, scope }: Pick<PlacementPolicy, 'name' | 'scope'>): string {
+export function describePolicyScope({
+  name,
+  scope,
+}: Pick<PlacementPolicy, 'name' | 'scope'>): string {
   if (scope === PolicyScope.POLICY_SCOPE_STORAGE_CLASS) return `class ${name}`
   return scope === PolicyScope.POLICY_SCOPE_TENANT ? `tenant ${name}` : 'the cluster'
 }
 
 /** Says what holds where a scope has no policy of its own; other errors stay as they are. */
-export function explainAbsence(error: unknown): never {
+export function explainMissingPolicy(error: unknown): never {
   if (!(error instanceof KeelsonError) || error.code !== 'NOT_FOUND') throw error
   throw new KeelsonError(error.code, error.message, {
     details: ['inherited settings and defaults apply; see placement policy show --effective'],
@@ -46,7 +49,7 @@ export function explainAbsence(error: unknown): never {
 export function policyView(policy: PlacementPolicy, json: unknown): View {
   return {
     json,
-    names: [`policy/${subjectOf(policy).replace(' ', '/')}`],
+    names: [`policy/${describePolicyScope(policy).replace(' ', '/')}`],
     human({ paint, wide }) {
       const to = describe(paint, wide)
       describePolicy(to, policy)
@@ -61,7 +64,7 @@ const MISSING_LABELS = ['', 'refuse', 'warn']
 function describePolicy(to: Description, policy: PlacementPolicy): void {
   const percent = (value: number | undefined) => (value === undefined ? '' : `${value} %`)
   to.fields([
-    ['Policy of', subjectOf(policy)],
+    ['Policy of', describePolicyScope(policy)],
     ['Version', policy.version === 0n ? 'none of its own' : String(policy.version)],
     ['Set', timestamp(policy.updatedAt)],
     ['CPU over-commit', percent(policy.cpuOvercommitPercent)],

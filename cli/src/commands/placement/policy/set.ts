@@ -9,9 +9,9 @@ import { usageError } from '../../../errors/index.ts'
 import { readDocument } from '../../../files/index.ts'
 import { describe, type View } from '../../../output/index.ts'
 import { defineVerb, mutationFlags, required, text, wholeNumber } from '../../../verb/index.ts'
-import { labelOf } from '../label.ts'
-import { nameOf } from '../verify.ts'
-import { subjectOf } from './scope.ts'
+import { expandLabelAlias } from '../label.ts'
+import { formatLostDomains } from '../verify.ts'
+import { describePolicyScope } from './scope.ts'
 
 /** `placement policy set`. */
 export const set = defineVerb({
@@ -68,18 +68,18 @@ export async function readPolicy(path: string): Promise<PlacementPolicy> {
 function withFullLabel(guarantee: Record<string, unknown>): Record<string, unknown> {
   const { failureDomain } = guarantee
   if (typeof failureDomain !== 'string') return guarantee
-  return { ...guarantee, failureDomain: labelOf(failureDomain) }
+  return { ...guarantee, failureDomain: expandLabelAlias(failureDomain) }
 }
 
 function outcomeView(response: SetPolicyResponse, dryRun: boolean): View {
   const { brokenGuarantees, policy } = response
   return {
     json: SetPolicyResponse.toJSON(response),
-    names: policy ? [`policy/${subjectOf(policy).replace(' ', '/')}`] : [],
+    names: policy ? [`policy/${describePolicyScope(policy).replace(' ', '/')}`] : [],
     human({ paint, wide }) {
       const to = describe(paint, wide)
       if (policy) {
-        const what = `policy of ${subjectOf(policy)}`
+        const what = `policy of ${describePolicyScope(policy)}`
         to.line(
           dryRun
             ? `${what} would be version ${policy.version}; nothing was changed`
@@ -89,7 +89,7 @@ function outcomeView(response: SetPolicyResponse, dryRun: boolean): View {
       to.section('Violated guarantees:', (inner) =>
         inner.table<GuaranteeCheck>(
           [
-            { title: 'LOSS OF', cell: nameOf },
+            { title: 'LOSS OF', cell: formatLostDomains },
             { title: 'WHY', cell: ({ summary }) => summary.slice(summary.indexOf(': ') + 2) },
           ],
           brokenGuarantees,

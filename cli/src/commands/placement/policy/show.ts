@@ -2,7 +2,13 @@
 import { PlacementPolicy, PlacementServiceService } from '@keelson/shared/api'
 import { requireResponseField } from '../../../resource/index.ts'
 import { defineVerb, toggle, wholeNumber } from '../../../verb/index.ts'
-import { explainAbsence, policyView, scopeFlags, scopeOf, subjectOf } from './scope.ts'
+import {
+  describePolicyScope,
+  explainMissingPolicy,
+  policyScopeFromFlags,
+  policyView,
+  scopeFlags,
+} from './scope.ts'
 
 /** `placement policy show`. */
 export const show = defineVerb({
@@ -26,12 +32,12 @@ export const show = defineVerb({
   ],
   async run({ flags, session }) {
     const client = await session.client()
-    const whose = scopeOf(flags)
+    const whose = policyScopeFromFlags(flags)
     const request = { ...whose, version: BigInt(flags.version ?? 0), effective: flags.effective }
     const response = await client
       .call(PlacementServiceService.getPolicy, request)
-      .catch(explainAbsence)
-    const policy = requireResponseField(response.policy, `policy of ${subjectOf(whose)}`)
+      .catch(explainMissingPolicy)
+    const policy = requireResponseField(response.policy, `policy of ${describePolicyScope(whose)}`)
     await session.print(policyView(policy, PlacementPolicy.toJSON(policy)))
   },
 })

@@ -1,8 +1,8 @@
 /** Draws a tenant's network topology, and marks the resources that a packet trace passes. */
 import type { JSX } from 'preact'
 import { truncateLabel } from '../../../format.ts'
-import { hrefOf } from '../../../status-labels.ts'
-import type { Box } from './graph.ts'
+import { subjectHref } from '../../../status-labels.ts'
+import type { ResourceBox } from './graph.ts'
 import { assignRows } from './layout.ts'
 
 const TITLES = ['External networks', 'Routers', 'Networks', 'VMs']
@@ -13,20 +13,20 @@ const ROW = 56
 const TOP = 28
 
 /** The result of a trace by box ID. */
-export type Marks = ReadonlyMap<string, 'passes' | 'blocked'>
+export type TraceMarks = ReadonlyMap<string, 'passes' | 'blocked'>
 
-export function Diagram({
+export function TopologyDiagram({
   boxes,
   marks,
 }: {
-  readonly boxes: readonly Box[]
-  readonly marks: Marks
+  readonly boxes: readonly ResourceBox[]
+  readonly marks: TraceMarks
 }): JSX.Element {
   const rows = assignRows(boxes)
   const byId = new Map(boxes.map((box) => [box.id, box]))
   const left = (column: number): number => column * (WIDTH + GAP) + 2
-  const top = ({ id }: Box): number => TOP + (rows.get(id) ?? 0) * ROW
-  const edge = (from: Box, to: Box): JSX.Element => {
+  const top = ({ id }: ResourceBox): number => TOP + (rows.get(id) ?? 0) * ROW
+  const edge = (from: ResourceBox, to: ResourceBox): JSX.Element => {
     const [x, y, endY] = [left(from.column) + WIDTH, top(from) + HEIGHT / 2, top(to) + HEIGHT / 2]
     const path = `M${x} ${y}C${x + GAP} ${y} ${x} ${endY} ${x + GAP} ${endY}H${left(to.column)}`
     return (
@@ -54,7 +54,7 @@ export function Diagram({
       {boxes.map((box) => {
         const [x, y, mark] = [left(box.column), top(box), marks.get(box.id)]
         return (
-          <a key={box.id} href={hrefOf(box.id)!} class={mark}>
+          <a key={box.id} href={subjectHref(box.id)!} class={mark}>
             <title>{`${box.id}: ${mark ?? box.details}`}</title>
             <rect x={x} y={y} width={WIDTH} height={HEIGHT} rx={4} />
             <text class="strong" x={x + 10} y={y + 18}>

@@ -11,7 +11,7 @@ import {
 import type { Vertex } from './layout.ts'
 
 /** A resource in the diagram. */
-export interface Box extends Vertex {
+export interface ResourceBox extends Vertex {
   readonly name: string
   readonly details: string
 }
@@ -20,9 +20,9 @@ export interface Box extends Vertex {
 export const MAX_VMS = 200
 
 /** Undefined until everything has loaded. */
-export function useGraph(
+export function useTopologyGraph(
   values: Values,
-): { readonly boxes: readonly Box[]; readonly isTruncated: boolean } | undefined {
+): { readonly boxes: readonly ResourceBox[]; readonly isTruncated: boolean } | undefined {
   const query = useOwnedQuery(values)
   const networks = useNetworks(values)
   const routers = useRouters(values)
@@ -36,7 +36,7 @@ export function useGraph(
       .map((ip) => [ip.virtualMachine, ip.address]),
   )
   const boxes = [
-    ...networks.map((network): Box => {
+    ...networks.map((network): ResourceBox => {
       const { name } = network.meta
       return {
         id: `network/${name}`,
@@ -49,7 +49,7 @@ export function useGraph(
       }
     }),
     ...routers.map(
-      ({ meta: { name }, spec, status }): Box => ({
+      ({ meta: { name }, spec, status }): ResourceBox => ({
         id: `router/${name}`,
         name,
         column: 1,
@@ -61,7 +61,7 @@ export function useGraph(
       }),
     ),
     ...balancers.map(
-      ({ meta: { name }, spec, status }): Box => ({
+      ({ meta: { name }, spec, status }): ResourceBox => ({
         id: `load-balancer/${name}`,
         name,
         column: 2,
@@ -70,7 +70,7 @@ export function useGraph(
       }),
     ),
     ...vms.virtualMachines.map(
-      ({ meta: { name }, status: { interfaces } }): Box => ({
+      ({ meta: { name }, status: { interfaces } }): ResourceBox => ({
         id: `vm/${name}`,
         name,
         column: 3,

@@ -25,8 +25,8 @@ import {
   validateFields,
 } from '../../../forms/index.ts'
 import { type HashRoute, setQuery } from '../../../route.ts'
-import { Diagram, type Marks } from './diagram.tsx'
-import { MAX_VMS, useGraph } from './graph.ts'
+import { TopologyDiagram, type TraceMarks } from './diagram.tsx'
+import { MAX_VMS, useTopologyGraph } from './graph.ts'
 
 const useTenantOptions: UseOptions = () =>
   useQuery(listTenants, FULL_PAGE, { on: ['tenant'] }).value?.tenants.map(({ meta }) =>
@@ -73,7 +73,7 @@ export function Topology({ query }: HashRoute): JSX.Element {
       ? { from, to, protocol: protocol as TrafficProtocol, port: Number(port) }
       : undefined
   const trace = useQuery(tracePackets, request, { on: TRACED_KINDS })
-  const graph = useGraph(values)
+  const graph = useTopologyGraph(values)
   const command = request
     ? cli('network trace', [request.from, request.to], {
         port: [protocol.toLowerCase(), port].filter(Boolean).join(':'),
@@ -97,7 +97,10 @@ export function Topology({ query }: HashRoute): JSX.Element {
             </p>
           )}
           {graph && graph.boxes.length > 0 && (
-            <Diagram boxes={graph.boxes} marks={marksOf(trace.value, `vm/${from}`, `vm/${to}`)} />
+            <TopologyDiagram
+              boxes={graph.boxes}
+              marks={marksOf(trace.value, `vm/${from}`, `vm/${to}`)}
+            />
           )}
         </div>
         <Section title="Trace" note="No packet is sent." kind="deed">
@@ -115,7 +118,7 @@ export function Topology({ query }: HashRoute): JSX.Element {
   )
 }
 
-function marksOf(trace: TracePacketsResponse | undefined, from: string, to: string): Marks {
+function marksOf(trace: TracePacketsResponse | undefined, from: string, to: string): TraceMarks {
   if (!trace) return new Map()
   const steps = [
     { subject: from, passes: true },

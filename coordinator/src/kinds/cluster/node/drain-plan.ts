@@ -2,7 +2,7 @@
 
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, isDiskful, type Move } from '@keelson/shared/model'
-import { clusterModelOf, fleetView, simulateSteps } from '../../../placement/index.ts'
+import { buildClusterModel, fleetView, simulateSteps } from '../../../placement/index.ts'
 import {
   type ClusterState,
   createDraft,
@@ -118,7 +118,7 @@ export function simulateDrain(
   const { node, pool, vmsOnly } = emptied
   // A node drain is planned as one problem; in a pool drain, each volume is placed separately.
   const steps = pool === undefined && !vmsOnly ? [{ type: 'DrainNode', node } as const] : []
-  const [played] = simulateSteps(clusterModelOf(fleetView(trial)), steps)
+  const [played] = simulateSteps(buildClusterModel(fleetView(trial)), steps)
   const planned = new Map(played?.moves.map((move) => [move.subject, move]))
   const moves: Move[] = []
   const blockers: { subject: string; reason: string }[] = []

@@ -9,7 +9,7 @@ import {
 import { createDraft, type Draft, policyId, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import {
-  GUARANTEED,
+  GUARANTEED_CONDITION,
   placeExistingVm,
   withDerivedStatus,
   withPlacement,
@@ -75,13 +75,13 @@ export function decideAssignStandbys(
 /** Whether the VM was already reported as having no failover node. */
 function isBroken({ status }: VirtualMachine): boolean {
   return status.conditions.some(
-    ({ status: truth, type }) => type === GUARANTEED && truth === 'False',
+    ({ status: truth, type }) => type === GUARANTEED_CONDITION && truth === 'False',
   )
 }
 
 function withoutStandby(vm: VirtualMachine, now: number): VirtualMachine {
   const broken = {
-    type: GUARANTEED,
+    type: GUARANTEED_CONDITION,
     status: 'False' as const,
     reason: 'NoStandby',
     message: 'no node in another failure domain has failover capacity for it',

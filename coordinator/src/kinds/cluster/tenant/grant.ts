@@ -7,10 +7,10 @@ import type { KubernetesGrant, Tenant } from '@keelson/shared/model'
 import {
   type Amounts,
   amountsOf,
+  amountsToResources,
   createDraft,
-  resourcesOf,
   type StateView,
-  unusedGrantOf,
+  unusedNamespaceGrant,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { describeDifferences } from '../../common/lookup.ts'
@@ -39,14 +39,14 @@ export function decideGrantQuota(state: StateView, command: CommandOf<'GrantQuot
   const tenant = findTenant(state, command.tenant)
   const draft = createDraft(state, stamp)
   const { granted, limits } = grant(state, tenant, amountsOf(enforced), amountsOf(used), stamp.now)
-  const kubernetesGrant: KubernetesGrant = { granted: resourcesOf(granted), used }
+  const kubernetesGrant: KubernetesGrant = { granted: amountsToResources(granted), used }
   const before = tenant.status.kubernetesGrant
   if (!before || describeDifferences(before, kubernetesGrant).length > 0)
     draft.put('tenant', command.tenant, {
       ...tenant,
       status: { ...tenant.status, kubernetesGrant },
     })
-  return draft.decision({ name: command.tenant, limits: resourcesOf(limits) })
+  return draft.decision({ name: command.tenant, limits: amountsToResources(limits) })
 }
 
 function grant(
@@ -92,7 +92,7 @@ interface Sharing {
  */
 function shareOf(state: StateView, { key, left, now, owner, tenant }: Sharing): number {
   const others =
-    unusedGrantsUnder(state, owner, key) - unusedGrantOf(state.tenancy.standing(tenant), key)
+    unusedGrantsUnder(state, owner, key) - unusedNamespaceGrant(state.tenancy.standing(tenant), key)
   const idle = left + others - heldBack(state, owner, key, now)
   const sharers = tenantsSharingQuota(state, owner, key).filter(
     (name) => name === tenant || state.table('tenant').get(name)?.status.kubernetesGrant,
@@ -112,7 +112,7 @@ export function decideHoldBack(state: StateView, command: CommandOf<'HoldBackQuo
   const draft = createDraft(state, stamp)
   const before = tenant.status.heldBack
   const known = before && before.until > stamp.now ? amountsOf(before.amounts) : new Map()
-  const amounts = resourcesOf(new Map([...known, [key, (known.get(key) ?? 0) + amount]]))
+  const amounts = amountsToResources(new Map([...known, [key, (known.get(key) ?? 0) + amount]]))
   const heldBack = { amounts, until: stamp.now + forMs }
   draft.put('tenant', command.tenant, { ...tenant, status: { ...tenant.status, heldBack } })
   return draft.decision({ name: command.tenant })

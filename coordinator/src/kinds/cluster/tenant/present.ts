@@ -9,12 +9,12 @@ import {
 } from '@keelson/shared/model'
 import {
   type Amounts,
-  addTo,
+  addAmounts,
   amountsOf,
-  resourcesOf,
+  amountsToResources,
   type StateView,
-  unusedGrantOf,
-  usedBy,
+  totalOwnUsage,
+  unusedNamespaceGrant,
 } from '../../../state/index.ts'
 import { formatQuotaAmount, limitedQuotaKeys, nearestQuota, quotaKeyLabel } from './quota.ts'
 
@@ -44,19 +44,19 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
   const { name } = tenant.meta
   const children = state.tenancy.childrenOf(name)
   const reserved = new Map<string, number>()
-  for (const child of children) addTo(reserved, state.tenancy.standing(child).quota, 1)
-  const used = usedBy(state.tenancy.standing(name))
+  for (const child of children) addAmounts(reserved, state.tenancy.standing(child).quota, 1)
+  const used = totalOwnUsage(state.tenancy.standing(name))
   const tree = new Map(used)
   addBelow(state, name, tree)
   const status: TenantStatus = {
     ...tenant.status,
     conditions: conditionsOf(tenant, state),
     ancestors: tenantAncestry(name).slice(1).reverse(),
-    used: resourcesOf(used),
-    usedInTree: resourcesOf(tree),
-    reservedForChildren: resourcesOf(reserved),
-    available: resourcesOf(availableTo(state, name)),
-    isolationLevel: isolationOf(state, name),
+    used: amountsToResources(used),
+    usedInTree: amountsToResources(tree),
+    reservedForChildren: amountsToResources(reserved),
+    available: amountsToResources(availableTo(state, name)),
+    isolationLevel: effectiveIsolation(state, name),
     childCount: children.size,
   }
   return { ...tenant, status }
@@ -64,7 +64,7 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
 
 function addBelow(state: StateView, name: string, sum: Map<string, number>): void {
   for (const child of state.tenancy.childrenOf(name)) {
-    addTo(sum, usedBy(state.tenancy.standing(child)), 1)
+    addAmounts(sum, totalOwnUsage(state.tenancy.standing(child)), 1)
     addBelow(state, child, sum)
   }
 }
@@ -75,13 +75,13 @@ function availableTo(state: StateView, name: string): Amounts {
   for (const key of limitedQuotaKeys(state, name)) {
     const { left = 0 } = nearestQuota(state, name, key) ?? {}
     // What its own namespace was granted and does not use is still its own.
-    available.set(key, Math.max(0, left + unusedGrantOf(state.tenancy.standing(name), key)))
+    available.set(key, Math.max(0, left + unusedNamespaceGrant(state.tenancy.standing(name), key)))
   }
   return available
 }
 
 /** The level in force: its own, or the nearest ancestor's that has one. */
-export function isolationOf(state: StateView, name: string): IsolationLevel {
+export function effectiveIsolation(state: StateView, name: string): IsolationLevel {
   for (const at of tenantAncestry(name)) {
     const own = state.table('tenant').get(at)?.spec.isolationLevel
     if (own !== undefined) return own

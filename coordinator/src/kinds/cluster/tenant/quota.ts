@@ -4,13 +4,13 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, tenantAncestry } from '@keelson/shared/model'
 import {
   type Amounts,
-  addTo,
-  ownUsageOf,
-  quotaUsageOf,
+  addAmounts,
+  ownResourceUsage,
+  quotaUsedByRecord,
   type RecordUsage,
   type StateView,
   splitKey,
-  unusedGrantOf,
+  unusedNamespaceGrant,
   type Write,
 } from '../../../state/index.ts'
 import { refuseInvalid } from '../../common/refuse.ts'
@@ -38,13 +38,13 @@ export function enforceQuotas(state: StateView, writes: readonly Write[]): void 
     if (!use) return
     const sums = grown.get(use.tenant) ?? { direct: new Map(), drawn: new Map() }
     grown.set(use.tenant, sums)
-    addTo(sums.direct, use.direct, sign)
-    addTo(sums.drawn, use.drawn, sign)
+    addAmounts(sums.direct, use.direct, sign)
+    addAmounts(sums.drawn, use.drawn, sign)
   }
   for (const write of writes) {
     const { id, kind } = write
-    count(quotaUsageOf(write), 1)
-    count(quotaUsageOf({ kind, value: state.table(kind).get(id) } as Write), -1)
+    count(quotaUsedByRecord(write), 1)
+    count(quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write), -1)
   }
   // One request can make several tenants grow under the same quota.
   const needed = new Map<string, number>()
@@ -56,7 +56,7 @@ export function enforceQuotas(state: StateView, writes: readonly Write[]): void 
         direct: plus(standing.direct, direct, key),
         drawn: plus(standing.drawn, drawn, key),
       }
-      const more = ownUsageOf(after, key) - ownUsageOf(standing, key)
+      const more = ownResourceUsage(after, key) - ownResourceUsage(standing, key)
       if (more <= 0) continue
       refuseDeviceAlias(state, tenant, key)
       const quota = `${nearestQuota(state, tenant, key)?.tenant} ${key}`
@@ -130,7 +130,7 @@ export function tenantsSharingQuota(
 /** What namespaces of Kubernetes were granted under a quota and do not use. */
 export function unusedGrantsUnder(state: StateView, tenant: string, key: string): number {
   return tenantsSharingQuota(state, tenant, key).reduce(
-    (sum, name) => sum + unusedGrantOf(state.tenancy.standing(name), key),
+    (sum, name) => sum + unusedNamespaceGrant(state.tenancy.standing(name), key),
     0,
   )
 }
@@ -142,8 +142,8 @@ function usersOf(state: StateView, tenant: string, key: string): readonly string
   const parts: (readonly [amount: number, words: string])[] = []
   for (const name of tenantsSharingQuota(state, tenant, key)) {
     const standing = state.tenancy.standing(name)
-    const idle = unusedGrantOf(standing, key)
-    const used = ownUsageOf(standing, key) - idle
+    const idle = unusedNamespaceGrant(standing, key)
+    const used = ownResourceUsage(standing, key) - idle
     if (used > 0) parts.push([used, `${name} uses ${formatQuotaAmount(key, used)}`])
     if (idle > 0)
       parts.push([idle, `${formatQuotaAmount(key, idle)} are granted to Kubernetes for ${name}`])

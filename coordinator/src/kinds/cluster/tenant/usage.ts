@@ -8,11 +8,11 @@ import {
   createDraft,
   type Draft,
   MAXIMUM_WRITES,
-  quotaUsageOf,
+  quotaUsedByRecord,
   type RecordUsage,
   type StateView,
   splitKey,
-  usedBy,
+  totalOwnUsage,
   type Write,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision, Stamp } from '../../common/command.ts'
@@ -34,7 +34,7 @@ const RESOLUTION_MS = 1_000
 const GIB = 2 ** 30
 
 /** "2026-12-24". */
-export function dayOf(time: number): string {
+export function formatIsoDay(time: number): string {
   return new Date(time).toISOString().slice(0, 10)
 }
 
@@ -77,8 +77,8 @@ function billedTenant(state: StateView, write: Write): string | undefined {
     const used = state.table(kind).get(id)?.status.kubernetesGrant?.used
     return sameData(used, value?.status.kubernetesGrant?.used) ? undefined : id
   }
-  const before = quotaUsageOf({ kind, value: state.table(kind).get(id) } as Write)
-  const after = quotaUsageOf(write)
+  const before = quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write)
+  const after = quotaUsedByRecord(write)
   const billed = (use: RecordUsage | undefined) =>
     use ? [...use.direct, ...use.drawn].filter(([key]) => isBilled(key)) : []
   return sameData(billed(before), billed(after)) ? undefined : (after ?? before)?.tenant
@@ -87,12 +87,14 @@ function billedTenant(state: StateView, write: Write): string | undefined {
 function countUntilNow(draft: Draft, tenant: string, isChanging: boolean): void {
   const { stamp, state } = draft
   const newest = newestMonth(state, tenant)
-  const used = new Map([...usedBy(state.tenancy.standing(tenant))].filter(([key]) => isBilled(key)))
+  const used = new Map(
+    [...totalOwnUsage(state.tenancy.standing(tenant))].filter(([key]) => isBilled(key)),
+  )
   const isUsing = used.size > 0
   let from = isUsing && newest?.isUsing ? Math.min(newest.countedUntil, stamp.now) : stamp.now
   do {
     const until = Math.min(stamp.now, (Math.floor(from / DAY_MS) + 1) * DAY_MS)
-    const day = dayOf(from)
+    const day = formatIsoDay(from)
     const id = usageId(tenant, day)
     const { days = {} } = draft.get('tenantUsage', id) ?? {}
     draft.put('tenantUsage', id, {
@@ -118,7 +120,7 @@ export function countedTenants(state: StateView): readonly string[] {
     .filter(
       (name) =>
         newestMonth(state, name)?.isUsing ||
-        [...usedBy(state.tenancy.standing(name)).keys()].some(isBilled),
+        [...totalOwnUsage(state.tenancy.standing(name)).keys()].some(isBilled),
     )
 }
 

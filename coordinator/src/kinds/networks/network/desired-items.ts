@@ -5,7 +5,7 @@
 import type { NetworkSpec, PortSpec, PresentItem, SubnetSpec } from '@keelson/shared/node-items'
 import { bridgeTo, SHARED_SWITCH, SWITCH_LABEL } from '../../../placement/index.ts'
 import {
-  interfaceLimitOf,
+  effectiveInterfaceLimit,
   type NetworkAllocations,
   type StateView,
   tunnelAddressOf,
@@ -57,7 +57,9 @@ function portItems(
   if (known?.addresses === addresses && known.metadata === metadata && hasLimits(state, known))
     return known
   const tenants = new Set([...plugged.ports.values()].map(({ tenant }) => tenant))
-  const limits = new Map([...tenants].map((tenant) => [tenant, interfaceLimitOf(state, tenant)]))
+  const limits = new Map(
+    [...tenants].map((tenant) => [tenant, effectiveInterfaceLimit(state, tenant)]),
+  )
   const at = new Map(plugged.nodes.map((node, index) => [node, places[index]!]))
   const namesOf = portNamer([...plugged.ports.values()], metadata)
   const items = [...plugged.ports.values()]
@@ -66,7 +68,7 @@ function portItems(
       const { id, ipAddresses, key, macAddress, node, targetNode } = port
       const placeOf = (one: string) => ({ node: one, tunnelAddress: at.get(one)! })
       const { hostnames, name } = namesOf(port)
-      const limit = interfaceLimitOf(state, port.tenant, port.limitBitsPerSecond)
+      const limit = effectiveInterfaceLimit(state, port.tenant, port.limitBitsPerSecond)
       const spec: PortSpec = {
         network: meta.uid,
         name,
@@ -86,7 +88,7 @@ function portItems(
 }
 
 function hasLimits(state: StateView, { limits }: PortItems): boolean {
-  return [...limits].every(([tenant, limit]) => limit === interfaceLimitOf(state, tenant))
+  return [...limits].every(([tenant, limit]) => limit === effectiveInterfaceLimit(state, tenant))
 }
 
 /** The network itself, without its ports and security groups. */

@@ -6,7 +6,7 @@ import type { BalancedPortSpec, BalancerSpec } from '@keelson/shared/node-items'
 import type { NetworkAllocations, StateView } from '../../../state/index.ts'
 import { failedBackends } from './health-checks.ts'
 import type { LoadBalancerRecord, RouterRecord } from './records.ts'
-import { memberOf } from './security-groups.ts'
+import { selectsPort } from './security-groups.ts'
 import { parseIpAddress } from './subnets.ts'
 
 const DOWN = 'the VM is not running'
@@ -43,7 +43,7 @@ function findVms(
   networks: readonly NetworkAllocations[],
   silent: ReadonlySet<string>,
 ): readonly Backend[] {
-  const isMember = memberOf({ meta, spec })
+  const isMember = selectsPort({ meta, spec })
   const family = parseIpAddress(status.address)?.family
   const found = new Map<string, Backend>()
   for (const { ports } of networks)

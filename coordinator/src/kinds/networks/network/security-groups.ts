@@ -23,7 +23,7 @@ type Choosing = Pick<SecurityGroup, 'meta'> & {
 }
 
 /** Whether a group or load balancer is about a VM's port. */
-export function memberOf({ meta, spec }: Choosing): (port: Port) => boolean {
+export function selectsPort({ meta, spec }: Choosing): (port: Port) => boolean {
   const hasLabels = parseSelector(spec.machineSelector)
   const owner = meta.tenant ?? ''
   return ({ labels, tenant }) => tenant === owner && hasLabels(labels)
@@ -67,13 +67,13 @@ function makeItems(
     if (!resolved.has(name))
       resolved.set(
         name,
-        near.filter(memberOf(group)).flatMap(({ ipAddresses }) => ipAddresses),
+        near.filter(selectsPort(group)).flatMap(({ ipAddresses }) => ipAddresses),
       )
     return resolved.get(name)!
   }
   const byNode = new Map<string, PresentItem<'securityGroup'>[]>()
   for (const group of groups) {
-    const members = ports.filter(memberOf(group))
+    const members = ports.filter(selectsPort(group))
     if (members.length === 0) continue
     const rules = group.spec.rules.map((rule): GroupRuleSpec => {
       const addresses = rule.groups.flatMap((name) => addressesOf(name, group.meta.tenant))

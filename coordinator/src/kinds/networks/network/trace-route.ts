@@ -19,7 +19,7 @@ function routerOf(state: StateView, network: string): RouterRecord | undefined {
 }
 
 /** The external network of the router that a network is connected to. */
-export function externalNetworkOf(state: StateView, network: string): string | undefined {
+export function findExternalNetwork(state: StateView, network: string): string | undefined {
   return routerOf(state, network)?.spec.exit?.network
 }
 

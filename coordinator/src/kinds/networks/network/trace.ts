@@ -5,13 +5,13 @@ import type { StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import { findVm, isOnline } from '../../common/lookup.ts'
 import { routedNetworks } from './routed-networks.ts'
-import { memberOf } from './security-groups.ts'
+import { selectsPort } from './security-groups.ts'
 import { canonicalIpAddress, overlaps, parseCidrRange, parseIpAddress } from './subnets.ts'
 import { type TracedPackets, traceLoadBalancer } from './trace-load-balancer.ts'
 import {
   afterDnat,
   afterSnat,
-  externalNetworkOf,
+  findExternalNetwork,
   findPort,
   routeStep,
   type TraceEndpoint,
@@ -83,7 +83,7 @@ function endsAt(
   address: string,
 ): readonly TraceEndpoint[] {
   const near = new Set(sources.flatMap(({ network }) => routedNetworks(state, network)))
-  for (const { network } of sources) near.add(externalNetworkOf(state, network) ?? network)
+  for (const { network } of sources) near.add(findExternalNetwork(state, network) ?? network)
   const owner = findPort(state, near, address)
   if (owner) return [owner]
   const range = parseIpAddress(address)!
@@ -145,7 +145,7 @@ function groupStep(
   direction: SecurityRule['direction'],
 ): TraceStep | undefined {
   if (!port) return undefined
-  const groups = [...state.table('securityGroup').values()].filter((one) => memberOf(one)(port))
+  const groups = [...state.table('securityGroup').values()].filter((one) => selectsPort(one)(port))
   const rules = groups.flatMap(({ meta, spec }) =>
     spec.rules
       .filter((rule) => rule.direction === direction)
@@ -182,6 +182,6 @@ function lets(
   if (cidrs.some((cidr) => overlaps(parseCidrRange(cidr)!, range))) return true
   return groups.some((name) => {
     const group = state.table('securityGroup').get(name)
-    return port && group && group.meta.tenant === own?.meta.tenant && memberOf(group)(port)
+    return port && group && group.meta.tenant === own?.meta.tenant && selectsPort(group)(port)
   })
 }

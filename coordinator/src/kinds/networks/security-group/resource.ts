@@ -9,7 +9,7 @@ import {
 import type { StateView } from '../../../state/index.ts'
 import { checkLength, refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
-import { memberOf } from '../network/security-groups.ts'
+import { selectsPort } from '../network/security-groups.ts'
 import { parseCidrRange } from '../network/subnets.ts'
 
 /** Maximum list length: nodes generate rules for each entry. */
@@ -67,8 +67,8 @@ function admitRule(rule: SecurityRule, path: string): SecurityRule {
   return rule
 }
 
-function countOf(state: StateView, group: Parameters<typeof memberOf>[0]): number {
-  const isMember = memberOf(group)
+function countOf(state: StateView, group: Parameters<typeof selectsPort>[0]): number {
+  const isMember = selectsPort(group)
   const vms = new Set<string>()
   for (const network of state.table('network').sortedIds())
     for (const port of state.plugged.of(network).ports.values())

@@ -1,7 +1,7 @@
 import type { ObservedItem, VirtualMachineDisk } from '@keelson/shared/model'
 import { decodeItem } from '@keelson/shared/node-items'
 import { expect, it } from 'vitest'
-import { tenantViewOf } from '../../../api/tenancy/view.ts'
+import { createTenantView } from '../../../api/tenancy/view.ts'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
 import type { StateView } from '../../../state/index.ts'
 import {
@@ -179,6 +179,6 @@ it('is shown to tenants without its ways', () => {
   const shown = (state: StateView) =>
     images.present!(image, { state, presence: () => undefined, isTenant: state !== world.state })
   expect(shown(world.state)).toEqual(image)
-  const { spec, status } = shown(tenantViewOf(world.state, 'shop'))
+  const { spec, status } = shown(createTenantView(world.state, 'shop'))
   expect([spec, status.node]).toEqual([{ ...SPEC, url: '' }, ''])
 })

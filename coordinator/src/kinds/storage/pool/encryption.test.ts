@@ -1,5 +1,5 @@
 import type { PoolEncryption, StoragePoolSpec } from '@keelson/shared/model'
-import { replay } from '@keelson/shared/testing'
+import { replayScript } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
 import { RECORD_SCHEMAS } from '../../../state/index.ts'
@@ -37,7 +37,7 @@ it('gives older agents and coordinators nothing to make a plain pool from', asyn
     'disks n1 sdb=FREE',
     'pool n1 vault LVM 1GiB --path vault --disks /dev/sdb --unlock tpm',
   ]
-  await replay(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+  await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
   const { disks, encrypted, path } = deriveDesiredState(world.state, 'n1').pools[0]!
   expect([path, disks]).toEqual(['', undefined])
   expect(encrypted).toEqual({ path: 'vault', disks: ['/dev/disk/by-id/ata-sdb'], encryption: TPM })

@@ -12,7 +12,10 @@ export function movesByReplication({ status: { move } }: Volume): boolean {
 }
 
 /** Both exist while a replica is in the stage Copying. */
-export function endsOf(volume: Volume): { readonly source: Replica; readonly target: Replica } {
+export function findSourceAndTarget(volume: Volume): {
+  readonly source: Replica
+  readonly target: Replica
+} {
   const { fromNode, toNode } = volume.status.move!
   return { source: findReplica(volume, fromNode)!, target: findReplica(volume, toNode)! }
 }
@@ -32,7 +35,7 @@ export function withoutMove(draft: Draft, volume: Volume): Volume {
 
 /** Marks the source for deletion. Raises what `retireReplica` raises. */
 export function retireSource(draft: Draft, volume: Volume): Volume {
-  return withTargetListed(retireReplica(draft, volume, endsOf(volume).source))
+  return withTargetListed(retireReplica(draft, volume, findSourceAndTarget(volume).source))
 }
 
 /** Ends the move with the target as an additional replica. */
@@ -56,7 +59,7 @@ export function withSourceOutdated(state: StateView, moving: Volume, ended: Volu
 /** A target outside `spec.nodes` replaces the listed node that has lost its replica. */
 function withTargetListed(volume: Volume): Volume {
   const { meta, spec } = volume
-  const { target } = endsOf(volume)
+  const { target } = findSourceAndTarget(volume)
   const vacated = spec.nodes.find((node) => dataReplicas(volume).every((one) => one.node !== node))
   if (vacated === undefined || !isDiskful(target) || spec.nodes.includes(target.node)) return volume
   const nodes = spec.nodes.map((node) => (node === vacated ? target.node : node)).sort()

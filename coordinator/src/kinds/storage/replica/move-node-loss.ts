@@ -8,7 +8,7 @@ import type { NodeLoss, Reaction } from '../../../operations/index.ts'
 import type { Draft } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import {
-  endsOf,
+  findSourceAndTarget,
   keepBothEnds,
   movesByReplication,
   retireSource,
@@ -37,7 +37,7 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
   }
   // `replaceOfflineSource` finishes the move as soon as that is safe.
   if (node === fromNode) return { action: 'wait' }
-  const { source, target } = endsOf(volume)
+  const { source, target } = findSourceAndTarget(volume)
   const lost = findReplica(volume, node)
   const wait = lost && waitToRetire(draft.state, volume, lost, { isNew: lost === target })
   if (wait) return { action: 'wait', wait }
@@ -52,7 +52,7 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
 
 /** A tiebreaker has no data, so its move does not need the lost replica. */
 function finishTiebreakerMove(draft: Draft, volume: Volume): Reaction<Volume> {
-  const { target } = endsOf(volume)
+  const { target } = findSourceAndTarget(volume)
   if (!isComplete(volume, target)) return { action: 'wait', wait: syncWait(volume, target) }
   const record = withoutMove(draft, retireSource(draft, volume))
   return { action: 'succeed', record, message: successMessage(volume.status.move!) }
@@ -65,7 +65,7 @@ function replaceLostPeer(
   lost: Replica,
   loss: NodeLoss,
 ): Reaction<Volume> {
-  const { source, target } = endsOf(volume)
+  const { source, target } = findSourceAndTarget(volume)
   if (!isComplete(volume, target))
     return isOnline(draft.state, target.node)
       ? { action: 'wait', wait: syncWait(volume, target) }

@@ -30,7 +30,7 @@ import { isOnline } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolumeInUse } from '../../common/refuse.ts'
 import { attachedUser, vmRequiringLocalReplica } from './busy.ts'
 import {
-  endsOf,
+  findSourceAndTarget,
   keepBothEnds,
   movesByReplication,
   retireSource,
@@ -143,7 +143,7 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
 
 /** The source matters only once the target is complete, or if it has the only data to sync from. */
 function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
-  const { source, target } = endsOf(volume)
+  const { source, target } = findSourceAndTarget(volume)
   const { node } = source
   if (!isOnline(state, node)) {
     const wait = waitToRetire(state, volume, source)
@@ -182,14 +182,14 @@ function advance(draft: Draft, volume: Volume, operation: Operation): void {
 
 /** The user of the source replica, once the target is complete. */
 function blockingUser(state: StateView, volume: Volume): ReturnType<typeof attachedUser> {
-  const { source, target } = endsOf(volume)
+  const { source, target } = findSourceAndTarget(volume)
   if (!isComplete(volume, target) || !isOnline(state, source.node)) return undefined
   return attachedUser(state, volume, source.node)
 }
 
 /** A VM that requires the source as its local replica. */
 function vmRequiringSource(state: StateView, volume: Volume): string | undefined {
-  const { source } = endsOf(volume)
+  const { source } = findSourceAndTarget(volume)
   return isDiskful(source) ? vmRequiringLocalReplica(state, volume, source.node) : undefined
 }
 
@@ -215,7 +215,7 @@ function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
 
 /** Whether the volume would have too few replicas without its healthy source. */
 function isSourceNeeded(state: StateView, volume: Volume): boolean {
-  const { source, target } = endsOf(volume)
+  const { source, target } = findSourceAndTarget(volume)
   const isHealthy = isDiskful(source) && source.phase === 'Ready' && isOnline(state, source.node)
   return (
     isHealthy && isComplete(volume, target) && dataReplicas(volume).length <= volume.spec.replicas
@@ -224,7 +224,7 @@ function isSourceNeeded(state: StateView, volume: Volume): boolean {
 
 /** The target cannot be created, or the source has been put to use meanwhile. */
 function whyPointless(state: StateView, volume: Volume): string | undefined {
-  const { source, target } = endsOf(volume)
+  const { source, target } = findSourceAndTarget(volume)
   if (target.phase === 'Failed' && !wasProvisioned(target))
     return `${target.node}: ${target.message}`
   if (vmRequiringLocalReplica(state, volume, target.node) !== undefined) return undefined
@@ -258,7 +258,7 @@ function isTransferOver(draft: Draft, volume: Volume): boolean {
 
 /** Whether all other replicas are Ready and connected, and the source node can drop its own. */
 function isSourceRedundant(state: StateView, volume: Volume): boolean {
-  const { source, target } = endsOf(volume)
+  const { source, target } = findSourceAndTarget(volume)
   if (isNodeLost(state, volume, source.node) || isUsedOn(volume, source.node)) return false
   const others = volume.status.replicas.filter((replica) => replica !== source)
   return (
@@ -272,7 +272,7 @@ function isSourceRedundant(state: StateView, volume: Volume): boolean {
 function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { stamp, state } = draft
   if (!movesByReplication(volume) || !isTransferOver(draft, volume)) return undefined
-  const { source, target } = endsOf(volume)
+  const { source, target } = findSourceAndTarget(volume)
   const { discardingNode, replicas } = volume.status
   if (!isNodeLost(state, volume, source.node) || !isComplete(volume, target)) return undefined
   // A writer without quorum is suspended, and resumes if its node returns soon.
@@ -292,7 +292,7 @@ function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> 
 
 function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
   const move = volume.status.move!
-  const { source, target } = endsOf(volume)
+  const { source, target } = findSourceAndTarget(volume)
   if (move.toNode !== '' && source) return undefined
   if (move.offline && target.phase === 'Pending') return undefined
   if (!areCopiesSettled(draft, volume, move)) return undefined

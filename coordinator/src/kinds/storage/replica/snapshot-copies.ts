@@ -24,7 +24,7 @@ import { isOnline } from '../../common/lookup.ts'
 const BATCH = 16
 
 /** The user's snapshots of a volume, oldest first. Hidden and expendable ones do not move. */
-export function snapshotsOf(state: StateView, { meta }: Volume): readonly Snapshot[] {
+export function movableSnapshots(state: StateView, { meta }: Volume): readonly Snapshot[] {
   return [...state.nodeIndex.snapshotsOf(meta.name)]
     .filter((name) => !isHidden(name))
     .sort()
@@ -40,7 +40,7 @@ export function copyOn(snapshot: Snapshot, node: string): SnapshotReplica | unde
 
 /** The snapshots of a volume that have a copy on a node. */
 export function snapshotsOn(state: StateView, volume: Volume, node: string): readonly Snapshot[] {
-  return snapshotsOf(state, volume).filter((snapshot) => copyOn(snapshot, node))
+  return movableSnapshots(state, volume).filter((snapshot) => copyOn(snapshot, node))
 }
 
 /** Other nodes that have both a replica of the volume and a Ready copy of the snapshot. */
@@ -122,7 +122,7 @@ export function reserveCopies(draft: Draft, volume: Volume): void {
 /** Makes the next verified copies count, so that they outlast the move. */
 export function adoptCopies(draft: Draft, volume: Volume, move: ReplicaMove): void {
   const { state } = draft
-  const verified = snapshotsOf(state, volume).filter(
+  const verified = movableSnapshots(state, volume).filter(
     (one) => incomingCopy(one, move)?.phase === 'Ready' && !restoreInProgress(state, one),
   )
   for (const snapshot of verified.slice(0, BATCH)) {
@@ -156,7 +156,7 @@ export function dropRedundantCopies(draft: Draft, volume: Volume, node: string):
 export function areCopiesSettled(draft: Draft, volume: Volume, move: ReplicaMove): boolean {
   const { fromNode } = move
   const isAwaited = (node: string) => offlineMs(draft, node) < TRANSFER_TIMEOUT_MS
-  return snapshotsOf(draft.state, volume).every((snapshot) => {
+  return movableSnapshots(draft.state, volume).every((snapshot) => {
     if (incomingCopy(snapshot, move)?.phase === 'Ready') return false
     const old = snapshot.status.replicas.find(({ node }) => node === fromNode)
     if (!old || !isAwaited(fromNode)) return true

@@ -1,4 +1,4 @@
-import { replay } from '@keelson/shared/testing'
+import { replayScript } from '@keelson/shared/testing'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
 import { planMoves } from '../../../placement/index.ts'
@@ -9,7 +9,7 @@ let world: World
 
 /** Runs script commands and returns their output. */
 async function attempt(...lines: string[]): Promise<string> {
-  const played = await replay(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+  const played = await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
   return played.slice(played.indexOf('----'))
 }
 

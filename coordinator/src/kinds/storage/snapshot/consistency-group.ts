@@ -42,7 +42,7 @@ import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/newer-data.ts'
 import { volumeClaim } from '../replica/volume-record.ts'
-import { provesEquality } from './equality.ts'
+import { provesReplicasIdentical } from './equality.ts'
 import { markSnapshotDeleting, putSnapshot } from './records.ts'
 
 /** I/O resumes after this time, even without a coordinator. */
@@ -232,7 +232,7 @@ function isOver(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
 function areEqual(draft: Draft, { moment, snapshots }: Taking): boolean {
   return snapshots.every(({ spec }) => {
     const volume = draft.get('volume', spec.volume)
-    return volume !== undefined && provesEquality(draft.state, volume, moment)
+    return volume !== undefined && provesReplicasIdentical(draft.state, volume, moment)
   })
 }
 

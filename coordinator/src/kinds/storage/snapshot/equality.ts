@@ -11,7 +11,11 @@ import { dataReplicas } from '../replica/preconditions.ts'
  * Whether a snapshot that has just been taken of the volume is the same on every node. Each
  * primary must have confirmed that I/O was suspended, and no difference may be known.
  */
-export function provesEquality(state: StateView, volume: Volume, moment: SnapshotMoment): boolean {
+export function provesReplicasIdentical(
+  state: StateView,
+  volume: Volume,
+  moment: SnapshotMoment,
+): boolean {
   const { attachments = [] } = volume.status
   if (!attachments.every(({ node }) => moment.confirmedNodes?.includes(node))) return false
   // With protocols A and B a write completes before it is on the peers' disks.

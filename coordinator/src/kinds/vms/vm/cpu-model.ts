@@ -12,11 +12,11 @@ import {
 } from '@keelson/shared/model'
 import {
   commonModel,
-  cpuOf,
   EMULATION_LABEL,
   fleetView,
   modelObstacle,
   type NodeCpuInfo,
+  nodeCpuInfo,
 } from '../../../placement/index.ts'
 import { type Draft, type StateView, vmEngineStatus } from '../../../state/index.ts'
 import type { ResourceOrigin } from '../../common/lookup.ts'
@@ -88,7 +88,7 @@ function cpusOf(
     if (!isNamed || excludedNodes.includes(name) || !selects(labels)) return []
     const accelerator = isLibvirt ? status.hypervisor?.accelerator : undefined
     if (accelerator === 'qemu' && labels[EMULATION_LABEL] !== 'true') return []
-    const cpu = cpuOf(view, view.fleet.nodeRow(name), isLibvirt)
+    const cpu = nodeCpuInfo(view, view.fleet.nodeRow(name), isLibvirt)
     return cpu.usableModels || (cpu.flags && accelerator !== '') ? cpu : []
   })
 }

@@ -26,7 +26,7 @@ import { checkCloudInitContent } from '../cloud-init/index.ts'
 import { checkEngine } from './agent-engine.ts'
 import { migrationWarning } from './migration-warning.ts'
 import { needsPlacement } from './phase.ts'
-import { demandOf, NO_PLACEMENT, placeNewVm, withPlacement } from './place.ts'
+import { NO_PLACEMENT, newVmDemand, placeNewVm, withPlacement } from './place.ts'
 import { refuseUnsupported } from './unsupported.ts'
 import {
   checkAttachable,
@@ -63,7 +63,7 @@ export function decideCreateVirtualMachine(
   const vm = newVm(draft, command, spec)
   refuseUnsupported(state, vm)
   if (halted && volumeUids.length === 0) {
-    checkRules(state, vm.meta, demandOf(spec, tenant))
+    checkRules(state, vm.meta, newVmDemand(spec, tenant))
     draft.put('virtualMachine', name, withPlacement(state, vm, NO_PLACEMENT, stamp.now))
     draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, 'the VM is not running')
     return draft.decision({ name })
@@ -75,7 +75,7 @@ export function decideCreateVirtualMachine(
   const place = halted ? NO_PLACEMENT : placement
   if (!halted) refuseAttachedElsewhere(state, placement.node, spec)
   const names = newVolumesOf(spec).map((volume) => volume.name)
-  const demand = demandOf(spec, tenant)
+  const demand = newVmDemand(spec, tenant)
   const placed = { ...placement, ...place }
   const warnings = vmWarnings(state, vm.meta, demand, names, placed)
   const report = recordPlacementWarnings(draft, `vm/${name}`, placement.report, warnings)
@@ -175,7 +175,7 @@ function plannable(
     const newVolumes = newVolumesOf(completed).map((volume) => volume.name)
     if (!needsPlacement(completed) && newVolumes.length === 0) return undefined
     const subject = { name, uid: stamp.uid, labels, kubernetes }
-    return { subject, demand: demandOf(completed, tenant), newVolumes }
+    return { subject, demand: newVmDemand(completed, tenant), newVolumes }
   } catch (error) {
     if (error instanceof KeelsonError) return undefined
     throw error

@@ -4,7 +4,7 @@ import { flatName, type RunPolicy, type VirtualMachine } from '@keelson/shared/m
 import type { ItemSpec, VmDiskSpec } from '@keelson/shared/node-items'
 import { bridgeNamed } from '../../../placement/index.ts'
 import type { StateView, VmRecord } from '../../../state/index.ts'
-import { generationIdOf } from '../../common/generation-id.ts'
+import { vmGenerationId } from '../../common/generation-id.ts'
 import { ETHERNET_MTU, INTEGRATION_BRIDGE } from '../../networks/network/records.ts'
 import { buildCloudInitSeed } from '../cloud-init/index.ts'
 import { desiredLayout } from './layout.ts'
@@ -79,7 +79,7 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
     hasTpm: tpm || undefined,
     numaNodes: isNumaBound ? numaNodes.map(({ numaNode }) => numaNode) : undefined,
     hardwareVersion: vm.hardwareVersion,
-    generationId: generationIdOf(state, vm),
+    generationId: vmGenerationId(state, vm),
     layout: desiredLayout(state, vm),
     isWindows: spec.compute.guestOs === 'Windows' || undefined,
     isHeadless: spec.compute.headless || undefined,

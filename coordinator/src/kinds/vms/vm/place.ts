@@ -30,7 +30,7 @@ import { unsupportedSettings, whyAgentTooOld } from './unsupported.ts'
 import { newVolumesOf } from './volumes.ts'
 
 /** What a VM that does not exist yet demands. */
-export function demandOf(spec: VirtualMachineSpec, tenant: string): VirtualMachineDemand {
+export function newVmDemand(spec: VirtualMachineSpec, tenant: string): VirtualMachineDemand {
   return {
     compute: spec.compute,
     rules: spec.rules,
@@ -51,7 +51,7 @@ export function placeNewVm(
   { dryRun, kubernetes, labels, name, plan, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,
   spec: VirtualMachineSpec,
 ): VmPlacement {
-  const demand = demandOf(spec, tenant)
+  const demand = newVmDemand(spec, tenant)
   const volumes = newVolumesOf(spec).map((volume) => volume.name)
   const subject = { name, uid: stamp.uid, labels, kubernetes }
   const options = { explain: dryRun === true }
@@ -118,7 +118,7 @@ export function placeExistingVm(
   const only = limits.nodes?.length === 1 ? limits.nodes[0] : undefined
   const stays = status.node !== '' && nodes.length === 1 && nodes[0] === status.node
   const demand: VirtualMachineDemand = {
-    ...demandOf(spec, meta.tenant ?? ''),
+    ...newVmDemand(spec, meta.tenant ?? ''),
     rules: {
       ...spec.rules,
       ...(only === undefined && {
@@ -199,18 +199,23 @@ export function withDerivedStatus(
 }
 
 /** Condition of VMs that an enforced guarantee covers: whether a standby reserves capacity. */
-export const GUARANTEED = 'Guaranteed'
+export const GUARANTEED_CONDITION = 'Guaranteed'
 
 /** Missing failover capacity is reported where it is detected; this only clears that report. */
 function withGuarantee(state: StateView, vm: VirtualMachine, now: number): readonly Condition[] {
   const { conditions, standbyNode } = vm.status
   if (!isCovered(state, vm)) {
-    const others = conditions.filter(({ type }) => type !== GUARANTEED)
+    const others = conditions.filter(({ type }) => type !== GUARANTEED_CONDITION)
     return others.length < conditions.length ? others : conditions
   }
   if (standbyNode === '') return conditions
   const message = `failover capacity is reserved on ${standbyNode}`
-  const kept = { type: GUARANTEED, status: 'True' as const, reason: 'StandbyKept', message }
+  const kept = {
+    type: GUARANTEED_CONDITION,
+    status: 'True' as const,
+    reason: 'StandbyKept',
+    message,
+  }
   return setCondition(conditions, kept, now)
 }
 

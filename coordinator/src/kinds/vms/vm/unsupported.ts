@@ -9,7 +9,12 @@ import type {
   VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { VM_TUNING } from '@keelson/shared/node-items'
-import { engineOf, interfaceLimitOf, needsLibvirt, type StateView } from '../../../state/index.ts'
+import {
+  effectiveInterfaceLimit,
+  engineOf,
+  needsLibvirt,
+  type StateView,
+} from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { isAgentEngine, isRunByAgent } from './agent-engine.ts'
 import { LIBVIRT } from './libvirt.ts'
@@ -116,7 +121,7 @@ export function whyAgentTooOld(
   const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
   if (capabilities.includes(VM_TUNING)) return undefined
   const isLimited = spec.interfaces.some((one) =>
-    interfaceLimitOf(state, tenant, one.limitBitsPerSecond),
+    effectiveInterfaceLimit(state, tenant, one.limitBitsPerSecond),
   )
   const feature =
     isLimited && capabilities.includes('network')
