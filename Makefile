@@ -7,7 +7,7 @@ SEEDS ?= 100
 KUBE = $(if $(filter command,$(firstword $(origin KUBECONFIG))),$(abspath $(KUBECONFIG)))
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH)
 
-.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators check fmt gen reference freeze pictures golden sim bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
+.PHONY: help run demo demo-data ha-demo agent test integration ci prerequisites lab operators check fmt gen reference freeze pictures golden sim operation-matrix bench bench-cli bench-placement bench-scale bench-machines bench-kubernetes bench-storage bench-ha torture chaos install
 
 help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -106,6 +106,9 @@ golden: node_modules/.installed ## Rewrite golden outputs; read the diff before 
 
 sim: node_modules/.installed ## Simulate whole clusters [SEED=n] [SEEDS=count] [FAULT_SECONDS=120]
 	node --max-semi-space-size=64 test/sim/main.ts $(if $(SEED),--seed $(SEED),--seeds $(SEEDS)) --fault-seconds $(or $(FAULT_SECONDS),120)
+
+operation-matrix: node_modules/.installed ## Lose each node at every step of every operation
+	OPERATION_MATRIX=full vitest run coordinator/src/kinds/cluster/operation/node-loss.test.ts
 
 torture: node_modules/.installed ## kill -9 coordinator and agent at random while creating volumes [ROUNDS=200]
 	node test/torture/main.ts --rounds $(or $(ROUNDS),200)
