@@ -1,2 +1,2 @@
-/** The whole CLI as one function, from arguments to output and an exit code. */
+/** Exports `runCli`, which runs one command line and returns its exit code. */
 export * from './run-cli.ts'

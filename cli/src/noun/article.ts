@@ -1,4 +1,6 @@
-/** A command's noun as it reads in help: "a volume", "an image", "a VM". */
+/**
+ * Adds the indefinite article to a resource type for help texts: "a volume", "an image", "a VM".
+ */
 export function withArticle(noun: string): string {
   const name = noun === 'vm' ? 'VM' : noun.replaceAll('-', ' ')
   return `${/^[aeiou]/.test(name) ? 'an' : 'a'} ${name}`

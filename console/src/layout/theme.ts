@@ -1,4 +1,7 @@
-/** Light or dark; `theme.js` sets the choice before the first paint. */
+/**
+ * Toggles between the light and dark theme, and saves the choice. `theme.js` applies it before the
+ * first paint.
+ */
 export function switchTheme(): void {
   const root = document.documentElement
   const isDark = root.dataset.theme

@@ -1,4 +1,7 @@
-/** Runs noVNC over OpenDisplay and WriteConsole. Loaded when a display is opened. */
+/**
+ * Shows a VM's graphical console with noVNC, tunnelled through the OpenDisplay and WriteConsole
+ * RPCs. Loaded on first use.
+ */
 import { follow, openDisplay } from '@keelson/shared/web'
 import RFB from '@novnc/novnc'
 import { createInputSender, describeFailure, fromBase64 } from './relay.ts'

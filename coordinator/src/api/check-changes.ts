@@ -1,6 +1,7 @@
 /**
- * A dry run of several calls in a row. They run through the ordinary handlers, with the caller's
- * identity, against a private copy of the state, so each sees the effects of the earlier ones.
+ * The CheckChanges handler, a dry run of a sequence of API calls. They run through the ordinary
+ * handlers as the caller, against a private copy of the state, so each sees the effects of the
+ * earlier ones.
  */
 import { setImmediate } from 'node:timers/promises'
 import {

@@ -1,4 +1,7 @@
-/** gRPC health checking, for probes; anonymous, since it says only whether the server serves. */
+/**
+ * Serves the standard gRPC health check. It needs no authentication, because it reveals only
+ * whether the coordinator is serving.
+ */
 import { HealthCheckResponse_ServingStatus, HealthService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Server } from '@keelson/shared/grpc'

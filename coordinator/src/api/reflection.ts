@@ -1,8 +1,7 @@
 /**
- * Server reflection, so that grpcurl and its like can list and call everything. Anonymous: it says
- * no more than proto/ does, which is public. The descriptors are those that buf built with the
- * generated code. (The `@grpc/reflection` package rebuilds descriptors on its own and loses the
- * well-known types on the way; see docs/explanation/design-decisions.md.)
+ * Serves gRPC reflection for tools such as grpcurl. It needs no authentication, because proto/ is
+ * public. It uses the descriptors that buf built: `@grpc/reflection` rebuilds them and loses the
+ * well-known types (see docs/explanation/design-decisions.md).
  */
 import { readFileSync } from 'node:fs'
 import { createFileRegistry, fromBinary, toBinary } from '@bufbuild/protobuf'

@@ -1,4 +1,7 @@
-/** Looks up operation types. The kinds depend on this module, so they register themselves. */
+/**
+ * Looks up the implementation of each type of long-running operation. The resource modules in
+ * `kinds` register them at load time, which avoids an import cycle.
+ */
 import { assert } from '@keelson/shared/errors'
 import type { Operation, OperationKind } from '@keelson/shared/model'
 import type { StateView } from '../state/index.ts'

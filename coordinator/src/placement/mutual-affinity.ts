@@ -1,6 +1,6 @@
 /**
- * Enforces the rules between a VM and its new volumes. They are placed together, so masks cannot
- * express these rules, and each choice is checked instead.
+ * Enforces affinity and anti-affinity between a VM and its new volumes. They are placed together,
+ * so nodes cannot be filtered in advance, and each candidate placement is checked instead.
  */
 import type { Chooser } from './choose/index.ts'
 import { chooseWithinGuarantees, type GuaranteedChoice } from './enforce-guarantees.ts'

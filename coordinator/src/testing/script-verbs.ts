@@ -1,6 +1,7 @@
 /**
- * Golden script verbs for decisions. Each line runs a command on a test world, and prints
- * `ok NAME` with the events and the changed desired states, or `error CODE: message`.
+ * Interprets the coordinator's golden test scripts. Each line runs a command on an in-memory
+ * cluster, and prints `ok NAME` with the events and the changed desired states, or `error CODE:
+ * message`.
  *
  *     node a1 rack=a [--capabilities file,drbd]      an enrolled, online node
  *     pool a1 local FILE_THIN 100GiB [--free 3GiB]   a pool that its node has reported Ready

@@ -1,4 +1,4 @@
-/** Prints what exists, then every change of a volume, until Ctrl-C. */
+/** Client library example: prints all volumes, then each change until Ctrl-C. */
 import { connect, VolumePhase, WatchType } from 'keelson'
 
 const stop = new AbortController()

@@ -1,4 +1,4 @@
-/** Bundler options that the package and the bundles of a checkout have in common. */
+/** Bundler options for the daemons and the CLI, shared by the npm package and local builds. */
 import type { InputOptions, OutputOptions, Plugin } from 'rolldown'
 import { cliArchive } from './cli-archive.ts'
 

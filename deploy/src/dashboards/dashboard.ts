@@ -1,4 +1,4 @@
-/** Dashboards from rows of panels, as Grafana imports them. */
+/** Lays out rows of panels and renders them as a Grafana dashboard's JSON. */
 import { type Panel, queryRefId } from './panels.ts'
 
 /** What somebody looks at together. */

@@ -1,6 +1,6 @@
 /**
- * Panels from a title, queries and a unit. Grafana's own JSON says the same in fifty lines each;
- * `dashboard.ts` puts them in their places.
+ * Builds Grafana panels (stats, time series, bars, logs and tables) from a title, queries and a
+ * value format. `dashboard.ts` lays them out.
  */
 
 /** How a number is written; Grafana's names of units. */

@@ -1,7 +1,6 @@
 /**
- * Managed apps as data: one YAML file says which fields an app has, which objects it becomes, when
- * it is ready, and what its users may see. The format is in
- * docs/how-to/kubernetes/apps.md.
+ * Loads and renders managed app definitions. One YAML file declares an app's fields, Kubernetes
+ * objects, readiness and what its users may see. The format is in docs/how-to/kubernetes/apps.md.
  */
 export * from './annotations.ts'
 export * from './app.ts'

@@ -1,6 +1,6 @@
 /**
- * Trees of YAML with CEL in their texts. Expressions fill values of the tree, never its text, so
- * what users write stays one value whatever is in it.
+ * Compiles and renders YAML templates with embedded CEL expressions. Results are inserted into the
+ * parsed tree, not the text, so user input cannot inject YAML.
  *
  *     key: ${expression}             the value with its type; an empty optional leaves the key out
  *     key: text-${expression}        text

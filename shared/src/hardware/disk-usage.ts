@@ -1,7 +1,7 @@
 /**
- * Classifies a disk as free or in use, from its holders, mounts and content. The order below is the
- * order of proof: the running system first, then a holder, then a mount, then signatures. FREE
- * needs all of them to be absent and both ends to be zeros; anything unclear is not FREE. Pure.
+ * Classifies a disk as free or in use. It checks, in order, for the running system, holders, mounts
+ * and signatures. A disk is FREE only if it has none of these and both ends are zeros; any doubt
+ * means that it is not. Pure.
  */
 import type { DiskHolder, DiskHolderKind, DiskPartition, DiskUsage } from '../model/index.ts'
 

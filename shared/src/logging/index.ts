@@ -1,3 +1,3 @@
-/** One logger per process: JSON lines, or readable ones on a terminal; secrets never get out. */
+/** Structured logging with secret redaction: JSON lines, or readable text on a terminal. */
 export * from './logger.ts'
 export * from './redact.ts'

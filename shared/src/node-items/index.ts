@@ -1,6 +1,7 @@
 /**
- * Node items: everything except storage that the coordinator asks of a node. They travel as
- * `google.protobuf.Struct`, and one schema per kind gives both ends the type and the validator.
+ * Schemas of node items: the VMs, networks and other non-storage resources that the coordinator
+ * sends to a node. They travel as `google.protobuf.Struct`, and one schema per kind gives both ends
+ * the type and the validator.
  *
  * Write an optional field as a property that may be undefined, not as a conditional spread: the
  * compiler does not check the names in a spread, and undefined fields are not sent.

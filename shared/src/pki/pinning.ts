@@ -1,7 +1,6 @@
 /**
- * How a joining agent gets the authority it will trust, from a network it does not trust yet. Its
- * join token carries the authority's fingerprint; the authority itself comes over the wire and is
- * taken only if its public key has that fingerprint.
+ * Fetches the cluster CA certificate for an enrolling agent over an untrusted network. It is
+ * accepted only if its public key matches the fingerprint in the join token.
  *
  * One handshake happens here with Node's own verification off. That is safe for four reasons, and
  * only together: (1) nothing is sent on the connection, neither the token nor anything else, and it

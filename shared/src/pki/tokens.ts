@@ -1,8 +1,8 @@
 /**
- * Two kinds of secret that people carry by hand, as texts that say what they are:
+ * Creates, parses and verifies join tokens and user tokens:
  *
- *     kjt.<id>.<secret>.<fingerprint>   join token: lets one agent in, and pins the authority
- *     kut.<id>.<secret>                 user token: goes with every call of a user
+ *     kjt.<id>.<secret>.<fingerprint>   join token: enrolls an agent, and pins the CA
+ *     kut.<id>.<secret>                 user token: authenticates a user's calls
  *
  * The id is public and finds the record; the record holds only the SHA-256 of the secret. A plain
  * hash is enough, because a secret is 256 random bits: there is nothing to guess from a dictionary,

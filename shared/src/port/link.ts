@@ -1,4 +1,7 @@
-/** The main thread's handle on the listening port, whichever thread that runs on. */
+/**
+ * Opens a server's TLS port from the main thread, and passes incoming calls to their handlers. The
+ * sockets may be on a separate network thread.
+ */
 import { once } from 'node:events'
 import { KeelsonError } from '../errors/index.ts'
 import type { KeyPairPem } from '../pki/index.ts'

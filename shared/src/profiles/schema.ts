@@ -1,7 +1,4 @@
-/**
- * The JSON Schema of profile files, made from the tables of facts. It is published as
- * hardware-profiles/schema.json.
- */
+/** Builds the JSON Schema of hardware profile files, published as hardware-profiles/schema.json. */
 import type {
   HardwareProfileSpec,
   NodeReserve,

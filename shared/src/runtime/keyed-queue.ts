@@ -1,6 +1,6 @@
 /**
- * Work in order per key, in parallel over keys: two tasks of the same key never overlap, tasks of
- * different keys run side by side up to `concurrency`. The agent keys by volume and by pool.
+ * A task queue that runs tasks with the same key in order, and tasks with different keys in
+ * parallel up to `concurrency`. The agent keys by volume and by pool.
  */
 export interface KeyedQueue {
   /** Runs `task` after every earlier task of `key`; settles as the task does. */

@@ -1,6 +1,6 @@
 /**
- * Golden scripts. A script is a text of commands, one per line; after a line of four dashes stands
- * what they print, up to the next empty line:
+ * Parses and replays golden test scripts. A script has one command per line. The expected output
+ * follows a line of four dashes, and ends at the next empty line:
  *
  *     # A comment.
  *     volume create data --size 1GiB

@@ -1,6 +1,7 @@
 /**
- * The links in which drbdadm records the configuration file of each resource. The kernel runs
- * drbdadm before a resync, and drops the connection if that file does not define the resource.
+ * Repairs the symlinks in /run/drbd by which drbdadm finds each resource's configuration file. The
+ * kernel runs drbdadm before a resync, and drops the connection if that file does not define the
+ * resource.
  */
 import { readlink, rename, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'

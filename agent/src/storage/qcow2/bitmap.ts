@@ -1,4 +1,4 @@
-/** A set of block numbers. Its size does not depend on how fragmented the set is. */
+/** A fixed-size bitmap of block numbers, with iteration over runs of set or clear bits. */
 
 /** Ranges exclude their end. */
 export interface Bitmap {

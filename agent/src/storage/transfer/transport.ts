@@ -1,4 +1,6 @@
-/** The interface between the reconciler and the code that moves bytes between nodes. */
+/**
+ * The interface through which the storage reconciler copies volumes and snapshots between nodes.
+ */
 import type { DesiredTransfer } from '@keelson/shared/model'
 import type { CallOptions } from '../pools/index.ts'
 

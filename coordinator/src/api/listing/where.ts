@@ -92,7 +92,7 @@ function alternativesOf(text: string): string[] {
   return found
 }
 
-/** What a person wrote, as `readerOf` has it. */
+/** Parses user input into the form that `createFieldReader` returns. */
 function read({ numberOf, type, words }: FieldPath, text: string): string | number {
   const as = (number: number | undefined, what: string) => {
     if (number !== undefined && number >= 0) return number

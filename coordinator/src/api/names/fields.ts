@@ -1,4 +1,7 @@
-/** The fields of API messages that contain names of tenant-owned objects, and a walk over them. */
+/**
+ * Lists the API message fields that name tenant-owned objects, and rewrites those names in a
+ * message.
+ */
 import { AffinityTarget } from '@keelson/shared/api'
 import type { DescField, DescMessage } from '@keelson/shared/fields'
 import { OWNED_KINDS, ownedKindOf, type Reference, ref } from '../../kinds/index.ts'

@@ -1,4 +1,7 @@
-/** Wraps API handlers so that they work with IDs, and their callers with names. */
+/**
+ * Wraps API handlers to translate tenant-scoped names ("web") to IDs ("shop/web") in requests, and
+ * back in responses.
+ */
 import type { ListRequest } from '@keelson/shared/contract'
 import { type DescMessage, typeOf } from '@keelson/shared/fields'
 import type { CallContext, ServiceHandlers, ServiceMethods } from '@keelson/shared/grpc'

@@ -1,4 +1,7 @@
-/** Resolves one name of a request to an ID. */
+/**
+ * Resolves a resource name in an API request ("web") to its ID ("shop/web"), and refuses ambiguous
+ * names.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkName, localName, qualifiedName, scopeOf } from '@keelson/shared/model'
 import {

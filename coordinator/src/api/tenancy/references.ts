@@ -1,4 +1,7 @@
-/** The access levels that a field of a tenant's request can require: see, use and own. */
+/**
+ * Defines the rules that authorize one field of a tenant's request. A field that names an object
+ * can require that the tenant may see it, may use it or owns it.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, sameData } from '@keelson/shared/model'
 import {

@@ -1,4 +1,6 @@
-/** The entry under a name that a user chose, which may be "constructor". */
+/**
+ * Reads an own property, so that a user's key such as "constructor" never reaches the prototype.
+ */
 export function ownValue<T>(
   map: Readonly<Record<string, T>> | undefined,
   name: string,

@@ -1,6 +1,7 @@
 /**
- * Keeps a desired state within one message. Requests are limited long before, but failover and
- * stores of earlier releases can exceed it. The largest items then give way to all others.
+ * Keeps a node's desired state within the gRPC message size limit, by omitting or shrinking its
+ * largest VMs, routers and security groups. User requests have a much lower limit, but failover and
+ * stores of earlier releases can exceed it.
  */
 
 import { SessionResponse } from '@keelson/shared/api'

@@ -1,4 +1,4 @@
-/** Backtracking search over the placements of a few requests, within a budget. */
+/** Places as many of a few VMs as possible, by a backtracking search with a step limit. */
 import type { PlacementChoice } from '../fleet/index.ts'
 import type { BatchWorkspace } from './workspace.ts'
 

@@ -1,4 +1,7 @@
-/** The space dilation matrix that speeds up subgradient descent along a narrow valley. */
+/**
+ * Numerical helper for the capacity bound in `prices.ts`: a space dilation matrix, which rescales
+ * the search directions of subgradient descent so that it converges faster.
+ */
 
 /** Stretches directions; at first it stretches none. */
 export interface Dilation {

@@ -1,4 +1,7 @@
-/** Solves each node's subproblem of the Lagrangian relaxation in `prices.ts`. */
+/**
+ * Computes how many VMs each node would run and reserve failover capacity for, if optimized alone.
+ * These are the subproblems of the Lagrangian capacity bound in `prices.ts`.
+ */
 import type { PairProblem } from './pairs.ts'
 
 /** Earnings that count as equal. */

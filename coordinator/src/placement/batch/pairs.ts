@@ -1,8 +1,9 @@
 /**
- * The pair problem: identical VMs with data on two nodes, one that runs the VM and one that
- * reserves failover capacity. This common case can be solved almost exactly. A node that runs x VMs
- * and backs up k from one failure group needs capacity for x + k VMs, and for x + y replicas if it
- * backs up y in all.
+ * Models the placement of many identical VMs that each need a pair of nodes with their data: one
+ * runs the VM, and the other reserves failover capacity.
+ *
+ * This common case can be solved almost exactly. A node that runs x VMs and backs up k from one
+ * failure group needs capacity for x + k VMs, and for x + y replicas if it backs up y in all.
  */
 
 /** How many pairs nodes can take, in whole VMs. */

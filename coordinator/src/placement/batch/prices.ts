@@ -1,5 +1,7 @@
 /**
- * An upper bound for the pair problem by Lagrangian relaxation, which also suggests where VMs run.
+ * Computes an upper bound on how many identical VMs fit when each needs a primary and a failover
+ * node (see `pairs.ts`), by Lagrangian relaxation. It also suggests where they should run.
+ *
  * Each failure group has a price. A VM is worth 1: its failover node earns the price, and its own
  * node the rest. No node earns more than if it chose alone within its capacity, so any prices give
  * a bound, computed node by node. A group that is backed up more often than it runs is overpriced.

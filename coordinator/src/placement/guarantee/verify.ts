@@ -1,4 +1,7 @@
-/** Proves for every failure domain, or every set of them, that its loss is survived. */
+/**
+ * Checks whether VMs and volumes survive the loss of each failure domain (such as a node or rack),
+ * or of several at once.
+ */
 import type { Fleet, PlacedVm, PlacedVolume } from '../fleet/index.ts'
 import { createDomains, type Domain, type Domains } from './domains.ts'
 import { domainName } from './format.ts'

@@ -1,4 +1,4 @@
-/** Whether the links of a node can carry the MTU that a network asks for. */
+/** Checks whether a node's links can carry a network's MTU, including tunnel overhead. */
 import type { NetworkLink, NetworkSpec, NicFacts, Node } from '@keelson/shared/model'
 import { mtuInsideWireguard } from '@keelson/shared/node-items'
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'

@@ -1,8 +1,8 @@
 /**
- * What a coordinator keeps on disk:
+ * Opens and locks the coordinator's data directory, which contains:
  *
  *   lock        held while a coordinator runs here
- *   cluster-id  which cluster lives here, so that a store that vanished is not taken for a new one
+ *   cluster-id  the cluster's ID, so that a missing store is not mistaken for a new cluster
  *   store/      the embedded store; also holds the certificate authority
  */
 import { existsSync } from 'node:fs'

@@ -1,6 +1,6 @@
 /**
- * The victim of `crash.test.ts`: commits concurrently as fast as it can, and prints each number
- * once it is acknowledged, until it is killed. Numbering continues where the store left off.
+ * Test process that `crash.test.ts` kills while it writes to an LMDB store. It commits numbered
+ * transactions concurrently and prints each acknowledged number, continuing from the store's last.
  */
 
 import type { Transaction } from '../store.ts'

@@ -1,8 +1,7 @@
 /**
- * The part of the `lmdb` engine that touches the file. Everything here is synchronous and runs on
- * one thread of its own (`thread.ts`), so a slow disk never stops the coordinator's event
- * loop, guards are judged inside the very write transaction they protect, and a failed commit
- * comes back as an error code.
+ * Performs the embedded store's reads and commits on the LMDB file. It runs synchronously on a
+ * worker thread (`thread.ts`), so a slow disk never blocks the event loop, preconditions are
+ * checked inside the write transaction, and a failed commit returns an error code.
  *
  * Durability: `overlappingSync` is off, so a commit is LMDB's classic one (write the new pages,
  * fdatasync, write the meta page through O_DSYNC) and has reached the disk when it returns. With it

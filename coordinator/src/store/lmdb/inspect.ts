@@ -1,8 +1,7 @@
 /**
- * Reads an LMDB data file page by page, without LMDB, and says whether it is whole. LMDB maps its
- * file and trusts every pointer in it, so opening a damaged or truncated file ends the process with
- * SIGSEGV or SIGBUS at some later moment. This reader trusts nothing: it checks every page that can
- * be reached before LMDB is allowed near the file, and cannot crash.
+ * Checks an LMDB data file for corruption before LMDB opens it, by validating every reachable page.
+ * LMDB trusts the pointers in its mapped file, so a damaged or truncated one would crash the
+ * process later with SIGSEGV or SIGBUS.
  *
  * It knows data version 2 with 64-bit little-endian fields, which the pinned `lmdb` package writes
  * on x64 and arm64; any other file is refused. The layout is in `mdb.c` of that package.

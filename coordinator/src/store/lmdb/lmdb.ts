@@ -1,5 +1,5 @@
 /**
- * The embedded store: one LMDB file, one coordinator, no server to install.
+ * Implements the `Store` interface on one LMDB file, for clusters with a single coordinator.
  *
  * This side runs in the coordinator's event loop and keeps order, history and watches; the file is
  * touched by a thread of its own. The directory must be open in one process only: whoever opens it

@@ -1,6 +1,5 @@
 /**
- * The thread that owns the LMDB file. It answers calls one after another, in the order they were
- * sent; see `engine.ts` for why it exists and `lmdb.ts` for the other end.
+ * Entry point of the LMDB worker thread, which runs the calls of `lmdb.ts` on `engine.ts` in order.
  */
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert, errorChain, KeelsonError, type Reason } from '@keelson/shared/errors'

@@ -1,12 +1,12 @@
 /**
- * The format of readings. A file is a row of pages, one for each look at the cluster:
+ * Encodes and decodes metrics history files. A file is a sequence of pages, one per sampling time:
  *
- *   {"at":1782950400000,"parts":[812,790],"crc":…}  a line, then gzip streams of these lengths
- *   ["node/<uid>",{"load.oneMinute":0.4}]           in one of them, for a thing that changed
- *   ["volume/<uid>",null]                           one that is gone, or says nothing
+ *   {"at":1782950400000,"parts":[812,790],"crc":…}  header; gzip parts of these lengths follow
+ *   ["node/<uid>",{"load.oneMinute":0.4}]           in a part: a resource with changed metrics
+ *   ["volume/<uid>",null]                           a resource that is gone or has no metrics
  *
- * The first page of a file has all there is, later ones what is different since. A thing is in the
- * part that the checksum of its name gives, so that one is found without unpacking the others.
+ * A file's first page has all values, and later pages only changes. The checksum of a resource's
+ * name selects its part, so a query decompresses only one part of each page.
  */
 import type { FileHandle } from 'node:fs/promises'
 import { promisify } from 'node:util'

@@ -1,4 +1,7 @@
-/** A cluster whose agents and controllers take turns, so a test can stop it between any two. */
+/**
+ * A simulated cluster for tests of long-running operations. Its agents and controllers run one step
+ * at a time, so a test can inject a fault between any two steps.
+ */
 import { assert, KeelsonError } from '@keelson/shared/errors'
 import { replayScript } from '@keelson/shared/testing'
 import {

@@ -1,6 +1,6 @@
 /**
- * Instance types that are known without objects of KubeVirt: the series and sizes that KubeVirt
- * publishes as common-instancetypes, and Cozystack with it.
+ * The built-in table of VM instance types, which needs no KubeVirt objects. It has the series and
+ * sizes of KubeVirt's common-instancetypes, which Cozystack also uses.
  */
 import type { InstanceTypeSpec } from './demand.ts'
 

@@ -1,4 +1,6 @@
-/** Gives pods the labels by which policies of security groups find them. */
+/**
+ * Controller that labels pods with their SecurityGroups, so that network policies can select them.
+ */
 import { ifFound } from '@keelson/shared/errors'
 import { type KubeObject, PODS } from '../../api-server/index.ts'
 import type { Controller } from '../../controllers/index.ts'

@@ -1,7 +1,7 @@
 /**
- * Maintains the ResourceQuota of a tenant's namespace. It is a grant: its amounts are taken out of
- * the tenant's quota before the API server allows them, and go back when it no longer does. Only
- * objects that Kubernetes admits while it recounts the ResourceQuota can exceed the quota.
+ * Maintains the ResourceQuota of a tenant's namespace. Its amounts are deducted from the tenant's
+ * Keelson quota before the limits are raised, and returned after they are lowered. Only objects
+ * that Kubernetes admits while it recounts the ResourceQuota can exceed the quota.
  */
 
 import type { TenantResources } from '@keelson/shared/api'

@@ -1,7 +1,7 @@
 /**
- * The name of a file is its whole record. A volume and a snapshot become visible, change hands and
- * disappear by one rename, which the file system does wholly or not at all, so there is no second
- * record that could disagree after a crash. A person reads the same names with `ls`.
+ * Builds and parses the file names of a file pool's volumes, snapshots and trash. The name holds
+ * all metadata, so each change is one atomic rename and no second record can disagree after a
+ * crash.
  *
  *     volumes/<name>.<uid>.img
  *     snapshots/<name>.<uid>.<volume uid>.<reflink|copy>.img

@@ -1,6 +1,6 @@
 /**
- * The LVM and LVM_THIN driver: a pool is a volume group, or a thin pool in one; a volume is a
- * logical volume. Tags say what is ours, and nothing without them is ever changed.
+ * The storage driver for LVM and LVM_THIN pools. A pool is a volume group or a thin pool, and a
+ * volume is a logical volume. Only objects with Keelson's tags are changed.
  */
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import type { StorageDriver } from '../driver.ts'

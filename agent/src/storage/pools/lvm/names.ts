@@ -1,16 +1,16 @@
 /**
- * The name of a logical volume says what it is, its tags say whose. A volume appears, changes hands
- * and disappears by one rename, which LVM does wholly or not at all, so a crash leaves no half-done
- * record. A person reads the same with `lvs -o +tags`.
+ * Builds and parses the names of an LVM pool's logical volumes. The name gives a volume's role and
+ * its tags give the owner (`lvs -o +tags`). A role changes by one atomic rename, so a crash leaves
+ * no partial state.
  *
  *     volume.<uid>                                      a volume
  *     snap.<uid>                                        a snapshot
- *     trash.<epoch ms>.<KiB taken>.<volume|snap>.<uid>  removed then
+ *     trash.<epoch ms>.<KiB taken>.<volume|snap>.<uid>  deleted at that time
  *     new.<volume|snap>.<uid>                           being filled
  *     cow.<snapshot uid>                                frozen view of a volume being copied
  *     zero.<volume uid>                                 space being zeroed before a volume gets it
  *
- * Nothing without the tag of the pool is ours, whatever its name.
+ * A logical volume without the pool's tag is unmanaged, whatever its name.
  */
 import type { PoolConfig } from '../driver.ts'
 

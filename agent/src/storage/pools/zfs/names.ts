@@ -1,17 +1,17 @@
 /**
- * Names and marks of a ZFS pool. The name of a dataset says what becomes of it, its properties say
- * whose it is; both are set in the one command that creates it, and a rename is atomic, so no crash
- * leaves anything in between.
+ * Defines the dataset names and user properties of a ZFS pool. The name gives a dataset's role and
+ * its properties give the owner. Both are set at creation and renames are atomic, so a crash leaves
+ * no partial state.
  *
- *     <path>/keelson                               the pool: everything below it is looked at
+ *     <path>/keelson                               the pool: all datasets below it are scanned
  *     <path>/keelson/volume.<uid>                  a volume
  *     <path>/keelson/volume.<uid>@<snapshot uid>   a snapshot
  *     <path>/keelson/trash.<epoch ms>.<guid>.<uid> a removed volume
- *     <path>/keelson/husk.<guid>.<uid>             what is left of one for its snapshots' sake
+ *     <path>/keelson/husk.<guid>.<uid>             a removed volume, kept for its snapshots
  *     …@trash.<epoch ms>.<guid>                    a removed snapshot
  *
- * Names alone prove nothing: only what also carries our property is ours. Properties are inherited,
- * so a volume and a snapshot each carry their own uid, which no foreign neighbour can inherit.
+ * A dataset is managed only if it also has Keelson's property. Properties are inherited, so each
+ * volume and snapshot carries its own UID, which an unmanaged sibling cannot inherit.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { parseVolumeDeviceName } from '../device-owner.ts'

@@ -1,7 +1,7 @@
 /**
- * The ZFS and ZFS_THIN driver: a pool is a dataset of ours in a zpool, a volume a ZFS volume below
- * it. Snapshots and clones share blocks. A zpool is either taken as it is, or made of disks and
- * destroyed with the pool.
+ * The storage driver for ZFS and ZFS_THIN pools. A pool is a dataset in a zpool, and a volume is a
+ * zvol below it. Snapshots and clones share blocks. The zpool is either adopted unchanged, or
+ * created from disks and destroyed with the pool.
  */
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { coalesceCalls } from '../coalesce-calls.ts'

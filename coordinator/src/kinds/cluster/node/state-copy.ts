@@ -1,4 +1,7 @@
-/** Copies the cluster state. Unlike a trial, the copy stays valid when the original changes. */
+/**
+ * Copies the in-memory cluster state in small batches, for planning. Unlike `createTrialState`, the
+ * copy stays valid when the original changes.
+ */
 import {
   type ClusterState,
   createClusterState,

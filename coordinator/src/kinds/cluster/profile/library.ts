@@ -1,4 +1,6 @@
-/** Hardware profiles that come with the coordinator, and are stored when something names them. */
+/**
+ * Looks up a built-in hardware profile and its parents, so that they can be stored on first use.
+ */
 import type { HardwareProfileSpec } from '@keelson/shared/model'
 import type { Admission } from '../../common/admission.ts'
 import type { AdoptedProfile } from '../../common/command.ts'

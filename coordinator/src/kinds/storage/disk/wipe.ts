@@ -1,4 +1,6 @@
-/** The operation that follows a disk wipe until its node reports the result or its time is up. */
+/**
+ * The long-running operation that tracks a disk wipe until the node reports a result or times out.
+ */
 
 import {
   type OperationType,

@@ -1,4 +1,6 @@
-/** Starts the move of a replica, of snapshots, or of both. `move.ts` carries it on. */
+/**
+ * Starts moving a volume's replica or snapshots to another node. `move.ts` has the later stages.
+ */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   formatSize,

@@ -1,4 +1,7 @@
-/** Describes what an operation on a volume needs from its replicas. */
+/**
+ * Builds the reasons why a volume operation is waiting for a replica, such as an offline node or an
+ * unfinished resync.
+ */
 
 import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { copyTimeMs, type Wait } from '../../../operations/index.ts'
