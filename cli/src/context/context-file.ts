@@ -81,7 +81,8 @@ async function readIfThere(path: string): Promise<string | undefined> {
   return readText(path)
 }
 
-async function parseContexts(
+/** Parses the text of a context file. Raises INVALID_ARGUMENT. */
+export async function parseContexts(
   text: string,
   path: string,
 ): Promise<Pick<ContextFile, 'currentContext' | 'contexts'>> {

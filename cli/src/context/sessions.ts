@@ -1,4 +1,4 @@
-/** Saves the token from `keelson login` in the CLI's configuration file, beside any API token. */
+/** Saves the credentials from `keelson login` and `cluster init` in the context file. */
 import { existsSync } from 'node:fs'
 import { mkdir, realpath } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -77,6 +77,39 @@ export async function saveSession(
     document.set('currentContext', name)
   }
   await writePrivately(path, document.toString())
+}
+
+/** How to reach a cluster, and as whom. */
+export type Credentials = Pick<Context, 'authorityPem' | 'servers' | 'token'>
+
+/**
+ * Makes a cluster's context current, and adds it if the file has none for its CA. A context of
+ * another cluster is never replaced: if the name is taken, it gets a number.
+ */
+export async function saveCredentials(
+  terminal: Terminal,
+  { authorityPem, servers, token }: Credentials,
+  preferredName = 'default',
+): Promise<{ readonly name: string; readonly path: string }> {
+  const { Document, parseDocument } = await import('yaml')
+  const paths = contextPaths(terminal)
+  const file = paths.some((one) => existsSync(one)) ? await readContextFile(terminal) : undefined
+  const { contexts = [], path = paths.at(-1)! } = file ?? {}
+  const matching = contexts.filter((one) => one.authorityPem.trim() === authorityPem.trim())
+  const existing = matching.find((one) => one.name === file?.currentContext) ?? matching[0]
+  let name = existing?.name ?? preferredName
+  for (let number = 2; !existing && contexts.some((one) => one.name === name); number++)
+    name = `${preferredName}-${number}`
+  if (existing && name === file?.currentContext) return { name, path }
+  const document = file ? parseDocument(await readText(path)) : new Document({ contexts: [] })
+  if (!existing)
+    document.addIn(
+      ['contexts'],
+      document.createNode({ name, servers, authority: authorityPem, token }),
+    )
+  document.set('currentContext', name)
+  await writePrivately(path, document.toString())
+  return { name, path }
 }
 
 async function writePrivately(path: string, text: string): Promise<void> {

@@ -1,6 +1,7 @@
 /** `keelson cluster`: health, verification, backups, cluster settings and access control. */
 
 import type { VerbGroup } from '../../verb/index.ts'
+import { init, reset } from '../setup/index.ts'
 import { adopt } from './adopt/index.ts'
 import { backup } from './backup.ts'
 import { ca } from './ca/index.ts'
@@ -22,6 +23,7 @@ export const cluster: VerbGroup = {
   name: 'cluster',
   summary: 'manage cluster health, backups, tokens and replication',
   verbs: [
+    init,
     status,
     verify,
     coordinator,
@@ -37,5 +39,6 @@ export const cluster: VerbGroup = {
     oidc,
     ca,
     adopt,
+    reset,
   ],
 }

@@ -56,6 +56,8 @@ const PATIENCE_MS = 600_000
 const TOKEN_SECONDS = 3_600
 /** What `uname -m` says where Node says this. */
 const MACHINES: Readonly<Record<string, string>> = { x64: 'x86_64', arm64: 'aarch64' }
+/** The architecture of the agent that this CLI builds. */
+export const AGENT_MACHINE: string = MACHINES[process.arch] ?? process.arch
 
 /** `node enroll`. */
 export const enroll = defineVerb({
@@ -106,7 +108,7 @@ export const enroll = defineVerb({
       const node = checkName('node', survey.agent.node || flags.name || nodeNameOf(survey.hostName))
       const settings = renderSettings({ servers, node, labels: flags.label })
       const { installPackages, reinstalled } = flags
-      const machine = MACHINES[process.arch] ?? process.arch
+      const machine = AGENT_MACHINE
       const known = await findNode(client, node)
       const membership = { clusterId, agent, machine, reinstalled, presence: presenceOf(known) }
       const wish = { ...membership, unit: await readUnit(), settings, installPackages }
@@ -120,7 +122,7 @@ export const enroll = defineVerb({
       else for (const line of describeEnrollment(enrollment)) session.progress.note(line)
       refuseFailed(enrollment)
       if (flags.dryRun) return
-      let joined = await carryOut(session, host, enrollment, wish)
+      let joined = await runEnrollment(session, host, enrollment, wish)
       await recordNode(session.terminal, node, sshUrl(address))
       if (profile && !member) joined = await assignProfile(session, node, profile)
       session.progress.clear()
@@ -131,7 +133,8 @@ export const enroll = defineVerb({
   },
 })
 
-function presenceOf(node: Node | undefined): Presence {
+/** Whether the cluster has the node, and whether it is online. */
+export function presenceOf(node: Node | undefined): Presence {
   if (node === undefined) return 'unknown'
   return node.status?.phase === NodePhase.NODE_PHASE_ONLINE ? 'online' : 'away'
 }
@@ -144,7 +147,8 @@ function refuseFailed({ checks, node }: Enrollment): void {
   })
 }
 
-async function carryOut(
+/** Performs the steps, and waits until the node is online. */
+export async function runEnrollment(
   session: Session,
   host: RemoteHost,
   { node, steps, survey }: { node: string; steps: readonly Step[]; survey: Survey },

@@ -1,5 +1,6 @@
 /** `keelson node`: inspect, label, taint, cordon, drain, reboot, enroll and delete nodes. */
 import { defineNoun, metricsVerb } from '../../noun/index.ts'
+import { add } from '../setup/index.ts'
 import { canReboot } from './can-reboot.ts'
 import { confirmOff } from './confirm-off.ts'
 import { cordon, uncordon } from './cordon.ts'
@@ -34,6 +35,7 @@ export const node = defineNoun(
     restore,
     confirmOff,
     power,
+    add,
     enroll,
     upgrade,
     unenroll,

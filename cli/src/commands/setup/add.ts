@@ -1,0 +1,281 @@
+/** `keelson node add`: set up new or reinstalled Debian servers as complete nodes of a cluster. */
+import {
+  type Bridge,
+  BridgeServiceService,
+  ClusterServiceService,
+  ListBridgesRequest,
+  ListNodesRequest,
+  type Node,
+  NodeServiceService,
+} from '@keelson/shared/api'
+import { checkName } from '@keelson/shared/model'
+import { type Client, listPages } from '../../client/index.ts'
+import { usageError } from '../../errors/index.ts'
+import { cidrContains } from '../../resource/index.ts'
+import {
+  askForDrbd,
+  checkAddresses,
+  checkConnectivity,
+  checkDiskAnswers,
+  checkDistinct,
+  checkSuitable,
+  checkUplinkInterface,
+  confirmPlan,
+  createReport,
+  findPackageFiles,
+  onEachServer,
+  openServers,
+  type Planned,
+  planDrbd,
+  planServer,
+  planView,
+  type Report,
+  refuseFailures,
+  type Server,
+  type ServerAnswers,
+  type SetupPlan,
+  serverFlags,
+  UPLINK_BRIDGE,
+  writeRecord,
+} from '../../setup/index.ts'
+import {
+  agentFlag,
+  checkServer,
+  findAgent,
+  type PackedAgent,
+  preflight,
+  recordNode,
+} from '../../ssh/index.ts'
+import {
+  defineVerb,
+  mutationFlags,
+  restArguments,
+  type Session,
+  text,
+  toggle,
+} from '../../verb/index.ts'
+import { AGENT_MACHINE, presenceOf } from '../node/enroll.ts'
+import { withRetries } from './api-session.ts'
+import { connectBridge, connectNat, NAT_BRIDGE, prepareNat } from './networks.ts'
+import { joinServer, type NodeSoftware, prepareServer } from './nodes.ts'
+
+/** What a new node must match. */
+interface ExistingCluster {
+  readonly clusterId: string
+  /** The running coordinators; empty with an embedded store. */
+  readonly coordinators: readonly string[]
+  readonly nodes: readonly Node[]
+  readonly bridges: readonly Bridge[]
+  /** Empty if no node has DRBD. */
+  readonly drbdVersion: string
+}
+
+interface AddAnswers extends ServerAnswers {
+  readonly reinstalled: boolean
+  readonly uplink: string | undefined
+}
+
+/** `node add`. */
+export const add = defineVerb({
+  name: 'add',
+  summary: 'set up Debian servers as nodes over SSH, with packages, DRBD, a pool and the uplink',
+  description:
+    'Runs the checks and node steps of cluster init, and asks before it changes anything. ' +
+    'Repeat the command to resume it. To install only the agent, use node enroll.',
+  args: { servers: restArguments('SSH addresses, such as ssh://root@10.0.0.4') },
+  flags: {
+    name: text('name', "node name, for a single server (default: the server's hostname)"),
+    reinstalled: toggle('rejoin as the offline node of this name, and keep its pools and replicas'),
+    uplink: text(
+      'interface|none',
+      'interface of a bridged uplink (default: as on the other nodes)',
+    ),
+    ...serverFlags,
+    agent: agentFlag,
+    yes: toggle('apply the plan without asking'),
+    ...mutationFlags,
+  },
+  examples: [
+    'node add ssh://n4',
+    'node add ssh://n4 ssh://n5 --drbd linbit --disks blank --yes',
+    'node add ssh://n2 --reinstalled --dry-run',
+  ],
+  async run({ args, flags, session }) {
+    const urls = checkAddresses(args.servers)
+    const name = flags.name && checkName('node', flags.name)
+    if (name && urls.length > 1) throw usageError('--name needs a single server')
+    if (flags.reinstalled && (flags.disks.length > 0 || flags.poolDirectory))
+      throw usageError('a reinstalled node keeps its pools; omit --disks and --pool-directory')
+    const client = await session.client()
+    const cluster = await readCluster(client)
+    const coordinators = (
+      cluster.coordinators.length > 0 ? cluster.coordinators : await session.servers()
+    ).map(checkServer)
+
+    using cleanup = new DisposableStack()
+    const report = createReport()
+    const opened = await openServers(session, urls, { login: flags, coordinators, report, cleanup })
+    if (opened.length === 0) refuseFailures(report)
+    const servers = opened.map((one) =>
+      name && !one.facts.record && !one.survey.agent.node ? { ...one, name } : one,
+    )
+    let answers: AddAnswers = flags
+    if (cluster.drbdVersion.startsWith('8.')) answers = { ...answers, drbd: answers.drbd ?? '8.4' }
+    if (!flags.yes) answers = await askForDrbd(session, servers, answers)
+    const files = await findPackageFiles(session, answers.drbdPackage)
+    const agent = await findAgent(session, flags.agent)
+    const plan = planAddition(servers, cluster, answers, agent, report)
+    await checkConnectivity(plan.servers, report)
+    session.progress.clear()
+    if (flags.dryRun) await session.print(planView(plan, report.problems))
+    refuseFailures(report)
+    if (flags.dryRun) return
+
+    const pending = plan.servers.filter(
+      (one) => !one.facts.record?.isComplete || !nodeOf(cluster, one),
+    )
+    if (pending.length > 0) await confirmPlan(session, plan, report, answers, flags.yes)
+    const api = { ...withRetries(session, client), servers: async () => coordinators }
+    await addServers(api, pending, cluster, answers, { agent, drbd: { source: plan.drbd!, files } })
+    for (const server of servers) await recordNode(session.terminal, server.name, server.ssh)
+    const nodes = plan.servers.map((one) => ({ name: one.name, changed: pending.includes(one) }))
+    await session.print({
+      json: { nodes },
+      names: nodes.map((node) => `node/${node.name}`),
+      human: () =>
+        nodes
+          .map((node) => `node/${node.name} is ${node.changed ? 'ready' : 'already set up'}\n`)
+          .join(''),
+    })
+  },
+})
+
+async function readCluster(client: Client): Promise<ExistingCluster> {
+  const { status } = await client.call(ClusterServiceService.getClusterStatus, {})
+  const { items: nodes } = await listPages(
+    (pageSize, pageToken) =>
+      client.call(
+        NodeServiceService.listNodes,
+        ListNodesRequest.fromPartial({ pageSize, pageToken }),
+      ),
+    (page) => page.nodes,
+  )
+  const { items: bridges } = await listPages(
+    (pageSize, pageToken) =>
+      client.call(
+        BridgeServiceService.listBridges,
+        ListBridgesRequest.fromPartial({ pageSize, pageToken }),
+      ),
+    (page) => page.bridges,
+  )
+  return {
+    clusterId: status!.clusterId,
+    coordinators: status!.coordinators.map(({ address }) => address),
+    nodes,
+    bridges,
+    drbdVersion: nodes.map((node) => node.status?.replication?.moduleVersion).find(Boolean) ?? '',
+  }
+}
+
+function nodeOf({ nodes }: ExistingCluster, { name }: Server): Node | undefined {
+  return nodes.find(({ meta }) => meta?.name === name)
+}
+
+/** The interface to bridge, if any. The agent of a reinstalled node restores its own bridges. */
+function uplinkOf(
+  { bridges }: ExistingCluster,
+  { reinstalled, uplink }: AddAnswers,
+): string | undefined {
+  if (reinstalled || uplink === 'none') return undefined
+  return uplink ?? bridges.find(({ meta }) => meta?.name === UPLINK_BRIDGE)?.spec?.ports[0]
+}
+
+function planAddition(
+  surveyed: readonly Server[],
+  cluster: ExistingCluster,
+  answers: AddAnswers,
+  agent: PackedAgent,
+  report: Report,
+): SetupPlan<Server> {
+  const { clusterId, drbdVersion } = cluster
+  const { reinstalled } = answers
+  const uplink = uplinkOf(cluster, answers)
+  const build = { agent, machine: AGENT_MACHINE }
+  const servers = surveyed.map((server) => {
+    const { controlPlane, facts, name, survey } = server
+    const node = nodeOf(cluster, server)
+    const role = node?.spec?.witness ? 'witness' : 'node'
+    const replicationNetwork = answers.replicationNetwork ?? replicationSubnetOf(server, cluster)
+    const plan = planServer(server, role, !reinstalled, { ...answers, replicationNetwork }, report)
+    checkSuitable(
+      server,
+      { ...plan, labels: { ...node?.meta?.labels, ...plan.labels } },
+      build,
+      report,
+    )
+    for (const check of preflight(survey, {
+      ...build,
+      clusterId,
+      reinstalled,
+      presence: presenceOf(node),
+    }))
+      if (['agent', 'name'].includes(check.name) && check.result !== 'ok')
+        report.fail(name, `${check.name}: ${check.text}`)
+    if (survey.unreachable.length > 0)
+      report.fail(name, `cannot reach ${survey.unreachable.join(', ')}; check the firewalls`)
+    if (controlPlane.clusterId !== '' && controlPlane.clusterId !== clusterId)
+      report.fail(name, `is a coordinator of another cluster, ${controlPlane.clusterId}`)
+    if (facts.record?.cluster && !facts.record.isComplete)
+      report.fail(
+        name,
+        'is part of an unfinished cluster init; repeat that, or run keelson cluster reset',
+      )
+    if (uplink) checkUplinkInterface({ ...server, plan }, uplink, true, report)
+    return { ...server, plan }
+  })
+  checkDistinct(servers, report)
+  checkDiskAnswers(servers, answers, report)
+  const drbd = planDrbd(servers, answers, report)
+  if (drbd && drbdVersion && (drbd === '8.4') !== drbdVersion.startsWith('8.'))
+    report.fail(
+      '',
+      `the cluster uses DRBD ${drbdVersion}, and all nodes need the same major version`,
+    )
+  return { servers, drbd }
+}
+
+/** The server's subnet in which the other nodes replicate. */
+function replicationSubnetOf({ facts }: Server, { nodes }: ExistingCluster): string | undefined {
+  return facts.links
+    .flatMap(({ addresses }) => addresses)
+    .find((cidr) =>
+      nodes.some(({ status }) => cidrContains(cidr, status?.replication?.address ?? '')),
+    )
+}
+
+async function addServers(
+  api: Session,
+  servers: readonly Planned<Server>[],
+  cluster: ExistingCluster,
+  answers: AddAnswers,
+  software: NodeSoftware,
+): Promise<void> {
+  const { bridges, clusterId } = cluster
+  const { agent, drbd } = software
+  const hasNat = bridges.some(({ meta }) => meta?.name === NAT_BRIDGE) && answers.uplink !== 'none'
+  const record = ({ facts, host, plan }: Planned<Server>, isComplete: boolean): Promise<void> =>
+    writeRecord(host, { ...facts.record, server: plan, drbd: drbd.source, isComplete })
+  await onEachServer(api, servers, async (server, own) => {
+    await record(server, false)
+    await prepareServer(own, server, software)
+    const needsNat = hasNat && server.plan.role !== 'witness'
+    if (needsNat) await prepareNat(own, server, servers)
+    await joinServer(own, server, { agent, answers, clusterId, reinstalled: answers.reinstalled })
+    if (needsNat) await connectNat(own, server)
+  })
+  const uplink = uplinkOf(cluster, answers)
+  for (const server of servers) {
+    if (uplink) await connectBridge(api, server, uplink)
+    await record(server, true)
+  }
+}

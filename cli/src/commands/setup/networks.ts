@@ -1,0 +1,152 @@
+/** Creates the default network, its router, and the bridges and external network of its uplink. */
+import {
+  BridgePhase,
+  BridgeServiceService,
+  CreateBridgeRequest,
+  CreateNetworkRequest,
+  CreateRouterRequest,
+  DeleteBridgeRequest,
+  NetworkKind,
+  NetworkServiceService,
+  RouterServiceService,
+  UpdateRouterRequest,
+} from '@keelson/shared/api'
+import { errorChain, ifFound, KeelsonError } from '@keelson/shared/errors'
+import type { Client } from '../../client/index.ts'
+import {
+  addressOf,
+  firstHostOf,
+  installHostNat,
+  linkWith,
+  NAT_GATEWAY,
+  NAT_PORT,
+  type NetworkPlan,
+  type Planned,
+  rangesOutside,
+  type Server,
+  scanHostKey,
+  subnetOf,
+  UPLINK_BRIDGE,
+  type Uplink,
+} from '../../setup/index.ts'
+import { parseSshAddress } from '../../ssh/index.ts'
+import type { Session } from '../../verb/index.ts'
+import { waitForBridge } from '../bridge/wait.ts'
+import { untilResolved } from './api-session.ts'
+import { DEFAULT_NAME } from './nodes.ts'
+
+/** The bridge of the NAT uplink. */
+export const NAT_BRIDGE = 'br-nat'
+/** The external network of each kind of uplink. */
+export const EXTERNAL_NETWORKS = { nat: 'nat', bridge: 'uplink' } as const
+
+/** Sets up NAT through a node's own address. `peers` are the servers set up with it. */
+export async function prepareNat(
+  session: Session,
+  server: Planned<Server>,
+  peers: readonly Planned[],
+): Promise<void> {
+  session.progress.note('setting up NAT')
+  const subnets = peers.flatMap((peer) =>
+    [peer.plan.address, peer.plan.replicationAddress].flatMap(
+      (address) => linkWith(peer, address)?.addresses.map(subnetOf) ?? address,
+    ),
+  )
+  await installHostNat(server.host, [...new Set(subnets)])
+}
+
+/** Connects a node's prepared NAT to the external network. */
+export async function connectNat(session: Session, server: Planned): Promise<void> {
+  const client = await session.client()
+  const request = CreateBridgeRequest.fromPartial({
+    name: NAT_BRIDGE,
+    spec: { node: server.name, ports: [NAT_PORT] },
+  })
+  const { bridge } = await client.call(BridgeServiceService.createBridge, request)
+  await waitForBridge(session, bridge!, 'ready')
+}
+
+/**
+ * Bridges a node's interface. The agent rolls back if it loses the coordinators, and this deletes
+ * the bridge if SSH is lost. Call it for one node at a time, so that etcd keeps its quorum.
+ */
+export async function connectBridge(
+  session: Session,
+  { name: node, ssh }: Planned,
+  port: string,
+): Promise<void> {
+  session.progress.note(`${node}: bridging ${port}`)
+  const client = await session.client()
+  const { createBridge, deleteBridge, getBridge } = BridgeServiceService
+  const key = { name: UPLINK_BRIDGE, node }
+  const spec = { node, ports: [port], trial: true }
+  await client.call(createBridge, CreateBridgeRequest.fromPartial({ name: UPLINK_BRIDGE, spec }))
+  try {
+    await untilResolved(session, async () => {
+      const { message = '', phase } = (await client.call(getBridge, key)).bridge?.status ?? {}
+      if (message.includes('rolled back')) throw new KeelsonError('FAILED_PRECONDITION', message)
+      return phase === BridgePhase.BRIDGE_PHASE_READY ? '' : message || 'the bridge is not ready'
+    })
+    await scanHostKey(parseSshAddress(ssh), session.terminal.signal)
+  } catch (error) {
+    await client.call(deleteBridge, DeleteBridgeRequest.fromPartial(key))
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `cannot bridge ${port} on ${node}; the bridge is being removed`,
+      {
+        details: [
+          errorChain(error),
+          'check the switch port, or repeat the command with another --uplink',
+        ],
+      },
+    )
+  }
+}
+
+/** Creates the network and the router unless they exist, and connects the router to the uplink. */
+export async function createNetworks(
+  session: Session,
+  { dns, mtuBytes, subnet, uplink }: NetworkPlan,
+): Promise<void> {
+  session.progress.note('creating the default network')
+  const client = await session.client()
+  const name = DEFAULT_NAME
+  const { createNetwork, getNetwork } = NetworkServiceService
+  const { createRouter, getRouter, updateRouter } = RouterServiceService
+  const subnets = [{ cidr: subnet, gateway: firstHostOf(subnet), dhcp: { dnsServers: [...dns] } }]
+  if (!(await ifFound(client.call(getNetwork, { name }))))
+    await client.call(
+      createNetwork,
+      CreateNetworkRequest.fromPartial({ name, spec: { subnets, mtuBytes } }),
+    )
+  const { router } =
+    (await ifFound(client.call(getRouter, { name }))) ??
+    (await client.call(
+      createRouter,
+      CreateRouterRequest.fromPartial({ name, spec: { networks: [name] } }),
+    ))
+  if (uplink.kind === 'none') return
+  const network = EXTERNAL_NETWORKS[uplink.kind]
+  await createExternalNetwork(client, network, uplink)
+  if (router?.spec?.exit?.network !== network)
+    await client.call(
+      updateRouter,
+      UpdateRouterRequest.fromPartial({ name, spec: { ...router?.spec, exit: { network } } }),
+    )
+}
+
+async function createExternalNetwork(client: Client, name: string, uplink: Uplink): Promise<void> {
+  const isBridged = uplink.kind === 'bridge'
+  const gateway = isBridged ? uplink.gateway : NAT_GATEWAY
+  const excludedRanges = isBridged ? rangesOutside(uplink.range, gateway) : []
+  const spec = {
+    kind: NetworkKind.NETWORK_KIND_FLAT,
+    physicalNetwork: name,
+    bridgeMappings: [{ bridge: isBridged ? UPLINK_BRIDGE : NAT_BRIDGE }],
+    subnets: [{ cidr: subnetOf(gateway), gateway: addressOf(gateway), excludedRanges }],
+  }
+  await client.call(
+    NetworkServiceService.createNetwork,
+    CreateNetworkRequest.fromPartial({ name, spec }),
+  )
+}

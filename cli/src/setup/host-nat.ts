@@ -1,0 +1,75 @@
+/**
+ * Lets VMs reach the outside through their gateway node's own address. Each node gets the same
+ * private link, which acts as the upstream router of the external network `nat`. No physical
+ * interface changes, so this cannot cut off SSH.
+ */
+import type { RemoteHost } from '@keelson/shared/exec'
+import { readSystemdFile, writeRemoteFile } from '../ssh/index.ts'
+
+/** The host's end of the link, as in keelson-nat.service. */
+export const NAT_INTERFACE = 'keelson-nat'
+/** The end that joins the bridge. */
+export const NAT_PORT = 'keelson-nat-br'
+/** The address of the host's end. */
+export const NAT_GATEWAY = '198.19.255.1/24'
+
+const UNIT_FILE = '/etc/systemd/system/keelson-nat.service'
+const RULES_FILE = '/etc/keelson/nat.nft'
+
+function renderRules(nodeSubnets: readonly string[], isRouter: boolean): string {
+  return `# Loaded by keelson-nat.service. After a change, run: systemctl reload keelson-nat
+table inet keelson-nat
+delete table inet keelson-nat
+table inet keelson-nat {
+  chain input {
+    type filter hook input priority filter
+    iifname "${NAT_INTERFACE}" drop
+  }
+  chain forward {
+    # Use "policy accept" if this server also routes other traffic, such as that of containers.
+    type filter hook forward priority filter; policy ${isRouter ? 'accept' : 'drop'}
+    iifname "${NAT_INTERFACE}" goto outbound
+    oifname "${NAT_INTERFACE}" ct state established,related accept
+    oifname "${NAT_INTERFACE}" drop
+    meta nfproto ipv6 accept
+  }
+  # VMs appear under this node's address, so they must not reach what trusts that address.
+  chain outbound {
+    meta nfproto ipv6 drop
+    ct state invalid drop
+    ip daddr 169.254.0.0/16 drop
+    udp dport { 6091, 6094 } drop
+    ip daddr { ${nodeSubnets.join(', ')} } tcp dport { 2379, 2380, 6092, 6093, 7000-7999, 49152-49215 } drop
+    accept
+  }
+  chain postrouting {
+    type nat hook postrouting priority srcnat
+    # NFS servers trust source ports below 1024.
+    iifname "${NAT_INTERFACE}" meta l4proto { tcp, udp } masquerade to :20000-65535
+    iifname "${NAT_INTERFACE}" masquerade
+  }
+}
+`
+}
+
+/** Starts the link and its rules, now and at boot. Existing rules are kept. */
+export async function installHostNat(
+  host: RemoteHost,
+  nodeSubnets: readonly string[],
+): Promise<void> {
+  const forwarding = await host.run(`[ -e ${RULES_FILE} ] || cat /proc/sys/net/ipv4/ip_forward`)
+  if (forwarding !== '')
+    await writeRemoteFile(host, RULES_FILE, renderRules(nodeSubnets, forwarding.trim() === '1'))
+  await writeRemoteFile(host, UNIT_FILE, await readSystemdFile('keelson-nat.service'))
+  await host.run(`chmod 644 ${UNIT_FILE}
+    systemctl enable -q --now keelson-nat || { journalctl -q -o cat -n 12 -u keelson-nat >&2; exit 1; }`)
+}
+
+/** Removes the link and its rules, and turns forwarding off if only they needed it. */
+export async function removeHostNat(host: RemoteHost): Promise<void> {
+  await host.run(`[ -e ${RULES_FILE} ] || exit 0
+    ! grep -q 'policy drop' ${RULES_FILE} || echo 0 >/proc/sys/net/ipv4/ip_forward
+    systemctl disable -q --now keelson-nat
+    nft delete table inet keelson-nat
+    rm -f ${UNIT_FILE} ${RULES_FILE}`)
+}

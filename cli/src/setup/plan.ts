@@ -1,0 +1,111 @@
+/** Plans `cluster init` from the surveyed servers and the operator's answers. Pure. */
+import { sameData } from '@keelson/shared/model'
+import type { Answers } from './answers.ts'
+import { checkDistinct, type Report } from './checks.ts'
+import type { SurveyedServer } from './facts.ts'
+import { planDrbd } from './plan-drbd.ts'
+import { planNetwork, recordedPlan } from './plan-network.ts'
+import { checkDiskAnswers, type Planned, planServer } from './plan-server.ts'
+import type { ClusterPlan, DrbdSource, Role } from './record.ts'
+
+/** The plan of `node add`, and a part of that of `cluster init`. */
+export interface SetupPlan<S extends SurveyedServer = SurveyedServer> {
+  readonly servers: readonly Planned<S>[]
+  /** Undefined only together with a failed check. */
+  readonly drbd: DrbdSource | undefined
+  readonly cluster?: ClusterPlan
+}
+
+/** The plan of `cluster init`. */
+export interface InitPlan<S extends SurveyedServer = SurveyedServer> extends SetupPlan<S> {
+  readonly cluster: ClusterPlan
+  /** The plan of the last run that finished. */
+  readonly previous: ClusterPlan | undefined
+  /** Whether there is nothing to do. */
+  readonly isComplete: boolean
+}
+
+const ETCD_MEMBERS = 3
+
+/** `answers.witness` must be in the form of `SurveyedServer.ssh`. */
+export function planInit<S extends SurveyedServer>(
+  surveyed: readonly S[],
+  answers: Answers,
+  report: Report,
+): InitPlan<S> {
+  const members = surveyed.map(({ name }) => name).sort()
+  const previous = recordedPlan(surveyed, 'completedCluster')
+  const roles = assignRoles(surveyed, answers.witness, !sameData(previous?.members, members))
+  const servers = surveyed.map((server, index) => {
+    const role = roles[index]!
+    return { ...server, plan: planServer(server, role, role !== 'witness', answers, report) }
+  })
+  const storage = servers.filter(({ plan }) => plan.role !== 'witness')
+  checkDistinct(servers, report)
+  checkMembership(servers, previous, report)
+  checkDiskAnswers(servers, answers, report)
+  const drbd = planDrbd(servers, answers, report)
+  if (drbd === '8.4' && roles.includes('witness'))
+    report.fail('', 'a witness needs DRBD 9, because DRBD 8.4 has no quorum')
+  if (answers.servers.length === 2 && !answers.witness)
+    report.warn('', 'two servers have no quorum when one fails; add a third, or a small --witness')
+  const replicas = Math.min(storage.length, drbd === '8.4' ? 2 : 3)
+  const cluster = { members, replicas, ...planNetwork(storage, answers, report) }
+  const isComplete =
+    sameData(cluster, previous) && servers.every(({ facts }) => facts.record?.isComplete)
+  return { servers, drbd, cluster, previous, isComplete }
+}
+
+/** Existing roles stay, whatever the order of the servers. Two etcd members are worse than one. */
+function assignRoles(
+  servers: readonly SurveyedServer[],
+  witness: string | undefined,
+  mayPromote: boolean,
+): Role[] {
+  const roles = servers.map(({ controlPlane, facts: { record }, ssh }): Role => {
+    if (ssh === witness || record?.server.role === 'witness') return 'witness'
+    if (controlPlane.isManaged) return 'coordinator'
+    return record && !record.isComplete ? record.server.role : 'node'
+  })
+  const wanted = servers.length < ETCD_MEMBERS ? 1 : ETCD_MEMBERS
+  while (
+    mayPromote &&
+    roles.includes('node') &&
+    roles.filter((role) => role !== 'node').length < wanted
+  )
+    roles[roles.indexOf('node')] = 'coordinator'
+  return roles
+}
+
+function clusterIdsOf({ controlPlane, survey }: SurveyedServer): string[] {
+  return [controlPlane.clusterId, survey.agent.clusterId].filter(Boolean)
+}
+
+function checkMembership(
+  servers: readonly Planned[],
+  previous: ClusterPlan | undefined,
+  report: Report,
+): void {
+  const [clusterId] = servers.filter(({ facts }) => facts.record?.cluster).flatMap(clusterIdsOf)
+  for (const server of servers) {
+    const { facts, name, plan } = server
+    const foreign = clusterIdsOf(server).find((id) => id !== clusterId)
+    const absent = (facts.record?.cluster?.members ?? []).filter(
+      (member) => !servers.some((one) => one.name === member),
+    )
+    if (foreign)
+      report.fail(
+        name,
+        `belongs to another cluster, ${foreign}; to extend that cluster, use keelson node add`,
+      )
+    else if (absent.length > 0)
+      report.fail(
+        name,
+        `belongs to a cluster with ${absent.join(', ')}; all its servers must be listed and reachable`,
+      )
+    else if (!facts.record && previous?.members.includes(name))
+      report.fail(name, 'has been reinstalled; use keelson node add --reinstalled')
+    else if (plan.role === 'witness' && facts.record && facts.record.server.role !== 'witness')
+      report.fail(name, 'is already a storage node, so it cannot be the witness')
+  }
+}
