@@ -36,6 +36,8 @@ export interface LabHost {
   powerCut(): Promise<void>
   /** Syncs, ends the guest and boots it. */
   reboot(): Promise<void>
+  /** Cuts the power, erases the system disk and boots. The data disks stay. */
+  reinstall(): Promise<void>
   /** Gives the host another amount of memory at its next boot. */
   setMemory(memoryMiB: number): void
   /** Path of a disk, the same over reboots. */
@@ -158,6 +160,11 @@ export async function createHost(options: HostOptions): Promise<LabHost> {
     async reboot() {
       await host.ok('sync')
       await host.powerCut()
+      await host.boot()
+    },
+    async reinstall() {
+      await host.powerCut()
+      await promisify(execFile)('mkfs.ext4', ['-q', '-F', file('state')])
       await host.boot()
     },
     setMemory(next) {

@@ -14,6 +14,7 @@ const IMAGE = fileURLToPath(new URL('image/', import.meta.url))
 export type ImageKind =
   | 'agent'
   | 'encryption'
+  | 'fresh'
   | 'kubelet'
   | 'machines'
   | 'networks'
@@ -38,7 +39,9 @@ export interface Images {
  */
 export async function prepareImages(project: string, kind: ImageKind): Promise<Images> {
   const options = kind === 'agent' ? [] : [`--${kind}`]
-  const [{ stdout }] = await Promise.all([run(`${IMAGE}build`, options), packProject(project)])
+  // A fresh server gets everything over SSH.
+  const packing = kind === 'fresh' ? run('truncate', ['-s', '1M', project]) : packProject(project)
+  const [{ stdout }] = await Promise.all([run(`${IMAGE}build`, options), packing])
   const { cache, kernel, initrd, ...layers } = Object.fromEntries(
     stdout
       .trim()

@@ -1,0 +1,91 @@
+/** Three fresh Debian servers with one blank disk each, local mirrors and a workstation. */
+import { execFileSync } from 'node:child_process'
+import { readFile, symlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import { GiB } from './disks.ts'
+import type { LabHost } from './host.ts'
+import { type Lab, startLab } from './lab.ts'
+import { GATEWAY, startWorkstation, WEB_SERVER, type Workstation } from './workstation.ts'
+
+/** The servers, before or after `cluster init`. */
+export interface FreshCluster extends AsyncDisposable {
+  readonly lab: Lab
+  readonly workstation: Workstation
+  /** The path of a Debian package with DRBD 9. */
+  readonly drbdPackage: string
+  /** Runs the CLI on the workstation and returns its stdout. Throws if it fails. */
+  keelson(commandLine: string): Promise<string>
+}
+
+/** Emulated nodes stall for many seconds, which must not start elections. */
+const SLOW_NODE = `[Manager]
+DefaultTimeoutStartSec=15min
+DefaultEnvironment=ETCD_HEARTBEAT_INTERVAL=2000 ETCD_ELECTION_TIMEOUT=20000 KEELSON_LEASE_SECONDS=60
+`
+
+/** Loads KVM, and leaves the server one interface, eth1, for all its traffic. */
+const BOOT_UNIT = `[Unit]
+After=lab.service
+Before=libvirtd.service keelson-agent.service keelson-etcd.service
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=sh -ec 'modprobe kvm_amd || modprobe kvm_intel; \\
+  until ip route del default; do sleep 1; done; \\
+  ip address flush dev eth0; ip link set eth0 down; ip route add default via ${GATEWAY}'
+
+[Install]
+WantedBy=multi-user.target
+`
+
+function buildImage(script: string, ...args: string[]): string {
+  return execFileSync(join(import.meta.dirname, 'image', script), args, { encoding: 'utf8' }).trim()
+}
+
+/** Does what an operator's Debian installer would: network, mirror, host key and root's key. */
+export async function installServer(host: LabHost, { home }: Workstation): Promise<void> {
+  await host.write('/root/.ssh/authorized_keys', await readFile(join(home, '.ssh/id_ed25519.pub')))
+  await host.write('/etc/systemd/system.conf.d/lab.conf', SLOW_NODE)
+  await host.write('/etc/systemd/system/lab-server.service', BOOT_UNIT)
+  await host.ok(`set -e
+    echo 'deb [trusted=yes] http://${WEB_SERVER}/debian ./' >/etc/apt/sources.list
+    echo 'nameserver ${WEB_SERVER}' >/etc/resolv.conf
+    rm /etc/ssh/ssh_host_ed25519_key*
+    ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
+    systemctl enable -q --now lab-server
+    systemctl start ssh
+    sync`)
+}
+
+/** The fingerprint of a server's SSH host key. */
+export async function hostKeyOf(host: LabHost): Promise<string> {
+  return (await host.ok('ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')).split(' ')[1]!
+}
+
+/** Needs LAB_DRBD9_KO. */
+export async function startFreshCluster(name: string): Promise<FreshCluster> {
+  await using stack = new AsyncDisposableStack()
+  const disks = [{ name: 'd1', sizeBytes: 4 * GiB }]
+  const lab = stack.use(await startLab({ name, image: 'fresh', memoryMiB: 2048, disks }))
+  const workstation = stack.use(await startWorkstation(lab))
+  const drbdPackage = join(workstation.home, 'drbd.deb')
+  buildImage('drbd-package', drbdPackage)
+  await symlink(join(buildImage('fresh'), 'mirror'), join(workstation.home, 'www/debian'))
+  await symlink(buildImage('ssh-guest'), join(workstation.home, 'www/debian-13'))
+  await Promise.all(lab.hosts.map((host) => installServer(host, workstation)))
+  const running = stack.move()
+  return {
+    lab,
+    workstation,
+    drbdPackage,
+    async keelson(commandLine) {
+      const { code, output, stdout } = await workstation.run(
+        `./keelson --timeout 20m ${commandLine}`,
+      )
+      if (code !== 0) throw new Error(`keelson ${commandLine} exited with ${code}:\n${output}`)
+      return stdout
+    },
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
+  }
+}
