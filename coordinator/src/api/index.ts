@@ -5,6 +5,8 @@
 
 export { certificateOwner } from './agents/index.ts'
 export {
+  clientAddress,
+  createAnonymousLimit,
   createRateLimit,
   createRecorder,
   forwardingHeaders,

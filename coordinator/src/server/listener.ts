@@ -21,6 +21,8 @@ import type { PlacementReport as Report } from '@keelson/shared/model'
 import { findIssuer, identityOf, isCoordinatorCertificate } from '@keelson/shared/pki'
 import {
   certificateOwner,
+  clientAddress,
+  createAnonymousLimit,
   createRateLimit,
   createRecorder,
   forwardingHeaders,
@@ -95,7 +97,7 @@ function refuseRetiredCa(der: Uint8Array, keyring: Keyring): void {
 }
 
 interface AuditedServer extends Server {
-  /** Records a refusal on another port of this coordinator. */
+  /** Records a refusal on another port of this coordinator, and raises if it is rate-limited. */
   auditRefusal(call: Pick<CallContext, 'header' | 'method' | 'peer'>, error: unknown): void
 }
 
@@ -109,12 +111,19 @@ export function createApiListener(
 ): AuditedServer {
   const term = (): Term | undefined => termIfAny(termFor)
   const recorder = options.auditDays > 0 ? createRecorder({ clock, log, term }) : undefined
-  const limit = createRateLimit(clock, options.tenantRateLimit, (tenant) => {
+  const onLimited = (tenant = ''): void => {
     const counts = term()?.rateLimited
     counts?.set(tenant, (counts.get(tenant) ?? 0) + 1)
-  })
-  const auditRefusal: AuditedServer['auditRefusal'] = (call, error) =>
+  }
+  const limit = createRateLimit(clock, options.tenantRateLimit, onLimited)
+  const limitAddress = createAnonymousLimit(clock, options.anonymousRateLimit, onLimited)
+  const limitAnonymous = (call: Pick<CallContext, 'header' | 'peer'>): void =>
+    limitAddress(clientAddress(call, term()?.pipeline.state))
+  const auditRefusal: AuditedServer['auditRefusal'] = (call, error) => {
     recorder?.failed(recorder.begin({ ...call, identity: { kind: 'anonymous' } }, {}), error)
+    // An agent must learn why its certificate is refused, so that it can enroll again.
+    if (call.header('authorization') !== undefined) limitAnonymous(call)
+  }
   const server = createServer({
     listen: options.listen,
     keepalive: SERVER_KEEPALIVE,
@@ -151,7 +160,7 @@ export function createApiListener(
       },
     }),
   })
-  return { ...withInterceptors(server, { limit, recorder }), auditRefusal }
+  return { ...withInterceptors(server, { limit, limitAnonymous, recorder }), auditRefusal }
 }
 
 function termIfAny(termFor: TermSelector, header?: CallContext['header']): Term | undefined {

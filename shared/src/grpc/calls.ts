@@ -86,7 +86,7 @@ export interface Authenticator {
 /** What handlers need around them. */
 export interface HandlerOptions extends Pick<LimitOptions, 'maxStreams'> {
   readonly authenticator: Authenticator
-  /** Hears of calls whose token or certificate is refused; they reach no handler. */
+  /** Hears of calls whose token or certificate is refused. It may throw another error for them. */
   readonly onUnauthenticated?: (call: IncomingCall, error: KeelsonError) => void
   readonly log: Pick<Logger, 'error'>
   readonly rng: Rng

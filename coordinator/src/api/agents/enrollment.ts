@@ -64,8 +64,10 @@ export function enrollmentHandlers(
         joinSecretSha256: hashSecret(token.secret),
         machineKeySha256: hashSecret(request.machineKey),
       })
-      // A bad request costs no use of the token.
-      await verifiedRequestKey(request.csrPem)
+      // A bad request costs no use of the token, and an unknown token costs no signature check.
+      const known = pipeline.state.joinTokens.get(token.id)
+      if (known && secretMatches(token.secret, known.secretSha256))
+        await verifiedRequestKey(request.csrPem)
       await pipeline.submit(command)
       const issued = await issue(options, request.node, request.csrPem, 'issuer')
       return { ...issued, clusterId: clusterIdOf(pipeline.state) }

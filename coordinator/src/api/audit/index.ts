@@ -1,4 +1,5 @@
 /** Audits and rate-limits every call on its way to its handler, and serves the audit log. */
+export * from './anonymous-limit.ts'
 export * from './client-address.ts'
 export * from './intercept.ts'
 export * from './list.ts'

@@ -1,9 +1,11 @@
 /** Applies auditing and rate limiting to every call, whether it arrives as gRPC or as JSON. */
-import type { CallContext, Server } from '@keelson/shared/grpc'
+import { isCode } from '@keelson/shared/errors'
+import type { CallContext, DuplexSession, Server } from '@keelson/shared/grpc'
 import { currentCall } from '../../telemetry/audit/index.ts'
 import { rpcMethodName } from '../authorization.ts'
 import { mayCall } from '../roles.ts'
 import type { Message } from '../tenancy/index.ts'
+import { whenCounted } from './anonymous-limit.ts'
 import type { RateLimit } from './rate-limit.ts'
 import type { Recorder } from './recorder.ts'
 
@@ -13,6 +15,8 @@ type Handler = (request: Message, context: CallContext) => unknown
 export interface Interceptors {
   readonly recorder: Recorder | undefined
   readonly limit: RateLimit
+  /** Counts a call without valid credentials, or refuses it. */
+  readonly limitAnonymous?: (context: CallContext) => void
 }
 
 /** The same server, which audits and rate-limits the calls of every service added to it. */
@@ -20,8 +24,9 @@ export function withInterceptors(server: Server, interceptors: Interceptors): Se
   return {
     ...server,
     serve(service, handlers) {
-      const wrapped = Object.entries(handlers as Record<string, Handler>).map(([key, handle]) => {
-        const { requestStream, responseStream } = service[key]!
+      const wrapped = Object.entries(handlers as Record<string, Handler>).map(([key, inner]) => {
+        const { path, requestStream, responseStream } = service[key]!
+        const handle = withAnonymousLimit(inner, { path, requestStream }, interceptors)
         if (requestStream) return [key, session(handle, interceptors)]
         return [key, (responseStream ? stream : unary)(handle, interceptors)]
       })
@@ -30,6 +35,40 @@ export function withInterceptors(server: Server, interceptors: Interceptors): Se
     async close(graceMs) {
       await server.close(graceMs)
       interceptors.recorder?.stop()
+    },
+  }
+}
+
+function withAnonymousLimit(
+  handle: Handler,
+  { path, requestStream }: { readonly path: string; readonly requestStream: boolean },
+  { limitAnonymous }: Interceptors,
+): Handler {
+  const counted = whenCounted(path)
+  if (!limitAnonymous || counted === 'Never') return handle
+  return (request, context) => {
+    if (context.identity.kind !== 'anonymous') return handle(request, context)
+    const count = (): void => limitAnonymous(context)
+    if (counted === 'OnFailure')
+      return Promise.resolve(handle(request, context)).catch((error: unknown) => {
+        // Clients need UNAVAILABLE to find the leader.
+        if (!isCode(error, 'UNAVAILABLE')) count()
+        throw error
+      })
+    count()
+    return handle(requestStream ? countingMessages(request, count) : request, context)
+  }
+}
+
+/** One reflection stream can carry any number of requests. */
+function countingMessages(duplex: object, count: () => void): Message {
+  return {
+    ...duplex,
+    async *[Symbol.asyncIterator]() {
+      for await (const message of duplex as DuplexSession<unknown, unknown>) {
+        count()
+        yield message
+      }
     },
   }
 }

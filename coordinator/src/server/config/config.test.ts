@@ -25,6 +25,7 @@ describe('the command line', () => {
         node: '',
         auditDays: 90,
         tenantRateLimit: 200,
+        anonymousRateLimit: 50,
         spreadFromNodes: 1_000,
         advertise: [],
         servers: [],

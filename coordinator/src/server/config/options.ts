@@ -57,6 +57,8 @@ export interface RunOptions {
   readonly auditDays: number
   /** Requests per second for each tenant; 0 for no limit. */
   readonly tenantRateLimit: number
+  /** Unauthenticated requests per second for each client address; 0 for no limit. */
+  readonly anonymousRateLimit: number
   readonly logLevel: LogLevel
   readonly logPretty: boolean
   /** A certificate that browsers trust, for names that the console alone has. */
@@ -99,6 +101,7 @@ Flags of run:
                       nodes and the CLI must use other names
   --audit-days N      keep audit entries for up to N days; 0 disables the audit log (default 90)
   --tenant-rate-limit N  requests per second for each tenant; 0 for no limit (default 200)
+  --anonymous-rate-limit N  unauthenticated requests per second for each client address; 0 for no limit (default 50)
   --log-level LEVEL   trace, debug, info, warn, error (default info)
   --log-pretty        log readable lines instead of JSON
   --check             check state consistency after every transaction (slow)
@@ -173,6 +176,7 @@ export function parseInvocation(args: readonly string[], env: NodeJS.ProcessEnv 
       cliContext: values['cli-context'],
       auditDays: checkCount(values['audit-days'], '--audit-days'),
       tenantRateLimit: checkCount(values['tenant-rate-limit'], '--tenant-rate-limit'),
+      anonymousRateLimit: checkCount(values['anonymous-rate-limit'], '--anonymous-rate-limit'),
       logLevel: checkLevel(values['log-level']),
       logPretty: values['log-pretty'],
       checked: values.check,
@@ -219,6 +223,7 @@ function parse(args: readonly string[]) {
       'console-cert': { type: 'string' },
       'console-key': { type: 'string' },
       'audit-days': { type: 'string', default: String(DEFAULT_RETENTION.days) },
+      'anonymous-rate-limit': { type: 'string', default: '50' },
       'tenant-rate-limit': { type: 'string', default: '200' },
       'log-level': { type: 'string', default: 'info' },
       'log-pretty': { type: 'boolean', default: false },

@@ -19,7 +19,7 @@ export function auditMetrics({ audit, pipeline, rateLimited }: Term): readonly M
     },
     {
       name: 'keelson_rate_limited_requests_total',
-      help: "Requests that were delayed or refused by a tenant's rate limit.",
+      help: 'Requests that a rate limit delayed or refused. Unauthenticated ones have no tenant.',
       type: 'counter',
       samples: [...(rateLimited ?? [])].map(([tenant, value]) => ({ labels: { tenant }, value })),
     },

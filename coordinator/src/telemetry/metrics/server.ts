@@ -96,6 +96,7 @@ function answer(options: MetricsServerOptions, isOpen: boolean): RequestListener
       if (CODES[code] === CODES.UNAUTHENTICATED)
         return say(401, `${message}\n`, { 'www-authenticate': 'Bearer' })
       if (CODES[code] === CODES.PERMISSION_DENIED) return say(403, `${message}\n`)
+      if (code === 'RESOURCE_EXHAUSTED') return say(429, `${message}\n`)
       options.onError(error)
       say(503, 'the metrics cannot be read at present\n')
     }
