@@ -1,0 +1,245 @@
+/** Tests the planner of `cluster init`, its answers file and its saved context. */
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { readContextFile, saveCredentials } from '../context/index.ts'
+import { noPaint } from '../output/index.ts'
+import { parseSurvey } from '../ssh/index.ts'
+import { createTestTerminal } from '../testing/index.ts'
+import {
+  type Answers,
+  clusterFlags,
+  createReport,
+  describePlan,
+  type InitPlan,
+  parseFacts,
+  planInit,
+  problemLines,
+  rangesOutside,
+  type SurveyedServer,
+  wipesDisks,
+  withAnswersFile,
+} from './index.ts'
+
+const NONE = {
+  ...Object.fromEntries(Object.entries(clusterFlags).map(([name, flag]) => [name, flag.absent])),
+  servers: [],
+} as unknown as Answers
+
+/** Earlier lines of the survey override later ones. */
+function server(number: number, ...lines: string[]): SurveyedServer {
+  const local = `192.0.2.${number}`
+  const links = [
+    { ifname: 'eno1', mtu: 1500, addr_info: [{ local, prefixlen: 24, scope: 'global' }] },
+  ]
+  const routes = [{ dst: 'default', dev: 'eno1', gateway: '192.0.2.254' }, { dst: '192.0.2.0/24' }]
+  const text = [
+    ...lines,
+    `machine-id\t${number}`,
+    'drbd\t9.3.0',
+    'dns\t127.0.0.53',
+    'dns\t192.0.2.53',
+    `links\t${JSON.stringify(links)}`,
+    `routes\t${JSON.stringify(routes)}`,
+    'disk\tsda busy 0 sata',
+    'disk\tsdb blank 0 sata',
+    'disk\tsdc data 0 sata',
+    'disk\tsdd blank 0 usb',
+    'disk\tsde partitioned 0 sata',
+    'disk-link\t../../sdb /dev/disk/by-id/ata-B',
+  ].join('\n')
+  return {
+    name: `n${number}`,
+    ssh: `ssh://root@n${number}`,
+    sshAddresses: [local],
+    survey: parseSurvey(text, { askedAt: 0, answeredAt: 0 }),
+    facts: parseFacts(text),
+    controlPlane: { clusterId: '', isManaged: false },
+  }
+}
+
+const fresh = (count: number): SurveyedServer[] =>
+  Array.from({ length: count }, (_, index) => server(index + 1))
+
+function plan(
+  servers: readonly SurveyedServer[],
+  answers: Partial<Answers> = {},
+): InitPlan & { failures: string; roles: string } {
+  const report = createReport()
+  const result = planInit(servers, { ...NONE, ...answers }, report)
+  const roles = result.servers.map((one) => one.plan.role).join(' ')
+  return { ...result, roles, failures: problemLines(report.problems, 'fails').join('\n') }
+}
+
+/** The servers as a later run finds them. */
+function after(
+  { cluster, drbd, servers }: InitPlan,
+  isComplete: boolean,
+  clusterId = 'ours',
+): SurveyedServer[] {
+  const completedCluster = isComplete ? cluster : undefined
+  return servers.map((one) => ({
+    ...one,
+    controlPlane: { clusterId, isManaged: one.plan.role !== 'node' },
+    facts: {
+      ...one.facts,
+      record: { server: one.plan, drbd: drbd!, isComplete, cluster, completedCluster },
+    },
+  }))
+}
+
+describe('a new cluster', () => {
+  it.each([
+    [1, undefined, 'coordinator', 1],
+    [2, undefined, 'coordinator node', 2],
+    [3, 'ssh://root@n3', 'coordinator coordinator witness', 2],
+    [4, undefined, 'coordinator coordinator coordinator node', 3],
+  ])('of %i servers with the witness %s has the roles %s', (count, witness, roles, replicas) => {
+    expect(plan(fresh(count), { witness })).toMatchObject({
+      failures: '',
+      roles,
+      cluster: { replicas },
+    })
+  })
+
+  it('takes only fixed blank disks unless others are named, and none of a witness', () => {
+    const { servers } = plan(fresh(3), { witness: 'ssh://root@n3' })
+    const stable = ['/dev/disk/by-id/ata-B']
+    expect(servers.map((one) => one.plan.disks)).toEqual([stable, stable, []])
+  })
+
+  it('wipes a disk only in a run that names it', () => {
+    const answers = { ...NONE, disks: ['n1:sdc'], wipe: true }
+    const first = plan(fresh(1), answers)
+    expect(describePlan(first, [], noPaint)).toContain('DESTROYS unrecognized data')
+    expect(wipesDisks(first.servers[0]!, answers)).toBe(true)
+    expect(wipesDisks(plan(after(first, false)).servers[0]!, NONE)).toBe(false)
+  })
+
+  it('avoids routed subnets and local resolvers', () => {
+    const { cluster } = plan([server(1, 'routes\t[{"dst":"10.0.0.0/8"}]')])
+    expect(cluster).toMatchObject({ subnet: '172.29.0.0/22', dns: ['192.0.2.53'] })
+  })
+
+  it.each<[Partial<Answers>, string]>([
+    [{ disks: ['sdc'] }, 'n1, n2, n3: sdc is not blank'],
+    [{ disks: ['sda'], wipe: true }, 'sda is in use'],
+    [{ disks: ['sde'], wipe: true }, 'sde has partitions'],
+    [{ disks: ['sdz'] }, 'not a whole disk'],
+    [{ disks: ['n1:sdb'] }, 'n2, n3: has no selected disk'],
+    [{ disks: ['blank', 'n9:sdb'] }, 'names "n9"'],
+    [{ disks: ['blank'], wipe: true }, 'every disk named'],
+    [{ clusterNetwork: '198.51.100.0/24' }, 'no address in'],
+    [{ subnet: '192.0.0.0/16' }, 'overlaps 192.0.2.0/24'],
+    [{ drbd: '8.4', witness: 'ssh://root@n3' }, 'a witness needs DRBD 9'],
+    [{ uplink: 'eno1' }, 'pass --uplink-range'],
+    [{ uplink: 'eno1', uplinkRange: '192.0.2.3-192.0.2.9' }, 'in use: 192.0.2.3'],
+    [{ uplink: 'eno1', uplinkRange: '192.0.3.3-192.0.3.9' }, 'not inside 192.0.2.0/24'],
+  ])('refuses %j', (answers, failure) => {
+    expect(plan(fresh(3), answers).failures).toContain(failure)
+  })
+
+  it('reports the problems of all servers together', () => {
+    const clone = { ...server(2, 'machine-id\t1'), name: 'n1' }
+    const { failures } = plan([server(1, 'drbd\t8.4.11'), clone, server(3, 'cluster\ttheirs')])
+    expect(failures).toMatch(
+      /same name.*same machine ID.*n3: belongs to another cluster.*no quorum/s,
+    )
+  })
+
+  it('bridges a management interface only where the agent can roll back', () => {
+    const answers = { uplink: 'eno1', uplinkRange: '192.0.2.100-192.0.2.150' }
+    expect(plan(fresh(1), answers).failures).toContain('needs a second coordinator')
+    expect(plan(fresh(3), answers)).toMatchObject({
+      failures: '',
+      cluster: { uplink: { gateway: '192.0.2.254/24' } },
+    })
+    expect(rangesOutside(answers.uplinkRange, '192.0.2.254/24')).toEqual([
+      '192.0.2.1-192.0.2.99',
+      '192.0.2.151-192.0.2.254',
+    ])
+  })
+})
+
+describe('a repeated run', () => {
+  it.each([false, true])('keeps the plan in any order (complete: %s)', (isComplete) => {
+    const first = plan(fresh(4), { subnet: '10.9.0.0/24', poolDirectory: '/srv/pool' })
+    const second = plan(after(first, isComplete).reverse())
+    expect(second).toMatchObject({ failures: '', isComplete, cluster: first.cluster })
+    expect(second.servers.map((one) => one.plan).reverse()).toEqual(
+      first.servers.map((one) => one.plan),
+    )
+  })
+
+  it('grows one server to three', () => {
+    const grown = plan([server(2), server(3), ...after(plan(fresh(1)), true)])
+    expect(grown).toMatchObject({
+      failures: '',
+      roles: 'coordinator coordinator coordinator',
+      cluster: { replicas: 3 },
+      previous: { replicas: 1 },
+    })
+  })
+
+  it('refuses missing, reinstalled and foreign servers, and other disks', () => {
+    const two = after(plan(fresh(3)), true).slice(0, 2)
+    expect(plan([...two, server(4)]).failures).toContain('belongs to a cluster with n3')
+    expect(plan([...two, server(3)]).failures).toContain('n3: has been reinstalled')
+    const one = after(plan(fresh(1)), false)
+    expect(plan([...one, ...after(plan([server(2)]), true, 'theirs')]).failures).toContain(
+      'n2: belongs to another cluster',
+    )
+    expect(plan(one, { disks: ['sdd'] }).failures).toContain('cluster reset')
+  })
+})
+
+describe('an answers file', () => {
+  async function read(text: string, given: Partial<Answers> = {}): Promise<Answers> {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-answers-'))
+    await writeFile(join(directory.path, 'a.yaml'), text)
+    return await withAnswersFile(
+      { ...NONE, ...given },
+      'a.yaml',
+      createTestTerminal({ directory: directory.path }),
+    )
+  }
+
+  it('is read like flags, also with a BOM and CRLF', async () => {
+    const text =
+      '\ufeffservers: [a, b]\r\ndrbd: 8.4\r\ndisks: blank\r\nssh-key: ~/k\r\nwipe: false\r\n'
+    expect(await read(text, { disks: ['sdb'] })).toEqual({
+      ...NONE,
+      servers: ['a', 'b'],
+      drbd: '8.4',
+      disks: ['sdb'],
+      sshKey: '/nonexistent/k',
+    })
+  })
+
+  it.each([
+    ['', 'must be a mapping'],
+    ['disk: sdb', 'unknown key "disk"'],
+    ['wipe: no', 'wipe: must be true or false'],
+    ['uplink: [a, b]', 'a single value'],
+    ['subnet: 10.0.0.0', 'prefix length'],
+    ['disks: { n1: sdb }', '[node:]device'],
+  ])('refuses "%s"', (text, message) => expect(read(text)).rejects.toThrow(message))
+})
+
+it("saves a context without replacing another cluster's", async () => {
+  await using home = await mkdtempDisposable(join(tmpdir(), 'keelson-context-'))
+  const terminal = createTestTerminal({
+    env: { KEELSON_CONFIG: join(home.path, 'new/config.yaml') },
+  })
+  for (const token of ['a', 'b', 'b'])
+    await saveCredentials(terminal, { servers: ['n1:7443'], authorityPem: `CA ${token}\n`, token })
+  expect(await readContextFile(terminal)).toMatchObject({
+    exposed: false,
+    currentContext: 'default-2',
+    contexts: [
+      { name: 'default', token: 'a' },
+      { name: 'default-2', token: 'b' },
+    ],
+  })
+})
