@@ -1,4 +1,4 @@
-/** Runs the commands of the README, the first tutorial and the Python example verbatim. */
+/** Runs the commands of the README, the demo tutorial and the Python example verbatim. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { type LocalCluster, startLocalCluster } from './local-cluster.ts'
 import { codeBlocks, readText } from './markdown.ts'
@@ -28,7 +28,10 @@ describe('after make run', () => {
   afterAll(() => cluster?.[Symbol.asyncDispose]())
 
   it('the README creates a volume and signs in to the web console', async () => {
-    const [targets = '', commands = ''] = codeBlocks(readText('README.md'))
+    const [setup = '', targets = '', commands = ''] = codeBlocks(readText('README.md'))
+    // The lab scenario cluster-init runs these commands from the tutorial.
+    const tutorial = codeBlocks(readText('docs/tutorial/first-cluster.md')).join('')
+    expect(tutorial).toContain(setup.replace(/ +#.*/g, ''))
     expect(targets).toMatch(/^make run/)
     for (const [, target] of targets.matchAll(/^make (\S+)/gm))
       expect(readText('Makefile')).toContain(`\n${target}:`)
@@ -50,7 +53,7 @@ describe('after make run', () => {
   })
 })
 
-it('the first tutorial prints the output that it shows', async () => {
+it('the demo tutorial prints the output that it shows', async () => {
   const [start, ...blocks] = codeBlocks(readText('docs/tutorial/first-hour.md'))
   expect(start).toBe('make demo\n')
   const steps = blocks.flatMap((block) => block.split(/^\$ /m).slice(1))
