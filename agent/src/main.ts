@@ -39,6 +39,12 @@ async function main(invocation: Invocation): Promise<number> {
       await (await import('@keelson/shared/exec')).handOver({ address, port: Number(port) })
       return 0
     }
+    case 'connect': {
+      const [address = '', port] = invocation.args
+      const { handOverConnection } = await import('@keelson/shared/exec')
+      await handOverConnection({ address, port: Number(port) })
+      return 0
+    }
     case 'plan':
       await (await import('./commands/plan.ts')).runPlanCommand(invocation.options, print)
       return 0

@@ -66,6 +66,33 @@ it('rebuilds replicas only after the stated time, also under a new leader', asyn
   expect(await cluster.findings()).not.toContainEqual(overdue)
 })
 
+it.each([false, true])('moves VMs back unless leaveVms is set: %s', async (leaveVms) => {
+  await using cluster = await startCluster({ nodeCount: 3 })
+  const name = await createVm(cluster)
+  await cluster.call('DrainNode', { name, keepReplicas: true })
+  await cluster.wait(15)
+  const refuge = nodeOfVm(cluster)
+  expect(refuge).not.toBe(name)
+  await cluster.submit('RestoreNode', { name, leaveVms })
+  await cluster.restart(await cluster.records())
+  await cluster.connect()
+  await cluster.wait(25)
+  expect(nodeOfVm(cluster)).toBe(leaveVms ? refuge : name)
+  expect(cluster.state.nodes.get(name)!.status.displacedVmUids).toBeUndefined()
+})
+
+it('waits for a VM that is already leaving', async () => {
+  await using cluster = await startCluster({ nodeCount: 3 })
+  const name = await createVm(cluster)
+  await cluster.submit('MoveVirtualMachine', { name: 'web' })
+  expect(await cluster.call('DrainNode', { name, keepReplicas: true })).toMatchObject({
+    blockers: [],
+  })
+  await cluster.wait(15)
+  const drain = [...cluster.state.operations.values()].find(({ kind }) => kind === 'NodeDrain')
+  expect(drain?.phase).toBe('Succeeded')
+})
+
 it('moves a NAT gateway', async () => {
   await using cluster = await startCluster()
   await createRoutedVm(cluster)

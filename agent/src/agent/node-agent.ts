@@ -43,6 +43,7 @@ import { ensureFilesystem, findHolders, installUdevRules } from '../storage/pool
 import { createTlsTransport } from '../storage/transfer/index.ts'
 import { createScreenshotCapture, openConsoles } from '../vms/consoles/index.ts'
 import { createVmUsageSource } from '../vms/index.ts'
+import { createSshDialer, sshDialerDepsOf, withSshRelay } from '../vms/ssh/index.ts'
 import { createCrashingRunner } from './crashing-runner.ts'
 import { type Agent, createAgent } from './create-agent.ts'
 import { findSourceAddress, openNodeReplication } from './host-replication.ts'
@@ -163,7 +164,11 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
     findHolders,
     poolKeys,
     consoles: {
-      ...openConsoles(options.vmsDirectory),
+      ...withSshRelay(
+        openConsoles(options.vmsDirectory),
+        createSshDialer(sshDialerDepsOf(runner, sysroot, networksDirectory)),
+        (err) => log.warn({ err }, 'cannot relay an SSH connection'),
+      ),
       capture: createScreenshotCapture(runner, libvirtUri, options.vmsDirectory),
     },
     abilities: { poolKinds, missing, replication: replication !== undefined },

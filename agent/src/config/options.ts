@@ -16,7 +16,7 @@ export type Invocation =
   | { readonly command: 'run'; readonly options: RunOptions }
   | { readonly command: 'plan'; readonly options: PlanOptions }
   | {
-      readonly command: 'inventory' | 'record-fixture' | 'hand-over'
+      readonly command: 'inventory' | 'record-fixture' | 'hand-over' | 'connect'
       readonly args: readonly string[]
     }
   | { readonly command: 'help' | 'version' }
@@ -104,7 +104,12 @@ Example:
 /** Reads the command line; raises INVALID_ARGUMENT. */
 export function parseInvocation(args: readonly string[], env: Environment = {}): Invocation {
   const [first, ...rest] = args
-  if (first === 'inventory' || first === 'record-fixture' || first === 'hand-over')
+  if (
+    first === 'inventory' ||
+    first === 'record-fixture' ||
+    first === 'hand-over' ||
+    first === 'connect'
+  )
     return { command: first, args: rest }
   const { values, positionals } = parse(args)
   if (values.help) return { command: 'help' }

@@ -105,7 +105,7 @@ export async function performStep(
     case 'AskToStop':
       // Written first: a guest that cannot even be asked is switched off in time all the same.
       await note({ ...notes, asked: { firstAt: notes.asked?.firstAt ?? now, lastAt: now } })
-      return libvirt.askToStop(uid, signal)
+      return wanted?.stopSeconds === 0 ? power('destroy', 'Off') : libvirt.askToStop(uid, signal)
     case 'SwitchOff':
       return power('destroy', 'Off')
     case 'Abandon':

@@ -4,4 +4,5 @@
 
 export { type Follow, follow, listPages, type Page } from '@keelson/shared/client'
 export * from './client.ts'
+export { readVmDefaults } from './vm-defaults.ts'
 export * from './wait.ts'

@@ -79,6 +79,13 @@ export const nouns: readonly Noun[] = [
     load: async () => (await import('./schedule/index.ts')).schedule,
   },
   {
+    name: 'ssh-key',
+    resource: 'SshKey',
+    summary: 'manage the SSH public keys that new VMs get',
+    heading: 'Compute:',
+    load: async () => (await import('./ssh-key/index.ts')).sshKey,
+  },
+  {
     name: 'image',
     resource: 'Image',
     summary: 'manage VM disk images',

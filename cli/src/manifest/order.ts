@@ -19,6 +19,7 @@ const STAGES: readonly (readonly ResourceName[])[] = [
   ['StorageClass'],
   ['BackupTarget'],
   ['Tenant'],
+  ['SshKey'],
   ['Image'],
   ['Network'],
   ['SecurityGroup'],

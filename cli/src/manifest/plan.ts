@@ -65,13 +65,17 @@ export async function planFor(
   { defaultTenant, others = [], whole }: PlanOptions,
 ): Promise<Plan> {
   const { message } = contractOf(definition.resource)
-  const manifest = definition.isTenantOwned ? withOwner(written, defaultTenant) : written
-  const { name, tenant } = manifest
-  const spec = specOver({}, definition, manifest)
-  const address = definition.kind.id(message.fromJSON({ meta: { name }, spec }))
+  const owned = definition.isTenantOwned ? withOwner(written, defaultTenant) : written
+  const { name, tenant } = owned
+  const asWritten = message.fromJSON({ meta: { name }, spec: specOver({}, definition, owned) })
+  const address = definition.kind.id(asWritten)
   const { found, id } = definition.isTenantOwned
-    ? await locateResource(session, definition, manifest, others)
+    ? await locateResource(session, definition, owned, others)
     : { id: address, found: await getResource(session, definition, address) }
+  const before = (found ? message.toJSON(found) : {}) as Standing
+  const completed = await definition.manifest?.complete?.(session, owned.spec, before.spec ?? {})
+  const manifest = { ...owned, spec: completed ?? owned.spec }
+  const spec = specOver({}, definition, manifest)
   const common = { manifest, definition, subject: `${definition.kind.singular}/${id}` }
   // A profile of the library is there before anybody has made it.
   if (!found?.meta?.uid)
@@ -85,7 +89,6 @@ export async function planFor(
       tenant,
       companions: new Map(definition.manifest?.makes?.(name, spec)),
     }
-  const before = message.toJSON(found) as Standing
   const merged = merge(common, before, whole)
   const isSame = diffSpecs(before.spec, merged.spec, 'spec').length === 0
   const after = isSame ? merged : await withCanonicalSpec(session, common, merged)

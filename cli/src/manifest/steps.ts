@@ -55,7 +55,7 @@ function withoutRulesFor(missing: ReadonlySet<Plan>, plan: Plan): Values | undef
 
 function createStep(plan: Plan, spec: Values): Step {
   const { labels, name, tenant } = plan.manifest
-  const own = plan.definition.manifest?.create?.(name, spec)
+  const own = plan.definition.manifest?.create?.(name, spec, plan.manifest.spec)
   const call = own ?? { method: contractOf(plan.definition.resource).create!, request: { spec } }
   const request = { name, tenant, labels: mergeManifestValue({}, labels), ...call.request }
   return { ...call, request, plan, effect: 'create' }

@@ -90,7 +90,11 @@ export interface ManifestHandling {
   /** Command that makes one; a file cannot. */
   readonly madeBy?: string
   /** The call that creates one, if that is not the Create method with the spec. */
-  create?(name: string, spec: Values): ManifestCall | undefined
+  create?(name: string, spec: Values, written: Values): ManifestCall | undefined
+  /** The spec as written, with the defaults that depend on the cluster. `stored` may be empty. */
+  complete?(session: Session, written: Values, stored: Values): Promise<Values>
+  /** The spec for `export`, with explicit values where an omitted field would get a default. */
+  exported?(spec: Values): Values
   /** Fields that the API requires and a manifest may leave out. */
   readonly defaults?: Values
   /** A warning about what creating one from this spec does not reproduce. */

@@ -2,8 +2,10 @@
  * Wraps the process's streams and environment in an interface that hides the differences between a
  * terminal, a pipe and a test. No other CLI file touches `process`.
  */
+
 import { on } from 'node:events'
 import { homedir } from 'node:os'
+import { isSea } from 'node:sea'
 import { type Clock, systemClock } from '@keelson/shared/runtime'
 
 /** A stream that text is written to, and by some verbs a file. */
@@ -22,6 +24,8 @@ export interface Terminal {
   /** Errors, notes and progress. */
   readonly stderr: TextStream
   readonly env: Readonly<Record<string, string | undefined>>
+  /** The command that starts this program again. */
+  readonly program?: readonly string[]
   /** Directory that relative paths start from. */
   readonly directory: string
   /** The user's own directory. */
@@ -56,6 +60,7 @@ export function processTerminal(signal: AbortSignal): Terminal {
     stdout: process.stdout,
     stderr: process.stderr,
     env: process.env,
+    program: [process.execPath, ...(isSea() ? [] : [process.argv[1]!])],
     directory: process.cwd(),
     homeDirectory: homedir(),
     clock: systemClock,

@@ -166,7 +166,7 @@ export function serveApi(server: Server, whole: ApiOptions): Health {
   const metrics = metricsHandlers(options)
   for (const [service, handlers] of resourceServices(options, metrics)) serve(service, handlers)
   serve(OidcServiceService, { ...oidcSettingsHandlers(options), ...oidcSignInHandlers(options) })
-  serve(ConsoleServiceService, consoleHandlers(current))
+  serve(ConsoleServiceService, consoleHandlers(current, options.clock))
   serve(AppServiceService, appHandlers(current, options.clock))
   serve(DiskServiceService, diskHandlers(current, options.clock))
   serve(PlacementServiceService, placementHandlers(current, options.ask))

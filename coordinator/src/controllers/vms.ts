@@ -5,6 +5,7 @@ import { type Clock, createSteadyClock } from '@keelson/shared/runtime'
 import {
   type Admission,
   hasStalePhase,
+  nodesAwaitingVms,
   QUORUM_FAILOVER_DELAY_MS,
   vmsNeedingFailover,
   vmsWithoutQuorum,
@@ -51,6 +52,10 @@ export function createVmController(deps: VmDeps): () => Promise<void> {
     for (const [name, at] of since)
       if (now - at >= QUORUM_FAILOVER_DELAY_MS)
         await isolate(deps, `vm/${name}`, () => findPlace(name, true))
+    for (const node of nodesAwaitingVms(state))
+      await isolate(deps, `node/${node}`, () =>
+        pipeline.submit(admission.plain('ReturnVms', ACTOR, { node })),
+      )
     const names = state.virtualMachines.sortedIds()
     const judged = inTurn(names)
     const { position } = state.journal

@@ -1,6 +1,7 @@
 /** Converts a spec to its stored form: fills in defaults and normalizes names and sizes. */
 import type {
   NetworkSpec,
+  NodeSpec,
   StoragePoolSpec,
   TenantSpec,
   VirtualMachineSpec,
@@ -21,6 +22,7 @@ type Canonicalise = (spec: never, name: string, state: StateView) => object
 /** Kinds whose admission is not declared in `Resource.written`. */
 const BY_KIND: Readonly<Record<string, Canonicalise>> = {
   network: (spec: NetworkSpec) => admitNetworkSpec(spec),
+  node: ({ witness, ...spec }: NodeSpec) => (witness ? { ...spec, witness } : spec),
   tenant: (spec: TenantSpec, name) => admitTenantSpec(name, spec),
   virtualMachine(spec: VirtualMachineSpec, name, state) {
     // Choosing a new baseline looks at nodes, which only the authorised update may do.

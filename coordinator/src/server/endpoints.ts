@@ -27,6 +27,7 @@ import {
 import type { MetricsHistory } from '../telemetry/metrics-history/index.ts'
 import { syncContextCaBundle } from './admin-context.ts'
 import { startCaRotationLoop } from './ca-rotation-loop.ts'
+import { startCatalogDownloads } from './catalog-downloads.ts'
 import { type DataDirectory, readProfileLibrary } from './config/index.ts'
 import type { CoordinatorDeps } from './dependencies.ts'
 import { acceptsLastKnown, createApiListener, type TermSelector } from './listener.ts'
@@ -155,6 +156,7 @@ export async function openEndpoints(
       coordinators = addresses
       nodeSessions.announce(addresses)
     })
+  const downloads = startCatalogDownloads(deps, uploads, source.term)
   const authorityLoop = startCaRotationLoop(deps, {
     keyring,
     nodeSessions,
@@ -171,6 +173,7 @@ export async function openEndpoints(
     async close() {
       identity.renewal.timer?.cancel()
       await authorityLoop.stop()
+      await downloads.stop()
       await registration?.stop()
       await among.stop()
       metrics?.close()

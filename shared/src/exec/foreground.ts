@@ -13,3 +13,17 @@ export async function runInForeground(command: string, path: string): Promise<vo
   if (exitCode !== 0)
     throw new KeelsonError('UNKNOWN', `${command} ended with ${exitCode ?? 'a signal'}`)
 }
+
+/** Runs a program on the user's terminal and returns its exit code, or 255 after a signal. */
+export async function runAttached(
+  file: string,
+  args: readonly string[],
+  options: { readonly env: NodeJS.ProcessEnv; readonly signal: AbortSignal },
+): Promise<number> {
+  try {
+    const [exitCode] = await once(spawn(file, args, { ...options, stdio: 'inherit' }), 'close')
+    return exitCode ?? 255
+  } catch (cause) {
+    throw new KeelsonError('FAILED_PRECONDITION', `cannot run ${file}; is it installed?`, { cause })
+  }
+}

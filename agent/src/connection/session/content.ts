@@ -21,6 +21,8 @@ export interface SessionConsoles {
   closeAll(): void
   /** Whether `take` also relays VNC displays. */
   readonly hasDisplays?: boolean
+  /** Whether `take` also relays SSH connections. */
+  readonly hasSsh?: boolean
   /** A PNG screenshot of a VM; throws with the reason if none is available. */
   capture(vmUid: string): Promise<Uint8Array>
 }

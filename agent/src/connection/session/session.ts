@@ -135,6 +135,7 @@ export function startSession(options: SessionOptions): Session {
       ...(content.holdersOf && { tellsHolders: true }),
       ...(content.consoles && { opensConsoles: true, capturesScreens: true }),
       ...(content.consoles?.hasDisplays && { opensDisplays: true }),
+      ...(content.consoles?.hasSsh && { opensSsh: true }),
     }
     const hello = { ...content.hello(), ...abilities }
     announced = changingPartOf(hello)

@@ -6,7 +6,12 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DriverModule } from '../../reconcile/index.ts'
 
-export { METADATA_ADDRESS, metadataMacAddress, metadataPortUid } from './northbound/index.ts'
+export {
+  METADATA_ADDRESS,
+  metadataMacAddress,
+  metadataPortUid,
+  sshRelayPort,
+} from './northbound/index.ts'
 export { createPortCounters } from './port-counters.ts'
 export { GENEVE_PORT } from './southbound.ts'
 

@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto'
 import { open, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { displayUrl, openUrl } from '@keelson/shared/download'
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 import type { NodeDriverDeps } from '../../reconcile/index.ts'
-import { displayUrl, openUrl } from './http.ts'
 
 /** What is to be got. */
 export interface Download {

@@ -26,6 +26,7 @@ export async function cloudInitOf(
   const { readUserData } = await import('./user-data.ts')
   const keys = await Promise.all(sshKey.map((file) => readKeys(resolve(directory, file), file)))
   return {
+    ...base,
     sshKeys: [...(base?.sshKeys ?? []), ...keys.flat()],
     userData:
       userData === undefined

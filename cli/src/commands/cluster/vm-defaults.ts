@@ -1,13 +1,12 @@
-/**
- * `keelson cluster vm-defaults`: show or set the CPU model for new VMs that do not name their own.
- */
+/** `keelson cluster vm-defaults`: show the defaults for new VMs, or set their CPU model. */
 import { GetVmDefaultsResponse, VirtualMachineServiceService } from '@keelson/shared/api'
-import { describe, type View } from '../../output/index.ts'
+import { describe, size, type View, yesNo } from '../../output/index.ts'
 import { defineVerb, mutationFlags, required, text, type VerbGroup } from '../../verb/index.ts'
 
 const show = defineVerb({
   name: 'show',
   summary: 'show the defaults for new VMs',
+  description: 'Change them with cluster settings set, and with ssh-key create.',
   examples: ['cluster vm-defaults show', 'cluster vm-defaults show -o json'],
   async run({ session }) {
     const client = await session.client()
@@ -46,7 +45,21 @@ function defaultsView(response: GetVmDefaultsResponse, dryRun: boolean): View {
     names: ['cluster/vm-defaults'],
     human({ paint }) {
       const to = describe(paint)
-      to.fields([['CPU model', response.cpuModel]])
+      const { cpuModel, defaults } = response
+      to.fields([
+        ['CPU model', cpuModel],
+        ...(defaults
+          ? ([
+              ['vCPUs', String(defaults.vcpus)],
+              ['Memory', size(defaults.memoryBytes)],
+              ['Disk size', defaults.diskBytes ? size(defaults.diskBytes) : 'that of the image'],
+              ['Storage class', defaults.storageClass || 'none'],
+              ['Network', defaults.network || 'none'],
+              ['cloud-init', yesNo(defaults.cloudInit)],
+              ['Saved SSH keys', String(defaults.sshKeys.length)],
+            ] as const)
+          : []),
+      ])
       if (dryRun) to.line('Dry run: nothing was changed.')
       return to.text()
     },
@@ -56,6 +69,6 @@ function defaultsView(response: GetVmDefaultsResponse, dryRun: boolean): View {
 /** The group. */
 export const vmDefaults: VerbGroup = {
   name: 'vm-defaults',
-  summary: 'choose the default CPU model of new VMs: show, set',
+  summary: 'defaults for new VMs: show, set',
   verbs: [show, set],
 }

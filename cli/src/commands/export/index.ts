@@ -114,5 +114,8 @@ function manifestOf(definition: AnyResource, item: Item, exported: readonly stri
   delete spec.schedulable
   const source = String(spec.sourceSnapshot).replace(/^\//, '')
   if (!exported.includes(`snapshot/${source}`)) delete spec.sourceSnapshot
-  return { meta: { name: tenant ? localName(String(name)) : name, tenant, labels }, spec }
+  return {
+    meta: { name: tenant ? localName(String(name)) : name, tenant, labels },
+    spec: definition.manifest?.exported?.(spec) ?? spec,
+  }
 }

@@ -1,6 +1,8 @@
-/** `keelson image create`: create a VM disk image from a URL, a local file or a volume. */
+/** `keelson image create`: create a VM disk image from the catalog, a URL, a file or a volume. */
+
 import { CreateImageResponse, ImageServiceService } from '@keelson/shared/api'
-import { scopeOf } from '@keelson/shared/model'
+import { findCatalogImage } from '@keelson/shared/image-catalog'
+import { localName, scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
 import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
 import {
@@ -20,7 +22,7 @@ import { waitForImage } from './wait.ts'
 /** `image create`. */
 export const create = defineVerb({
   name: 'create',
-  summary: 'create a VM disk image from a URL, a local file or a volume',
+  summary: 'create a VM disk image from the catalog, a URL, a local file or a volume',
   description:
     'A node downloads the file, verifies its checksum and detects its format: raw, ISO, qcow2, ' +
     'VMDK or VHDX, optionally compressed with xz, gzip or zstd. ' +
@@ -32,6 +34,7 @@ export const create = defineVerb({
     from: text('url|file', 'HTTP or HTTPS URL (administrators only), or a local file', {
       complete: 'file',
     }),
+    fromCatalog: text('name', 'entry of "image catalog" (default: the image\'s name)'),
     fromVolume: text('name', 'volume to copy, as it is now', { complete: 'volume' }),
     sha256: text('sum', 'expected SHA-256 checksum of the file'),
     sha512: text('sum', 'expected SHA-512 checksum of the file'),
@@ -47,6 +50,8 @@ export const create = defineVerb({
     ...waitFlags,
   },
   examples: [
+    'image create debian-13',
+    'image create debian-13-june --from-catalog debian-13',
     'image create debian-13 --from https://mirror.example/debian-13.qcow2 --sha512 $SUM',
     'image create debian-13 --from http://10.0.0.9/debian.raw --sha256 $SUM --no-wait',
     'image create own --from ./own.qcow2',
@@ -55,7 +60,9 @@ export const create = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const { dryRun, from = '', fromVolume: volume, label, sha256 = '', sha512 = '' } = flags
-    if (!from && !volume)
+    const catalog =
+      flags.fromCatalog ?? (from || volume ? undefined : findCatalogImage(localName(name))?.name)
+    if (!from && !volume && !catalog)
       throw usageError(
         "required option '--from <url|file>' or '--from-volume <name>' not specified",
       )
@@ -69,7 +76,7 @@ export const create = defineVerb({
       )
     const upload = () => uploadFile(session, { path: from, sha256, sha512, tenant }, dryRun)
     const spec =
-      isAddress || volume
+      isAddress || volume || catalog
         ? { url: from, sha256, sha512 }
         : { url: '', sha256: await upload(), sha512: '' }
     const client = await session.client()
@@ -78,7 +85,13 @@ export const create = defineVerb({
       dryRun,
       labels: { ...label },
       tenant,
-      spec: { ...spec, volume, maxSizeBytes: flags.maxSize, private: flags.private || undefined },
+      spec: {
+        ...spec,
+        catalog,
+        volume,
+        maxSizeBytes: flags.maxSize,
+        private: flags.private || undefined,
+      },
     })
     if (dryRun) {
       const json = CreateImageResponse.toJSON(response)

@@ -1,5 +1,10 @@
 /** Flags and helpers for creating volumes and VM disks from an image. */
-import { ImageServiceService, type VirtualMachineSpec, VolumeSpec } from '@keelson/shared/api'
+import {
+  type Image,
+  ImageServiceService,
+  type VirtualMachineSpec,
+  VolumeSpec,
+} from '@keelson/shared/api'
 import { isCode } from '@keelson/shared/errors'
 import { checkScopedName, qualifiedName } from '@keelson/shared/model'
 import { requireResponseField } from '../../resource/index.ts'
@@ -13,7 +18,7 @@ const SMALLEST_BYTES = 2n ** 20n
 export const imageDiskFlags = {
   image: text(
     'name',
-    "image to create the first disk from; the disk has the image's size unless --disk sets one",
+    'image for the first disk; one from "image catalog" is imported on first use',
     {
       complete: 'image',
     },
@@ -43,12 +48,13 @@ export async function disksWithImage(
     readonly image: string | undefined
     readonly tenant?: string | undefined
   },
+  hasServerDefaults = false,
 ): Promise<readonly NewDiskRequest[]> {
   if (image === undefined) return disk
   const [first, ...others] = disk
   if (first) return [{ ...first, spec: { ...first.spec, image } }, ...others]
   const spec = VolumeSpec.fromPartial({
-    sizeBytes: await sizeOfImage(session, image, tenant),
+    sizeBytes: hasServerDefaults ? 0n : await sizeOfImage(session, image, tenant),
     image,
   })
   return [{ name: '', keep: false, spec }]
@@ -56,6 +62,13 @@ export async function disksWithImage(
 
 /** Size of the smallest volume that can begin with an image. */
 export async function sizeOfImage(session: Session, name: string, tenant = ''): Promise<bigint> {
+  const { status } = await getImage(session, name, tenant)
+  // If the size is not known yet, the coordinator explains why.
+  return status?.sizeBytes || SMALLEST_BYTES
+}
+
+/** The image that a name means in a spec of this owner. */
+export async function getImage(session: Session, name: string, tenant: string): Promise<Image> {
   const client = await session.client()
   const get = (id: string) => client.call(ImageServiceService.getImage, { name: id })
   // As in the spec, the owner's image takes precedence.
@@ -64,9 +77,7 @@ export async function sizeOfImage(session: Session, name: string, tenant = ''): 
     if (own === name || !isCode(error, 'NOT_FOUND')) throw error
     return get(name)
   })
-  const { status } = requireResponseField(response.image, `image "${name}"`)
-  // If the size is not known yet, the coordinator explains why.
-  return status?.sizeBytes || SMALLEST_BYTES
+  return requireResponseField(response.image, `image "${name}"`)
 }
 
 /** Whether any of the VM's disks is created from an image. */

@@ -1,6 +1,8 @@
 /** `keelson image`: manage VM disk images. */
+
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
+import { catalog } from './catalog.ts'
 import { create } from './create.ts'
 import { imageKind } from './kind.ts'
 import { waitForImage } from './wait.ts'
@@ -24,5 +26,5 @@ export const image = defineNoun(
     wait: waitForImage,
     manifest: { spec: 'completed' },
   },
-  [create],
+  [create, catalog],
 )

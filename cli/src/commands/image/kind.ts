@@ -46,6 +46,7 @@ export const imageKind: Kind<Image> = {
 }
 
 function sourceOf({ spec }: Image): string {
+  if (spec?.catalog) return `catalog: ${spec.catalog}`
   return spec?.volume ? `volume/${spec.volume}` : (spec?.url ?? '')
 }
 

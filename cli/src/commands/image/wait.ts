@@ -20,11 +20,13 @@ export function waitForImage(
 const waiter = waiterFor({
   resource: 'Image',
   kind: imageKind,
-  isReady({ meta, status }) {
+  isReady({ meta, spec, status }) {
     if (status?.phase === ImagePhase.IMAGE_PHASE_FAILED)
       throw new KeelsonError('FAILED_PRECONDITION', `image "${meta?.name}": ${status.message}`, {
         details: [
-          `delete the image, then create it with the correct source and checksum: keelson image delete ${meta?.name}`,
+          spec?.catalog
+            ? 'repeat the command to retry; without internet access, use the setting image.mirror'
+            : `delete the image, then create it with the correct source and checksum: keelson image delete ${meta?.name}`,
         ],
       })
     return status?.phase === ImagePhase.IMAGE_PHASE_READY

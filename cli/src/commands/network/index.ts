@@ -1,8 +1,10 @@
 /** `keelson network`: manage tenants' layer 2 networks across nodes. */
+
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
 import { create } from './create.ts'
 import { networkKind } from './kind.ts'
+import { exportedSpec, withSubnetDefaults } from './manifest.ts'
 import { ports } from './ports.ts'
 import { trace } from './trace.ts'
 import { update } from './update.ts'
@@ -26,7 +28,7 @@ export const network = defineNoun(
       description: 'The VNI or VLAN ID is released once every node has removed the network.',
     },
     wait: waitForNetwork,
-    manifest: { spec: 'completed' },
+    manifest: { spec: 'completed', complete: withSubnetDefaults, exported: exportedSpec },
   },
   [create, update, ports, trace, wait],
 )

@@ -145,7 +145,7 @@ function withFamily(text: string, what: string, where = ''): string {
 }
 
 /** The address after that of the network, which ends in zeros. */
-function firstAddress(cidr: string): string {
+export function firstAddress(cidr: string): string {
   const network = addressIn(cidr)
   if (network.endsWith('::')) return `${network}1`
   const base = isIP(network) === 4 ? 10 : 16

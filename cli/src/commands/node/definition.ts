@@ -63,6 +63,10 @@ export const nodeDefinition: Resource<'Node'> = {
         method: NodeServiceService.updateNode,
         request: { name, profile },
       }),
+      witness: (name, witness = false) => ({
+        method: NodeServiceService.updateNode,
+        request: { name, witness },
+      }),
       taints: (name, setTaints = [], before = []) => ({
         method: NodeServiceService.updateNode,
         request: { name, setTaints, removeTaints: (before as Taint[]).map(({ key }) => key) },

@@ -162,14 +162,15 @@ export const restore = defineVerb({
   name: 'restore',
   summary: 'return a drained node to service',
   description:
-    'Ends the drain or maintenance mode. VMs and replicas do not move back automatically; use ' +
-    'placement rebalance.',
+    'After maintenance mode, running VMs live-migrate back in the background, once their ' +
+    'replicas have resynced. After a full drain, use placement rebalance.',
   args: { name: argument('name of the node', 'node') },
-  flags: mutationFlags,
-  examples: ['node restore n1', 'node restore n1 --dry-run'],
-  async run({ args: { name }, flags: { dryRun }, session }) {
+  flags: { leaveVms: toggle('do not move VMs back'), ...mutationFlags },
+  examples: ['node restore n1', 'node restore n1 --leave-vms', 'node restore n1 --dry-run'],
+  async run({ args: { name }, flags: { dryRun, leaveVms }, session }) {
     const client = await session.client()
-    const response = await client.call(NodeServiceService.restoreNode, { name, dryRun })
+    const request = { name, dryRun, leaveVms: leaveVms || undefined }
+    const response = await client.call(NodeServiceService.restoreNode, request)
     const json = RestoreNodeResponse.toJSON(response)
     if (dryRun) return session.print(outcomeView(`node/${name}`, 'would be used again', json))
     await session.print(rowView(nodeKind, response.node, json))

@@ -1,4 +1,5 @@
 /** `keelson node`: inspect, label, taint, cordon, drain, reboot, enroll and delete nodes. */
+
 import { defineNoun, metricsVerb } from '../../noun/index.ts'
 import { add } from '../setup/index.ts'
 import { canReboot } from './can-reboot.ts'
@@ -16,6 +17,7 @@ import { revoke } from './revoke.ts'
 import { taint } from './taint.ts'
 import { unenroll } from './unenroll.ts'
 import { upgrade } from './upgrade.ts'
+import { witness } from './witness.ts'
 
 /** The noun. */
 export const node = defineNoun(
@@ -27,6 +29,7 @@ export const node = defineNoun(
     outliers,
     exportHardware,
     taint,
+    witness,
     cordon,
     uncordon,
     canReboot,

@@ -70,6 +70,8 @@ export const nodeKind: Kind<Node> = {
       ['Offline since', timeAndAge(status?.offlineSince, nowMs), 'warning'],
       ['Confirmed off', wordOf(status?.confirmedOff, nowMs), 'warning'],
       ...powerFields(status?.power),
+      ['Role', spec?.witness ? 'witness' : ''],
+      ['VMs to move back', String(status?.displacedVmUids.length || '')],
       ['Schedulable', yesNo(spec?.schedulable), spec?.schedulable ? 'plain' : 'warning'],
       [
         'Maintenance until',
@@ -134,6 +136,7 @@ function describeReplication(to: Description, replication: NodeReplication | und
 /** Whether new work may come: "tainted" if only some may. */
 function schedulable({ spec, status }: Node): string {
   if (status?.maintenanceUntil) return 'maintenance'
+  if (spec?.witness && spec.schedulable) return 'witness'
   return spec?.schedulable && spec.taints.length > 0 ? 'tainted' : yesNo(spec?.schedulable)
 }
 

@@ -15,10 +15,12 @@ import { console } from './console.ts'
 import { create } from './create.ts'
 import { importOva } from './import/index.ts'
 import { vmKind } from './kind.ts'
+import { createFromManifest, exportedSpec } from './manifest.ts'
 import { move } from './move.ts'
 import { restart, start, stop } from './power.ts'
 import { rollback } from './rollback.ts'
 import { screen } from './screen.ts'
+import { ssh } from './ssh.ts'
 import { top } from './top.ts'
 import { update } from './update.ts'
 import { vnc } from './vnc.ts'
@@ -57,7 +59,12 @@ export const vm = defineNoun(
       view: withVolumes,
     },
     wait: waitForVm,
-    manifest: { spec: 'completed', makes: volumesMade },
+    manifest: {
+      spec: 'completed',
+      makes: volumesMade,
+      create: createFromManifest,
+      exported: exportedSpec,
+    },
   },
   [
     create,
@@ -71,6 +78,7 @@ export const vm = defineNoun(
     rollback,
     clone,
     ...protectionVerbs('VM', 'web', VirtualMachineServiceService.protectVirtualMachine),
+    ssh,
     console,
     vnc,
     screen,

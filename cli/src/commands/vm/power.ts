@@ -1,4 +1,5 @@
 /** `keelson vm start`, `stop` and `restart`. */
+
 import {
   PowerAction,
   PowerVirtualMachineResponse,
@@ -8,13 +9,17 @@ import {
   type VirtualMachine,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
+import { KeelsonError } from '@keelson/shared/errors'
+import { readVmDefaults } from '../../client/index.ts'
+import { usageError } from '../../errors/index.ts'
 import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
 import {
   argument,
   defineVerb,
+  durationMs,
   mutationFlags,
   type Session,
-  type Verb,
+  toggle,
   waitFlags,
 } from '../../verb/index.ts'
 import { vmKind } from './kind.ts'
@@ -24,22 +29,39 @@ const { getVirtualMachine, powerVirtualMachine, updateVirtualMachine } =
   VirtualMachineServiceService
 const NAME = { name: argument('name of the VM', 'vm') }
 
+const MANUAL_POLICY =
+  'A libvirt VM with the run policy Manual keeps that policy and its reservation.'
+const graceFlags = {
+  force: toggle('power off at once, also during a shutdown; the guest loses unsaved data'),
+  gracePeriod: durationMs('time for the guest to shut down before it is powered off (default: 2m)'),
+}
+
+interface PowerOptions {
+  readonly dryRun: boolean
+  readonly force?: boolean
+  readonly gracePeriod?: number | undefined
+}
+
 /** `vm start`. */
-export const start = running({
+export const start = defineVerb({
   name: 'start',
   summary: 'start a VM, on its previous node if possible',
-  runPolicy: RunPolicy.RUN_POLICY_ALWAYS,
-  action: PowerAction.POWER_ACTION_START,
-  outcome: 'would be started',
+  description: MANUAL_POLICY,
+  args: NAME,
+  flags: mutationFlags,
+  examples: ['vm start web', 'vm start web --dry-run'],
+  run: ({ args, flags, session }) => setRunning(session, args.name, true, flags),
 })
 
 /** `vm stop`. */
-export const stop = running({
+export const stop = defineVerb({
   name: 'stop',
   summary: 'stop a VM and release its CPUs, memory and devices; its volumes are kept',
-  runPolicy: RunPolicy.RUN_POLICY_HALTED,
-  action: PowerAction.POWER_ACTION_STOP,
-  outcome: 'would be stopped',
+  description: MANUAL_POLICY,
+  args: NAME,
+  flags: { ...graceFlags, ...mutationFlags },
+  examples: ['vm stop web', 'vm stop web --force', 'vm stop db --grace-period 10m --dry-run'],
+  run: ({ args, flags, session }) => setRunning(session, args.name, false, flags),
 })
 
 /** `vm restart`. */
@@ -48,18 +70,20 @@ export const restart = defineVerb({
   summary: 'restart a VM on its current node',
   description:
     'Requests a graceful shutdown, and powers the VM off if the guest does not respond. ' +
-    'Pending spec changes take effect when it starts.',
+    'Pending spec changes take effect when it starts. With --force, this is a hard reset.',
   args: NAME,
-  flags: { ...mutationFlags, ...waitFlags },
-  examples: ['vm restart web', 'vm restart web --no-wait'],
-  async run({ args: { name }, flags: { dryRun, wait }, session }) {
+  flags: { ...graceFlags, ...mutationFlags, ...waitFlags },
+  examples: ['vm restart web', 'vm restart web --no-wait', 'vm restart web --force'],
+  async run({ args: { name }, flags, session }) {
+    const { dryRun, gracePeriod, wait } = flags
     const asked = await power(
       session,
       await read(session, name),
       PowerAction.POWER_ACTION_RESTART,
-      dryRun,
+      flags,
     )
-    const virtualMachine = wait && !dryRun ? await waitForRestart(session, asked) : asked
+    const virtualMachine =
+      wait && !dryRun ? await waitForRestart(session, asked, gracePeriod) : asked
     const json = PowerVirtualMachineResponse.toJSON({ virtualMachine })
     await session.print(
       dryRun
@@ -69,37 +93,42 @@ export const restart = defineVerb({
   },
 })
 
-function running(verb: {
-  readonly name: string
-  readonly summary: string
-  readonly runPolicy: RunPolicy
-  /** For a VM with a manual run policy. */
-  readonly action: PowerAction
-  readonly outcome: string
-}): Verb {
-  const { action, outcome, runPolicy } = verb
-  return defineVerb({
-    name: verb.name,
-    summary: verb.summary,
-    description: 'A libvirt VM with the run policy Manual keeps that policy and its reservation.',
-    args: NAME,
-    flags: mutationFlags,
-    examples: [`vm ${verb.name} web`, `vm ${verb.name} web --dry-run`],
-    async run({ args: { name }, flags: { dryRun }, session }) {
-      const client = await session.client()
-      const before = await read(session, name)
-      const request = UpdateVirtualMachineRequest.fromPartial({ name, runPolicy, dryRun })
-      const response = isByHand(before)
-        ? {
-            virtualMachine: await power(session, before, action, dryRun),
-            placementReport: undefined,
-          }
-        : await client.call(updateVirtualMachine, request)
-      const json = UpdateVirtualMachineResponse.toJSON(response)
-      if (dryRun) return session.print(outcomeView(`vm/${name}`, outcome, json))
-      await session.print(rowView(vmKind, response.virtualMachine, json))
-    },
-  })
+async function setRunning(
+  session: Session,
+  name: string,
+  isRunning: boolean,
+  options: PowerOptions,
+): Promise<void> {
+  const { dryRun } = options
+  const client = await session.client()
+  const before = await read(session, name)
+  const runPolicy = isRunning ? RunPolicy.RUN_POLICY_ALWAYS : RunPolicy.RUN_POLICY_HALTED
+  const action = isRunning ? PowerAction.POWER_ACTION_START : PowerAction.POWER_ACTION_STOP
+  const request = UpdateVirtualMachineRequest.fromPartial({ name, runPolicy, dryRun })
+  const response = isByHand(before)
+    ? { virtualMachine: await power(session, before, action, options), placementReport: undefined }
+    : await client.call(updateVirtualMachine, {
+        ...request,
+        graceSeconds: await graceSecondsOf(session, options),
+      })
+  const json = UpdateVirtualMachineResponse.toJSON(response)
+  const outcome = isRunning ? 'would be started' : 'would be stopped'
+  if (dryRun) return session.print(outcomeView(`vm/${name}`, outcome, json))
+  await session.print(rowView(vmKind, response.virtualMachine, json))
+}
+
+async function graceSecondsOf(
+  session: Session,
+  { force, gracePeriod }: PowerOptions,
+): Promise<number | undefined> {
+  if (force && gracePeriod !== undefined) throw usageError('use either --force or --grace-period')
+  const graceMs = force ? 0 : gracePeriod
+  if (graceMs === undefined) return undefined
+  if (graceMs > 86_400_000) throw usageError('--grace-period must be at most 24h')
+  // Coordinators without VM defaults would silently ignore the grace period too.
+  if (!(await readVmDefaults(await session.client())).defaults)
+    throw new KeelsonError('UNIMPLEMENTED', 'upgrade the coordinator to choose a grace period')
+  return Math.ceil(graceMs / 1_000)
 }
 
 function isByHand({ spec, status }: VirtualMachine): boolean {
@@ -115,10 +144,16 @@ async function power(
   session: Session,
   { meta, status }: VirtualMachine,
   action: PowerAction,
-  dryRun: boolean,
+  options: PowerOptions,
 ): Promise<VirtualMachine> {
   const name = meta?.name ?? ''
-  const request = { name, action, dryRun, seenStarts: status?.starts ?? 0 }
+  const request = {
+    name,
+    action,
+    dryRun: options.dryRun,
+    graceSeconds: await graceSecondsOf(session, options),
+    seenStarts: status?.starts ?? 0,
+  }
   const { virtualMachine } = await (await session.client()).call(powerVirtualMachine, request)
   return requireResponseField(virtualMachine, `VM "${name}"`)
 }

@@ -57,11 +57,15 @@ export async function waitForStart(session: Session, name: string): Promise<void
 }
 
 /** Waits until the VM is running after a restart. Throws like `waitFor`. */
-export function waitForRestart(session: Session, vm: VirtualMachine): Promise<VirtualMachine> {
+export function waitForRestart(
+  session: Session,
+  vm: VirtualMachine,
+  graceMs = 0,
+): Promise<VirtualMachine> {
   const startOf = ({ status }: VirtualMachine) => status?.startedAt?.getTime()
   const isBack = (now: VirtualMachine) =>
     now.status?.phase === VIRTUAL_MACHINE_PHASE_RUNNING && startOf(now) !== startOf(vm)
-  const timeoutMs = session.givenTimeoutMs ?? RESTART_MS
+  const timeoutMs = session.givenTimeoutMs ?? RESTART_MS + graceMs
   return waitUntil(isBack)({ ...session, timeoutMs }, vm, 'ready')
 }
 

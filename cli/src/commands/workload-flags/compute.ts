@@ -69,10 +69,15 @@ export interface ComputeValues {
 }
 
 /** What is given, over `base`. Raises INVALID_ARGUMENT without CPUs or memory. */
-export function computeOf(flags: ComputeValues, base?: ComputeDemand): ComputeDemand {
-  const vcpus = flags.cpu ?? base?.vcpus
-  const memoryBytes = flags.memory ?? base?.memoryBytes
-  if (!vcpus || !memoryBytes) throw usageError('specify --cpu and --memory, or --file')
+export function computeOf(
+  flags: ComputeValues,
+  base?: ComputeDemand,
+  isSizeOptional = false,
+): ComputeDemand {
+  const vcpus = flags.cpu ?? base?.vcpus ?? 0
+  const memoryBytes = flags.memory ?? base?.memoryBytes ?? 0n
+  if (!isSizeOptional && (!vcpus || !memoryBytes))
+    throw usageError('specify --cpu and --memory, or --file')
   const compute = base ?? ComputeDemand.fromPartial({})
   return {
     ...compute,

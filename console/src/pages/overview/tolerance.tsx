@@ -19,7 +19,7 @@ const OUTCOMES: Readonly<Record<FailureOutcome, StatusLabel>> = {
   Survives: ['ok', 'survived'],
   Manual: ['warn', 'needs manual fencing'],
   Stops: ['bad', 'not survived'],
-  Empty: ['hold', 'none yet'],
+  Empty: ['off', 'none yet'],
 }
 
 const COLUMNS: readonly Column<Row>[] = [

@@ -72,10 +72,17 @@ function settingParameters({ values = {} }: Message): string[] {
 }
 
 /** Flags whose `false` is an instruction, not a default. */
-const SWITCHES: ReadonlySet<string> = new Set(['enabled', 'heal', 'paused', 'schedulable'])
+const SWITCHES: ReadonlySet<string> = new Set([
+  'enabled',
+  'heal',
+  'paused',
+  'schedulable',
+  'witness',
+])
 
 function valueText(path: string, key: string, value: unknown): string {
   if (value === false && SWITCHES.has(key)) return 'false'
+  if (value === 0 && key === 'graceSeconds') return '0'
   if (!value || typeof value === 'object') return ''
   if (typeof value === 'string') return NAME_FIELDS.has(key) ? safeName(value) : ''
   if (typeof value !== 'number' || !path.startsWith('/keelson.v1.')) return String(value)

@@ -91,9 +91,9 @@ export function nodeHandlers(
       return {}
     },
 
-    async restoreNode({ dryRun, name }, context) {
+    async restoreNode({ dryRun, leaveVms, name }, context) {
       const { submit, term } = authorizeMutation(current, context)
-      const committed = await submit('RestoreNode', { node: name, dryRun })
+      const committed = await submit('RestoreNode', { node: name, dryRun, leaveVms })
       return { node: presentCommitted(term, nodes, name, committed) }
     },
 

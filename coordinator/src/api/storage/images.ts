@@ -72,7 +72,7 @@ export function imageHandlers({ clock, current, uploads }: ImageApiOptions): Han
       checkScopedName('image', request.name)
       const named = { ...admitNamed(request), ...admitOwner(request) }
       const owner = fileOwnerOf(term.pipeline.state, named.tenant)
-      const isUpload = spec.url === '' && spec.volume === undefined
+      const isUpload = spec.url === '' && spec.volume === undefined && spec.catalog === undefined
       const fileBytes = isUpload ? await uploads.of(owner).sizeOf(spec.sha256) : undefined
       if (isUpload && fileBytes === undefined && !request.dryRun)
         refuseField('spec.url', 'is empty, and no file with that sha256 was uploaded')

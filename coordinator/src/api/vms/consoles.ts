@@ -1,17 +1,22 @@
 /** The gRPC handlers of ConsoleService. A user who may change a VM may open its console. */
+
 import { randomUUID } from 'node:crypto'
 import type { ConsoleServiceService } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import { MAX_CONSOLE_INPUT_BYTES, type VirtualMachine } from '@keelson/shared/model'
-import { findVm, PHASES_ON_NODE } from '../../kinds/index.ts'
+import { type Clock, sleep } from '@keelson/shared/runtime'
+import { findVm, PHASES_ON_NODE, sshTargetOf } from '../../kinds/index.ts'
 import type { Console } from '../../nodes/dispatch/index.ts'
 import { requireWriteAccess } from '../authorization.ts'
 import type { CurrentTerm, Term } from '../term.ts'
 
+const SSH_RETRY_MS = 1_000
+
 /** ConsoleService. */
 export function consoleHandlers(
   current: CurrentTerm,
+  clock: Clock,
 ): ServiceHandlers<typeof ConsoleServiceService> {
   /** With the name of who has opened it. */
   const open = new Map<string, { readonly console: Console; readonly user: string }>()
@@ -59,6 +64,25 @@ export function consoleHandlers(
       if (await nodeAfter(pipeline, { name, uid, node }, context.signal))
         yield { ...empty, migrated: true }
     },
+    async *openSsh({ virtualMachine }, context) {
+      const user = requireWriteAccess(context)
+      const term = current(context)
+      const { meta } = findVm(term.pipeline.state, virtualMachine)
+      const id = randomUUID()
+      try {
+        for (;;) {
+          for await (const { console, output } of sshAttempt(term, meta, context.signal)) {
+            const isFirst = !open.has(id)
+            open.set(id, { console, user })
+            yield { console: isFirst ? id : '', output: Buffer.from(output) }
+          }
+          if (open.has(id) || context.signal.aborted) return
+          await sleep(clock, SSH_RETRY_MS, context.signal)
+        }
+      } finally {
+        open.delete(id)
+      }
+    },
     async writeConsole({ console: id, input }, context) {
       const user = requireWriteAccess(context)
       if (input.length > MAX_CONSOLE_INPUT_BYTES)
@@ -80,6 +104,40 @@ export function consoleHandlers(
       return { png: Buffer.from(png) }
     },
   }
+}
+
+/** One connection to a VM's SSH port. Yields nothing if the guest does not answer yet. */
+async function* sshAttempt(
+  { dispatcher, pipeline, whole = pipeline.state }: Term,
+  { name, uid }: VirtualMachine['meta'],
+  signal: AbortSignal,
+): AsyncGenerator<{ readonly console: Console; readonly output: Uint8Array }> {
+  const vm = findVm(pipeline.state, name)
+  if (vm.meta.uid !== uid) throw new KeelsonError('ABORTED', `VM "${name}" was deleted`)
+  const node = hostOf(vm)
+  const console = dispatcher.openConsole(node, uid, sshTargetOf(whole, vm))
+  if (!console)
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `the node of VM "${name}" cannot relay SSH: it is offline, simulated, or needs an upgrade`,
+    )
+  const left = new AbortController()
+  const unsubscribe = pipeline.feed.subscribe(() => {
+    const now = pipeline.state.virtualMachines.get(name)
+    if (now?.meta.uid !== uid || nodeOf(now) !== node || !PHASES_ON_NODE.has(now.status.phase))
+      left.abort()
+  })
+  let hasAnswered = false
+  try {
+    for await (const output of console.output(AbortSignal.any([signal, left.signal]))) {
+      hasAnswered = true
+      yield { console, output }
+    }
+  } finally {
+    unsubscribe()
+  }
+  if (hasAnswered && left.signal.aborted)
+    throw new KeelsonError('ABORTED', `VM "${name}" has migrated or stopped; connect again`)
 }
 
 /** A VM's console on its node, and on each node to which it live-migrates. */

@@ -1,9 +1,12 @@
-/** The VirtualMachineService methods that get and set the default CPU model of new VMs. */
+/** The VirtualMachineService methods that get and set the defaults of new VMs. */
+
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
+import { vmDefaultsCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { parseSetting, SETTINGS } from '../../kinds/index.ts'
+import { parseSetting, requireFound, SETTINGS, vmDefaultsOf } from '../../kinds/index.ts'
 import { requireReadAccess } from '../authorization.ts'
 import { authorizeMutation } from '../mutation.ts'
+import { resolveCaller } from '../names/index.ts'
 import type { CurrentTerm } from '../term.ts'
 
 /** The handlers. */
@@ -11,12 +14,18 @@ export function vmDefaultsHandlers(
   current: CurrentTerm,
 ): ServiceHandlers<typeof VirtualMachineServiceService> {
   return {
-    async getVmDefaults(_request, context) {
+    async getVmDefaults({ tenant }, context) {
       requireReadAccess(context)
-      const { pipeline } = current(context)
-      const cpuModel = SETTINGS.vmCpuModel.read(pipeline.state)
+      const { pipeline, whole = pipeline.state } = current(context)
+      if (tenant) requireFound(pipeline.state.table('tenant').get(tenant), 'tenant', tenant)
+      const owner = tenant || resolveCaller(whole, context).tenant
+      const response = {
+        cpuModel: SETTINGS.vmCpuModel.read(whole),
+        defaults: vmDefaultsCodec.write(vmDefaultsOf(whole, owner)),
+        subnetDefaults: SETTINGS.subnetDefaults.read(whole),
+      }
       await pipeline.settled()
-      return { cpuModel }
+      return response
     },
 
     async setVmDefaults({ cpuModel, dryRun }, context) {

@@ -1,4 +1,5 @@
 /** The gRPC handlers of VirtualMachineService. */
+
 import type {
   BatchCreateVirtualMachineResult,
   CreateVirtualMachineRequest,
@@ -6,6 +7,7 @@ import type {
   UpdateVirtualMachineRequest,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
+import { ComputeDemand } from '@keelson/shared/api'
 import {
   engineReportCodec,
   int64,
@@ -29,6 +31,7 @@ import {
   reportVirtualMachineCommand,
   updateVirtualMachineCommand,
   virtualMachines,
+  withVmDefaults,
 } from '../../kinds/index.ts'
 import { nodeOfUnmanaged } from '../../state/index.ts'
 import type { Committed } from '../../store/commit/index.ts'
@@ -81,11 +84,12 @@ export function virtualMachineHandlers(
       }
     },
 
-    async powerVirtualMachine({ action, dryRun, name, seenStarts }, context) {
+    async powerVirtualMachine({ action, dryRun, graceSeconds, name, seenStarts }, context) {
       const { submit, term } = authorizeMutation(current, context)
       const committed = await submit('PowerVirtualMachine', {
         name,
         dryRun,
+        graceSeconds,
         action: powerActionCodec.read(action, 'action'),
         ...(seenStarts !== undefined && { seenStarts }),
       })
@@ -150,12 +154,22 @@ function creation(
   actor: string,
   request: CreateVirtualMachineRequest,
 ): CommandOf<'CreateVirtualMachine'> {
-  const asked = readSpec(request.spec)
+  const given = readSpec(
+    request.spec && {
+      ...request.spec,
+      compute: request.spec.compute ?? ComputeDemand.fromPartial({}),
+    },
+  )
+  // A Kubernetes object describes its VM completely.
+  const { defaulted, spec: asked } = request.kubernetes
+    ? { defaulted: [], spec: given }
+    : withVmDefaults(pipeline.state, request, given)
   const spec = completeVmSpec(pipeline.state, request.name, asked, {
     tenant: request.tenant,
     ...originOf(request),
   })
-  return createVirtualMachineCommand(admission, actor, { ...request, ...originOf(request) }, spec)
+  const named = { ...request, ...originOf(request) }
+  return { ...createVirtualMachineCommand(admission, actor, named, spec), defaulted }
 }
 
 /** Keeps an empty CPU model, which the codec would replace, for the cluster's default. */
@@ -181,6 +195,7 @@ function change(
     setLabels,
     removeLabels,
     dryRun,
+    graceSeconds: request.graceSeconds,
     expectedResourceVersion: int64.read(
       request.expectedResourceVersion,
       'expected_resource_version',

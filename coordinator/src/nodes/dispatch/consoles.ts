@@ -3,11 +3,16 @@
  * memory and is never stored or logged.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import type { ConsoleInput, ConsoleOutput, CoordinatorMessage } from '@keelson/shared/model'
+import type {
+  ConsoleInput,
+  ConsoleOutput,
+  CoordinatorMessage,
+  SshTarget,
+} from '@keelson/shared/model'
 import type { AgentLink } from './session.ts'
 
-/** The serial port or the VNC server. */
-export type ConsoleKind = 'serial' | 'display'
+/** The serial port, the VNC server or the SSH port. */
+export type ConsoleKind = 'serial' | 'display' | SshTarget
 
 /** An open console. */
 export interface Console {
@@ -76,7 +81,8 @@ export function createConsoles(): Consoles {
       const tell = (rest: Partial<ConsoleInput> = {}) => {
         const nothing = { data: new Uint8Array(), closes: false }
         const display = kind === 'display' && { display: true }
-        send({ type: 'console', id, machineUid, ...nothing, ...display, ...rest })
+        const ssh = typeof kind === 'object' && { ssh: kind }
+        send({ type: 'console', id, machineUid, ...nothing, ...display, ...ssh, ...rest })
       }
       let readBytes = 0
       const acknowledge = (bytes: number) => {
@@ -99,7 +105,7 @@ export function createConsoles(): Consoles {
             while (!signal.aborted) {
               const next = own.unread.shift()
               own.unreadBytes -= next?.length ?? 0
-              if (next && kind === 'display') acknowledge(next.length)
+              if (next && kind !== 'serial') acknowledge(next.length)
               if (next) yield next
               else if (own.over === 'Stopped') return
               else if (own.over) throw own.over

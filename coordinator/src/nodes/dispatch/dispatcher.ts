@@ -168,6 +168,7 @@ function expel(session: Session | undefined): void {
 
 function canOpen(session: Session | undefined, kind: ConsoleKind | undefined): boolean {
   if (!session || session.over) return false
+  if (typeof kind === 'object') return session.opensSsh
   return kind === 'display' ? session.opensDisplays : session.opensConsoles
 }
 

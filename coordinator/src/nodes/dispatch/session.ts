@@ -44,6 +44,7 @@ export interface Session {
   readonly tellsHolders: boolean
   readonly opensConsoles: boolean
   readonly opensDisplays: boolean
+  readonly opensSsh: boolean
   readonly capturesScreens: boolean
   /** The last desired state sent, cached while another may follow soon. */
   sent: SentDesiredState | undefined
@@ -80,6 +81,7 @@ export function newSession(
     tellsHolders: hello.tellsHolders === true,
     opensConsoles: hello.opensConsoles === true,
     opensDisplays: hello.opensDisplays === true,
+    opensSsh: hello.opensSsh === true,
     capturesScreens: hello.capturesScreens === true,
     sent: undefined,
     sentGeneration: 0,

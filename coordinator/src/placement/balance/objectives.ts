@@ -23,7 +23,7 @@ export function resolveObjective(
   loads: VmCpuLoads,
 ): Objective {
   const excluded = Uint8Array.from(view.nodes, (node) =>
-    node?.status.phase === 'Online' && node.spec.schedulable ? 0 : 1,
+    node?.status.phase === 'Online' && node.spec.schedulable && !node.spec.witness ? 0 : 1,
   )
   switch (objective) {
     case 'Spread':

@@ -26,7 +26,13 @@ export function staticVmRules(
       check: (node) =>
         view.capacityKnown(node) ? null : 'node has not reported its CPU and memory capacity',
     },
-    { name: 'hypervisor', check: (node) => whyNoHypervisor(view, node, isLibvirt) },
+    {
+      name: 'hypervisor',
+      check: (node) =>
+        view.nodes[node]?.spec.witness
+          ? 'node is a witness'
+          : whyNoHypervisor(view, node, isLibvirt),
+    },
     ...processorRules(view, compute, isLibvirt),
     ...extraRules(view, compute),
     ...networks.map((network) => networkRule(view, network)),

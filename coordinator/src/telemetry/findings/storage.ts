@@ -5,12 +5,13 @@
 import {
   HAS_SPACE,
   hasUnsavedKey,
+  isDiskful,
   isLocked,
   SOUND_CONDITION,
   type StoragePool,
   type Volume,
 } from '@keelson/shared/model'
-import { poolId, type StateView } from '../../state/index.ts'
+import { createSelection, poolId, replicationProfileOf, type StateView } from '../../state/index.ts'
 import { createCaseFinder, type FindingCase, failedConditionCase } from './cases.ts'
 import { type FindingGroup, withCases } from './finding-group.ts'
 
@@ -55,7 +56,34 @@ export function storageFindings(state: StateView): readonly FindingGroup[] {
       effect: effectOf('VolumeDegraded'),
     },
   ])
-  return [failed!, ...poolFindings(state), degraded!]
+  return [failed!, ...poolFindings(state), degraded!, missingVotes(state)]
+}
+
+const withTwoVotes = createSelection(
+  ({ spec, status: { phase, replicas } }: Volume) =>
+    phase === 'Ready' &&
+    spec.tieBreakerMode !== 'Never' &&
+    replicas.filter(isDiskful).length === 2 &&
+    !replicas.some(({ role }) => role === 'TieBreaker'),
+)
+
+/** Volumes that would use DRBD quorum if a node could hold their tiebreaker. */
+function missingVotes(state: StateView): FindingGroup {
+  const volumes = withTwoVotes(state.volumes).filter(({ spec, status }) => {
+    const policy = state.classes.get(spec.storageClass)?.spec.replication
+    if (policy?.quorum === 'Off' || policy?.tieBreakerMode === 'Never') return false
+    return status.replicas.every(({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum)
+  })
+  return {
+    reason: 'NoThirdVote',
+    urgency: 'Soon',
+    one: 'Volume {} has no third vote',
+    many: '{} volumes have no third vote',
+    command: 'keelson node list',
+    cases: volumes.map(({ meta }) => ({ subject: `volume/${meta.name}` })),
+    effect: () =>
+      'failover by quorum needs a third schedulable node or a witness that the placement rules allow',
+  }
 }
 
 function copiesOf({ volumes }: StateView, { subject }: FindingCase): string {

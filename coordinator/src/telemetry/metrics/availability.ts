@@ -39,7 +39,7 @@ export function availabilityMetrics(
       'Whether the part (data, vms or control_plane) recovers automatically from any one node failure.',
       Object.entries(parts ?? {}).map(([part, { outcome }]) => ({
         labels: { part },
-        value: Number(outcome === 'Survives'),
+        value: Number(outcome === 'Survives' || outcome === 'Empty'),
       })),
     ),
   ]

@@ -16,6 +16,7 @@ import { metadataRows } from './metadata.ts'
 import { localnetPortRow, marksOf } from './ports.ts'
 import { routerRows, switchRouterPortRows } from './routers.ts'
 import { securityGroupRows } from './security-groups.ts'
+import { sshRelayGroupRows, sshRelayRow } from './ssh-relay.ts'
 
 /** Name of the database. */
 export const NORTHBOUND = 'OVN_Northbound'
@@ -87,6 +88,7 @@ export function northboundRows(wanted: DesiredNetworking, node: string): readonl
     ...networks.flatMap((network) => networkRows(network, routers)),
     ...routers.flatMap((router) => routerRows(router, node)),
     ...securityGroupRows(groups),
+    ...sshRelayGroupRows(networks),
   ]
 }
 
@@ -121,6 +123,7 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
     ...ports.map((port) => portRow(network, port)),
     ...switchRouterPortRows(uid, routers),
     ...metadataRows(network),
+    sshRelayRow(network),
     ...(physical ? [{ ...localnetPortRow(`${uid}/wire`, physical), network: uid }] : []),
   ]
   const other_config = {

@@ -10,6 +10,7 @@ const ROLES = {
   peer: '03',
   names: '04',
   metadata: '05',
+  ssh: '06',
 } as const
 
 /** A MAC address that no guest has; `key` is the number of the network. */

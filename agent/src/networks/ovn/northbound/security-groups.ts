@@ -1,9 +1,11 @@
 /** Translates security groups into the port groups and ACLs of OVN's northbound database. */
+
 import { isIPv4 } from 'node:net'
 import type { GroupRuleSpec } from '@keelson/shared/node-items'
 import type { DesiredSecurityGroup } from '../desired-state.ts'
 import type { Row } from '../row-diff.ts'
 import { marksOf, stripPrefixLength } from './ports.ts'
+import { SSH_RELAY_GROUP } from './ssh-relay.ts'
 
 /** Priorities of what is let through, and of the rest. */
 const ALLOWED = 1002
@@ -21,6 +23,9 @@ const DHCP: Readonly<Record<Side, string>> = {
   Ingress: '(udp.src == 67 && udp.dst == 68) || (udp.src == 547 && udp.dst == 546)',
   Egress: '(udp.src == 68 && udp.dst == 67) || (udp.src == 546 && udp.dst == 547)',
 }
+
+/** The coordinator has authorized these connections. */
+const RELAYED_SSH = `inport == @${SSH_RELAY_GROUP} && tcp.dst == 22`
 
 /** All security groups on a node, and the default-deny rules that they imply. */
 export function securityGroupRows(groups: readonly DesiredSecurityGroup[]): readonly Row[] {
@@ -79,6 +84,7 @@ function closedRows(side: Side, groups: readonly DesiredSecurityGroup[]): readon
   const name = `closed_${side}`
   const acls = [
     aclRow(`${name}/dhcp`, side, name, DHCP[side], ALLOWED),
+    ...(side === 'Ingress' ? [aclRow(`${name}/ssh`, side, name, RELAYED_SSH, ALLOWED)] : []),
     aclRow(`${name}/rest`, side, name, 'ip', REFUSED),
   ]
   return [portGroupRow(name, ports, acls), ...acls]

@@ -26,6 +26,8 @@ export interface Guest {
   readonly name: string
   /** Runs a tool in it; returns what it prints. */
   run(file: string, ...args: readonly string[]): Promise<string>
+  /** Starts a server in it, which ends when the guest is unplugged. */
+  serve(file: string, ...args: readonly string[]): void
   /**
    * Identifies the server at an address on port 80 or 8080; "" if none responds within a second.
    */
@@ -80,6 +82,7 @@ export async function plugGuest(
   return {
     name,
     run: inside.run,
+    serve: inside.serve,
     ask: (address, tcpPort) => get(address, 'name', tcpPort),
     // The server writes "[::ffff:10.1.0.11]".
     shownTo: async (address) =>

@@ -44,12 +44,30 @@ const CAUSES = {
 
 type Reason = keyof typeof CAUSES
 
-/** The worst outcome if any one server failed now; undefined for an empty or large cluster. */
+const EMPTY: Tolerance = { outcome: 'Empty', gaps: [] }
+
+/** The last result for each state, because every metrics scrape and console refresh asks. */
+const cache = new WeakMap<StateView, { readonly key: string; readonly result: FailureTolerance }>()
+
+/** The worst outcome if any one server failed now; undefined for no or too many nodes. */
 export function failureTolerance(
   state: StateView,
   plane: ControlPlane,
 ): FailureTolerance | undefined {
   if (state.nodes.size === 0 || isTooLarge(state)) return undefined
+  const key = JSON.stringify([
+    state.journal.position,
+    state.revision,
+    plane.coordinators,
+    plane.voters,
+  ])
+  if (cache.get(state)?.key !== key) cache.set(state, { key, result: evaluate(state, plane) })
+  return cache.get(state)!.result
+}
+
+function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
+  const hasData = state.volumes.sortedIds().some((name) => !isImageCopy(name))
+  const hasVms = [...state.virtualMachines.values()].some(({ status }) => status.node !== '')
   const view = fleetView(state)
   const { checks } = verifyLoss(view.fleet, placedRules(view), '')
   const online = state.nodes.sortedIds().filter((node) => isOnline(state, node))
@@ -60,8 +78,10 @@ export function failureTolerance(
     return outagesWithout(plane, [server]).map((outage) => ({ ...outage, subject }))
   })
   return {
-    data: summarize(online.flatMap((node) => exposedVolumes(state, node))),
-    vms: summarize(online.flatMap((node) => exposedVms(state, plane, [node], breaks))),
+    data: hasData ? summarize(online.flatMap((node) => exposedVolumes(state, node))) : EMPTY,
+    vms: hasVms
+      ? summarize(online.flatMap((node) => exposedVms(state, plane, [node], breaks)))
+      : EMPTY,
     controlPlane: summarize(outages),
   }
 }

@@ -213,6 +213,12 @@ function tryMove(trial: ClusterState, stamp: Stamp, move: Move, isFixed = false)
   for (const id of volume ? pendingExpendableSnapshots(trial, volume.meta.name) : [])
     trial.apply([{ kind: 'snapshot', id, value: undefined }], trial.revision)
   const draft = createDraft(trial, stamp)
+  // The drain only waits for a VM that is already leaving, as after another node's maintenance.
+  const vm = move.kind === 'Replica' ? undefined : trial.virtualMachines.get(moveSubjectName(move))
+  if (vm?.status.targetNode && vm.status.node === move.fromNode) {
+    trial.apply(endsOf(draft, move), trial.revision)
+    return { ...move, toNode: vm.status.targetNode }
+  }
   const why = beginMove(draft, move, { explain: move.toNode === '', empties: true })
   if (why === undefined) {
     trial.apply(endsOf(draft, move), trial.revision)

@@ -34,7 +34,7 @@ import { putRebalance } from '../rebalance/progress.ts'
 import { MAXIMUM_MOVES } from '../rebalance/rebalance.ts'
 import { moveWithoutTarget, planDrain, whyDrainPlanStale } from './drain-plan.ts'
 import { DEFAULT_CONCURRENCY } from './drain-time.ts'
-import { enterMaintenance, withoutMaintenance } from './maintenance-mode.ts'
+import { enterMaintenance, withDisplacedVms, withoutMaintenance } from './maintenance-mode.ts'
 
 /** Moves in a domain are bounded only by the per-node limits. */
 const NO_LIMIT = 1_000_000
@@ -199,18 +199,19 @@ function movesOf(
 /** Takes a node back into scheduling; a drain begins no further move. */
 export function decideRestoreNode(
   state: StateView,
-  { node: name, stamp }: CommandOf<'RestoreNode'>,
+  { leaveVms, node: name, stamp }: CommandOf<'RestoreNode'>,
 ): Decision {
   const node = findNode(state, name)
   const draft = createDraft(state, stamp)
   endDrain(draft, `node/${name}`, 'Cancelled', `${name} is back in service`)
   if (!node.spec.schedulable) {
     draft.put('node', name, {
-      ...withoutMaintenance(node),
+      ...withoutMaintenance(node, !leaveVms),
       spec: { ...node.spec, schedulable: true },
     })
     draft.event('Normal', 'NodeUncordoned', `node/${name}`, 'marked schedulable')
-  }
+  } else if (leaveVms && node.status.displacedVmUids)
+    draft.put('node', name, withDisplacedVms(node, []))
   return draft.decision({ name })
 }
 

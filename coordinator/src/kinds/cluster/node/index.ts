@@ -24,6 +24,7 @@ import {
 import { decideReportPodUse } from './pod-usage.ts'
 import { decideLoseNode } from './remove-lost.ts'
 import { nodes } from './resource.ts'
+import { decideReturnVms } from './return-vms.ts'
 import { decideRevokeNodeCertificate } from './revocation.ts'
 
 declare module '../../common/command.ts' {
@@ -64,6 +65,7 @@ declare module '../../common/command.ts' {
       /** Keys, whatever the effect. */
       readonly removeTaints?: readonly string[]
       readonly schedulable?: boolean
+      readonly witness?: boolean | undefined
       /** Empty for none. */
       readonly profile?: string
       /** Created if they do not exist. */
@@ -89,7 +91,8 @@ declare module '../../common/command.ts' {
     }
     /** Resource requests of the Kubernetes pods on a node; undefined if not reported. */
     readonly ReportPodUse: { readonly node: string; readonly podUse: PodUse | undefined }
-    readonly RestoreNode: { readonly node: string }
+    readonly RestoreNode: { readonly node: string; readonly leaveVms?: boolean | undefined }
+    readonly ReturnVms: { readonly node: string }
     readonly DrainPool: {
       readonly node: string
       readonly busy?: BusyVolumes
@@ -124,6 +127,7 @@ export const node = defineKind({
     ReportEviction: decideReportEviction,
     ReportPodUse: decideReportPodUse,
     RestoreNode: decideRestoreNode,
+    ReturnVms: decideReturnVms,
     DrainPool: decideDrainPool,
     RestorePool: decideRestorePool,
     LoseNode: decideLoseNode,

@@ -1,4 +1,5 @@
 /** Enrolls, updates and deletes nodes, and records their sessions and liveness. */
+
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   certificateRevoked,
@@ -23,6 +24,7 @@ import { endDrain } from '../rebalance/operation-type.ts'
 import { deleteInventory } from './hardware.ts'
 import { withoutMaintenance } from './maintenance-mode.ts'
 import { isRevoked, readmitNode } from './revocation.ts'
+import { setWitness } from './witness.ts'
 
 /** Lets a node in for a join token. The certificate is signed only after this is durable. */
 export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNode'>): Decision {
@@ -236,13 +238,13 @@ function putPhase(draft: Draft, node: Node, phase: Node['status']['phase'], why:
 /** Labels, taints and scheduling. */
 export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNode'>): Decision {
   const { node: name, stamp } = command
-  const node = findNode(state, name)
+  const draft = createDraft(state, stamp)
+  const node = setWitness(draft, findNode(state, name), command.witness)
   const labels: Record<string, string> = { ...node.meta.labels, ...command.setLabels }
   for (const key of command.removeLabels) delete labels[key]
   checkLabels(labels)
   const schedulable = command.schedulable ?? node.spec.schedulable
   const taints = changedTaints(node.spec.taints ?? [], command)
-  const draft = createDraft(state, stamp)
   const tainted = !sameData(taints, node.spec.taints ?? [])
   const profile = namedProfile(draft, node, command)
   const labelled = !sameData(labels, node.meta.labels)

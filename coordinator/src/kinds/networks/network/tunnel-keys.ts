@@ -7,8 +7,8 @@ import { nodesWithUnmanaged, type StateView } from '../../../state/index.ts'
 
 /** OVN's numbers end here. */
 const LAST_KEY = 2 ** 24 - 1
-/** OVN's numbers of ports end here. */
-const LAST_PORT_KEY = 32_767
+/** OVN has one more, which agents use for the SSH relay. */
+const LAST_PORT_KEY = 32_766
 
 /** The lowest free keys, or the requested one; ALREADY_EXISTS if that is taken. */
 export function allocateTunnelKeys(state: StateView, count: number, wish = 0): readonly number[] {

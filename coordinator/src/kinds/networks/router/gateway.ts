@@ -10,7 +10,9 @@ import type { RouterRecord } from '../network/records.ts'
  * online node reaches the external network.
  */
 export function chooseGatewayNode(state: StateView, network: string, before = ''): string {
-  const online = reachingNodes(state, network).filter((node) => isOnline(state, node))
+  const online = reachingNodes(state, network).filter(
+    (node) => isOnline(state, node) && !state.nodes.get(node)?.spec.witness,
+  )
   const inService = online.filter((node) => isInService(state, node))
   const able = inService.length > 0 ? inService : online
   if (able.includes(before)) return before

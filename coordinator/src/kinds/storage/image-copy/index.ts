@@ -3,6 +3,8 @@
  * cloned. A clone costs no time or space if the pool can share blocks. Cache volumes may move, be
  * lost or be deleted, and are recreated on demand.
  */
+import { KeelsonError } from '@keelson/shared/errors'
+import { findCatalogImage } from '@keelson/shared/image-catalog'
 import {
   cloneSnapshotName,
   formatSize,
@@ -33,6 +35,10 @@ export function refuseImageCacheName(name: string): void {
 
 /** The image of that name, if a volume of that size can begin with it. */
 export function requireImage(state: StateView, name: string, sizeBytes: number): Image {
+  if (!state.table('image').has(name) && findCatalogImage(localName(name)))
+    throw new KeelsonError('NOT_FOUND', `image "${name}" does not exist`, {
+      details: [`import it from the catalog: keelson image create ${name}`],
+    })
   const image = requireFound(state.table('image').get(name), 'image', name)
   const { message, phase } = image.status
   if (phase !== 'Ready') {

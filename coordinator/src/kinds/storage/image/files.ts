@@ -31,7 +31,14 @@ export function imageFiles(state: StateView): readonly ImageFile[] {
   return [...state.table('image').values()].flatMap((image) => imageFileOf(state, image) ?? [])
 }
 
-/** The upload ID under which the file of an image from a volume is received. */
+/** Whether the leader has yet to download a catalog image. */
+export function awaitsDownload(image: Image | undefined): boolean {
+  return (
+    image?.spec.catalog !== undefined && image.status.phase === 'Pending' && !image.status.sha256
+  )
+}
+
+/** The upload ID under which the file of an image from a volume or the catalog is received. */
 export function uploadIdOf({ meta }: Image): string {
   return meta.uid.replaceAll('-', '')
 }
@@ -43,7 +50,7 @@ export function checksumsInUse(state: StateView, owner: string): Set<string> {
     const file = imageFileOf(state, image)
     if (file?.owner === owner) ids.add(file.sha256)
     if (
-      image.spec.volume &&
+      (image.spec.volume || image.spec.catalog) &&
       image.status.phase === 'Pending' &&
       fileOwnerOf(state, image.meta.tenant) === owner
     )

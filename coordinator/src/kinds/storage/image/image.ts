@@ -1,4 +1,5 @@
 /** Creates and deletes disk images. */
+
 import { formatSize, type Image, isHidden } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
@@ -16,6 +17,7 @@ import { IMAGE_SANDBOX_CAPABILITY } from '../image-copy/index.ts'
 import { refuseWithSnapshots } from '../replica/busy.ts'
 import { markDeleting } from '../volume/volume.ts'
 import { endExport, startExport } from '../volume-export/export.ts'
+import { awaitsDownload } from './files.ts'
 
 /** Nodes refuse larger images. */
 const MAX_IMAGE_BYTES = 16 * 2 ** 40
@@ -36,6 +38,10 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
   if (before && (before.status.phase === 'Ready' || isOnline(state, before.status.node)))
     return draft.decision({ name })
   const node = checkerOf(state, tenant !== '' || spec.maxSizeBytes !== undefined)
+  if (spec.catalog !== undefined && command.downloadedSha256 === undefined) {
+    queueDownload(draft, before ?? { meta: newMeta(name, labels, stamp, { tenant }), spec })
+    return draft.decision({ name })
+  }
   const quota = nearestQuota(state, tenant, 'storageBytes')
   const status: Image['status'] = {
     phase: 'Pending',
@@ -45,6 +51,7 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     node,
     copies: [],
     ...(fileBytes !== undefined && { fileBytes }),
+    ...(command.downloadedSha256 && { sha256: command.downloadedSha256 }),
     ...(quota && { quotaBytes: Math.max(0, quota.left + (before?.status.fileBytes ?? 0)) }),
   }
   draft.put('image', name, {
@@ -58,6 +65,44 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     `image/${name}`,
     `${node} is downloading it from ${spec.url || 'the coordinator'}`,
   )
+  return draft.decision({ name })
+}
+
+/** Leaves a catalog image for the leader to download. */
+function queueDownload(draft: Draft, image: Pick<Image, 'meta' | 'spec'>): void {
+  const { name } = image.meta
+  if (awaitsDownload(draft.get('image', name))) return
+  const message = 'waiting for the download'
+  draft.put('image', name, {
+    ...image,
+    status: { phase: 'Pending', message, sizeBytes: 0, format: '', node: '', copies: [] },
+  })
+  draft.event('Normal', 'ImageCreated', `image/${name}`, `from the catalog: ${image.spec.catalog}`)
+}
+
+/** Records the progress of a download. A node then checks the file like an uploaded one. */
+export function decideReportImageDownload(
+  state: StateView,
+  { name, report, stamp, uid }: CommandOf<'ReportImageDownload'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const image = draft.get('image', name)
+  if (image?.meta.uid !== uid || !awaitsDownload(image)) return draft.decision({ name })
+  const { meta, spec, status } = image
+  if (report.phase === 'Downloaded')
+    return decideCreateImage(state, {
+      type: 'CreateImage',
+      name,
+      spec,
+      stamp,
+      labels: meta.labels,
+      tenant: meta.tenant ?? '',
+      fileBytes: report.fileBytes,
+      downloadedSha256: report.sha256,
+    })
+  draft.put('image', name, { ...image, status: { ...status, ...report } })
+  if (report.phase === 'Failed')
+    draft.event('Warning', 'ImageFailed', `image/${name}`, report.message)
   return draft.decision({ name })
 }
 
@@ -90,7 +135,12 @@ function checkerOf(state: StateView, needsSandbox: boolean): string {
   const busy = [...state.table('image').values()].map(({ status }) => status.node)
   const able = state.nodes.sortedIds().filter((id) => {
     const { spec, status } = state.nodes.get(id)!
-    return isOnline(state, id) && spec.schedulable && status.capabilities.includes('image')
+    return (
+      isOnline(state, id) &&
+      spec.schedulable &&
+      !spec.witness &&
+      status.capabilities.includes('image')
+    )
   })
   const load = (node: string) => busy.filter((one) => one === node).length
   const sandboxed = able.filter((id) =>

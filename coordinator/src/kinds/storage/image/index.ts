@@ -3,7 +3,7 @@
 import type { Image, ImageSpec } from '@keelson/shared/model'
 import type { OwnedCreateFields } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
-import { decideCreateImage, decideDeleteImage } from './image.ts'
+import { decideCreateImage, decideDeleteImage, decideReportImageDownload } from './image.ts'
 import { onNodes } from './on-nodes.ts'
 import { images } from './resource.ts'
 import { tenancy } from './tenancy.ts'
@@ -19,6 +19,15 @@ declare module '../../common/command.ts' {
     readonly CreateImage: OwnedCreateFields<ImageSpec> & {
       /** Size of the uploaded file. */
       readonly fileBytes?: number | undefined
+      /** Set once the leader has the file of a catalog image. */
+      readonly downloadedSha256?: string
+    }
+    readonly ReportImageDownload: {
+      readonly name: string
+      readonly uid: string
+      readonly report:
+        | { readonly phase: 'Pending' | 'Failed'; readonly message: string }
+        | { readonly phase: 'Downloaded'; readonly sha256: string; readonly fileBytes: number }
     }
     readonly DeleteImage: { readonly name: string }
   }
@@ -29,5 +38,9 @@ export const image = defineKind({
   resource: images,
   tenancy,
   onNodes,
-  decisions: { CreateImage: decideCreateImage, DeleteImage: decideDeleteImage },
+  decisions: {
+    CreateImage: decideCreateImage,
+    DeleteImage: decideDeleteImage,
+    ReportImageDownload: decideReportImageDownload,
+  },
 })

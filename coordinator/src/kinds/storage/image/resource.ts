@@ -1,5 +1,7 @@
 /** Defines the API resource for images and validates their spec. */
+
 import { imageCodec, imageSpecCodec } from '@keelson/shared/codec'
+import { findCatalogImage, IMAGE_CATALOG } from '@keelson/shared/image-catalog'
 import { checkScopedName, type ImageSpec } from '@keelson/shared/model'
 import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
@@ -32,12 +34,25 @@ export const images = defineResource({
 
 /** The spec in canonical form; INVALID_ARGUMENT with the path of the field. */
 export function admitImageSpec(spec: ImageSpec): ImageSpec {
-  const { maxSizeBytes, volume } = spec
+  const { maxSizeBytes } = spec
   return {
-    ...(volume ? admitVolume(spec, volume) : admitSource(spec)),
+    ...admitOrigin(spec),
     ...(maxSizeBytes && { maxSizeBytes }),
     ...(spec.private && { private: true }),
   }
+}
+
+function admitOrigin(spec: ImageSpec): ImageSpec {
+  const { catalog, sha256, sha512, url, volume } = spec
+  if (!catalog) return volume ? admitVolume(spec, volume) : admitSource(spec)
+  if (url || sha256 || sha512 || volume)
+    refuseField('spec.catalog', 'cannot be combined with a URL, checksum or volume')
+  if (!findCatalogImage(catalog))
+    refuseField(
+      'spec.catalog',
+      `must be one of ${IMAGE_CATALOG.map(({ name }) => name).join(', ')}`,
+    )
+  return { url, sha256, sha512, catalog }
 }
 
 function admitVolume({ sha256, sha512, url }: ImageSpec, volume: string): ImageSpec {

@@ -16,7 +16,10 @@ const MAX_KEYS_BYTES = 64 * 1024
 const MOST_KEY_CHARACTERS = 8_192
 
 /** Raises INVALID_ARGUMENT with the path of an invalid field. */
-export function checkCloudInit({ sshKeys, userData }: CloudInit, path: string): void {
+export function checkCloudInit({ loginUser, sshKeys, userData }: CloudInit, path: string): void {
+  // Other users pass it to their ssh.
+  if (loginUser && !/^\w[\w.-]{0,31}$/.test(loginUser))
+    refuseField(`${path}.login_user`, 'is not a user name of at most 32 characters')
   checkLength(`${path}.ssh_keys`, sshKeys, MOST_KEYS)
   const keysBytes = Buffer.byteLength(sshKeys.join(''))
   if (keysBytes > MAX_KEYS_BYTES)

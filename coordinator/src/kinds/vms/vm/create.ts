@@ -5,6 +5,7 @@ import { VM_HARDWARE_VERSION } from '@keelson/shared/node-items'
 import {
   checkRules,
   placeVms,
+  reachingNodes,
   type VmPlacement,
   type VmToPlace,
   vmWarnings,
@@ -69,7 +70,7 @@ export function decideCreateVirtualMachine(
     return draft.decision({ name })
   }
   const placement = placeNewVm(state, command, spec)
-  if (placement.node === '') throw notPlaceable(placement.report)
+  if (placement.node === '') throw placementRefusal(state, spec, placement)
   const { tiebreakers, volumes: places } = placement
   createVmVolumes(draft, { spec, origin: command, uids: volumeUids, places, tiebreakers })
   const place = halted ? NO_PLACEMENT : placement
@@ -89,16 +90,39 @@ export function decideCreateVirtualMachine(
   return draft.decision({ name, report, ...(warning && { migrationWarning: warning }) })
 }
 
+/** An interface can also name a link of the nodes, so only placement finds a mistyped network. */
+function placementRefusal(
+  state: StateView,
+  { interfaces }: VirtualMachineSpec,
+  { report }: VmPlacement,
+): KeelsonError {
+  const unknown = interfaces.find(
+    ({ network }) =>
+      !state.table('network').has(network) && reachingNodes(state, network).length === 0,
+  )?.network
+  if (unknown === undefined) return notPlaceable(report)
+  return new KeelsonError(
+    'RESOURCE_EXHAUSTED',
+    `network "${unknown}" does not exist, and no node has a usable link of that name`,
+    {
+      reason: 'not-placeable',
+      report,
+      details: [`to create it: keelson network create ${unknown} --subnet 10.1.0.0/24`],
+    },
+  )
+}
+
 function newVm(
   draft: Draft,
   command: CommandOf<'CreateVirtualMachine'>,
   spec: VirtualMachineSpec,
 ): VmRecord {
-  const { labels, name, stamp, tenant = '' } = command
+  const { defaulted = [], labels, name, stamp, tenant = '' } = command
   return {
     meta: newMeta(name, labels, stamp, command),
     spec,
     hardwareVersion: VM_HARDWARE_VERSION,
+    ...(defaulted.length > 0 && { defaulted }),
     status: {
       phase: 'Pending',
       conditions: [],

@@ -9,10 +9,8 @@ import { ETHERNET_MTU, INTEGRATION_BRIDGE } from '../../networks/network/records
 import { buildCloudInitSeed } from '../cloud-init/index.ts'
 import { desiredLayout } from './layout.ts'
 import { needsPlacement } from './phase.ts'
+import { stopSecondsOf } from './stop-grace.ts'
 import { diskLimitsOf } from './unsupported.ts'
-
-/** How long a guest may take to shut down before it is switched off. */
-const STOP_SECONDS = 120
 
 /** The cloud-init seed disk for the guest's first boot. */
 const SEED = { name: 'cloud-init', bus: 'Scsi', isReadOnly: true } as const
@@ -72,7 +70,7 @@ export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'
       const model = spec.interfaces[index]?.model === 'E1000e' ? 'E1000e' : undefined
       return { name: nic, macAddress, bridge, port, mtuBytes, model }
     }),
-    stopSeconds: STOP_SECONDS,
+    stopSeconds: stopSecondsOf(vm),
     generation: meta.generation,
     starts: status.starts,
     priority: spec.priority || undefined,

@@ -31,6 +31,8 @@ declare module '../../common/command.ts' {
       /** Where it is changed; absent for here. */
       readonly kubernetes?: KubernetesObject
       readonly spec: VirtualMachineSpec
+      /** The fields of the spec that got a default. */
+      readonly defaulted?: readonly string[]
       /** A fresh UUID for each new volume. */
       readonly volumeUids: readonly string[]
       /** Taken if it still keeps every rule. */
@@ -43,6 +45,7 @@ declare module '../../common/command.ts' {
       /** The whole new spec. */
       readonly spec?: VirtualMachineSpec
       readonly runPolicy?: RunPolicy
+      readonly graceSeconds?: number | undefined
       /** Without a name it is changed here again. */
       readonly kubernetes?: KubernetesObject
       /** 0 does not check. */
@@ -51,6 +54,7 @@ declare module '../../common/command.ts' {
     readonly PowerVirtualMachine: {
       readonly name: string
       readonly action: PowerAction
+      readonly graceSeconds?: number | undefined
       /** Nothing is restarted if more starts were asked for by now; absent does not check. */
       readonly seenStarts?: number
     }

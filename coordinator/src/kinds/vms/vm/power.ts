@@ -1,4 +1,5 @@
 /** Starts, stops and restarts guests, without changing the VM's placement or run policy. */
+
 import type { VirtualMachine, VirtualMachineSpec } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type StateView } from '../../../state/index.ts'
@@ -8,6 +9,7 @@ import { findVm, refuseStillDeleting } from '../../common/lookup.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { hasGuest, needsPlacement } from './phase.ts'
 import { refuseVm, withDerivedStatus } from './place.ts'
+import { setStopGrace } from './stop-grace.ts'
 
 type Asked = CommandOf<'PowerVirtualMachine'>
 
@@ -24,13 +26,16 @@ export function decidePowerVirtualMachine(state: StateView, command: Asked): Dec
     Stop: !poweredOn,
     Restart: starts > (seenStarts ?? starts),
   }
+  // A retried restart must not shorten the next shutdown of the new guest.
+  if (action === 'Restart' && isDone.Restart) return draft.decision({ name })
+  const graced = setStopGrace(draft, vm, command.graceSeconds, action !== 'Start')
   if (isDone[action]) return draft.decision({ name })
   const status = {
     ...vm.status,
     ...(vm.spec.runPolicy === 'Manual' && { poweredOn: action !== 'Stop' }),
     ...(action !== 'Stop' && { starts: starts + 1 }),
   }
-  draft.put('virtualMachine', name, withDerivedStatus(state, { ...vm, status }, stamp.now))
+  draft.put('virtualMachine', name, withDerivedStatus(state, { ...graced, status }, stamp.now))
   draft.event('Normal', `VirtualMachine${action}Asked`, `vm/${name}`, `on ${status.node}`)
   return draft.decision({ name })
 }

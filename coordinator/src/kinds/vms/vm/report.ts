@@ -11,6 +11,7 @@ import { applyMigrationReport, endMigration } from './migration.ts'
 import { isOnNode, needsPlacement } from './phase.ts'
 import { placeRunningVm, withDerivedStatus, withoutPlacement, withPlacement } from './place.ts'
 import { reservationFromSpec, withSpecReservation } from './reservation.ts'
+import { withoutSpentGrace } from './stop-grace.ts'
 import { emitHaltedEvent } from './update.ts'
 
 /** Records a report; writes nothing if it says what is known. */
@@ -36,7 +37,7 @@ export function recordEngineReport(
   const { state } = draft
   const before = draft.get('virtualMachine', name)
   if (!before) return
-  const after = settled(draft, withReport(before, report), before.status.engine)
+  const after = settled(draft, withoutSpentGrace(withReport(before, report)), before.status.engine)
   if (canFinishVmDeletion(state, after)) finishVmDeletion(draft, after)
   else if (!sameData(after, before)) {
     draft.put('virtualMachine', name, after)

@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { getCACertificates } from 'node:tls'
-import { KeelsonError } from '@keelson/shared/errors'
+import { KeelsonError } from '../errors/index.ts'
 
 const MAX_REDIRECTS = 50
 const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308]

@@ -3,9 +3,9 @@ import { createServer } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo, Server } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { createAuthority, issueServerCertificate, loadAuthority } from '@keelson/shared/pki'
-import { systemClock, systemRng } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { createAuthority, issueServerCertificate, loadAuthority } from '../pki/index.ts'
+import { systemClock, systemRng } from '../runtime/index.ts'
 import { openUrl } from './http.ts'
 
 const mirror = createServer(({ headers, url = '' }, response) => {

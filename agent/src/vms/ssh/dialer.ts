@@ -1,0 +1,147 @@
+/**
+ * Connects to the SSH port of a guest. Tenants' addresses overlap, so each network gets a network
+ * namespace on its relay port, which exists only while it has connections.
+ */
+import { hash } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
+import { isIP, isIPv6, type Socket } from 'node:net'
+import { join } from 'node:path'
+import { isSea } from 'node:sea'
+import { KeelsonError } from '@keelson/shared/errors'
+import { type CommandRunner, connectInNamespace } from '@keelson/shared/exec'
+import type { SshTarget } from '@keelson/shared/model'
+import { createKeyedQueue } from '@keelson/shared/runtime'
+import { sshRelayPort } from '../../networks/ovn/index.ts'
+
+/** Dependencies of the dialer. */
+export interface SshDialerDeps {
+  readonly runner: CommandRunner
+  /** The directory of the agent's OVN daemons, which is unique among the agents on a computer. */
+  readonly directory: string
+  readonly switchSocket: string
+  /** Whether Open vSwitch forwards packets without the kernel module. */
+  readonly isUserspace: () => boolean
+  /** The command that runs `handOverConnection`. */
+  readonly helper: readonly string[]
+}
+
+/** Runs `use` with a connection, unless the guest accepts none. Then closes it. */
+export type DialSsh = (
+  target: SshTarget,
+  signal: AbortSignal,
+  use: (socket: Socket) => Promise<void>,
+) => Promise<void>
+
+const SSH_PORT = 22
+const TIMEOUT_MS = 30_000
+/** A namespace inherits forwarding from the host. Guests could then bypass security groups. */
+const DISABLE_ROUTING = `cd /proc/sys/net
+for file in ipv4/ip_forward ipv?/conf/*/forwarding ipv6/conf/*/accept_ra; do
+  if [ -e "$file" ]; then echo 0 >"$file"; fi
+done`
+
+/** The dependencies on a real node. */
+export function sshDialerDepsOf(
+  runner: CommandRunner,
+  sysroot: string,
+  directory: string,
+): SshDialerDeps {
+  return {
+    runner,
+    directory,
+    switchSocket: join(sysroot, 'run/openvswitch/db.sock'),
+    isUserspace: () => !existsSync(join(sysroot, 'sys/module/openvswitch')),
+    helper: [process.execPath, ...(isSea() ? [] : [process.argv[1]!]), 'connect'],
+  }
+}
+
+/** Also removes the namespaces that an earlier agent process has left. */
+export function createSshDialer(deps: SshDialerDeps): DialSsh {
+  const prefix = `keelson-ssh-${hash('sha256', deps.directory).slice(0, 8)}-`
+  const queue = createKeyedQueue(1)
+  const inTurn = (work: () => Promise<void>): Promise<void> => queue.run('', work)
+  /** Open connections by namespace. */
+  const users = new Map<string, number>()
+  const linkOf = (namespace: string): string => `ssh${hash('sha256', namespace).slice(0, 12)}`
+  const run = (file: string, ...args: string[]): Promise<unknown> =>
+    deps.runner.run({ file, args, timeoutMs: TIMEOUT_MS })
+  const vsctl = (...args: string[]): Promise<unknown> =>
+    run('ovs-vsctl', `--db=unix:${deps.switchSocket}`, '--timeout=20', ...args)
+
+  async function removeUnused(): Promise<void> {
+    for (const name of await readdir('/run/netns').catch(() => [])) {
+      if (!name.startsWith(prefix) || users.has(name)) continue
+      await vsctl('--if-exists', 'del-port', linkOf(name))
+      // The kernel would remove the link only later. It is missing if the setup was interrupted.
+      await run('ip', 'link', 'delete', linkOf(name)).catch(() => undefined)
+      await run('ip', 'netns', 'delete', name)
+    }
+  }
+
+  async function create(
+    name: string,
+    { mtuBytes, networkKey, networkUid }: SshTarget,
+  ): Promise<void> {
+    const link = linkOf(name)
+    const port = sshRelayPort(networkUid, networkKey)
+    const mtu = ['mtu', String(mtuBytes)]
+    await removeUnused()
+    await run('ip', 'netns', 'add', name)
+    await run('ip', 'netns', 'exec', name, 'sh', '-ec', DISABLE_ROUTING)
+    const peer = ['peer', 'name', 'eth0', 'netns', name]
+    await run('ip', 'link', 'add', link, ...mtu, 'up', 'type', 'veth', ...peer)
+    await run('ip', '-n', name, 'link', 'set', 'eth0', 'address', port.macAddress, ...mtu, 'up')
+    // The userspace datapath does not complete offloaded checksums.
+    if (deps.isUserspace())
+      await run('ip', 'netns', 'exec', name, 'ethtool', '-K', 'eth0', 'tx', 'off')
+    const id = `external_ids:iface-id=${JSON.stringify(port.name)}`
+    await vsctl('--may-exist', 'add-port', 'br-keelson', link, '--', 'set', 'Interface', link, id)
+  }
+
+  async function addRoute(
+    name: string,
+    { address, macAddress, sourceAddress }: SshTarget,
+  ): Promise<void> {
+    const replace = (object: string, key: string, ...args: string[]): Promise<unknown> =>
+      run('ip', '-n', name, object, 'replace', key, 'dev', 'eth0', ...args)
+    // The VM may have got an address that an earlier connection uses as its source.
+    await run('ip', '-n', name, 'address', 'flush', 'dev', 'eth0', 'to', address)
+    await replace('address', sourceAddress, ...(isIPv6(sourceAddress) ? ['nodad'] : []))
+    await replace('route', address, 'src', sourceAddress)
+    // A static entry, so that no other guest can answer for the address.
+    await replace('neighbor', address, 'lladdr', macAddress)
+  }
+
+  // If this fails, the first connection tries again and reports the error.
+  inTurn(removeUnused).catch(() => undefined)
+
+  return async (target, signal, use) => {
+    const { address, networkUid, sourceAddress } = target
+    if (!isIP(address) || !isIP(sourceAddress) || !/^[\da-f-]+$/.test(networkUid))
+      throw new KeelsonError('INVALID_ARGUMENT', 'the SSH target is malformed')
+    const name = prefix + networkUid
+    await inTurn(async () => {
+      signal.throwIfAborted()
+      if (!users.has(name)) await create(name, target)
+      await addRoute(name, target)
+      users.set(name, (users.get(name) ?? 0) + 1)
+    })
+    try {
+      const socket = await connectInNamespace(
+        name,
+        { address, port: SSH_PORT },
+        deps.helper,
+        signal,
+      )
+      if (socket) await use(socket).finally(() => socket.destroy())
+    } finally {
+      await inTurn(async () => {
+        const left = users.get(name)! - 1
+        if (left > 0) users.set(name, left)
+        else users.delete(name)
+        await removeUnused()
+      })
+    }
+  }
+}

@@ -1,0 +1,3 @@
+/** Relays connections from the coordinator to the SSH port of this node's VMs. */
+export { createSshDialer, sshDialerDepsOf } from './dialer.ts'
+export { withSshRelay } from './relay.ts'

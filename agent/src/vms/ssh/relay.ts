@@ -1,0 +1,119 @@
+/** Carries SSH connections over the session's console messages, with flow control. */
+import { EventEmitter, once } from 'node:events'
+import type { Socket } from 'node:net'
+import { addAbortSignal } from 'node:stream'
+import type { ConsoleInput, SshTarget } from '@keelson/shared/model'
+import type { Consoles, SendConsoleOutput } from '../consoles/index.ts'
+import type { DialSsh } from './dialer.ts'
+
+interface Connection {
+  readonly vmUid: string
+  readonly closing: AbortController
+  /** Emits "acknowledged". */
+  readonly events: EventEmitter
+  unacknowledgedBytes: number
+  /** Absent while connecting. */
+  socket?: Socket
+}
+
+const WINDOW_BYTES = 512 * 1024
+const MAX_UNREAD_INPUT_BYTES = 16 * 2 ** 20
+const MAX_PER_VM = 16
+/** Each attempt runs a helper process. The coordinator retries the others. */
+const MAX_CONNECTING_PER_VM = 2
+/** Detects a guest that was reset. */
+const KEEPALIVE_MS = 15_000
+
+/** The same consoles, which also accept SSH connections. */
+export function withSshRelay(
+  consoles: Consoles,
+  dial: DialSsh,
+  onError: (error: unknown) => void,
+): Consoles & { readonly hasSsh: true } {
+  const connections = new Map<number, Connection>()
+  /** Input for a connection that has ended must not open a new one. */
+  let newestId = 0
+
+  async function serve(
+    { id, machineUid: vmUid }: ConsoleInput,
+    target: SshTarget,
+    send: SendConsoleOutput,
+  ): Promise<void> {
+    const end = (ended: string, stopped: boolean): Promise<void> =>
+      send({ id, data: new Uint8Array(), ended, stopped })
+    const others = [...connections.values()].filter((other) => other.vmUid === vmUid)
+    if (others.length >= MAX_PER_VM)
+      return end(`the VM has reached the limit of ${MAX_PER_VM} SSH connections`, false)
+    if (others.filter(({ socket }) => !socket).length >= MAX_CONNECTING_PER_VM)
+      return end('other connections come first', true)
+    const closing = new AbortController()
+    const connection: Connection = {
+      vmUid,
+      closing,
+      events: new EventEmitter(),
+      unacknowledgedBytes: 0,
+    }
+    connections.set(id, connection)
+    try {
+      await dial(target, closing.signal, (socket) =>
+        forward(connection, socket, (data) => send({ id, data, ended: '' })),
+      )
+    } catch (error) {
+      if (!connection.socket && !closing.signal.aborted) {
+        onError(error)
+        // Tenants read this message, so the cause goes only to the log.
+        return end("the node cannot connect to the VM's network; see the agent's log", false)
+      }
+    } finally {
+      if (connections.get(id) === connection) connections.delete(id)
+    }
+    return end('the connection was closed', true)
+  }
+
+  return {
+    ...consoles,
+    hasSsh: true,
+    take(input, send) {
+      if (!input.ssh) return consoles.take(input, send)
+      if (input.id > newestId) {
+        newestId = input.id
+        // Sending fails only when the session has ended, which the client learns anyway.
+        serve(input, input.ssh, send).catch(() => undefined)
+      }
+      const connection = connections.get(input.id)
+      if (connection) receive(connection, input)
+    },
+    closeAll() {
+      consoles.closeAll()
+      for (const { closing } of connections.values()) closing.abort()
+      connections.clear()
+      newestId = 0
+    },
+  }
+}
+
+async function forward(
+  connection: Connection,
+  socket: Socket,
+  send: (data: Buffer) => Promise<void>,
+): Promise<void> {
+  const { signal } = connection.closing
+  connection.socket = socket.setNoDelay().setKeepAlive(true, KEEPALIVE_MS)
+  for await (const data of addAbortSignal(signal, socket)) {
+    connection.unacknowledgedBytes += data.length
+    await send(data)
+    while (connection.unacknowledgedBytes >= WINDOW_BYTES)
+      await once(connection.events, 'acknowledged', { signal })
+  }
+}
+
+function receive(
+  connection: Connection,
+  { acknowledgedBytes = 0, closes, data }: ConsoleInput,
+): void {
+  const { closing, events, socket } = connection
+  if (data.length > 0 && socket?.writable) socket.write(data)
+  connection.unacknowledgedBytes -= acknowledgedBytes
+  events.emit('acknowledged')
+  if (closes || (socket?.writableLength ?? 0) > MAX_UNREAD_INPUT_BYTES) closing.abort()
+}

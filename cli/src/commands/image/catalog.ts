@@ -1,0 +1,71 @@
+/** `keelson image catalog`, and the import of a catalog image on first use. */
+import {
+  ClusterServiceService,
+  CreateImageRequest,
+  ImagePhase,
+  ImageServiceService,
+} from '@keelson/shared/api'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
+import { type CatalogImage, findCatalogImage, IMAGE_CATALOG } from '@keelson/shared/image-catalog'
+import { type Column, createTable } from '../../output/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
+import { defineVerb, type Session } from '../../verb/index.ts'
+import { getImage } from './from-image.ts'
+import { waitForImage } from './wait.ts'
+
+const COLUMNS: readonly Column<CatalogImage>[] = [
+  { title: 'NAME', cell: ({ name }) => name },
+  { title: 'SYSTEM', cell: ({ title }) => title },
+  { title: 'USER', cell: ({ loginUser }) => loginUser },
+  { title: 'URL', cell: ({ directory, file }) => `${directory}/${file}`, wide: true },
+  { title: 'CHECKSUMS', cell: ({ checksumFile }) => checksumFile, wide: true },
+]
+
+/** `image catalog`. */
+export const catalog = defineVerb({
+  name: 'catalog',
+  summary: 'list the official cloud images that can be used by name',
+  examples: ['image catalog', 'image catalog -o wide'],
+  run: ({ session }) =>
+    session.print({
+      json: { images: IMAGE_CATALOG },
+      names: IMAGE_CATALOG.map(({ name }) => `image/${name}`),
+      human: ({ format, headers, paint }) =>
+        createTable(COLUMNS, { wide: format === 'wide', headers, paint }).rows(IMAGE_CATALOG),
+    }),
+})
+
+/** Imports a catalog image unless the owner can use an image of that name, and waits for it. */
+export async function importIfMissing(
+  session: Session,
+  name: string,
+  tenant: string,
+): Promise<void> {
+  if (!findCatalogImage(name)) return
+  const client = await session.client()
+  let image = await getImage(session, name, tenant).catch((error: unknown) => {
+    if (isCode(error, 'NOT_FOUND') || KeelsonError.from(error).reason === 'ambiguous')
+      return undefined
+    throw error
+  })
+  // A short name can also resolve to the image of another tenant, who controls its content.
+  const owner = image?.meta?.tenant
+  if (
+    owner &&
+    owner !== (tenant || (await client.call(ClusterServiceService.getIdentity, {})).tenant)
+  )
+    image = undefined
+  if (image && (!image.spec?.catalog || image.status?.phase === ImagePhase.IMAGE_PHASE_READY))
+    return
+  if (image?.status?.phase !== ImagePhase.IMAGE_PHASE_PENDING) {
+    session.progress.note(`Importing ${name} from the image catalog.`)
+    const spec = image?.spec ?? { catalog: name }
+    const request = CreateImageRequest.fromPartial({
+      name,
+      spec,
+      tenant: image?.meta?.tenant ?? '',
+    })
+    image = (await client.call(ImageServiceService.createImage, request)).image
+  }
+  await waitForImage(session, requireResponseField(image, `image "${name}"`), 'ready')
+}

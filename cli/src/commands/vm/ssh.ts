@@ -1,0 +1,75 @@
+/** `keelson vm ssh`: run the user's ssh through the API. */
+import { VirtualMachineServiceService } from '@keelson/shared/api'
+import { type ExitCode, usageError } from '../../errors/index.ts'
+import { inTenant, tenantFlag } from '../../noun/index.ts'
+import { requireResponseField } from '../../resource/index.ts'
+import {
+  argument,
+  defineVerb,
+  optionalArguments,
+  type Session,
+  text,
+  toggle,
+} from '../../verb/index.ts'
+import { relayStdio } from './ssh-stdio.ts'
+import { waitForStart } from './wait.ts'
+
+/** `vm ssh`. */
+export const ssh = defineVerb({
+  name: 'ssh',
+  summary: 'log in to a VM with your own ssh, through the API',
+  description:
+    'The VM needs an address on a Keelson network, but no floating IP or security group rule. ' +
+    'Waits up to 5 minutes for its SSH server. Arguments after -- go to ssh, whose exit code ' +
+    'is returned. A live migration ends the connection.',
+  args: {
+    name: argument('name of the VM, optionally after user@', 'vm'),
+    command: optionalArguments('ssh options and a remote command, after --'),
+  },
+  flags: {
+    identity: text('file', 'private key to log in with', { short: 'i', complete: 'file' }),
+    stdio: toggle("connect stdin and stdout to the VM's port 22, for use as a ProxyCommand"),
+    tenant: tenantFlag,
+  },
+  examples: ['vm ssh web', 'vm ssh root@web -- uptime', 'vm ssh web -- -N -L 8080:localhost:80'],
+  async run({ args, flags: { identity, stdio, tenant }, session }) {
+    const at = args.name.lastIndexOf('@')
+    const name = inTenant(tenant, args.name.slice(at + 1))
+    if (stdio && args.command.length > 0) throw usageError('--stdio takes no command')
+    await waitForStart(session, name)
+    if (stdio) return relayStdio(session, name)
+    const client = await session.client()
+    const response = await client.call(VirtualMachineServiceService.getVirtualMachine, { name })
+    const { meta, spec } = requireResponseField(response.virtualMachine, `VM "${name}"`)
+    const user = at > 0 ? args.name.slice(0, at) : spec?.cloudInit?.loginUser
+    const options = [
+      `-oProxyCommand=${proxyCommand(session, name)}`,
+      '-oStrictHostKeyChecking=accept-new',
+      ...(user ? ['-l', user] : []),
+      ...(identity ? ['-i', identity] : []),
+    ]
+    // Host keys and shared connections are filed under this name, which no other VM ever gets.
+    const host = `${meta?.uid}.keelson`
+    const { env, signal } = session.terminal
+    const { token } = await session.target()
+    const { runAttached } = await import('@keelson/shared/exec')
+    const exitCode = await runAttached('ssh', [...options, host, ...args.command], {
+      env: { ...env, KEELSON_TOKEN: token },
+      signal,
+    })
+    session.endWith(exitCode as ExitCode)
+  },
+})
+
+/** This program with the same cluster. The token goes through the environment instead. */
+function proxyCommand({ contextFlags, givenTimeoutMs, terminal }: Session, name: string): string {
+  const { ca, context, server } = contextFlags
+  const timeout = givenTimeoutMs && `${Math.ceil(givenTimeoutMs / 1_000)}s`
+  const flags = Object.entries({ ca, context, server, timeout }).flatMap(([flag, value]) =>
+    value ? `--${flag}=${value}` : [],
+  )
+  // ssh expands "%" and passes the result to a shell.
+  return [...(terminal.program ?? ['keelson']), 'vm', 'ssh', '--stdio', ...flags, name]
+    .map((word) => `'${word.replaceAll("'", "'\\''").replaceAll('%', '%%')}'`)
+    .join(' ')
+}

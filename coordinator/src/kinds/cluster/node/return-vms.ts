@@ -1,0 +1,61 @@
+/** Live-migrates VMs back to a node after maintenance mode, one at a time. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Node, VirtualMachine } from '@keelson/shared/model'
+import { createDraft, createSelection, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
+import { findNode } from '../../common/lookup.ts'
+import { migrateVm } from '../../vms/vm/migration.ts'
+import { withDisplacedVms } from './maintenance-mode.ts'
+
+function awaitsVms({ spec, status }: Node): boolean {
+  return status.displacedVmUids !== undefined && spec.schedulable && status.phase === 'Online'
+}
+
+const awaiting = createSelection(awaitsVms)
+
+/** Nodes that are back in service and still lack some of their VMs. */
+export function nodesAwaitingVms(state: StateView): readonly string[] {
+  return awaiting(state.nodes).map(({ meta }) => meta.name)
+}
+
+/** Starts the next migration. Each VM gets one attempt, and none is restarted for it. */
+export function decideReturnVms(
+  state: StateView,
+  { node: name, stamp }: CommandOf<'ReturnVms'>,
+): Decision {
+  const node = findNode(state, name)
+  const draft = createDraft(state, stamp)
+  const vms = [...state.virtualMachines.values()]
+  if (!awaitsVms(node) || vms.some(({ status }) => status.targetNode === name))
+    return draft.decision({ name })
+  const displaced = new Set(node.status.displacedVmUids)
+  const away = vms.filter(
+    ({ meta, status }) =>
+      displaced.has(meta.uid) &&
+      (status.targetNode || status.node) !== name &&
+      ['Running', 'Migrating'].includes(status.phase),
+  )
+  const next = away.find((vm) => canReturnNow(state, vm, name))
+  if (next) returnVm(draft, next.meta.name, name)
+  const left = away.filter((vm) => vm !== next).map(({ meta }) => meta.uid)
+  if (left.length < displaced.size) draft.put('node', name, withDisplacedVms(node, left))
+  return draft.decision({ name })
+}
+
+/** Waits for the resync of the VM's replicas on the node, and yields to a drain. */
+function canReturnNow(state: StateView, { status }: VirtualMachine, node: string): boolean {
+  if (status.phase !== 'Running' || state.runningOperation('NodeDrain', `node/${status.node}`))
+    return false
+  return status.disks
+    .flatMap(({ volume }) => state.volumes.get(volume)?.status.replicas ?? [])
+    .every((replica) => replica.node !== node || replica.phase === 'Ready')
+}
+
+function returnVm(draft: Draft, name: string, toNode: string): void {
+  try {
+    migrateVm(draft, { name, toNode, stamp: draft.stamp })
+  } catch (error) {
+    if (!(error instanceof KeelsonError) || error.code === 'INTERNAL') throw error
+    draft.event('Warning', 'VmNotReturned', `node/${toNode}`, `vm/${name}: ${error.message}`)
+  }
+}

@@ -1,0 +1,47 @@
+/** The time that a guest has to shut down before it is powered off. */
+import type { Draft, VmRecord } from '../../../state/index.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { refuseField } from '../../common/rules.ts'
+import { LIBVIRT } from './libvirt.ts'
+import { isOnNode } from './phase.ts'
+
+const DEFAULT_SECONDS = 120
+const MAX_SECONDS = 86_400
+
+/** A requested grace period lasts until the guest has started again. */
+export function stopSecondsOf({ status, stopGrace }: VmRecord): number {
+  const { startedAt = 0, starts = 0 } = status
+  const applies = stopGrace && (stopGrace.starts === starts || stopGrace.startedAt === startedAt)
+  return applies ? stopGrace.seconds : DEFAULT_SECONDS
+}
+
+/** Sets the grace period for the current run of a guest, and returns the changed VM. */
+export function setStopGrace(
+  draft: Draft,
+  vm: VmRecord,
+  seconds: number | undefined,
+  isStop: boolean,
+): VmRecord {
+  if (seconds === undefined) return vm
+  const { name } = vm.meta
+  const { engine, startedAt = 0, starts = 0 } = vm.status
+  if (!isStop) refuseField('grace_seconds', 'applies only to a stop or restart')
+  if (seconds > MAX_SECONDS) refuseField('grace_seconds', `must be at most ${MAX_SECONDS}`)
+  if (engine && engine.name !== LIBVIRT)
+    refusePrecondition(
+      `VM "${name}" is run by ${engine.name}, which has its own grace period`,
+      'use "virtctl stop --force --grace-period"',
+    )
+  if (!isOnNode(vm) || stopSecondsOf(vm) === seconds) return vm
+  const changed = { ...vm, stopGrace: { seconds, starts, startedAt } }
+  draft.put('virtualMachine', name, changed)
+  const message = seconds === 0 ? 'without a shutdown' : `unless it shuts down within ${seconds} s`
+  draft.event('Normal', 'VirtualMachinePowerOff', `vm/${name}`, message)
+  return changed
+}
+
+/** Drops the grace period of a guest that has stopped or started again. */
+export function withoutSpentGrace(vm: VmRecord): VmRecord {
+  const { stopGrace, ...rest } = vm
+  return !stopGrace || (isOnNode(vm) && stopSecondsOf(vm) === stopGrace.seconds) ? vm : rest
+}

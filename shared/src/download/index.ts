@@ -1,0 +1,2 @@
+/** Downloads over HTTP, through the host's proxy. */
+export * from './http.ts'
