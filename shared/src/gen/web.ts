@@ -122,7 +122,7 @@ export const planMaintenance: Method<{ readonly names?: readonly string[]; reado
   answer: () => PlanMaintenanceResponseShape,
 }
 
-export const createStoragePool: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean }, CreateStoragePoolResponse> = {
+export const createStoragePool: Method<{ readonly name?: string; readonly spec?: object; readonly labels?: Readonly<Record<string, string>>; readonly dryRun?: boolean; readonly allowUnencrypted?: boolean }, CreateStoragePoolResponse> = {
   path: '/keelson.v1.StoragePoolService/CreateStoragePool',
   answer: () => CreateStoragePoolResponseShape,
 }
@@ -3383,6 +3383,7 @@ const StoragePoolStatusShape: Shape = {
   earlierSpace: { maybe: [() => SpaceSampleShape] },
   availableBytes: { maybe: 0 },
   recoveryKeyShownAt: { maybe: TIME },
+  wearPercent: { maybe: 0 },
 }
 
 const SpaceSampleShape: Shape = {
@@ -5055,6 +5056,7 @@ const NetworkSpecShape: Shape = {
   sharedWithChildren: false,
   domain: { maybe: '' },
   metadata: { maybe: false },
+  shareNames: { maybe: false },
 }
 
 const BridgeMappingShape: Shape = {

@@ -47,6 +47,7 @@ export const networkSpecCodec = to.record<pb.NetworkSpec, model.NetworkSpec>({
   sharedWithChildren: to.bool,
   domain: to.optional(to.text),
   metadata: to.optional(to.bool),
+  shareNames: to.optional(to.bool),
 })
 
 export const networkNodeCodec = to.record<pb.NetworkNode, model.NetworkNode>({

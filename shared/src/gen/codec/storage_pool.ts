@@ -50,6 +50,7 @@ export const storagePoolStatusCodec = to.record<pb.StoragePoolStatus, model.Stor
   earlierSpace: to.unlessEmpty(to.list(spaceSampleCodec)),
   availableBytes: to.optional(to.int64),
   recoveryKeyShownAt: to.optional(to.time),
+  wearPercent: to.optional(to.number),
 })
 
 export const storagePoolCodec = to.record<pb.StoragePool, model.StoragePool>({

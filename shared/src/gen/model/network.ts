@@ -97,6 +97,11 @@ export interface NetworkSpec {
   readonly domain?: string
   /** Enables the metadata service at 169.254.169.254. */
   readonly metadata?: boolean
+  /**
+   * Publishes the VMs of all tenants in domain. By default, only the owner's VMs are published, and
+   * each other tenant resolves its VMs in a private search domain.
+   */
+  readonly shareNames?: boolean
 }
 
 /** A network on one node. */

@@ -332,7 +332,10 @@ export interface PlacementPolicy {
   readonly minFreeDataPercent?: number
   /** Percentage of a thin pool's metadata space to keep free, 0 to 99. */
   readonly minFreeMetadataPercent?: number
-  /** Stored, but has no effect. A nearly worn-out disk becomes FAILING and gets no new replicas. */
+  /**
+   * A pool gets no new replicas once one of its disks has used more than this percentage of its
+   * rated endurance; 0 means no limit.
+   */
   readonly maxWearPercent?: number
   /** Nodes without a domain label. */
   readonly missingLabelAction?: MissingLabelAction

@@ -105,6 +105,8 @@ export interface StoragePoolStatus {
   readonly availableBytes?: number
   /** When the recovery key of an encrypted pool was shown; absent until then. */
   readonly recoveryKeyShownAt?: number
+  /** Used endurance of its most worn disk, in percent; absent if no disk has reported it. */
+  readonly wearPercent?: number
 }
 
 /** A storage pool on one node. Names are unique per node; a volume can select all pools of one name. */

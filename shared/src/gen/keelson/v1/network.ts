@@ -219,7 +219,14 @@ export interface NetworkSpec {
     | string
     | undefined;
   /** Enables the metadata service at 169.254.169.254. */
-  metadata?: boolean | undefined;
+  metadata?:
+    | boolean
+    | undefined;
+  /**
+   * Publishes the VMs of all tenants in domain. By default, only the owner's VMs are published, and
+   * each other tenant resolves its VMs in a private search domain.
+   */
+  shareNames?: boolean | undefined;
 }
 
 /** Maps a physical network to a bridge on selected nodes. */
@@ -655,6 +662,7 @@ function createBaseNetworkSpec(): NetworkSpec {
     sharedWithChildren: false,
     domain: undefined,
     metadata: undefined,
+    shareNames: undefined,
   };
 }
 
@@ -695,6 +703,9 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
     }
     if (message.metadata !== undefined) {
       writer.uint32(96).bool(message.metadata);
+    }
+    if (message.shareNames !== undefined) {
+      writer.uint32(104).bool(message.shareNames);
     }
     return writer;
   },
@@ -808,6 +819,14 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
             message.metadata = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.shareNames = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -864,6 +883,11 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
         : false,
       domain: isSet(object.domain) ? globalThis.String(object.domain) : undefined,
       metadata: isSet(object.metadata) ? globalThis.Boolean(object.metadata) : undefined,
+      shareNames: isSet(object.shareNames)
+        ? globalThis.Boolean(object.shareNames)
+        : isSet(object.share_names)
+        ? globalThis.Boolean(object.share_names)
+        : undefined,
     };
   },
 
@@ -905,6 +929,9 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
     if (message.metadata !== undefined) {
       obj.metadata = message.metadata;
     }
+    if (message.shareNames !== undefined) {
+      obj.shareNames = message.shareNames;
+    }
     return obj;
   },
 
@@ -925,6 +952,7 @@ export const NetworkSpec: MessageFns<NetworkSpec> = {
     message.sharedWithChildren = object.sharedWithChildren ?? false;
     message.domain = object.domain ?? undefined;
     message.metadata = object.metadata ?? undefined;
+    message.shareNames = object.shareNames ?? undefined;
     return message;
   },
 };

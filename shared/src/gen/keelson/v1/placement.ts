@@ -1130,7 +1130,10 @@ export interface PlacementPolicy {
   minFreeMetadataPercent?:
     | number
     | undefined;
-  /** Stored, but has no effect. A nearly worn-out disk becomes FAILING and gets no new replicas. */
+  /**
+   * A pool gets no new replicas once one of its disks has used more than this percentage of its
+   * rated endurance; 0 means no limit.
+   */
   maxWearPercent?:
     | number
     | undefined;

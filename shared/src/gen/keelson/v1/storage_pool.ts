@@ -286,7 +286,11 @@ export interface StoragePoolStatus {
     | bigint
     | undefined;
   /** When the recovery key of an encrypted pool was shown; absent until then. */
-  recoveryKeyShownAt?: Date | undefined;
+  recoveryKeyShownAt?:
+    | Date
+    | undefined;
+  /** Used endurance of its most worn disk, in percent; absent if no disk has reported it. */
+  wearPercent?: number | undefined;
 }
 
 /** Free space of a pool at one time. */
@@ -325,6 +329,11 @@ export interface CreateStoragePoolRequest {
   labels: { [key: string]: string };
   /** Validate the request without changing anything. */
   dryRun: boolean;
+  /**
+   * Allows a plain pool to replace an encrypted pool of this name that was drained or lost.
+   * Otherwise that fails with FAILED_PRECONDITION.
+   */
+  allowUnencrypted?: boolean | undefined;
 }
 
 export interface CreateStoragePoolRequest_LabelsEntry {
@@ -983,6 +992,7 @@ function createBaseStoragePoolStatus(): StoragePoolStatus {
     earlierSpace: [],
     availableBytes: undefined,
     recoveryKeyShownAt: undefined,
+    wearPercent: undefined,
   };
 }
 
@@ -1050,6 +1060,9 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
     }
     if (message.recoveryKeyShownAt !== undefined) {
       Timestamp.encode(toTimestamp(message.recoveryKeyShownAt), writer.uint32(122).fork()).join();
+    }
+    if (message.wearPercent !== undefined) {
+      writer.uint32(160).uint32(message.wearPercent);
     }
     return writer;
   },
@@ -1187,6 +1200,14 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
             message.recoveryKeyShownAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.wearPercent = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1258,6 +1279,11 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
         : isSet(object.recovery_key_shown_at)
         ? fromJsonTimestamp(object.recovery_key_shown_at)
         : undefined,
+      wearPercent: isSet(object.wearPercent)
+        ? globalThis.Number(object.wearPercent)
+        : isSet(object.wear_percent)
+        ? globalThis.Number(object.wear_percent)
+        : undefined,
     };
   },
 
@@ -1308,6 +1334,9 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
     if (message.recoveryKeyShownAt !== undefined) {
       obj.recoveryKeyShownAt = message.recoveryKeyShownAt.toISOString();
     }
+    if (message.wearPercent !== undefined) {
+      obj.wearPercent = Math.round(message.wearPercent);
+    }
     return obj;
   },
 
@@ -1341,6 +1370,7 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
       ? BigInt(object.availableBytes)
       : undefined;
     message.recoveryKeyShownAt = object.recoveryKeyShownAt ?? undefined;
+    message.wearPercent = object.wearPercent ?? undefined;
     return message;
   },
 };
@@ -1578,7 +1608,7 @@ export const DiskPlan: MessageFns<DiskPlan> = {
 };
 
 function createBaseCreateStoragePoolRequest(): CreateStoragePoolRequest {
-  return { name: "", spec: undefined, labels: {}, dryRun: false };
+  return { name: "", spec: undefined, labels: {}, dryRun: false, allowUnencrypted: undefined };
 }
 
 export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
@@ -1594,6 +1624,9 @@ export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
     });
     if (message.dryRun !== false) {
       writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.allowUnencrypted !== undefined) {
+      writer.uint32(40).bool(message.allowUnencrypted);
     }
     return writer;
   },
@@ -1646,6 +1679,14 @@ export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.allowUnencrypted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1681,6 +1722,11 @@ export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
         : isSet(object.dry_run)
         ? globalThis.Boolean(object.dry_run)
         : false,
+      allowUnencrypted: isSet(object.allowUnencrypted)
+        ? globalThis.Boolean(object.allowUnencrypted)
+        : isSet(object.allow_unencrypted)
+        ? globalThis.Boolean(object.allow_unencrypted)
+        : undefined,
     };
   },
 
@@ -1704,6 +1750,9 @@ export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
     if (message.dryRun !== false) {
       obj.dryRun = message.dryRun;
     }
+    if (message.allowUnencrypted !== undefined) {
+      obj.allowUnencrypted = message.allowUnencrypted;
+    }
     return obj;
   },
 
@@ -1726,6 +1775,7 @@ export const CreateStoragePoolRequest: MessageFns<CreateStoragePoolRequest> = {
       {},
     );
     message.dryRun = object.dryRun ?? false;
+    message.allowUnencrypted = object.allowUnencrypted ?? undefined;
     return message;
   },
 };
