@@ -14,6 +14,7 @@ import type {
   Operation,
   PlacementPolicy,
   PolicyScope,
+  PoolEncryption,
   Rebalance,
   ReplicationSettings,
   SectionHistory,
@@ -88,6 +89,8 @@ export interface HostKey {
   readonly revokedAt?: number
   /** Pools that were created with `wipe` before the last readmission, and must not wipe again. */
   readonly wipedPoolUids?: readonly string[]
+  /** Encrypted pools that were deleted for a disk replacement and have not been created again. */
+  readonly replacedPools?: readonly { readonly name: string; readonly encryption: PoolEncryption }[]
   /** The agent's last report; absent before the first CA rotation. */
   readonly trust?: NodeTrust
 }

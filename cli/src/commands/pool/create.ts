@@ -48,6 +48,7 @@ export const create = defineVerb({
     ),
     encrypted: toggle('encrypt the disks with LUKS2, unlocked by the TPM; prints a recovery key'),
     tang: texts('url=thumbprint', 'unlock with this Tang server instead; may be repeated'),
+    allowUnencrypted: toggle('replace a drained or lost encrypted pool with a plain one'),
     wipe: toggle('wipe the disks first, after confirmation'),
     yes: toggle('skip the confirmation prompt'),
     overcommit: decimal('factor', 'overcommit ratio of a thin pool (default: 2.0)', [1, 100]),
@@ -81,6 +82,7 @@ export const create = defineVerb({
         encryption,
       },
       labels: { ...flags.label },
+      allowUnencrypted: flags.allowUnencrypted || undefined,
       dryRun,
     }
     if (dryRun || encryption || disks.length > 0) {

@@ -83,6 +83,7 @@ export const poolKind: Kind<StoragePool> = {
       ['Phase', phase, toneOf(phase)],
       ['State', closedOf(pool), 'warning'],
       ['Disks', spec?.disks.join(', ') ?? ''],
+      ['Disk wear', status?.wearPercent === undefined ? '' : `${status.wearPercent}%`],
       ['Encryption', spec?.encryption ? `LUKS2, ${describeUnlocking(spec.encryption)}` : ''],
       ['Total', exactSize(known?.totalBytes)],
       ['Free', exactSize(known?.freeBytes)],

@@ -44,3 +44,24 @@ it('gives older agents and coordinators nothing to make a plain pool from', asyn
   const value = world.state.pools.get('n1/vault')
   expect(() => RECORD_SCHEMAS.encode({ kind: 'pool', value }, 17)).toThrow('no encrypted pool')
 })
+
+it.each([{ allowUnencrypted: true }, { spec: { ...SPEC, encryption: TPM } }])(
+  'replaces a drained encrypted pool only with %j',
+  async (consent) => {
+    const world = createWorld()
+    const lines = [
+      'node n1 --capabilities luks',
+      'disks n1 sdb=FREE',
+      'pool n1 vault LVM 1GiB --path vault --disks /dev/sdb --unlock tpm',
+      'pool drain n1 vault',
+      'pool delete vault --node n1',
+      'report n1',
+    ]
+    await replay(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+    const plain = { name: 'vault', labels: {}, spec: SPEC }
+    expect(() => world.run('CreatePool', 'plain', plain)).toThrow('replaces an encrypted pool')
+    world.run('CreatePool', 'again', { ...plain, ...consent })
+    expect(world.state.pools.has('n1/vault')).toBe(true)
+    expect(world.state.hostKeys.get('n1')!.replacedPools).toEqual([])
+  },
+)

@@ -19,6 +19,7 @@ import {
 import { planDisks } from '../disk/plan.ts'
 import { requireEncryptionSupport } from './encryption.ts'
 import { requirePoolLost } from './lost.ts'
+import { finishPoolReplacement, recordReplacedPool } from './replacement.ts'
 
 /** Creates a pool on a node; the node prepares it when it next looks. */
 export function decideCreatePool(state: StateView, command: CommandOf<'CreatePool'>): Decision {
@@ -39,6 +40,7 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   refuseSharedPlace(state, spec)
   if (spec.encryption) requireEncryptionSupport(state, spec.node)
   if (!command.dryRun) requireFit(id, diskPlans)
+  finishPoolReplacement(draft, command)
   const pool: StoragePool = {
     meta: newMeta(name, labels, stamp),
     spec,
@@ -105,6 +107,7 @@ export function decideDeletePool(state: StateView, command: CommandOf<'DeletePoo
   if (pool.status.phase === 'Deleting') return draft.decision({ name: id })
   if (command.lost) requirePoolLost(state, pool, command)
   else requireEmpty(state, pool)
+  recordReplacedPool(draft, pool, command.lost ?? false)
   draft.put('pool', id, {
     ...pool,
     meta: { ...pool.meta, deletionRequestedAt: command.stamp.now },

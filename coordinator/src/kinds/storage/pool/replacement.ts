@@ -1,0 +1,42 @@
+/**
+ * Keeps a disk replacement from dropping a pool's encryption. The pool is deleted and created
+ * again, possibly by a hardware profile or an older client that knows nothing of encryption.
+ */
+import type { StoragePool } from '@keelson/shared/model'
+import type { Draft } from '../../../state/index.ts'
+import type { CommandOf } from '../../common/command.ts'
+import { refusePrecondition } from '../../common/refuse.ts'
+import { poolDiskHealth } from './disk-health.ts'
+
+/** Remembers an encrypted pool that is deleted after a drain or a failure. */
+export function recordReplacedPool(draft: Draft, pool: StoragePool, isLost: boolean): void {
+  const { cordoned, encryption, node } = pool.spec
+  const isReplaced = isLost || cordoned || poolDiskHealth(pool)?.status === 'False'
+  const record = draft.get('machine', node)
+  if (!encryption || !isReplaced || !record) return
+  const { name } = pool.meta
+  const others = record.replacedPools?.filter((one) => one.name !== name) ?? []
+  draft.put('machine', node, { ...record, replacedPools: [...others, { name, encryption }] })
+}
+
+/** Forgets the pool's predecessor. FAILED_PRECONDITION if that would drop its encryption. */
+export function finishPoolReplacement(
+  draft: Draft,
+  { allowUnencrypted, name, spec }: CommandOf<'CreatePool'>,
+): void {
+  const record = draft.get('machine', spec.node)
+  const replaced = record?.replacedPools?.find((one) => one.name === name)
+  if (!record?.replacedPools || !replaced) return
+  if (!spec.encryption && !allowUnencrypted) {
+    const servers = replaced.encryption.tang.map(
+      ({ thumbprint, url }) => ` --tang ${url}=${thumbprint}`,
+    )
+    refusePrecondition(
+      `pool "${spec.node}/${name}" replaces an encrypted pool, but would not be encrypted`,
+      `to keep the encryption, run pool create of a current CLI with --encrypted${servers.join('')}`,
+      'to give it up, use --allow-unencrypted or another pool name',
+    )
+  }
+  const replacedPools = record.replacedPools.filter((one) => one !== replaced)
+  draft.put('machine', spec.node, { ...record, replacedPools })
+}
