@@ -256,6 +256,18 @@ describe('a shared network', () => {
         expect.objectContaining({ name: `${hostnames[0]}/eth0`, hostnames }),
       )
   })
+
+  it('gives each tenant a private DNS domain, unless it shares names', async () => {
+    async function domainsWith(shareNames: boolean): Promise<unknown[]> {
+      const settings = { sharedWithChildren: true, domain: 'cloud.internal', shareNames }
+      await call('UpdateNetwork', network('/common', '10.9.0', settings))
+      const domains = itemSpecs('port').map((spec) => 'privateDomain' in spec && spec.privateDomain)
+      return [...new Set(domains.filter(Boolean))]
+    }
+    const unguessable = expect.stringMatching(/^t[0-9a-f]{16}\.internal$/)
+    expect(await domainsWith(false)).toEqual([unguessable, unguessable])
+    expect(await domainsWith(true)).toEqual([])
+  })
 })
 
 it('routers of two tenants peer by qualified names only', async () => {

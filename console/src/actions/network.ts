@@ -125,6 +125,13 @@ const FORM: ResourceForm<Network, GetNetworkResponse> = {
       },
       {
         group,
+        name: 'shareNames',
+        label: "Let tenants resolve each other's VM names",
+        kind: 'flag',
+        initial: flagValue(spec?.shareNames),
+      },
+      {
+        group,
         name: 'mtu',
         label: 'MTU',
         kind: 'number',
@@ -152,6 +159,7 @@ const FORM: ResourceForm<Network, GetNetworkResponse> = {
     subnets: rowsOf(values.subnets).map((row) => subnetOf(row, current?.spec)),
     sharedWithChildren: values.share === 'yes',
     domain: values.domain || null,
+    shareNames: values.shareNames === 'yes' || null,
     mtuBytes: Number(values.mtu),
     isolatePorts: values.isolate === 'yes',
     metadata: values.metadata === 'yes' || null,

@@ -22,6 +22,8 @@ const spec = v.object({
   name: displayName,
   /** DNS names of the VM without the domain. Default: the VM's part of `name`. */
   hostnames: v.optional(v.array(domain)),
+  /** If set, the names resolve only in this search domain, which other tenants cannot guess. */
+  privateDomain: v.optional(domain),
   key: portKey,
   macAddress,
   addresses: v.array(ipAddress),

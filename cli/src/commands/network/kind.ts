@@ -59,6 +59,10 @@ export const networkKind: Kind<Network> = {
       ['Ports', `${status?.portCount ?? 0}, see keelson network ports ${meta?.name}`],
       ['Eligible nodes', String(status?.reachableNodeCount ?? 0)],
       ['Names', spec?.domain ? `VM names resolve in ${spec.domain}` : ''],
+      [
+        'Tenant names',
+        spec?.domain && spec.sharedWithChildren ? nameVisibility(spec.shareNames) : '',
+      ],
       ['Metadata', spec?.metadata ? 'served at 169.254.169.254' : ''],
       ['Shared', spec?.sharedWithChildren ? 'with descendant tenants' : ''],
       ['Isolated', spec?.isolatePorts ? 'VMs reach only the gateway' : ''],
@@ -128,3 +132,9 @@ const nodeColumns: readonly Column<NetworkNode>[] = [
   { title: 'READY', cell: ({ ready }) => yesNo(ready) },
   { title: 'MESSAGE', cell: ({ message }) => message },
 ]
+
+function nameVisibility(isShared = false): string {
+  return isShared
+    ? 'visible to all tenants on the network'
+    : 'in a private search domain per tenant'
+}

@@ -46,6 +46,7 @@ export const specFlags = {
 /** Boolean flags of `network create`, off by default. */
 export const createToggleFlags = {
   share: toggle('share the network with descendant tenants'),
+  shareNames: toggle("let all tenants on the network resolve each other's VM names"),
   metadata: toggle('served at 169.254.169.254'),
   isolate: toggle('VMs reach only the gateway, not each other'),
   allowSpoofing: toggle('allow VMs to send from source addresses that are not their own'),
@@ -54,6 +55,9 @@ export const createToggleFlags = {
 /** The same flags for `network update`. */
 export const updateToggleFlags = {
   share: optionalToggle('stop sharing the network with descendant tenants; --share shares it'),
+  shareNames: optionalToggle(
+    "hide tenants' VM names from each other; --share-names publishes them",
+  ),
   metadata: optionalToggle(
     'disable the metadata service at 169.254.169.254; --metadata enables it',
   ),
@@ -69,6 +73,7 @@ export interface SpecValues extends SubnetValues {
   readonly mtu: number | undefined
   readonly names: string | undefined
   readonly share: boolean | undefined
+  readonly shareNames: boolean | undefined
   readonly metadata: boolean | undefined
   readonly isolate: boolean | undefined
   readonly allowSpoofing: boolean | undefined
@@ -111,6 +116,7 @@ export function changedSpec(spec: NetworkSpec, flags: SpecValues): NetworkSpec {
     subnets: applySubnetFlags(flags, spec.subnets),
     mtuBytes: flags.mtu ?? spec.mtuBytes,
     domain: flags.names === undefined ? spec.domain : domainOf(flags.names),
+    shareNames: flags.shareNames ?? spec.shareNames,
     metadata: flags.metadata ?? spec.metadata,
     allowSpoofing: flags.allowSpoofing ?? spec.allowSpoofing,
     isolatePorts: flags.isolate ?? spec.isolatePorts,

@@ -18,7 +18,7 @@ const MAX_NODE_BYTES = 3.5 * 2 ** 20
 /** One tenant's networks, security groups and routers leave space for other tenants. */
 const MAX_TENANT_BYTES = 2 ** 20
 /** Estimates, so that a request does not have to build every VM and port item of a node. */
-const BYTES = { vm: 700, device: 500, port: 330 } as const
+const BYTES = { vm: 700, device: 500, port: 380 } as const
 
 /** Bytes in the desired state of a node. */
 interface Load {

@@ -1,6 +1,6 @@
 /** Builds the OVN northbound rows for VM DNS names. Each node answers its own guests. */
 import { isIPv4 } from 'node:net'
-import type { Network } from '../desired-state.ts'
+import type { Network, Port } from '../desired-state.ts'
 import type { Row } from '../row-diff.ts'
 import { derivedMac } from './ports.ts'
 
@@ -14,16 +14,7 @@ export const NAME_SERVER = '169.254.0.53'
 export function dnsRows({ ports, spec, uid }: Network): readonly Row[] {
   const { domain, key } = spec
   if (domain === undefined) return []
-  const records: Record<string, string> = {}
-  for (const { spec: port } of ports) {
-    // Port names have the form "vm/interface".
-    const { hostnames = [port.name.replace(/\/.*/, '')] } = port
-    const names = hostnames.map((host) => `${host}.${domain}`.toLowerCase())
-    if (port.addresses.length === 0) continue
-    for (const name of names)
-      records[name] = [...(records[name]?.split(' ') ?? []), ...port.addresses].join(' ')
-    for (const address of port.addresses) records[reverseOf(address)] = names[0]!
-  }
+  const records = Object.fromEntries(recordsOf(ports, domain))
   const door = dnsPortTag(uid)
   const addresses = [`${derivedMac('names', key)} ${NAME_SERVER}`]
   const columns = { name: door, type: '', addresses, port_security: [], options: {} }
@@ -31,6 +22,52 @@ export function dnsRows({ ports, spec, uid }: Network): readonly Row[] {
     { table: 'DNS', uid: dnsRowTag(uid), network: uid, columns: { records } },
     { table: 'Logical_Switch_Port', uid: door, network: uid, columns },
   ]
+}
+
+/** The private search domains of the guests on this node. */
+export function localPrivateDomains(ports: readonly Port[]): readonly string[] {
+  return [...new Set(ports.flatMap(({ isOurs, spec }) => (isOurs && spec.privateDomain) || []))]
+}
+
+/** Any guest can query any address, so private names have no reverse records. */
+function recordsOf(ports: readonly Port[], domain: string): ReadonlyMap<string, string> {
+  const records = new Map<string, string>()
+  const add = (name: string, value: string): unknown =>
+    records.set(name.toLowerCase(), value.toLowerCase())
+  const byDomain = Map.groupBy(ports, ({ spec }) => spec.privateDomain)
+  const published = byDomain.get(undefined) ?? []
+  const publishedHosts = addressesByHost(published)
+  for (const [host, addresses] of publishedHosts) add(`${host}.${domain}`, addresses)
+  for (const port of published)
+    for (const address of port.spec.addresses)
+      add(reverseOf(address), `${hostnamesOf(port)[0]}.${domain}`)
+  for (const privateDomain of localPrivateDomains(ports)) {
+    // OVN does not answer for unknown names, and a resolver may stop its search at a timeout.
+    for (const [host, addresses] of publishedHosts) add(`${host}.${privateDomain}`, addresses)
+    for (const [host, addresses] of addressesByHost(byDomain.get(privateDomain)!)) {
+      add(`${host}.${privateDomain}`, addresses)
+      // Many resolvers also apply the search list to a full name that was not found.
+      add(`${host}.${domain}.${privateDomain}`, addresses)
+    }
+  }
+  return records
+}
+
+/** The addresses of all of a VM's ports, as OVN takes them. */
+function addressesByHost(ports: readonly Port[]): ReadonlyMap<string, string> {
+  const found = new Map<string, string>()
+  for (const port of ports.filter(({ spec }) => spec.addresses.length > 0))
+    for (const host of hostnamesOf(port))
+      found.set(host, [found.get(host) ?? [], port.spec.addresses].flat().join(' '))
+  return found
+}
+
+function hostnamesOf({ spec }: Port): readonly string[] {
+  // Port names have the form "vm/interface".
+  const { hostnames = [spec.name.replace(/\/.*/, '')], privateDomain } = spec
+  if (privateDomain === undefined) return hostnames
+  // In its own domain, a VM keeps its short name even if another tenant uses that name too.
+  return [...new Set(hostnames.flatMap((host) => [host.split('.')[0]!, host]))]
 }
 
 /** The tag of a network's DNS row. */

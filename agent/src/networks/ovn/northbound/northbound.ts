@@ -193,7 +193,7 @@ function portRow(network: Network, { isOurs, spec, uid }: Port): Row {
       },
     },
     links: {
-      dhcpv4_options: isOurs ? dhcpRowTags(network, addresses, 4) : [],
+      dhcpv4_options: isOurs ? dhcpRowTags(network, addresses, 4, spec.privateDomain) : [],
       dhcpv6_options: isOurs ? dhcpRowTags(network, addresses, 6) : [],
     },
   }

@@ -86,8 +86,8 @@ export function admitNetworkSpec(spec: NetworkSpec): NetworkSpec {
   if (new Set(families).size !== families.length)
     refuseField('spec.subnets', 'at most one IPv4 and one IPv6 subnet are allowed')
   // Absent unless requested, as in records from older versions.
-  const { domain = '', metadata, ...others } = spec
-  const rest = { ...others, ...(metadata && { metadata }) }
+  const { domain = '', metadata, shareNames, ...others } = spec
+  const rest = { ...others, ...(metadata && { metadata }), ...(shareNames && { shareNames }) }
   if (domain === '') return { ...rest, subnets: admitted }
   if (!DOMAIN.test(domain))
     refuseField('spec.domain', `"${domain.slice(0, 80)}" is not a valid domain name`)

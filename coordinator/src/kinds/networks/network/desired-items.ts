@@ -11,7 +11,7 @@ import {
   tunnelAddressOf,
 } from '../../../state/index.ts'
 import { checksumOf, type DesiredResource } from '../../common/on-nodes.ts'
-import { portNamer } from './port-names.ts'
+import { portNamer, privateDomainOf } from './port-names.ts'
 import type { NetworkRecord } from './records.ts'
 import { securityGroupItems } from './security-groups.ts'
 
@@ -20,7 +20,8 @@ interface PortItems {
   readonly checksum: string
   /** What it was made of. */
   readonly addresses: string
-  readonly metadata: boolean
+  readonly networkSpec: NetworkRecord['spec']
+  readonly tenantUids: string
   /** The bandwidth limit of each tenant with a port. */
   readonly limits: ReadonlyMap<string, number>
 }
@@ -46,22 +47,24 @@ export function desiredNetwork(
   }
 }
 
-function portItems(
-  state: StateView,
-  { meta, spec: { metadata = false } }: NetworkRecord,
-): PortItems {
+function portItems(state: StateView, network: NetworkRecord): PortItems {
+  const { meta, spec: networkSpec } = network
   const plugged = state.plugged.of(meta.name)
   const places = plugged.nodes.map((node) => tunnelAddressOf(state.nodes.get(node)))
   const addresses = places.join(' ')
   const known = ofPorts.get(plugged)
-  if (known?.addresses === addresses && known.metadata === metadata && hasLimits(state, known))
+  if (
+    known?.addresses === addresses &&
+    known.networkSpec === networkSpec &&
+    hasSameTenants(state, known)
+  )
     return known
   const tenants = new Set([...plugged.ports.values()].map(({ tenant }) => tenant))
   const limits = new Map(
     [...tenants].map((tenant) => [tenant, effectiveInterfaceLimit(state, tenant)]),
   )
   const at = new Map(plugged.nodes.map((node, index) => [node, places[index]!]))
-  const namesOf = portNamer([...plugged.ports.values()], metadata)
+  const namesOf = portNamer([...plugged.ports.values()], network)
   const items = [...plugged.ports.values()]
     .filter(({ node }) => node !== '')
     .map((port): PresentItem<'port'> => {
@@ -73,6 +76,7 @@ function portItems(
         network: meta.uid,
         name,
         hostnames,
+        privateDomain: privateDomainOf(state, network, port),
         key,
         macAddress,
         addresses: ipAddresses,
@@ -82,12 +86,18 @@ function portItems(
       }
       return { kind: 'port', uid: id, intent: 'Present', spec }
     })
-  const next = { addresses, metadata, limits, items, checksum: checksumOf(items) }
+  const tenantUids = uidsOf(state, tenants)
+  const next = { addresses, networkSpec, tenantUids, limits, items, checksum: checksumOf(items) }
   ofPorts.set(plugged, next)
   return next
 }
 
-function hasLimits(state: StateView, { limits }: PortItems): boolean {
+function uidsOf(state: StateView, tenants: Iterable<string>): string {
+  return Array.from(tenants, (tenant) => state.table('tenant').get(tenant)?.meta.uid).join()
+}
+
+function hasSameTenants(state: StateView, { limits, tenantUids }: PortItems): boolean {
+  if (uidsOf(state, limits.keys()) !== tenantUids) return false
   return [...limits].every(([tenant, limit]) => limit === effectiveInterfaceLimit(state, tenant))
 }
 
