@@ -8,7 +8,7 @@
  *                                      moves tiebreakers to make way for data replicas
  *   machine-state   nodes, VMs         VMs (phase, conditions), moves them off lost nodes
  *   hardware        profiles, inventory nodes (condition Conformant, allocatable), pools (Sound)
- *   disks           pools, tasks       drains pools on failing disks, removes old tasks
+ *   disks           pools, tasks       pools (wear), drains failing ones, removes old tasks
  *   standbys        policies, VMs      VMs (failover node), events if capacity is lacking
  *   rebalance       rebalances, volumes starts moves and records their results
  *   healing         nodes, volumes     replaces lost replicas, removes lost nodes

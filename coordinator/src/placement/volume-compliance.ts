@@ -27,6 +27,7 @@ const ABOUT_NEWCOMERS: ReadonlySet<string> = new Set([
   'pool-ready',
   'pool-sound',
   'pool-open',
+  'pool-wear',
   'data-floor',
   'metadata-floor',
 ])

@@ -19,6 +19,7 @@ const RULES: Readonly<Record<string, string>> = {
   'pool-ready': 'Pool is ready',
   'pool-sound': 'Disks are healthy',
   'pool-open': 'Pool takes new volumes',
+  'pool-wear': 'Disk wear is within the limit',
   'data-floor': 'Enough free data space',
   'metadata-floor': 'Enough free metadata space',
   replication: 'Can replicate',
