@@ -42,6 +42,8 @@ export interface ReplicaMove extends contract.ReplicaMove {
 /** Where a volume is and how it fares. */
 export interface VolumeStatus extends contract.VolumeStatus {
   readonly move?: ReplicaMove
+  /** Both ends of an interrupted move stayed in one failure domain; healing moves one away. */
+  readonly crowdedNodes?: readonly string[]
   readonly replicas: readonly Replica[]
 }
 

@@ -2,6 +2,7 @@
 
 import { isDiskful, type Replica, type ReplicaMove, type Volume } from '@keelson/shared/model'
 import { type Draft, parkedNode, type StateView } from '../../../state/index.ts'
+import { crowdsDomain } from './move-target.ts'
 import { dataReplicas } from './preconditions.ts'
 import { retireReplica } from './removal.ts'
 import { findReplica, touchNodes, withStatus } from './volume-record.ts'
@@ -40,7 +41,11 @@ export function retireSource(draft: Draft, volume: Volume): Volume {
 
 /** Ends the move with the target as an additional replica. */
 export function keepBothEnds(draft: Draft, volume: Volume): Volume {
-  return withoutMove(draft, withTargetListed(volume))
+  const { fromNode, toNode } = volume.status.move!
+  // The target was placed on the assumption that the source would leave.
+  const isCrowded = crowdsDomain(draft.state, volume, toNode, dataReplicas(volume))
+  const kept = isCrowded ? withStatus(volume, { crowdedNodes: [fromNode, toNode] }) : volume
+  return withoutMove(draft, withTargetListed(kept))
 }
 
 /** Ends the move without its target. Raises what `retireReplica` raises. */

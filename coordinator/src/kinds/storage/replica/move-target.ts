@@ -245,6 +245,22 @@ function placeAmong(
   )
 }
 
+/** Whether a replica on `node` is one too many for its failure domain, beside the `others`. */
+export function crowdsDomain(
+  state: StateView,
+  volume: Volume,
+  node: string,
+  others: readonly Replica[],
+): boolean {
+  return domainRules(state, volume).some(({ failureDomain, maximumPerDomain, mode }) => {
+    const domainOf = (name: string): string | undefined =>
+      state.nodes.get(name)?.meta.labels[failureDomain]
+    const domain = domainOf(node)
+    const sharing = others.filter((one) => one.node !== node && domainOf(one.node) === domain)
+    return mode !== 'Same' && domain !== undefined && sharing.length >= maximumPerDomain
+  })
+}
+
 /** The rules about failure domains: that of the class, then the volume's own. */
 function domainRules(state: StateView, { spec }: Volume): readonly ReplicaRule[] {
   const { failureDomain, failureDomainMode } = state.classes.get(spec.storageClass)?.spec ?? {

@@ -21,6 +21,7 @@ import { describeReplicaLocations } from '../replica/allocation.ts'
 import { beginMove } from '../replica/move-start.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { requireRemovable } from '../replica/removal.ts'
+import { restoreSpread } from '../replica/restore-spread.ts'
 import { reconcileTiebreaker } from '../replica/tiebreaker.ts'
 import { isConfirmedOff, isLongOffline, isNodeLost } from '../replica/unreachable-node.ts'
 import {
@@ -146,7 +147,14 @@ const short = createSelection(isShort)
 const offline = createSelection(({ status }: Node) => status.phase === 'Offline')
 
 function isShort(volume: Volume): boolean {
-  return volume.status.phase !== 'Deleting' && (lacksCopy(volume) || hasWrongParity(volume))
+  return (
+    volume.status.phase !== 'Deleting' &&
+    (lacksCopy(volume) || hasWrongParity(volume) || isCrowded(volume))
+  )
+}
+
+function isCrowded({ status }: Volume): boolean {
+  return status.crowdedNodes !== undefined && status.phase === 'Ready'
 }
 
 function lacksCopy(volume: Volume): boolean {
@@ -171,7 +179,11 @@ export function decideHealVolume(
   const draft = createDraft(state, stamp)
   const volume = state.volumes.get(name)
   if (!volume || !isMeant(state, name, node, stamp.now)) return draft.decision({ name })
-  if (node === '' && !lacksCopy(volume)) return restoreParity(draft, volume)
+  if (node === '' && !lacksCopy(volume)) {
+    const hasChanged = hasWrongParity(volume) && restoreParity(draft, volume)
+    if (!hasChanged && isCrowded(volume)) restoreSpread(draft, volume)
+    return draft.decision({ name })
+  }
   try {
     const operation =
       node === ''
@@ -187,13 +199,13 @@ export function decideHealVolume(
   }
 }
 
-/** A tiebreaker needs no sync; if no node can hold one, the volume goes without. */
-function restoreParity(draft: Draft, volume: Volume): Decision {
+/** Adds or removes the tiebreaker. False if that is not possible now. */
+function restoreParity(draft: Draft, volume: Volume): boolean {
   const { name } = volume.meta
   const next = findConflict(draft.state, volumeSubject(volume), 'add-tiebreaker')
     ? volume
     : reconcileTiebreaker(draft, volume)
-  if (next === volume) return draft.decision({ name })
+  if (next === volume) return false
   putVolume(draft, next)
   touchNodes(draft, next)
   draft.event(
@@ -202,7 +214,7 @@ function restoreParity(draft: Draft, volume: Volume): Decision {
     `volume/${name}`,
     describeReplicaLocations(next.status.replicas),
   )
-  return draft.decision({ name })
+  return true
 }
 
 /** What was true when this was asked for may not be any more. */

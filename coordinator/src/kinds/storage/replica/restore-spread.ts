@@ -1,0 +1,35 @@
+/** Separates two replicas that an interrupted move has left in one failure domain. */
+import { KeelsonError } from '@keelson/shared/errors'
+import type { Volume } from '@keelson/shared/model'
+import type { Draft } from '../../../state/index.ts'
+import { moveReplica } from './move-start.ts'
+import { crowdsDomain, placeMovedReplica } from './move-target.ts'
+import { dataReplicas } from './preconditions.ts'
+import { findReplica, putVolume, withStatus } from './volume-record.ts'
+
+/** Starts to move one of `status.crowdedNodes`, if it is unused and another domain has space. */
+export function restoreSpread(draft: Draft, volume: Volume): void {
+  const { stamp, state } = draft
+  const { name } = volume.meta
+  const copies = dataReplicas(volume)
+  const crowded = (volume.status.crowdedNodes ?? []).filter(
+    (node) => copies.some((one) => one.node === node) && crowdsDomain(state, volume, node, copies),
+  )
+  function startMove(fromNode: string): boolean {
+    const request = { stamp, volume: name, fromNode, toNode: '', toPool: '', requireDetached: true }
+    const leaving = findReplica(volume, fromNode)!
+    const staying = copies.filter((one) => one !== leaving)
+    try {
+      const { place } = placeMovedReplica(state, volume, leaving, request)
+      if (crowdsDomain(state, volume, place.node, staying)) return false
+      moveReplica(draft, { ...request, toNode: place.node })
+      return true
+    } catch (error) {
+      if (error instanceof KeelsonError) return false
+      throw error
+    }
+  }
+  // Only one move is started, so that cancelling it is final.
+  if (crowded.length === 0 || crowded.some(startMove))
+    putVolume(draft, withStatus(draft.get('volume', name)!, { crowdedNodes: undefined }))
+}
