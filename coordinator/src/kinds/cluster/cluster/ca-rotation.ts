@@ -122,6 +122,20 @@ export function pendingNodes(state: StateView): readonly CaPendingNode[] {
   })
 }
 
+/** What a rotation in progress is waiting for, and the next step. */
+export function describeRotationWait(state: StateView): string {
+  const isTrusting = state.authority.get('ca')?.next?.stage === 'Trusting'
+  const [node, ...more] = pendingNodes(state).filter(({ online }) => online || !isTrusting)
+  if (node) {
+    const others = more.length > 0 ? ` and ${more.length} more` : ''
+    const remedy = '; bring it back, or run keelson cluster ca retire --ignore-nodes'
+    return `waiting for node ${node.name} (${node.reason})${others}${node.online ? '' : remedy}`
+  }
+  return needsCaBackup(state)
+    ? 'waiting for a backup of the new CA: keelson cluster backup FILE'
+    : 'waiting for you to update the clients and run keelson cluster ca retire'
+}
+
 /** Whether a rotation has started since the last backup. */
 export function needsCaBackup(state: StateView): boolean {
   const next = state.authority.get('ca')?.next

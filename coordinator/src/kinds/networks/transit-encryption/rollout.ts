@@ -61,14 +61,20 @@ function sendMesh(draft: Draft, members: readonly Member[], sentMesh: string): b
   return outdated.length === 0
 }
 
-function enableNext(draft: Draft, members: readonly Member[], mesh: string): void {
-  const isReady = ({ node, tunnel: { encrypts, failure, reported } }: Member): boolean =>
+/** Whether the node has confirmed its configuration, and reaches all of its peers. */
+export function isTunnelReady({ node, tunnel }: Member, mesh: string): boolean {
+  const { encrypts, failure, reported } = tunnel
+  return (
     node.status.phase === 'Online' &&
     failure === '' &&
     reported.mesh === mesh &&
     reported.encrypts === encrypts &&
     !reported.unreached?.length
-  if (!members.every(isReady) || members.some(({ isKeyRevoked }) => isKeyRevoked)) return
+  )
+}
+
+function enableNext(draft: Draft, members: readonly Member[], mesh: string): void {
+  if (!members.every((member) => isTunnelReady(member, mesh))) return
   const next = members.find(({ tunnel }) => !tunnel.encrypts)
   if (next) update(draft, next, { encrypts: true })
   else setPhase(draft, 'Enabled')

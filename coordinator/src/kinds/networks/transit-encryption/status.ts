@@ -2,7 +2,8 @@
 import type { TransitEncryption } from '@keelson/shared/model'
 import { WIREGUARD_PORT } from '@keelson/shared/node-items'
 import { type StateView, tunnelAddressOf } from '../../../state/index.ts'
-import { type Member, membersOf, phaseOf } from './mesh.ts'
+import { type Member, membersOf, meshOf, phaseOf } from './mesh.ts'
+import { isTunnelReady } from './rollout.ts'
 
 /** Lists no nodes while encryption is disabled. */
 export function transitEncryptionStatus(state: StateView): TransitEncryption {
@@ -18,6 +19,29 @@ export function transitEncryptionStatus(state: StateView): TransitEncryption {
       problem: problemOf(state, member),
     })),
   }
+}
+
+/** The nodes that a rollout is waiting for, each with the reason and any next step. */
+export function rolloutWaits(
+  state: StateView,
+): readonly { readonly node: string; readonly message: string }[] {
+  const phase = phaseOf(state)
+  if (phase === 'Enabled' || phase === 'Disabled') return []
+  const members = membersOf(state)
+  const { mesh } = meshOf(members)
+  function isAwaited(member: Member): boolean {
+    if (phase === 'Enabling') return !isTunnelReady(member, mesh)
+    if (phase === 'Removing') return state.table('wireguard').has(member.node.meta.uid)
+    return !member.tunnel.encrypts && member.tunnel.reported.encrypts === true
+  }
+  return members.filter(isAwaited).map((member) => {
+    const node = member.node.meta.name
+    const message =
+      member.node.status.phase === 'Online'
+        ? problemOf(state, member) || `${node} has not confirmed its WireGuard configuration`
+        : `${node} is offline; bring it back, or if it is gone for good: keelson node delete ${node} --lost`
+    return { node, message }
+  })
 }
 
 function problemOf(state: StateView, { isKeyRevoked, node, tunnel }: Member): string {
