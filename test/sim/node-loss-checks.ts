@@ -65,12 +65,13 @@ function checkRedundancy(world: World, volume: Volume, dead: DeadNode): string[]
 
 /** The dead node has the only up-to-date replica, or could have written without the others. */
 function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean {
-  const { attachments, replicas } = volume.status
+  const { attachments, discardingNode, replicas } = volume.status
   const own = replicas.find(({ node }) => node === dead.name)
   if (!own) return false
   const survivors = upToDateNodes(world, volume)
   // The coordinator cannot tell whether a replica that was out of contact missed writes.
-  if (replicas.every((one) => !survivors.includes(one.node) || one.quorumHistory)) return true
+  const trusted = replicas.filter((one) => !one.quorumHistory && one.node !== discardingNode)
+  if (!trusted.some(({ node }) => survivors.includes(node))) return true
   const { replication } = { ...own, ...own.lastWords }
   const wasInUse =
     replication?.role === 'Primary' || attachments?.some(({ node }) => node === dead.name)

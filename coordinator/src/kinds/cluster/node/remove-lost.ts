@@ -59,8 +59,7 @@ export function nodeLossImpact(state: StateView, node: string): NodeLossImpact {
     if (isImageCopy(name)) continue
     const volume = state.volumes.get(name)!
     const own = volume.status.replicas.find((replica) => replica.node === node)!
-    if (!isDiskful(own) || (own.phase === 'Deleting' && !endsRollback(state, volume, node)))
-      continue
+    if (!isDiskful(own) || (own.phase === 'Deleting' && !endsRestore(state, volume, node))) continue
     ;(isLastCopy(state, volume, own) ? lost : degraded).push(name)
   }
   return { lost: [...lost, ...snapshotsLostWith(state, lost, node)], degraded }
@@ -68,14 +67,15 @@ export function nodeLossImpact(state: StateView, node: string): NodeLossImpact {
 
 /** Whether no other replica has the newest data. */
 export function isLastCopy(state: StateView, volume: Volume, replica: Replica): boolean {
-  if (endsRollback(state, volume, replica.node)) return true
+  if (endsRestore(state, volume, replica.node)) return true
   if (isMovingOffline(volume)) return !isJoining(volume, replica)
   return replica.sizeBytes > 0 && !hasNewestData(state, volume, replica)
 }
 
-/** Whether a rollback has no other replica to recreate the volume from. */
-function endsRollback(state: StateView, volume: Volume, node: string): boolean {
-  return !!volume.status.rollback && !hasCopyLeft(state, volume, withoutNode(volume, node))
+/** Whether a rollback or restore has no other replica to create the volume from. */
+function endsRestore(state: StateView, volume: Volume, node: string): boolean {
+  const isRestoring = !!volume.status.rollback || awaitsFirstSync(state, volume)
+  return isRestoring && !hasCopyLeft(state, volume, withoutNode(volume, node))
 }
 
 /** "snapshot/NAME" for each one whose last copy is on a node or pool, unless its volume is lost. */

@@ -14,9 +14,11 @@ export function whyMembershipFrozen(
   state: StateView,
   volume: Volume,
 ): { readonly problem: string; readonly remedy: string } | undefined {
-  const copies = dataReplicas(volume).filter(({ node }) => node !== volume.status.discardingNode)
-  const offline = copies.map(({ node }) => node).filter((node) => !isOnline(state, node))
-  const usable = copies.filter(({ node, phase }) => phase === 'Ready' && !offline.includes(node))
+  const copies = dataReplicas(volume)
+  const offline = copies
+    .map(({ node }) => node)
+    .filter((node) => !isOnline(state, node) && node !== volume.status.discardingNode)
+  const usable = copies.filter(({ node, phase }) => phase === 'Ready' && isOnline(state, node))
   const newerNode = (replica: Replica): string | undefined =>
     replicasNewerThan(state, volume, replica).find(({ node }) => offline.includes(node))?.node
   if (offline.length === 0 || !usable[0] || !usable.every(newerNode)) return undefined

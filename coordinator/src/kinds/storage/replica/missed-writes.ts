@@ -21,12 +21,13 @@ export function mayHaveMissedWrites({ quorumHistory }: Replica): boolean {
 
 /** The disconnected replicas that can have writes which this one missed. */
 export function holdersOfMissedWrites(volume: Volume, own: Replica): readonly Replica[] {
-  if (!mayHaveMissedWrites(own)) return []
+  const isDiscarding = own.node === volume.status.discardingNode
+  if (!mayHaveMissedWrites(own) && !isDiscarding) return []
   return dataReplicas(volume).filter(
     (other) =>
       other.node !== own.node &&
       other.node !== volume.status.discardingNode &&
-      !isUnsynced(other) &&
+      (isDiscarding ? hasSynced(other) : !isUnsynced(other)) &&
       !linkTo(own, other.node),
   )
 }
